@@ -124,7 +124,7 @@ impl Cluster {
         })
     }
 
-    /// Makes a new world with a replica of every group on every node, as a plain `up` does.
+    /// Makes a new world with a replica of every group on every node.
     #[must_use]
     pub fn unplaced(mut self) -> Self {
         self.is_placed = false;
@@ -151,9 +151,8 @@ impl Cluster {
             .stdout(log.try_clone()?)
             .stderr(log)
             .process_group(0);
-        // A new world is placed, like one of `init`, unless it has too few nodes or the test asks for an older kind.
-        if !self.data().exists() && self.is_placed && !self.options.iter().any(|option| option == "--nodes") {
-            command.args(["--replicas", "3"]);
+        if !self.data().exists() && !self.is_placed {
+            command.arg("--unplaced");
         }
         let mut up = command.spawn().context("cannot start the binary")?;
         loop {

@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use frontier::map::FrontierMap;
-use frontier::{Frontier, Parameters};
+use frontier::{Features, Frontier, Parameters};
 use marchland_node::play;
 use marchland_rules::Rules;
-pub use marchland_up::layout::check_demo as check;
+pub use marchland_up::layout::{check_demo as check, features_of};
 use prost::Message;
 
 use crate::config::{DemoEdition, GridConfig, GroundConfig, WorldConfig};
 use crate::drill::Drilled;
 use crate::preview;
-use crate::replay::{AnyServe, ReplayArgs};
+use crate::replay::{AnyServe, ReplayArgs, is_recorded_with};
 use crate::seams::Production;
-use crate::served::{AnyServed, Serve, Served};
+use crate::served::{AnyServed, Served};
 
 /// [`serve`], for commands that do not know the game's type.
 pub struct Demo;
@@ -41,21 +41,16 @@ impl AnyServe for Demo {
     }
 
     fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode> {
-        /// Each bit turns one feature on. The last one stands for open ground, which has no inn.
-        fn with<const BITS: u8>(world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
-            let [instances, economy, movement, is_open] = [1, 2, 4, 8].map(|bit| BITS & bit != 0);
-            let ground = if is_open { GroundConfig::Open { side_m: 100.0 } } else { world.ground };
-            serve_social(&WorldConfig { social: true, instances, economy, movement, ground, ..world.clone() })
+        // A log records only the hash of its rules, so each possible world is built and compared with it.
+        let grounds = [GroundConfig::Map, GroundConfig::Open { side_m: 100.0 }];
+        for (features, ground) in Features::of_all_apps().flat_map(|it| grounds.map(|ground| (it, ground))) {
+            let app = |world: &WorldConfig| serve_app(&WorldConfig { ground, ..world.clone() }, features);
+            if is_recorded_with(args, app) {
+                return crate::replay::main(args, app);
+            }
         }
-        let variants: [Serve<Rules>; _] = [
-            with::<7>, with::<3>, with::<1>, with::<0>, with::<2>, with::<4>, with::<5>, with::<6>, with::<12>,
-            with::<13>, with::<14>, with::<15>,
-        ];
-        let level: Serve<Rules> = |world| preview::serve(world)?.context("the map is not a level");
-        match variants.into_iter().chain([level]).find(|serve| crate::replay::is_recorded_with(args, *serve)) {
-            Some(serve) => crate::replay::main(args, serve),
-            None => crate::replay::main(args, serve),
-        }
+        let level = |world: &WorldConfig| preview::serve(world)?.context("the map is not a level");
+        if is_recorded_with(args, level) { crate::replay::main(args, level) } else { crate::replay::main(args, serve) }
     }
 }
 
@@ -84,22 +79,13 @@ pub fn serve(world: &WorldConfig) -> anyhow::Result<Served<Frontier>> {
 /// # Errors
 /// See [`serve`].
 pub fn serve_social(world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
+    serve_app(world, features_of(world))
+}
+
+fn serve_app(world: &WorldConfig, features: Features) -> anyhow::Result<Served<Rules>> {
     let Served { game, parameters, map_json } = serve(world)?;
     let game = Arc::into_inner(game).context("the game is shared")?;
-    let mut app = frontier::social::app(game, parameters.clone());
-    if world.instances {
-        app.plugin(frontier::instances::plugin);
-    }
-    if world.economy {
-        app.plugin(frontier::economy::plugin);
-    }
-    if world.movement {
-        app.plugin(frontier::movement::plugin);
-        if world.map.is_none() && world.ground == GroundConfig::Map {
-            app.plugin(frontier::movement::inn);
-        }
-    }
-    let rules = app.build()?;
+    let rules = features.app(game, parameters.clone()).build()?;
     Ok(Served { map_json, ..Served::new(rules, parameters) })
 }
 

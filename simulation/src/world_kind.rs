@@ -9,9 +9,9 @@ use crate::seed::Seed;
 /// A scenario that needs placement or services has them in every kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum WorldKind {
-    /// A placed App with services and accounts, as `init` deploys it.
+    /// A placed App with services, goods and accounts, as `init` deploys it.
     Shipped,
-    /// The same without placement, as `up` creates it.
+    /// The same without placement, as `up --unplaced` creates it.
     Unplaced,
     /// A placed world of the bare Game trait.
     Bare,

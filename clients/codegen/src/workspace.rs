@@ -55,12 +55,7 @@ pub fn generate(root: &Path) -> Result<Vec<Output>> {
 
 /// The routes and events that the demo has besides those in its `.proto` file.
 fn demo_schema() -> Result<Schema> {
-    let rules = frontier::social::app(frontier::Frontier::new()?, frontier::open_parameters(64.0, 0))
-        .plugin(frontier::instances::plugin)
-        .plugin(frontier::economy::plugin)
-        .plugin(frontier::movement::plugin)
-        .plugin(frontier::movement::inn)
-        .build()?;
+    let rules = frontier::Features::default().app(frontier::Frontier::new()?, frontier::map_parameters()).build()?;
     Ok(serde_json::from_str(&rules.schema().context("the demo has no schema")?)?)
 }
 

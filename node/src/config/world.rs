@@ -144,7 +144,7 @@ pub enum DemoEdition {
     /// Players start in a village with villagers, animals and things to gather.
     #[default]
     Village,
-    /// Players start all over a map that has only ore. Benchmarks use it.
+    /// Players start all over a map that has only ore.
     Classic,
 }
 

@@ -24,7 +24,7 @@ use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use marchland_node::config::{Reader, WorldConfig};
 use marchland_node::seams::SystemClock;
-use marchland_node::served::Serve;
+use marchland_node::served::Served;
 use marchland_region_core::{Game, Region};
 use marchland_types::ItemId;
 use marchland_types::output::eprintln;
@@ -71,11 +71,16 @@ pub struct ReplayArgs {
     pub json: bool,
 }
 
+type Serve<'a, G> = &'a dyn Fn(&WorldConfig) -> anyhow::Result<Served<G>>;
+
 /// Runs `marchland replay` with a game's rules.
 ///
 /// # Errors
 /// Whatever keeps the replay from being exact, for a person to read.
-pub fn main<G: Game>(args: &ReplayArgs, serve: Serve<G>) -> anyhow::Result<ExitCode> {
+pub fn main<G: Game>(
+    args: &ReplayArgs,
+    serve: impl Fn(&WorldConfig) -> anyhow::Result<Served<G>>,
+) -> anyhow::Result<ExitCode> {
     if let (Some(from), Some(to)) = (args.from, args.to)
         && from > to
     {
@@ -83,7 +88,7 @@ pub fn main<G: Game>(args: &ReplayArgs, serve: Serve<G>) -> anyhow::Result<ExitC
         return Ok(ExitCode::from(2));
     }
     let out = BufWriter::new(std::io::stdout().lock());
-    let run = if args.json { run(args, serve, &mut Json::new(out)) } else { run(args, serve, &mut Text(out)) };
+    let run = if args.json { run(args, &serve, &mut Json::new(out)) } else { run(args, &serve, &mut Text(out)) };
     match run {
         Ok(summary) => match failure(&summary) {
             None => Ok(ExitCode::SUCCESS),
@@ -115,12 +120,12 @@ fn failure(summary: &Summary) -> Option<String> {
 }
 
 /// Whether the region was recorded with the content of this game. False if that cannot be read.
-pub fn is_recorded_with<G: Game>(args: &ReplayArgs, serve: Serve<G>) -> bool {
+pub fn is_recorded_with<G: Game>(args: &ReplayArgs, serve: impl Fn(&WorldConfig) -> anyhow::Result<Served<G>>) -> bool {
     let Ok(mut source) = Source::open(&args.data, args.region) else { return false };
-    game_of(args, &mut source, serve).is_ok_and(|game| source.content_hash(args.from) == Some(game.content_hash()))
+    game_of(args, &mut source, &serve).is_ok_and(|game| source.content_hash(args.from) == Some(game.content_hash()))
 }
 
-fn game_of<G: Game>(args: &ReplayArgs, source: &mut Source, serve: Serve<G>) -> anyhow::Result<Arc<G>> {
+fn game_of<G: Game>(args: &ReplayArgs, source: &mut Source, serve: Serve<'_, G>) -> anyhow::Result<Arc<G>> {
     // Only the rules are needed: each region's genesis has the parameters that it was created with.
     let config =
         WorldConfig { map: args.map.clone(), exists: true, ..WorldConfig::new(source.group.world().0, "replay") };
@@ -135,7 +140,7 @@ fn game_of<G: Game>(args: &ReplayArgs, source: &mut Source, serve: Serve<G>) -> 
     Ok(newer.find(|newer| recorded == Some(newer.content_hash())).unwrap_or(game))
 }
 
-fn run<G: Game>(args: &ReplayArgs, serve: Serve<G>, output: &mut dyn Output) -> anyhow::Result<Summary> {
+fn run<G: Game>(args: &ReplayArgs, serve: Serve<'_, G>, output: &mut dyn Output) -> anyhow::Result<Summary> {
     let clock = SystemClock::start();
     let mut source = Source::open(&args.data, args.region)?;
     let world = source.group.world();

@@ -99,8 +99,9 @@ pub(crate) fn init(args: &InitArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitC
         );
         set(&mut settings, "backup", Some(Value::try_from(backup)?));
     }
-    for feature in ["world.social", "world.instances", "world.economy", "world.movement"] {
-        set(&mut settings, feature, cfg!(feature = "demo").then_some(true));
+    #[cfg(feature = "demo")]
+    for (feature, is_on) in frontier::Features::default().switches() {
+        set(&mut settings, &format!("world.{feature}"), Some(is_on));
     }
     let files = shared.iter().cloned().chain([("accounts.key", secret())]);
     let template = Template { settings, files: files.map(|(name, text)| (name.into(), text.into())).collect() };

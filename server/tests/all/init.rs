@@ -5,9 +5,12 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use frontier::{Features, Frontier, map_parameters};
+use marchland_region_core::Game;
 use marchland_server::config::NodeConfig;
+use marchland_server::demo::serve_social;
 
-use crate::replay::marchland;
+use crate::replay::{Cluster, marchland};
 
 /// Runs a line that may begin with variables, checks its exit code, and returns all that it printed.
 fn run(folder: &Path, line: &str, code: i32) -> String {
@@ -151,5 +154,19 @@ fn a_change_names_its_cluster_and_a_subfolder_of_a_project_never_reaches_product
     for (from, cluster) in [(&*source, "trial"), (home, "production")] {
         let said = run(from, &invite, 0);
         assert!(said.contains(&format!("using cluster {cluster} (")), "{said}");
+    }
+}
+
+#[test]
+fn up_and_init_create_the_same_world() {
+    let folder = tempfile::tempdir().unwrap();
+    run(folder.path(), "init --out live --hosts a,b,c", 0);
+    let mut cluster = Cluster::start_with(folder.path(), &[]);
+    cluster.stop();
+    let current = Features::default().app(Frontier::new().unwrap(), map_parameters()).build().unwrap();
+    for config in ["live/node-1/node.toml", "cluster/node-1/node.toml"] {
+        let world = NodeConfig::load(&folder.path().join(config)).unwrap().world;
+        assert_eq!(world.replicas, Some(3), "{config}");
+        assert_eq!(serve_social(&world).unwrap().game.schema(), current.schema(), "{config}");
     }
 }

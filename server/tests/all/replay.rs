@@ -84,9 +84,7 @@ impl Cluster {
         // Of a run before, if there was one.
         let _ = fs::remove_file(&ready);
         let log = fs::File::create(folder.join("up.log")).expect("a file");
-        let is_placed = !data.exists() && !options.contains(&"--nodes");
         let up = marchland(&["up", "--base-port", &port])
-            .args(is_placed.then_some("--replicas=3"))
             .args(options)
             .args(["--data".as_ref(), data.as_os_str(), "--ready-file".as_ref(), ready.as_os_str()])
             .stdout(log.try_clone().expect("a handle"))

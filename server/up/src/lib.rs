@@ -43,7 +43,7 @@ use tokio::time::{Instant, sleep};
 pub use self::children::{Launch, NodeProcess, pin_child};
 use self::figures::Figures;
 use self::first_start::{FirstStart, NotReadyYet};
-use self::layout::{Asked, Claimed, ClusterFile, OwnMap};
+use self::layout::{Asked, Claimed, ClusterFile, LayoutError, OwnMap};
 pub use self::local::LocalCluster;
 use self::ready::{ReadyFile, ReadyNode};
 use self::rules_log::RulesLog;
@@ -57,7 +57,7 @@ const LAST_BACKUP_WITHIN: Duration = Duration::from_secs(10);
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "Example: marchland up --bots 200 --ready-file ready.json\n\n\
     If the data folder already contains a cluster, it keeps its map, ports and TLS setting unless you give new \
-    ones. The nodes, replicas, worlds, grid, vaults, terrain, animals and edition apply to the first run only.")]
+    ones. The nodes, replicas, worlds, grid, vaults, terrain and animals apply to the first run only.")]
 pub struct UpArgs {
     /// Data folder for the cluster. Created on the first run and reused on later runs.
     #[arg(long, default_value = "marchland-data")]
@@ -66,13 +66,16 @@ pub struct UpArgs {
     /// [default: 3 per world]
     #[arg(long)]
     pub nodes: Option<u32>,
-    /// Replicas of each region and vault: 3, 5 or 7. [default: one on every node]
+    /// Replicas of each region and vault: 3, 5 or 7. [default: 3 for a world of three nodes, else one on every node]
     #[arg(long, value_name = "N")]
     pub replicas: Option<u32>,
+    /// Keep a replica of every region and vault on every node, also on nodes that are added later.
+    #[arg(long, conflicts_with = "replicas")]
+    pub unplaced: bool,
     /// Add one node, or N nodes, to the first world of the cluster that another `up` is running in --data. Then exit.
     #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "1")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..64))]
-    #[arg(conflicts_with_all = ["nodes", "replicas", "bots", "upgrade"])]
+    #[arg(conflicts_with_all = ["nodes", "replicas", "unplaced", "bots", "upgrade"])]
     pub add_node: Option<u32>,
     /// Names of the worlds. Each world runs on its own nodes. [default: aurora]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
@@ -88,23 +91,27 @@ pub struct UpArgs {
     #[arg(long, value_name = "N")]
     pub animals: Option<u32>,
     /// Edition of the demo game. [default: village]
-    #[arg(long)]
+    #[arg(long, hide = true)]
     pub edition: Option<DemoEdition>,
     /// Give the demo chat, friends, parties, guilds and a leaderboard. An existing world needs --upgrade to change it.
     /// [default: on in the village edition, and after the upgrade of a world that is older than this option]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(hide = true)]
     pub social: Option<bool>,
     /// Give the demo a cave, an arena and houses. An existing world needs --upgrade to change it. [default: like
     /// --social]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(hide = true)]
     pub instances: Option<bool>,
     /// Give the demo a bag, a vendor, trade, mail and a market. An existing world needs --upgrade to get them.
     /// [default: like --social]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(hide = true)]
     pub economy: Option<bool>,
     /// Give the demo a sprint, a dash, a door and an inn. An existing world needs --upgrade to get them.
     /// [default: like --instances]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(hide = true)]
     pub movement: Option<bool>,
     /// Post the event log to this URL, signed with website.key in the data folder.
     #[arg(long, value_name = "URL")]
@@ -187,9 +194,24 @@ impl UpArgs {
         Ok(())
     }
 
+    /// A new world of three nodes is placed, like one of `init`.
+    fn replicas(&self) -> Result<Option<u32>, LayoutError> {
+        let worlds = self.worlds.as_ref().map_or(1, Vec::len) as u32;
+        let has_three_nodes = self.nodes.is_none_or(|nodes| nodes == 3 * worlds);
+        match ClusterFile::read(&self.data.join("cluster.toml"))? {
+            Some(ClusterFile { replicas: Some(found), .. }) if self.unplaced => Err(LayoutError::Invalid(format!(
+                "{} contains a cluster with {found} replicas, which cannot become unplaced: omit --unplaced or use \
+                 another --data folder",
+                self.data.display()
+            ))),
+            None if has_three_nodes && !self.unplaced => Ok(self.replicas.or(Some(3))),
+            Some(_) | None => Ok(self.replicas),
+        }
+    }
+
     /// The cluster that is asked for. What is left out comes from the folder.
-    fn asked(&self) -> Asked {
-        Asked {
+    fn asked(&self) -> Result<Asked, LayoutError> {
+        Ok(Asked {
             data: self.data.clone(),
             nodes: self.nodes,
             worlds: self.worlds.clone(),
@@ -198,7 +220,7 @@ impl UpArgs {
             changes_map: self.upgrade,
             grid: self.grid,
             vaults: self.vaults,
-            replicas: self.replicas,
+            replicas: self.replicas()?,
             animals: self.animals,
             edition: self.edition,
             social: self.social.or(self.instances.max(self.economy).max(self.movement).filter(|is_on| *is_on)),
@@ -209,7 +231,7 @@ impl UpArgs {
             webhook: self.webhook.clone(),
             base_port: self.base_port,
             tls: self.tls,
-        }
+        })
     }
 }
 
@@ -227,7 +249,7 @@ pub async fn run_game(args: UpArgs, game: impl Fn(&WorldConfig) -> Option<Box<dy
     let mut stop = std::pin::pin!(marchland_node::signals::stop_requested()?);
     Bots::check_count(args.bots)?;
     let mut first_start = FirstStart::before(&args.data);
-    let claimed = Claimed::take(args.asked(), &SystemEntropy)?;
+    let claimed = Claimed::take(args.asked()?, &SystemEntropy)?;
     first_start.claimed(&claimed);
     claimed.ports_are_free()?;
     // A map that the worlds do not take is not theirs the next time, either.

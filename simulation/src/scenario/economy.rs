@@ -2,18 +2,23 @@
 //! machines fail. `verify` counts the goods now and then, and at the end.
 
 use std::collections::BTreeMap;
+use std::marker::PhantomData;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 use frontier::economy::{self, TRADER_ROUTES};
-use frontier::{Frontier, open_parameters, social};
+use frontier::{Features, Frontier, open_parameters};
 use marchland_region_core::{BotPlayer, EntityId, Game, Pcg, Turn};
 use marchland_rules::{Rules, code_of};
 use marchland_types::ItemId;
 
 use super::borders::{self, Corner, SIDE_M, Wayfarer};
-use super::stack::run_game;
-use super::{Scenario, expected, services};
-use crate::studio::{Action, Code, Deeds, Moment, Player, Reply, Served, Studio};
+use super::stack::{AsApp, Variation, run_game};
+use super::{Outcome, Scenario, expected, services};
+use crate::oracle::Violation;
+use crate::plan::Plan;
+use crate::seed::Seed;
+use crate::studio::{Action, Code, Deeds, Moment, Player, RegionInvariant, Reply, Served, Studio};
+use crate::world_kind::WorldKind;
 
 pub(super) const SCENARIO: Scenario = Scenario {
     name: "economy",
@@ -39,20 +44,16 @@ impl Studio for Economy {
     const NAME: &'static str = "economy";
     const PURPOSE: &'static str = "four regions with goods";
     type Game = Rules;
-    type Player = Trader;
+    type Player = Trader<Wayfarer>;
 
     fn served() -> anyhow::Result<Served<Rules>> {
         let parameters = open_parameters(SIDE_M, 24);
-        let rules = social::app(Frontier::new()?, parameters.clone())
-            .plugin(economy::plugin)
-            .keep_ledger(64)
-            .bot(economy::trader)
-            .build()?;
-        Ok(Served::new(rules, parameters))
+        let mut app = Features::default().app(Frontier::new()?, parameters.clone());
+        Ok(Served::new(app.keep_ledger(64).bot(economy::trader).build()?, parameters))
     }
 
-    fn player(number: u64) -> Trader {
-        Trader { walker: Corner::player(number), play: RULES.game.bot(0), turn: Turn::new(Pcg::new(0, 0)) }
+    fn player(number: u64) -> Self::Player {
+        Trader::new(Corner::player(number))
     }
 
     fn conclude() -> Result<Vec<(&'static str, u64)>, String> {
@@ -60,14 +61,56 @@ impl Studio for Economy {
     }
 }
 
-pub(super) struct Trader {
+/// Like `run_demo`, but in a world with an economy the players also trade, and the goods are counted.
+pub(super) fn run_with_trade<S: Studio<Game = Frontier>>(
+    seed: Seed,
+    plan: Plan,
+    outcome: &mut Outcome,
+    variation: &Variation,
+) -> Result<(), Violation> {
+    let run = if WorldKind::current().is_app() { run_game::<Trading<S>> } else { run_game::<S> };
+    run(seed, plan, outcome, variation)
+}
+
+struct Trading<S>(PhantomData<S>);
+
+impl<S: Studio<Game = Frontier>> Studio for Trading<S> {
+    const NAME: &'static str = S::NAME;
+    const PURPOSE: &'static str = S::PURPOSE;
+    type Game = Rules;
+    type Player = Trader<S::Player>;
+
+    fn served() -> anyhow::Result<Served<Rules>> {
+        AsApp::<S>::served()
+    }
+
+    fn player(number: u64) -> Self::Player {
+        Trader::new(S::player(number))
+    }
+
+    fn invariants() -> Vec<Box<dyn RegionInvariant<Rules>>> {
+        AsApp::<S>::invariants()
+    }
+
+    fn conclude() -> Result<Vec<(&'static str, u64)>, String> {
+        Economy::conclude()
+    }
+}
+
+pub(super) struct Trader<P> {
     /// It also gathers and drops ore, with the wrapped game's actions.
-    walker: Wayfarer,
+    walker: P,
     play: BotPlayer<'static>,
     turn: Turn,
 }
 
-impl Player for Trader {
+impl<P> Trader<P> {
+    fn new(walker: P) -> Self {
+        Self { walker, play: RULES.game.bot(0), turn: Turn::new(Pcg::new(0, 0)) }
+    }
+}
+
+impl<P: Player> Player for Trader<P> {
     fn act(&mut self, moment: &mut Moment<'_>) -> Deeds {
         let (mut deeds, turn) = (self.walker.act(moment), &mut self.turn);
         let named = moment.view.others().filter(|(_, other)| !other.name.is_empty());

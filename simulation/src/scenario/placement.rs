@@ -7,8 +7,9 @@ use marchland_node::config::GridConfig;
 use rand::RngExt;
 
 use super::borders;
+use super::economy::run_with_trade;
 use super::rebalance::Plain;
-use super::stack::{Fleet, LOAD_MS, Phases, Variation, run_demo};
+use super::stack::{Fleet, LOAD_MS, Phases, Variation};
 use super::standard::{self, PLACEMENT_POINTS};
 use super::{Expected, Scenario, expected};
 use crate::fault::{Fault, FolderLoss, PowerLoss};
@@ -19,7 +20,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     name: "placement",
     purpose: "full stack: 3 to 50 nodes, with replicas that move during play; standard faults",
     draw,
-    run: |seed, plan, outcome| run_demo::<Plain>(seed, plan, outcome, &variation(seed)),
+    run: |seed, plan, outcome| run_with_trade::<Plain>(seed, plan, outcome, &variation(seed)),
     expects,
 };
 
@@ -86,6 +87,13 @@ fn expects() -> Vec<Expected> {
     let rare =
         ["replicas repaired", "replica moves cancelled", "worlds converted", "worlds of 50 nodes", "regions split"];
     let rare = PLACEMENT_POINTS.iter().map(|point| point.name).chain(rare);
-    let often = ["replicas moved", "replicas that returned", "nodes added", "nodes taken out", "borders crossed"];
+    let often = [
+        "replicas moved",
+        "replicas that returned",
+        "nodes added",
+        "nodes taken out",
+        "borders crossed",
+        "goods counted",
+    ];
     rare.map(|name| expected(name, 300)).chain(often.map(|name| expected(name, 30))).collect()
 }

@@ -8,7 +8,8 @@ use frontier::{Frontier, open_parameters};
 use rand::RngExt;
 
 use super::borders::{self, Wayfarer};
-use super::stack::{ONE_REGION, Variation, run_demo};
+use super::economy::run_with_trade;
+use super::stack::{ONE_REGION, Variation};
 use super::standard::{self, OPERATION_POINTS};
 use super::{Expected, Scenario, expected};
 use crate::studio::{Served, Studio};
@@ -17,7 +18,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     name: "rebalance",
     purpose: "full stack: regions split, merge and move, and nodes join and leave, during play; standard faults",
     draw: |seed, faults| standard::draw_on(seed, faults, standard::Ground { regions: 1, points: OPERATION_POINTS }),
-    run: |seed, plan, outcome| run_demo::<Plain>(seed, plan, outcome, &VARIATION),
+    run: |seed, plan, outcome| run_with_trade::<Plain>(seed, plan, outcome, &VARIATION),
     expects,
 };
 
@@ -33,7 +34,8 @@ fn expects() -> Vec<Expected> {
         "nodes added",
         "nodes taken out",
     ]);
-    let often = ["regions split", "regions merged", "regions moved", "orders refused", "borders crossed"];
+    let often =
+        ["regions split", "regions merged", "regions moved", "orders refused", "borders crossed", "goods counted"];
     rare.map(|name| expected(name, 200)).chain(often.map(|name| expected(name, 20))).collect()
 }
 

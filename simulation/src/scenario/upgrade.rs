@@ -4,7 +4,8 @@
 use marchland_node::config::GridConfig;
 
 use super::borders::{self, Corner};
-use super::stack::{Variation, run_demo};
+use super::economy::run_with_trade;
+use super::stack::Variation;
 use super::standard::{self, UPGRADE_POINTS};
 use super::{Expected, Scenario, expected};
 
@@ -14,7 +15,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     draw: |seed, faults| {
         standard::draw_on(seed, faults, standard::Ground { regions: GRID.columns * GRID.rows, points: UPGRADE_POINTS })
     },
-    run: |seed, plan, outcome| run_demo::<Corner>(seed, plan, outcome, &VARIATION),
+    run: |seed, plan, outcome| run_with_trade::<Corner>(seed, plan, outcome, &VARIATION),
     expects,
 };
 
@@ -24,5 +25,9 @@ const VARIATION: Variation =
 
 fn expects() -> Vec<Expected> {
     let points = UPGRADE_POINTS.iter().map(|point| expected(point.name, 200));
-    points.chain(["upgrades", "upgrades ordered again", "borders crossed"].map(|name| expected(name, 20))).collect()
+    points
+        .chain(
+            ["upgrades", "upgrades ordered again", "borders crossed", "goods counted"].map(|name| expected(name, 20)),
+        )
+        .collect()
 }

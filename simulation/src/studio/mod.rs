@@ -30,6 +30,9 @@ pub trait Studio: 'static {
     const PURPOSE: &'static str;
     /// Whether the world is cut into four regions, if it is large enough. An invariant is then shown all of them.
     const HAS_BORDERS: bool = false;
+    /// Whether players may move goods into services. If not, regions must hold every item that was minted.
+    #[doc(hidden)]
+    const PLAYERS_TRADE: bool = true;
     /// The rules.
     type Game: Game;
     /// Who plays it.

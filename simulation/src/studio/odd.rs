@@ -15,6 +15,7 @@ const EVERY: u64 = 4;
 
 /// Why replicas differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(feature = "demo"), allow(dead_code, reason = "only a scenario of the demo makes mistakes"))]
 pub(crate) enum Mistake {
     /// One tick does on one machine what it does nowhere else: see [`go_wrong`].
     FlippedBit,
@@ -33,6 +34,7 @@ thread_local! {
 }
 
 /// Sets the mistake of this thread's run.
+#[cfg(feature = "demo")]
 pub(crate) fn make(mistake: Option<Mistake>) {
     MISTAKE.set(mistake);
     COMMANDS.set(0);

@@ -3,14 +3,14 @@
 
 mod chatter;
 
-use marchland::Bytes;
 use marchland::engine::Game;
 use marchland::prelude::*;
+use marchland::{Bytes, Change};
 use marchland_social::{Chat, Keep, Leaderboards, Reset, chat, friends, guilds, leaderboards, parties};
 
 pub use self::chatter::{Chatter, Ledger, Verdict};
-use crate::messages::Say;
-use crate::{Frontier, action};
+use crate::classic::ore::ORE_KINDS;
+use crate::{Frontier, Say, action};
 
 /// The leaderboard of the most ore that a character has carried at once this week.
 pub const ORE_BOARD: &str = "ore";
@@ -114,7 +114,8 @@ fn count(_: &mut ServiceCtx<'_>, tally: &mut Tally, TallyAdd { number }: TallyAd
 /// Gathering is an action of the wrapped game, which has no hook for it.
 fn weigh(ctx: &mut Ctx<'_>) -> Result {
     for who in ctx.all::<Prospector>() {
-        let ore = ctx.items(who)?.len() as u32;
+        let counts = |kind| kind < ORE_KINDS || !ctx.in_force(Change::DemoCountsOre);
+        let ore = ctx.items(who)?.iter().filter(|item| counts(item.kind)).count() as u32;
         if ore != ctx.get::<Prospector>(who)?.carried {
             // If the services are busy, the next round tries again.
             let _ = ctx.attempt(|ctx| {

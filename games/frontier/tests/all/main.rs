@@ -5,6 +5,7 @@
 
 mod animals;
 mod instances;
+mod leaderboard;
 mod restore_midway;
 mod rules;
 mod village;

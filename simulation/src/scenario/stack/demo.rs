@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use frontier::gatherer::Gatherer;
-use frontier::{Edition, Frontier, action, instances, map_parameters, social};
+use frontier::{Edition, Features, Frontier, action, map_parameters};
 use marchland_rules::Rules;
 use marchland_types::ItemId;
 use rand::RngExt;
@@ -25,19 +25,20 @@ pub(in crate::scenario) fn run_demo<S: Studio<Game = Frontier>>(
     run(seed, plan, outcome, variation)
 }
 
-/// The same world with the demo's services and instances.
-struct AsApp<S>(PhantomData<S>);
+/// The same world with all of the demo's features, as `init` deploys it.
+pub(in crate::scenario) struct AsApp<S>(PhantomData<S>);
 
 impl<S: Studio<Game = Frontier>> Studio for AsApp<S> {
     const NAME: &'static str = S::NAME;
     const PURPOSE: &'static str = S::PURPOSE;
+    const PLAYERS_TRADE: bool = false;
     type Game = Rules;
     type Player = S::Player;
 
     fn served() -> anyhow::Result<Served<Rules>> {
         let Served { game, parameters, .. } = S::served()?;
-        let mut app = social::app(Arc::into_inner(game).context("the game is shared")?, parameters.clone());
-        Ok(Served::new(app.plugin(instances::plugin).build()?, parameters))
+        let game = Arc::into_inner(game).context("the game is shared")?;
+        Ok(Served::new(Features::default().app(game, parameters.clone()).build()?, parameters))
     }
 
     fn player(number: u64) -> S::Player {
@@ -84,5 +85,19 @@ impl Player for Forager {
         let Some(code) = code.filter(|_| reply.code == Code::Ok as u32) else { return Ok(Vec::new()) };
         let item = self.0.succeeded(code, &reply.body).map_err(|error| error.to_string())?;
         Ok(Vec::from_iter(item.filter(|_| code == action::GATHER).map(ItemId)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use marchland_region_core::Game;
+
+    use super::*;
+
+    #[test]
+    fn the_shipped_world_has_the_schema_of_a_new_one() {
+        let current = Features::default().app(Frontier::new().unwrap(), map_parameters()).build().unwrap();
+        let shipped = AsApp::<Demo>::served().unwrap().game;
+        assert_eq!((shipped.schema(), shipped.content_hash()), (current.schema(), current.content_hash()));
     }
 }

@@ -165,7 +165,7 @@ pub(super) fn conclude<S: Studio>(world: &mut World, stage: &Stage) -> Result<()
 
 /// Has `verify` check that every asset balances.
 pub(super) fn count_goods(world: &mut World, stage: &Rc<Stage>) -> Result<(), Violation> {
-    if !stage.has_assets.get() {
+    if !stage.has_trade.get() {
         return Ok(());
     }
     let own = stage.clone();
@@ -218,7 +218,7 @@ fn final_state(stage: &Stage, node: u32, regions: &BTreeMap<GroupId, InspectRepl
     let mut state = FinalState {
         group: REGION,
         replica: ReplicaId::new(NodeId(node), Incarnation(1)),
-        items_expected: (!stage.has_assets.get())
+        items_expected: (!stage.has_trade.get())
             .then(|| sum(|it| it.items_minted).wrapping_sub(sum(|it| it.items_destroyed))),
         ..FinalState::default()
     };

@@ -50,7 +50,7 @@ use crate::world::{NetworkOptions, World};
 use crate::world_kind::WorldKind;
 
 #[cfg(feature = "demo")]
-pub(super) use self::demo::{Forager, run_demo};
+pub(super) use self::demo::{AsApp, Forager, run_demo};
 #[cfg(feature = "demo")]
 pub(super) use self::drive::GoesWrong;
 pub(super) use self::player::name_of;
@@ -249,7 +249,8 @@ pub(super) fn run_game<S: Studio>(
     };
     let stage: Rc<Stage> = Rc::default();
     stage.is_placed.set(is_placed || fleet.is_some());
-    stage.has_assets.set(S::served().is_ok_and(|it| it.game.services().is_some_and(|it| it.has_assets())));
+    let has_assets = || S::served().is_ok_and(|it| it.game.services().is_some_and(|it| it.has_assets()));
+    stage.has_trade.set(S::PLAYERS_TRADE && has_assets());
     // The nodes of a placed world come and go in a fleet.
     let grows = variation.is_rebalanced && !is_placed && seed.stream("growth").random_bool(0.5);
     for number in (1..=shards).chain(grows.then_some(NEWCOMER)) {

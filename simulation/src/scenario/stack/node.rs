@@ -100,8 +100,8 @@ pub(super) struct Stage {
     pub(super) operator_rests: Cell<bool>,
     /// The operator waits for an answer.
     pub(super) operating: Cell<bool>,
-    /// The game declares assets, so its items can be in services.
-    pub(super) has_assets: Cell<bool>,
+    /// Players can move items into services.
+    pub(super) has_trade: Cell<bool>,
     /// Patrons have not made their last checks yet.
     pub(super) has_patrons: Cell<bool>,
     /// Answers that the operator got.

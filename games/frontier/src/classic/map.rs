@@ -11,10 +11,10 @@ pub use marchland_maps::MapError as ContentError;
 use marchland_maps::{Loaded, Places, Reader, TiledMap};
 use marchland_region_core::{TileGround, hash, mix};
 
-use crate::Edition;
+use crate::classic::Edition;
 
-const AURORA: &[u8] = include_bytes!("../content/aurora.tmx");
-const TILESET: &[u8] = include_bytes!("../content/frontier.tsx");
+const AURORA: &[u8] = include_bytes!("../../content/aurora.tmx");
+const TILESET: &[u8] = include_bytes!("../../content/frontier.tsx");
 const PLACES: [Places<'_>; 2] = [Places { layer: "ore", needed: false }, Places { layer: "spawn", needed: true }];
 
 /// A map, as the game uses it. Cloning is cheap.

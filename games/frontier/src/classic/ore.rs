@@ -3,16 +3,16 @@
 use marchland_region_core::{Context, EntityId, Spawn, Timer};
 use prost::Message;
 
-use crate::components::Vein;
-use crate::messages::Look;
-use crate::{Frontier, kind, stream};
+use crate::classic::components::Vein;
+use crate::classic::messages::Look;
+use crate::classic::{Frontier, kind, stream};
 
 /// A vein grows by one.
 pub(crate) const TIMER_GROW: u32 = 1;
 /// Time in which it does, in milliseconds.
 const GROW_MS: u64 = 4000;
 /// Kinds of ore.
-const ORE_KINDS: u32 = 4;
+pub(crate) const ORE_KINDS: u32 = 4;
 
 /// Puts a full vein of a random ore into the world.
 pub(crate) fn plant(ctx: &mut Context<'_, Frontier>, place: [f32; 2]) {

@@ -4,8 +4,8 @@ use marchland_region_core::{Component, Context, EntityId, Reader, Record};
 use prost::Message;
 use serde_json::{Value, json};
 
-use crate::components::Hands;
-use crate::{CHARACTER_LOOKS, Frontier, Look};
+use crate::classic::components::Hands;
+use crate::classic::{CHARACTER_LOOKS, Frontier, Look};
 
 /// The look in `{"look": 3}`, or `None` if the player has left the choice to the game.
 pub(crate) fn chosen_look(options: &str) -> Result<Option<u32>, String> {

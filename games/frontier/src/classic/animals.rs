@@ -16,9 +16,9 @@ use marchland_region_core::Exact;
 use marchland_region_core::{Body, Context, EntityId, Ground, Spawn, World};
 use prost::Message;
 
-use crate::components::{Animal, Herd};
-use crate::messages::{Form, Look};
-use crate::{Frontier, FrontierGround, PLACES_TRIED, ground, kind, stream, village};
+use crate::classic::components::{Animal, Herd};
+use crate::classic::messages::{Form, Look};
+use crate::classic::{Frontier, FrontierGround, PLACES_TRIED, ground, kind, stream, village};
 
 /// Farthest that an animal is from its home along either axis, in metres.
 pub const LEASH_M: f32 = 12.0;
@@ -111,7 +111,7 @@ pub(crate) fn move_all(ctx: &mut Context<'_, Frontier>) {
     let busy = |animal: &Animal| animal.velocity != [0.0; 2] || animal.until_ms <= time_ms;
     let busy: Vec<(EntityId, Animal)> =
         ctx.with_wanted(busy).map(|(entity, animal): (_, &Animal)| (entity, animal.clone())).collect();
-    let own = crate::own_ground(ctx);
+    let own = crate::classic::own_ground(ctx);
     let land = inner(own);
     for (entity, animal) in busy {
         let Some([x, _, z]) = ctx.position(entity) else { continue };

@@ -3,7 +3,7 @@
 use marchland::prelude::Vec2;
 use prost::Message;
 
-use crate::{Drop, Gathered, REACH_M, action, kind};
+use crate::classic::{Drop, Gathered, REACH_M, action, kind};
 
 /// A player who has not moved for this many turns is at a wall, and takes a detour for twice as long.
 const STUCK_TURNS: u32 = 6;

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use marchland_region_core::{Context, EntityId, Refusal};
 use prost::Message;
 
-use crate::messages::Gathered;
-use crate::{Frontier, REACH_M, kind};
+use crate::classic::messages::Gathered;
+use crate::classic::{Frontier, REACH_M, kind};
 
 pub(crate) fn pick_up(ctx: &mut Context<'_, Frontier>, who: EntityId) -> Result<Bytes, Refusal> {
     let place = ctx.position(who).ok_or(Refusal::because("you are not here"))?;

@@ -3,8 +3,8 @@
 use marchland_region_core::{Action, Code};
 use prost::Message;
 
-use crate::action;
-use crate::messages::{Drop, Gathered, Items, Say};
+use crate::classic::action;
+use crate::classic::messages::{Drop, Gathered, Items, Say};
 
 pub(crate) fn action(action: Action<'_>) -> Option<String> {
     match action.code {

@@ -3,10 +3,10 @@
 mod generated {
     #![allow(missing_docs, clippy::all, rustdoc::all)]
     pub mod frontier {
-        include!("../generated/marchland.frontier.v1.rs");
+        include!("../../generated/marchland.frontier.v1.rs");
     }
     pub mod parameters {
-        include!("../generated/marchland.frontier.parameters.v1.rs");
+        include!("../../generated/marchland.frontier.parameters.v1.rs");
     }
 }
 

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use marchland_region_core::{Context, EntityId, Refusal};
 use prost::Message;
 
-use crate::messages::{Said, Say};
-use crate::{EVENT_SAID, Frontier, SAY_MAX_BYTES, talk};
+use crate::classic::messages::{Said, Say};
+use crate::classic::{EVENT_SAID, Frontier, SAY_MAX_BYTES, talk};
 
 pub(crate) fn say(ctx: &mut Context<'_, Frontier>, who: EntityId, what: Say) -> Result<Bytes, Refusal> {
     if let Some(notice) = ctx.muted(who) {

@@ -4,9 +4,9 @@ use bytes::Bytes;
 use marchland_region_core::{Context, EntityId, Refusal};
 use prost::Message;
 
-use crate::components::{Hands, Vein};
-use crate::messages::Gathered;
-use crate::{Frontier, GATHER_REST_MS, REACH_M, ore};
+use crate::classic::components::{Hands, Vein};
+use crate::classic::messages::Gathered;
+use crate::classic::{Frontier, GATHER_REST_MS, REACH_M, ore};
 
 pub(crate) fn gather(ctx: &mut Context<'_, Frontier>, who: EntityId) -> Result<Bytes, Refusal> {
     let now_ms = ctx.now_ms();

@@ -2,8 +2,8 @@
 
 use prost::Message;
 
-use crate::messages::parameters::parameters::Ground;
-use crate::messages::{Map, Open, Parameters};
+use crate::classic::messages::parameters::parameters::Ground;
+use crate::classic::messages::{Map, Open, Parameters};
 
 impl Parameters {
     /// The map `aurora`, in one region.

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use marchland_region_core::{Context, EntityId, ItemId, Refusal, Spawn};
 use prost::Message;
 
-use crate::messages::{Drop, Look};
-use crate::{Frontier, kind};
+use crate::classic::messages::{Drop, Look};
+use crate::classic::{Frontier, kind};
 
 pub(crate) fn drop(ctx: &mut Context<'_, Frontier>, who: EntityId, what: Drop) -> Result<Bytes, Refusal> {
     let item = ctx.item(who, ItemId(what.item)).ok_or(Refusal::because("you do not have it"))?;

@@ -6,7 +6,7 @@
 
 use marchland_region_core::{CodecError, Component, Context, EntityId, Reader, Registry, RulesId, World, Writer};
 
-use crate::{Frontier, kind};
+use crate::classic::{Frontier, kind};
 
 /// The version of the demo's rules, from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

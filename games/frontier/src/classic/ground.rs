@@ -9,9 +9,9 @@ use marchland_region_core::Exact;
 use marchland_region_core::{BadParameters, Ground, OpenGround, TileGround};
 use prost::Message;
 
-use crate::map::FrontierMap;
-use crate::messages::Parameters;
-use crate::messages::parameters::parameters::Ground as Chosen;
+use crate::classic::map::FrontierMap;
+use crate::classic::messages::Parameters;
+use crate::classic::messages::parameters::parameters::Ground as Chosen;
 
 /// Ore veins on open ground.
 const ORE_NODES_MAX: u32 = 10_000;
@@ -119,7 +119,7 @@ impl FrontierGround {
     /// Where new players start within a rectangle: the village square, or else the map's spawn points. On open ground
     /// they start anywhere.
     pub(crate) fn spawns(&self, own: [[f32; 2]; 2]) -> Vec<[f32; 2]> {
-        let square = self.in_village(&crate::village::SQUARE, own);
+        let square = self.in_village(&crate::classic::village::SQUARE, own);
         match &self.land {
             _ if !square.is_empty() => square,
             Land::Map { map, tiles } => copied(&map.spawns, tiles, own),
@@ -189,7 +189,7 @@ impl Ground for FrontierGround {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{map_parameters, open_parameters};
+    use crate::classic::{map_parameters, open_parameters};
     use std::collections::BTreeSet;
 
     #[test]

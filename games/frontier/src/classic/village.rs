@@ -8,9 +8,9 @@
 use marchland_region_core::{Context, EntityId, Spawn};
 use prost::Message;
 
-use crate::components::Animal;
-use crate::messages::{Form, Look, Said};
-use crate::{EVENT_SAID, Frontier, kind, ore, stream};
+use crate::classic::components::Animal;
+use crate::classic::messages::{Form, Look, Said};
+use crate::classic::{EVENT_SAID, Frontier, kind, ore, stream};
 
 /// Kinds of items. They follow the ores.
 const BERRIES: u32 = 4;
@@ -107,8 +107,8 @@ mod tests {
     use marchland_region_core::Ground;
 
     use super::*;
-    use crate::REACH_M;
-    use crate::map::FrontierMap;
+    use crate::classic::REACH_M;
+    use crate::classic::map::FrontierMap;
 
     #[test]
     fn everything_stands_on_free_ground_and_nothing_is_in_reach_of_a_new_player() {
