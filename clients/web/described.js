@@ -9,6 +9,8 @@ import { inWords, inputsFor, layOut, requestFrom } from './text.js';
 
 const LABEL_LINES_MAX = 12;
 const LABEL_COLUMNS_MAX = 48;
+/** The routes of the built-in chat and its block lists. They are shown after the game's own. */
+const CHAT_PLUGIN_ROUTE = /^(chat|friends)\./;
 
 /** @param {string} name */
 function colourOf(name) {
@@ -36,8 +38,13 @@ export class DescribedGame extends AnyGame {
     this.client = client;
     const routes = schema.routes.map((route) => ({ ...route, inputs: inputsFor(schema, { named: route.request }) }));
     const texts = routes.filter(({ inputs }) => !this.speech && inputs.length === 1 && inputs[0].type === 'string');
-    this.chat = texts.find(({ name }) => /\b(chat|say)\b/.test(name)) ?? texts.find(({ notify }) => notify) ?? texts[0];
-    this.routes = routes.filter((route) => route !== this.chat);
+    this.pluginChat = routes.find(({ name, request }) => !this.speech && name === 'chat.say' && request === 'ChatSay');
+    this.chat = this.pluginChat
+      ?? texts.find(({ name }) => /\b(chat|say)\b/.test(name))
+      ?? texts.find(({ notify }) => notify)
+      ?? texts[0];
+    const isPlugins = (/** @type {RouteSchema} */ { name }) => Number(CHAT_PLUGIN_ROUTE.test(name));
+    this.routes = routes.filter((route) => route !== this.chat).sort((a, b) => isPlugins(a) - isPlugins(b));
     page.hud.routes(this.routes, (route, typed) => this.call(route, typed), () => [...client.entities.values()]);
     if (this.chat) page.hud.talking(this.chat.name, true);
     this.showOwn();
@@ -58,7 +65,7 @@ export class DescribedGame extends AnyGame {
     try {
       const reply = await this.client.call(route.name, requestFrom(this.schema, route.inputs, typed));
       const text = inWords(this.schema, { named: route.reply }, reply);
-      if (!route.notify) this.page.notice(text ? `${route.name}: ${text}` : route.name);
+      if (!route.notify && route !== this.pluginChat) this.page.notice(text ? `${route.name}: ${text}` : route.name);
     } catch (error) {
       const text = `${route.name}: ${/** @type {Error} */ (error).message}`;
       this.page.notice(text);
@@ -73,6 +80,11 @@ export class DescribedGame extends AnyGame {
   /** @param {GameEvent} event - one that the schema describes */
   describedEvent({ code, name, value }) {
     const type = String(this.schema.events.find((event) => event.code === code)?.type);
+    if (type === 'ChatLine' && this.pluginChat) {
+      const line = /** @type {{ name: string, text: string }} */ (value);
+      this.page.said(line.name, line.text);
+      return;
+    }
     const { kind, fields } = this.schema.types[type];
     const texts = kind === 'struct' && fields.every((field) => field.type === 'string') ? Object(value) : {};
     const [who, words, more] = Object.values(texts);
@@ -136,7 +148,8 @@ export class DescribedGame extends AnyGame {
 
   /** @param {string} text */
   say(text) {
-    if (this.chat) this.call(this.chat, [text]);
+    if (this.pluginChat) this.call(this.pluginChat, ['Local', '', text]);
+    else if (this.chat) this.call(this.chat, [text]);
     else super.say(text);
   }
 }

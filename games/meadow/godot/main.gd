@@ -24,9 +24,9 @@ var _has_token := false
 func _ready() -> void:
 	client.session_ended.connect(func(_code: int, reason: String) -> void: _say(reason))
 	game.purse_changed.connect(_on_purse_changed)
-	game.said.connect(_on_said)
+	game.chat_line.connect(_on_chat_line)
 	if await client.enter(_ask_for_token, player_name) == OK:
-		MeadowGame.chat_say(client, "Hello!")
+		MeadowGame.chat_say(client, MeadowGame.ChatChannel.LOCAL, "", "Hello!")
 	elif not _has_token:
 		_say("No world answers at %s. Start one: cargo run" % PAGES)
 
@@ -61,8 +61,8 @@ func _on_purse_changed(purse: MeadowGame.Purse) -> void:
 		_say("Gold: %d" % purse.gold)
 
 
-func _on_said(said: MeadowGame.Said) -> void:
-	_say("%s: %s" % [said.who, said.words])
+func _on_chat_line(line: MeadowGame.ChatLine) -> void:
+	_say("%s: %s" % [line.name, line.text])
 
 
 func _say(text: String) -> void:

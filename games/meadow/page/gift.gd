@@ -16,7 +16,8 @@ func _initialize() -> void:
 	var givers := MyGame.new(giver)
 	var takers := MyGame.new(taker)
 	var heard: Array[String] = []
-	takers.said.connect(func(said: MyGame.Said) -> void: heard.append(said.who + ": " + said.words))
+	var hear := func(line: MyGame.ChatLine) -> void: heard.append(line.name + ": " + line.text)
+	takers.chat_line.connect(hear)
 	var drawn := await MyGame.well_draw(giver)
 	_check(drawn.code == MarchlandCode.REFUSED, "there is no well at the spawn point")
 
@@ -41,7 +42,7 @@ func _initialize() -> void:
 	var given := await MyGame.purse_give(giver, drawn.gold)
 	_check(given.is_ok() and givers.own.purse.gold == 0, "the gift leaves: " + given.reason())
 	await _until("the gift arrives", func() -> bool: return takers.own.purse.gold == 1)
-	MyGame.chat_say(giver, "for you")
+	MyGame.chat_say(giver, MyGame.ChatChannel.LOCAL, "", "for you")
 	await _until("the taker hears the giver", func() -> bool: return "Gail: for you" in heard)
 	await _until("the scoreboard has the taker", _is_on_board.bind(giver, "Gus"))
 	giver.leave()

@@ -1,7 +1,7 @@
 // Two players of the finished tutorial game, through generated code only. One draws gold and gives it to the other.
 
 import { RefusedError, type Vec2 } from 'marchland';
-import { EntityKind, MyGame, type Said } from './mygame.ts';
+import { EntityKind, MyGame, type ChatLine } from './mygame.ts';
 
 /** Next to the spawn points. With `--grid 2x2`, a border runs between these two places. */
 const NORTH: Vec2 = { x: 29, y: 39.2 };
@@ -18,8 +18,8 @@ async function until(what: string, condition: () => unknown): Promise<void> {
 }
 
 const [giver, taker] = ['Tess', 'Tom'].map((name) => new MyGame({ url: 'http://127.0.0.1:7201', name }));
-const heard: Said[] = [];
-taker.onEvent('Said', (said) => heard.push(said));
+const heard: ChatLine[] = [];
+taker.onEvent('ChatLine', (line) => heard.push(line));
 await Promise.all([giver.enter(), taker.enter()]);
 const refusal = await giver.well.draw().catch((error) => error);
 check(refusal instanceof RefusedError && refusal.reason !== '', 'there is no well at the spawn point');
@@ -39,8 +39,8 @@ check(gold === 2 && giver.own.Purse?.gold === 2, 'the purse has the gold');
 check((await giver.walkTo({ ...NORTH, y: NORTH.y - 7 })) && (await giver.walkTo(NORTH)), 'the giver walks north');
 await giver.purse.give({ gold });
 await until('the gift arrives', () => taker.own.Purse?.gold === 2 && giver.own.Purse?.gold === 0);
-giver.chat.say({ words: 'for you' });
-await until('the taker hears the giver', () => heard.some(({ who, words }) => who === 'Tess' && words === 'for you'));
+await giver.chat.say({ channel: 'Local', to: '', text: 'for you' });
+await until('the taker hears the giver', () => heard.some(({ name, text }) => name === 'Tess' && text === 'for you'));
 const scores = () => [...giver.entities.values()].flatMap(({ components }) => components.Board?.richest ?? []);
 await until('the scoreboard has the taker', () => scores().some(({ name, gold }) => name === 'Tom' && gold === 2));
 giver.leave();

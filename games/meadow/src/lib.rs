@@ -2,12 +2,12 @@
 //!
 //! Three replicas run these rules and must agree exactly, so rules take time and randomness only from `Ctx`.
 
-pub mod chat;
 pub mod drill;
 pub mod purse;
 pub mod well;
 
 use marchland::prelude::*;
+use marchland::social::{Chat, friends};
 
 /// How far a character can reach, in metres.
 pub const REACH: f32 = 2.5;
@@ -15,7 +15,7 @@ pub const REACH: f32 = 2.5;
 /// The whole game. Each feature is a plugin.
 pub fn game(app: &mut App) {
     app.map(content!("content/map.tmx")).maps(content_folder!("content"));
-    app.plugin(chat::plugin);
+    app.plugin(friends).plugin(Chat::default());
     app.plugin(drill::plugin);
     app.plugin(purse::plugin);
     app.plugin(well::plugin);

@@ -1,7 +1,7 @@
 //! Tests of the rules. A `TestWorld` has the server's regions and borders, but no network, and its own clock.
 
 use marchland::prelude::*;
-use meadow::chat::{Said, Say};
+use marchland::social::chat::{ChatChannel, ChatLine, ChatSay};
 use meadow::game;
 use meadow::well::{self, Drawn, Well};
 
@@ -24,8 +24,9 @@ fn a_well_gives_gold_and_refills() {
 fn nearby_players_hear_each_other() {
     let mut world = TestWorld::new(game);
     let (ada, bob) = (world.join("Ada"), world.join("Bob"));
-    world.act(ada, "chat.say", Say { words: "Hello".into() }).unwrap();
-    assert_eq!(world.events::<Said>(bob)[0].words, "Hello");
+    let hello = ChatSay { channel: ChatChannel::Local, to: String::new(), text: "Hello".into() };
+    world.act(ada, "chat.say", hello).unwrap();
+    assert_eq!(world.events::<ChatLine>(bob)[0].text, "Hello");
 }
 
 /// This also fails if a rule panics, or gives different results on two replicas.

@@ -23,7 +23,7 @@ macro_rules! template {
 pub(super) const MEADOW: Template = template! {
     "meadow":
         "content/assets.csv" "content/map.tmx" "godot/project.godot" "godot/main.gd" "godot/meadow.gd"
-        "godot/main.tscn" "src/lib.rs" "src/purse.rs" "src/chat.rs" "src/drill.rs" "src/well.rs" "tests/rules.rs"
+        "godot/main.tscn" "src/lib.rs" "src/purse.rs" "src/drill.rs" "src/well.rs" "tests/rules.rs"
 };
 
 pub(super) const HILLS: Template = template! {
