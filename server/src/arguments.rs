@@ -29,7 +29,7 @@ fn try_parse<P: Parser>(arguments: Vec<OsString>, ignored: Ignored) -> Result<P,
     let hide = |all: clap::Command, (command, option): (&&str, &&str)| {
         all.mut_subcommand(command, |command| command.mut_arg(option, |option| option.hide(true)))
     };
-    let matches = ignored().fold(P::command(), hide).try_get_matches_from(arguments)?;
+    let matches = ignored().fold(crate::help::by_role(P::command()), hide).try_get_matches_from(arguments)?;
     for (command, option) in ignored() {
         if matches.subcommand_matches(command).is_some_and(|given| given.contains_id(option)) {
             eprintln!(

@@ -30,7 +30,7 @@ pub(super) struct OrderArgs {
     #[arg(long)]
     reason: Option<String>,
     /// Idempotency key. Repeating a command with the same key shows the original operation instead of starting another.
-    #[arg(long)]
+    #[arg(long = "once", alias = "key", value_name = "KEY")]
     key: Option<String>,
     /// Exit as soon as the request is recorded. The operation continues either way.
     #[arg(long)]

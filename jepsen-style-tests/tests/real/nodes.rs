@@ -27,7 +27,7 @@ pub async fn run(scene: &Scene, is_placed: bool) -> anyhow::Result<Outcome> {
 
     start_new(&desk, &mut cluster, 4).await?;
     desk.admin("node add 4").await?;
-    let drained = desk.admin("node drain 3 --key once").await?;
+    let drained = desk.admin("node drain 3 --once once").await?;
     ensure!(drained["note"] == "0 regions led, 0 players; safe to stop", "{drained}");
     ensure!(desk.admin("node drain 3 --key once").await? == drained, "the same order began another operation");
     // Only now does a placed world have every region on the new node.
