@@ -65,6 +65,19 @@ run_stage() {
   for lane in "${@:2}"; do cat "$logs/$lane.lane"; done
 }
 
+# Lists the tests that a step ignored and no step ran, and the lines in which scripts reported a skip.
+list_skipped() {
+  local name found=()
+  for name; do [ ! -e "$logs/$name" ] || found+=("$logs/$name"); done
+  printf '\n=== skipped\n'
+  awk '
+    tolower($0) ~ /^skipped[: ]/ { print }
+    /^test .* \.\.\. (ok|FAILED)/ { ran[$2] = 1 }
+    /^test .* \.\.\. ignored/ { ignored[$2] = $0; sub(/.* \.\.\. ignored,? ?/, "", ignored[$2]) }
+    END { for (test in ignored) if (!(test in ran)) print "test", test, ignored[test] }
+  ' "${found[@]}" </dev/null | sort -u
+}
+
 # main ARGUMENT...: runs the named steps, or all of STAGES. A failed step does not stop the others.
 main() {
   local names stage name
@@ -85,6 +98,7 @@ main() {
   # shellcheck disable=SC2086
   for stage in "${STAGES[@]}"; do run_stage $stage; done
 
+  list_skipped "${names[@]}"
   # Repeat the failures last, because some CI systems show only the end of a log.
   while read -r name; do
     printf '\n=== %s failed; to repeat it: %s %s\n' "$name" "$0" "$name"

@@ -1,7 +1,7 @@
 //! Power cuts of the real log and the real keyed store: an ext4 on a loop device is shut down without flushing its journal, the process is
 //! killed, the file system mounted again. Everything acknowledged before the cut is there.
 //!
-//! Needs root and loop devices, and is run when `MARCHLAND_ROOT_TESTS` is set; reported as skipped otherwise.
+//! Needs root and loop devices, so it is ignored by default.
 //! A program of its own, so that it can be run as root alone; and for the reason that `kill.rs` gives.
 
 mod worker;
@@ -93,28 +93,12 @@ impl Drop for Mounted {
     }
 }
 
-fn skip_reason() -> Option<&'static str> {
-    // SAFETY: has no preconditions.
-    let is_root = unsafe { libc::geteuid() } == 0;
-    if std::env::var_os("MARCHLAND_ROOT_TESTS").is_none() {
-        Some("MARCHLAND_ROOT_TESTS is not set")
-    } else if !is_root {
-        Some("needs root")
-    } else if !Path::new("/dev/loop-control").exists() {
-        Some("needs loop devices")
-    } else {
-        None
-    }
-}
-
 #[test]
+#[ignore = "needs root"]
 fn nothing_acknowledged_is_lost_by_a_power_cut() {
-    if let Some(reason) = skip_reason() {
-        // Past the test harness, which shows nothing of a test that passes.
-        let _ =
-            std::io::Write::write_all(&mut std::io::stderr(), format!("power cuts: skipped: {reason}\n").as_bytes());
-        return;
-    }
+    // SAFETY: has no preconditions.
+    assert_eq!(unsafe { libc::geteuid() }, 0, "this test needs root");
+    assert!(Path::new("/dev/loop-control").exists(), "this test needs loop devices");
     for engine in KeyedEngine::ALL {
         cut(engine);
     }

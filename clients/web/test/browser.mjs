@@ -1,5 +1,5 @@
-// A real browser for tests: needs playwright-core (`NODE_PATH` or `MARCHLAND_PLAYWRIGHT` may name its folder) and Chromium
-// (`MARCHLAND_CHROMIUM` may name it). Without them the test ends, and prints `skipped` and why.
+// A real browser for tests. It needs playwright-core (`NODE_PATH` or `MARCHLAND_PLAYWRIGHT` may name its folder) and
+// Chromium (`MARCHLAND_CHROMIUM` may name it). Without them the test fails, and prints what is missing.
 
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -9,9 +9,9 @@ import { join } from 'node:path';
  * @param {string} why
  * @returns {never}
  */
-function skip(why) {
-  console.log(`skipped: ${why}`);
-  process.exit(0);
+function missing(why) {
+  console.error(`cannot run this test: ${why}`);
+  process.exit(1);
 }
 
 function playwright() {
@@ -24,7 +24,7 @@ function playwright() {
       // The next one.
     }
   }
-  return skip('playwright-core is not installed');
+  return missing('playwright-core is not installed');
 }
 
 /** A browser without a window. */
@@ -32,6 +32,6 @@ export function launch() {
   const { chromium } = playwright();
   const known = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
   const executablePath = [process.env.MARCHLAND_CHROMIUM, ...known].find((path) => path && existsSync(path));
-  if (!executablePath) skip('Chromium is not installed');
+  if (!executablePath) missing('Chromium is not installed');
   return chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-gpu'] });
 }

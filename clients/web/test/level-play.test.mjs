@@ -2,12 +2,22 @@
 // and a browser. `MARCHLAND_PICTURES` names a folder for screenshots.
 
 import assert from 'node:assert/strict';
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { up } from '../../../admin-api/tests/outside/cluster.mjs';
 import { Client } from '../index.js';
 import { launch } from './browser.mjs';
+
+// The clients' clock stops while this process stalls. To them, the stall is then one of the network.
+const STEP_MAX_MS = 60;
+const realNow = performance.now.bind(performance);
+let realMs = realNow();
+let clientMs = realMs;
+performance.now = () => {
+  const before = realMs;
+  realMs = realNow();
+  return (clientMs += Math.min(realMs - before, STEP_MAX_MS));
+};
 
 const map = fileURLToPath(new URL('../../../maps/tests/levels/yard.level', import.meta.url));
 const browser = await launch();
@@ -29,9 +39,7 @@ try {
   await until(() => bo.entities.get(ada.id)?.position3d.y === 3);
   assert.deepEqual([ada.serverPosition3d.y, ada.statistics.corrections], [3, 0]);
 
-  // With a direction held, a jump is exact even if the server stalls. A stall of this process is a real correction.
-  const delayNs = monitorEventLoopDelay();
-  delayNs.enable();
+  // With a direction held, a jump is exact even if the server stalls.
   let landings = 0;
   ada.on('landed', () => landings++);
   ada.walk({ x: -0.02, y: 0.01 });
@@ -40,8 +48,8 @@ try {
   assert.equal(await ada.walkTo({ x: 2, y: -16 }), true);
   await until(() => JSON.stringify(ada.position3d) === JSON.stringify(ada.serverPosition3d));
   assert.equal(landings, 1);
-  if (delayNs.max < 100e6) assert.equal(ada.statistics.corrections, 0);
-  console.log(`ok: the package, with ${ada.statistics.corrections} corrections`);
+  assert.equal(ada.statistics.corrections, 0);
+  console.log('ok: the package');
 
   const page = await browser.newPage({ viewport: { width: 1100, height: 700 }, hasTouch: true });
   page.on('pageerror', (error) => problems.push(error.stack));

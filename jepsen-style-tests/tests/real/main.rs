@@ -1,7 +1,7 @@
 //! Runs the tests against real processes. Latency tests run one at a time; the others run [`AT_ONCE`] at a time.
 //!
 //! A test that the machine does not permit is reported as ignored, which libtest cannot do at run time. By default only
-//! the [`QUICK`] tests run. Pass `--include-ignored` for all, or a filter to choose:
+//! the tests of [`Tier::Quick`] run. Pass `--include-ignored` for all, or a filter to choose:
 //! `cargo test -p marchland-jepsen --test real -- kill`. `docs/testing.md` lists the environment variables.
 
 mod accounts;
@@ -71,6 +71,8 @@ use marchland_jepsen::run::Run;
 use scene::{Outcome, Scene};
 use tokio::time::Instant;
 
+use self::Tier::{Gate, Quick, Soak};
+
 /// What a test tolerates beside it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Beside {
@@ -82,7 +84,19 @@ enum Beside {
     Nobody,
 }
 
+/// The first command that runs a test. Each also runs those of the tiers above it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Tier {
+    /// `cargo test`: short, and without bounds on latency.
+    Quick,
+    /// `.ci/run`.
+    Gate,
+    /// `.ci/soak`.
+    Soak,
+}
+
 struct Test {
+    tier: Tier,
     name: &'static str,
     beside: Beside,
     run: fn(&Scene) -> scene::Running<'_>,
@@ -91,239 +105,285 @@ struct Test {
 /// Tests that run at a time, of those that tolerate it.
 const AT_ONCE: usize = 3;
 
-/// The tests of a plain `cargo test`: short, and without bounds on latency.
-const QUICK: [&str; 5] = ["kill_all", "stored", "stored_backup", "stored_grown_backup", "refusals"];
-
 impl Test {
     fn short_name(&self) -> &'static str {
         self.name.split(':').next().unwrap_or(self.name)
     }
 }
 
-const fn waiting(name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Test {
-    Test { name, beside: Beside::Anything, run }
+const fn waiting(tier: Tier, name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Test {
+    Test { tier, name, beside: Beside::Anything, run }
 }
 
-const fn shared(name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Test {
-    Test { name, beside: Beside::Others, run }
+const fn shared(tier: Tier, name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Test {
+    Test { tier, name, beside: Beside::Others, run }
 }
 
-const fn alone(name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Test {
-    Test { name, beside: Beside::Nobody, run }
+const fn alone(tier: Tier, name: &'static str, run: fn(&Scene) -> scene::Running<'_>) -> Test {
+    Test { tier, name, beside: Beside::Nobody, run }
 }
 
 /// Those that take minutes come first: the others are done beside them.
 const TESTS: &[Test] = &[
-    waiting("descriptors: who has no file descriptor left serves on, and needs no restart", |scene| {
+    waiting(Soak, "descriptors: who has no file descriptor left serves on, and needs no restart", |scene| {
         Box::pin(descriptors::run(scene))
     }),
-    shared("full_disk: what fills up refuses, hands over, and goes on when there is room", |scene| {
+    shared(Soak, "full_disk: what fills up refuses, hands over, and goes on when there is room", |scene| {
         Box::pin(full_disk::run(scene))
     }),
-    shared("rot: what rots while nobody reads it is found and repaired", |scene| Box::pin(rot::run(scene))),
-    shared("power_cut: nothing acknowledged is lost when every node loses power at once", |scene| {
+    shared(Soak, "rot: what rots while nobody reads it is found and repaired", |scene| Box::pin(rot::run(scene))),
+    shared(Soak, "power_cut: nothing acknowledged is lost when every node loses power at once", |scene| {
         Box::pin(power_cut::run(scene))
     }),
-    shared("refusals: bad starts are refused with a clear error", |scene| Box::pin(refusals::run(scene))),
-    shared("first_start: a node that waits for the others ends when it is told to", |scene| {
+    shared(Quick, "refusals: bad starts are refused with a clear error", |scene| Box::pin(refusals::run(scene))),
+    shared(Soak, "first_start: a node that waits for the others ends when it is told to", |scene| {
         Box::pin(first_start::run(scene))
     }),
-    shared("stored: a cluster that an earlier version left is opened whole", |scene| Box::pin(stored::run(scene))),
-    shared("kill_all: nothing acknowledged is lost when every node is killed at once", |scene| {
+    shared(Quick, "stored: a cluster that an earlier version left is opened whole", |scene| {
+        Box::pin(stored::run(scene))
+    }),
+    shared(Quick, "kill_all: nothing acknowledged is lost when every node is killed at once", |scene| {
         Box::pin(kill_all::run(scene))
     }),
-    alone("failover_kill: players go on within a second when the owner is killed", |scene| {
+    alone(Soak, "failover_kill: players go on within a second when the owner is killed", |scene| {
         Box::pin(failover::run(scene, Fate::Killed))
     }),
-    alone("failover_pause: players go on within a second when the owner stands still", |scene| {
+    alone(Soak, "failover_pause: players go on within a second when the owner stands still", |scene| {
         Box::pin(failover::run(scene, Fate::Stopped))
     }),
-    alone("failover_partition: players go on within a second when the owner is cut off", |scene| {
+    alone(Soak, "failover_partition: players go on within a second when the owner is cut off", |scene| {
         Box::pin(failover::run(scene, Fate::CutOff))
     }),
-    alone("failover_stop: a node that is asked to go hands over, and nobody waits", |scene| {
+    alone(Soak, "failover_stop: a node that is asked to go hands over, and nobody waits", |scene| {
         Box::pin(failover::run(scene, Fate::AskedToGo))
     }),
-    alone("failover_move: an operator moves a region, and nobody notices", |scene| {
+    alone(Soak, "failover_move: an operator moves a region, and nobody notices", |scene| {
         Box::pin(failover::run(scene, Fate::Moved))
     }),
-    alone("moving_borders: borders move, and nobody notices", |scene| Box::pin(moving_borders::run(scene))),
-    shared("operations: regions are split, merged and balanced, and outlive restarts", |scene| {
+    alone(Soak, "moving_borders: borders move, and nobody notices", |scene| Box::pin(moving_borders::run(scene))),
+    shared(Soak, "operations: regions are split, merged and balanced, and outlive restarts", |scene| {
         Box::pin(operations::run(scene))
     }),
-    shared("copies: copies of a world are refused and reported", |scene| Box::pin(copies::run(scene))),
-    shared("nodes: machines come, go and move, with players inside", |scene| Box::pin(nodes::run(scene, true))),
-    shared("nodes_unplaced: the same without placement", |scene| Box::pin(nodes::run(scene, false))),
-    shared("stored_backup: a backup that an earlier version wrote is restored", |scene| {
+    shared(Gate, "copies: copies of a world are refused and reported", |scene| Box::pin(copies::run(scene))),
+    shared(Soak, "nodes: machines come, go and move, with players inside", |scene| Box::pin(nodes::run(scene, true))),
+    shared(Soak, "nodes_unplaced: the same without placement", |scene| Box::pin(nodes::run(scene, false))),
+    shared(Quick, "stored_backup: a backup that an earlier version wrote is restored", |scene| {
         Box::pin(stored::backup(scene))
     }),
     // Five nodes of a development build need more than a core.
-    alone("stored_grown: a cluster of five nodes with operations, of an earlier version, is opened whole", |scene| {
-        Box::pin(stored::grown(scene))
-    }),
-    alone("stored_placed: a placed cluster of an earlier version is opened whole", |scene| {
+    alone(
+        Gate,
+        "stored_grown: a cluster of five nodes with operations, of an earlier version, is opened whole",
+        |scene| Box::pin(stored::grown(scene)),
+    ),
+    alone(Gate, "stored_placed: a placed cluster of an earlier version is opened whole", |scene| {
         Box::pin(stored::placed(scene))
     }),
-    shared("stored_reports: a stored world keeps its reports and names", |scene| Box::pin(stored::reports(scene))),
-    shared("stored_economy: a stored world keeps its goods and its ledger", |scene| Box::pin(stored::economy(scene))),
-    shared("stored_restored: a stored world keeps the ids of its era", |scene| Box::pin(stored::restored(scene))),
-    alone("stored_services: a stored world with services is opened whole", |scene| Box::pin(stored::services(scene))),
-    shared("stored_accounts: a stored world with accounts opens, and so does its backup", |scene| {
+    shared(Gate, "stored_reports: a stored world keeps its reports and names", |scene| {
+        Box::pin(stored::reports(scene))
+    }),
+    shared(Gate, "stored_economy: a stored world keeps its goods and its ledger", |scene| {
+        Box::pin(stored::economy(scene))
+    }),
+    shared(Gate, "stored_restored: a stored world keeps the ids of its era", |scene| Box::pin(stored::restored(scene))),
+    alone(Gate, "stored_services: a stored world with services is opened whole", |scene| {
+        Box::pin(stored::services(scene))
+    }),
+    shared(Gate, "stored_accounts: a stored world with accounts opens, and so does its backup", |scene| {
         Box::pin(stored::accounts(scene))
     }),
-    shared("stored_maintenance: a stored world in maintenance admits only its staff", |scene| {
+    shared(Gate, "stored_maintenance: a stored world in maintenance admits only its staff", |scene| {
         Box::pin(stored::maintenance(scene))
     }),
-    alone("stored_instances: a stored world with instances is opened whole", |scene| {
+    alone(Gate, "stored_instances: a stored world with instances is opened whole", |scene| {
         Box::pin(stored::instances(scene))
     }),
-    alone("instances: operators spawn instances, and a backup with players inside restores", |scene| {
+    alone(Gate, "instances: operators spawn instances, and a backup with players inside restores", |scene| {
         Box::pin(instances::run(scene))
     }),
-    shared("maps: a player stays in the inn through a kill, a sign-out and a restore", |scene| {
+    shared(Gate, "maps: a player stays in the inn through a kill, a sign-out and a restore", |scene| {
         Box::pin(maps::run(scene))
     }),
-    shared("level: a jump survives a kill, and a storey survives a restore", |scene| Box::pin(level::run(scene))),
-    shared("stored_maps: a stored world keeps its doors, and who is in the inn", |scene| Box::pin(stored::maps(scene))),
-    shared("stored_scheduled: a backup with deltas is restored", |scene| Box::pin(stored::scheduled(scene))),
-    alone("stored_converted: the cluster of five nodes is converted to three replicas, with players inside", |scene| {
-        Box::pin(stored::converted(scene))
+    shared(Gate, "level: a jump survives a kill, and a storey survives a restore", |scene| Box::pin(level::run(scene))),
+    shared(Gate, "stored_maps: a stored world keeps its doors, and who is in the inn", |scene| {
+        Box::pin(stored::maps(scene))
     }),
-    alone("placed_growth: three nodes become nine, one dies, and five remain", |scene| {
+    shared(Gate, "stored_scheduled: a backup with deltas is restored", |scene| Box::pin(stored::scheduled(scene))),
+    alone(
+        Soak,
+        "stored_converted: the cluster of five nodes is converted to three replicas, with players inside",
+        |scene| Box::pin(stored::converted(scene)),
+    ),
+    alone(Soak, "placed_growth: three nodes become nine, one dies, and five remain", |scene| {
         Box::pin(placement::grow_and_shrink(scene))
     }),
-    alone("placed_outage: one region stops alone, and the world is recovered and restored", |scene| {
+    alone(Gate, "placed_outage: one region stops alone, and the world is recovered and restored", |scene| {
         Box::pin(placement::outage(scene))
     }),
-    alone("placed_upgrade: a placed world gets other rules", |scene| Box::pin(placement::upgrade(scene))),
-    alone("placed_steps: a placed world is upgraded node by node", |scene| {
+    alone(Soak, "placed_upgrade: a placed world gets other rules", |scene| Box::pin(placement::upgrade(scene))),
+    alone(Soak, "placed_steps: a placed world is upgraded node by node", |scene| {
         Box::pin(placement::upgrade_in_steps(scene))
     }),
-    shared("stored_grown_backup: its backup is restored, and damaged copies of it are refused", |scene| {
+    shared(Quick, "stored_grown_backup: its backup is restored, and damaged copies of it are refused", |scene| {
         Box::pin(stored::grown_backup(scene))
     }),
-    shared("admin_calls: cuts, records, credentials and backups, through one endpoint", |scene| {
+    shared(Gate, "admin_calls: cuts, records, credentials and backups, through one endpoint", |scene| {
         Box::pin(admin_calls::run(scene))
     }),
-    shared("game_commands: a game's admin commands run once, by CLI and HTTP", |scene| {
+    shared(Gate, "game_commands: a game's admin commands run once, by CLI and HTTP", |scene| {
         Box::pin(game_commands::run(scene))
     }),
-    alone("services_kills: no call or whisper is lost, doubled or reordered while nodes are killed", |scene| {
+    alone(Gate, "services_kills: no call or whisper is lost, doubled or reordered while nodes are killed", |scene| {
         Box::pin(services::kills(scene))
     }),
-    alone("economy_kills: every asset balances while nodes are killed, and in a backup", |scene| {
+    alone(Gate, "economy_kills: every asset balances while nodes are killed, and in a backup", |scene| {
         Box::pin(economy::kills(scene))
     }),
-    alone("economy_machines: a staging copy, and all first machines replaced", |scene| {
+    alone(Soak, "economy_machines: a staging copy, and all first machines replaced", |scene| {
         Box::pin(economy::machines(scene))
     }),
-    shared("economy_ledger: grants around a restore, a ban and an erasure", |scene| Box::pin(economy::ledger(scene))),
-    alone("services_faults: handlers that hang or panic, a background task, and a restore", |scene| {
+    shared(Gate, "economy_ledger: grants around a restore, a ban and an erasure", |scene| {
+        Box::pin(economy::ledger(scene))
+    }),
+    alone(Gate, "services_faults: handlers that hang or panic, a background task, and a restore", |scene| {
         Box::pin(services::faults(scene))
     }),
-    alone("services_gained: a world of an earlier version gains services by an upgrade", |scene| {
+    alone(Gate, "services_gained: a world of an earlier version gains services by an upgrade", |scene| {
         Box::pin(services::gained(scene))
     }),
-    shared("player_restore: a game master helps one player from a backup", |scene| {
+    shared(Gate, "player_restore: a game master helps one player from a backup", |scene| {
         Box::pin(player_restore::run(scene))
     }),
-    shared("players: accounts, characters and game masters, up to a restored backup", |scene| {
+    shared(Gate, "players: accounts, characters and game masters, up to a restored backup", |scene| {
         Box::pin(players::run(scene))
     }),
-    shared("players_logins: repeated calls, guesses, and the sessions of revoked logins", |scene| {
+    shared(Gate, "players_logins: repeated calls, guesses, and the sessions of revoked logins", |scene| {
         Box::pin(players_logins::run(scene))
     }),
-    shared("players_erasure: an erased account leaves no name and no chat in any world's backup", |scene| {
+    shared(Gate, "players_erasure: an erased account leaves no name and no chat in any world's backup", |scene| {
         Box::pin(players_erasure::run(scene))
     }),
-    shared("players_outage: a world plays on while the account store is down", |scene| {
+    shared(Gate, "players_outage: a world plays on while the account store is down", |scene| {
         Box::pin(players::outage(scene))
     }),
-    shared("launcher: an update is all or nothing, and the game gets a ticket", |scene| Box::pin(launcher::run(scene))),
-    alone("website: grants apply once, and a webhook gets every event in order", |scene| Box::pin(website::run(scene))),
-    shared("backups: a world is restored, and recovered from its last node", |scene| Box::pin(backups::run(scene))),
-    shared("sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),
-    shared("health: a node that serves nobody says so, and why", |scene| Box::pin(health::run(scene))),
-    shared("lost_folder: a replica that lost its folder is replaced", |scene| Box::pin(lost_folder::run(scene))),
-    shared("lost_mounts: nobody founds a world anew whose disks are away", |scene| Box::pin(lost_mounts::run(scene))),
-    shared("lost_parts: a node that lost its store, its checkpoints or its log is rebuilt or rejoins", |scene| {
+    shared(Gate, "launcher: an update is all or nothing, and the game gets a ticket", |scene| {
+        Box::pin(launcher::run(scene))
+    }),
+    alone(Gate, "website: grants apply once, and a webhook gets every event in order", |scene| {
+        Box::pin(website::run(scene))
+    }),
+    shared(Gate, "backups: a world is restored, and recovered from its last node", |scene| {
+        Box::pin(backups::run(scene))
+    }),
+    shared(Soak, "sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),
+    shared(Soak, "health: a node that serves nobody says so, and why", |scene| Box::pin(health::run(scene))),
+    shared(Soak, "lost_folder: a replica that lost its folder is replaced", |scene| Box::pin(lost_folder::run(scene))),
+    shared(Soak, "lost_mounts: nobody founds a world anew whose disks are away", |scene| {
+        Box::pin(lost_mounts::run(scene))
+    }),
+    shared(Soak, "lost_parts: a node that lost its store, its checkpoints or its log is rebuilt or rejoins", |scene| {
         Box::pin(lost_parts::run(scene))
     }),
-    alone("patches: nothing acknowledged is undone by another executable, a clock or a HashMap", |scene| {
+    alone(Soak, "patches: nothing acknowledged is undone by another executable, a clock or a HashMap", |scene| {
         Box::pin(patches::run(scene))
     }),
     shared(
+        Soak,
         "odd_replica: a replica that restores another state than the majority is repaired, leader or not",
         |scene| Box::pin(odd_replica::run(scene)),
     ),
-    shared("planted_divergence: three different states become one", |scene| Box::pin(plants::divergence(scene))),
-    shared("planted_duplicate: verify finds an item that is there twice", |scene| Box::pin(plants::duplicate(scene))),
-    shared("planted_rollback: players find a world that went back", |scene| Box::pin(plants::rollback(scene))),
-    shared("rules_panic: a rule that panics costs a command, a message, or a halt", |scene| {
+    shared(Gate, "patches_after_crash: other rules are refused, and a finding outlasts its node", |scene| {
+        Box::pin(patches::after_a_crash(scene))
+    }),
+    shared(Soak, "planted_divergence: three different states become one", |scene| Box::pin(plants::divergence(scene))),
+    shared(Soak, "planted_duplicate: verify finds an item that is there twice", |scene| {
+        Box::pin(plants::duplicate(scene))
+    }),
+    shared(Soak, "planted_rollback: players find a world that went back", |scene| Box::pin(plants::rollback(scene))),
+    shared(Soak, "rules_panic: a rule that panics costs a command, a message, or a halt", |scene| {
         Box::pin(rules::panics(scene))
     }),
-    shared("rules_endless: a rule that does not return halts one region", |scene| Box::pin(rules::endless(scene))),
-    shared("rules_log: the rules' messages and panics are printed once", |scene| Box::pin(rules_log::once_each(scene))),
-    shared("rules_in_dev: `dev` reports rules that are not deterministic", |scene| Box::pin(rules_log::in_dev(scene))),
-    shared("kept_in_services: a failed message is retried after a fix", |scene| Box::pin(kept::run(scene, "gifts"))),
-    shared("kept_in_regions: the same in a game without services", |scene| {
+    shared(Soak, "rules_endless: a rule that does not return halts one region", |scene| {
+        Box::pin(rules::endless(scene))
+    }),
+    shared(Gate, "rules_log: the rules' messages and panics are printed once", |scene| {
+        Box::pin(rules_log::once_each(scene))
+    }),
+    shared(Gate, "rules_in_dev: `dev` reports rules that are not deterministic", |scene| {
+        Box::pin(rules_log::in_dev(scene))
+    }),
+    shared(Gate, "kept_in_services: a failed message is retried after a fix", |scene| {
+        Box::pin(kept::run(scene, "gifts"))
+    }),
+    shared(Soak, "kept_in_regions: the same in a game without services", |scene| {
         Box::pin(kept::run(scene, "gifts-without-services"))
     }),
-    shared("kept_in_drill: bots read replies, and invariants see services", |scene| Box::pin(kept::drilled(scene))),
-    shared("stored_kept: a stored world of behaviour 2 has its kept messages", |scene| Box::pin(kept::stored(scene))),
-    shared("stored_app: a released App's world replays, continues and is upgraded", |scene| {
+    shared(Soak, "kept_in_drill: bots read replies, and invariants see services", |scene| {
+        Box::pin(kept::drilled(scene))
+    }),
+    shared(Gate, "stored_kept: a stored world of behaviour 2 has its kept messages", |scene| {
+        Box::pin(kept::stored(scene))
+    }),
+    shared(Gate, "stored_app: a released App's world replays, continues and is upgraded", |scene| {
         Box::pin(behaviour::running(scene))
     }),
-    shared("stored_app_stopped: `up --upgrade` raises its behaviour", |scene| Box::pin(behaviour::stopped(scene))),
-    shared("other_build: a build with other rules touches nothing", |scene| Box::pin(other_build::run(scene))),
-    shared("upgrade: a world gets other rules while players are there", |scene| Box::pin(upgrade::run(scene))),
-    shared("upgrade_stopped: a world that was stopped gets other rules", |scene| Box::pin(upgrade::stopped(scene))),
-    shared("upgrade_slow_stop: `up` waits for a node that is slow to stop", |scene| {
+    shared(Soak, "stored_app_stopped: `up --upgrade` raises its behaviour", |scene| {
+        Box::pin(behaviour::stopped(scene))
+    }),
+    shared(Soak, "other_build: a build with other rules touches nothing", |scene| Box::pin(other_build::run(scene))),
+    shared(Gate, "upgrade: a world gets other rules while players are there", |scene| Box::pin(upgrade::run(scene))),
+    shared(Gate, "upgrade_stopped: a world that was stopped gets other rules", |scene| {
+        Box::pin(upgrade::stopped(scene))
+    }),
+    shared(Soak, "upgrade_slow_stop: `up` waits for a node that is slow to stop", |scene| {
         Box::pin(upgrade::slow_stop(scene))
     }),
-    shared("upgrade_killed: a world that was killed keeps its rules", |scene| Box::pin(upgrade::killed(scene))),
-    shared("upgrade_stored: a world of an earlier version gets other rules and another map", |scene| {
+    shared(Soak, "upgrade_killed: a world that was killed keeps its rules", |scene| Box::pin(upgrade::killed(scene))),
+    shared(Soak, "upgrade_stored: a world of an earlier version gets other rules and another map", |scene| {
         Box::pin(upgrade::stored(scene))
     }),
-    shared("upgrade_refused: rules that cannot take a world over change nothing", |scene| {
+    shared(Soak, "upgrade_refused: rules that cannot take a world over change nothing", |scene| {
         Box::pin(upgrade::refused(scene))
     }),
-    alone("dilation: time passes more slowly when replicas do not keep up", |scene| Box::pin(dilation::run(scene))),
-    alone("clocks: wrong clocks and a day without the world change nothing for players", |scene| {
+    alone(Soak, "dilation: time passes more slowly when replicas do not keep up", |scene| {
+        Box::pin(dilation::run(scene))
+    }),
+    alone(Soak, "clocks: wrong clocks and a day without the world change nothing for players", |scene| {
         Box::pin(clocks::run(scene))
     }),
-    alone("busy: beside other work time dilates, and nobody is replaced", |scene| Box::pin(busy::run(scene))),
-    shared("take_over: of several clients with one character one stays", |scene| Box::pin(take_over::run(scene))),
-    alone("stall: a reader that stalls for five seconds is up to date when it returns", |scene| {
+    alone(Soak, "busy: beside other work time dilates, and nobody is replaced", |scene| Box::pin(busy::run(scene))),
+    shared(Gate, "take_over: of several clients with one character one stays", |scene| Box::pin(take_over::run(scene))),
+    alone(Soak, "stall: a reader that stalls for five seconds is up to date when it returns", |scene| {
         Box::pin(stall::run(scene))
     }),
-    shared("certificates: wrong peers get nothing", |scene| Box::pin(certificates::run(scene))),
-    shared("accounts: a studio's own site comes to sign players in, and nobody notices", |scene| {
+    shared(Soak, "certificates: wrong peers get nothing", |scene| Box::pin(certificates::run(scene))),
+    shared(Soak, "accounts: a studio's own site comes to sign players in, and nobody notices", |scene| {
         Box::pin(accounts::run(scene))
     }),
-    shared("renewal: authority, certificates and operators are replaced, and nobody notices", |scene| {
+    shared(Soak, "renewal: authority, certificates and operators are replaced, and nobody notices", |scene| {
         Box::pin(renewal::run(scene))
     }),
-    alone("flood: an address that holds 2,000 silent connections keeps nobody else out", |scene| {
+    alone(Soak, "flood: an address that holds 2,000 silent connections keeps nobody else out", |scene| {
         Box::pin(flood::run(scene))
     }),
-    shared("rubbish: random bytes at every port crash nothing", |scene| Box::pin(rubbish::run(scene))),
+    shared(Soak, "rubbish: random bytes at every port crash nothing", |scene| Box::pin(rubbish::run(scene))),
 ];
 
 fn main() -> anyhow::Result<ExitCode> {
     let (mut arguments, filters) = arguments();
-    let kinds: &[Beside] = match std::env::var("MARCHLAND_REAL").as_deref() {
-        Err(VarError::NotPresent) => &[Beside::Anything, Beside::Others, Beside::Nobody],
-        Ok("waiting") => &[Beside::Anything],
-        Ok("shared") => &[Beside::Others],
-        Ok("alone") => &[Beside::Nobody],
-        Ok("none") => &[],
-        _ => anyhow::bail!("MARCHLAND_REAL is one of waiting, shared, alone and none"),
+    let is_in_group: fn(&Test) -> bool = match std::env::var("MARCHLAND_REAL").as_deref() {
+        Err(VarError::NotPresent) => |_| true,
+        Ok("gate") => |test| test.tier == Gate,
+        Ok("waiting") => |test| test.beside == Beside::Anything,
+        Ok("shared") => |test| test.beside == Beside::Others,
+        Ok("alone") => |test| test.beside == Beside::Nobody,
+        Ok("none") => |_| false,
+        _ => anyhow::bail!("MARCHLAND_REAL is one of gate, waiting, shared, alone and none"),
     };
     arguments.include_ignored |= !filters.is_empty() || std::env::var_os("MARCHLAND_REAL").is_some();
     arguments.test_threads.get_or_insert(AT_ONCE);
     let is_named = |test: &&Test| filters.is_empty() || filters.iter().any(|filter| test.name.contains(filter));
-    let mut tests = Vec::from_iter(TESTS.iter().filter(|test| kinds.contains(&test.beside)).filter(is_named));
+    let mut tests = Vec::from_iter(TESTS.iter().filter(|test| is_in_group(test)).filter(is_named));
     tests.sort_by_key(|test| test.beside == Beside::Nobody);
     let (run, machine) = (Arc::new(Run::begin()?), Arc::new(RwLock::new(())));
     let trial = |test: &'static Test| {
@@ -333,7 +393,7 @@ fn main() -> anyhow::Result<ExitCode> {
             let _shared = (test.beside != Beside::Nobody).then(|| machine.read());
             complete(test, &run)
         };
-        Trial::ignorable_test(test.name, runner).with_ignored_flag(!QUICK.contains(&test.short_name()))
+        Trial::ignorable_test(test.name, runner).with_ignored_flag(test.tier != Quick)
     };
     let conclusion = libtest_mimic::run(&arguments, tests.into_iter().map(trial).collect());
     let keep = conclusion.has_failed() || std::env::var_os("MARCHLAND_KEEP").is_some();

@@ -1,6 +1,5 @@
 //! Players do not reload their page when a server is replaced: the browser client of an earlier release plays on.
 
-use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -9,13 +8,9 @@ use crate::replay::Cluster;
 const CLIENT: &str = "clients/web/test/earlier.mjs";
 
 #[test]
-fn the_browser_client_of_an_earlier_release_plays() {
+#[ignore = "needs Node.js"]
+fn with_node_the_browser_client_of_an_earlier_release_plays() {
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    if Command::new("node").arg("--version").stdout(Stdio::null()).status().is_err() {
-        // Past the capture of the test harness, so that it is seen.
-        let _ = writeln!(std::io::stderr(), "skipped: node is not installed, the earlier browser client did not play");
-        return;
-    }
     let folder = tempfile::tempdir().expect("a folder");
     let mut cluster = Cluster::start(folder.path());
     let ready = cluster.ready().expect("ready");
@@ -23,7 +18,7 @@ fn the_browser_client_of_an_earlier_release_plays() {
     let mut client = Command::new("node");
     // Node 20 has sockets like a browser's only when it is asked for them.
     client.args(["--no-warnings", "--experimental-websocket", CLIENT, http]).current_dir(top).stdin(Stdio::null());
-    let played = client.output().expect("runs");
+    let played = client.output().expect("Node.js is installed");
     let said = String::from_utf8_lossy(&played.stdout);
     println!("{said}");
     assert!(played.status.success(), "{said}\n{}", String::from_utf8_lossy(&played.stderr));

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::Write as _;
 use std::path::Path;
 use std::process::Command;
 
@@ -57,13 +56,9 @@ fn compare(schema: &Schema, cases: &[Case], answers: &str) {
     }
 }
 
-/// The value of a variable that names a tool. A missing tool is reported past the test harness's capture.
-fn tool(variable: &str) -> Option<String> {
-    let tool = std::env::var(variable).ok();
-    if tool.is_none() {
-        let _ = writeln!(std::io::stderr(), "skipped: {variable} is not set, the generated code was not checked");
-    }
-    tool
+/// The value of a variable that names a tool.
+pub fn tool(variable: &str) -> String {
+    std::env::var(variable).unwrap_or_else(|_| panic!("{variable} must name the program that this test needs"))
 }
 
 fn run(folder: &Path, command: &mut Command) {
@@ -100,19 +95,19 @@ fn take_every_name(folder: &Path) -> String {
 }
 
 #[test]
-fn javascript_agrees_with_the_derived_codecs() {
+#[ignore = "needs Node.js"]
+fn with_node_javascript_agrees_with_the_derived_codecs() {
     let json = sample_game::schema();
     let schema: Schema = serde_json::from_str(&json).unwrap();
     let cases = cases(&schema);
     let input = format!("{}\n{}", serde_json::json!(schema), lines(&cases));
-    if let Some(answers) = node(&["../codegen/tests/derived.mjs"], &input) {
-        compare(&schema, &cases, &answers);
-    }
+    compare(&schema, &cases, &node(&["../codegen/tests/derived.mjs"], &input));
 }
 
 #[test]
-fn gdscript_agrees_with_the_derived_codecs_and_is_clean() {
-    let Some(godot) = tool("MARCHLAND_GODOT") else { return };
+#[ignore = "needs Godot"]
+fn with_godot_gdscript_agrees_with_the_derived_codecs_and_is_clean() {
+    let godot = tool("MARCHLAND_GODOT");
     let json = sample_game::schema();
     let schema: Schema = serde_json::from_str(&json).unwrap();
     let cases = cases(&schema);
@@ -136,11 +131,10 @@ fn gdscript_agrees_with_the_derived_codecs_and_is_clean() {
     }
     let autoloads = take_every_name(folder);
     fs::write(folder.join("project.godot"), format!("config_version=5\n{autoloads}{strict}")).unwrap();
-    if let Some(gdtoolkit) = tool("MARCHLAND_GDTOOLKIT") {
-        for check in [&["gdtoolkit.formatter", "--diff"][..], &["gdtoolkit.linter"]] {
-            let arguments = ["-m"].iter().chain(check).chain(&["demo/sample.gd"]);
-            run(folder, Command::new("python3").env("PYTHONPATH", &gdtoolkit).args(arguments));
-        }
+    let gdtoolkit = tool("MARCHLAND_GDTOOLKIT");
+    for check in [&["gdtoolkit.formatter", "--diff"][..], &["gdtoolkit.linter"]] {
+        let arguments = ["-m"].iter().chain(check).chain(&["demo/sample.gd"]);
+        run(folder, Command::new("python3").env("PYTHONPATH", &gdtoolkit).args(arguments));
     }
     // After a script error, Godot would run forever.
     let godot = |arguments: &[&str]| {
@@ -156,8 +150,9 @@ fn gdscript_agrees_with_the_derived_codecs_and_is_clean() {
 }
 
 #[test]
-fn typescript_compiles_and_runs_with_the_packed_client() {
-    let Some(tsc) = tool("MARCHLAND_TSC") else { return };
+#[ignore = "needs TypeScript"]
+fn with_tsc_typescript_compiles_and_runs_with_the_packed_client() {
+    let tsc = tool("MARCHLAND_TSC");
     let folder = folder_with(&["clients/codegen/tests/usage.ts"]);
     let folder = folder.path();
     let module = Bindings::parse(&sample_game::schema()).unwrap().typescript("SampleGame");

@@ -201,25 +201,22 @@ fn golden_vectors_are_what_prost_writes() {
     assert!(on_disk == content, "{VECTORS} is out of date: MARCHLAND_WRITE_VECTORS=1 cargo test -p marchland-codegen");
 }
 
-/// Runs node in `clients/web`, or says that it is not there: a missing tool is reported, never counted as passed in silence.
-pub fn node(arguments: &[&str], input: &str) -> Option<String> {
+/// Runs Node.js in `clients/web`, and returns its output.
+pub fn node(arguments: &[&str], input: &str) -> String {
     let mut command = Command::new("node");
     command.args(arguments).current_dir(workspace_root().join("clients/web"));
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let Ok(mut child) = command.spawn() else {
-        // Past the capture of the test harness, so that it is seen.
-        let _ = writeln!(std::io::stderr(), "skipped: node is not installed, the JavaScript codec was not run");
-        return None;
-    };
+    let mut child = command.spawn().expect("Node.js is installed");
     child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
     let output = child.wait_with_output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "node {arguments:?} failed:\n{text}\n{}", String::from_utf8_lossy(&output.stderr));
-    Some(text)
+    text
 }
 
 #[test]
-fn the_tests_of_the_page_pass() {
+#[ignore = "needs Node.js"]
+fn with_node_the_tests_of_the_page_pass() {
     node(
         &[
             "--experimental-websocket",
@@ -311,19 +308,16 @@ fn compare(language: &str, cases: &[Case], answers: &str) {
 }
 
 #[test]
-fn javascript_reads_and_writes_like_prost() {
+#[ignore = "needs Node.js"]
+fn with_node_javascript_reads_and_writes_like_prost() {
     let cases = cases();
-    if let Some(answers) = node(&["test/echo.mjs"], &lines(&cases)) {
-        compare("JavaScript", &cases, &answers);
-    }
+    compare("JavaScript", &cases, &node(&["test/echo.mjs"], &lines(&cases)));
 }
 
 #[test]
-fn gdscript_reads_and_writes_like_prost() {
-    let Some(godot) = std::env::var_os("MARCHLAND_GODOT") else {
-        let _ = writeln!(std::io::stderr(), "skipped: MARCHLAND_GODOT is not set, the GDScript codec was not run");
-        return;
-    };
+#[ignore = "needs Godot"]
+fn with_godot_gdscript_reads_and_writes_like_prost() {
+    let godot = crate::bindings::tool("MARCHLAND_GODOT");
     let project = workspace_root().join("clients/godot");
     let run = |arguments: &[&std::ffi::OsStr]| {
         let output =
