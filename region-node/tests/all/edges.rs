@@ -48,6 +48,8 @@ async fn an_edge_that_has_not_the_secret_neither_plays_nor_ends_a_session() {
     replica.role(Role::Leader(Term(1)));
     replica.apply(log.entries(1, log.last())).await.unwrap();
     replica.release(replica.agreement().duty());
+    // The release tells connected edges to start over, so it must have run before they connect.
+    replica.clone().census().await;
     let (own, stranger) = (EdgeId(1), EdgeId(2));
     let streams = [own, stranger].map(|edge| {
         let (out, batches) = mpsc::channel(8);
