@@ -200,7 +200,7 @@ const steps = {
   async 'a dry run refuses a drain, and the balancer is configured'() {
     await open('nodes');
     await press('Drain node 3');
-    await shows('dialog', 'add a fourth');
+    await shows('dialog', 'add another one');
     await press('Close', 'dialog');
     await press('Configure');
     await fill('Players in a region', '300');

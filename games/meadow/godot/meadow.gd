@@ -9,7 +9,12 @@ extends RefCounted
 ##
 ## Routes are static functions. For the signals and [member own], create an instance and keep it.
 
-signal said(event: _Said)
+## The event for a line. Its speaker gets it too, unless it is a whisper.
+signal chat_line(event: _ChatLine)
+## An entry of a character's list. It is also the event that is pushed when the entry changes.
+signal contact(event: _Contact)
+## The event for a line that a game master has removed. Its fields are those of the [`ChatLine`].
+signal social_line_removed(event: _SocialLineRemoved)
 ## The player's component was added or changed. [code]null[/code] if it was removed.
 signal purse_changed(component: _Purse)
 ## The player's component was added or changed. [code]null[/code] if it was removed.
@@ -22,20 +27,60 @@ enum EntityKind {
 	CHARACTER = 1,
 	PURSE = 160537952,
 	RATE_LIMITS = 71986211,
+	SOCIAL_MUTED = 47958949,
 	WALLET = 26364108,
 	WELL = 90294825,
 }
 
+## Where a line is said.
+enum ChatChannel {
+	## To the characters nearby. It has no history.
+	LOCAL = 0,
+	## To every player.
+	WORLD = 1,
+	## To those who have joined the channel of this name.
+	NAMED = 2,
+	## To the speaker's party.
+	PARTY = 3,
+	## To the speaker's guild.
+	GUILD = 4,
+	## To the character of this name. It waits while that character is offline.
+	WHISPER = 5,
+}
+
+## What another character is to this one.
+enum Relation {
+	## Nothing. It appears only in an event, when a contact is removed.
+	NONE = 0,
+	## Both have agreed.
+	FRIEND = 1,
+	## It has asked this character.
+	INCOMING = 2,
+	## This character has asked it.
+	OUTGOING = 3,
+	## Its chat, requests and invitations do not reach this character.
+	BLOCKED = 4,
+}
+
 # Unlike an inner class, a constant may have the name of one of the project's classes.
+const ByName := _ByName
+const ChatHistory := _ChatHistory
+const ChatLine := _ChatLine
+const ChatRecall := _ChatRecall
+const ChatSay := _ChatSay
+const Contact := _Contact
+const ContactList := _ContactList
 const Drawn := _Drawn
 const Empty := _Empty
 const Lot := _Lot
 const Purse := _Purse
-const Said := _Said
-const Say := _Say
+const SocialLineRemoved := _SocialLineRemoved
+const SocialReportRequest := _SocialReportRequest
 const Wallet := _Wallet
 const Well := _Well
 const Components := _Components
+const ChatHistoryReply := _ChatHistoryReply
+const ContactListReply := _ContactListReply
 const DrawnReply := _DrawnReply
 
 ## The player's components. They arrive just after [method MarchlandClient.enter] returns.
@@ -57,10 +102,18 @@ func _on_area_event(code: int, _where: Vector2, body: PackedByteArray) -> void:
 
 
 func _on_event(code: int, body: PackedByteArray) -> void:
-	if code == 208634172:
-		var event := _Said.decode(body)
+	if code == 258165729:
+		var event := _ChatLine.decode(body)
 		if event != null:
-			said.emit(event)
+			chat_line.emit(event)
+	if code == 70030531:
+		var event := _Contact.decode(body)
+		if event != null:
+			contact.emit(event)
+	if code == 33902820:
+		var event := _SocialLineRemoved.decode(body)
+		if event != null:
+			social_line_removed.emit(event)
 
 
 func _on_own_changed(codes: Array[int]) -> void:
@@ -85,11 +138,91 @@ static func components_of(entity: MarchlandEntity) -> _Components:
 	return entity.decoded_look as _Components
 
 
-## Calls [code]chat.say[/code]. There is no need to await it.
-static func chat_say(client: MarchlandClient, words: String) -> MarchlandReply:
-	var message := _Say.new()
-	message.words = words
+## Calls [code]chat.history[/code]. The request of `chat.history`.
+static func chat_history(
+	client: MarchlandClient, channel: MeadowGame.ChatChannel, to: String, before: int
+) -> _ChatHistoryReply:
+	var message := _ChatRecall.new()
+	message.channel = channel
+	message.to = to
+	message.before = before
+	var reply := _ChatHistoryReply.new()
+	await client.act(117201153, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]chat.join[/code]. The request of a route that takes only a name.
+static func chat_join(client: MarchlandClient, name: String) -> MarchlandReply:
+	var message := _ByName.new()
+	message.name = name
+	return await client.act(175101503, message.encode())
+
+
+## Calls [code]chat.leave[/code]. The request of a route that takes only a name.
+static func chat_leave(client: MarchlandClient, name: String) -> MarchlandReply:
+	var message := _ByName.new()
+	message.name = name
+	return await client.act(108202634, message.encode())
+
+
+## Calls [code]chat.report[/code]. The request of `chat.report`.
+static func chat_report(
+	client: MarchlandClient, name: String, reason: String, line: _ChatLine
+) -> MarchlandReply:
+	var message := _SocialReportRequest.new()
+	message.name = name
+	message.reason = reason
+	message.line = line
+	return await client.act(263464609, message.encode())
+
+
+## Calls [code]chat.say[/code]. The request of `chat.say`.
+static func chat_say(
+	client: MarchlandClient, channel: MeadowGame.ChatChannel, to: String, text: String
+) -> MarchlandReply:
+	var message := _ChatSay.new()
+	message.channel = channel
+	message.to = to
+	message.text = text
 	return await client.act(32296242, message.encode())
+
+
+## Calls [code]friends.add[/code]. The request of a route that takes only a name.
+static func friends_add(client: MarchlandClient, name: String) -> MarchlandReply:
+	var message := _ByName.new()
+	message.name = name
+	return await client.act(9113159, message.encode())
+
+
+## Calls [code]friends.block[/code]. The request of a route that takes only a name.
+static func friends_block(client: MarchlandClient, name: String) -> MarchlandReply:
+	var message := _ByName.new()
+	message.name = name
+	return await client.act(53602133, message.encode())
+
+
+## Calls [code]friends.list[/code].
+static func friends_list(client: MarchlandClient) -> _ContactListReply:
+	var message := _Empty.new()
+	var reply := _ContactListReply.new()
+	await client.act(145195460, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]friends.remove[/code]. The request of a route that takes only a name.
+static func friends_remove(client: MarchlandClient, name: String) -> MarchlandReply:
+	var message := _ByName.new()
+	message.name = name
+	return await client.act(262811116, message.encode())
+
+
+## Calls [code]friends.unblock[/code]. The request of a route that takes only a name.
+static func friends_unblock(client: MarchlandClient, name: String) -> MarchlandReply:
+	var message := _ByName.new()
+	message.name = name
+	return await client.act(16999600, message.encode())
 
 
 ## Calls [code]well.draw[/code].
@@ -102,12 +235,269 @@ static func well_draw(client: MarchlandClient) -> _DrawnReply:
 
 
 ## A reply. Its fields are zero unless [method is_ok] is true.
+class _ChatHistoryReply:
+	extends MarchlandReply
+	var message := _ChatHistory.new()
+	var lines: Array[_ChatLine]:
+		get:
+			return message.lines
+	var before: int:
+		get:
+			return message.before
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _ContactListReply:
+	extends MarchlandReply
+	var message := _ContactList.new()
+	var contacts: Array[_Contact]:
+		get:
+			return message.contacts
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
 class _DrawnReply:
 	extends MarchlandReply
 	var message := _Drawn.new()
 	var gold: int:
 		get:
 			return message.gold
+
+
+## The request of a route that takes only a name.
+class _ByName:
+	extends RefCounted
+	## Of a character, a guild or a channel.
+	var name := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _ByName:
+		var reader := MarchlandReader.new(bytes)
+		var read := _ByName.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not name.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(name)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				name = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The reply of `chat.history`.
+class _ChatHistory:
+	extends RefCounted
+	## Oldest first, without those of blocked characters.
+	var lines: Array[_ChatLine] = []
+	## The `before` of the previous page, or 0 if there is none.
+	var before := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _ChatHistory:
+		var reader := MarchlandReader.new(bytes)
+		var read := _ChatHistory.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in lines:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		if before != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(before)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _ChatLine.new()
+				element.merge_from(reader)
+				lines.append(element)
+				reader.leave(outer)
+			elif key == 16:
+				before = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The event for a line. Its speaker gets it too, unless it is a whisper.
+class _ChatLine:
+	extends RefCounted
+	## Where it was said.
+	var channel := MeadowGame.ChatChannel.LOCAL
+	## The name of the channel, in lower case, or of a whisper's receiver.
+	var to := ""
+	## The speaker.
+	var from := 0
+	## The speaker's name.
+	var name := ""
+	## Plain text. A client must not interpret it as markup.
+	var text := ""
+	## When it was said.
+	var time := 0
+	## Counts the lines of a channel with a history, from 1. Otherwise 0.
+	var number := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _ChatLine:
+		var reader := MarchlandReader.new(bytes)
+		var read := _ChatLine.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if channel != 0:
+			writer.write_uint64(8)
+			writer.write_int32(channel)
+		if not to.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(to)
+		if from != 0:
+			writer.write_uint64(24)
+			writer.write_uint64(from)
+		if not name.is_empty():
+			writer.write_uint64(34)
+			writer.write_string(name)
+		if not text.is_empty():
+			writer.write_uint64(42)
+			writer.write_string(text)
+		if time != 0:
+			writer.write_uint64(48)
+			writer.write_uint64(time)
+		if number != 0:
+			writer.write_uint64(56)
+			writer.write_uint64(number)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				channel = reader.read_int32() as MeadowGame.ChatChannel
+			elif key == 18:
+				to = reader.read_string()
+			elif key == 24:
+				from = reader.read_uint64()
+			elif key == 34:
+				name = reader.read_string()
+			elif key == 42:
+				text = reader.read_string()
+			elif key == 48:
+				time = reader.read_uint64()
+			elif key == 56:
+				number = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 7)
+
+
+## The request of `chat.history`.
+class _ChatRecall:
+	extends RefCounted
+	## Which channel.
+	var channel := MeadowGame.ChatChannel.LOCAL
+	## Its name, if it is a named one.
+	var to := ""
+	## Only lines with lower numbers. 0 stands for the newest.
+	var before := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _ChatRecall:
+		var reader := MarchlandReader.new(bytes)
+		var read := _ChatRecall.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if channel != 0:
+			writer.write_uint64(8)
+			writer.write_int32(channel)
+		if not to.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(to)
+		if before != 0:
+			writer.write_uint64(24)
+			writer.write_uint64(before)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				channel = reader.read_int32() as MeadowGame.ChatChannel
+			elif key == 18:
+				to = reader.read_string()
+			elif key == 24:
+				before = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 3)
+
+
+## The request of `chat.say`.
+class _ChatSay:
+	extends RefCounted
+	## Where.
+	var channel := MeadowGame.ChatChannel.LOCAL
+	## The name of the channel or the character, if `channel` needs one.
+	var to := ""
+	## One line of plain text.
+	var text := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _ChatSay:
+		var reader := MarchlandReader.new(bytes)
+		var read := _ChatSay.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if channel != 0:
+			writer.write_uint64(8)
+			writer.write_int32(channel)
+		if not to.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(to)
+		if not text.is_empty():
+			writer.write_uint64(26)
+			writer.write_string(text)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				channel = reader.read_int32() as MeadowGame.ChatChannel
+			elif key == 18:
+				to = reader.read_string()
+			elif key == 26:
+				text = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 3)
 
 
 ## The components of an entity. Those that it lacks or hides are [code]null[/code].
@@ -164,6 +554,93 @@ class _Components:
 				reader.leave(outer)
 			else:
 				reader.skip(key, key >> 3 in [160537952, 26364108, 90294825])
+
+
+## An entry of a character's list. It is also the event that is pushed when the entry changes.
+class _Contact:
+	extends RefCounted
+	## The other character.
+	var id := 0
+	## Its name.
+	var name := ""
+	## What it is to this character.
+	var relation := MeadowGame.Relation.NONE
+	## The region of a friend who is online, or else 0.
+	var region := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _Contact:
+		var reader := MarchlandReader.new(bytes)
+		var read := _Contact.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if id != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(id)
+		if not name.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(name)
+		if relation != 0:
+			writer.write_uint64(24)
+			writer.write_int32(relation)
+		if region != 0:
+			writer.write_uint64(32)
+			writer.write_uint32(region)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				id = reader.read_uint64()
+			elif key == 18:
+				name = reader.read_string()
+			elif key == 24:
+				relation = reader.read_int32() as MeadowGame.Relation
+			elif key == 32:
+				region = reader.read_uint32()
+			else:
+				reader.skip(key, key >> 3 <= 4)
+
+
+## The reply of `friends.list`.
+class _ContactList:
+	extends RefCounted
+	## By id.
+	var contacts: Array[_Contact] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _ContactList:
+		var reader := MarchlandReader.new(bytes)
+		var read := _ContactList.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in contacts:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _Contact.new()
+				element.merge_from(reader)
+				contacts.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
 
 
 ## The gold that the caller now has.
@@ -310,58 +787,80 @@ class _Purse:
 				reader.skip(key, key >> 3 == 1)
 
 
-class _Said:
+## The event for a line that a game master has removed. Its fields are those of the [`ChatLine`].
+class _SocialLineRemoved:
 	extends RefCounted
-	var who := ""
-	var words := ""
+	## Where it was said.
+	var channel := MeadowGame.ChatChannel.LOCAL
+	## The name of a named channel.
+	var to := ""
+	## Its number in that channel.
+	var number := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> _Said:
+	static func decode(bytes: PackedByteArray) -> _SocialLineRemoved:
 		var reader := MarchlandReader.new(bytes)
-		var read := _Said.new()
+		var read := _SocialLineRemoved.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
 	## The message as bytes.
 	func encode() -> PackedByteArray:
 		var writer := MarchlandWriter.new()
-		if not who.is_empty():
-			writer.write_uint64(10)
-			writer.write_string(who)
-		if not words.is_empty():
+		if channel != 0:
+			writer.write_uint64(8)
+			writer.write_int32(channel)
+		if not to.is_empty():
 			writer.write_uint64(18)
-			writer.write_string(words)
+			writer.write_string(to)
+		if number != 0:
+			writer.write_uint64(24)
+			writer.write_uint64(number)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
 	func merge_from(reader: MarchlandReader) -> void:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
-			if key == 10:
-				who = reader.read_string()
+			if key == 8:
+				channel = reader.read_int32() as MeadowGame.ChatChannel
 			elif key == 18:
-				words = reader.read_string()
+				to = reader.read_string()
+			elif key == 24:
+				number = reader.read_uint64()
 			else:
-				reader.skip(key, key >> 3 <= 2)
+				reader.skip(key, key >> 3 <= 3)
 
 
-class _Say:
+## The request of `chat.report`.
+class _SocialReportRequest:
 	extends RefCounted
-	var words := ""
+	## The accused character. It is ignored if there is a `line`.
+	var name := ""
+	## One line of plain text.
+	var reason := ""
+	## A line as it was received. Its text and name are ignored.
+	var line: _ChatLine
 
 	## Reads a message; [code]null[/code] if the bytes are none.
-	static func decode(bytes: PackedByteArray) -> _Say:
+	static func decode(bytes: PackedByteArray) -> _SocialReportRequest:
 		var reader := MarchlandReader.new(bytes)
-		var read := _Say.new()
+		var read := _SocialReportRequest.new()
 		read.merge_from(reader)
 		return null if reader.failed else read
 
 	## The message as bytes.
 	func encode() -> PackedByteArray:
 		var writer := MarchlandWriter.new()
-		if not words.is_empty():
+		if not name.is_empty():
 			writer.write_uint64(10)
-			writer.write_string(words)
+			writer.write_string(name)
+		if not reason.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(reason)
+		if line != null:
+			writer.write_uint64(26)
+			writer.write_bytes(line.encode())
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -369,9 +868,17 @@ class _Say:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 10:
-				words = reader.read_string()
+				name = reader.read_string()
+			elif key == 18:
+				reason = reader.read_string()
+			elif key == 26:
+				var outer := reader.enter()
+				if line == null:
+					line = _ChatLine.new()
+				line.merge_from(reader)
+				reader.leave(outer)
 			else:
-				reader.skip(key, key >> 3 == 1)
+				reader.skip(key, key >> 3 <= 3)
 
 
 class _StringToU64:

@@ -32,7 +32,7 @@ pub async fn running(scene: &Scene) -> anyhow::Result<Outcome> {
 
     let upgraded = desk.admin("world upgrade").await?;
     ensure!(upgraded["changed"] == 2 && upgraded["raised_behaviour"] == BEHAVIOUR, "{upgraded}");
-    has_behaviour(&cluster, BEHAVIOUR.into()).await?;
+    has_behaviour(&cluster, BEHAVIOUR).await?;
     let notices = desk.admin("health").await?["notices"].take();
     ensure!(notices == json!([]), "{notices}");
     desk.refuses("world upgrade", "no reachable node has newer rules").await?;
@@ -46,7 +46,7 @@ pub async fn stopped(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&["--upgrade"])?;
     APP.unpack(&scene.binary, &cluster.data()).await?;
     cluster.start().await?;
-    has_behaviour(&cluster, BEHAVIOUR.into()).await?;
+    has_behaviour(&cluster, BEHAVIOUR).await?;
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("behaviour {BEHAVIOUR}, with the same rules")))
 }

@@ -208,6 +208,7 @@ const TESTS: &[Test] = &[
     shared(Gate, "stored_maps: a stored world keeps its doors, and who is in the inn", |scene| {
         Box::pin(stored::maps(scene))
     }),
+    shared(Gate, "stored_mutes: a stored world of behaviour 6 lists its mutes", |scene| Box::pin(stored::mutes(scene))),
     shared(Gate, "stored_scheduled: a backup with deltas is restored", |scene| Box::pin(stored::scheduled(scene))),
     alone(
         Soak,

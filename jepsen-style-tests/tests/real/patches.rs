@@ -172,7 +172,7 @@ impl Operator<'_> {
         for node in [1, 2] {
             self.cluster.launch_as(node, patched.clone())?;
         }
-        let has_refused = |node| anyhow::Ok(self.cluster.said(node)?.contains("marchland: this build's rules would"));
+        let has_refused = |node| anyhow::Ok(self.cluster.said(node)?.contains("cannot continue: this build's rules"));
         self.cluster.until("a node refuses the log", async || Ok(has_refused(1)? || has_refused(2)?)).await?;
         for node in [1, 2] {
             self.cluster.kill_node(node).await?;

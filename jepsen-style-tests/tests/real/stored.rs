@@ -188,6 +188,19 @@ pub async fn maps(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("a character in the inn, and a closed door".into()))
 }
 
+pub async fn mutes(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    MUTES.unpack(&scene.binary, &cluster.data()).await?;
+    let desk = Desk::of(scene, &cluster);
+    desk.run("replay --data ~/cluster/node-1 --region 1 --summary").await?;
+    cluster.start().await?;
+    MUTES.is_in(scene, &cluster).await?;
+    let muted = desk.admin("player list muted").await?;
+    ensure!(muted["players"][0]["name"] == "Ada" && muted["players"][0]["mute"]["reason"] == "chat.mute", "{muted}");
+    cluster.stop().await?;
+    Ok(Outcome::Shown("a character with a mute from chat.mute".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
@@ -456,6 +469,16 @@ const ECONOMY: Stored = Stored {
 };
 
 /// The demo with its door and inn, at behaviour 4.
+const MUTES: Stored = Stored {
+    file: "cluster-mutes.tar.zst",
+    cluster: "dev-129fa2ef",
+    nodes: 1,
+    regions: 1,
+    characters: 1,
+    items: 3,
+    operations: 2,
+};
+
 const MAPS: Stored = Stored {
     file: "cluster-maps.tar.zst",
     cluster: "dev-81c3c5ef",

@@ -65,7 +65,9 @@ fn check_help(command: &[&str]) -> usize {
         let is_continued = pair[0].ends_with('\\');
         assert!(is_continued || pair[1].contains("marchland "), "{command:?}: {pair:?}");
     }
-    let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+    // The top level lists its commands under several headings.
+    let after_usage = help.lines().skip_while(|line| !line.starts_with("Usage:")).skip_while(|line| !line.is_empty());
+    let listed = after_usage.take_while(|line| !["Arguments:", "Options:"].contains(line));
     let names = listed.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let subcommands = names.filter(|name| !["", "help"].contains(name));
     1 + subcommands.map(|name| check_help(&[command, &[name]].concat())).sum::<usize>()
