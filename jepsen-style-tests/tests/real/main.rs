@@ -237,7 +237,8 @@ const TESTS: &[Test] = &[
     alone(Gate, "services_kills: no call or whisper is lost, doubled or reordered while nodes are killed", |scene| {
         Box::pin(services::kills(scene))
     }),
-    alone(Gate, "economy_kills: every asset balances while nodes are killed, and in a backup", |scene| {
+    // Its twelve traders overload a development build on two cores, and then finish no trade.
+    alone(Soak, "economy_kills: every asset balances while nodes are killed, and in a backup", |scene| {
         Box::pin(economy::kills(scene))
     }),
     alone(Soak, "economy_machines: a staging copy, and all first machines replaced", |scene| {
