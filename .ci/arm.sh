@@ -1,7 +1,8 @@
 # Builds for 64-bit ARM on Debian, without rustup, and replays the stored logs under qemu-user.
 # shellcheck shell=bash
 
-ARM=aarch64-unknown-linux-gnu
+# Exported, because each step runs in a new shell.
+export ARM=aarch64-unknown-linux-gnu
 
 # arm_cargo COMMAND ARGUMENT...: runs cargo for ARM. Everything is kept in target/arm.
 arm_cargo() {
