@@ -18,9 +18,9 @@ pub use read_only::{ReadOnlyDisk, ReadOnlyFile};
 pub use real::{LOCK_FILE, RealDisk, RealFile};
 pub use sim::{Refusal, SimCounters, SimDisk, SimFile};
 
-/// Whether an error is a refusal that passes: no room, no quota left, no descriptor free, or a file that another
-/// process holds open on Windows. Nothing is broken, and the same will be taken later, written anew: what a refused
-/// sync should have written may be gone, though it can still be read. Every other error is a fault.
+/// Whether an error is temporary: the disk or the quota is full, no descriptor is free, or another process holds the
+/// file open on Windows. The caller must write the data again later, because a failed sync may have lost it even if it
+/// can still be read. Every other error is a fault.
 #[must_use]
 pub fn is_refusal(error: &io::Error) -> bool {
     // Planted: whatever the system does not do is a fault, and ends a group or the node.

@@ -148,7 +148,7 @@ const TESTS: &[Test] = &[
     alone(Soak, "failover_kill: players go on within a second when the owner is killed", |scene| {
         Box::pin(failover::run(scene, Fate::Killed))
     }),
-    alone(Soak, "failover_pause: players go on within a second when the owner stands still", |scene| {
+    alone(Soak, "failover_pause: play resumes within a second when the owner is paused", |scene| {
         Box::pin(failover::run(scene, Fate::Stopped))
     }),
     alone(Soak, "failover_partition: players go on within a second when the owner is cut off", |scene| {
@@ -280,7 +280,7 @@ const TESTS: &[Test] = &[
     shared(Soak, "sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),
     shared(Soak, "health: a node that serves nobody says so, and why", |scene| Box::pin(health::run(scene))),
     shared(Soak, "lost_folder: a replica that lost its folder is replaced", |scene| Box::pin(lost_folder::run(scene))),
-    shared(Soak, "lost_mounts: nobody founds a world anew whose disks are away", |scene| {
+    shared(Soak, "lost_mounts: nodes with unmounted disks do not bootstrap a new world", |scene| {
         Box::pin(lost_mounts::run(scene))
     }),
     shared(Soak, "lost_parts: a node that lost its store, its checkpoints or its log is rebuilt or rejoins", |scene| {
