@@ -60,6 +60,8 @@ backup:
   encryptTo: []
   # A secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.
   credentialsSecret: ""
+  # An existing service account whose role may use the bucket. With it, the secret is optional.
+  serviceAccount: ""
   # A secret with the file backup.key. Only a restore reads it, so create it only for that.
   keySecret: ""
   # Of a CronJob that writes to a volume. Empty: none.

@@ -10,6 +10,10 @@ app.kubernetes.io/component: {{ last . }}
 {{- $place := get (first .).Values (eq (last .) "edges" | ternary "edges" "nodes") -}}
 nodeSelector: {{ toJson $place.nodeSelector }}
 tolerations: {{ toJson $place.tolerations }}
+{{- $backup := (first .).Values.backup }}
+{{- if and $backup.to $backup.serviceAccount (has (last .) (list "nodes" "restore")) }}
+serviceAccountName: {{ quote $backup.serviceAccount }}
+{{- end }}
 automountServiceAccountToken: false
 enableServiceLinks: false
 imagePullSecrets: {{ toJson (first .).Values.imagePullSecrets }}
@@ -60,8 +64,12 @@ resources: {{ $all.toolResources | default (merge $small $limits) | toJson }}
   - {name: MARCHLAND_BACKUP__TO, value: {{ quote .to }}}
   - {name: MARCHLAND_BACKUP__EVERY, value: {{ .every | default "" | quote }}}
   - {name: MARCHLAND_BACKUP__ENCRYPT_TO, value: {{ join "," .encryptTo | quote }}}
+{{- if .credentialsSecret }}
 envFrom:
-  - secretRef: {name: {{ required "backup.to needs backup.credentialsSecret" .credentialsSecret }}}
+  - secretRef: {name: {{ .credentialsSecret }}}
+{{- else if not .serviceAccount }}
+{{- fail "backup.to needs backup.credentialsSecret or backup.serviceAccount" }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
