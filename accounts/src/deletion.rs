@@ -13,7 +13,8 @@ use crate::store::User;
 use crate::users::{Account, view};
 use crate::{Api, Problem, ProblemCode, count, millis};
 
-const HANDLE: &str = "erase ";
+/// Starts the handle of an account in its grace period.
+pub const HANDLE: &str = "erase ";
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

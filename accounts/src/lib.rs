@@ -37,6 +37,7 @@ use tokio::sync::Semaphore;
 
 pub use crate::action::{Action, Moderation, Period, Target, Which};
 pub use crate::credential::AccountsKey;
+pub use crate::deletion::HANDLE as DELETED_HANDLE;
 pub use crate::identity::Player;
 pub use crate::notices::Follower;
 pub use crate::passwords::PasswordCost;

@@ -30,17 +30,32 @@ const backUp = () => ask({
   run: () => call('backups', {}).then(() => 'The backup has started.'),
 });
 
+/** @type {(checks: CheckedBackups, backup: number) => Child} */
+function condition(checks, backup) {
+  if (checks.damaged.includes(backup)) return badge('Damaged', 'bad');
+  if (checks.vanished.includes(backup)) return badge('Vanished', 'bad');
+  if (checks.intact.includes(backup)) return badge('Intact', 'good');
+  return checks.unchecked.includes(backup) ? badge('Not checked', 'warn') : undefined;
+}
+
+/** @type {(title: string, backups?: number[]) => Child} */
+const lost = (title, backups = []) => backups.length > 0 && banner('bad', h('strong', {}, title), backups.join(', '));
+
 /** @type {(schedule: Backups['schedule']) => Child} */
 function described(schedule) {
   if (!schedule) return empty('No schedule', 'Add a ', code('[backup]'), ' section to the configuration of each node.');
   return [
     schedule.failure && banner('bad', h('strong', {}, 'Backups are failing: '), prose(schedule.failure)),
+    lost('Damaged backups: ', schedule.checks?.damaged),
+    lost('Vanished backups: ', schedule.checks?.vanished),
     facts({
       'Destination': code(schedule.to),
       'Every': duration(schedule.every_ms),
       'Kept for': `${schedule.keep_days} days`,
       'Encryption': schedule.encrypted ? badge('On', 'good') : badge('Off', 'warn'),
       'Taken by': schedule.node ? `node ${schedule.node}` : undefined,
+      'Intact backups': schedule.checks ? number(schedule.checks.intact.length) : undefined,
+      'All checked since': schedule.checks?.checked_ms ? time(schedule.checks.checked_ms) : undefined,
     }),
   ];
 }
@@ -91,6 +106,7 @@ export function backups({ operator }) {
       table(backups, {
         'Taken': (it) => time(it.taken_ms),
         'Number': (it) => it.number || undefined,
+        'Files': (it) => (it.by_node && schedule?.checks ? condition(schedule.checks, it.number) : undefined),
         'Characters': (it) => (it.number ? number(it.characters) : undefined),
         'Size': (it) => (it.number ? `${bytes(it.bytes)} (${bytes(it.new_bytes)} new)` : undefined),
         'Destination': (it) => (it.number ? code(it.folder) : undefined),

@@ -6,11 +6,17 @@ import { now } from './live.js';
 const NUMBER = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
 const SHORT = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 4 });
-const TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium', hourCycle: 'h23' });
+
+/** A local time with its offset, in a form that `restore --at` accepts. */
+export function time(/** @type {number} */ ms) {
+  const minutes = -new Date(ms).getTimezoneOffset();
+  const local = new Date(ms + minutes * 60_000).toISOString().slice(0, -5).replace('T', ' ');
+  const offset = new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16);
+  return `${local} UTC${minutes === 0 ? '' : (minutes < 0 ? '-' : '+') + offset}`;
+}
 
 export const number = (/** @type {number | bigint} */ value) => NUMBER.format(value);
 export const compact = (/** @type {number} */ value) => COMPACT.format(value);
-export const time = (/** @type {number} */ ms) => TIME.format(ms);
 export const micros = (/** @type {number} */ us) => `${SHORT.format(us / 1000)} ms`;
 export const ago = (/** @type {number} */ ms) => `${duration(now() - ms)} ago`;
 export const capital = (/** @type {string} */ text) => text.charAt(0).toUpperCase() + text.slice(1);

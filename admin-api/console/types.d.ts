@@ -53,12 +53,18 @@ interface NodeEvent { node: number; at_ms: number; kind: string }
 interface AssetReport {
   asset: string; minted: number; burned: number; held: number; in_flight: number; balanced: boolean;
 }
+interface CheckedBackups {
+  intact: number[]; damaged: number[]; unchecked: number[]; vanished: number[]; checked_ms: number | null;
+}
 interface Backups {
   schedule: {
     to: string; every_ms: number; keep_days: number; encrypted: boolean; node: number | null; running: boolean;
-    failure: string | null;
+    failure: string | null; checks: CheckedBackups | null;
   } | null;
-  backups: { taken_ms: number; number: number; folder: string; bytes: number; new_bytes: number; characters: number }[];
+  backups: {
+    taken_ms: number; number: number; folder: string; bytes: number; new_bytes: number; characters: number;
+    by_node: boolean;
+  }[];
   verified: {
     at_ms: number; by: string; sound: boolean; error: string;
     report: (Record<string, number | unknown[]> & { assets?: AssetReport[] }) | null;

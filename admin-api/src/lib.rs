@@ -16,7 +16,6 @@ pub mod map;
 mod moderation;
 pub mod operations;
 mod operator;
-pub mod outgoing;
 pub mod profile;
 pub mod relocate;
 pub mod seed;
@@ -32,6 +31,8 @@ pub mod upgrade;
 pub mod verify;
 mod webhooks;
 pub mod worlds;
+
+pub use marchland_discovery::outgoing;
 
 pub use api_key::{ApiKey, EVENTS_SCOPE};
 pub use backend::{AdminBackend, Answer, Counts, KnownNode, MemberPages, MetricNames, MintedToken, Pieces, Reconnect};

@@ -1,19 +1,12 @@
 //! A node's status as people and scripts read it: one shape for the dashboard, the command line and `--json`.
 
+pub(crate) use marchland_backups::timestamp;
 use marchland_proto::cluster::{GroupStatus, StatusReply};
 use marchland_types::{GroupId, ReplicaId};
 use schemars::JsonSchema;
 use serde::Serialize;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use crate::health::{Executables, REACHED_WITHIN};
-
-/// A Unix time in RFC 3339, to the second.
-pub(crate) fn timestamp(unix_ms: u64) -> String {
-    let time = OffsetDateTime::from_unix_timestamp((unix_ms / 1000) as i64).ok();
-    time.and_then(|time| time.format(&Rfc3339).ok()).unwrap_or_default()
-}
 
 /// One node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]

@@ -24,6 +24,8 @@ tests:
       - {series: 'marchland_backup_age_seconds{instance="a"}', values: 171000+60x80}
       - {series: 'marchland_backup_age_seconds{instance="b"}', values: 60x80}
       - {series: 'marchland_backup_failing{instance="a"}', values: 0x20 1x60}
+      - {series: 'marchland_backups_damaged{instance="a"}', values: 0x20 3x60}
+      - {series: 'marchland_backup_store_unusable{instance="b"}', values: 0x20 1x60}
       - {series: 'marchland_region_step_overruns_total{instance="a", group="g"}', values: 0+1x20 100+600x60}
       - {series: 'marchland_kept_messages{instance="a", state="refused"}', values: 9x80}
       - {series: 'marchland_kept_messages{instance="a", state="failed"}', values: 0x20 1x60}
@@ -61,6 +63,8 @@ tests:
           - {labels: '{alertname="CertificateExpiring"}', value: 1}
           - {labels: '{alertname="BackupTooOld"}', value: 1}
           - {labels: '{alertname="BackupsFailing"}', value: 1}
+          - {labels: '{alertname="BackupsDamaged"}', value: 1}
+          - {labels: '{alertname="BackupStoreUnusable"}', value: 1}
           - {labels: '{alertname="MessagesFailed"}', value: 1}
           - {labels: '{alertname="RegionSlow"}', value: 1}
           - {labels: '{alertname="QueueBehind"}', value: 1}

@@ -99,6 +99,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The scheduled backups of {{ $labels.world }} fail or are overdue. See `marchland admin health`."
+      - alert: BackupsDamaged
+        expr: marchland_backups_damaged > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} stored backups are damaged or have vanished. See `marchland admin health`."
+      - alert: BackupStoreUnusable
+        expr: marchland_backup_store_unusable > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not take over the backups. See `marchland admin health`."
       - alert: MessagesFailed
         expr: marchland_kept_messages{state="failed"} > 0
         for: 1m

@@ -5,6 +5,7 @@
 
 mod consul;
 mod dns;
+pub mod outgoing;
 mod trust;
 
 use std::net::{IpAddr, SocketAddr};

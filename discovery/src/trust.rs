@@ -6,9 +6,13 @@ use ureq::tls::{Certificate, TlsConfig};
 /// because a minimal container has no store.
 #[must_use]
 pub fn https_trust() -> TlsConfig {
+    https_trust_with(&[])
+}
+
+pub(crate) fn https_trust_with(authorities: &[Certificate<'static>]) -> TlsConfig {
     let system = rustls_native_certs::load_native_certs();
     system.errors.iter().for_each(|error| tracing::warn!(%error, "cannot load trusted certificates"));
     let built_in = webpki_root_certs::TLS_SERVER_ROOT_CERTS.iter().map(|der| Certificate::from_der(der));
     let all = system.certs.iter().map(|der| Certificate::from_der(der).to_owned()).chain(built_in);
-    TlsConfig::builder().root_certs(all.into()).build()
+    TlsConfig::builder().root_certs(all.chain(authorities.iter().cloned()).into()).build()
 }

@@ -1698,6 +1698,39 @@ pub struct BackupSchedule {
     pub is_in_charge: bool,
     #[prost(bool, tag = "6")]
     pub is_running: bool,
+    /// a fingerprint of encrypt_to; empty from version 0.1.0
+    #[prost(string, tag = "7")]
+    pub keys: ::prost::alloc::string::String,
+    /// from the node in charge, after its first step of the scrub
+    #[prost(message, optional, tag = "8")]
+    pub checks: ::core::option::Option<BackupChecks>,
+    /// why this node could not write a backup
+    #[prost(string, tag = "9")]
+    pub store_error: ::prost::alloc::string::String,
+}
+/// What the scrub knows of a world's backups. All lists have the numbers of backups, in ascending order.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BackupChecks {
+    #[prost(uint32, repeated, tag = "1")]
+    pub intact: ::prost::alloc::vec::Vec<u32>,
+    #[prost(uint32, repeated, tag = "2")]
+    pub damaged: ::prost::alloc::vec::Vec<u32>,
+    #[prost(uint32, repeated, tag = "3")]
+    pub unchecked: ::prost::alloc::vec::Vec<u32>,
+    #[prost(uint32, repeated, tag = "4")]
+    pub vanished: ::prost::alloc::vec::Vec<u32>,
+    /// since 1970; every file of the intact backups has been read since
+    #[prost(uint64, optional, tag = "5")]
+    pub checked_ms: ::core::option::Option<u64>,
+    /// of the newest damaged backup
+    #[prost(string, tag = "6")]
+    pub damage: ::prost::alloc::string::String,
+    /// past keep_days by the calendar
+    #[prost(uint32, repeated, tag = "7")]
+    pub overdue: ::prost::alloc::vec::Vec<u32>,
+    /// the last of each other world or branch with this name
+    #[prost(uint32, repeated, tag = "8")]
+    pub rivals: ::prost::alloc::vec::Vec<u32>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BackupReply {
@@ -2239,7 +2272,7 @@ pub struct TakeCutRequest {
     #[prost(uint64, tag = "2")]
     pub number: u64,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct TakeCutReply {
     #[prost(uint32, tag = "1")]
     pub code: u32,
@@ -2252,6 +2285,9 @@ pub struct TakeCutReply {
     pub leader: u64,
     #[prost(string, tag = "5")]
     pub reason: ::prost::alloc::string::String,
+    /// from a directory
+    #[prost(message, optional, tag = "6")]
+    pub ancestry: ::core::option::Option<super::super::storage::v1::Ancestry>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct SkipEntryRequest {

@@ -861,6 +861,37 @@ pub struct DirectoryGenesis {
     /// of a world that has services from the start. Also stored with the operations
     #[prost(message, optional, tag = "10")]
     pub services: ::core::option::Option<ServiceSetup>,
+    /// absent if version 0.1.0 bootstrapped the world, until its next revival
+    #[prost(message, optional, tag = "11")]
+    pub ancestry: ::core::option::Option<Ancestry>,
+}
+/// Which world this is, and how it came to its lineage. Every backup records it.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Ancestry {
+    /// random, and inherited by every lineage; 0 if version 0.1.0 bootstrapped the world
+    #[prost(fixed64, tag = "1")]
+    pub identity: u64,
+    /// oldest first
+    #[prost(message, repeated, tag = "2")]
+    pub forks: ::prost::alloc::vec::Vec<Fork>,
+}
+/// The point at which a revival left a lineage.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Fork {
+    #[prost(fixed64, tag = "1")]
+    pub lineage: u64,
+    /// absent if the world continued from a data folder
+    #[prost(uint32, optional, tag = "2")]
+    pub backup: ::core::option::Option<u32>,
+    /// of that backup
+    #[prost(uint64, optional, tag = "3")]
+    pub cut: ::core::option::Option<u64>,
+    /// since 1970, and not before the last backup that the restore saw
+    #[prost(uint64, tag = "4")]
+    pub at_ms: u64,
+    /// of the old nodes, if the world has no identity
+    #[prost(string, repeated, tag = "5")]
+    pub addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// Many characters at once, dormant in their vaults: `first`, `first + 1`, ... Character n is called by the prefix with n in
 /// decimal behind it, and so is its account. The vaults are told separately (VaultSeed).
@@ -2070,6 +2101,9 @@ pub struct Revival {
     /// the same
     #[prost(bytes = "bytes", tag = "4")]
     pub token_key: ::prost::bytes::Bytes,
+    /// the same
+    #[prost(message, optional, tag = "5")]
+    pub ancestry: ::core::option::Option<Ancestry>,
 }
 /// What a node says of itself.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -1,15 +1,17 @@
 //! `marchland restore` and `marchland recover`: both work on the data folder of a node that does not run.
 
+mod loss;
 mod plan;
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{bail, ensure};
+use anyhow::{anyhow, bail, ensure};
 use clap::{ArgGroup, Args};
-use marchland_admin::backup::{BackupChoice, Manifest, Member, Source};
+use marchland_admin::backup::{BackupChoice, Manifest, Member, Shelf, ShelfError, Source};
 use marchland_types::output::{eprintln, println};
 use serde_json::json;
 
+use self::loss::Undo;
 pub(crate) use self::plan::copy_warnings;
 use self::plan::{Choices, owns_realm};
 use crate::command::block_on;
@@ -46,6 +48,8 @@ pub struct RestoreArgs {
     map: Option<PathBuf>,
     #[command(flatten)]
     choices: Choices,
+    #[command(flatten)]
+    undo: Undo,
     /// Print one JSON document and nothing else.
     #[arg(long)]
     json: bool,
@@ -74,26 +78,48 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
     keep_files_private();
     let config = args.config.as_deref().map(NodeConfig::load_with_environment).transpose()?;
     let (shelf, number, backup) = args.source.open(config.as_ref().map(configured).as_ref(), !args.json)?;
-    if args.source.at.is_some() {
-        eprintln!("{}", plan::loss(&shelf, number, &backup)?);
+    restore_backup(args, serve, config, &shelf, number, backup).map_err(|error| with_alternative(error, &shelf, number))
+}
+
+/// Explains how to find another backup if this one has turned out to be damaged.
+fn with_alternative(error: anyhow::Error, shelf: &Shelf, number: u32) -> anyhow::Error {
+    if !error.downcast_ref().is_some_and(ShelfError::is_damage) {
+        return error;
     }
+    let location = shelf.location().display();
+    anyhow!("{error:#}. Backup {number} is damaged: `marchland admin backup check --from {location}` lists intact ones")
+}
+
+fn restore_backup(
+    args: &RestoreArgs,
+    serve: ServeAny<'_>,
+    config: Option<NodeConfig>,
+    shelf: &Shelf,
+    number: u32,
+    backup: Manifest,
+) -> anyhow::Result<()> {
     let (mut warnings, mut nodes) = (Vec::new(), Vec::new());
     let mut plan = match args.config.as_deref().zip(config.as_ref()) {
-        Some(node) => args.choices.plan(node, &shelf, &backup)?,
+        Some(node) => args.choices.plan(node, shelf, (number, &backup))?,
         None => args.choices.plan_for_up(args.name.as_deref(), &backup),
     };
-    match args.choices.accounts(config.as_ref(), &plan, &shelf, (number, &backup)) {
+    match args.choices.accounts(config.as_ref(), &plan, shelf, (number, &backup)) {
         Err(objection) if args.check && !args.choices.names_accounts() => warnings.push(format!("{objection:#}")),
         accounts => plan.accounts = accounts?,
     }
+    let has_accounts = config.as_ref().is_none_or(owns_realm);
+    let loss = args.undo.look_ahead(shelf, (number, &backup), has_accounts, &mut plan, &mut warnings)?;
+    if args.source.at.is_some() || !args.json {
+        eprintln!("{loss}");
+    }
     let mut restore = |file: &Path, config: &NodeConfig| {
-        nodes = block_on(revival::restore_with(config, &serve(&config.world)?, (&shelf, &backup), &plan))?;
+        nodes = block_on(revival::restore_with(config, &serve(&config.world)?, (shelf, &backup), &plan))?;
         announce(config, file);
         anyhow::Ok(())
     };
     let (name, next) = if let Some((file, config)) = args.config.as_deref().zip(config) {
         if args.check {
-            revival::check(&config.world, &serve(&config.world)?, &shelf, &backup)?;
+            revival::check(&config.world, &serve(&config.world)?, shelf, &backup)?;
         } else {
             restore(file, &config)?;
         }
@@ -105,7 +131,7 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
         world.name = args.name.clone().unwrap_or(world.name);
         world.map = args.map.clone().or(world.map).map(std::path::absolute).transpose()?;
         let served = serve(&world)?;
-        revival::check(&world, &served, &shelf, &backup)?;
+        revival::check(&world, &served, shelf, &backup)?;
         if let Some(data) = &args.data {
             let before = revival::FolderBefore::note(data)?;
             let layout = new_cluster(data.clone(), &world, served.game.content_hash());
@@ -128,6 +154,7 @@ pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result
             "backup": number, "world": name, "cut": cut, "groups": groups, "characters": characters, "sound": sound,
             "restored": !args.check, "source": source, "taken_ms": backup.taken_ms, "members": backup.members,
             "warnings": warnings, "accounts": backup.accounts.unwrap_or(0), "nodes": nodes, "copy": plan.is_copy,
+            "lost": loss,
         });
         println!("{said}");
         return Ok(());

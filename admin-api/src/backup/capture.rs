@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::TryStreamExt;
-use futures::future::{join_all, try_join_all};
+use futures::future::try_join_all;
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{Changes, GroupStatus, InspectRequest, StatusReply};
 use marchland_proto::role::ReplicaRole;
@@ -22,10 +22,12 @@ use marchland_types::behaviour::Change;
 use marchland_types::{GroupId, GroupKind, NodeId};
 use tokio::time::{Instant, timeout};
 
-use super::{BackupError, Chain, GroupState, Manifest, Member, Origin, Source, TRY_FOR, Writer, manifest};
+use super::draft::{draft_from, statuses};
+use super::{
+    ACCOUNTS_FORMAT, BackupError, Chain, FIRST_FORMAT, FORMAT, GroupState, Manifest, Member, Origin, TRY_FOR, Writer,
+};
 use crate::Pieces;
 use crate::client::{AdminCluster, AdminNode};
-use crate::health::Lineages;
 use crate::verify::{
     Counting, GroupAnswers, Survey, VerifyError, judge_with_goods, look_at_all, majority, next_cut, no_new_region,
     survey, take_everywhere,
@@ -40,7 +42,32 @@ const PIECE_WITHIN: Duration = Duration::from_secs(40);
 fn has_state(node: &StatusReply, group: GroupId) -> bool {
     // A diverged replica stays, so that the verdict reports it.
     let applies = |own: &GroupStatus| own.diverged || (own.fault.is_empty() && !own.has_role(ReplicaRole::Rebuilding));
-    node.groups.iter().any(|own| own.group == group.0 && applies(own))
+    node.groups.iter().any(|own| own.group == group.0 && !own.awaits_rules && applies(own))
+}
+
+/// Leaves out the replicas that have no state, or whose node could not restore it.
+fn keep_readable(found: &mut Survey<'_>, statuses: &[StatusReply]) -> Result<(), BackupError> {
+    let replicas = || statuses.iter().flat_map(|node| &node.groups);
+    let is_region = |it: &&GroupStatus| GroupId(it.group).kind() == Some(GroupKind::Region);
+    let in_use = Vec::from_iter(replicas().filter(is_region).filter(|it| it.owner).filter_map(|it| it.rules));
+    let outgrown = statuses.iter().filter(|node| node.groups.iter().any(|replica| replica.outgrown));
+    let outgrown = Vec::from_iter(outgrown.filter_map(|node| node.rules));
+    let newest = in_use.iter().max_by_key(|rules| !outgrown.contains(rules));
+    // The directory comes with its node's `[world]` section, which must be that of the build that can restore it.
+    let has_rules = |node: &StatusReply| node.rules.zip(newest).is_none_or(|(own, newest)| own == *newest);
+    for (id, group) in &mut found.groups {
+        let is_readable = |node| has_state(node, *id) && (id.kind() != Some(GroupKind::Directory) || has_rules(node));
+        group.replicas.retain(|replica| statuses.iter().any(|node| node.node == replica.node().0 && is_readable(node)));
+        if group.replicas.is_empty() {
+            let is_upgrading = replicas().any(|replica| replica.awaits_rules);
+            return Err(if is_upgrading {
+                BackupError::MixedRules
+            } else {
+                VerifyError::NoOwner { group: *id }.into()
+            });
+        }
+    }
+    Ok(())
 }
 
 /// The nodes that have replicas, whether they respond or not.
@@ -62,48 +89,31 @@ pub(super) async fn attempt(
     cluster: &AdminCluster,
     writer: &mut Writer<'_>,
     turn: usize,
+    elapsed: Duration,
 ) -> Result<(Manifest, u64), BackupError> {
     // A backup is most wanted when a node has failed. If all have, the survey says why.
-    let (mut there, said) = (cluster.clone(), join_all(cluster.nodes.iter().map(|node| node.status())).await);
-    // The median, because one wrong clock must not mislead `restore --at` and the retention.
-    let mut clocks = Vec::from_iter(said.iter().flatten().map(|status| status.wall_ms));
-    clocks.sort_unstable();
-    let taken_ms = clocks.get(clocks.len() / 2).copied();
-    let mut answers = said.iter().map(|status| status.is_ok() || taken_ms.is_none());
-    there.nodes.retain(|_| answers.next() == Some(true));
-    let mut found = survey(&there).await?;
-    let mut said: Vec<_> = said.into_iter().flatten().collect();
-    let members = members(&found, &said);
-    // Such a node has no state of a region, and its `[world]` section may name another map.
-    said.retain(|node| !node.groups.iter().any(|replica| replica.awaits_rules));
-    for (id, group) in &mut found.groups {
-        group.replicas.retain(|replica| said.iter().any(|node| node.node == replica.node().0 && has_state(node, *id)));
-        if group.replicas.is_empty() {
-            return Err(if said.is_empty() {
-                BackupError::MixedRules
-            } else {
-                VerifyError::NoOwner { group: *id }.into()
-            });
-        }
+    let responding = statuses(cluster).await;
+    let asked = Instant::now();
+    let mut there = cluster.clone();
+    if !responding.is_empty() {
+        there.nodes = responding.iter().map(|(node, _)| (*node).clone()).collect();
     }
-    let (taken_ms, lineage) = (taken_ms.unwrap_or(0), said.iter().find_map(|node| node.lineage).map(Lineages::name));
-    let source = Source {
-        cluster: Some(cluster.name().to_owned()),
-        id: found.groups.keys().next().map_or(0, |group| group.world().0),
-        name: said.iter().map(|node| node.world_name.clone()).max().unwrap_or_default(),
-        lineage,
-        members,
-    };
+    let mut found = survey(&there).await?;
+    let mut draft = draft_from(cluster, &responding).await?;
+    let said = Vec::from_iter(responding.into_iter().map(|(_, status)| status));
+    draft.members = members(&found, &said);
+    keep_readable(&mut found, &said)?;
+    writer.prepare(&draft, elapsed)?;
+    // Checking the previous backup can take minutes.
+    let taken_ms = draft.taken_ms + asked.elapsed().as_millis() as u64;
     // A census of all characters and goods would cost as much as reading the whole world.
     let is_by_node = writer.origin != Origin::Command;
     found.hash_only = is_by_node;
     // One failure is usually a node that has stopped, or another tool's cut. After two, the deltas may be the cause.
-    let parent = writer.choose_parent(&source, taken_ms)?.cloned().filter(|_| writer.extends_parent && turn < 2);
-    let parent = parent.unwrap_or_default();
+    let parent = writer.base().filter(|_| turn < 2).cloned().unwrap_or_default();
     let before = |group| parent.groups.iter().find(|state| state.id() == group);
 
     let cut = next_cut(&found).await?;
-    writer.check_cut(cut.0)?;
     let ask = async |group: GroupId| {
         let since = is_by_node.then(|| before(group).map_or(0, |_| parent.cut));
         let request = InspectRequest { group: group.0, cut: cut.0, since, hash_only: false };
@@ -153,9 +163,9 @@ pub(super) async fn attempt(
             || node.placement.as_ref().is_some_and(|table| table.get(GroupId::realm()).is_some())
     };
     let format = match said.iter().any(is_recent) || lacks_accounts.is_some() {
-        true => manifest::FORMAT,
-        false if account_chunks.is_empty() => manifest::FIRST_FORMAT,
-        false => manifest::ACCOUNTS_FORMAT,
+        true => FORMAT,
+        false if account_chunks.is_empty() => FIRST_FORMAT,
+        false => ACCOUNTS_FORMAT,
     };
     let manifest = Manifest {
         format,
@@ -163,20 +173,15 @@ pub(super) async fn attempt(
         account_chunks,
         lacks_accounts,
         other_worlds: said.iter().flat_map(|node| node.other_worlds.clone()).collect(),
-        era: said.iter().flat_map(|node| &node.roster).map(|roster| roster.era).find(|era| *era != 0),
-        is_copy: said.iter().flat_map(|node| &node.roster).any(|roster| roster.is_copy),
         taken_ms,
         cut: cut.0,
         characters,
         sound,
         world,
-        cluster: source.cluster,
-        lineage: source.lineage,
-        members: source.members,
         groups,
         origin: writer.origin,
         chain: is_by_node.then_some(Chain { length: length + 1, began_ms, account_baseline, account_bytes }),
-        encrypted_to: Vec::new(),
+        ..draft
     };
     Ok((manifest, bytes))
 }

@@ -1,42 +1,25 @@
 //! Backups of a running world. `docs/design/backups.md` explains the design.
 //!
-//! `capture.rs` reads the world, `writer.rs` stores it, `shelf.rs` reads it back, and `cleanup.rs` deletes old backups.
+//! `draft.rs` identifies the world, and `capture.rs` reads it. The crate `marchland-backups` stores the result, and is
+//! re-exported here.
 
 mod capture;
-mod choice;
-mod cleanup;
-mod keys;
-mod manifest;
+mod draft;
 mod notes;
-mod s3;
-mod shelf;
-mod source;
-mod store;
-#[cfg(test)]
-mod tests;
-mod writer;
 
 use std::num::NonZeroUsize;
 use std::path::Path;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, LocalBoxFuture, join_all};
+pub use marchland_backups::*;
 use marchland_proto::cluster::BackupNote;
 use marchland_types::GroupId;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
-pub use self::choice::BackupChoice;
-pub use self::cleanup::Retention;
-pub use self::keys::{NotPublicKey, PublicKeys, generate_key};
-pub use self::manifest::{Chain, GroupState, Manifest, Origin};
+pub use self::draft::draft;
 pub use self::notes::add_note;
-pub use self::s3::{BucketError, split_url};
-pub use self::shelf::{Listed, Shelf, ShelfError};
-pub use self::source::{Member, Source};
-pub use self::store::is_url;
-use self::writer::Writer;
 use crate::client::{AdminCluster, CallError};
 use crate::health::Lineages;
 use crate::verify::VerifyError;
@@ -60,9 +43,12 @@ pub enum BackupError {
     /// There is no one world to back up.
     #[error("{0}: see `health`")]
     MixedLineages(Lineages),
-    /// No build could restore it.
-    #[error("no reachable node has the rules of every region: finish `world upgrade` first")]
+    /// A region has no running host with its rules.
+    #[error("an upgrade is under way, and a region has no reachable node with its rules: finish `world upgrade`")]
     MixedRules,
+    /// No leader of the directory has answered.
+    #[error("the world's directory has no leader that responds: see `health`")]
+    NoDirectory,
     /// A group's state did not come whole.
     #[error("{0}: {1}")]
     Group(GroupId, String),
@@ -162,34 +148,30 @@ impl Destination {
         cluster: &'a AdminCluster,
         origin: Origin,
     ) -> LocalBoxFuture<'a, Result<Made, BackupError>> {
+        self.back_up_after(cluster, origin, Duration::ZERO)
+    }
+
+    /// The same for a schedule, whose earlier backups age by at most `elapsed`.
+    pub fn back_up_after<'a>(
+        &'a self,
+        cluster: &'a AdminCluster,
+        origin: Origin,
+        elapsed: Duration,
+    ) -> LocalBoxFuture<'a, Result<Made, BackupError>> {
         Box::pin(async move {
-            let (shelf, now_ms) = (&self.shelf, std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64);
-            let was_tidy = shelf.is_tidy.swap(false, Ordering::Relaxed);
-            let mut writer = Writer::begin(shelf, &self.keys, origin, now_ms)?;
-            let (written, mut others) = (write(cluster, &mut writer).await, Ok(0));
+            let mut writer = Writer::begin(&self.shelf, &self.keys, origin, now_ms())?;
+            let written = write(cluster, &mut writer, elapsed).await;
+            let manifest = written.as_ref().ok().map(|(_, manifest)| manifest);
+            let others = writer.retain(self.retention, manifest);
             if let Ok((made, manifest)) = &written
                 && made.sound
             {
-                // The older ones may be the last that have the accounts.
-                let deletes = made.flaw().is_none() && !matches!(self.retention, Retention::All);
-                others = if deletes { shelf.retain(self.retention, &manifest.source()) } else { Ok(0) };
-                self.report(cluster, made, manifest, deletes && others.is_ok()).await;
+                self.report(cluster, made, manifest, made.flaw().is_none() && others.is_ok()).await;
             }
-            let sweeps = match self.retention {
-                Retention::All => false,
-                // Also after a failure: the chunks of a backup that was killed may be what fills the disk.
-                Retention::Newest(_) => true,
-                // It reads every manifest, so it runs only once for each chain.
-                Retention::Days(_) => {
-                    written.as_ref().is_ok_and(|(_, it)| !was_tidy || it.chain.is_some_and(|chain| chain.length == 1))
-                }
-            };
-            let swept = writer.finish().and(if sweeps { shelf.sweep(now_ms) } else { Ok(()) });
-            shelf.is_tidy.store(swept.is_ok() && written.is_ok(), Ordering::Relaxed);
-            let other_backups = others.as_ref().copied().ok().filter(|_| origin == Origin::Command).unwrap_or(0);
+            let finished = writer.finish(self.retention, manifest);
             Ok(Made {
-                other_backups,
-                not_removed: others.and(swept).err().map(|error| error.to_string()),
+                other_backups: others.as_ref().copied().ok().filter(|_| origin == Origin::Command).unwrap_or(0),
+                not_removed: others.and(finished).err().map(|error| error.to_string()),
                 ..written?.0
             })
         })
@@ -197,11 +179,11 @@ impl Destination {
 
     /// A node that misses this reports an older backup, and `health` takes the newest.
     async fn report(&self, cluster: &AdminCluster, made: &Made, manifest: &Manifest, has_deleted: bool) {
-        let location = &self.shelf.location;
+        let location = self.shelf.location();
         let note = BackupNote {
             taken_ms: manifest.taken_ms,
             number: made.backup,
-            folder: marchland_os::canonicalize(location).as_ref().unwrap_or(location).display().to_string(),
+            folder: marchland_os::canonicalize(location).as_deref().unwrap_or(location).display().to_string(),
             bytes: made.bytes,
             new_bytes: made.new_bytes,
             characters: made.characters,
@@ -216,10 +198,15 @@ impl Destination {
     }
 }
 
-async fn write(cluster: &AdminCluster, writer: &mut Writer<'_>) -> Result<(Made, Manifest), BackupError> {
-    let (began, mut turn) = (Instant::now(), 0);
+async fn write(
+    cluster: &AdminCluster,
+    writer: &mut Writer<'_>,
+    elapsed: Duration,
+) -> Result<(Made, Manifest), BackupError> {
+    let began = Instant::now();
+    let mut turn = 0;
     let (mut manifest, bytes) = loop {
-        match capture::attempt(cluster, writer, turn).await {
+        match capture::attempt(cluster, writer, turn, elapsed).await {
             Err(error @ (BackupError::Shelf(_) | BackupError::Refused(_) | BackupError::MixedLineages(_))) => {
                 return Err(error);
             }
@@ -231,9 +218,18 @@ async fn write(cluster: &AdminCluster, writer: &mut Writer<'_>) -> Result<(Made,
         }
         sleep(PAUSE).await;
     };
-    let ((backup, new_bytes), groups) = (writer.commit(&mut manifest)?, manifest.groups.len());
-    let Manifest { cut, characters, sound, .. } = manifest;
-    let (accounts, lacks_accounts) = (manifest.accounts.unwrap_or(0), manifest.lacks_accounts.clone());
-    let made = Made { backup, cut, groups, characters, accounts, bytes, new_bytes, sound, ..Made::default() };
-    Ok((Made { lacks_accounts, ..made }, manifest))
+    let (backup, new_bytes) = writer.commit(&mut manifest)?;
+    let made = Made {
+        backup,
+        cut: manifest.cut,
+        groups: manifest.groups.len(),
+        characters: manifest.characters,
+        accounts: manifest.accounts.unwrap_or(0),
+        bytes,
+        new_bytes,
+        sound: manifest.sound,
+        lacks_accounts: manifest.lacks_accounts.clone(),
+        ..Made::default()
+    };
+    Ok((made, manifest))
 }

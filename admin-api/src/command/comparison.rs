@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use clap::Args;
-use futures::future::join_all;
 use marchland_accounts::comparison::{ComparedAsset, ComparedComponent, Comparison, RESTORE_COMMAND, Search};
 use marchland_accounts::{Action, Target};
 use marchland_proto::storage::RecordPage;
@@ -17,7 +16,7 @@ use serde_json::json;
 use super::CommandError;
 use super::operations::{Ended, Terminal};
 use super::services::ServiceCommand;
-use crate::backup::{BackupChoice, GroupState, Manifest, Member, Shelf, ShelfError, Source};
+use crate::backup::{BackupChoice, BackupError, GroupState, Manifest, Shelf, ShelfError, Source, Wanted, draft};
 use crate::operations::OperateError;
 use crate::status::timestamp;
 
@@ -54,6 +53,8 @@ pub(super) struct RestoreArgs {
 pub enum SearchError {
     #[error(transparent)]
     Shelf(#[from] ShelfError),
+    #[error(transparent)]
+    World(BackupError),
     #[error("this version cannot read its state of {0}: {1}")]
     State(GroupId, String),
     #[error("backup {0} was taken from a copy of the world")]
@@ -107,22 +108,11 @@ impl<W: Write> Terminal<'_, W> {
     async fn comparison(&self, args: &CompareArgs) -> Result<Report, CommandError> {
         let target = Target { character: args.character.clone(), id: args.id, ..Target::default() };
         let id: u64 = self.moderate(Action::Identify { target }).await?;
-        let nodes =
-            Vec::from_iter(join_all(self.cluster.nodes.iter().map(|node| node.status())).await.into_iter().flatten());
-        let world = nodes.iter().find_map(|node| {
-            let id = node.groups.iter().map(|it| GroupId(it.group)).find(|it| *it != GroupId::realm())?.world().0;
-            let members = node.cards.iter().map(|card| Member { node: card.node, grpc: card.grpc.clone() }).collect();
-            Some(Source {
-                cluster: Some(self.cluster.name().into()),
-                id,
-                name: node.world_name.clone(),
-                lineage: None,
-                members,
-            })
-        });
-        let (shelf, backup, manifest) = args.source.open(world.as_ref(), !self.json).map_err(SearchError::from)?;
+        let world = draft(self.cluster).await.map_err(SearchError::World)?;
+        let (shelf, backup, manifest) =
+            args.source.open_for(Wanted::Running(&world), !self.json).map_err(SearchError::from)?;
         // A staging copy has the same characters, with whatever testers gave them.
-        if manifest.is_copy && !nodes.iter().flat_map(|node| &node.roster).any(|roster| roster.is_copy) {
+        if manifest.is_copy && !world.is_copy {
             return Err(SearchError::OfCopy(backup).into());
         }
         let saved = search(&shelf, &manifest, CharacterId(id))?.finish(backup).ok_or(SearchError::Absent(backup))?;

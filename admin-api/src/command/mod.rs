@@ -3,6 +3,7 @@
 //! With `--json` one JSON document goes to the output and nothing else. The outcome tells the exit code: a verdict that
 //! is not sound, and a cluster that is not healthy, are failures of the command.
 
+mod backup_store;
 mod backups;
 mod call;
 mod changes;
@@ -32,7 +33,7 @@ use marchland_proto::cluster::{BackupNote, VerifyNote};
 use marchland_proto::storage::RegionMove;
 use marchland_proto::storage::operation_order::Change;
 
-use self::backups::{BackupArgs, BackupCommand};
+use self::backups::BackupArgs;
 use self::call::CallArgs;
 use self::dashboard::DashboardArgs;
 use self::direct::MapArgs;
@@ -73,6 +74,9 @@ pub enum CommandError {
     /// A folder of backups cannot be read.
     #[error("cannot list the backups: {0}")]
     List(ShelfError),
+    /// Backups could not be deleted or brought back.
+    #[error(transparent)]
+    Store(ShelfError),
     /// The file for a new key exists, or cannot be written.
     #[error("cannot create {0}: {1}")]
     Keygen(std::path::PathBuf, std::io::Error),
@@ -372,12 +376,7 @@ impl AdminArgs {
     /// Runs the command and writes its answer.
     pub async fn run(&self, out: &mut impl Write) -> Result<Outcome, CommandError> {
         let cluster = match &self.command {
-            AdminCommand::Backup(BackupArgs { command: Some(BackupCommand::List { from }), .. }) => {
-                return backups::list(from, self.json, out);
-            }
-            AdminCommand::Backup(BackupArgs { command: Some(BackupCommand::Keygen { out: file }), .. }) => {
-                return backups::keygen(file, self.json, out);
-            }
+            AdminCommand::Backup(BackupArgs { command: Some(command), .. }) => return command.run(self.json, out),
             AdminCommand::Cluster { .. } | AdminCommand::Health { .. } => {
                 self.endpoint.connect(self.endpoint.named_or(Worlds::All)).await?
             }

@@ -171,7 +171,8 @@ pub(super) fn wellness(health: &WorldHealth) -> String {
     let mut text = format!("{}\n", health.line);
     if health.answered > 0 {
         let age = health.backup_ms_ago.map_or("none recorded".to_owned(), |ms| format!("{} ago", time(ms)));
-        text += &format!("last backup: {age}\n");
+        let checks = health.backups.as_ref().map(|checks| format!("; {checks}")).unwrap_or_default();
+        text += &format!("last backup: {age}{checks}\n");
     }
     if health.kept_messages != KeptMessages::default() {
         let KeptMessages { refused, retrying, failed } = health.kept_messages;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use marchland_proto::cluster::{
-    CallCounts, DivergenceReport, EdgeReport, GroupStatus, KeptStatus, QueueAge, RealmStatus, RulesId, SeenCertificate,
-    StatusReply, TickCount, Trouble,
+    BackupSchedule, CallCounts, DivergenceReport, EdgeReport, GroupStatus, KeptStatus, QueueAge, RealmStatus, RulesId,
+    SeenCertificate, StatusReply, TickCount, Trouble,
 };
 use marchland_proto::role::ReplicaRole;
 use marchland_proto::storage::Placement;
@@ -56,6 +56,8 @@ pub struct NodeFacts {
     pub rot_found: u64,
     /// The age of the newest backup that was reported to it.
     pub backup_age: Option<Duration>,
+    /// `None` unless it may write scheduled backups.
+    pub backup: Option<BackupSchedule>,
     /// Its own clock, in milliseconds since 1970.
     pub wall_ms: Option<u64>,
     /// Why it says that it is not ready. Counts only where no other fact explains it: a newer node may know more than this build.
@@ -270,6 +272,7 @@ impl From<&StatusReply> for NodeFacts {
                 .as_ref()
                 .map(|files| DescriptorFacts { open: files.open, limit: files.limit }),
             rot_found: said.rot_found,
+            backup: said.backup.clone(),
             backup_age: said.backup_ms_ago.map(Duration::from_millis),
             wall_ms: is_full.then_some(said.wall_ms),
             says_not_ready: (!said.ready).then(|| said.not_ready_because.clone()),

@@ -315,6 +315,40 @@ pub enum Finding {
         /// The last error.
         reason: String,
     },
+    /// Stored backups lack files, or have corrupt ones.
+    BackupsDamaged {
+        /// Their numbers.
+        backups: Vec<u32>,
+        /// What is wrong with the newest.
+        damage: String,
+        /// The last one that can be restored.
+        newest_intact: Option<u32>,
+    },
+    /// Something other than Marchland has removed backups.
+    BackupsVanished {
+        /// Their numbers.
+        backups: Vec<u32>,
+    },
+    /// A node that may become the writer of backups cannot use their store.
+    BackupStoreUnusable {
+        /// The last error.
+        reason: String,
+    },
+    /// A node would write backups differently from the others.
+    BackupSettingsDiffer {
+        /// The most important difference.
+        setting: super::BackupSetting,
+    },
+    /// Backups are past their retention by the calendar, but the schedule will not delete them yet.
+    BackupsNotExpired {
+        /// Their numbers.
+        backups: Vec<u32>,
+    },
+    /// The store has backups of another world or branch with this world's name.
+    BackupsAmbiguous {
+        /// The last one of each.
+        backups: Vec<u32>,
+    },
     /// A background task or a webhook has failed, and has not worked since.
     TaskFails {
         /// Its name.
@@ -438,6 +472,12 @@ impl Finding {
             | Self::Discovery { .. }
             | Self::TaskFails { .. }
             | Self::BackupFails { .. }
+            | Self::BackupsDamaged { .. }
+            | Self::BackupsVanished { .. }
+            | Self::BackupStoreUnusable { .. }
+            | Self::BackupSettingsDiffer { .. }
+            | Self::BackupsNotExpired { .. }
+            | Self::BackupsAmbiguous { .. }
             | Self::ServicesLackRules { .. }
             | Self::MessagesFailed { .. }
             | Self::QueueStuck { .. }

@@ -99,6 +99,7 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
         findings.push(Finding::ClockOff { ahead_ms });
     }
     findings.extend(node.troubles.iter().cloned().filter_map(judge_trouble));
+    findings.extend(node.backup.iter().flat_map(super::backups::judge));
     if let count @ 1.. = KeptMessages::led_by(&[node]).failed {
         findings.push(Finding::MessagesFailed { count });
     }

@@ -101,7 +101,7 @@ impl Lineages {
     /// What operators see of a lineage.
     #[must_use]
     pub fn name(lineage: u64) -> String {
-        if lineage == 0 { "original".to_owned() } else { format!("{lineage:016x}") }
+        marchland_backups::lineage_name(lineage)
     }
 
     /// Those of each world that has more than one.

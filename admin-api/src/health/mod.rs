@@ -10,6 +10,7 @@
 //! **Invariant:** a fact that nobody knows leads to no finding. It is an `Option`, or [`facts::Seen::Unknown`], and
 //! never a zero.
 
+pub(crate) mod backups;
 mod callers;
 mod divergence;
 pub mod facts;
@@ -23,6 +24,7 @@ mod results;
 mod stop;
 mod world;
 
+pub use self::backups::{BackupSetting, CheckedBackups};
 pub use divergence::{Divergence, Executables, LikelyCause};
 pub(crate) use finding::time;
 pub use finding::{Certificate, Finding, Groups, Level};

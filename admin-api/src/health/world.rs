@@ -7,6 +7,7 @@ use marchland_proto::cluster::TroubleKind;
 use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, planted};
 use serde::Serialize;
 
+use super::backups::{self, CheckedBackups};
 use super::callers::Callers;
 use super::facts::{NodeFacts, ReplicaState};
 use super::judge::{LAG_MAX_ENTRIES, is_off, judge_placed};
@@ -60,6 +61,8 @@ pub struct WorldHealth {
     pub may_fail: usize,
     /// The age of the last backup; of several worlds, the greatest. `None` if a world has none, which is no finding.
     pub backup_ms_ago: Option<u64>,
+    /// `None` without a schedule, and for a moment after another node has taken it over.
+    pub backups: Option<CheckedBackups>,
     /// Everything that is wrong, the worst first.
     pub findings: Vec<Told>,
     /// For example refused strangers, or an upgrade that is due. They need attention, but the world is unaffected.
@@ -128,6 +131,9 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         for muted in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::Muted) {
             tell(&mut notices, None, Finding::Muted { task: muted.name.clone(), setting: muted.detail.clone() });
         }
+        for notice in node.backup.iter().flat_map(backups::notices) {
+            tell(&mut notices, None, notice);
+        }
         for finding in findings {
             let about = if let Finding::Divergence(divergence) = &finding { divergence.node } else { node.node };
             tell(&mut told, Some(about), finding);
@@ -144,9 +150,8 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         }
     }
     quorums.findings().filter(|_| !is_mixed).for_each(|finding| tell(&mut told, None, finding));
-    for (node, finding) in
-        behind(&facts).into_iter().chain(odd_accounts(&facts)).filter(|_| !is_mixed).chain(clocks(words))
-    {
+    let odd_nodes = [behind(&facts), odd_accounts(&facts), backups::odd_settings(&facts)];
+    for (node, finding) in odd_nodes.into_iter().flatten().filter(|_| !is_mixed).chain(clocks(words)) {
         // Its own word counts more: it knows its leader, or whose clock it is.
         let is_known = |told: &Told| {
             told.nodes.contains(&node.0) && std::mem::discriminant(&told.finding) == std::mem::discriminant(&finding)
@@ -181,6 +186,7 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         serving,
         may_fail: quorums.may_fail(),
         backup_ms_ago: backup_ms_ago(&facts),
+        backups: CheckedBackups::of(facts.iter().flat_map(|node| &node.backup)),
         findings: told,
         notices,
         kept_messages: KeptMessages::led_by(&facts),

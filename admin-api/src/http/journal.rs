@@ -22,6 +22,7 @@ use super::cluster::members;
 use crate::AdminBackend;
 use crate::backup::add_note;
 use crate::client::{AdminCluster, AdminNode};
+use crate::health::CheckedBackups;
 use crate::operator::Operator;
 use crate::verify::{VerifyReport, verify};
 
@@ -154,6 +155,8 @@ struct BackupSchedule {
     running: bool,
     /// Why the last one failed, or that one is overdue.
     failure: Option<String>,
+    /// Absent until the node in charge has checked the destination.
+    checks: Option<CheckedBackups>,
 }
 
 async fn schedule(cluster: &AdminCluster) -> Option<BackupSchedule> {
@@ -168,6 +171,7 @@ async fn schedule(cluster: &AdminCluster) -> Option<BackupSchedule> {
         encrypted: shown.is_encrypted,
         node: shown.is_in_charge.then_some(status.node),
         running: all().any(|(_, schedule)| schedule.is_running),
+        checks: CheckedBackups::of([shown].into_iter()),
         failure: troubles.find(|it| it.kind() == TroubleKind::Backup).map(|it| it.detail.clone()),
     })
 }
@@ -183,6 +187,8 @@ struct Backup {
     /// What the folder did not have yet.
     new_bytes: u64,
     characters: u64,
+    /// A node wrote it to the scheduled destination.
+    by_node: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -213,8 +219,8 @@ pub(super) async fn backups(
     let mut notes = Vec::new();
     by_time.into_values().for_each(|note| add_note(&mut notes, note.clone()));
     let backups = notes.into_iter().rev().map(|note| {
-        let BackupNote { taken_ms, number, folder, bytes, new_bytes, characters, .. } = note;
-        Backup { taken_ms, number, folder, bytes, new_bytes, characters }
+        let BackupNote { taken_ms, number, folder, bytes, new_bytes, characters, is_by_node, .. } = note;
+        Backup { taken_ms, number, folder, bytes, new_bytes, characters, by_node: is_by_node }
     });
     let newest = journals.into_iter().filter_map(|journal| journal.verified).max_by_key(|note| note.at_ms);
     let verified = newest.map(|VerifyNote { at_ms, by, report, error }| {

@@ -307,7 +307,7 @@ pub(crate) async fn upgrade_regions(
     let uncovered: BTreeSet<_> = look.uncovered(GroupKind::Region, rules).map(|entry| entry.id()).collect();
     let (remaining, old): (Vec<_>, Vec<_>) = old.into_iter().partition(|group| uncovered.contains(group));
     try_all(cluster, &look, &old, rules).await?;
-    // No build could restore a world that is partly upgraded, and only the old build can read its state.
+    // A later run of a partial upgrade has no state to go back to, and only the old build can read the old state.
     let is_untouched = regions.values().all(|had| Some(had) == regions.values().next());
     let is_readable = look.replicas().any(|(_, replica)| !replica.awaits_rules);
     if backs_up && !old.is_empty() && is_untouched && is_readable && look.said().any(|node| node.backup.is_some()) {

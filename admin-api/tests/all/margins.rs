@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use marchland_admin::health::facts::{DiskFacts, NodeFacts, ReplicaState, ReportedEdge, Seen};
 use marchland_admin::health::{NodeWord, WorldHealth, is_served, judge_node, judge_stop, judge_world};
-use marchland_proto::cluster::{RealmStatus, SeenCertificate};
+use marchland_proto::cluster::{BackupChecks, BackupSchedule, RealmStatus, SeenCertificate};
 use marchland_types::{Incarnation, LogIndex, NodeId, ReplicaId, WorldId};
 
 use crate::health::{NOW_MS, well};
@@ -49,6 +49,27 @@ fn a_node_with_other_settings_for_accounts_is_named() {
             node.lineage = Some((WorldId(if node.node == NodeId(3) { last_world } else { 1 }), 0));
         });
         assert_eq!(Vec::from_iter(found.findings.iter().flat_map(|it| it.nodes.clone())), named, "{found:?}");
+    }
+}
+
+#[test]
+fn a_node_that_could_not_continue_the_backups_is_named() {
+    let common = BackupSchedule { to: "s3://a".into(), keys: "new".into(), ..BackupSchedule::default() };
+    let damaged = BackupChecks { damaged: vec![3, 4, 5, 9], ..BackupChecks::default() };
+    for (odd, cause) in [
+        (None, Some("no [backup] section")),
+        (Some(BackupSchedule { keys: "old".into(), ..common.clone() }), Some("backup.encrypt_to differs")),
+        (Some(BackupSchedule { to: "s3://b".into(), ..common.clone() }), Some("backup.to differs")),
+        (Some(BackupSchedule { keep_days: 1, ..common.clone() }), Some("backup.keep_days differs")),
+        (Some(BackupSchedule { store_error: "403".into(), ..common.clone() }), Some("next backup: 403")),
+        (Some(BackupSchedule { checks: Some(damaged), ..common.clone() }), Some("backups 3-5, 9 cannot be restored")),
+        // As version 0.1.0 reports it.
+        (Some(BackupSchedule { keys: String::new(), ..common.clone() }), None),
+    ] {
+        let found =
+            health(|node| node.backup = if node.node == NodeId(1) { odd.clone() } else { Some(common.clone()) });
+        assert_eq!(found.findings.len(), usize::from(cause.is_some()), "{found:?}");
+        assert!(found.findings.iter().all(|it| it.nodes == [1] && it.cause.contains(cause.unwrap())), "{found:?}");
     }
 }
 

@@ -508,6 +508,8 @@ const steps = {
       await press('Back up now');
       await press('Back up', 'dialog');
       await shows('[data-name=Number]', '2');
+      await shows('[data-name=Files]', 'Intact');
+      await shows('.card', /Intact backups2All checked since[-\d]+ [:\d]+ UTC/);
       await inspect('schedule');
     } finally {
       await scheduled.stop();

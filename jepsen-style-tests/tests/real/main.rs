@@ -48,6 +48,7 @@ mod players_logins;
 mod power_cut;
 mod refusals;
 mod renewal;
+mod rollback;
 mod rot;
 mod rubbish;
 mod rules;
@@ -274,6 +275,7 @@ const TESTS: &[Test] = &[
     alone(Gate, "website: grants apply once, and a webhook gets every event in order", |scene| {
         Box::pin(website::run(scene))
     }),
+    shared(Gate, "rollback: erasures and bans outlast a restore", |scene| Box::pin(rollback::run(scene))),
     shared(Gate, "backups: a world is restored, and recovered from its last node", |scene| {
         Box::pin(backups::run(scene))
     }),

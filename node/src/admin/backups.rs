@@ -2,7 +2,8 @@
 
 use std::sync::mpsc::SyncSender;
 
-use marchland_proto::cluster::{BackupReply, BackupSchedule, Trouble, TroubleKind};
+use marchland_admin::backup::is_url;
+use marchland_proto::cluster::{BackupChecks, BackupReply, BackupSchedule, Trouble, TroubleKind};
 use marchland_raft::Role;
 use marchland_types::GroupId;
 use marchland_types::seam::Clock;
@@ -16,6 +17,8 @@ const GRACE_MS: u64 = 60_000;
 
 pub(crate) struct Schedule {
     pub(crate) config: BackupConfig,
+    /// The fingerprint of `encrypt_to`.
+    pub(crate) keys: String,
     pub(crate) runs_in_copy: bool,
     pub(crate) requests: SyncSender<oneshot::Sender<BackupReply>>,
     pub(crate) state: watch::Sender<Runs>,
@@ -26,8 +29,11 @@ pub(crate) struct Runs {
     pub(crate) is_running: bool,
     /// Why this node's last one failed, and the time of the newest backup that it knew afterwards.
     pub(crate) failure: Option<(String, u64)>,
-    /// The folder in `backup.to` lacks backups that were written to that path.
+    /// This node's `backup.to` lacks the backups that other nodes have written.
     pub(crate) lacks_backups: bool,
+    /// Why the last probe or step of the scrub failed.
+    pub(crate) store_error: Option<String>,
+    pub(crate) checks: Option<BackupChecks>,
 }
 
 impl<C: Clock> NodeAdmin<C> {
@@ -38,15 +44,20 @@ impl<C: Clock> NodeAdmin<C> {
 
     /// `None` unless this node may write backups.
     pub(crate) fn backup_schedule(&self) -> Option<BackupSchedule> {
-        let Schedule { config, state, .. } = self.usable_schedule()?;
+        let Schedule { config, keys, state, .. } = self.usable_schedule()?;
         let directory = self.hosted(GroupId::directory(self.world));
+        let is_in_charge = directory.is_some_and(|(raft, _)| matches!(raft.status().role, Role::Leader(_)));
+        let runs = state.borrow();
         Some(BackupSchedule {
             to: config.to.display().to_string(),
             every_ms: config.every_ms(),
             keep_days: config.keep_days,
             is_encrypted: !config.encrypt_to.is_empty(),
-            is_in_charge: directory.is_some_and(|(raft, _)| matches!(raft.status().role, Role::Leader(_))),
-            is_running: state.borrow().is_running,
+            is_in_charge,
+            is_running: runs.is_running,
+            keys: keys.clone(),
+            checks: runs.checks.clone().filter(|_| is_in_charge),
+            store_error: runs.store_error.clone().unwrap_or_default(),
         })
     }
 
@@ -61,10 +72,11 @@ impl<C: Clock> NodeAdmin<C> {
         // A later backup by another node clears it.
         let failure = state.borrow().failure.clone().filter(|(_, known_ms)| *known_ms == last_ms).map(|(why, _)| why);
         let uptime_ms = self.clock.monotonic().saturating_sub(self.started).as_millis() as u64;
-        let is_overdue = self.clock.wall_ms().saturating_sub(last_ms).min(uptime_ms) > 2 * config.every_ms() + GRACE_MS;
+        let is_overdue = self.clock.wall_ms().abs_diff(last_ms).min(uptime_ms) > 2 * config.every_ms() + GRACE_MS;
         let overdue = is_overdue.then(|| format!("one is due every {}, and the last two are overdue", config.every));
         let unshared = state.borrow().lacks_backups.then(|| {
-            format!("on some node, {} lacks the latest backups: all must mount the same folder", config.to.display())
+            let remedy = if is_url(&config.to) { "use the same endpoint" } else { "mount the same folder" };
+            format!("on some node, {} lacks the latest backups: all must {remedy}", config.to.display())
         });
         Some(trouble(TroubleKind::Backup, failure.or(overdue).or(unshared)?))
     }

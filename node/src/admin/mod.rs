@@ -350,8 +350,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
     }
 
     fn note_backup(&self, taken_ms: u64) -> u64 {
-        // A time in the future would hide every later backup.
-        self.last_backup.note(taken_ms.min(self.clock.wall_ms()))
+        self.last_backup.note(taken_ms, &self.clock)
     }
 
     fn note(&self, note: BackupNote) {

@@ -51,7 +51,7 @@ impl<C: Clock> NodeAdmin<C> {
             ready: is_served(&findings),
             rot_found: facts.rot_found,
             log_bytes: self.groups.get().map_or(0, |groups| groups.log.stats().bytes),
-            backup: self.backup_schedule(),
+            backup: facts.backup,
             backup_ms_ago: facts.backup_age.map(|age| age.as_millis() as u64),
             not_ready_because: findings
                 .first()

@@ -13,7 +13,7 @@ use marchland_proto::client::Walls;
 use marchland_proto::storage::Genesis;
 use marchland_region::{RegionMachine, RegionMachineOptions, RegionUnit};
 use marchland_region_core::service::Services;
-use marchland_region_core::{DecodeError, Dossier, Game, Ground, Region, character_template};
+use marchland_region_core::{DecodeError, Dossier, Game, Ground, Region, Untaken, character_template, upgrade_state};
 use marchland_router_core::{RegionMap, grid};
 use marchland_types::{MapEpoch, WorldId};
 
@@ -89,6 +89,13 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     /// # Errors
     /// These rules cannot read the state.
     fn state_hash(&self, state: &[u8]) -> Result<u64, DecodeError>;
+    /// See [`upgrade_state`].
+    ///
+    /// # Errors
+    /// These rules cannot take the state over.
+    fn upgrade_state(&self, _state: &[u8]) -> Result<Vec<u8>, Untaken> {
+        Err(Untaken("they upgrade only running regions".into()))
+    }
     /// The game, for its services.
     fn with_services(&self) -> Option<Arc<dyn WithServices>> {
         None
@@ -178,6 +185,10 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
 
     fn state_hash(&self, state: &[u8]) -> Result<u64, DecodeError> {
         Region::decode(self.0.clone(), state).map(|region| region.state_hash())
+    }
+
+    fn upgrade_state(&self, state: &[u8]) -> Result<Vec<u8>, Untaken> {
+        upgrade_state(&self.0, state)
     }
 
     fn with_services(&self) -> Option<Arc<dyn WithServices>> {

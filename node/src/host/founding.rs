@@ -26,7 +26,7 @@ use bytes::Bytes;
 use futures::future::OptionFuture;
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::net::Transport;
-use marchland_proto::storage::{DirectoryGenesis, GroupPlan, RealmGenesis, RealmWorld, Roster, realm_entry};
+use marchland_proto::storage::{Ancestry, DirectoryGenesis, GroupPlan, RealmGenesis, RealmWorld, Roster, realm_entry};
 use marchland_raft::{Group, GroupStatus, Role, TURNS};
 use marchland_router::{DirectoryService, ReadError, RealmClient, RealmError, RealmService};
 use marchland_router_core::MapRegion;
@@ -107,6 +107,8 @@ pub(crate) async fn found_world<S: Seams>(
         roster: is_placed.then(|| Roster { epoch: 1, nodes: members.entries(), placed: true, ..Roster::default() }),
         placement,
         services,
+        // A data folder's tag is random, and a folder bootstraps at most one world.
+        ancestry: Some(Ancestry { identity: members.own_folder().0, forks: Vec::new() }),
     };
     let founding = Founding {
         realm,

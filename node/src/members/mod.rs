@@ -112,6 +112,11 @@ impl Members {
         self.learnt.send_modify(|learnt| (learnt.own, learnt.has_realm) = (Some((replica, folder)), has_realm));
     }
 
+    /// Unknown until raft has started.
+    pub(crate) fn own_folder(&self) -> FolderTag {
+        self.learnt.borrow().own.map_or(FolderTag(0), |(_, folder)| folder)
+    }
+
     pub(crate) fn own(&self) -> NodeId {
         self.settings.node
     }

@@ -214,6 +214,8 @@ const GAUGES: &[(&str, Unit, &str)] = &[
         "Age of the newest backup that this node knows of, in seconds; infinite if there is none.",
     ),
     ("marchland_backup_failing", Unit::Count, "1 while a scheduled backup has failed or is overdue."),
+    ("marchland_backups_damaged", Unit::Count, "Stored backups that are damaged or have vanished."),
+    ("marchland_backup_store_unusable", Unit::Count, "1 while this node could not take over the backup schedule."),
     ("marchland_disk_short", Unit::Count, "1 while the data folder's disk is too full to accept new work."),
     ("marchland_disk_free_bytes", Unit::Bytes, "Free bytes on the data folder's disk."),
     (
@@ -321,6 +323,10 @@ fn set_gauges(node: &NodeFacts, host: &System) {
     gauge!("marchland_divergences").set(node.divergences.len() as f64);
     gauge!("marchland_backup_failing")
         .set(f64::from(findings.iter().any(|it| matches!(it, Finding::BackupFails { .. }))));
+    let schedule = node.backup.as_ref();
+    let checks = schedule.and_then(|it| it.checks.as_ref());
+    gauge!("marchland_backups_damaged").set(checks.map_or(0, |it| it.damaged.len() + it.vanished.len()) as f64);
+    gauge!("marchland_backup_store_unusable").set(flag(schedule.is_some_and(|it| !it.store_error.is_empty())));
     gauge!("marchland_backup_age_seconds").set(node.backup_age.map_or(f64::INFINITY, |age| age.as_secs_f64()));
     let KeptMessages { refused, retrying, failed } = KeptMessages::led_by(&[node]);
     for (state, count) in [("refused", refused), ("retrying", retrying), ("failed", failed)] {

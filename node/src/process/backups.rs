@@ -3,17 +3,22 @@
 //! They run on their own thread, so a slow store blocks nothing else. Leadership only avoids duplicate work: it is
 //! safe for two nodes to write at once.
 
+mod watch;
+
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
 use std::sync::Arc;
+use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Duration;
 
-use marchland_admin::backup::{Destination, Made, Origin, PublicKeys, Retention, Shelf, is_url};
+use marchland_admin::backup::{Destination, Made, Origin, PublicKeys, Retention, Shelf};
 use marchland_admin::client::AdminCluster;
-use marchland_proto::cluster::{BackupNote, BackupReply};
+use marchland_proto::cluster::BackupReply;
 use marchland_types::seam::Clock;
-use tokio::sync::watch;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio::sync::watch::Sender;
 
+use self::watch::StoreWatch;
 use crate::admin::NodeAdmin;
 use crate::admin::backups::{Runs, Schedule};
 use crate::config::{NodeConfig, Outside};
@@ -24,76 +29,111 @@ const FIRST_RETRY: Duration = Duration::from_secs(2);
 const RETRY_MAX: Duration = Duration::from_secs(300);
 /// One backup answers all requests that are waiting.
 const REQUESTS_MAX: usize = 16;
-const CHECK_FOLDER_EVERY: Duration = Duration::from_secs(5);
-/// By default, an NFS client may not see a new file for this long.
-const VISIBLE_AFTER_MS: u64 = 60_000;
+/// How much of a delay counts towards the age of backups. Otherwise a long outage of the store would expire them all.
+const DELAY_COUNTED: Duration = Duration::from_secs(3600);
+
+struct Runner {
+    admin: Arc<NodeAdmin<SystemClock>>,
+    cluster_name: String,
+    runtime: Handle,
+    destination: Destination,
+    every: Duration,
+    keep_days: u32,
+    state: Sender<Runs>,
+}
 
 pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> anyhow::Result<()> {
     let Some(config) = node.backup.clone().filter(|_| node.is_shard()) else { return Ok(()) };
-    let (keys, retention) = (PublicKeys::parse(&config.encrypt_to)?, Retention::Days(config.keep_days));
-    let (destination, every_ms) = (Destination { shelf: Shelf::at(&config.to), keys, retention }, config.every_ms());
-    let ((requests, waiting), state) = (std::sync::mpsc::sync_channel(REQUESTS_MAX), watch::Sender::<Runs>::default());
-    let folder = Some(config.to.clone()).filter(|to| !is_url(to));
-    let runs_in_copy = node.copy_may_use.contains(&Outside::Backups);
-    drop(admin.schedule.set(Schedule { config, runs_in_copy, requests, state: state.clone() }));
-    let (admin, name, runtime) = (admin.clone(), node.cluster.clone(), tokio::runtime::Handle::current());
-    let run = move || {
-        let (mut not_before, mut pause, mut checked) = (Duration::ZERO, FIRST_RETRY, Duration::ZERO);
-        loop {
-            let asked = Vec::from_iter(waiting.recv_timeout(CHECK_EVERY).into_iter().chain(waiting.try_iter()));
-            let began = admin.clock.monotonic();
-            if let Some(folder) = folder.as_ref().filter(|_| began >= checked + CHECK_FOLDER_EVERY) {
-                let lacks =
-                    lacks_backups(&destination.shelf, folder, admin.last_backup.notes().backups, admin.clock.wall_ms());
-                state.send_modify(|runs| runs.lacks_backups = lacks);
-                if !lacks {
-                    checked = began;
-                }
-            }
-            // A last backup in the future, after a wrong clock, must not suspend the schedule.
-            let is_due =
-                began >= not_before && admin.clock.wall_ms().abs_diff(admin.last_backup.by_node_ms()) >= every_ms;
-            if asked.is_empty() && !(is_due && admin.backup_schedule().is_some_and(|it| it.is_in_charge)) {
-                continue;
-            }
-            state.send_modify(|runs| runs.is_running = true);
-            let origin = if asked.is_empty() { Origin::Schedule } else { Origin::Request };
-            let work = async {
-                let cluster = AdminCluster::of_node(&(admin.clone() as _), &name);
-                destination.back_up(&cluster, origin).await.map_err(|error| error.to_string())
-            };
-            let made = catch_unwind(AssertUnwindSafe(|| runtime.block_on(work))).unwrap_or(Err("it panicked".into()));
-            let failure = log(&made).map(|why| (why, admin.last_backup.by_node_ms()));
-            state.send_modify(|runs| (runs.is_running, runs.failure) = (false, failure));
-            let (every, mut reply) = (Duration::from_millis(every_ms), BackupReply::default());
-            match made {
-                Ok(made) => {
-                    (not_before, pause, reply.made) = (began + every, FIRST_RETRY, serde_json::json!(made).to_string())
-                }
-                Err(error) => {
-                    not_before = admin.clock.monotonic() + pause.min(every);
-                    (pause, reply.error) = (RETRY_MAX.min(2 * pause), error);
-                }
-            }
-            asked.into_iter().for_each(|done| drop(done.send(reply.clone())));
-        }
+    let runner = Runner {
+        admin: admin.clone(),
+        cluster_name: node.cluster.clone(),
+        runtime: Handle::current(),
+        destination: Destination {
+            shelf: Shelf::at(&config.to),
+            keys: PublicKeys::parse(&config.encrypt_to)?,
+            retention: Retention::Days(config.keep_days),
+        },
+        every: Duration::from_millis(config.every_ms()),
+        keep_days: config.keep_days,
+        state: Sender::default(),
     };
-    std::thread::Builder::new().name("backup".into()).spawn(run)?;
+    let (requests, waiting) = sync_channel(REQUESTS_MAX);
+    drop(admin.schedule.set(Schedule {
+        config,
+        keys: runner.destination.keys.fingerprint(),
+        runs_in_copy: node.copy_may_use.contains(&Outside::Backups),
+        requests,
+        state: runner.state.clone(),
+    }));
+    std::thread::Builder::new().name("backup".into()).spawn(move || runner.run(&waiting))?;
     Ok(())
 }
 
-/// Detects a folder that is local to each machine, whose backups would be lost with the machine that wrote them.
-fn lacks_backups(shelf: &Shelf, folder: &Path, notes: Vec<BackupNote>, now_ms: u64) -> bool {
-    let folder = marchland_os::canonicalize(folder).unwrap_or(folder.into());
-    for note in notes.iter().rev().filter(|note| note.is_by_node).take_while(|note| folder == note.folder) {
-        if shelf.manifest(note.number).is_ok_and(|found| found.taken_ms == note.taken_ms) {
-            return false;
-        }
-        if note.taken_ms.saturating_add(VISIBLE_AFTER_MS) < now_ms {
-            return true;
+impl Runner {
+    fn cluster(&self) -> AdminCluster {
+        AdminCluster::of_node(&(self.admin.clone() as _), &self.cluster_name)
+    }
+
+    fn run(&self, waiting: &Receiver<oneshot::Sender<BackupReply>>) {
+        let NodeAdmin { clock, last_backup, .. } = &*self.admin;
+        let mut store = StoreWatch::default();
+        let mut not_before = Duration::ZERO;
+        let mut pause = FIRST_RETRY;
+        // The last backup of any node, by the wall clock and by this node's monotonic one.
+        let mut last_ms = 0;
+        let mut last_seen = clock.monotonic();
+        loop {
+            let asked = Vec::from_iter(waiting.recv_timeout(CHECK_EVERY).into_iter().chain(waiting.try_iter()));
+            let began = clock.monotonic();
+            if last_ms != last_backup.by_node_ms() {
+                last_ms = last_backup.by_node_ms();
+                last_seen = began;
+            }
+            let Some(schedule) = self.admin.backup_schedule() else { continue };
+            // A last backup in the future, after a wrong clock, must not suspend the schedule.
+            let age = Duration::from_millis(clock.wall_ms().abs_diff(last_ms)).max(began - last_seen);
+            let is_due = schedule.is_in_charge && began >= not_before && age >= self.every;
+            if is_due || !asked.is_empty() {
+                store.identify(self);
+                let origin = if asked.is_empty() { Origin::Schedule } else { Origin::Request };
+                let mut reply = BackupReply::default();
+                match self.back_up(origin, (began - last_seen).min(self.every + DELAY_COUNTED)) {
+                    Ok(made) => {
+                        not_before = began + self.every;
+                        pause = FIRST_RETRY;
+                        last_ms = last_backup.by_node_ms();
+                        last_seen = began;
+                        store.check_soon();
+                        reply.made = serde_json::json!(made).to_string();
+                    }
+                    Err(error) => {
+                        not_before = clock.monotonic() + pause.min(self.every);
+                        pause = RETRY_MAX.min(2 * pause);
+                        reply.error = error;
+                    }
+                }
+                asked.into_iter().for_each(|done| drop(done.send(reply.clone())));
+            }
+            store.check_if_due(self, schedule.is_in_charge);
         }
     }
-    false
+
+    fn back_up(&self, origin: Origin, elapsed: Duration) -> Result<Made, String> {
+        self.state.send_modify(|runs| runs.is_running = true);
+        let work = async { self.destination.back_up_after(&self.cluster(), origin, elapsed).await };
+        let made = guarded(|| self.runtime.block_on(work));
+        let failure = log(&made).map(|why| (why, self.admin.last_backup.by_node_ms()));
+        self.state.send_modify(|runs| {
+            runs.is_running = false;
+            runs.failure = failure;
+        });
+        made
+    }
+}
+
+/// Turns an error or a panic into text for `health`, so that the thread keeps running.
+fn guarded<T, E: ToString>(work: impl FnOnce() -> Result<T, E>) -> Result<T, String> {
+    catch_unwind(AssertUnwindSafe(work)).map_err(|_| "it panicked")?.map_err(|error| error.to_string())
 }
 
 /// Returns what an operator must attend to.

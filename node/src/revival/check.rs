@@ -18,6 +18,9 @@ use crate::game::served::AnyServed;
 use crate::members::incarnation::check_shape;
 use crate::seams::Production;
 
+/// The barrier and the activation.
+const UPGRADE_ENTRIES: u64 = 2;
+
 /// What the backup's directory says of its world.
 #[derive(Default)]
 struct Described {
@@ -25,6 +28,8 @@ struct Described {
     /// Regions that it began with; 0 before its first operation.
     founded: usize,
     groups: Vec<GroupId>,
+    /// An upgrade changes these before any region's.
+    service_rules: Option<RulesId>,
 }
 
 /// Whether a backup is whole, and fits a configuration and this build.
@@ -42,13 +47,24 @@ pub fn check(
         backup.world
     );
     let (id, mut present, mut described) = (WorldId(world.id), BTreeSet::new(), Described::default());
+    let build = rules_of(served);
+    let mut has_own_rules = false;
+    let mut with_other_rules = Vec::new();
     for state in &backup.groups {
         let group = state.id();
         ensure!(state.index < u64::MAX / 2 && group.world() == id, "the manifest is damaged at {group}");
         ensure!(present.insert(group), "the manifest is damaged: it lists {group} twice");
         ensure!(!state.chunks.is_empty(), "the backup lacks the chunks of {group}");
         let hash = match group.kind() {
-            Some(GroupKind::Region) => region_hash(served, shelf, state),
+            Some(GroupKind::Region) => whole(shelf, state).and_then(|bytes| {
+                let facts = state_facts(&bytes)?;
+                if facts.rules != build {
+                    with_other_rules.push((state, facts.rules));
+                    return Ok(facts.state_hash);
+                }
+                has_own_rules = true;
+                Ok(served.game.state_hash(&bytes)?)
+            }),
             Some(GroupKind::Directory) => records_hash(shelf, state, |key, value| described.read(key, value)),
             Some(GroupKind::Vault | GroupKind::Service) => records_hash(shelf, state, |_, _| Ok(())),
             Some(GroupKind::Realm | GroupKind::Bench) | None => {
@@ -56,6 +72,16 @@ pub fn check(
             }
         };
         hash.and_then(|hash| same_hash(state, hash)).with_context(|| format!("cannot restore {group}"))?;
+    }
+    let is_upgrade_to_build = described.service_rules.map_or(has_own_rules, |rules| rules == build);
+    for (state, rules) in with_other_rules {
+        ensure!(
+            is_upgrade_to_build,
+            "cannot restore {}: it has {rules}, but this build has {build}: restore with the build and map that were \
+             in use when the backup was taken, or with the new ones if that was during an upgrade",
+            state.id()
+        );
+        region_to_install(served, shelf, state).with_context(|| format!("cannot restore {}", state.id()))?;
     }
     super::accounts::pages(shelf, backup).try_for_each(|page| page.map(drop))?;
     let genesis = described.world.context("the backup has no directory")?;
@@ -74,20 +100,30 @@ pub(super) fn same_hash(state: &GroupState, hash: u64) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub(super) fn whole(shelf: &Shelf, state: &GroupState) -> anyhow::Result<Bytes> {
+fn whole(shelf: &Shelf, state: &GroupState) -> anyhow::Result<Bytes> {
     Ok(shelf.chunks(state.chunks.iter().collect()).collect::<Result<Vec<_>, _>>()?.concat().into())
 }
 
-fn region_hash(served: &AnyServed<Production>, shelf: &Shelf, state: &GroupState) -> anyhow::Result<u64> {
+fn rules_of(served: &AnyServed<Production>) -> RulesId {
+    RulesId::from((served.game.rules_version(), served.game.content_hash()))
+}
+
+/// A region as it will be restored. One that an upgrade had not reached yet gets this build's rules.
+pub(super) fn region_to_install(
+    served: &AnyServed<Production>,
+    shelf: &Shelf,
+    state: &GroupState,
+) -> anyhow::Result<(GroupState, Bytes)> {
     let bytes = whole(shelf, state)?;
-    let build = RulesId::from((served.game.rules_version(), served.game.content_hash()));
-    let rules = state_facts(&bytes)?.rules;
-    ensure!(
-        rules == build,
-        "it has {rules}, but this build has {build}: restore with the build and map that were in use when the backup \
-         was taken"
-    );
-    Ok(served.game.state_hash(&bytes)?)
+    if state_facts(&bytes)?.rules == rules_of(served) {
+        return Ok((state.clone(), bytes));
+    }
+    let bytes = served.game.upgrade_state(&bytes).context(
+        "the backup was taken during an upgrade, and the new rules fail on this region; use the backup before it",
+    )?;
+    let mut upgraded = GroupState::new(state.id(), served.game.state_hash(&bytes)?, Vec::new());
+    upgraded.index = state.index + UPGRADE_ENTRIES;
+    Ok((upgraded, bytes.into()))
 }
 
 fn records_hash(
@@ -106,7 +142,11 @@ impl Described {
     fn read(&mut self, key: &[u8], value: &[u8]) -> anyhow::Result<()> {
         match Key::decode(key) {
             Ok(Key::World) => self.world = Some(DirectoryGenesis::decode(value)?),
-            Ok(Key::Operations) => self.founded = DirectoryOperations::decode(value)?.founded as usize,
+            Ok(Key::Operations) => {
+                let operations = DirectoryOperations::decode(value)?;
+                self.founded = operations.founded as usize;
+                self.service_rules = operations.services.map(|it| RulesId::from((it.rules_version, it.content_hash)));
+            }
             Ok(Key::Plan(group)) => self.groups.push(group),
             Ok(_) | Err(_) => {}
         }

@@ -6,6 +6,7 @@
 
 mod accounts;
 mod check;
+mod later;
 mod nodes;
 mod restore;
 mod survivors;
@@ -22,7 +23,9 @@ use marchland_proto::cluster::ClockRequest;
 use marchland_proto::cluster::clocks_client::ClocksClient;
 use marchland_proto::net::{ClusterClient, ClusterSecurity, TokioTransport, node_channel};
 use marchland_proto::storage::directory_entry::Body;
-use marchland_proto::storage::{NodeState, RegionEntry, Revival, Roster, RosterNode, realm_entry, region_entry};
+use marchland_proto::storage::{
+    Ancestry, CharacterOrder, Fork, NodeState, RegionEntry, Revival, Roster, RosterNode, realm_entry, region_entry,
+};
 use marchland_raft::go_on_alone;
 use marchland_region_core::ENTRY_FORMAT;
 use marchland_router::DirectoryView;
@@ -37,6 +40,7 @@ use prost::Message;
 use tokio::sync::oneshot;
 
 pub use self::check::check;
+pub use self::later::LaterChanges;
 pub use self::nodes::LastKnown;
 pub use self::restore::{AccountSource, RestorePlan, restore, restore_with};
 pub use self::survivors::Sources;
@@ -51,6 +55,8 @@ use crate::storage::Storage;
 pub(crate) const UNFINISHED: &str = "restoring";
 /// The lost nodes may have issued incarnations of which this folder has not heard, but not half as many as this.
 const FLOOR_STEP: u32 = 100;
+/// Bounds the world's record in the directory, and every manifest.
+const FORKS_MAX: usize = 64;
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 
 /// The data folder of a node that does not run.
@@ -63,6 +69,7 @@ struct Stopped<S: Seams = Production> {
 }
 
 /// What a revived world begins with.
+#[derive(Default)]
 struct Restart {
     /// The only voter.
     own: ReplicaId,
@@ -71,6 +78,10 @@ struct Restart {
     last_era: Era,
     nodes: Vec<RosterNode>,
     is_copy: bool,
+    /// What a restore knows of the fork. The data folder supplies the rest.
+    fork: Fork,
+    /// The directory applies these before any player can sign in.
+    orders: Vec<CharacterOrder>,
 }
 
 impl Stopped {
@@ -131,6 +142,25 @@ impl<S: Seams> Stopped<S> {
             .context("the world has run out of incarnation numbers")
     }
 
+    /// The world's ancestry after it has left the lineage that this folder has.
+    async fn ancestry_with(&self, mut fork: Fork) -> anyhow::Result<Ancestry> {
+        let directory = self.directory();
+        let mut ancestry = directory.world().await?.and_then(|world| world.ancestry).unwrap_or_default();
+        fork.lineage = directory.operations().await?.roster.map_or(0, |roster| roster.lineage);
+        fork.at_ms = fork.at_ms.max(self.seams.clock().wall_ms());
+        if ancestry.identity != 0 || fork.lineage != 0 {
+            fork.addresses.clear();
+        } else if fork.addresses.is_empty() {
+            fork.addresses = directory.nodes().await?.into_iter().map(|node| node.grpc).collect();
+        }
+        ancestry.forks.push(fork);
+        if ancestry.forks.len() > FORKS_MAX {
+            // The first one identifies a world that has no identity.
+            ancestry.forks.remove(1);
+        }
+        Ok(ancestry)
+    }
+
     async fn log(&self, group: GroupId, op: LogOp) -> anyhow::Result<()> {
         let (done, result) = oneshot::channel();
         self.storage.log.submit(group, op, Box::new(move |outcome| drop(done.send(outcome))));
@@ -141,7 +171,7 @@ impl<S: Seams> Stopped<S> {
     /// Harmless to repeat, also after a crash.
     async fn revive(&self, restart: Restart, copied: &[(GroupId, &Self)]) -> anyhow::Result<()> {
         let Self { settings, storage, members, .. } = self;
-        let Restart { own, floor, last_era, nodes, is_copy } = restart;
+        let Restart { own, floor, last_era, nodes, is_copy, fork, orders } = restart;
         let placed = self.directory().operations().await?.placement.is_some();
         let seat = |RosterNode { node, realm, state }| {
             let is_own = NodeId(node) == own.node();
@@ -166,6 +196,7 @@ impl<S: Seams> Stopped<S> {
             folder_id: Bytes::copy_from_slice(&storage.folder.id().0),
             name: settings.world_name.clone(),
             token_key: Bytes::copy_from_slice(&settings.token_key),
+            ancestry: Some(self.ancestry_with(fork).await?),
         };
         let command = |group: GroupId| match group.kind()? {
             GroupKind::Directory => Some(encode_entry(0, Body::Revival(revival.clone()))),
@@ -180,7 +211,11 @@ impl<S: Seams> Stopped<S> {
             storage.log.groups().into_iter().filter(|group| group.world() == settings.world).collect();
         groups.extend(members.own_the_realm().then(GroupId::realm));
         let alone = async |group: &GroupId| {
-            for op in go_on_alone(&storage.log.state(*group), own, command(*group).as_deref())? {
+            let mut commands = Vec::from_iter(command(*group));
+            if group.kind() == Some(GroupKind::Directory) {
+                commands.extend(orders.iter().map(|order| encode_entry(0, Body::Characters(order.clone()))));
+            }
+            for op in go_on_alone(&storage.log.state(*group), own, commands.iter().map(|it| &it[..]))? {
                 self.log(*group, op).await?;
             }
             anyhow::Ok(())
@@ -233,7 +268,7 @@ pub fn recover_with<'a>(
                 sources.copied.iter().filter_map(|(group, node)| Some((*group, folder(node)?))).collect();
             let (Roster { era, is_copy, .. }, mut nodes) = (stopped.roster().await?, members.entries());
             nodes.iter_mut().for_each(|entry| entry.set_state(NodeState::Removed));
-            let restart = Restart { own, floor, last_era: Era(era), nodes, is_copy };
+            let restart = Restart { own, floor, last_era: Era(era), nodes, is_copy, ..Restart::default() };
             stopped.revive(restart, &copied).await?;
         }
         for folder in others.into_iter().chain([stopped]) {
@@ -252,7 +287,7 @@ pub async fn fork<S: Seams>(seams: S, settings: NodeSettings) -> anyhow::Result<
     // The copy must not keep the original's nodes and addresses.
     stopped.members = Members::new(&stopped.settings);
     let nodes = stopped.members.entries();
-    stopped.revive(Restart { own, floor, last_era, nodes, is_copy: true }, &[]).await?;
+    stopped.revive(Restart { own, floor, last_era, nodes, is_copy: true, ..Restart::default() }, &[]).await?;
     // The original's backups are not the copy's.
     let disk = stopped.seams.disk();
     for file in crate::storage::last_backup::FILES.map(|file| stopped.settings.data.join(file)) {

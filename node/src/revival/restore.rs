@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 use bytes::Bytes;
 use futures::future::LocalBoxFuture;
 use marchland_admin::backup::{GroupState, Manifest, Member, Shelf};
-use marchland_proto::storage::{Genesis, NodeState, RosterNode};
+use marchland_proto::storage::{AccountPage, Fork, Genesis, NodeState, RosterNode};
 use marchland_raft::{Applied, Snapshot};
 use marchland_region::{GhostPosts, MemoryBody, RegionMachineOptions};
 use marchland_router::restore_records;
@@ -20,14 +20,16 @@ use marchland_types::{
     CutNumber, Era, GroupId, GroupKind, Incarnation, LogIndex, NodeId, Position, RegionId, ReplicaId, Term,
 };
 
-use super::check::{check, same_hash, whole};
-use super::{FolderBefore, LastKnown, Restart, Stopped, UNFINISHED, accounts};
+use super::check::{check, region_to_install, same_hash};
+use super::{FolderBefore, LastKnown, LaterChanges, Restart, Stopped, UNFINISHED, accounts};
 use crate::clocks::NodeClock;
 use crate::config::NodeConfig;
 use crate::game::served::AnyServed;
 use crate::members::Members;
 use crate::seams::{Production, Seams};
 use crate::settings::NodeSettings;
+
+const PAGE_ACCOUNTS: usize = 1024;
 
 /// Where a restored world that hosts the realm gets the built-in accounts.
 #[derive(Clone, Debug, Default)]
@@ -59,6 +61,12 @@ pub struct RestorePlan {
     pub is_noted: bool,
     /// The operator's choice among the configured and the known nodes. Empty: the current ones.
     pub nodes: Vec<u32>,
+    /// The backup's number, which the new lineage records.
+    pub number: Option<u32>,
+    /// Unix time of the world's last backup, in case this machine's clock is behind.
+    pub last_backup_ms: u64,
+    /// The erasures and bans to apply again.
+    pub later: LaterChanges,
 }
 
 /// Restores a backup into a node's data folder. The world gets the name and the members of this configuration.
@@ -120,6 +128,9 @@ async fn fill(
     for state in &backup.groups {
         stopped.install(served, shelf, state).await.with_context(|| format!("cannot restore {}", state.id()))?;
     }
+    let directory = GroupId::directory(stopped.settings.world);
+    let orders =
+        plan.later.apply(&stopped.keyed.namespace(directory)).await.context("cannot repeat erasures and bans")?;
     let (members, former) = stopped.choose_nodes(config, plan).await?;
     let (mut floor, mut last_era) = (stopped.floor().await?, Era(stopped.roster().await?.era));
     // This machine's clock may be behind.
@@ -127,8 +138,8 @@ async fn fill(
     match &plan.accounts {
         // That realm has its own accounts, which are newer.
         _ if !stopped.members.own_the_realm() => {}
-        AccountSource::Same => stopped.install_accounts(shelf, backup).await?,
-        AccountSource::Backup(other) => stopped.install_accounts(shelf, other).await?,
+        AccountSource::Same => stopped.install_accounts(shelf, backup, &plan.later).await?,
+        AccountSource::Backup(other) => stopped.install_accounts(shelf, other, &plan.later).await?,
         AccountSource::Folders { paths, accept_loss } => {
             let mut folders = Vec::new();
             for path in paths {
@@ -158,7 +169,14 @@ async fn fill(
         stopped.members.remember_address(NodeId(node), grpc);
         nodes.push(RosterNode { node, state: state.into(), realm: stopped.settings.realm.contains_key(&NodeId(node)) });
     }
-    let restart = Restart { own, floor, last_era, nodes, is_copy: plan.is_copy };
+    let fork = Fork {
+        backup: plan.number,
+        cut: Some(backup.cut),
+        at_ms: plan.last_backup_ms.max(backup.taken_ms),
+        addresses: backup.members.iter().map(|member| member.grpc.clone()).collect(),
+        ..Fork::default()
+    };
+    let restart = Restart { own, floor, last_era, nodes, is_copy: plan.is_copy, fork, orders };
     stopped.revive(restart, &[]).await?;
     stopped.storage.folder.set_incarnation(own.incarnation())?;
     RealDisk.remove(&data.join(UNFINISHED))?;
@@ -203,22 +221,27 @@ impl Stopped {
         Ok((chosen, former))
     }
 
-    async fn install_accounts(&self, shelf: &Shelf, backup: &Manifest) -> anyhow::Result<()> {
+    async fn install_accounts(&self, shelf: &Shelf, backup: &Manifest, later: &LaterChanges) -> anyhow::Result<()> {
         if backup.account_chunks.is_empty() {
             return Ok(());
         }
         let (realm, position) = (GroupId::realm(), Position { term: Term(1), index: LogIndex(1) });
         let applied = Applied { position: Some(position), membership: Bytes::new() };
-        accounts::install(&self.keyed.namespace(realm), accounts::pages(shelf, backup), &applied).await?;
+        let changed = later.accounts.chunks(PAGE_ACCOUNTS).map(|page| Ok(AccountPage { accounts: page.to_vec() }));
+        accounts::install(&self.keyed.namespace(realm), changed.chain(accounts::pages(shelf, backup)), &applied)
+            .await?;
         self.log(realm, LogOp::Purge(position)).await
     }
 
     async fn install(&self, served: &AnyServed<Production>, shelf: &Shelf, state: &GroupState) -> anyhow::Result<()> {
+        let is_region = state.id().kind() == Some(GroupKind::Region);
+        let region = is_region.then(|| region_to_install(served, shelf, state)).transpose()?;
+        let state = region.as_ref().map_or(state, |(state, _)| state);
         // A cut may lie in the middle of the entry after its index.
         let (group, position) = (state.id(), Position { term: Term(1), index: LogIndex(state.index + 1) });
         let applied = Applied { position: Some(position), membership: Bytes::new() };
         let mut state_hash = 0_u64;
-        if group.kind() == Some(GroupKind::Region) {
+        if let Some((_, bytes)) = &region {
             let region = served.game.region(RegionMachineOptions {
                 group,
                 region: RegionId(group.serial()),
@@ -235,7 +258,7 @@ impl Stopped {
                 divergences: marchland_region::Divergences::default(),
                 provenance: marchland_region::Provenance::default(),
             });
-            region.install(Snapshot { applied, body: Box::new(MemoryBody(whole(shelf, state)?)) }).await?;
+            region.install(Snapshot { applied, body: Box::new(MemoryBody(bytes.clone())) }).await?;
             // From the checkpoint, as the node will.
             region.restored().await?;
             state_hash = region.inspect(CutNumber(0)).await.state_hash;

@@ -136,13 +136,29 @@ pub struct Untaken(pub String);
 /// # Errors
 /// What went wrong.
 pub fn try_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
-    catch_unwind(AssertUnwindSafe(|| take_over(game, state))).unwrap_or_else(|panic| {
+    catch_panic(|| try_tick(take_over(game, state)?))
+}
+
+/// Like [`try_rules`], but returns the state as it is before that tick. It has applied two more entries.
+///
+/// # Errors
+/// The rules cannot take the state over.
+pub fn upgrade_state<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<u8>, Untaken> {
+    catch_panic(|| {
+        let region = take_over(game, state)?;
+        let upgraded = region.view().encode();
+        try_tick(region).map(|()| upgraded)
+    })
+}
+
+fn catch_panic<T>(run: impl FnOnce() -> Result<T, Untaken>) -> Result<T, Untaken> {
+    catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
         Err(Untaken(format!("they panic: {}", text.unwrap_or("no text"))))
     })
 }
 
-fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
+fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Region<G>, Untaken> {
     game.accepts(StoredState(state)).map_err(Untaken)?;
     let read = Region::decode_to_upgrade(game.clone(), state);
     let mut region = read.map_err(|error| Untaken(format!("they cannot read the world: {error}")))?;
@@ -151,6 +167,10 @@ fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
         apply_whole(&mut region, &entry)?;
     }
     region.check().map_err(|wrong| Untaken(format!("the world is not one of theirs: {wrong}")))?;
+    Ok(region)
+}
+
+fn try_tick<G: Game>(mut region: Region<G>) -> Result<(), Untaken> {
     let tick = TickEntry { now_ms: region.now_ms() + TICK_MS, ..TickEntry::default() };
     apply_whole(
         &mut region,

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use futures::future::join_all;
-use marchland_admin::backup::{Manifest, Member, Shelf, Source};
+use marchland_admin::backup::{History, Manifest, Member, Shelf, Source};
 use marchland_proto::cluster::Stage;
 use marchland_proto::net::{Callee, ClusterSecurity, TokioTransport, Transport};
 use marchland_storage::disk::RealDisk;
@@ -68,15 +68,17 @@ impl Choices {
         &self,
         (file, config): (&Path, &NodeConfig),
         shelf: &Shelf,
-        backup: &Manifest,
+        (number, backup): (u32, &Manifest),
     ) -> anyhow::Result<RestorePlan> {
         let mut plan = RestorePlan { is_copy: !self.take_over, nodes: self.nodes.clone(), ..RestorePlan::default() };
-        let (target, all) = (configured(config), readable(shelf)?);
+        let (target, all) = (configured(config), shelf.readable()?);
         let is_other = self.copy || backup.source().is_named_otherwise(&target) || runs_elsewhere(config, backup)?;
         plan.is_copy &= is_other || backup.is_copy;
         // A copy can have the original's names, but not its machines or its other worlds.
         let is_target = |it: &&Manifest| !it.source().is_named_otherwise(&target) && it.is_copy == plan.is_copy;
-        let newest = all.iter().map(|(_, it)| it).filter(is_target).max_by_key(|it| it.taken_ms);
+        let later = History::new(&all).after(number);
+        let own = later.iter().map(|it| it.manifest).chain([backup]).find(is_target);
+        let newest = own.or_else(|| all.iter().map(|(_, it)| it).rfind(is_target));
         let noted = note::last_known(file, config);
         plan.is_noted = noted.is_some();
         plan.last_known = noted.unwrap_or_else(|| from_backups(newest.unwrap_or(backup), &all));
@@ -131,9 +133,9 @@ impl Choices {
             others @ [_, ..] if has_accounts => format!("this world's nodes also store the accounts of {others:?}"),
             _ => return Ok(AccountSource::Same),
         };
-        let all = readable(shelf)?;
+        let all = shelf.readable()?;
         let usable = related(backup, &all).filter(|(_, other)| other.accounts.is_some());
-        let (newest, manifest) = usable.max_by_key(|(_, it)| it.taken_ms).map_or((number, backup), |(n, it)| (*n, it));
+        let (newest, manifest) = usable.last().map_or((number, backup), |(n, it)| (*n, it));
         let may_be_staging = !plan.is_copy && config.is_some_and(|config| has_moved(config, backup));
         let or_copy = if may_be_staging { "\nFor a staging copy, use --copy instead." } else { "" };
         bail!(
@@ -158,38 +160,11 @@ fn data_folder(path: &Path) -> anyhow::Result<PathBuf> {
     Ok(marchland_os::canonicalize(data)?)
 }
 
-/// What going back to this backup loses, as far as the later ones show it.
-pub(super) fn loss(shelf: &Shelf, number: u32, backup: &Manifest) -> anyhow::Result<String> {
-    let (mut later, world) = (readable(shelf)?, backup.source());
-    later.retain(|(_, it)| it.taken_ms > backup.taken_ms && world.is_same(&it.source()) != Some(false));
-    let lost = format!(
-        "Backup {number} was taken at {}. A world restored from it loses everything after that",
-        backup.taken()
-    );
-    let Some((_, newest)) = later.iter().max_by_key(|(_, it)| it.taken_ms) else {
-        return Ok(format!("{lost}. There is no later backup."));
-    };
-    let seconds = (newest.taken_ms - backup.taken_ms) / 1000;
-    Ok(format!(
-        "{lost}:\n  at least {} h {} min {} s of play, up to {}\n  {} new characters and {} new accounts\n\
-         The {} later backups are kept.",
-        seconds / 3600,
-        seconds / 60 % 60,
-        seconds % 60,
-        newest.taken(),
-        newest.characters.saturating_sub(backup.characters),
-        newest.accounts.zip(backup.accounts.or(Some(0))).map_or(0, |(now, then)| now.saturating_sub(then)),
-        later.len()
-    ))
-}
-
-fn readable(shelf: &Shelf) -> anyhow::Result<Vec<(u32, Manifest)>> {
-    Ok(shelf.summaries()?.into_iter().filter_map(|(number, manifest)| Some((number, manifest.ok()?))).collect())
-}
-
 /// The backups of the same deployment.
 fn related<'a>(backup: &Manifest, all: &'a [(u32, Manifest)]) -> impl Iterator<Item = &'a (u32, Manifest)> {
-    all.iter().filter(|(_, other)| (&other.cluster, other.is_copy) == (&backup.cluster, backup.is_copy))
+    // A world that was bootstrapped again under the same names has other accounts.
+    let is_namesake = |other: &Manifest| other.identity != backup.identity && other.source().id == backup.source().id;
+    all.iter().filter(move |(_, it)| it.cluster == backup.cluster && it.is_copy == backup.is_copy && !is_namesake(it))
 }
 
 /// A world that was created after the `newest` backup of this one shows only in its own backups.

@@ -391,7 +391,12 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
     pub async fn take_cut(&self, number: CutNumber) -> TakeCutReply {
         let order = Body::Cut(Cut { number: number.0, now_ms: 0 });
         let taken = self.order(order).await.map(|answer| (answer.code, answer.reason, answer.cut));
-        cut_reply(self.view.records(), taken).await
+        let reply = cut_reply(self.view.records(), taken).await;
+        // Read after the commit, so that a restored world has applied its revival.
+        match self.view.world().await {
+            Ok(world) => TakeCutReply { ancestry: world.and_then(|world| world.ancestry), ..reply },
+            Err(error) => TakeCutReply { code: Code::Internal as u32, reason: error.to_string(), ..reply },
+        }
     }
 
     /// Gives the order, unless it only asks (map epoch 0), and tells the map in force.

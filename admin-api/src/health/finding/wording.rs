@@ -3,6 +3,7 @@
 use marchland_types::GroupKind;
 
 use super::{Certificate, Finding, numbered, size, time};
+use crate::health::backups;
 use crate::health::divergence::Divergence;
 use crate::health::lineage::{KEEP_ONE, Refusal};
 use crate::health::results::describe_calls;
@@ -55,6 +56,12 @@ impl Finding {
             Self::HandlerHangs { .. } => "a service's handler hangs".into(),
             Self::Discovery { .. } => "discovery has a problem".into(),
             Self::BackupFails { .. } => "scheduled backups are failing".into(),
+            Self::BackupsDamaged { .. } => "stored backups are damaged".into(),
+            Self::BackupsVanished { .. } => "stored backups have vanished".into(),
+            Self::BackupStoreUnusable { .. } => "a node cannot use the backup store".into(),
+            Self::BackupSettingsDiffer { .. } => "the nodes' backup settings differ".into(),
+            Self::BackupsNotExpired { .. } => "old backups have not expired".into(),
+            Self::BackupsAmbiguous { .. } => "another world's backups have the same name".into(),
             Self::TaskFails { .. } => "a webhook or background task is failing".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
             Self::MessagesFailed { .. } => "failed messages are waiting for an operator".into(),
@@ -155,6 +162,19 @@ impl Finding {
             Self::HandlerHangs { handler, detail } => format!("the service handler {handler} hangs: {detail}"),
             Self::Discovery { reason } => format!("discovery: {reason}"),
             Self::BackupFails { reason } => format!("scheduled backups are failing: {reason}"),
+            Self::BackupsDamaged { backups, damage, newest_intact } => {
+                let intact = newest_intact.map_or("none".to_owned(), |number| number.to_string());
+                format!("{} cannot be restored: {damage}. Newest intact backup: {intact}", backups::numbered(backups))
+            }
+            Self::BackupsVanished { backups } => format!("{} vanished from the store", backups::numbered(backups)),
+            Self::BackupStoreUnusable { reason } => format!("it could not write the next backup: {reason}"),
+            Self::BackupSettingsDiffer { setting } => setting.cause(),
+            Self::BackupsNotExpired { backups } => {
+                format!("older than backup.keep_days by the clock, but not expired: {}", backups::numbered(backups))
+            }
+            Self::BackupsAmbiguous { backups } => {
+                format!("the store has another world or branch with this name, up to {}", backups::numbered(backups))
+            }
             Self::TaskFails { task, reason } => format!("{task} is failing: {reason}"),
             Self::ServicesLackRules { groups } => {
                 format!("{groups}: calls wait, because no running host has the services' rules")
@@ -303,9 +323,31 @@ impl Finding {
             Self::Discovery { .. } => {
                 "Repair the DNS records or Consul. Running nodes keep the addresses that they know.".into()
             }
+            Self::BackupsDamaged { .. } | Self::BackupsVanished { .. } => {
+                "Find out what changes the store, such as a lifecycle rule or a failing disk. The next backup is \
+                 complete again, and repairs what it can. Put the other files back, or give those backups up with \
+                 `marchland admin backup delete --from STORE --damaged`"
+                    .into()
+            }
+            Self::BackupStoreUnusable { .. } => {
+                "Check this node's credentials, endpoint and mounts, and the store".into()
+            }
+            Self::BackupSettingsDiffer { .. } => {
+                "Give every node the same [backup] section, and restart the changed ones".into()
+            }
+            Self::BackupsNotExpired { .. } => {
+                "Backups age only while the schedule runs, and those from before a restore by version 0.1.0 never \
+                 do. If the clock is right, remove them with `marchland admin backup delete --from STORE --before TIME`"
+                    .into()
+            }
+            Self::BackupsAmbiguous { .. } => {
+                "`restore` will ask which one you mean. If that was a rehearsal, remove it with `marchland admin \
+                 backup delete --from STORE --branch-of NUMBER`. Otherwise give it its own backup.to"
+                    .into()
+            }
             Self::BackupFails { .. } => {
-                "Check the store, and that every node has the same [backup] section and credentials. Backups are \
-                 retried automatically, and `marchland admin backup` tries one now"
+                "Fix the cause above. To free a full store, use `marchland admin backup delete`. Backups are retried \
+                 automatically, and `marchland admin backup` tries one now"
                     .into()
             }
             Self::TaskFails { task, .. } if let Some(name) = task.strip_prefix("webhook ") => format!(

@@ -44,6 +44,8 @@ pub(super) fn handle(txn: &mut Txn<'_>, mut genesis: DirectoryGenesis) -> Result
     txn.want(has_operations.then_some(Key::Operations))?;
     txn.want(plans.iter().map(|plan| Key::Plan(GroupId(plan.group))))?;
     if let Some(existing) = txn.world()? {
+        // Each leader proposes its own identity, and the first one counts.
+        genesis.ancestry.clone_from(&existing.ancestry);
         // The map may be another one by now.
         let began = DirectoryGenesis { map_epoch: existing.map_epoch, map: existing.map.clone(), ..genesis.clone() };
         let has_moved = existing.map_epoch > genesis.map_epoch;

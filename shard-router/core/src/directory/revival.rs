@@ -11,13 +11,13 @@ use crate::keys::Key;
 use crate::txn::Txn;
 
 pub(super) fn handle(txn: &mut Txn<'_>, revival: Revival) -> Result<DirectoryAnswer, Abort> {
-    let Revival { roster, folder_id, name, token_key } = revival;
+    let Revival { roster, folder_id, name, token_key, ancestry } = revival;
     let (Some(world), Some(roster)) = (txn.world()?, roster) else {
         return refuse(Code::Malformed, "no world, or no roster");
     };
     // A node without a section for sign-ins has no key of its own.
     let token_key = if token_key.iter().all(|byte| *byte == 0) { world.token_key.clone() } else { token_key };
-    txn.put(&Key::World, &DirectoryGenesis { name, token_key, ..world });
+    txn.put(&Key::World, &DirectoryGenesis { name, token_key, ancestry, ..world });
     let survivor = ReplicaId(roster.survivor);
     let order = NodeRegistration { node: survivor.node().0, folder_id, ..NodeRegistration::default() };
     Registration::read(txn, order, 0)?.settle(txn, |_, _| Ok(Fresh::Bound(survivor.incarnation().0)))?;

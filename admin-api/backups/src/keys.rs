@@ -1,6 +1,7 @@
 //! Encryption with [age](https://age-encryption.org). A writer needs only public keys.
 #![allow(deprecated, reason = "X25519 keys fit on a line, and every version of the age tool reads them")]
 
+use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 use std::path::Path;
 
@@ -8,32 +9,49 @@ use age::secrecy::ExposeSecret;
 use marchland_os::{self as os, Access};
 use marchland_types::text;
 
-/// The text is not quoted, because it may be a secret key.
+/// Why keys cannot be encrypted to. They are not quoted, because one may be a secret key.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error(
-    "expected a public key that starts with age1, as `admin backup keygen` prints it; never give a secret key here"
-)]
-pub struct NotPublicKey;
+#[allow(missing_docs, reason = "the messages describe them")]
+pub enum NotPublicKey {
+    #[error(
+        "expected a public key that starts with age1, as `admin backup keygen` prints it; never give a secret key here"
+    )]
+    Malformed,
+    #[error("age cannot encrypt to classic and post-quantum keys together: use keys of one kind")]
+    Mixed,
+}
 
 /// The keys that can each read a backup. Without any, it is not encrypted.
 #[derive(Default)]
 pub struct PublicKeys {
-    pub(super) names: Vec<String>,
+    pub(crate) names: Vec<String>,
     keys: Vec<Box<dyn age::Recipient + Send + Sync>>,
 }
 
 impl PublicKeys {
-    /// Accepts X25519 and post-quantum keys.
+    /// Accepts either X25519 or post-quantum keys. Their order does not matter.
     pub fn parse(names: &[String]) -> Result<Self, NotPublicKey> {
-        let names = Vec::from_iter(names.iter().map(|name| name.trim().to_owned()));
+        let names = Vec::from_iter(BTreeSet::from_iter(names.iter().map(|name| name.trim().to_lowercase())));
         let parse = |name: &String| match name.parse::<age::x25519::Recipient>() {
             Ok(key) => Ok(Box::new(key) as _),
-            Err(_) => name.parse::<age::pq::Recipient>().map(|key| Box::new(key) as _).map_err(|_| NotPublicKey),
+            Err(_) => {
+                name.parse::<age::pq::Recipient>().map(|key| Box::new(key) as _).map_err(|_| NotPublicKey::Malformed)
+            }
         };
-        Ok(Self { keys: names.iter().map(parse).collect::<Result<_, _>>()?, names })
+        let keys = Self { keys: names.iter().map(parse).collect::<Result<_, _>>()?, names };
+        if !keys.names.is_empty() {
+            keys.encrypt(&[]).map_err(|_| NotPublicKey::Mixed)?;
+        }
+        Ok(keys)
     }
 
-    pub(super) fn encrypt(&self, plain: &[u8]) -> io::Result<Vec<u8>> {
+    /// A short text by which nodes compare their keys.
+    #[must_use]
+    pub fn fingerprint(&self) -> String {
+        crate::checksum::checksum(self.names.join(" ").as_bytes())[..16].to_owned()
+    }
+
+    pub(crate) fn encrypt(&self, plain: &[u8]) -> io::Result<Vec<u8>> {
         let encryptor = age::Encryptor::with_recipients(self.keys.iter().map(|key| &**key as _));
         let mut writer = encryptor.map_err(io::Error::other)?.wrap_output(Vec::new())?;
         writer.write_all(plain)?;
@@ -42,13 +60,13 @@ impl PublicKeys {
 }
 
 #[derive(Default)]
-pub(super) struct SecretKeys {
-    pub(super) public: Vec<String>,
+pub(crate) struct SecretKeys {
+    pub(crate) public: Vec<String>,
     keys: Vec<Box<dyn age::Identity + Send + Sync>>,
 }
 
 impl SecretKeys {
-    pub(super) fn read(path: &Path) -> io::Result<Self> {
+    pub(crate) fn read(path: &Path) -> io::Result<Self> {
         let lines = Vec::from_iter(text::read(path)?.lines().map(str::trim)).join("\n");
         let parse = || {
             let (file, mut public) = (age::IdentityFile::from_buffer(lines.as_bytes()).ok()?, Vec::new());
@@ -59,7 +77,7 @@ impl SecretKeys {
         parse().ok_or_else(|| io::Error::other("expected a secret key, on a line that starts with AGE-SECRET-KEY-"))
     }
 
-    pub(super) fn decrypt(&self, encrypted: &[u8]) -> Result<Vec<u8>, age::DecryptError> {
+    pub(crate) fn decrypt(&self, encrypted: &[u8]) -> Result<Vec<u8>, age::DecryptError> {
         let (decryptor, mut plain) = (age::Decryptor::new_buffered(encrypted)?, Vec::new());
         decryptor.decrypt(self.keys.iter().map(|key| &**key as _))?.read_to_end(&mut plain)?;
         Ok(plain)

@@ -5,20 +5,21 @@ use std::collections::BTreeSet;
 use marchland_types::GroupId;
 use serde::{Deserialize, Serialize};
 
-use super::{Member, Source};
+use crate::{Fork, Member, Source, Stored};
 
 /// Adds tags in the names of chunks, encryption and deltas.
-pub(super) const TAGGED_FORMAT: u32 = 4;
+pub(crate) const TAGGED_FORMAT: u32 = 4;
 /// For a world with a behaviour above 1, an era or a placed realm, and for a backup that lacks its accounts. Earlier
 /// versions would restore it wrongly.
-pub(super) const FORMAT: u32 = 3;
+pub const FORMAT: u32 = 3;
 /// Adds accounts. A backup without any has the first format, so that earlier versions can restore it.
-pub(super) const ACCOUNTS_FORMAT: u32 = 2;
-pub(super) const FIRST_FORMAT: u32 = 1;
+pub const ACCOUNTS_FORMAT: u32 = 2;
+/// Every release can read it.
+pub const FIRST_FORMAT: u32 = 1;
 
-pub(super) const HOUR_MS: u64 = 3_600_000;
-pub(super) const DAY_MS: u64 = 24 * HOUR_MS;
-/// Bounds the files that a restore reads, and how long a file that the store has lost goes unnoticed.
+pub(crate) const HOUR_MS: u64 = 3_600_000;
+pub(crate) const DAY_MS: u64 = 24 * HOUR_MS;
+/// Bounds the files that a restore reads.
 const CHAIN_MAX: u32 = 60;
 
 /// What has started a backup.
@@ -39,15 +40,17 @@ pub enum Origin {
 pub struct Chain {
     /// The backups so far, including this one.
     pub length: u32,
-    pub(super) began_ms: u64,
+    /// Unix time of the first backup.
+    pub began_ms: u64,
     /// Names the realm's state, to ask for the accounts that have changed since.
-    pub(super) account_baseline: u64,
-    pub(super) account_bytes: u64,
+    pub account_baseline: u64,
+    /// The size of the accounts' chunks.
+    pub account_bytes: u64,
 }
 
 impl Chain {
     /// A chain still holds records that were erased after it began, so its age is limited too.
-    pub(super) fn may_grow(self, now_ms: u64) -> bool {
+    pub(crate) fn may_grow(self, now_ms: u64) -> bool {
         self.length < CHAIN_MAX && now_ms.abs_diff(self.began_ms) < DAY_MS
     }
 }
@@ -103,15 +106,39 @@ pub struct Manifest {
     /// The public keys whose secret keys can read the chunks. Empty if they are not encrypted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub encrypted_to: Vec<String>,
+    /// Chosen when the world was bootstrapped, and inherited by its restores and copies. Worlds from 0.1.0 have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub identity: Option<String>,
+    /// The forks that led to this lineage, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub forks: Vec<Fork>,
+    /// The time by which a node's backups expire. It advances only as far as a monotonic clock confirms.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steady_ms: Option<u64>,
+    /// One entry for each chunk, in the order of `groups` and then `account_chunks`. Version 0.1.0 recorded none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stored: Vec<Stored>,
 }
 
 impl Manifest {
     /// Without the names of chunks, which are most of its size.
-    pub(super) fn summary(self) -> Self {
-        Self { groups: Vec::new(), account_chunks: Vec::new(), ..self }
+    pub(crate) fn summary(self) -> Self {
+        Self { groups: Vec::new(), account_chunks: Vec::new(), stored: Vec::new(), ..self }
     }
 
-    pub(super) fn chunks(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn is_by_node(&self) -> bool {
+        self.origin != Origin::Command
+    }
+
+    pub(crate) fn steady_or_taken_ms(&self) -> u64 {
+        self.steady_ms.unwrap_or(self.taken_ms)
+    }
+
+    pub(crate) fn stored_chunks(&self) -> impl Iterator<Item = (&String, Option<Stored>)> {
+        self.chunks().enumerate().map(|(at, name)| (name, self.stored.get(at).copied()))
+    }
+
+    pub(crate) fn chunks(&self) -> impl Iterator<Item = &String> {
         self.groups.iter().flat_map(|group| group.chunks.iter().chain(&group.deltas)).chain(&self.account_chunks)
     }
 
@@ -125,7 +152,7 @@ impl Manifest {
     /// The time of the cut, in RFC 3339.
     #[must_use]
     pub fn taken(&self) -> String {
-        crate::status::timestamp(self.taken_ms)
+        crate::timestamp(self.taken_ms)
     }
 }
 
@@ -144,11 +171,13 @@ pub struct GroupState {
     pub deltas: Vec<String>,
     /// The size of all those chunks.
     #[serde(default)]
-    pub(super) bytes: u64,
+    pub bytes: u64,
 }
 
 impl GroupState {
-    pub(super) fn new(group: GroupId, state_hash: u64, chunks: Vec<String>) -> Self {
+    /// A state without deltas.
+    #[must_use]
+    pub fn new(group: GroupId, state_hash: u64, chunks: Vec<String>) -> Self {
         Self {
             group: group.0,
             index: 0,
@@ -171,7 +200,9 @@ impl GroupState {
         self.hash() == Some(state_hash)
     }
 
-    pub(super) fn hash(&self) -> Option<u64> {
+    /// `None` if the manifest is damaged.
+    #[must_use]
+    pub fn hash(&self) -> Option<u64> {
         u64::from_str_radix(&self.state_hash, 16).ok()
     }
 }

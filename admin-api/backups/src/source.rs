@@ -2,7 +2,37 @@
 
 use std::fmt;
 
+use marchland_proto::storage;
 use serde::{Deserialize, Serialize};
+
+pub(crate) const ORIGINAL: &str = "original";
+
+/// A lineage as operators see it.
+#[must_use]
+pub fn lineage_name(lineage: u64) -> String {
+    if lineage == 0 { ORIGINAL.to_owned() } else { format!("{lineage:016x}") }
+}
+
+/// The point at which a restore, recovery or fork left a lineage, and began the next one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fork {
+    /// The lineage that was left.
+    pub lineage: String,
+    /// The number of the backup that was restored. Absent if the world continued from a data folder.
+    pub backup: Option<u32>,
+    /// That backup's cut.
+    pub cut: Option<u64>,
+    /// Unix time. A lineage with a later backup has kept running next to the new one.
+    pub at_ms: u64,
+    /// Those of the old nodes, which identify a world that has no identity.
+    pub addresses: Vec<String>,
+}
+
+impl From<storage::Fork> for Fork {
+    fn from(storage::Fork { lineage, backup, cut, at_ms, addresses }: storage::Fork) -> Self {
+        Self { lineage: lineage_name(lineage), backup, cut, at_ms, addresses }
+    }
+}
 
 /// Identifies a world across backups. The manifests of earlier versions have only the id and the name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +58,11 @@ impl Source {
         (self.id, &self.name) != (other.id, &other.name) || clusters.is_some_and(|(own, other)| own != other)
     }
 
-    /// Whether both are the same world. `None` if that is uncertain.
+    pub(crate) fn shares_a_node(&self, other: &Self) -> bool {
+        self.members.iter().any(|member| other.members.contains(member))
+    }
+
+    /// Guesses whether both are the same world. `None` if that is uncertain. [`crate::History`] is more reliable.
     ///
     /// A copy can have the original's names. It then has another lineage and other machines. Either difference alone
     /// also follows from a restore in place, or from replacing every node.
@@ -40,7 +74,7 @@ impl Source {
         if self.members.is_empty() || other.members.is_empty() {
             return None;
         }
-        let shares_a_node = self.members.iter().any(|member| other.members.contains(member));
+        let shares_a_node = self.shares_a_node(other);
         (shares_a_node == (self.lineage == other.lineage)).then_some(shares_a_node)
     }
 }

@@ -1,13 +1,22 @@
+mod damage;
+mod families;
 mod interleaved;
+mod memory;
+mod model;
+mod world;
 
+use std::collections::BTreeSet;
 use std::fs;
+use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::storage::RecordPage;
+use marchland_types::GroupId;
 use prost::Message;
 
-use super::manifest::{DAY_MS, FORMAT, HOUR_MS};
-use super::shelf::{checksum as name_of, manifest_name};
+use super::checksum::checksum as name_of;
+use super::manifest::{DAY_MS, HOUR_MS};
+use super::shelf::manifest_name;
 use super::store::CHUNKS;
 use super::*;
 
@@ -36,14 +45,14 @@ fn add_of(shelf: &Shelf, source: &Source, chunks: &[&str]) -> Manifest {
 fn write(shelf: &Shelf, source: &Source, keys: &PublicKeys, chunks: &[&str]) -> Result<(Manifest, u64), ShelfError> {
     let mut writer = Writer::begin(shelf, keys, Origin::Command, 0)?;
     let mut write = || {
-        writer.choose_parent(source, 0)?;
+        writer.prepare(&manifest(source, Vec::new()), Duration::ZERO)?;
         writer.put("of an attempt that failed".into())?;
         let names = chunks.iter().map(|chunk| writer.put(chunk.to_string().into()));
         let mut manifest = manifest(source, names.collect::<Result<_, _>>()?);
         writer.commit(&mut manifest).map(|(_, new_bytes)| (manifest, new_bytes))
     };
     let written = write();
-    writer.finish().and(written)
+    writer.finish(Retention::All, None).and(written)
 }
 
 fn newest(count: usize) -> Retention {
@@ -77,7 +86,7 @@ fn only_backups_that_are_known_to_be_of_this_world_are_removed() {
     ]
     .map(|other| add_of(&shelf, &other, &["shared", &other.to_string()]));
     add(&shelf, &["new"]);
-    assert_eq!(shelf.retain(newest(1), &live()).unwrap(), others.len());
+    assert_eq!(shelf.retain(newest(1), &manifest(&live(), Vec::new())).unwrap(), others.len());
     assert_eq!(shelf.numbers().unwrap(), Vec::from_iter(2..=8));
 
     fs::write(folder.path().join(manifest_name(9)), "{").unwrap();
@@ -104,7 +113,7 @@ fn no_world_is_chosen_by_chance() {
     }
     fs::write(folder.path().join(manifest_name(3)), "{").unwrap();
     let shelf = Shelf::at(folder.path());
-    assert!(matches!(shelf.choose(Some(&live())), Err(ShelfError::Damaged(..))));
+    assert!(matches!(shelf.choose(Some(&live())), Err(ShelfError::Doubtful(_, 2))));
     add(&shelf, &[]);
     assert_eq!(shelf.choose(Some(&live())).unwrap(), 4);
 }
@@ -132,14 +141,15 @@ fn a_failed_backup_leaves_only_the_chunks_that_it_repaired() {
     fs::write(chunks.join(name_of(b"old")), "odd").unwrap();
     let keys = PublicKeys::default();
     let mut writer = Writer::begin(&shelf, &keys, Origin::Command, 0).unwrap();
+    writer.prepare(&earlier, Duration::ZERO).unwrap();
     writer.put("old".into()).and_then(|_| writer.put("new".into())).unwrap();
     assert!(shelf.call("chunks/absent/chunk", |store, name| store.put(name, b"half")).is_err());
-    writer.finish().unwrap();
+    writer.finish(Retention::All, None).unwrap();
     assert_eq!((shelf.names(CHUNKS).unwrap(), shelf.check(&earlier).unwrap()), (vec![name_of(b"old")], 3));
 }
 
 #[test]
-fn backups_share_chunks_and_rot_is_found_and_mended() {
+fn backups_share_chunks_and_corruption_is_found_and_repaired() {
     let folder = tempfile::tempdir().unwrap();
     let shelf = Shelf::at(folder.path());
     let keys = PublicKeys::default();
@@ -151,7 +161,7 @@ fn backups_share_chunks_and_rot_is_found_and_mended() {
     fs::write(folder.path().join(CHUNKS).join(name_of(b"same")), "sane").unwrap();
     assert!(matches!(shelf.check(&second), Err(ShelfError::Damaged(..))));
     add(&shelf, &["same"]);
-    shelf.retain(newest(2), &live()).and_then(|_| shelf.sweep(0)).unwrap();
+    shelf.retain(newest(2), &manifest(&live(), Vec::new())).and_then(|_| shelf.sweep(0)).unwrap();
     assert_eq!((shelf.numbers().unwrap(), shelf.check(&second).unwrap()), ([2, 3].into(), 7));
     assert!(matches!(shelf.check(&first), Err(ShelfError::Io(..))));
     assert!(shelf.chunk("../lock").unwrap_err().to_string().contains("not a valid chunk name"));
@@ -172,7 +182,10 @@ fn only_the_right_key_reads_an_encrypted_backup_and_a_new_key_shares_no_chunk() 
     assert!(matches!(write(&shelf, &live(), &PublicKeys::default(), &[]), Err(ShelfError::WouldBeClear(_))));
     let (none, restored) = (PublicKeys::default(), running(live(), "restored", "new:7101"));
     let mut scheduled = Writer::begin(&shelf, &none, Origin::Schedule, 0).unwrap();
-    assert!(matches!(scheduled.choose_parent(&restored, 0), Err(ShelfError::WouldBeClear(_))));
+    assert!(matches!(
+        scheduled.prepare(&manifest(&restored, Vec::new()), Duration::ZERO),
+        Err(ShelfError::WouldBeClear(_))
+    ));
     drop(scheduled);
     let open =
         |identity| BackupChoice { from: folder.path().into(), backup: None, at: None, identity }.open(None, false);
@@ -194,14 +207,14 @@ fn a_time_chooses_the_last_backup_before_it() {
         let text = serde_json::to_vec(&Manifest { taken_ms, ..manifest(&live(), Vec::new()) }).unwrap();
         fs::write(folder.path().join(manifest_name(number)), text).unwrap();
     }
-    let at = |at_ms| Shelf::at(folder.path()).choose_at(None, Some(at_ms));
+    let at = |at_ms| Shelf::at(folder.path()).choose_at(Wanted::Any, Some(at_ms));
     assert_eq!([10, 29, 49, 99].map(|at_ms| at(at_ms).unwrap()), [1, 3, 2, 5]);
     assert!(matches!(at(9), Err(ShelfError::NoneBefore(..))));
     fs::write(folder.path().join(manifest_name(4)), "{").unwrap();
-    assert!(matches!([at(10), at(29), at(99)], [Ok(1), Err(ShelfError::Damaged(..)), Ok(5)]));
-    let empty = Manifest { origin: Origin::Schedule, ..manifest(&running(live(), "new", "live:7101"), Vec::new()) };
+    assert!(matches!([at(10), at(29), at(99)], [Ok(1), Err(ShelfError::Doubtful(_, 3)), Ok(5)]));
+    let empty = Manifest { origin: Origin::Schedule, taken_ms: HOUR_MS, ..manifest(&live(), Vec::new()) };
     fs::write(folder.path().join(manifest_name(6)), serde_json::to_vec(&empty).unwrap()).unwrap();
-    assert!(matches!(Shelf::at(folder.path()).choose(None), Err(ShelfError::NewWorld(6, 5))));
+    assert!(matches!(Shelf::at(folder.path()).choose(None), Err(ShelfError::SeveralWorlds(..))));
 }
 
 #[test]
@@ -222,6 +235,10 @@ fn deltas_replace_and_remove_records() {
 #[test]
 fn backups_thin_out_to_hours_and_days() {
     const STEP_MS: u64 = HOUR_MS / 12;
+    let expired = |retention: Retention, all: &[(u32, Manifest)]| {
+        let history = History::new(all).with_draft(&all[all.len() - 1].1);
+        Vec::from_iter(retention.expired(&history).iter().map(|backup| backup.number))
+    };
     let (mut all, last) = (Vec::new(), (6 * DAY_MS / STEP_MS) as u32);
     for number in 0..=last {
         let origin = match number {
@@ -229,17 +246,24 @@ fn backups_thin_out_to_hours_and_days() {
             7 | 701 => Origin::Request,
             _ => Origin::Schedule,
         };
-        all.push((
-            number,
-            Manifest { taken_ms: u64::from(number) * STEP_MS, origin, sound: true, ..Manifest::default() },
-        ));
-        let expired = Retention::Days(4).expired(&all);
+        let cut = u64::from(number);
+        all.push((number, Manifest { taken_ms: cut * STEP_MS, cut, origin, sound: true, ..Manifest::default() }));
+        let expired = expired(Retention::Days(4), &all);
         all.retain(|(number, _)| !expired.contains(number));
     }
     let expected =
         [5, 2 * 288, 701, 3 * 288].into_iter().chain((4 * 288..last - 12).step_by(12)).chain(last - 12..=last);
     assert_eq!(Vec::from_iter(all.iter().map(|it| it.0)), Vec::from_iter(expected));
-    assert!(newest(1).expired(&all).is_empty(), "--keep leaves the schedule's backups alone");
+    assert!(expired(newest(1), &all).is_empty(), "--keep leaves the schedule's backups alone");
     all.last_mut().unwrap().1.taken_ms += 365 * DAY_MS;
-    assert_eq!(all.len() - Retention::Days(4).expired(&all).len(), 11, "a wrong clock spares ten, and the command's");
+    assert_eq!(all.len() - expired(Retention::Days(4), &all).len(), 11, "the newest ten stay, and the command's");
+}
+
+#[test]
+fn classic_and_post_quantum_keys_cannot_be_mixed() {
+    let folder = tempfile::tempdir().unwrap();
+    let keys =
+        [generate_key(&folder.path().join("key")).unwrap(), age::pq::Identity::generate().to_public().to_string()];
+    assert!(PublicKeys::parse(&keys[..1]).is_ok() && PublicKeys::parse(&keys[1..]).is_ok());
+    assert!(matches!(PublicKeys::parse(&keys), Err(NotPublicKey::Mixed)));
 }

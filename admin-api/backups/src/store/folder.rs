@@ -1,44 +1,16 @@
-//! Where the files of backups are: a folder, or a bucket. All calls block.
+//! A folder as a store.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use marchland_os::{self as os, Access};
 use marchland_types::text;
 
-pub(super) const CHUNKS: &str = "chunks/";
-/// A manifest or a chunk. Those that a backup writes are far smaller.
-pub(super) const FILE_MAX_MIB: u64 = 256;
-
-/// Named files. A write is atomic, and every later read and list sees it.
-pub(super) trait Store: Send + Sync {
-    fn get(&self, name: &str) -> io::Result<Vec<u8>>;
-
-    fn put(&self, name: &str, bytes: &[u8]) -> io::Result<()>;
-
-    /// Like `put`, but fails with `AlreadyExists` instead of replacing a file. It makes earlier writes durable first.
-    fn commit(&self, name: &str, bytes: &[u8]) -> io::Result<()>;
-
-    /// Succeeds if the file does not exist.
-    fn remove(&self, name: &str) -> io::Result<()>;
-
-    /// The names that start with `prefix`, without it.
-    fn list(&self, prefix: &str) -> io::Result<Vec<String>>;
-
-    /// Prepares for writing, and keeps other writers out if the store can.
-    fn lock(&self) -> io::Result<Option<File>> {
-        Ok(None)
-    }
-
-    /// How many calls should run at a time.
-    fn width(&self) -> usize {
-        1
-    }
-}
+use super::{CHUNKS, FILE_MAX_MIB, Store};
 
 /// Only its owner can read it, because it has players' accounts.
-pub(super) struct Folder(pub(super) PathBuf);
+pub(crate) struct Folder(pub(crate) PathBuf);
 
 impl Store for Folder {
     fn get(&self, name: &str) -> io::Result<Vec<u8>> {
@@ -46,8 +18,14 @@ impl Store for Folder {
     }
 
     fn put(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        // The lock and a width of 1 allow a fixed name, which the next write reclaims after a crash.
-        let part = self.0.join(CHUNKS).join("part");
+        let part = if name.starts_with(CHUNKS) {
+            // The lock and a width of 1 allow a fixed name, which the next write reclaims after a crash.
+            self.0.join(CHUNKS).join("part")
+        } else {
+            // Scrubs and probes write without the lock.
+            os::private_folder().recursive(true).create(&self.0)?;
+            self.0.join(format!("part-{}-{name}", std::process::id()))
+        };
         let mut file = os::write_options(Access::Private).create(true).truncate(true).open(&part)?;
         let written = file.write_all(bytes).and_then(|()| file.sync_data());
         drop(file);
@@ -73,11 +51,19 @@ impl Store for Folder {
         }
     }
 
-    fn list(&self, prefix: &str) -> io::Result<Vec<String>> {
+    fn list(&self, prefix: &str) -> io::Result<Vec<(String, u64)>> {
         let (folder, start) = prefix.rsplit_once('/').unwrap_or(("", prefix));
         let mut names = Vec::new();
         for entry in fs::read_dir(self.0.join(folder))? {
-            names.extend(entry?.file_name().to_string_lossy().strip_prefix(start).map(str::to_owned));
+            let entry = entry?;
+            let Some(name) = entry.file_name().to_string_lossy().strip_prefix(start).map(str::to_owned) else {
+                continue;
+            };
+            match fs::metadata(entry.path()) {
+                // A clean-up has just removed it.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                metadata => names.push((name, metadata?.len())),
+            }
         }
         Ok(names)
     }
@@ -86,11 +72,4 @@ impl Store for Folder {
         os::private_folder().recursive(true).create(self.0.join(CHUNKS))?;
         os::lock_file(&self.0.join("lock")).map(Some)
     }
-}
-
-/// Whether a location is meant as a URL. A mistyped one must not silently become a local folder.
-#[must_use]
-pub fn is_url(location: &Path) -> bool {
-    let text = location.to_string_lossy();
-    text.contains("://") || text.to_lowercase().starts_with("s3:") || text.starts_with("s3//")
 }

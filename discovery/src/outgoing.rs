@@ -9,6 +9,7 @@ use std::time::Duration;
 use ipnet::IpNet;
 use marchland_proto::net::LOOKUP_TIMEOUT;
 use ureq::http::Uri;
+use ureq::tls::Certificate;
 use ureq::{Agent, Proxy, ProxyProtocol};
 
 /// Longest time for each step of a request after the name lookup.
@@ -16,11 +17,25 @@ const STEP_WITHIN: Duration = Duration::from_secs(5);
 
 /// A client for requests to one URL.
 pub fn agent(url: &str) -> Agent {
+    agent_trusting(url, &[])
+}
+
+/// Like [`agent`], but also trusts these certificate authorities.
+pub fn agent_trusting(url: &str, authorities: &[Certificate<'static>]) -> Agent {
     let proxy = url.parse().ok().and_then(|url| proxy_for(&url, |name| std::env::var(name).ok()));
+    build(proxy, authorities)
+}
+
+/// A client that never uses a proxy. Through one, a metadata service would return the proxy's own credentials.
+pub fn direct_agent(authorities: &[Certificate<'static>]) -> Agent {
+    build(None, authorities)
+}
+
+fn build(proxy: Option<Proxy>, authorities: &[Certificate<'static>]) -> Agent {
     let within = Some(STEP_WITHIN);
     Agent::config_builder()
         .proxy(proxy)
-        .tls_config(marchland_discovery::https_trust())
+        .tls_config(crate::trust::https_trust_with(authorities))
         .http_status_as_error(false)
         // Only the configuration says where a request goes.
         .max_redirects(0)

@@ -1,0 +1,77 @@
+//! A world goes back to an early backup, twice. Players who were erased or banned since then stay so.
+
+use anyhow::{Context, ensure};
+use marchland_jepsen::cluster::Cluster;
+use marchland_proto::codes::Code;
+use serde_json::{Value, json};
+
+use crate::desk::Desk;
+use crate::patron::{PASSWORD, Patron, credentials};
+use crate::scene::{Outcome, Scene};
+
+pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&["--nodes", "1"])?;
+    cluster.start_by_hand().await?;
+    let desk = Desk::of(scene, &cluster);
+    let mut online = Vec::new();
+    for name in ["Erased", "Banned", "Leaving", "Staying"] {
+        online.push(account(&cluster, "sign-up", name).await?.enter(name).await??);
+    }
+    let staying = account(&cluster, "sign-in", "Staying").await?;
+    staying.does("POST /account/delete", json!({ "password": PASSWORD })).await?;
+    desk.admin("backup --out ~/backups").await?;
+
+    staying.does("POST /account/undelete", json!(null)).await?;
+    account(&cluster, "sign-in", "Leaving")
+        .await?
+        .does("POST /account/delete", json!({ "password": PASSWORD }))
+        .await?;
+    let shown = desk.admin("player show Erased").await?;
+    desk.admin(&format!("player erase Erased --confirm {}", shown["account"].as_str().context("no account")?)).await?;
+    desk.admin("player ban Banned --for 1d --reason cheating").await?;
+    account(&cluster, "sign-up", "Newcomer").await?.enter("Newcomer").await??;
+    desk.admin("backup --out ~/backups").await?;
+
+    for new in [1, 0] {
+        let said = roll_back(&desk, &mut cluster, "").await?;
+        let lost = format!("{new} new characters and {new} new accounts");
+        ensure!(said.contains(&lost) && said.contains("1 characters and 1 accounts that were erased"), "{said}");
+        ensure!(account(&cluster, "sign-in", "Erased").await.is_err(), "the erased account is back");
+        desk.refuses("player show Erased", "no such").await?;
+        account(&cluster, "sign-in", "Banned").await?.is_kept_out("Banned", Code::Banned).await?;
+        ensure!(account(&cluster, "sign-in", "Leaving").await?.get("/account").await?["erase_at_ms"].is_u64());
+        account(&cluster, "sign-in", "Staying").await?.enter("Staying").await??;
+        // This also verifies the world, and that the directory's hash matches its records.
+        desk.admin("backup --out ~/backups").await?;
+    }
+    let listed: Value = serde_json::from_str(&desk.run("admin backup check --from ~/backups --json").await?)?;
+    ensure!(listed[0]["identity"].is_string() && listed[0]["identity"] == listed[3]["identity"], "{listed}");
+    ensure!(listed[3]["forked_from"]["backup"] == 1 && listed[3]["condition"] == "intact", "{listed}");
+    ensure!(desk.run("restore --from ~/backups --check").await?.contains("backup 4 of"));
+
+    roll_back(&desk, &mut cluster, " --undo-erasures --undo-bans").await?;
+    for name in ["Erased", "Banned"] {
+        account(&cluster, "sign-in", name).await?.enter(name).await??;
+    }
+    cluster.stop_all().await?;
+
+    desk.fails("admin backup delete --from ~/backups --branch-of 1", "Nothing was deleted").await?;
+    desk.run("admin backup delete --from ~/backups --branch-of 1 --yes").await?;
+    desk.fails("admin backup delete --from ~/backups 2 --yes", "has no backup 2").await?;
+    desk.run("restore --from ~/backups --check").await?;
+    Ok(Outcome::Shown("an erasure, a ban, a deletion and its withdrawal outlast two rollbacks".into()))
+}
+
+async fn account(cluster: &Cluster, route: &str, name: &str) -> anyhow::Result<Patron> {
+    Patron::at(cluster, 1)?.by(&format!("POST /{route}"), credentials(name, PASSWORD)).await
+}
+
+async fn roll_back(desk: &Desk<'_>, cluster: &mut Cluster, options: &str) -> anyhow::Result<String> {
+    cluster.kill_node(1).await?;
+    std::fs::remove_dir_all(cluster.node_data(1))?;
+    let said =
+        desk.run(&format!("restore --from ~/backups --backup 1 --config ~/cluster/node-1/node.toml{options}")).await?;
+    cluster.start_node(1)?;
+    desk.until_well(cluster, 1).await?;
+    Ok(said)
+}

@@ -1,0 +1,221 @@
+//! Compares a backup with a later one: what does restoring it lose, and which erasures and bans must be repeated?
+//!
+//! Bans and erasures are written into the restored records, so they hold however many there are. Orders in the log
+//! then end sessions and erase whole accounts at once. A full channel can refuse such an order, and the directory's
+//! leader then erases the characters as it does after any grace period.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Context;
+use bytes::Bytes;
+use marchland_accounts::DELETED_HANDLE;
+use marchland_admin::backup::{Manifest, Shelf};
+use marchland_proto::storage::character_order::What;
+use marchland_proto::storage::{
+    CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryCounters, RecordPage, Sanction, StoredAccount,
+};
+use marchland_router_core::{Key, NOTICE_HANDLE, record_hash};
+use marchland_storage::keyed::{Batch, KeyedStore};
+use marchland_types::{CharacterId, GroupKind};
+use prost::Message;
+
+use super::accounts;
+
+/// The end of a grace period that is long over.
+const OVERDUE_MS: u64 = 1;
+
+/// What has happened to players between two backups.
+#[derive(Clone, Debug, Default)]
+pub struct LaterChanges {
+    /// Characters that only the later backup has.
+    pub new_characters: usize,
+    /// The same for built-in accounts.
+    pub new_accounts: usize,
+    /// The erased characters, as the earlier backup has them.
+    pub characters: Vec<DirectoryCharacter>,
+    /// The built-in accounts that were erased, or whose deletion was requested or withdrawn, as they must be restored.
+    pub accounts: Vec<StoredAccount>,
+    /// The bans that were issued, changed or lifted, by account.
+    pub bans: BTreeMap<String, Option<Sanction>>,
+    /// The accounts of any kind that were erased with all of their characters.
+    erased_owners: BTreeSet<String>,
+    /// The banned accounts that have a session in the earlier backup, which could be resumed.
+    online: BTreeSet<String>,
+}
+
+impl LaterChanges {
+    /// Compares the directories.
+    pub fn of_characters(shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyhow::Result<Self> {
+        let mut changes = Self::default();
+        let mut live = BTreeSet::new();
+        let mut erased = BTreeSet::new();
+        read_directory(shelf, later, &mut |record| match record {
+            Record::Character(it) if it.erased_index != 0 => _ = erased.insert(it.character),
+            Record::Character(it) => _ = live.insert(it.character),
+            Record::Account(owner, it) => changes.bans.extend(it.ban.map(|ban| (owner, Some(ban)))),
+        })?;
+        read_directory(shelf, earlier, &mut |record| match record {
+            Record::Character(it) => {
+                live.remove(&it.character);
+                if it.present && changes.bans.contains_key(&it.account) {
+                    changes.online.insert(it.account.clone());
+                }
+                if it.erased_index == 0 && erased.contains(&it.character) {
+                    changes.erased_owners.insert(it.account.clone());
+                    changes.characters.push(*it);
+                }
+            }
+            Record::Account(owner, it) if changes.bans.get(&owner) == Some(&it.ban) => _ = changes.bans.remove(&owner),
+            Record::Account(owner, it) if it.ban.is_some() => _ = changes.bans.entry(owner).or_default(),
+            Record::Account(..) => {}
+        })?;
+        if !changes.erased_owners.is_empty() {
+            // An erased account keeps only its ban.
+            read_directory(shelf, later, &mut |record| {
+                if let Record::Account(owner, it) = record
+                    && (DirectoryAccount { ban: None, ..*it }) != DirectoryAccount::default()
+                {
+                    changes.erased_owners.remove(&owner);
+                }
+            })?;
+            // The later backup may be of a lineage that never had the account's other characters.
+            read_directory(shelf, earlier, &mut |record| {
+                if let Record::Character(it) = record
+                    && !erased.contains(&it.character)
+                {
+                    changes.erased_owners.remove(&it.account);
+                }
+            })?;
+        }
+        changes.new_characters = live.len();
+        Ok(changes)
+    }
+
+    /// Adds the comparison of the built-in accounts.
+    pub fn compare_accounts(&mut self, shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyhow::Result<()> {
+        let deletion =
+            |account: &StoredAccount| account.handles.iter().find(|it| it.starts_with(DELETED_HANDLE)).cloned();
+        let mut live = BTreeSet::new();
+        let mut leaving = BTreeMap::new();
+        read_accounts(shelf, later, &mut |account| {
+            if !account.body.is_empty() {
+                live.insert(account.number);
+            }
+            if account.body.is_empty() || deletion(&account).is_some() {
+                leaving.insert(account.number, account);
+            }
+        })?;
+        let mut changed = Vec::new();
+        read_accounts(shelf, earlier, &mut |mut account| {
+            let is_live = live.remove(&account.number);
+            match leaving.remove(&account.number) {
+                _ if account.body.is_empty() => {}
+                // Its notice makes every world erase the characters.
+                Some(erased) if erased.body.is_empty() => changed.push(erased),
+                Some(deleted) if deletion(&deleted) != deletion(&account) => {
+                    let is_of_deletion = |it: &String| it.starts_with(DELETED_HANDLE) || it.starts_with(NOTICE_HANDLE);
+                    account.handles.retain(|handle| !is_of_deletion(handle));
+                    account.handles.extend(deleted.handles.into_iter().filter(is_of_deletion));
+                    changed.push(account);
+                }
+                // The restored world would otherwise erase a player who has decided to stay.
+                None if is_live && deletion(&account).is_some() => {
+                    account.handles.retain(|handle| !handle.starts_with(DELETED_HANDLE));
+                    changed.push(account);
+                }
+                Some(_) | None => {}
+            }
+        })?;
+        self.accounts = changed;
+        self.new_accounts = live.len();
+        Ok(())
+    }
+
+    /// Lets the erased players come back.
+    pub fn undo_erasures(&mut self) {
+        self.characters.clear();
+        self.accounts.clear();
+        self.erased_owners.clear();
+    }
+
+    /// Changes the restored directory's records, and returns the orders for its log.
+    pub(super) async fn apply(&self, directory: &impl KeyedStore) -> anyhow::Result<Vec<CharacterOrder>> {
+        let account = async |owner: &str| {
+            let key = Key::Account(owner.to_owned());
+            let record = DirectoryAccount::decode(directory.get(&key.encode()).await?.unwrap_or_default())?;
+            anyhow::Ok((key, record))
+        };
+        for (owner, ban) in &self.bans {
+            let (key, record) = account(owner).await?;
+            replace(directory, &key, DirectoryAccount { ban: ban.clone(), ..record }.encode_to_vec()).await?;
+        }
+        for character in &self.characters {
+            let id = CharacterId(character.character);
+            let (key, mut owner) = account(&character.account).await?;
+            owner.deleted.extend(owner.characters.extract_if(.., |other| *other == id.0));
+            replace(directory, &key, owner.encode_to_vec()).await?;
+            replace(directory, &Key::Doomed(character.erase_at_ms, id), Vec::new()).await?;
+            replace(directory, &Key::Doomed(OVERDUE_MS, id), character.account.clone().into()).await?;
+            let doomed = DirectoryCharacter { erase_at_ms: OVERDUE_MS, ..character.clone() };
+            replace(directory, &Key::Character(id), doomed.encode_to_vec()).await?;
+        }
+        directory.persist().await?;
+
+        let bans = self.online.iter().filter_map(|owner| Some((owner, What::Ban(self.bans.get(owner)?.clone()?))));
+        let erasures = self.erased_owners.iter().map(|owner| (owner, What::EraseAll(true)));
+        // The directory skips an order that it has seen, as after an earlier restore.
+        let request_id = counters(directory).await?.state_hash;
+        let order = |(owner, what): (&String, _)| CharacterOrder {
+            request_id,
+            account: owner.clone(),
+            what: Some(what),
+            ..CharacterOrder::default()
+        };
+        Ok(bans.chain(erasures).map(order).collect())
+    }
+}
+
+async fn counters(directory: &impl KeyedStore) -> anyhow::Result<DirectoryCounters> {
+    Ok(DirectoryCounters::decode(directory.get(&Key::Counters.encode()).await?.unwrap_or_default())?)
+}
+
+/// Writes a record, or removes it if `value` is empty, and keeps the state hash right.
+async fn replace(directory: &impl KeyedStore, key: &Key, value: Vec<u8>) -> anyhow::Result<()> {
+    let key = key.encode();
+    let old = directory.get(&key).await?;
+    let new = Some(Bytes::from(value)).filter(|value| !value.is_empty());
+    let hash = |value: &Option<Bytes>| value.as_ref().map_or(0, |value| record_hash(&key, value));
+    let mut counters = counters(directory).await?;
+    counters.state_hash = counters.state_hash.wrapping_sub(hash(&old)).wrapping_add(hash(&new));
+    let writes = [(key, new), (Key::Counters.encode(), Some(counters.encode_to_vec().into()))];
+    Ok(directory.apply(Batch { writes: writes.into() }).await?)
+}
+
+enum Record {
+    Character(Box<DirectoryCharacter>),
+    Account(String, Box<DirectoryAccount>),
+}
+
+fn read_directory(shelf: &Shelf, backup: &Manifest, visit: &mut dyn FnMut(Record)) -> anyhow::Result<()> {
+    let directory = backup.groups.iter().find(|group| group.id().kind() == Some(GroupKind::Directory));
+    for page in shelf.pages(directory.context("the backup has no directory")?) {
+        let page = RecordPage::decode(page?)?;
+        for (key, value) in page.keys.iter().zip(page.values) {
+            match Key::decode(key) {
+                Ok(Key::Character(_)) => visit(Record::Character(Message::decode(value)?)),
+                Ok(Key::Account(owner)) => visit(Record::Account(owner, Message::decode(value)?)),
+                Ok(_) | Err(_) => {}
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Visits the newest version of each built-in account.
+fn read_accounts(shelf: &Shelf, backup: &Manifest, visit: &mut dyn FnMut(StoredAccount)) -> anyhow::Result<()> {
+    let mut seen = BTreeSet::new();
+    for page in accounts::pages(shelf, backup) {
+        page?.accounts.into_iter().filter(|account| seen.insert(account.number)).for_each(&mut *visit);
+    }
+    Ok(())
+}
