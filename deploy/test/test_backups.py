@@ -163,6 +163,55 @@ def test_schedule_with_an_upgrade_and_a_copy(site):
     assert "that it may use" in site.run("marchland admin --profile staging backup", 1) and listed() == before
 
 
+def test_schedule_finds_damage_and_odd_nodes(site):
+    key = site.run("marchland admin backup keygen --out backup.key").strip()
+    options = f"--backup-to {site.folder}/backups --backup-every 5s --backup-encrypt-to {key}"
+    site.run(f"marchland init --out live --hosts 10.0.0.1,10.0.0.2,10.0.0.3 {options}")
+    nodes = [site.node(it, f"10.0.0.{it}") for it in (1, 2, 3)]
+    eventually(lambda: "intact (checked" in site.admin("health"))
+    for chunk in site.folder.glob("backups/chunks/*.age"):
+        chunk.write_bytes(chunk.read_bytes()[::-1])
+    eventually(lambda: "does not match its checksum" in site.admin("health", 1))
+    eventually(lambda: site.run("marchland restore --from backups --identity backup.key --check"))
+    assert "DAMAGED" in site.run("marchland admin backup check --from backups", 1)
+    site.run("marchland admin backup delete --from backups --damaged --yes")
+    site.until_well(3)
+
+    stop(nodes[2])
+    other = site.run("marchland admin backup keygen --out other.key").strip()
+    site.run(f"sed -i 's/{key}/{other}/' live-3/node.toml")
+    site.node(3, "10.0.0.3", f"sh -c 'mount -t tmpfs -o ro none {site.folder}/backups && exec marchland node'")
+    eventually(lambda: "node 3: its backup.encrypt_to differs" in site.admin("health", 1))
+    eventually(lambda: "Read-only file system" in site.admin("health", 1))
+
+
+def test_a_backup_from_the_middle_of_an_upgrade(site):
+    hosts = ",".join(f"10.0.0.{it}" for it in range(1, 6))
+    site.run(f"marchland init --out live --hosts {hosts} --grid 2x2 --backup-to {site.folder}/backups")
+    old = {"MARCHLAND_WORLD__MOVEMENT": "false"}
+    nodes = {it: site.node(it, f"10.0.0.{it}", **old) for it in range(1, 6)}
+    site.until_well(5)
+    ada = eventually(lambda: account("10.0.0.1", "Ada"))
+    site.player("Ada", "10.0.0.1").leave()
+    stop(nodes[1])
+    nodes[1] = site.node(1, "10.0.0.1", "marchland node --await-rules")
+    upgraded = json.loads(eventually(lambda: site.admin("world upgrade --partial --like 1 --json")))
+    assert 0 < upgraded["remaining"] < upgraded["regions"]
+    site.admin("backup")
+    kill(*nodes.values())
+
+    site.run("marchland restore --from backups --check")
+    site.run("marchland init --out new --hosts 10.0.0.9 --grid 2x2")
+    restore = "marchland restore --from backups --config new/node-1/node.toml --take-over"
+    assert "during an upgrade" in site.run(f"MARCHLAND_WORLD__MOVEMENT=false {restore}", 1)
+    site.run(restore)
+    site.node(1, "10.0.0.9", cluster="new")
+    eventually(lambda: site.run("marchland admin --profile new health"))
+    assert account("10.0.0.9", "Ada") == ada
+    site.player("Ada", "10.0.0.9").leave()
+    site.run("marchland verify --profile new")
+
+
 def test_folder_that_is_not_shared_or_hangs(site):
     folder = site.folder / "backups"
     folder.mkdir()
@@ -175,6 +224,8 @@ def test_folder_that_is_not_shared_or_hangs(site):
     stop(*nodes)
     nodes = [site.node(it, f"10.0.0.{it}") for it in (1, 2, 3)]
     eventually(lambda: len(list(folder.glob("backup-*"))) >= 3)
+    eventually(lambda: "vanished" in site.admin("health", 1))
+    site.run("marchland admin backup delete --from backups --damaged --yes")
     site.until_well(3)
 
     # Reading a pipe blocks, like a mount whose server is gone.

@@ -17,6 +17,8 @@ const PREFIX: &str = "checks-";
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Checks {
+    /// The world's name, in case all of its manifests vanish.
+    pub(crate) world: String,
     /// The nodes' backups that Marchland has not deleted.
     pub(crate) expected: BTreeSet<u32>,
     /// The highest number that was ever expected. Writers do not use it again.
@@ -106,26 +108,43 @@ impl Shelf {
         });
     }
 
-    /// The backups of this world that something other than Marchland has removed.
-    pub(crate) fn vanished(&self, world: &Manifest) -> Result<BTreeSet<u32>, ShelfError> {
-        self.vanished_from(&checks_name(world))
+    /// Includes the files that only this process remembers.
+    fn all_checks(&self) -> Result<BTreeMap<String, Checks>, ShelfError> {
+        let mut names = self.checks_names()?;
+        names.extend(self.checks.lock().unwrap_or_else(PoisonError::into_inner).keys().cloned());
+        names.into_iter().map(|name| self.checks(&name).map(|checks| (name, checks))).collect()
     }
 
-    pub(crate) fn vanished_from(&self, name: &str) -> Result<BTreeSet<u32>, ShelfError> {
-        let Checks { mut expected, last_number, .. } = self.checks(name)?;
-        for (number, manifest) in self.summaries()? {
-            match manifest {
-                // Another world has taken the number.
-                Ok(other) if checks_name(&other) != name => {}
-                // A node of version 0.1.0 is the writer, and does not record what it deletes.
-                Ok(it) if number > last_number && it.is_by_node() && it.steady_ms.is_none() => expected.clear(),
-                Ok(_) | Err(_) => _ = expected.remove(&number),
+    /// The highest number that any world has used. A vanished backup can only be put back while its number is free.
+    pub(crate) fn last_number(&self) -> Result<u32, ShelfError> {
+        let recorded = self.all_checks()?.values().map(|checks| checks.last_number).max();
+        Ok(recorded.max(self.numbers()?.pop()).unwrap_or(0))
+    }
+
+    /// The backups of all worlds that something other than Marchland has removed.
+    pub fn vanished(&self) -> Result<BTreeSet<u32>, ShelfError> {
+        Ok(self.losses()?.into_values().flat_map(|checks| checks.expected).collect())
+    }
+
+    /// Each world's file by its name, with only the vanished backups left in `expected`.
+    pub(crate) fn losses(&self) -> Result<BTreeMap<String, Checks>, ShelfError> {
+        let mut all = self.all_checks()?;
+        let present = self.summaries()?;
+        for (name, Checks { expected, last_number, .. }) in &mut all {
+            for (number, manifest) in &present {
+                expected.remove(number);
+                // A node of version 0.1.0 does not record what it deletes.
+                let is_by_old_node =
+                    |it: &Manifest| it.is_by_node() && it.steady_ms.is_none() && checks_name(it) == *name;
+                if number > last_number && manifest.as_ref().is_ok_and(is_by_old_node) {
+                    expected.clear();
+                }
+            }
+            if !expected.is_empty() {
+                // They may have expired since the first read.
+                *expected = &*expected & &self.checks(name)?.expected;
             }
         }
-        if expected.is_empty() {
-            return Ok(expected);
-        }
-        // They may have expired since the first read.
-        Ok(&expected & &self.checks(name)?.expected)
+        Ok(all)
     }
 }

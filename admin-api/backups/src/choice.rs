@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::checks::checks_name;
 use crate::selection::{Undecided, select};
 use crate::{Backup, History, Manifest, Shelf, ShelfError, Source, Wanted, parse_time, timestamp};
 
@@ -72,11 +73,24 @@ impl Shelf {
         let next = later.iter().map(|it| it.number).filter(|number| *number > chosen.number).min();
         let may_be_meant = |number: &u32| *number > chosen.number && next.is_none_or(|next| *number < next);
         if let Some((_, error)) = unreadable.into_iter().rfind(|(number, _)| may_be_meant(number)) {
-            return Err(ShelfError::Doubtful(Box::new(error), chosen.number));
+            return Err(ShelfError::Doubtful(Box::new(error), chosen.to_string()));
         }
-        match self.vanished(chosen.manifest)?.into_iter().rfind(may_be_meant) {
-            Some(number) => Err(ShelfError::Vanished(self.location.clone(), number, chosen.number)),
-            None => Ok(chosen.number),
+        let mut names = vec![chosen.manifest.source().name];
+        if let Wanted::Configured(world) = wanted {
+            names.push(world.name.clone());
         }
+        for (file, lost) in self.losses()? {
+            let meant = if file == checks_name(chosen.manifest) {
+                lost.expected.into_iter().rfind(may_be_meant)
+            } else {
+                // A world whose manifests are all gone was not among the candidates.
+                let is_unseen = || readable.iter().all(|(_, manifest)| checks_name(manifest) != file);
+                lost.expected.last().copied().filter(|_| names.contains(&lost.world) && is_unseen())
+            };
+            if let Some(number) = meant {
+                return Err(ShelfError::Vanished(self.location.clone(), number, chosen.to_string()));
+            }
+        }
+        Ok(chosen.number)
     }
 }

@@ -36,7 +36,11 @@ impl Shelf {
         let _lock = self.call("", |store, _| store.lock())?;
         let files = self.checks_names()?;
         self.remove_manifests(numbers, &files)?;
-        self.sweep(now_ms)?;
+        if !self.vanished()?.is_empty() {
+            return Err(ShelfError::NotFreed);
+        }
+        self.sweep(now_ms)
+            .map_err(|error| if matches!(error, ShelfError::Damaged(..)) { ShelfError::NotFreed } else { error })?;
         files.iter().try_for_each(|file| self.forget(file, numbers))
     }
 
@@ -53,10 +57,13 @@ impl Shelf {
     /// Sweeps if that is due. It reads every manifest, so a schedule that works sweeps only once for each chain.
     pub(crate) fn tidy(&self, retention: Retention, made: Option<&Manifest>, now_ms: u64) -> Result<(), ShelfError> {
         let was_tidy = self.is_tidy.swap(false, Ordering::Relaxed);
+        let is_full = self.is_full.swap(false, Ordering::Relaxed);
         let extends_chain = made.and_then(|it| it.chain).is_some_and(|chain| chain.length > 1);
         match retention {
             Retention::All => {}
             Retention::Days(_) if was_tidy && extends_chain => {}
+            // An operator may put the manifests back. Only new backups are more important than that.
+            Retention::Days(_) | Retention::Newest(_) if !is_full && !self.vanished()?.is_empty() => {}
             // Also after a failure, because unused chunks may be what fills the store.
             Retention::Days(_) | Retention::Newest(_) => self.sweep(now_ms)?,
         }

@@ -33,10 +33,15 @@ pub enum ShelfError {
         list = .1.join("\n  ")
     )]
     SeveralTimes(PathBuf, Vec<String>),
-    #[error("{0}. To use the last backup before it, add --backup {1}")]
-    Doubtful(Box<Self>, u32),
-    #[error("backup {1} has vanished from {0}. To use the last one before it, add --backup {2}")]
-    Vanished(PathBuf, u32, u32),
+    #[error("{0}. It may be the backup that you want. Otherwise choose one with --backup NUMBER, such as\n  {1}")]
+    Doubtful(Box<Self>, String),
+    #[error("backup {1} has vanished from {0}. Put it back, or choose another with --backup NUMBER, such as\n  {2}")]
+    Vanished(PathBuf, u32, String),
+    #[error(
+        "the backups are deleted, but their files stay, because damaged or vanished manifests may need them: put \
+         those back, or run `backup delete --damaged`"
+    )]
+    NotFreed,
     #[error(transparent)]
     Bucket(#[from] BucketError),
     #[error("{0} has no backup of this world up to {1}; the oldest is from {2}")]

@@ -32,13 +32,8 @@ pub struct Backup<'a> {
 impl fmt::Display for Backup<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { number, manifest } = self;
-        write!(
-            f,
-            "backup {number} of {}: {} characters, {}",
-            manifest.taken(),
-            manifest.characters,
-            manifest.source()
-        )?;
+        write!(f, "backup {number} of {}: {} characters, ", manifest.taken(), manifest.characters)?;
+        write!(f, "{} accounts, {}", manifest.accounts.unwrap_or(0), manifest.source())?;
         if let Some(member) = manifest.members.first() {
             write!(f, " at {}", member.grpc.escape_debug())?;
         }
@@ -292,10 +287,11 @@ impl<'a> History<'a> {
         self.branch_of(number).map(Branch::written).unwrap_or_default()
     }
 
-    /// The last backup of each world or branch that no other has replaced.
+    /// The last backup that passes a test, of each world or branch that no other has replaced.
     #[must_use]
-    pub fn latest(&self) -> Vec<Backup<'a>> {
-        self.heads().into_iter().filter_map(|head| head.written().pop()).collect()
+    pub fn latest(&self, is_usable: impl Fn(u32) -> bool) -> Vec<Backup<'a>> {
+        let last_of = |branch: &Branch<'a>| branch.written().into_iter().rfind(|it| is_usable(it.number));
+        self.heads().into_iter().filter_map(|head| self.with_predecessors(head).into_iter().find_map(last_of)).collect()
     }
 
     /// The last backups of the other worlds and branches that could be mistaken for this backup's.

@@ -82,7 +82,9 @@ fn thin_out<'a>(backups: &[Backup<'a>], days: u32, now_ms: u64) -> Vec<Backup<'a
             opens
         });
         let age_ms = now_ms.saturating_sub(backup.steady_or_taken_ms());
-        let lasts = opens_day || backup.origin == Origin::Request || opens_hour && age_ms <= HOURLY_FOR_MS;
+        // Only a branch's last backup knows of all its erasures.
+        let is_last = backups.last().is_some_and(|last| last.manifest.cut == backup.cut);
+        let lasts = opens_day || is_last || backup.origin == Origin::Request || opens_hour && age_ms <= HOURLY_FOR_MS;
         age_ms <= HOUR_MS || lasts && age_ms <= u64::from(days) * DAY_MS
     };
     backups.iter().copied().filter(|backup| !stays(backup.manifest)).collect()

@@ -37,7 +37,7 @@ pub enum Effort {
 pub struct Report {
     /// By number.
     pub backups: BTreeMap<u32, Condition>,
-    /// The backups that something other than Marchland has removed.
+    /// The backups of all worlds that something other than Marchland has removed.
     pub vanished: BTreeSet<u32>,
     /// Why the results could not be stored, as in a store that is full or read-only.
     pub not_saved: Option<ShelfError>,
@@ -107,7 +107,7 @@ impl Scrub {
 
     /// Continues where the last step of any node has stopped.
     pub fn step(&mut self, shelf: &Shelf, effort: Effort, now_ms: u64) -> Result<Report, ShelfError> {
-        let mut report = Report { vanished: shelf.vanished_from(&self.file)?, ..Report::default() };
+        let mut report = Report { vanished: shelf.vanished()?, ..Report::default() };
         let mut checks = shelf.checks(&self.file)?;
         // Manifests before chunks, or a new backup would seem to lack its chunks.
         let own = self.load(shelf)?;
@@ -221,6 +221,7 @@ fn expect(checks: &mut Checks, own: &BTreeMap<u32, Manifest>, vanished: &BTreeSe
             }
             checks.expected.insert(*number);
             checks.last_number = *number;
+            checks.world = backup.source().name;
         }
     }
     for number in vanished.iter().rev().skip(VANISHED_MAX) {

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
@@ -47,6 +47,8 @@ pub struct Shelf {
     pub(crate) checks: Mutex<BTreeMap<String, Remembered>>,
     /// The last backup through this value ended without leaving anything behind.
     pub(crate) is_tidy: AtomicBool,
+    /// A write has failed for lack of space since the last clean-up.
+    pub(crate) is_full: AtomicBool,
 }
 
 /// The checksum and the tag in a chunk's name.
@@ -77,6 +79,7 @@ impl Shelf {
             summaries: Mutex::default(),
             checks: Mutex::default(),
             is_tidy: AtomicBool::new(false),
+            is_full: AtomicBool::new(false),
         }
     }
 
@@ -119,7 +122,12 @@ impl Shelf {
         name: &str,
         call: impl FnOnce(&dyn Store, &str) -> io::Result<T>,
     ) -> Result<T, ShelfError> {
-        call(self.store.as_deref().map_err(Clone::clone)?, name).map_err(|error| match error.kind() {
+        let result = call(self.store.as_deref().map_err(Clone::clone)?, name);
+        if let Err(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) = result.as_ref().map_err(io::Error::kind)
+        {
+            self.is_full.store(true, Ordering::Relaxed);
+        }
+        result.map_err(|error| match error.kind() {
             io::ErrorKind::WouldBlock => ShelfError::InUse(self.location.clone()),
             _ if name.is_empty() || name.starts_with(MARKERS) => ShelfError::Io(self.location.clone(), error),
             _ => ShelfError::Io(self.location.join(name), error),

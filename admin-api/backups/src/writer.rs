@@ -257,7 +257,7 @@ impl<'a> Writer<'a> {
         let stored: Option<_> = manifest.chunks().map(|name| self.stored.get(name).copied()).collect();
         manifest.stored = stored.ok_or_else(|| ShelfError::Overtaken(self.shelf.location.clone()))?;
         let text = seal(manifest);
-        let first = self.shelf.numbers()?.pop().unwrap_or(0).max(self.checks.last_number).saturating_add(1);
+        let first = self.shelf.last_number()?.saturating_add(1);
         self.check_protection()?;
         self.is_in_doubt = self.tag.is_some();
         let mut number = first;

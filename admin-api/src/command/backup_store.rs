@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
 use marchland_types::text::printable;
@@ -17,6 +18,9 @@ use crate::backup::{
     now_ms, parse_time, timestamp,
 };
 use crate::health::backups::numbered;
+
+const LOCK_TRIES: u32 = 300;
+const LOCK_PAUSE: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum BackupCommand {
@@ -67,7 +71,7 @@ pub(super) struct DeleteArgs {
     /// Numbers from `backup list`.
     #[arg(value_name = "NUMBER")]
     numbers: Vec<u32>,
-    /// The backups of all worlds from before this time, except the last of each world.
+    /// The backups of all worlds from before this time, except the last intact one of each world.
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     before: Option<u64>,
     /// The backups that are damaged. Those that have vanished are no longer reported.
@@ -105,12 +109,14 @@ impl BackupCommand {
 impl DeleteArgs {
     fn run(&self, shelf: &Shelf, json: bool, out: &mut impl Write) -> Ended {
         let all = shelf.readable().map_err(CommandError::List)?;
-        let numbers = self.select(shelf, &all).map_err(CommandError::List)?;
+        let numbers = self.select(shelf, &all).map_err(CommandError::Store)?;
         if self.yes {
-            shelf.delete(&numbers, now_ms()).map_err(CommandError::Store)?;
+            delete(shelf, &numbers).map_err(CommandError::Store)?;
         }
+        let latest = BTreeSet::from_iter(History::new(&all).latest(|_| true).iter().map(|backup| backup.number));
+        let mark = |number: &u32| if latest.contains(number) { " (THE LATEST of its world or branch)" } else { "" };
         let describe = |number: &u32| match all.binary_search_by_key(number, |(number, _)| *number) {
-            Ok(index) => format!("{}\n", Backup { number: *number, manifest: &all[index].1 }),
+            Ok(index) => format!("{}{}\n", Backup { number: *number, manifest: &all[index].1 }, mark(number)),
             Err(_) => format!("backup {number}, whose manifest is damaged or gone\n"),
         };
         let result = match self.yes {
@@ -125,8 +131,10 @@ impl DeleteArgs {
 
     fn select(&self, shelf: &Shelf, all: &[(u32, Manifest)]) -> Result<BTreeSet<u32>, ShelfError> {
         let history = History::new(all);
+        let report = shelf.scrub(Effort::List, now_ms())?;
         if let Some(before_ms) = self.before {
-            let latest = BTreeSet::from_iter(history.latest().iter().map(|backup| backup.number));
+            let is_usable = |number| !matches!(report.backups.get(&number), Some(Condition::Damaged { .. }));
+            let latest = BTreeSet::from_iter(history.latest(is_usable).iter().map(|backup| backup.number));
             let older =
                 all.iter().filter(|(number, it)| it.taken_ms < before_ms / 1000 * 1000 && !latest.contains(number));
             return Ok(older.map(|(number, _)| *number).collect());
@@ -134,7 +142,6 @@ impl DeleteArgs {
         if let Some(number) = self.branch_of {
             return Ok(history.same_branch(number).iter().map(|backup| backup.number).collect());
         }
-        let report = shelf.scrub(Effort::List, now_ms())?;
         if self.damaged {
             return Ok(report.damaged().map(|(number, _)| number).chain(report.vanished.iter().copied()).collect());
         }
@@ -143,6 +150,17 @@ impl DeleteArgs {
             None => Ok(self.numbers.iter().copied().collect()),
         }
     }
+}
+
+/// Waits while a node writes a backup to the folder.
+fn delete(shelf: &Shelf, numbers: &BTreeSet<u32>) -> Result<(), ShelfError> {
+    for _ in 0..LOCK_TRIES {
+        match shelf.delete(numbers, now_ms()) {
+            Err(ShelfError::InUse(_)) => std::thread::sleep(LOCK_PAUSE),
+            result => return result,
+        }
+    }
+    Err(ShelfError::InUse(shelf.location().into()))
 }
 
 #[derive(Serialize)]
@@ -195,7 +213,7 @@ fn cells(number: u32, manifest: &Manifest, condition: &Condition) -> [String; 11
         manifest.characters.to_string(),
         verdict,
         match condition {
-            Condition::Intact { checked_ms } => format!("intact, checked {}", timestamp(*checked_ms)),
+            Condition::Intact { checked_ms } => format!("intact, all checked since {}", timestamp(*checked_ms)),
             Condition::Damaged { .. } => "DAMAGED".into(),
             Condition::Unchecked => "present, not checked".into(),
         },
@@ -254,7 +272,7 @@ fn list(shelf: &Shelf, effort: Effort, json: bool, out: &mut impl Write) -> Ende
         rows.extend(report.vanished.iter().map(vanished));
     }
     let mut text = format!("{lines}\n");
-    text.extend(History::new(&readable).latest().iter().map(|backup| format!("latest: {backup}\n")));
+    text.extend(History::new(&readable).latest(|_| true).iter().map(|backup| format!("latest: {backup}\n")));
     text.extend(problems.iter().map(|problem| format!("{problem}\n")));
     text.extend(report.not_saved.iter().map(|error| format!("these results could not be stored: {error}\n")));
     text.extend(all.is_empty().then_some("there are no backups here\n"));

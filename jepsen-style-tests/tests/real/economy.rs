@@ -25,7 +25,10 @@ pub async fn coins(cluster: &Cluster) -> anyhow::Result<Value> {
 }
 
 pub async fn kills(scene: &Scene) -> anyhow::Result<Outcome> {
-    let (kills, players) = (setting("MARCHLAND_KILLS", 6)? as u32, setting("MARCHLAND_PLAYERS", 12)? as usize);
+    let kills = setting("MARCHLAND_KILLS", 6)? as u32;
+    // Twelve traders overload a development build, and then finish no trade.
+    let players =
+        setting("MARCHLAND_PLAYERS", if std::env::var_os("MARCHLAND_BIN").is_some() { 12 } else { 4 })? as usize;
     let mut cluster = scene.cluster(&["--grid", "2x2", "--open-ground-m", "64"])?;
     cluster.start_by_hand().await?;
     let (desk, mut bots) = (Desk::of(scene, &cluster), start_bots(scene, &cluster, "trade", players)?);

@@ -210,6 +210,7 @@ const TESTS: &[Test] = &[
         Box::pin(stored::maps(scene))
     }),
     shared(Gate, "stored_mutes: a stored world of behaviour 6 lists its mutes", |scene| Box::pin(stored::mutes(scene))),
+    shared(Gate, "stored_ancestry: a stored world keeps its identity", |scene| Box::pin(stored::ancestry(scene))),
     shared(Gate, "stored_scheduled: a backup with deltas is restored", |scene| Box::pin(stored::scheduled(scene))),
     alone(
         Soak,
@@ -239,7 +240,7 @@ const TESTS: &[Test] = &[
         Box::pin(services::kills(scene))
     }),
     // Its twelve traders overload a development build on two cores, and then finish no trade.
-    alone(Soak, "economy_kills: every asset balances while nodes are killed, and in a backup", |scene| {
+    alone(Gate, "economy_kills: every asset balances while nodes are killed, and in a backup", |scene| {
         Box::pin(economy::kills(scene))
     }),
     alone(Soak, "economy_machines: a staging copy, and all first machines replaced", |scene| {

@@ -1,4 +1,6 @@
-//! A world goes back to an early backup, twice. Players who were erased or banned since then stay so.
+//! A world goes back to an early backup, then too far, and then forward again.
+//!
+//! Players who were erased or banned since then stay so.
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::Cluster;
@@ -13,6 +15,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&["--nodes", "1"])?;
     cluster.start_by_hand().await?;
     let desk = Desk::of(scene, &cluster);
+    desk.admin("backup --out ~/backups").await?;
     let mut online = Vec::new();
     for name in ["Erased", "Banned", "Leaving", "Staying"] {
         online.push(account(&cluster, "sign-up", name).await?.enter(name).await??);
@@ -33,9 +36,14 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.admin("backup --out ~/backups").await?;
 
     for new in [1, 0] {
-        let said = roll_back(&desk, &mut cluster, "").await?;
+        if new == 0 {
+            // This lineage has never had the players, so it cannot know of their erasure.
+            roll_back(&desk, &mut cluster, "--backup 1").await?;
+            desk.admin("backup --out ~/backups").await?;
+        }
+        let said = roll_back(&desk, &mut cluster, "--backup 2").await?;
         let lost = format!("{new} new characters and {new} new accounts");
-        ensure!(said.contains(&lost) && said.contains("1 characters and 1 accounts that were erased"), "{said}");
+        ensure!(said.contains(&lost) && said.contains("Characters erased since: 1"), "{said}");
         ensure!(account(&cluster, "sign-in", "Erased").await.is_err(), "the erased account is back");
         desk.refuses("player show Erased", "no such").await?;
         account(&cluster, "sign-in", "Banned").await?.is_kept_out("Banned", Code::Banned).await?;
@@ -46,10 +54,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
     let listed: Value = serde_json::from_str(&desk.run("admin backup check --from ~/backups --json").await?)?;
     ensure!(listed[0]["identity"].is_string() && listed[0]["identity"] == listed[3]["identity"], "{listed}");
-    ensure!(listed[3]["forked_from"]["backup"] == 1 && listed[3]["condition"] == "intact", "{listed}");
-    ensure!(desk.run("restore --from ~/backups --check").await?.contains("backup 4 of"));
+    ensure!(listed[3]["forked_from"]["backup"] == 2 && listed[3]["condition"] == "intact", "{listed}");
+    ensure!(desk.run("restore --from ~/backups --check").await?.contains("backup 6 of"));
 
-    roll_back(&desk, &mut cluster, " --undo-erasures --undo-bans").await?;
+    roll_back(&desk, &mut cluster, "--backup 2 --undo-erasures --undo-bans").await?;
     for name in ["Erased", "Banned"] {
         account(&cluster, "sign-in", name).await?.enter(name).await??;
     }
@@ -58,8 +66,12 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.fails("admin backup delete --from ~/backups --branch-of 1", "Nothing was deleted").await?;
     desk.run("admin backup delete --from ~/backups --branch-of 1 --yes").await?;
     desk.fails("admin backup delete --from ~/backups 2 --yes", "has no backup 2").await?;
-    desk.run("restore --from ~/backups --check").await?;
-    Ok(Outcome::Shown("an erasure, a ban, a deletion and its withdrawal outlast two rollbacks".into()))
+    let last: Value = serde_json::from_slice(&std::fs::read(scene.folder.join("backups/backup-000006.json"))?)?;
+    let chunk = last["groups"][0]["chunks"][0].as_str().context("no chunk")?;
+    std::fs::remove_file(scene.folder.join("backups/chunks").join(chunk))?;
+    desk.run("admin backup delete --from ~/backups --before now --yes").await?;
+    desk.run("restore --from ~/backups --check --backup 5").await.context("the last intact backup must stay")?;
+    Ok(Outcome::Shown("an erasure, a ban, a deletion and its withdrawal outlast three rollbacks".into()))
 }
 
 async fn account(cluster: &Cluster, route: &str, name: &str) -> anyhow::Result<Patron> {
@@ -69,8 +81,7 @@ async fn account(cluster: &Cluster, route: &str, name: &str) -> anyhow::Result<P
 async fn roll_back(desk: &Desk<'_>, cluster: &mut Cluster, options: &str) -> anyhow::Result<String> {
     cluster.kill_node(1).await?;
     std::fs::remove_dir_all(cluster.node_data(1))?;
-    let said =
-        desk.run(&format!("restore --from ~/backups --backup 1 --config ~/cluster/node-1/node.toml{options}")).await?;
+    let said = desk.run(&format!("restore --from ~/backups --config ~/cluster/node-1/node.toml {options}")).await?;
     cluster.start_node(1)?;
     desk.until_well(cluster, 1).await?;
     Ok(said)

@@ -188,6 +188,22 @@ pub async fn maps(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("a character in the inn, and a closed door".into()))
 }
 
+pub async fn ancestry(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    ANCESTRY.unpack(&scene.binary, &cluster.data()).await?;
+    let desk = Desk::of(scene, &cluster);
+    desk.run("admin backup check --from ~/cluster/backups").await?;
+    let said = desk.run("restore --from ~/cluster/backups --check --backup 2").await?;
+    ensure!(said.contains("Bans issued or lifted since: 1") && said.contains("after backup 5"), "{said}");
+    cluster.start().await?;
+    ANCESTRY.is_in(scene, &cluster).await?;
+    desk.admin("backup --out ~/cluster/backups").await?;
+    let listed: Value = serde_json::from_str(&desk.run("admin backup list --from ~/cluster/backups --json").await?)?;
+    ensure!(listed[5]["identity"] == listed[0]["identity"] && listed[5]["forked_from"]["backup"] == 2, "{listed}");
+    cluster.stop().await?;
+    Ok(Outcome::Shown("a restored world, and its backups from before and after".into()))
+}
+
 pub async fn mutes(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     MUTES.unpack(&scene.binary, &cluster.data()).await?;
@@ -468,7 +484,16 @@ const ECONOMY: Stored = Stored {
     operations: 2,
 };
 
-/// The demo with its door and inn, at behaviour 4.
+const ANCESTRY: Stored = Stored {
+    file: "cluster-ancestry.tar.zst",
+    cluster: "dev-a639cf33",
+    nodes: 1,
+    regions: 1,
+    characters: 2,
+    items: 0,
+    operations: 0,
+};
+
 const MUTES: Stored = Stored {
     file: "cluster-mutes.tar.zst",
     cluster: "dev-129fa2ef",
@@ -479,6 +504,7 @@ const MUTES: Stored = Stored {
     operations: 2,
 };
 
+/// The demo with its door and inn, at behaviour 4.
 const MAPS: Stored = Stored {
     file: "cluster-maps.tar.zst",
     cluster: "dev-81c3c5ef",

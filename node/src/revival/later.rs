@@ -1,4 +1,4 @@
-//! Compares a backup with a later one: what does restoring it lose, and which erasures and bans must be repeated?
+//! Compares a backup with later ones: what does restoring it lose, and which erasures and bans must be repeated?
 //!
 //! Bans and erasures are written into the restored records, so they hold however many there are. Orders in the log
 //! then end sessions and erase whole accounts at once. A full channel can refuse such an order, and the directory's
@@ -44,16 +44,30 @@ pub struct LaterChanges {
 }
 
 impl LaterChanges {
-    /// Compares the directories.
-    pub fn of_characters(shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyhow::Result<Self> {
+    /// Fails unless the parts of a backup that are compared can be read.
+    pub fn check(shelf: &Shelf, backup: &Manifest) -> anyhow::Result<()> {
+        read_directory(shelf, backup, &mut drop)?;
+        read_accounts(shelf, backup, &mut drop)
+    }
+
+    /// Compares the directories. `later` has the last backup of each later lineage, newest first. The first that knows
+    /// a character decides, because a rollback may have gone back to before its creation.
+    pub fn of_characters(shelf: &Shelf, earlier: &Manifest, later: &[Manifest]) -> anyhow::Result<Self> {
         let mut changes = Self::default();
+        let Some(newest) = later.first() else { return Ok(changes) };
+        let mut known = BTreeSet::new();
         let mut live = BTreeSet::new();
         let mut erased = BTreeSet::new();
-        read_directory(shelf, later, &mut |record| match record {
-            Record::Character(it) if it.erased_index != 0 => _ = erased.insert(it.character),
-            Record::Character(it) => _ = live.insert(it.character),
-            Record::Account(owner, it) => changes.bans.extend(it.ban.map(|ban| (owner, Some(ban)))),
-        })?;
+        for (index, backup) in later.iter().enumerate() {
+            read_directory(shelf, backup, &mut |record| match record {
+                Record::Character(it) if !known.insert(it.character) => {}
+                Record::Character(it) if it.erased_index != 0 => _ = erased.insert(it.character),
+                // Each restore has carried all bans over, and has reported its own losses.
+                Record::Character(_) | Record::Account(..) if index > 0 => {}
+                Record::Character(it) => _ = live.insert(it.character),
+                Record::Account(owner, it) => changes.bans.extend(it.ban.map(|ban| (owner, Some(ban)))),
+            })?;
+        }
         read_directory(shelf, earlier, &mut |record| match record {
             Record::Character(it) => {
                 live.remove(&it.character);
@@ -71,7 +85,7 @@ impl LaterChanges {
         })?;
         if !changes.erased_owners.is_empty() {
             // An erased account keeps only its ban.
-            read_directory(shelf, later, &mut |record| {
+            read_directory(shelf, newest, &mut |record| {
                 if let Record::Account(owner, it) = record
                     && (DirectoryAccount { ban: None, ..*it }) != DirectoryAccount::default()
                 {
@@ -92,22 +106,28 @@ impl LaterChanges {
     }
 
     /// Adds the comparison of the built-in accounts.
-    pub fn compare_accounts(&mut self, shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyhow::Result<()> {
+    pub fn compare_accounts(&mut self, shelf: &Shelf, earlier: &Manifest, later: &[Manifest]) -> anyhow::Result<()> {
+        if later.is_empty() {
+            return Ok(());
+        }
         let deletion =
             |account: &StoredAccount| account.handles.iter().find(|it| it.starts_with(DELETED_HANDLE)).cloned();
         let mut live = BTreeSet::new();
         let mut leaving = BTreeMap::new();
-        read_accounts(shelf, later, &mut |account| {
-            if !account.body.is_empty() {
-                live.insert(account.number);
-            }
-            if account.body.is_empty() || deletion(&account).is_some() {
-                leaving.insert(account.number, account);
-            }
-        })?;
+        let mut known = BTreeSet::new();
+        for (index, backup) in later.iter().enumerate() {
+            read_accounts(shelf, backup, &mut |account| {
+                if index == 0 && !account.body.is_empty() {
+                    live.insert(account.number);
+                }
+                if known.insert(account.number) && (account.body.is_empty() || deletion(&account).is_some()) {
+                    leaving.insert(account.number, account);
+                }
+            })?;
+        }
         let mut changed = Vec::new();
         read_accounts(shelf, earlier, &mut |mut account| {
-            let is_live = live.remove(&account.number);
+            live.remove(&account.number);
             match leaving.remove(&account.number) {
                 _ if account.body.is_empty() => {}
                 // Its notice makes every world erase the characters.
@@ -119,7 +139,7 @@ impl LaterChanges {
                     changed.push(account);
                 }
                 // The restored world would otherwise erase a player who has decided to stay.
-                None if is_live && deletion(&account).is_some() => {
+                None if known.contains(&account.number) && deletion(&account).is_some() => {
                     account.handles.retain(|handle| !handle.starts_with(DELETED_HANDLE));
                     changed.push(account);
                 }

@@ -34,6 +34,8 @@ pub(super) struct Loss {
     accounts: usize,
     erased_characters: usize,
     erased_accounts: usize,
+    /// Requests to delete an account, and their withdrawals.
+    deletions: usize,
     bans: usize,
     #[serde(flatten)]
     undo: Undo,
@@ -53,9 +55,13 @@ impl Undo {
         let history = History::new(&all);
         warnings.extend(history.rivals(number).iter().map(|it| format!("another world or branch has this name: {it}")));
         let later = history.after(number);
-        let compare = |later: &Manifest| LaterChanges::of_characters(shelf, backup, later);
-        let (compared_with, changes) = newest_readable(shelf, &later, "characters", warnings, compare).unzip();
-        let mut changes = changes.unwrap_or_default();
+        let unreadable = shelf.summaries()?.into_iter().filter(|(_, it)| it.is_err()).map(|(number, _)| number);
+        let last = later.first().map_or(number, |last| last.number);
+        if let Some(lost) = unreadable.chain(shelf.vanished()?).max().filter(|lost| *lost > last) {
+            warnings.push(format!("erased or banned players may come back, because backup {lost} is damaged or gone"));
+        }
+        let (numbers, compared) = last_of_each_lineage(shelf, &later, warnings);
+        let mut changes = LaterChanges::of_characters(shelf, backup, &compared)?;
 
         let accounts = match &plan.accounts {
             AccountSource::Same => Some(backup),
@@ -65,24 +71,23 @@ impl Undo {
         if let Some(accounts) = accounts.filter(|_| has_accounts) {
             let source =
                 all.iter().find(|(_, it)| it.taken_ms == accounts.taken_ms).map_or(number, |(number, _)| *number);
-            let mut newer = [later.clone(), history.after(source)].concat();
+            let mut newer = [later.clone(), vec![Backup { number, manifest: backup }], history.after(source)].concat();
             newer.retain(|it| it.number > source && it.manifest.accounts.is_some());
             newer.sort_by_key(|it| std::cmp::Reverse(it.number));
             newer.dedup_by_key(|it| it.number);
-            newest_readable(shelf, &newer, "accounts", warnings, |later| {
-                changes.compare_accounts(shelf, accounts, later)
-            });
+            changes.compare_accounts(shelf, accounts, &last_of_each_lineage(shelf, &newer, warnings).1)?;
         }
         let loss = Loss {
             number,
             taken_ms: backup.taken_ms,
             later_backups: later.len(),
             until_ms: later.first().map(|last| last.manifest.taken_ms),
-            compared_with,
+            compared_with: numbers.first().copied(),
             characters: changes.new_characters,
             accounts: changes.new_accounts,
             erased_characters: changes.characters.len(),
             erased_accounts: changes.accounts.iter().filter(|account| account.body.is_empty()).count(),
+            deletions: changes.accounts.iter().filter(|account| !account.body.is_empty()).count(),
             bans: changes.bans.len(),
             undo: self,
         };
@@ -99,52 +104,59 @@ impl Undo {
     }
 }
 
-/// Runs `read` on the first of these backups for which it works. Damage to later backups must not prevent a restore.
-fn newest_readable<T>(
+/// Their numbers and manifests. It skips unreadable backups, because later damage must not prevent a restore.
+fn last_of_each_lineage(
     shelf: &Shelf,
     backups: &[Backup<'_>],
-    what: &str,
     warnings: &mut Vec<String>,
-    mut read: impl FnMut(&Manifest) -> anyhow::Result<T>,
-) -> Option<(u32, T)> {
-    for (index, Backup { number, manifest }) in backups.iter().enumerate() {
-        let whole = shelf.check_key(manifest).and_then(|()| shelf.manifest(*number));
-        match whole.map_err(Into::into).and_then(|whole| read(&whole)) {
-            Ok(result) => return Some((*number, result)),
-            Err(error) if index == 0 => warnings.push(format!(
-                "erased or banned players may come back, because the {what} in backup {number} cannot be read: {error:#}"
-            )),
-            Err(_) => {}
+) -> (Vec<u32>, Vec<Manifest>) {
+    let read = |backup: &Backup<'_>| {
+        shelf.check_key(backup.manifest)?;
+        let whole = shelf.manifest(backup.number)?;
+        LaterChanges::check(shelf, &whole).map(|()| (backup.number, whole))
+    };
+    let lineages = backups.chunk_by(|one, other| one.manifest.lineage == other.manifest.lineage);
+    let last_readable = |lineage: &[Backup<'_>]| match read(&lineage[0]) {
+        Ok(last) => Some(last),
+        Err(error) => {
+            let number = lineage[0].number;
+            let warning = format!("erased or banned players may come back, because of backup {number}: {error:#}");
+            warnings.extend(Some(warning).filter(|warning| !warnings.contains(warning)));
+            lineage[1..].iter().find_map(|backup| read(backup).ok())
         }
-    }
-    None
+    };
+    lineages.filter_map(last_readable).unzip()
 }
 
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { number, characters, accounts, erased_characters, erased_accounts, bans, undo, .. } = self;
+        let Self { number, characters, accounts, undo, .. } = self;
         write!(f, "Backup {number} was taken at {}. ", timestamp(self.taken_ms))?;
-        f.write_str("A world restored from it loses everything after that")?;
-        let Some(until_ms) = self.until_ms else {
-            return f.write_str(". There is no later backup, so repeat any erasures and bans since then.");
-        };
-        let seconds = until_ms.saturating_sub(self.taken_ms) / 1000;
-        write!(f, ":\n  at least {} h {} min {} s of play", seconds / 3600, seconds / 60 % 60, seconds % 60)?;
-        writeln!(f, ", up to {}", timestamp(until_ms))?;
-        if let Some(later) = self.compared_with {
-            writeln!(f, "  {characters} new characters and {accounts} new accounts, up to backup {later}")?;
+        writeln!(f, "A world restored from it loses everything after that.")?;
+        if let Some(until_ms) = self.until_ms {
+            let seconds = until_ms.saturating_sub(self.taken_ms) / 1000;
+            write!(f, "  at least {} h {} min {} s of play", seconds / 3600, seconds / 60 % 60, seconds % 60)?;
+            writeln!(f, ", up to {}", timestamp(until_ms))?;
         }
-        if erased_characters + erased_accounts > 0 {
-            let fate = if undo.undo_erasures { "COME BACK" } else { "stay erased, unless you add --undo-erasures" };
-            writeln!(
-                f,
-                "{erased_characters} characters and {erased_accounts} accounts that were erased since {fate}."
-            )?;
+        if self.compared_with.is_some() || *accounts > 0 {
+            writeln!(f, "  {characters} new characters and {accounts} new accounts")?;
         }
-        if *bans > 0 {
-            let fate = if undo.undo_bans { "are UNDONE" } else { "are kept, unless you add --undo-bans" };
-            writeln!(f, "{bans} later changes to bans {fate}.")?;
+        let changes = [
+            ("Characters erased since", self.erased_characters, undo.undo_erasures, "--undo-erasures"),
+            ("Accounts erased since", self.erased_accounts, undo.undo_erasures, "--undo-erasures"),
+            ("Deletions requested or withdrawn since", self.deletions, undo.undo_erasures, "--undo-erasures"),
+            ("Bans issued or lifted since", self.bans, undo.undo_bans, "--undo-bans"),
+        ];
+        for (what, count, is_undone, flag) in changes {
+            match count {
+                0 => {}
+                _ if is_undone => writeln!(f, "{what}: {count}. This is UNDONE, because of {flag}.")?,
+                _ => writeln!(f, "{what}: {count}. This is applied again, unless you add {flag}.")?,
+            }
         }
-        write!(f, "The {} later backups are kept until they expire.", self.later_backups)
+        match self.compared_with {
+            Some(later) => write!(f, "Later backups are kept. Repeat any erasures and bans from after backup {later}."),
+            None => f.write_str("There is no later backup to compare with, so repeat any later erasures and bans."),
+        }
     }
 }

@@ -46,6 +46,22 @@ fn an_emptied_bucket_is_noticed_until_its_backups_are_given_up() {
 }
 
 #[test]
+fn vanished_manifests_can_be_put_back_even_after_an_empty_start() {
+    let site = Site::default();
+    site.bootstrap("a", true).run(2, HOUR_MS);
+    let manifests = Vec::from_iter(site.files().extract_if(.., |name, _| name.starts_with("backup-")));
+    let mut empty = site.bootstrap("b", true);
+    assert_eq!(empty.run(2, HOUR_MS), 4);
+    assert_eq!(empty.scrub(Effort::Paced).vanished, [1, 2].into());
+    assert!(matches!(site.choose("b", None), Err(ShelfError::Vanished(_, 2, _))));
+    assert!(matches!(site.shelf().delete(&[3].into(), site.now_ms()), Err(ShelfError::NotFreed)));
+
+    site.files().extend(manifests);
+    let report = site.shelf().scrub(Effort::Full, site.now_ms()).unwrap();
+    assert!(report.vanished.is_empty() && damaged(&report).is_empty(), "{report:?}");
+}
+
+#[test]
 fn a_manifest_survives_an_editor_but_no_changed_value() {
     let site = Site::default();
     site.bootstrap("a", true).run(1, HOUR_MS);
@@ -76,7 +92,7 @@ fn a_scrub_is_paced_and_another_node_continues_it() {
     files.lock().unwrap().last_entry().unwrap().get_mut()[0] ^= 1;
     let steps = (1..20).find(|step| {
         let calls = Arc::new(AtomicUsize::new(0));
-        let node = shelf(&files, move |_| calls.fetch_add(1, Ordering::Relaxed) < 80);
+        let node = shelf(&files, move |_| calls.fetch_add(1, Ordering::Relaxed) < 90);
         damaged(&Scrub::of(&backup).step(&node, Effort::Paced, *step).unwrap()) == [1]
     });
     assert_eq!(steps, Some(7));

@@ -1,4 +1,4 @@
-//! A world lives through two years of backups, faults and operators' mistakes. `MARCHLAND_TEST_SEEDS` runs more seeds.
+//! A world lives through years of backups, faults and operators' mistakes. `MARCHLAND_TEST_SEEDS` runs more seeds.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,7 +11,6 @@ use super::memory::QUOTA;
 use super::world::{KEEP_DAYS, Site, World};
 use super::*;
 
-const DAYS: u64 = 730;
 const MACHINES: [&str; 3] = ["a", "b", "c"];
 
 /// What the model knows about a backup, without asking the code under test.
@@ -209,6 +208,16 @@ impl Model<'_> {
 
 #[test]
 fn listed_backups_restore_and_the_default_is_the_latest_of_production() {
+    live_for(90);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn backups_stay_right_for_two_years() {
+    live_for(730);
+}
+
+fn live_for(days: u32) {
     let folder = tempfile::tempdir().unwrap();
     let files = ["old", "new"].map(|name| folder.path().join(name));
     let public_keys = files.each_ref().map(|file| generate_key(file).unwrap());
@@ -230,6 +239,6 @@ fn listed_backups_restore_and_the_default_is_the_latest_of_production() {
             strays: BTreeSet::new(),
         };
         model.production.keys = model.some_keys();
-        (0..DAYS).for_each(|_| model.live_a_day());
+        (0..days).for_each(|_| model.live_a_day());
     }
 }

@@ -325,8 +325,8 @@ impl Finding {
             }
             Self::BackupsDamaged { .. } | Self::BackupsVanished { .. } => {
                 "Find out what changes the store, such as a lifecycle rule or a failing disk. The next backup is \
-                 complete again, and repairs what it can. Put the other files back, or give those backups up with \
-                 `marchland admin backup delete --from STORE --damaged`"
+                 complete again, and repairs what it can. Put the other files back, or give those backups up and free \
+                 their space with `marchland admin backup delete --from STORE --damaged`"
                     .into()
             }
             Self::BackupStoreUnusable { .. } => {
