@@ -131,22 +131,14 @@ fn text_for(text: &str, template: &str, name: &str, sources: &str) -> String {
         .replace(SOURCES, sources)
 }
 
-/// Names that cargo takes for a package, and Rust for a crate.
+/// Accepts the names that are valid for a package, a crate and a binary.
 fn check_name(name: &str) -> anyhow::Result<()> {
-    const TAKEN: [&str; 12] = [
-        "test",
-        "core",
-        "std",
-        "alloc",
-        "proc-macro",
-        "bytes",
-        "anyhow",
-        "proptest",
-        "rand",
-        "simulation",
-        "crate",
-        "self",
-    ];
+    const CRATES: &str = "test core std alloc proc-macro proc_macro bytes anyhow proptest rand simulation";
+    const CARGO_FOLDERS: &str = "build deps examples incremental";
+    const KEYWORDS: &str = "abstract as async await become box break const continue crate do dyn else enum extern \
+        false final fn for gen if impl in let loop macro match mod move mut override priv pub ref return self static \
+        struct super trait true try type typeof unsafe unsized use virtual where while yield";
+    ensure!(!name.is_empty(), "name a new folder for the game, as in `marchland new mygame`");
     let first = name.starts_with(|c: char| c.is_ascii_lowercase());
     let others = name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_');
     if !first || !others || name.len() > 64 {
@@ -155,7 +147,8 @@ fn check_name(name: &str) -> anyhow::Result<()> {
              digits, - and _, and be at most 64 characters long"
         );
     }
-    ensure!(!TAKEN.contains(&name) && !name.starts_with("marchland"), "the name {name:?} is reserved; choose another");
+    let is_taken = [CRATES, CARGO_FOLDERS, KEYWORDS].iter().any(|names| names.split(' ').any(|taken| taken == name));
+    ensure!(!is_taken && !name.starts_with("marchland"), "the name {name:?} is reserved; choose another");
     ensure!(is_valid_on_windows(name), "the name {name:?} is reserved on Windows; choose another");
     Ok(())
 }
@@ -219,7 +212,8 @@ mod tests {
 
     #[test]
     fn names_that_cargo_or_rust_refuse_are_refused_at_once() {
-        for name in ["", "My-Game", "9lives", "a b", "é", "marchland-maps", "test", "aux", "a/b/../.."] {
+        for name in ["", "My-Game", "9lives", "a b", "é", "marchland-maps", "test", "loop", "build", "aux", "a/b/../.."]
+        {
             assert!(check_name(name).is_err(), "{name}");
         }
         for name in ["my-game", "wolves_2", "a"] {

@@ -58,8 +58,12 @@ pub fn vendor_with(args: &VendorArgs, files: Embedded<'_>) -> anyhow::Result<()>
     if !args.force {
         confirm(update.conflicts())?;
     }
+    let previous = std::fs::read_to_string(game.join(FOLDER).join("VERSION"));
     update.apply()?;
     println!("Copied Marchland {VERSION} to {FOLDER}.");
+    if let Some(previous) = previous.iter().map(|text| text.trim()).find(|previous| *previous != VERSION) {
+        println!("It replaces version {previous}.");
+    }
     if addon == Addon::Install {
         println!("Updated {ADDON}.");
     }

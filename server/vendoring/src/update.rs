@@ -3,6 +3,7 @@
 //! Planning changes nothing, and reports each file whose content would be lost. The checksums are written last, so an
 //! interrupted update can simply be run again.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -73,6 +74,12 @@ impl Update {
             return Err(UpdateError::NotACopy(folder));
         }
         let mut new = lay_out(copy, version, addon);
+        // Writing below a link would change files outside the copy.
+        let folders =
+            new.keys().filter(|path| below(path, FOLDER).is_some()).flat_map(|it| Path::new(it).ancestors().skip(1));
+        if let Some(link) = BTreeSet::from_iter(folders).iter().map(|it| game.join(it)).find(|it| it.is_symlink()) {
+            return Err(UpdateError::NotACopy(link));
+        }
         let checksums = Checksums::text_for(&new);
         let recorded = read(game, checksums::FILE)?.map(|text| Checksums::parse(&String::from_utf8_lossy(&text)));
 

@@ -93,3 +93,13 @@ fn a_git_checkout_is_refused() {
     game.write("marchland/.git", "gitdir: ../.git/modules/marchland");
     assert!(matches!(game.plan(2), Err(UpdateError::NotACopy(_))));
 }
+
+#[test]
+#[cfg(unix)]
+fn a_linked_folder_inside_the_copy_is_refused() {
+    let game = Game::new();
+    let [inside, outside] = ["marchland/sdk", "elsewhere"].map(|path| game.0.path().join(path));
+    fs::rename(&inside, &outside).unwrap();
+    std::os::unix::fs::symlink(outside, &inside).unwrap();
+    assert!(matches!(game.plan(2), Err(UpdateError::NotACopy(link)) if link == inside));
+}
