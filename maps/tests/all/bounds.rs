@@ -80,6 +80,7 @@ fn bomb(attributes: &str, bytes: u64) -> String {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn huge_maps_are_refused_for_what_they_declare_or_hold() {
     let text = draw(&[&["."]]).text();
     let with = |more: &str| text.replace("</map>", more);
@@ -159,6 +160,7 @@ fn many_layers_shapes_and_inherited_properties_take_linear_time_or_are_refused()
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_largest_map_is_read() {
     let text = draw(&[&["."]]).text().replace("width=\"1\" height=\"1\"", "width=\"4096\" height=\"4096\"");
     let row = "1,".repeat(4096);

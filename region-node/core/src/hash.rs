@@ -25,12 +25,10 @@ pub const fn mix(a: u64, b: u64) -> u64 {
 #[must_use]
 pub fn hash(seed: u64, bytes: &[u8]) -> u64 {
     let mut state = mix(seed, bytes.len() as u64);
-    let mut words = bytes.chunks_exact(8);
-    for word in &mut words {
-        let word = u64::from_le_bytes(word.try_into().expect("chunks of eight"));
-        state = fold(state ^ word, THIRD).wrapping_add(FIRST);
+    let (words, rest) = bytes.as_chunks::<8>();
+    for word in words {
+        state = fold(state ^ u64::from_le_bytes(*word), THIRD).wrapping_add(FIRST);
     }
-    let rest = words.remainder();
     if !rest.is_empty() {
         let mut word = [0; 8];
         word[..rest.len()].copy_from_slice(rest);

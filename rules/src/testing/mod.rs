@@ -1,6 +1,7 @@
 //! A world for tests of rules.
 //!
-//! ```
+//! ```standalone_crate
+//! # // The alias works only at the root of a crate. If it failed to merge, each example would be linked separately.
 //! # extern crate marchland_rules as marchland;
 //! use marchland::prelude::*;
 //!

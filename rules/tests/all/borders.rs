@@ -174,6 +174,7 @@ fn a_message_to_a_despawned_entity_returns() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn gold_is_conserved_while_players_trade_cross_and_sign_out_at_a_corner() {
     let trading = |app: &mut App| {
         app.plugin(game).on_character_created(|ctx, who| ctx.insert(who, Purse { gold: 50 }));

@@ -366,6 +366,7 @@ fn seeds() -> std::ops::Range<u64> {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn held_waiting_and_kept_coins_always_equal_the_total() {
     for seed in seeds() {
         assert_eq!(run(seed), Ok(()), "seed {seed}");
@@ -373,6 +374,7 @@ fn held_waiting_and_kept_coins_always_equal_the_total() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn coins_go_missing_if_any_one_return_path_is_removed() {
     for bug in [
         "envelope-not-returned",

@@ -241,6 +241,7 @@ fn a_character_goes_from_one_instance_to_another_and_keeps_its_first_way_back() 
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn instances_close_when_empty_or_old_unless_they_persist() {
     let mut world = TestWorld::new(game);
     let [ada, bob] = ["Ada", "Bob"].map(|name| world.join(name));
@@ -330,6 +331,7 @@ fn without_capacity_a_request_waits_for_a_region_and_is_refused_in_the_end() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn lists_filter_by_properties_and_come_in_pages() {
     let mut world = TestWorld::new(game);
     let ada = world.join("Ada");

@@ -127,6 +127,7 @@ fn the_client_schema_has_no_server_only_types() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn no_position_that_a_client_can_send_causes_a_panic() {
     #[derive(Message)]
     struct Probe {

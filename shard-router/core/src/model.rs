@@ -474,6 +474,7 @@ proptest! {
 
     /// A cut number may be skipped by a group that hears of a later one first, so only the newest one is complete.
     #[test]
+    #[ignore = "runs in .ci/run"]
     fn every_character_is_in_one_place_at_a_cut(before in steps(), after in steps(), at in 0usize..6) {
         let mut world = World::begun();
         let cut = run(&mut world, before) + 1;

@@ -35,9 +35,10 @@ fn hashes_of_a_batch(scenario: &str, seeds: u64) -> Vec<String> {
 
 /// All events of all libraries, of 20 seeds or as many as `MARCHLAND_SIMULATION_SEEDS` says: a batch, and each alone.
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_seed_gives_the_same_run_in_every_process_in_a_batch_and_alone() {
     let asked = std::env::var("MARCHLAND_SIMULATION_SEEDS").ok();
-    let of_the_stack = asked.map_or(if marchland_types::soak::is_requested() { 2 } else { 1 }, |text| {
+    let of_the_stack = asked.map_or(if std::env::var_os("MARCHLAND_SIMULATION").is_some() { 2 } else { 1 }, |text| {
         text.parse().expect("MARCHLAND_SIMULATION_SEEDS is a number")
     });
     for (scenario, seeds) in [("echo", 20), ("standard", of_the_stack)] {
@@ -53,6 +54,7 @@ fn a_seed_gives_the_same_run_in_every_process_in_a_batch_and_alone() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn without_interposition_a_run_does_not_repeat() {
     // Nothing of the echo draws from the system's entropy; raft does.
     for (seam, scenario) in [("clock", "echo"), ("entropy", "counter")] {

@@ -136,6 +136,7 @@ fn strangers_who_know_all_numbers_of_a_session_are_refused() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn raft_and_its_log_keep_what_was_committed() {
     let report = sweep("counter", "6");
     assert!(count(&report, "sometimes", "commands") > 2_000, "{report}");
@@ -168,6 +169,7 @@ fn disks_that_only_say_that_they_synced_are_noticed_and_the_plan_shrinks() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn without_faults_even_disks_that_lie_are_not_noticed() {
     let folder = tempfile::tempdir().expect("a folder");
     let nothing = folder.path().join("nothing.json");
@@ -180,12 +182,14 @@ fn without_faults_even_disks_that_lie_are_not_noticed() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_twin_is_refused_and_reported() {
     let report = sweep("twin", "1");
     assert_eq!(count(&report, "sometimes", "strangers reported"), 1, "{report}");
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_long_round_trip_does_not_limit_crossings() {
     let report = json(&["crossings", "--regions", "200", "--offered", "800", "--seconds", "1"]);
     let [near, far] = &report["runs"].as_array().expect("a list")[..] else { panic!("{report}") };

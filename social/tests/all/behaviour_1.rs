@@ -107,6 +107,7 @@ fn play(seed: u64) -> u64 {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn every_tick_has_the_released_hash() {
     assert_eq!([1, 2, 3, 4].map(play), HASHES);
 }

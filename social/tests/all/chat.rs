@@ -96,6 +96,7 @@ fn the_history_is_bounded_and_pages_join_up() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn a_slow_client_holds_up_nobody_and_gets_every_whisper() {
     let mut play = super::Play::new(false);
     let [ada, bo, cy] = play.players(["Ada", "Bo", "Cy"]);

@@ -81,6 +81,7 @@ proptest! {
 
     /// Calls of both players race, some of them in one tick.
     #[test]
+    #[ignore = "runs in .ci/run"]
     fn a_friendship_is_never_one_sided(calls in prop::collection::vec((0..2_usize, 0..6_usize, 0..3_u32), 1..14)) {
         let mut play = Play::new(false);
         let players = play.players(["Ada", "Bo"]);

@@ -56,6 +56,7 @@ fn a_reset_that_falls_into_an_outage_happens_once() {
 
 /// With enough entries and changes that runs are split and joined.
 #[test]
+#[ignore = "runs in .ci/run"]
 fn pages_with_many_ties_match_a_sorted_list() {
     let (mut play, mut random) = (Play::new(false), marchland::Pcg::new(1, 1));
     let mut sorted: Vec<(i64, String)> = Vec::new();

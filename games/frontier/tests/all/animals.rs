@@ -87,6 +87,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 10, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "runs in .ci/run"]
     fn they_stay_on_their_ground_and_on_their_leash(
         seed in any::<u64>(),
         place in 0usize..5,

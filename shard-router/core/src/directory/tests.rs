@@ -398,6 +398,7 @@ fn a_message_with_a_higher_cut_takes_the_cut_first() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn answers_are_kept_for_a_bounded_number_of_requests() {
     let mut d = Directory::begun(1);
     let first = d.sign_in("anna", "ann", 0);

@@ -234,6 +234,7 @@ fn a_cut_is_told_exactly_whatever_follows() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
 fn the_list_of_changes_is_bounded_and_begins_anew_at_the_next_cut() {
     let mut v = Vault::new(1);
     let seed = |v: &mut Vault, first: u64| {
@@ -341,6 +342,7 @@ fn slow_scan(moments: &[Vault], cut: u64, pace: usize) -> Option<Told> {
 proptest! {
     /// While a cut is read page by page, entries go on being applied: it is told as if it had been read at once.
     #[test]
+    #[ignore = "runs in .ci/run"]
     fn a_slow_reader_is_told_the_same(
         ops in proptest::collection::vec((0u8..5, 1u64..8, 1u8..3), 1..60), cut_at in any::<prop::sample::Index>(), pace in 0usize..8,
     ) {

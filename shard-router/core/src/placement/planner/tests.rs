@@ -129,6 +129,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, rng_seed: RngSeed::Fixed(35), ..ProptestConfig::default() })]
 
     #[test]
+    #[ignore = "runs in .ci/run"]
     fn moves_end_with_full_groups_in_as_many_zones_as_possible(
         founders in 3_u32..8,
         zones in prop::collection::vec(0_u8..4, 7..20),
