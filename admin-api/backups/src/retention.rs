@@ -62,6 +62,12 @@ fn inherited<'a>(history: &History<'a>, now_ms: u64) -> Vec<Vec<Backup<'a>>> {
     let is_settled = |backups: &Vec<Backup<'_>>| {
         backups.last().is_some_and(|last| now_ms.saturating_sub(last.manifest.steady_or_taken_ms()) >= REPLACED_KEPT_MS)
     };
+    // Until production's next backup, a rehearsal looks like a move, so a new branch leaves all earlier ones alone.
+    let ancestors = history.ancestry(live).into_iter().filter(|(branch, _)| *branch != live);
+    let parent = ancestors.map(|(branch, _)| branch.by_nodes()).rfind(|backups| !backups.is_empty());
+    if parent.is_some_and(|backups| !is_settled(&backups)) {
+        return Vec::new();
+    }
     let replaced = history.with_predecessors(live).into_iter().skip(1).rev();
     replaced.filter(|branch| branch.is_related_to(live)).map(Branch::by_nodes).filter(is_settled).collect()
 }
@@ -98,7 +104,9 @@ impl<'a> History<'a> {
         let ancestors = self.ancestry(live).into_iter().rev().map(|(branch, _)| branch);
         let previous = ancestors.chain(self.with_predecessors(live)).find_map(|branch| branch.by_nodes().pop());
         previous.map_or(taken_ms, |Backup { manifest, .. }| {
-            manifest.steady_or_taken_ms().saturating_add(elapsed_ms.min(taken_ms.abs_diff(manifest.taken_ms)))
+            // A writer that has missed a backup measures too much. A wall clock that stands or goes back is no help.
+            let by_wall_ms = taken_ms.checked_sub(manifest.taken_ms).filter(|ms| *ms > 0);
+            manifest.steady_or_taken_ms().saturating_add(by_wall_ms.map_or(elapsed_ms, |ms| ms.min(elapsed_ms)))
         })
     }
 

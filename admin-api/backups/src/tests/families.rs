@@ -62,6 +62,16 @@ fn a_rehearsal_neither_wins_nor_deletes_the_shared_past() {
 }
 
 #[test]
+fn the_first_backup_of_a_rehearsal_deletes_nothing() {
+    let site = Site::default();
+    let mut production = site.restore(site.bootstrap("a", true).run(12, DAY_MS), "b");
+    let mut rehearsal = site.restore(production.run(2, DAY_MS), "standby");
+    rehearsal.keep_days = 1;
+    rehearsal.run(1, MINUTE_MS);
+    assert_eq!(site.shelf().numbers().unwrap(), Vec::from_iter(1..=15));
+}
+
+#[test]
 fn a_copy_wins_only_under_its_own_name() {
     let site = Site::default();
     let mut copy = site.restore(site.bootstrap("a", true).run(1, HOUR_MS), "staging");
@@ -82,6 +92,17 @@ fn a_restore_by_the_previous_release_is_followed_but_not_expired() {
     assert_eq!(site.choose("c", None).unwrap(), last);
     let all = site.shelf().readable().unwrap();
     assert_eq!(Vec::from_iter(History::new(&all).overdue(last, KEEP_DAYS).iter().map(|it| it.number)), [2, 1]);
+}
+
+#[test]
+fn a_stopped_clock_keeps_a_backup_of_each_day() {
+    let site = Site::default();
+    let mut world = site.bootstrap("a", true);
+    for day in 0..20 {
+        world.clock_error_ms = -day * DAY_MS as i64;
+        world.run(1, DAY_MS);
+    }
+    assert_eq!(site.shelf().numbers().unwrap(), Vec::from_iter(20 - KEEP_DAYS..=20));
 }
 
 #[test]
