@@ -212,8 +212,7 @@ mod tests {
 
     #[test]
     fn names_that_cargo_or_rust_refuse_are_refused_at_once() {
-        for name in ["", "My-Game", "9lives", "a b", "é", "marchland-maps", "test", "loop", "build", "aux", "a/b/../.."]
-        {
+        for name in ["", "My-Game", "9lives", "a b", "é", "marchland-maps", "test", "fn", "deps", "aux", "a/b/../.."] {
             assert!(check_name(name).is_err(), "{name}");
         }
         for name in ["my-game", "wolves_2", "a"] {

@@ -23,7 +23,8 @@ pub enum ShelfError {
     #[error("{0} has format {1}, but this version only supports formats up to {TAGGED_FORMAT}")]
     Newer(PathBuf, u32),
     #[error(
-        "{0} contains backups of several worlds, or of several branches of one. Choose one with --backup NUMBER:\n  {list}",
+        "{0} contains backups of several worlds, or of several branches of one. Choose one with --backup \
+         NUMBER:\n  {list}",
         list = .1.join("\n  ")
     )]
     SeveralWorlds(PathBuf, Vec<String>),

@@ -214,13 +214,14 @@ fn advance(files: &BTreeMap<String, u64>, position: &str, steps: u64, due: &mut 
 
 /// Notes the nodes' new backups, so that their disappearance is noticed.
 fn expect(checks: &mut Checks, own: &BTreeMap<u32, Manifest>, vanished: &BTreeSet<u32>) {
+    let is_new_file = checks.world.is_empty();
     for (number, backup) in own.iter().filter(|(_, it)| it.is_by_node()) {
-        if *number > checks.last_number {
+        if *number > checks.last_number || is_new_file {
             if backup.steady_ms.is_none() {
                 checks.expected.retain(|number| own.contains_key(number));
             }
             checks.expected.insert(*number);
-            checks.last_number = *number;
+            checks.last_number = checks.last_number.max(*number);
             checks.world = backup.source().name;
         }
     }

@@ -78,8 +78,9 @@ impl Shelf {
     }
 
     /// Tries every kind of request that a backup needs.
-    pub fn probe(&self, now_ms: u64) -> Result<(), ShelfError> {
-        let name = format!("{MARKERS}{}", self.new_tag(now_ms)?);
+    pub fn probe(&self, node: u32) -> Result<(), ShelfError> {
+        // A fixed name, so that a node without the right to delete leaves only one file.
+        let name = format!("{MARKERS}probe-{node}");
         self.call(&name, |store, name| store.put(name, MARKER))?;
         let read = self.names(MARKERS).and_then(|_| self.read_back(&name, MARKER));
         self.remove(&name).and(read)

@@ -34,6 +34,7 @@ const DELAY_COUNTED: Duration = Duration::from_secs(3600);
 
 struct Runner {
     admin: Arc<NodeAdmin<SystemClock>>,
+    node: u32,
     cluster_name: String,
     runtime: Handle,
     destination: Destination,
@@ -46,6 +47,7 @@ pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> a
     let Some(config) = node.backup.clone().filter(|_| node.is_shard()) else { return Ok(()) };
     let runner = Runner {
         admin: admin.clone(),
+        node: node.node,
         cluster_name: node.cluster.clone(),
         runtime: Handle::current(),
         destination: Destination {

@@ -130,7 +130,8 @@ async fn measure(args: &BackupArgs, servers: &LocalCluster, folder: &Path) -> an
     if !args.by_hand {
         // The nodes have backed up the empty world, and the first measured backup must be a full one.
         take(Window::Nodes).await?;
-        std::fs::remove_dir_all(folder)?;
+        // A rename is atomic, so it cannot collide with the scrub.
+        std::fs::rename(folder, folder.with_extension("unused"))?;
     }
     let [mut full, mut later, mut quiet] = <[Cost; 3]>::default();
     let first = full.add(servers, take(Window::Redrawn)).await?;

@@ -54,7 +54,7 @@ impl StoreWatch {
             guarded(|| self.step(runner))
         } else {
             self.scrub = None;
-            guarded(|| runner.destination.shelf.probe(clock.wall_ms()).map(|()| None))
+            guarded(|| runner.destination.shelf.probe(runner.node).map(|()| None))
         };
         let lacks_backups = checks.is_ok() && !is_in_charge && lacks_backups(runner);
         let is_settled = checks.as_ref().is_ok_and(|it| it.is_some() == is_in_charge) && !lacks_backups;
