@@ -13,6 +13,7 @@
 
 mod cells;
 mod crossing;
+mod freshness;
 mod obstacles;
 
 use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M, VISIBLE_DEFAULT, VISIBLE_MAX, VISIBLE_WIDE_MAX};
@@ -21,6 +22,7 @@ use marchland_types::prefetch::prefetch;
 use crate::view::RegionView;
 use crate::views::{ViewId, Views};
 use crossing::Limbo;
+use freshness::Freshness;
 
 /// Entities that a game may pin for one session. They come out of the visible ones.
 pub const PINNED_MAX: usize = 16;
@@ -114,6 +116,7 @@ pub(crate) struct Part {
     cells: Vec<u32>,
     /// Revision that the client was sent last.
     pub(crate) sent: Option<u32>,
+    freshness: Freshness,
 }
 
 /// Working memory of picks, shared by all clients of a loop.
@@ -296,6 +299,11 @@ impl Viewer {
         changes: &mut Changes,
     ) {
         changes.leaves.clear();
+        for part in &mut self.parts {
+            if part.freshness.update(&views[part.view], part.sent) {
+                self.arriving = self.arriving.max(1);
+            }
+        }
         // Who was hidden just now is hidden in this frame, not at the next pick.
         let changed = |part: &Part| part.sent.is_some_and(|sent| views[part.view].audiences_changed(sent));
         let hidden = self.parts.iter().any(changed);
@@ -340,7 +348,9 @@ impl Viewer {
                 && !self.is_elsewhere(views, entity, part, slot)
             {
                 let key = scratch.bases[part] + slot;
-                if !scratch.pinned.contains(&key) {
+                let may_show =
+                    self.parts[part].freshness == Freshness::Current || scratch.marks[key as usize] == mark_seen;
+                if may_show && !scratch.pinned.contains(&key) {
                     scratch.pinned.push(key);
                     scratch.candidates.push((-1.0, key));
                 }
@@ -348,13 +358,13 @@ impl Viewer {
         }
         let radius = config.radius_m * QUANTA_PER_M;
         let hysteresis = config.hysteresis_m * QUANTA_PER_M;
-        let enter = radius * radius;
         let stay = (radius + hysteresis) * (radius + hysteresis);
         let [x, z] = [own.at[0] as f32, own.at[2] as f32];
         let PickScratch { candidates, near, marks, pinned, bases, .. } = scratch;
         for (i, part) in self.parts.iter().enumerate() {
             let (view, base) = (&views[part.view], bases[i]);
             let own_slot = self.own_slot(view, own.slot);
+            let enter = if part.freshness == Freshness::Current { radius * radius } else { f32::NEG_INFINITY };
             part.cells.iter().for_each(|cell| prefetch(view.slots_in(*cell)));
             // About half are in range, so a branch here would often be mispredicted.
             let mut count = 0;

@@ -7,7 +7,7 @@
 use marchland_types::CellId;
 use marchland_types::limits::CELL_SIZE_M;
 
-use super::{InterestConfig, PARTS_MAX, Part, Viewer};
+use super::{Freshness, InterestConfig, PARTS_MAX, Part, Viewer};
 use crate::map::{AUTHORITY_MAX_M, RegionMap};
 use crate::view::RegionView;
 use crate::views::{ViewId, Views};
@@ -27,6 +27,7 @@ impl Viewer {
             Some(0) => return,
             Some(at) => {
                 self.parts.swap(0, at);
+                self.parts[0].freshness = Freshness::Current;
                 self.renumber(|part| match part {
                     0 => at,
                     part if part == at => 0,
@@ -35,7 +36,7 @@ impl Viewer {
             }
             None => {
                 views[own].follow();
-                self.parts.insert(0, Part { view: own, cells: Vec::new(), sent: None });
+                self.parts.insert(0, Part { view: own, cells: Vec::new(), sent: None, freshness: Freshness::Current });
                 self.renumber(|part| part + 1);
             }
         }
@@ -118,7 +119,8 @@ impl Viewer {
                 None if self.parts.len() < PARTS_MAX => {
                     let view = views.open(region.group);
                     views[view].follow();
-                    self.parts.push(Part { view, cells: Vec::new(), sent: None });
+                    let freshness = Freshness::since(views[self.parts[0].view].server_ms());
+                    self.parts.push(Part { view, cells: Vec::new(), sent: None, freshness });
                     self.parts.len() - 1
                 }
                 None => continue,

@@ -26,6 +26,11 @@ pub(super) enum Asked {
 }
 
 impl RegionView {
+    /// Whether its entities may be older than its newest tick.
+    pub(crate) fn awaits_state(&self) -> bool {
+        matches!(self.asked, Asked::Waits(_))
+    }
+
     /// Whether all that is shown of the region is of the newest tick.
     pub(super) fn is_whole(&mut self) -> bool {
         let Asked::Waits(ticks) = self.asked else { return true };

@@ -200,6 +200,49 @@ fn is_quiet(frame: &Frame) -> bool {
     frame.leaves.is_empty() && frame.enters.is_empty() && !frame.full
 }
 
+/// The eastern region changes an entity while the edge hears nothing of it. Then a client that has seen the change on
+/// another edge reconnects to this one.
+fn reconnected_to_a_stale_neighbour(missed_ticks: usize) -> (Corner, u64) {
+    let mut corner = Corner::new([-64, 0, -64]);
+    let beacon = corner.spawn([640, 0, -640]);
+    corner.ticks(6);
+    corner.ent(beacon).look = 219;
+    corner.ent(beacon).looked = true;
+    for _ in 0..missed_ticks {
+        corner.owners[1].tick(false);
+    }
+    for _ in 0..30 {
+        corner.tick(0, true);
+    }
+    corner.viewer.release(&mut corner.views);
+    corner.viewer = Viewer::new(1, corner.me, 0);
+    corner.client = Believer::default();
+    (corner, beacon)
+}
+
+#[test]
+fn a_new_viewer_is_not_shown_a_stale_neighbour() {
+    for is_pinned in [false, true] {
+        let (mut corner, beacon) = reconnected_to_a_stale_neighbour(30);
+        corner.viewer.pin(is_pinned.then_some(beacon).as_slice());
+        for _ in 0..20 {
+            corner.tick(0, true);
+            assert_eq!(corner.alias(beacon), None);
+        }
+        corner.ent(beacon).look = 220;
+        corner.ent(beacon).looked = true;
+        corner.ticks(1);
+        assert_eq!(corner.client.others[&corner.alias(beacon).unwrap()].look, 220);
+    }
+}
+
+#[test]
+fn a_neighbour_whose_clock_is_behind_is_shown_once_it_keeps_ticking() {
+    let (mut corner, beacon) = reconnected_to_a_stale_neighbour(0);
+    corner.ticks(11);
+    assert_eq!(corner.client.others[&corner.alias(beacon).unwrap()].look, 219);
+}
+
 #[test]
 fn all_four_regions_are_seen_where_they_meet() {
     let mut corner = Corner::new([-64, 0, -64]);
