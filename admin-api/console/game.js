@@ -53,10 +53,12 @@ export function instances({ query, operator }) {
 function maps({ query, operator }) {
   const request = { name: 'instance.maps', target: '', arguments: { after: query.get('after') ?? '' } };
   if (!offers(operator, request.name)) return card('Maps', empty('No further maps', 'Towns and inns appear here.'));
-  /** @type {Live<{ maps: { name: string, region?: number, players: number }[], next?: string }>} */
+  /** @typedef {{ name: string, region?: number, players: number, is_closed?: boolean }} GameMap */
+  /** @type {Live<{ maps: GameMap[], next?: string }>} */
   const live = read(request);
   return card('Maps', shown(live, (page) => [table(page.maps, {
     Map: (it) => h('strong', {}, it.name),
+    State: (it) => (it.is_closed ? badge('Closed', 'warn') : badge('Open', 'good')),
     Players: (it) => it.players,
     Region: (it) => it.region ?? 'Not visited yet',
   }), pager(query, 'after', page.next)]));

@@ -25,6 +25,8 @@ const [WALL, PAVING] = [[110, 100, 96], [190, 200, 172]];
 const LABEL_PX = { full: 130, short: 44 };
 const backdrop = document.createElement('canvas');
 let backdropOf = '';
+/** @type {TileGround | undefined} */
+let backdropGround;
 
 export const ownerHue = (/** @type {number} */ node) => (215 + (node - 1) * 82) % 360;
 export const loadHue = (/** @type {number} */ percent) => (percent < 50 ? 205 : percent < 85 ? 42 : 0);
@@ -37,12 +39,13 @@ function paintGround(context, { left, top, scale, width, height }, ground) {
   const [x0, z0] = [left, top].map((it) => Math.floor(it / metres));
   const [wide, deep] = [width, height].map((it) => Math.ceil(it / scale / metres) + 1);
   const key = [step, x0, z0, wide, deep].join();
-  if (key !== backdropOf) {
+  if (key !== backdropOf || ground !== backdropGround) {
+    backdropGround = ground;
     const image = new ImageData(wide, deep);
     for (let at = 0; at < wide * deep; at++) {
       const x = (x0 + at % wide) * step;
       const z = (z0 + Math.floor(at / wide)) * step;
-      if (x < 0 || z < 0 || x >= ground.wide || z >= ground.deep) continue;
+      if (!ground.contains(x, z)) continue;
       const colour = TILES.get(ground.kind(x, z)) ?? (ground.isSolid(x, z) ? WALL : PAVING);
       for (let part = 0; part < 4; part++) image.data[4 * at + part] = part < 3 ? colour[part] : 255;
     }

@@ -91,7 +91,9 @@ async function loadGround() {
 
 /** @type {(world: World, view: View) => Child} */
 function content({ regions, map_epoch: epoch }, { query, operator }) {
-  const ground = watch('/play/map.json', Infinity, loadGround);
+  // The ground is loaded again when the world has grown.
+  const area = regions.reduce((sum, it) => sum + (it.max_x - it.min_x) * (it.max_z - it.min_z), 0);
+  const ground = watch(`/play/map.json ${Math.round(area)}`, Infinity, loadGround);
   const [wanted, byLoad] = [query.get('region') ?? '', query.get('by') === 'load'];
   const chosen = regions.find((it) => it.region === Number(wanted));
   const splitting = operator.gives_orders && query.get('tool') === 'split' ? chosen : undefined;

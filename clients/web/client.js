@@ -7,7 +7,7 @@ import { Calls, deadline } from './calls.js';
 import { Code, CodecError } from './codec.js';
 import { Entity, radians, sameBytes } from './entities.js';
 import { RefusedError, SessionError } from './errors.js';
-import { NO_WALLS, groundFrom, groundFromWalls } from './ground.js';
+import { NO_WALLS, OpenGround, TileGround, groundFrom, groundFromWalls, widthOf } from './ground.js';
 import { Levels } from './levels.js';
 import { Codec, splitComponents } from './schema.js';
 import { Session } from './session.js';
@@ -41,6 +41,8 @@ export class Client {
   #world = new World();
   #walker;
   #worldGround;
+  /** @type {client_Walls|undefined} the walls that the server sent for the map of `#worldGround` */
+  #worldWalls;
   /** @type {Instance|null} */
   #instance = null;
   /** @type {Walls|undefined} */
@@ -340,6 +342,7 @@ export class Client {
         // A game may serve a map in a format of its own.
         const isFlat = (map.open || map.solid) && !map.level_id && !this.isInLevel;
         if (isFlat) this.#walker.prediction.ground = this.#worldGround = groundFrom(map);
+        if (isFlat) this.#worldWalls = undefined;
       }
       return { urls: url ? edges.map((edge) => reachable(edge, url)) : edges, token, characterName: name };
     } catch (error) {
@@ -412,6 +415,7 @@ export class Client {
   #onWelcome(welcome, resumed) {
     const { prediction } = this.#walker;
     this.#id = BigInt(welcome.self_entity);
+    this.#worldWalls ??= this.#session?.walls;
     prediction.speed = welcome.max_speed;
     prediction.restart(resumed ? welcome.next_seq : Infinity);
     if (!resumed) this.#calls?.restart();
@@ -432,6 +436,10 @@ export class Client {
     if (isOtherMap) this.#changeMap(instance);
     // A listener may have ended the session.
     if (!this.#calls) return;
+    if (!instance && walls && this.#isWorldGroundOutdated(walls)) {
+      this.#worldGround = NO_WALLS;
+      this.#packedWalls = undefined;
+    }
     const needsWalls = instance || this.#worldGround === NO_WALLS || walls?.level_id;
     if (needsWalls && walls && walls !== this.#packedWalls) this.#unpack(walls);
     if (this.#wantedLevel) this.#loadLevel();
@@ -451,6 +459,16 @@ export class Client {
     this.#emit('frame');
   }
 
+  /** @param {client_Walls} walls - the world's latest */
+  #isWorldGroundOutdated(walls) {
+    // The server's tiles cannot replace a game's own collision rule.
+    if (!(this.#worldGround instanceof TileGround || this.#worldGround instanceof OpenGround)) return false;
+    const known = this.#worldWalls;
+    if (known && widthOf(known) > 0) return walls.content_hash !== known.content_hash;
+    // The map came from a node in the middle of an upgrade, or it is too large for `Walls`.
+    return widthOf(walls) > 0;
+  }
+
   /** @param {Instance|null} instance */
   #changeMap(instance) {
     this.#instance = instance;
@@ -467,19 +485,25 @@ export class Client {
   async #unpack(packed) {
     const [before, instance] = [this.#packedWalls, this.#instance];
     // A resume repeats the walls, or comes through an edge that cannot describe them.
-    const isKnown = before && (before.width > 0 || before.level_id) && before.content_hash === packed.content_hash;
+    const isKnown = before && (widthOf(before) > 0 || before.level_id) && before.content_hash === packed.content_hash;
     if (isKnown) return;
     this.#packedWalls = packed;
     this.#wantedLevel = undefined;
     // A level that an edge cannot describe during an upgrade is most likely still a level.
-    if (packed.level_id || (this.isInLevel && packed.width === 0)) return this.#enterLevel(packed);
+    if (packed.level_id || (this.isInLevel && widthOf(packed) === 0)) return this.#enterLevel(packed);
     if (this.isInLevel) this.#walker.useGround(NO_WALLS);
-    const walls = packed.width === 0 ? undefined : await groundFromWalls(packed).catch((error) => {
+    const walls = widthOf(packed) === 0 ? undefined : await groundFromWalls(packed).catch((error) => {
       this.#emit('error', new CodecError(`the server's walls cannot be read: ${error.message}`));
       return undefined;
     });
     if (packed !== this.#packedWalls || instance !== this.#instance) return;
-    if (!instance) return this.#walker.useGround(walls ?? NO_WALLS);
+    if (!instance) {
+      this.#worldWalls = packed;
+      this.#worldGround = walls ?? NO_WALLS;
+      this.#walker.useGround(this.#worldGround);
+      if (walls) this.#emit('worldWalls', walls);
+      return;
+    }
     if (walls === this.#instanceWalls) return;
     this.#instanceWalls = walls;
     this.#walker.useGround(walls ?? NO_WALLS);

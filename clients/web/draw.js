@@ -191,8 +191,9 @@ export class Drawing {
   #drawGround(terrain) {
     const [from, to] = [this.toWorld(0, 0), this.toWorld(this.#canvas.clientWidth, this.#canvas.clientHeight)];
     // A house reaches beyond the chunk that it belongs to, and so does the crown of a tree.
-    const [left, top] = from.map((at) => Math.max(-this.#beyondPx, at * this.#pixelsPerM - HOUSE_MAX_CELLS * CELL_PX));
-    const [right, bottom] = [terrain.widthPx, terrain.depthPx]
+    const [left, top] = [terrain.leftPx, terrain.topPx]
+      .map((side, axis) => Math.max(side - this.#beyondPx, from[axis] * this.#pixelsPerM - HOUSE_MAX_CELLS * CELL_PX));
+    const [right, bottom] = [terrain.rightPx, terrain.bottomPx]
       .map((side, axis) => Math.min(side + this.#beyondPx, to[axis] * this.#pixelsPerM + CELL_PX));
     const props = [];
     for (let row = Math.floor(top / CHUNK_PX); row * CHUNK_PX < bottom; row++) {
@@ -216,10 +217,15 @@ export class Drawing {
     if (this.#chunks.size >= CHUNKS_MAX) this.#chunks.clear();
     const { flat, props } = terrain.chunk(column, row);
     const picture = document.createElement('canvas');
-    picture.width = Math.ceil(Math.min(CHUNK_PX, terrain.widthPx + this.#beyondPx - column * CHUNK_PX));
-    picture.height = Math.ceil(Math.min(CHUNK_PX, terrain.depthPx + this.#beyondPx - row * CHUNK_PX));
+    picture.width = Math.ceil(Math.min(CHUNK_PX, terrain.rightPx + this.#beyondPx - column * CHUNK_PX));
+    picture.height = Math.ceil(Math.min(CHUNK_PX, terrain.bottomPx + this.#beyondPx - row * CHUNK_PX));
     const context = /** @type {CanvasRenderingContext2D} */ (picture.getContext('2d'));
     context.translate(-column * CHUNK_PX, -row * CHUNK_PX);
+    if (this.#beyondPx === 0) {
+      // A map can begin in the middle of a chunk.
+      context.rect(terrain.leftPx, terrain.topPx, terrain.rightPx - terrain.leftPx, terrain.bottomPx - terrain.topPx);
+      context.clip();
+    }
     for (const stamp of flat) drawStamp(context, this.#sheet, stamp);
     this.#chunks.set(`${column} ${row}`, { picture, props });
     return { picture, props };

@@ -25,18 +25,23 @@ export function groundFrom(map) {
   return new TileGround(map);
 }
 
+/** @type {(walls: import('./codec.js').client_Walls) => number} 0 for a level, and if the edge cannot describe them */
+export const widthOf = (walls) => walls.width || walls.shifted_width;
+
 /**
  * Unpacks the protocol's `Walls`. Rejects if they are malformed.
  * @param {import('./codec.js').client_Walls} walls
  */
-export async function groundFromWalls({ width, height, tile_m, columns, rows, solid: packed }) {
+export async function groundFromWalls(walls) {
+  const { height, solid: packed } = walls;
+  const width = widthOf(walls);
   const stream = new Blob([packed.slice()]).stream().pipeThrough(new DecompressionStream('deflate'));
   const bits = new Uint8Array(await new Response(stream).arrayBuffer());
   if (Math.max(width, height) > SIDE_MAX || bits.length !== Math.ceil((width * height) / 8)) {
     throw new Error(`${width} × ${height} tiles with ${bits.length} bytes in solid`);
   }
   const solid = new Uint8Array(width * height).map((_, at) => (bits[at >> 3] >> (at & 7)) & 1);
-  return new TileGround({ width, height, tile_m, columns, rows, solid });
+  return new TileGround({ ...walls, width, solid });
 }
 
 export class OpenGround {
@@ -55,9 +60,11 @@ export class OpenGround {
 export class TileGround {
   /**
    * @param {{ width: number, height: number, tile_m: number, solid: (number|boolean)[]|Uint8Array,
-   *   kinds?: (number|string)[], kind_names?: string[], columns?: number, rows?: number }} map
+   *   kinds?: (number|string)[], kind_names?: string[], columns?: number, rows?: number,
+   *   first_column?: number, first_row?: number }} map
    */
-  constructor({ width, height, tile_m: tileM, solid, kinds = [], kind_names: kindNames = [], columns = 1, rows = 1 }) {
+  constructor(map) {
+    const { width, height, tile_m: tileM, solid, kinds = [], kind_names: kindNames = [], columns = 1, rows = 1 } = map;
     if (!(width > 0 && height > 0 && tileM > 0) || solid?.length !== width * height) {
       throw new Error(`map.json: ${width} × ${height} tiles of ${tileM} m with ${solid?.length} entries in solid`);
     }
@@ -65,6 +72,9 @@ export class TileGround {
     this.width = width;
     this.height = height;
     this.tileM = tileM;
+    // The north-west tile. Tile (0, 0) always begins at the origin.
+    this.firstColumn = map.first_column ?? 0;
+    this.firstRow = map.first_row ?? 0;
     // Tiles of all copies.
     this.wide = width * columns;
     this.deep = height * rows;
@@ -75,18 +85,25 @@ export class TileGround {
     this.kindNames = kindNames;
   }
 
+  /** @type {(column: number, row: number) => boolean} */
+  contains(column, row) {
+    const [x, z] = [column - this.firstColumn, row - this.firstRow];
+    return x >= 0 && z >= 0 && x < this.wide && z < this.deep;
+  }
+
   isSolid(x, z) {
-    if (x < 0 || z < 0 || x >= this.wide || z >= this.deep) return true;
+    if (!this.contains(x, z)) return true;
     return !this.isJoint(x, z) && this.solid[this.inCopy(x, z)] !== 0;
   }
 
   // Where a tile of any copy stands in the lists.
   inCopy(x, z) {
-    return (z % this.height) * this.width + (x % this.width);
+    return ((z - this.firstRow) % this.height) * this.width + ((x - this.firstColumn) % this.width);
   }
 
   // Whether a tile is an outermost one of its copy, and not of the whole.
-  isJoint(x, z) {
+  isJoint(column, row) {
+    const [x, z] = [column - this.firstColumn, row - this.firstRow];
     const [inX, inZ] = [x % this.width, z % this.height];
     const rim = inX === 0 || inZ === 0 || inX === this.width - 1 || inZ === this.height - 1;
     const outer = x === 0 || z === 0 || x === this.wide - 1 || z === this.deep - 1;
@@ -95,7 +112,7 @@ export class TileGround {
 
   // The name of a tile's kind; `ground` or `wall` where the map does not say.
   kind(x, z) {
-    if (x >= 0 && z >= 0 && x < this.wide && z < this.deep && this.isJoint(x, z)) return 'ground';
+    if (this.contains(x, z) && this.isJoint(x, z)) return 'ground';
     const kind = this.kinds[this.inCopy(x, z)];
     if (typeof kind === 'string') return kind;
     return this.kindNames[kind] ?? (this.isSolid(x, z) ? 'wall' : 'ground');

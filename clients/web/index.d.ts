@@ -45,7 +45,10 @@ export interface ClientOptions {
   url?: string;
   /** Gets a token: `accounts.credentials`, or your own. It is called again whenever the session cannot be resumed. */
   signIn?: () => Promise<{ token: string; edges: string[] }>;
-  /** Predicts collisions outside instances. The default is the map at `url`, or else the server's walls. */
+  /**
+   * Predicts collisions outside instances. The default is the map at `url`, or else the server's walls. After an
+   * upgrade, the server's walls replace the default or a result of `groundFrom`, but not a rule of your own.
+   */
   ground?: Ground;
   /**
    * The `.level` files of the 3D scenes that the game draws. Any other level comes from the server if it is at most
@@ -141,6 +144,8 @@ export interface Listeners<Components = Untyped['components']> {
   instance(instance: Instance | null): void;
   /** `instanceWalls` were unpacked, shortly after `instance`, or an upgrade has changed them. */
   walls(walls: Walls | undefined): void;
+  /** The server's walls now predict the main map, because of an upgrade or because the client had no map. */
+  worldWalls(walls: Walls): void;
   /** `currentLevel` has changed. */
   level(level: Level | undefined): void;
   /**
@@ -437,8 +442,12 @@ export interface Ground {
   walk(from: [number, number], way: [number, number]): number[];
 }
 
-/** The tiles of an instance's map. The corner of tile (0, 0) is at the origin, and open ground is one large tile. */
+/** The tiles of a map. The corner of tile (0, 0) is at the origin, and open ground is one large tile. */
 export interface Walls extends Ground {
+  /** The westernmost column. It is negative if the map has grown to the west. */
+  readonly firstColumn: number;
+  /** The northernmost row. */
+  readonly firstRow: number;
   /** The number of tiles from west to east. */
   readonly wide: number;
   /** The number of tiles from north to south. */

@@ -138,6 +138,7 @@ async function enter(name, credentials, look) {
   client.on('enter', (entity) => state.enteredAt.set(entity, performance.now()));
   client.on('instance', changeMap);
   client.on('walls', showMap);
+  client.on('worldWalls', reloadMap);
   client.on('level', showMap);
   client.on('levelMismatch', (_, reason) => hud.line('', `Cannot show ${reason}.`));
   client.on('own', () => state.game.showOwn?.());
@@ -214,6 +215,16 @@ function showMap() {
   hud.showJumps(isInLevel, level?.isSideView);
   if (isInLevel) drawing.showLevel(level);
   else drawing.show(instance ? walls && interior(walls, instance.template) : state.ground, Boolean(instance));
+}
+
+/** @param {import('./ground.js').TileGround} walls - the main map's, after an upgrade */
+async function reloadMap(walls) {
+  const ground = await fetchPage(location.href, 'map.json').then(groundFrom).catch(() => undefined);
+  // The page's own node may be down or still have the old map. The walls are then drawn without their classes.
+  const isCurrent = ground?.open
+    || ['firstColumn', 'firstRow', 'wide', 'deep'].every((it) => ground?.[it] === walls[it]);
+  state.ground = isCurrent ? ground : walls;
+  if (state.playing) showMap();
 }
 
 function changeMap(instance) {

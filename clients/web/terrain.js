@@ -49,12 +49,15 @@ export function village() {
  * @param {string} template
  */
 export function interior(walls, template) {
-  const { wide: width, deep: height, tileM } = walls;
-  const solid = Array.from({ length: width * height }, (_, at) => +walls.isSolid(at % width, Math.floor(at / width)));
+  const { wide: width, deep: height, tileM, firstColumn, firstRow } = walls;
+  const solid = Array.from({ length: width * height }, (_, at) =>
+    +walls.isSolid(firstColumn + (at % width), firstRow + Math.floor(at / width)));
   const names = [FLOORS.get(template) ?? 'path', ...(template === 'inn' ? ['wall', 'table'] : ['rock', 'rock'])];
   const isInner = (/** @type {number} */ at) => (at + 1) % width > 1 && at > width && at < solid.length - width;
   const kinds = solid.map((one, at) => one && 1 + Number(isInner(at)));
-  return new TileGround({ width, height, tile_m: tileM, solid, kinds, kind_names: names });
+  return new TileGround({
+    width, height, tile_m: tileM, solid, kinds, kind_names: names, first_column: firstColumn, first_row: firstRow,
+  });
 }
 
 export class Terrain {
@@ -69,8 +72,10 @@ export class Terrain {
     this.#cellsPerTile = Math.max(1, Math.round(tileM / CELL_M));
     this.#joint = this.#ground?.kindNames.includes('grass') ? 'grass' : 'paving';
     this.pixelsPerM = (CELL_PX * this.#cellsPerTile) / tileM;
-    this.widthPx = ground.widthM * this.pixelsPerM;
-    this.depthPx = ground.depthM * this.pixelsPerM;
+    this.leftPx = (this.#ground?.firstColumn ?? 0) * this.#cellsPerTile * CELL_PX;
+    this.topPx = (this.#ground?.firstRow ?? 0) * this.#cellsPerTile * CELL_PX;
+    this.rightPx = this.leftPx + ground.widthM * this.pixelsPerM;
+    this.bottomPx = this.topPx + ground.depthM * this.pixelsPerM;
   }
 
   /**
@@ -81,8 +86,9 @@ export class Terrain {
   at(x, y) {
     const ground = this.#ground;
     if (!ground) return 'grass';
-    const column = Math.max(0, Math.min(ground.wide - 1, Math.floor(x / this.#cellsPerTile)));
-    const row = Math.max(0, Math.min(ground.deep - 1, Math.floor(y / this.#cellsPerTile)));
+    const { firstColumn, firstRow } = ground;
+    const column = Math.max(firstColumn, Math.min(firstColumn + ground.wide - 1, Math.floor(x / this.#cellsPerTile)));
+    const row = Math.max(firstRow, Math.min(firstRow + ground.deep - 1, Math.floor(y / this.#cellsPerTile)));
     if (ground.isJoint(column, row)) return this.#joint;
     const name = ground.kind(column, row).toLowerCase().replace(/^building$/, 'roof');
     if (ground.isSolid(column, row)) return SOLID.includes(name) ? name : 'wall';
@@ -100,7 +106,8 @@ export class Terrain {
     for (let y = top; y <= top + CHUNK_CELLS; y++) {
       for (let x = left; x <= left + CHUNK_CELLS; x++) {
         flat.push(...this.#corner(x, y));
-        const isOutside = x * CELL_PX >= this.widthPx || y * CELL_PX >= this.depthPx;
+        const isOutside = x * CELL_PX < this.leftPx || x * CELL_PX >= this.rightPx
+          || y * CELL_PX < this.topPx || y * CELL_PX >= this.bottomPx;
         if (x === left + CHUNK_CELLS || y === top + CHUNK_CELLS || isOutside) continue;
         const name = this.at(x, y);
         const frame = DETAILS[name]?.[scatter(x, y) % 32];

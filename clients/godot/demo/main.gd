@@ -22,6 +22,8 @@ var _social: DemoSocial
 var _instances: DemoInstances
 var _moves: DemoMoves
 var _world_terrain: DemoTerrain
+# The content that `_world_terrain` belongs to.
+var _terrain_hash := 0
 
 @onready var client: MarchlandClient = $MarchlandClient
 @onready var spawner: MarchlandSpawner = $MarchlandSpawner
@@ -141,6 +143,7 @@ func enter(address: String, character_name: String, sprite := "") -> void:
 		result = await client.enter(_ask_for_token.bind(character_name), character_name)
 	if result != OK:
 		return
+	_terrain_hash = client.walls.content_hash
 	_show_map()
 	servers.watch(address)
 	player.title = character_name
@@ -293,6 +296,23 @@ func _on_instance_changed(instance: MarchlandMessages.InstanceMessage) -> void:
 
 func _on_walls_changed() -> void:
 	if client.instance != null:
+		_show_map()
+	elif hud.visible and client.walls.size and client.walls.content_hash != _terrain_hash:
+		_reload_map()
+
+
+## An upgrade may have changed the world's map.
+func _reload_map() -> void:
+	var content_hash := client.walls.content_hash
+	# A new sign-in may need `pages` meanwhile.
+	var request := DemoServerPages.new()
+	request.address = pages.address
+	add_child(request)
+	var map := await request.fetch_map()
+	request.queue_free()
+	if map != null and hud.visible:
+		_terrain_hash = content_hash
+		_world_terrain = DemoTerrain.new(map)
 		_show_map()
 
 

@@ -16,6 +16,8 @@ const CLOSING_BRACKET := 93
 
 ## Tiles of the whole world.
 var size := Vector2i.ONE
+## The north-west tile.
+var first := Vector2i.ZERO
 ## Side of a tile, in metres.
 var tile_m := 2.0
 ## Whether its walls fill the rest of the window.
@@ -44,6 +46,7 @@ static func parse(json: PackedByteArray) -> DemoMap:
 	map.tile_m = page.get("tile_m", 0.0)
 	map._copy = Vector2i(_whole(page, "width"), _whole(page, "height"))
 	map.size = map._copy * Vector2i(_whole(page, "columns"), _whole(page, "rows"))
+	map.first = Vector2i(_whole(page, "first_column", 0), _whole(page, "first_row", 0))
 	map._classes.clear()
 	for tile_class: String in page.get("kind_names", []):
 		map._classes.append(tile_class.to_lower())
@@ -76,7 +79,7 @@ static func interior(walls: MarchlandWalls, template: String) -> DemoMap:
 	var inner := Rect2i(Vector2i.ZERO, walls.size).grow(-1)
 	for y in walls.size.y:
 		for x in walls.size.x:
-			solid.append(int(walls.is_solid(Vector2i(x, y))))
+			solid.append(int(walls.is_solid(walls.first + Vector2i(x, y))))
 			kinds.append(solid[-1] * (1 + int(inner.has_point(Vector2i(x, y)))))
 	var solid_names := ["wall", "table"] if template == "inn" else ["rock", "rock"]
 	var page := {
@@ -90,13 +93,14 @@ static func interior(walls: MarchlandWalls, template: String) -> DemoMap:
 	var map := parse(JSON.stringify(page).to_utf8_buffer())
 	if map != null:
 		map.is_interior = true
+		map.first = walls.first
 	return map
 
 
 ## One of [constant DemoAtlas.MATERIALS], or [code]tree[/code]. The outermost tiles continue beyond
 ## the map.
 func material_at(anywhere: Vector2i) -> String:
-	var tile := anywhere.clamp(Vector2i.ZERO, size - Vector2i.ONE)
+	var tile := (anywhere - first).clamp(Vector2i.ZERO, size - Vector2i.ONE)
 	var inside := tile % _copy
 	if _is_rim(inside, _copy) and not _is_rim(tile, size):
 		return "grass" if "grass" in _classes else "paving"
@@ -131,6 +135,6 @@ static func _is_rim(tile: Vector2i, area: Vector2i) -> bool:
 	return tile.x == 0 or tile.y == 0 or tile.x == area.x - 1 or tile.y == area.y - 1
 
 
-static func _whole(page: Dictionary, key: String) -> int:
-	var number: float = page.get(key, 1.0)
+static func _whole(page: Dictionary, key: String, default := 1) -> int:
+	var number: float = page.get(key, default)
 	return int(number)

@@ -24,6 +24,7 @@ var size: Vector2i
 
 var _map: DemoMap
 var _cells_per_tile: int
+var _first_cell: Vector2i
 # The cells that were looked up for the current chunk.
 var _cells: Dictionary[Vector2i, String] = {}
 
@@ -33,6 +34,7 @@ func _init(map: DemoMap) -> void:
 	_cells_per_tile = maxi(1, roundi(map.tile_m / CELL_M))
 	pixels_per_metre = CELL_PIXELS * _cells_per_tile / map.tile_m
 	size = map.size * _cells_per_tile
+	_first_cell = map.first * _cells_per_tile
 
 
 ## A square of cells, with the trees and buildings whose upper left cell is in it.
@@ -47,18 +49,18 @@ func chunk(place: Vector2i) -> Node2D:
 	var first := place * CHUNK_CELLS
 	var area := Rect2i(first, Vector2i.ONE * CHUNK_CELLS)
 	if not _map.is_interior:
-		area = area.intersection(Rect2i(Vector2i.ZERO, size + Vector2i.ONE))
+		area = area.intersection(Rect2i(_first_cell, size + Vector2i.ONE))
 	for y in range(area.position.y, area.end.y):
 		for x in range(area.position.x, area.end.x):
 			_add_corner(flat, Vector2i(x, y))
-			if x < size.x and y < size.y:
+			if Rect2i(_first_cell, size).has_point(Vector2i(x, y)):
 				_add_cell(node, details, Vector2i(x, y))
 	return node
 
 
 func _at(cell: Vector2i) -> String:
 	if cell not in _cells:
-		_cells[cell] = _map.material_at(Vector2i(Vector2(cell) / _cells_per_tile))
+		_cells[cell] = _map.material_at(Vector2i((Vector2(cell) / _cells_per_tile).floor()))
 	return _cells[cell]
 
 

@@ -62,6 +62,13 @@ func _maps() -> void:
 	page["kinds"] = [0, 1, 2, 3, 4]
 	page["kind_names"] = ["Path", '"solid":[', "lava", "grass", "tree"]
 	_expect("other classes", _materials(page), "path paving wall wall tree")
+	page.merge({"first_column": -20, "first_row": -1, "tile_m": 4}, true)
+	var grown := DemoMap.parse(JSON.stringify(page).to_utf8_buffer())
+	_expect("a grown map", grown.material_at(Vector2i(-19, -1)), "paving")
+	for column: int in [-3, -2]:
+		var chunk := DemoTerrain.new(grown).chunk(Vector2i(column, -1))
+		_expect("trees in chunk %d" % column, chunk.get_child_count() - 2, 4 if column == -2 else 0)
+		chunk.free()
 	_expect("open ground", _materials({"open": true, "side_m": 4}), "grass grass")
 	for text: String in ["", "<html>", "[]", "{}", '{"width":2,"tile_m":2,"solid":[0]}']:
 		_expect("not a map: " + text, DemoMap.parse(text.to_utf8_buffer()), null)

@@ -17,6 +17,7 @@ func _initialize() -> void:
 		_surfaces_are_where_godots_physics_has_them,
 		_height_maps_stay_grids_unless_rotated,
 		_areas_and_doors_become_prisms,
+		_markers_keep_their_ids,
 		_omissions_are_reported,
 		_likely_mistakes_are_reported,
 		_players_start_on_a_floor,
@@ -242,6 +243,16 @@ func _likely_mistakes_are_reported() -> void:
 	var text := "\n".join(_export().report.warnings())
 	for part: String in ["is it jump_height?", "Gate: this door is turned", "Lost: this portal"]:
 		_check(part in text and "Cave" not in text, text)
+
+
+func _markers_keep_their_ids() -> void:
+	var id := MarchlandStage.new(_scene).spawns()[0].id
+	var other := _add(Marker3D.new(), "Well", Vector3(-30, 0, 0))
+	_scene.move_child(other, 0)
+	_spawn.position.x = 2
+	_check(MarchlandStage.new(_scene).spawns()[0].id == id, "the id stays")
+	other.free()
+	_check(MarchlandStage.new(_scene).spawns()[0].id == id, "the id stays after a deletion")
 
 
 func _omissions_are_reported() -> void:

@@ -13,6 +13,9 @@ func _initialize() -> void:
 		_a_scene_without_tiles_is_covered,
 		_markers_become_objects,
 		_markers_keep_their_ids,
+		_the_origin_stays_when_the_drawing_grows.bind("top_down"),
+		_the_origin_stays_when_the_drawing_grows.bind("side_view"),
+		_an_origin_that_cannot_stay_is_reported,
 		_diamonds_become_tiles_in_every_layout,
 		_the_players_mask_selects_walls,
 		_navigation_bounds_the_level,
@@ -183,6 +186,46 @@ func _markers_keep_their_ids() -> void:
 	_expect_refusal("must be an integer")
 	other.set_meta("id", 7)
 	_check(_objects()["Another"].id == "7", "metadata sets the id")
+	other.free()
+	_check(_objects()["Well"].id == id, "the id stays after a deletion")
+
+
+func _the_origin_stays_when_the_drawing_grows(movement: String) -> void:
+	var folder := "user://grown_%d" % Time.get_ticks_usec()
+	var export := func() -> String:
+		_save_scene(folder + "/map.tscn")
+		var result := MarchlandFolderExport.save(folder, folder)
+		_check(result.error == OK and "shift" not in result.message, result.message)
+		return FileAccess.get_file_as_string(folder + "/map.tmx")
+	_scene.set_meta("movement", movement)
+	_add_at(StaticBody2D.new(), "Floor", 5, 6)
+	TestTown.add_marker(_scene, "Spawn", Vector2(5.5, 5.5) * 32)
+	var rock := _add_at(StaticBody2D.new(), "Rock", 0, 0)
+	var first: String = export.call()
+	var placement := FileAccess.get_file_as_string(folder + "/map_placement.tres")
+	for tile: Vector2i in [Vector2i(-3, -2), Vector2i(-7, 1)]:
+		rock.position = tile * 32 + Vector2i(16, 16)
+		var text: String = export.call()
+		_check('"grown_west" type="int" value="%d"' % -tile.x in text, text)
+		_check('"grown_north" type="int" value="%d"' % -tile.y in text, text)
+		var saved := FileAccess.get_file_as_string(folder + "/map_placement.tres")
+		_check(saved == placement, "the placement stays: " + saved)
+	rock.position = Vector2(16, 16)
+	_check(export.call() == first and "grown" not in first, "the first export has not grown")
+
+
+func _an_origin_that_cannot_stay_is_reported() -> void:
+	var layer := _add_field()
+	MarchlandMapExport.save(_scene, MAP)
+	_scene.scene_file_path = "user://moved_%d.tscn" % Time.get_ticks_usec()
+	_expect_message("no saved placement")
+	layer.position.x = 5
+	_expect_message("the grid has changed")
+	_scene.set_meta("tile_m", 2)
+	_expect_message("the grid has changed")
+	_check("shift" not in _expect_message("Exported").message, "the new grid is kept")
+	layer.position.x = 5000 * 32
+	_expect_refusal("over 4096 tiles from its origin")
 
 
 func _diamonds_become_tiles_in_every_layout() -> void:

@@ -29,6 +29,7 @@ func _initialize() -> void:
 		_a_stick_does_not_overflow_the_queue_in_a_stall,
 		_obstacles_block_from_outside_only,
 		_a_trip_leads_around_tiles_of_any_size,
+		_a_trip_leads_into_land_west_and_north_of_the_origin,
 		_a_trip_follows_doors_and_finds_a_narrow_gap,
 		_a_trip_without_a_path_ends_nearby,
 		_a_trip_may_be_longer_than_one_search,
@@ -120,7 +121,7 @@ func _at() -> Vector2:
 	return Vector2(_told.x, _told.z)
 
 
-func _draw_map(rows: Array[String], tile_m: float) -> void:
+func _draw_map(rows: Array[String], tile_m: float, first := Vector2i.ZERO) -> void:
 	var sent := MarchlandMessages.WallsMessage.new()
 	var tiles := "".join(rows)
 	var bits := PackedByteArray()
@@ -128,7 +129,9 @@ func _draw_map(rows: Array[String], tile_m: float) -> void:
 	for i in tiles.length():
 		bits[i >> 3] |= int(tiles[i] == "#") << (i & 7)
 	sent.solid = bits.compress(FileAccess.COMPRESSION_DEFLATE)
-	sent.width = rows[0].length()
+	sent.set("shifted_width" if first else "width", rows[0].length())
+	sent.first_column = first.x
+	sent.first_row = first.y
 	sent.height = rows.size()
 	sent.columns = 1
 	sent.rows = 1
@@ -213,6 +216,13 @@ func _a_trip_leads_around_tiles_of_any_size() -> void:
 		_begin()
 		_draw_map(["...#.....", "...#.....", "...#..#..", "......#..", "......#.."], tile_m)
 		await _travel(Vector2(8, 4) * tile_m, MarchlandTrip.Outcome.ARRIVED)
+
+
+func _a_trip_leads_into_land_west_and_north_of_the_origin() -> void:
+	_draw_map(["....", ".#..", ".#.."], 2.0, Vector2i(-3, -2))
+	var row := range(-4, 2).map(func(x: int) -> bool: return _walls.is_solid(Vector2i(x, 0)))
+	_check(row == [true, false, true, false, false, true], "row 0 is %s" % [row])
+	await _travel(Vector2(-5, 1), MarchlandTrip.Outcome.ARRIVED)
 
 
 func _a_trip_follows_doors_and_finds_a_narrow_gap() -> void:

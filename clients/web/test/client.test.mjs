@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { deflateSync } from 'node:zlib';
 import { Client, Code, Codec } from '../index.js';
 import { DescribedWorld, SCHEMA } from './described-world.mjs';
@@ -182,6 +183,33 @@ test('a change of map ends the walk, empties the view and replaces the walls', a
   const ended = next(client, 'instance');
   client.leave();
   assert.equal(await ended, null);
+});
+
+test('an upgrade replaces the walls of the main map, but not a custom ground', async (t) => {
+  for (const ground of [undefined, { walk: ([x, z], [east, south]) => [x + east, z + south] }]) {
+    const { client, world } = await setUp(t, { ground });
+    const firstColumns = [];
+    client.on('worldWalls', (walls) => firstColumns.push(walls.firstColumn));
+    await client.enter();
+    const [connection] = world.connections;
+    const tiles = { height: 1, tile_m: 50, columns: 1, rows: 1, solid: deflateSync('\0') };
+    const grown = { ...tiles, content_hash: 2, shifted_width: 2, first_column: -1 };
+    // A rolling upgrade, and then resumes through an old edge and a new one.
+    const unknown = { content_hash: 2 };
+    for (const walls of [{ ...tiles, content_hash: 1, width: 1 }, unknown, grown, unknown, grown]) {
+      connection.send({ walls });
+      for (let frame = 0; frame < 3; frame++) await next(client, 'frame');
+      if (!ground && walls.height && !firstColumns.includes(walls.first_column ?? 0)) await next(client, 'worldWalls');
+    }
+    assert.deepEqual(firstColumns, ground ? [] : [0, -1]);
+
+    // Without frames, only the prediction can stop the character at the new southern edge.
+    connection.send = () => {};
+    client.walk({ x: 0, y: 1 });
+    while (client.position.y < 49.6) await setTimeout(20);
+    await setTimeout(200);
+    assert.equal(client.position.y < 49.7, !ground);
+  }
 });
 
 test('the codec names the field that does not fit, and never rounds', () => {

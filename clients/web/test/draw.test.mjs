@@ -8,7 +8,7 @@ import { frontier } from '../codec.js';
 import { DemoWorld } from '../demo.js';
 import { Drawing, KIND } from '../draw.js';
 import { TileGround } from '../ground.js';
-import { Terrain } from '../terrain.js';
+import { Terrain, interior } from '../terrain.js';
 
 function canvas() {
   const drawn = [];
@@ -98,6 +98,13 @@ test('the walls of an interior fill the window', () => {
   drawing.show(ground(['!']), true);
   drawing.draw({ centre: [1, 1], entities: [], now: 0 });
   for (const corner of ['-256,-256', '0,-256', '-256,0', '0,0']) assert.ok(corners.includes(`${corner} 256x256`));
+});
+
+test('a map that has grown is drawn from its first tile', () => {
+  const on = ground(['T=', '..'], { first_column: -40, first_row: -3 });
+  assert.deepEqual([-40, -39].map((x) => new Terrain(on).at(x, -3)), ['tree', 'path']);
+  assert.deepEqual([-40, -39].map((x) => new Terrain(interior(on, 'inn')).at(x, -3)), ['wall', 'floor']);
+  assert.match(drawn([], { on, centre: [-79, -5] }).join(), /^tree:\d$/);
 });
 
 test('a tile looks solid exactly if it is, whatever its class', () => {

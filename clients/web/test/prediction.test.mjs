@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { OpenGround, TileGround, groundFrom } from '../ground.js';
+import { findPath } from '../path.js';
 import { Prediction } from '../prediction.js';
 
 const draw = (rows) =>
@@ -17,6 +18,20 @@ function seeded(seed) {
     return state / 2 ** 32;
   };
 }
+
+test('a map can begin at any tile', () => {
+  const map = { width: 3, height: 3, tile_m: 2, solid: [0, 1, 0, 0, 1, 0, 0, 0, 0] };
+  for (const [column, row] of [[-2, -7], [5, 1]]) {
+    const shifted = { ...map, first_column: column, first_row: row };
+    const [plainCopies, copies] = [map, shifted].map((it) => groundFrom({ ...it, columns: 2, rows: 2 }));
+    for (let z = -1; z <= 6; z++) {
+      for (let x = -1; x <= 6; x++) assert.equal(copies.isSolid(column + x, row + z), plainCopies.isSolid(x, z));
+    }
+    const centre = (x, z) => [2 * (column + x) + 1, 2 * (row + z) + 1];
+    const path = findPath({ ground: groundFrom(shifted), obstacles: [] }, centre(0, 0), centre(2, 0));
+    assert.deepEqual(path, [centre(0, 1), centre(0, 2), centre(1, 2), centre(2, 2), centre(2, 1), centre(2, 0)]);
+  }
+});
 
 test('walls stop and are slid along, as on the server', () => {
   const ground = draw(['....', '..#.', '....']);

@@ -528,7 +528,7 @@ func _take_notice(code: int, body: PackedByteArray) -> void:
 
 
 func _on_walls(sent: MarchlandMessages.WallsMessage) -> void:
-	_are_walls_described = sent.width > 0 or not sent.level_id.is_empty()
+	_are_walls_described = sent.width > 0 or sent.shifted_width > 0 or not sent.level_id.is_empty()
 	if instance == null and _level_walker == null and sent.level_id.is_empty():
 		_next_walls = null
 		walls.take(sent)

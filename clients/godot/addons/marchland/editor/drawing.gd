@@ -41,6 +41,8 @@ var tile_size := INF
 var is_isometric := false
 ## In tiles.
 var size := Vector2i.ZERO
+## The tiles between [member origin] and the server's 0, 0. Negative if the map has shrunk.
+var grown := Vector2i.ZERO
 
 # The edges of a tile whose size is 1.
 var _axes := Transform2D.IDENTITY

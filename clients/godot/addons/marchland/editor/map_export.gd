@@ -39,6 +39,8 @@ var drawing: MarchlandDrawing:
 var is_level := false
 
 var _scene_file := ""
+# From the scene's last export, or null.
+var _earlier: MarchlandPlacement
 var _tile_m := 1.0
 var _outside := PackedInt32Array()
 
@@ -111,6 +113,7 @@ func _settle_drawing(scene: Node) -> void:
 		report.refuse(scene.name, why % [size.x, size.y, TILES_MAX, SIDE_MAX_M])
 	if not report.problems.is_empty():
 		return
+	_keep_origin(scene.name)
 	if drawing.side_view:
 		report.notes.append("It is a side view with %d one-way shapes." % drawing.platforms.size())
 		MarchlandSideSpawns.new(drawing).settle(scene.name)
@@ -121,11 +124,42 @@ func _settle_drawing(scene: Node) -> void:
 	MarchlandEntrances.new(drawing, grid).settle(scene.name, _tile_m)
 
 
+## A world stores positions, so its origin must stay where the scene's first export put it. A scene
+## has one placement, so this holds for every file that it is exported to.
+func _keep_origin(scene_name: String) -> void:
+	var path := _placement_path()
+	if _scene_file.is_empty() or not FileAccess.file_exists(path):
+		return
+	_earlier = ResourceLoader.load(path, "", ResourceLoader.CACHE_MODE_IGNORE) as MarchlandPlacement
+	if _earlier == null:
+		drawing.report.refuse(scene_name, "%s is not a placement; restore or delete it" % path)
+		return
+	var in_tiles := drawing.grid().affine_inverse() * _earlier.transform()
+	var corner := in_tiles.origin.round()
+	if corner != corner.clampf(-TILES_MAX, TILES_MAX):
+		var why := "the map begins over %d tiles from its origin; for a new world, delete %s"
+		drawing.report.refuse(scene_name, why % [TILES_MAX, path])
+		return
+	drawing.grown = Vector2i(corner)
+	var drift := in_tiles.origin.distance_to(corner)
+	drift += (in_tiles.x * _tile_m).distance_to(Vector2.RIGHT)
+	drift += (in_tiles.y * _tile_m).distance_to(Vector2.DOWN)
+	if drift > MarchlandDrawing.TOLERANCE:
+		drawing.report.warn(scene_name, "the grid has changed, so a world's stored positions shift")
+
+
+func _placement_path() -> String:
+	return _scene_file.get_basename() + "_placement.tres"
+
+
 ## The second half of [method save].
 func write(path: String) -> void:
 	if not contents.problems.is_empty():
 		_fail(ERR_INVALID_DATA, "\n".join(contents.problems))
 		return
+	if drawing != null and _earlier == null and MarchlandTmx.is_exported(path):
+		var why := "the scene has no saved placement, so a world's stored positions may shift"
+		contents.report.warn(path, why)
 	message = "Exported %s: " % path
 	var bytes := _encode_drawing() if drawing != null else _encode_stage()
 	var file := FileAccess.open(path, FileAccess.WRITE)
@@ -171,13 +205,13 @@ func _save_level(bytes: PackedByteArray) -> void:
 
 
 func _save_placement() -> void:
-	var path := _scene_file.get_basename() + "_placement.tres"
+	var path := _placement_path()
 	# Scenes that are open in the editor keep the resource that they have loaded.
 	placement = ResourceLoader.get_cached_ref(path) as MarchlandPlacement
 	if placement == null:
 		placement = MarchlandPlacement.new()
 	var grid := drawing.grid()
-	placement.origin = grid.origin
+	placement.origin = grid * Vector2(drawing.grown)
 	placement.units_per_metre = grid.x.length() / _tile_m
 	placement.x_axis = grid.x / grid.x.length()
 	placement.y_axis = grid.y / grid.x.length()

@@ -106,7 +106,7 @@ func _read_own(node: Node, transform: Transform2D, path: String) -> void:
 func _read_collider(node: Node, transform: Transform2D, path: String) -> void:
 	var layers := (node.get_parent() as PhysicsBody2D).collision_layer
 	var outlines := MarchlandOutlines.of_collider(node)
-	# A world's size is fixed, so it must not depend on the mask.
+	# A change of the mask must not resize the map.
 	if layers != 0:
 		for outline in outlines:
 			_drawing.extent.append_array(transform * outline)

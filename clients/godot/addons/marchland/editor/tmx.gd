@@ -82,10 +82,20 @@ func _init(drawing: MarchlandDrawing, tile_m: float, outside := PackedInt32Array
 	text = "%s\n%s\n</map>\n" % [HEADER.format(values), "\n".join(_lines)]
 
 
+## Whether an export wrote the file at [param path].
+static func is_exported(path: String) -> bool:
+	var comment := HEADER.get_slice("\n", 1).strip_edges()
+	return FileAccess.file_exists(path) and comment in FileAccess.get_file_as_string(path)
+
+
 func _settings() -> String:
+	var lines := ""
+	if _drawing.grown != Vector2i.ZERO:
+		lines += "\n  " + _property("grown_west", _drawing.grown.x)
+		lines += "\n  " + _property("grown_north", _drawing.grown.y)
 	if not _drawing.side_view:
-		return ""
-	var lines := "\n  " + _property("movement", "side_view")
+		return lines
+	lines += "\n  " + _property("movement", "side_view")
 	for key in _drawing.side_view.given:
 		lines += "\n  " + _property(key, _drawing.side_view.given[key])
 	return lines
