@@ -438,21 +438,33 @@ impl RaftNode {
         Ok(machine.install(snapshot).await?)
     }
 
-    /// The first snapshot that is not older than what is left of the log.
+    /// The first snapshot that is not older than what is left of the log. A peer serves only a few at a time, and may
+    /// be the only one that has the state, so this waits for a busy one.
     async fn fetch_any(
         &self,
         id: GroupId,
         peers: &[ReplicaId],
         purged: LogIndex,
     ) -> Result<(ReplicaId, Snapshot), OpenError> {
-        let mut reason = "there are no peers".to_owned();
-        for peer in peers.iter().filter(|peer| peer.node() != self.0.me().node()) {
-            match self.0.fetch(id, *peer, purged, Bytes::new()).await {
-                Ok(snapshot) => return Ok((*peer, snapshot)),
-                Err(error) => reason = format!("replica {peer}: {error}"),
+        let end = Instant::now() + Duration::from_millis(self.0.timings().chunk_ms);
+        loop {
+            let mut reason = "there are no peers".to_owned();
+            let mut is_any_busy = false;
+            for peer in peers.iter().filter(|peer| peer.node() != self.0.me().node()) {
+                match self.0.fetch(id, *peer, purged, Bytes::new()).await {
+                    Ok(snapshot) => return Ok((*peer, snapshot)),
+                    Err(_) if is_any_busy => {}
+                    Err(error) => {
+                        is_any_busy = matches!(&error, LinkError::Refused(it) if it.code() == RaftRefusal::Busy);
+                        reason = format!("replica {peer}: {error}");
+                    }
+                }
             }
+            if !is_any_busy || Instant::now() >= end {
+                return Err(OpenError::NoSnapshot { group: id, reason });
+            }
+            tokio::time::sleep(Duration::from_millis(self.0.timings().heartbeat_ms)).await;
         }
-        Err(OpenError::NoSnapshot { group: id, reason })
     }
 
     fn enter(&self, id: GroupId) -> Result<Entered<'_>, OpenError> {

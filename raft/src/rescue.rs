@@ -14,6 +14,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use marchland_proto::cluster::RaftRefusal;
 use marchland_types::{LogIndex, ReplicaId};
 
 use crate::api::Role;
@@ -90,7 +91,7 @@ async fn look(group: &Arc<GroupInner>, index: LogIndex) -> Rescue {
                 group.state.halts().give(snapshot);
                 return Rescue::Helped;
             }
-            Err(LinkError::Refused(_)) => {}
+            Err(LinkError::Refused(refusal)) if refusal.code() != RaftRefusal::Busy => {}
             Err(error) => {
                 tracing::debug!(group = %group.id(), %peer, %error, "no state from this peer");
                 found = Rescue::Later;

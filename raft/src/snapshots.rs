@@ -247,6 +247,9 @@ pub(crate) async fn fetch(
         Ok(Err(status)) if status.code() == Code::Aborted => {
             return Err(LinkError::Refused(refusal(RaftRefusal::Stopped, status.message())));
         }
+        Ok(Err(status)) if status.code() == Code::ResourceExhausted => {
+            return Err(LinkError::Refused(refusal(RaftRefusal::Busy, status.message())));
+        }
         Ok(Err(status)) => return Err(LinkError::Unreachable(status.to_string())),
         Err(_) => return Err(LinkError::Timeout(chunk)),
     };
