@@ -1173,12 +1173,15 @@ function write_client_Waiting(w, m) {
  * @property {Uint8Array} solid - zlib; one bit per tile of one copy, row by row, the lowest bit of a byte first
  * @property {string} level_id - set if the map is a level, which has gravity and no tiles
  * @property {Uint8Array} level - its file, if that is at most 128 KiB
+ * @property {number} first_column - the map's north-west tile; column 0 begins at x = 0
+ * @property {number} first_row
+ * @property {number} shifted_width - replaces `width` unless both are 0, because older clients would misplace the walls
  */
 function new_client_Walls() {
-  return { content_hash: 0, width: 0, height: 0, tile_m: 0, columns: 0, rows: 0, solid: new Uint8Array(0), level_id: '', level: new Uint8Array(0) };
+  return { content_hash: 0, width: 0, height: 0, tile_m: 0, columns: 0, rows: 0, solid: new Uint8Array(0), level_id: '', level: new Uint8Array(0), first_column: 0, first_row: 0, shifted_width: 0 };
 }
 
-const known_client_Walls = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9]);
+const known_client_Walls = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12]);
 
 function read_client_Walls(r, m) {
   while (r.pos < r.limit) {
@@ -1210,6 +1213,15 @@ function read_client_Walls(r, m) {
         break;
       case 74:
         m.level = r.bytes_();
+        break;
+      case 80:
+        m.first_column = r.sint32();
+        break;
+      case 88:
+        m.first_row = r.sint32();
+        break;
+      case 96:
+        m.shifted_width = r.uint32();
         break;
       default:
         r.skip(tag, known_client_Walls);
@@ -1254,6 +1266,18 @@ function write_client_Walls(w, m) {
   if (m.level !== undefined && m.level.length !== 0) {
     w.tag(74);
     w.bytes_(m.level);
+  }
+  if (m.first_column !== undefined && m.first_column !== 0) {
+    w.tag(80);
+    w.sint32(m.first_column);
+  }
+  if (m.first_row !== undefined && m.first_row !== 0) {
+    w.tag(88);
+    w.sint32(m.first_row);
+  }
+  if (m.shifted_width !== undefined && m.shifted_width !== 0) {
+    w.tag(96);
+    w.uint32(m.shifted_width);
   }
 }
 

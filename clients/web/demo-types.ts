@@ -2,7 +2,7 @@
 
 /** A row of the table of assets. */
 export interface Asset {
-  /** Lower-case letters, digits and underscores. It is stored, so it cannot change. */
+  /** Lower-case letters, digits and underscores. To change it, put the old one into the column `was`. */
   id: string;
   /** It cannot change between an amount and unique items. */
   form: AssetForm;

@@ -33,6 +33,16 @@ fn stack_of(assets: &Assets, lot: &Lot) -> Option<u64> {
 }
 
 impl Bag {
+    /// Keeps renamed goods in their places. An item is found by its id, which also works in a region with older rules.
+    pub(crate) fn rename(&mut self, assets: &Assets, goods: &Goods) {
+        for lot in self.slots.values_mut().chain(self.worn.values_mut()) {
+            if !assets.get(&lot.asset).is_ok_and(|asset| asset.id == lot.asset) {
+                let item = goods.lots.iter().find(|held| held.item.is_some() && held.item == lot.item);
+                lot.asset = item.map_or(assets.current_id(&lot.asset), |item| &item.asset).to_owned();
+            }
+        }
+    }
+
     /// This bag with exactly these goods, changed as little as possible.
     pub(crate) fn holding(mut self, assets: &Assets, goods: &Goods) -> Self {
         let mut left = BTreeMap::<_, (u64, u64)>::new();

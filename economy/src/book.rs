@@ -4,9 +4,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use marchland::goods::{Enclosed, Goods, Lot, Place};
+use marchland::goods::{Assets, Enclosed, Goods, Lot, Place};
 use marchland::prelude::*;
-use marchland::{CharacterEvent, Fate};
+use marchland::{CharacterEvent, Fate, PluginRetired};
 
 use crate::market::{LISTINGS_MAX, Market, MarketBuy, MarketListing, MarketPage, MarketSearch, MarketSold, PAGE_MAX};
 use crate::{next_id, product};
@@ -103,14 +103,29 @@ struct Left {
     sold: Option<MarketSold>,
 }
 
+/// A search on its way through the books of an asset. Listings from before a rename stay in the book of the old id.
+#[derive(Message)]
+#[message(name = "EconomyListingGather")]
+struct Gather {
+    from: ListingId,
+    price_max: Option<u64>,
+    found: Vec<Listing>,
+    books: Vec<String>,
+}
+
 impl Listing {
     fn new(cx: &ServiceCtx<'_>, Open { id, lot, currency }: Open) -> Result<Self> {
         let &Market { fee_percent, listed_for, .. } = cx.setting()?;
         Ok(Self { id, lot, currency, fee_percent, expires: cx.now() + listed_for, paid: 0 })
     }
 
-    fn shown(&self) -> MarketListing {
-        MarketListing { id: self.id.to_string(), lot: self.lot.clone(), price: self.id.price, expires: self.expires }
+    fn shown(&self, assets: &Assets) -> MarketListing {
+        MarketListing {
+            id: self.id.to_string(),
+            lot: assets.current_lot(&self.lot),
+            price: self.id.price,
+            expires: self.expires,
+        }
     }
 
     fn fees(&self) -> u64 {
@@ -131,8 +146,11 @@ impl Listing {
 
 pub(crate) fn register(app: &mut App) {
     app.serve(open).serve(search).serve(buy).serve(close).rows::<Listing>().event::<MarketSold>();
-    app.serve(admit).serve(update).serve(mine).on_character_event(hear);
-    app.on_character_export("market", |_, stall: &Stall, _| Ok((!stall.listings.is_empty()).then(|| stall.page())));
+    app.serve(admit).serve(update).serve(mine).on_character_event(hear).on_retired(close_all);
+    app.extend(|app| _ = app.serve(gather));
+    app.on_character_export("market", |cx, stall: &Stall, _| {
+        (!stall.listings.is_empty()).then(|| stall.page(cx)).transpose()
+    });
 }
 
 pub(crate) fn open(cx: &mut ServiceCtx<'_>, book: &mut Book, mut open: Open) -> Result<MarketListing> {
@@ -143,15 +161,39 @@ pub(crate) fn open(cx: &mut ServiceCtx<'_>, book: &mut Book, mut open: Open) -> 
     let timer = cx.start_timer(close, id.slot(), Schedule::at(listing.expires), Close { id: id.clone() });
     cx.transfer(Enclosed, id.slot(), listing.lot.clone(), "listed").and(timer)?;
     cx.burn(Enclosed, cx.goods(Enclosed)?, "listing fee")?;
-    cx.put_row(id.row(), &listing).map(|()| listing.shown())
+    cx.put_row(id.row(), &listing)?;
+    Ok(listing.shown(cx.assets()?))
 }
 
-pub(crate) fn search(cx: &mut ServiceCtx<'_>, _: &mut Book, search: MarketSearch) -> Result<MarketPage> {
+pub(crate) fn search(cx: &mut ServiceCtx<'_>, book: &mut Book, search: MarketSearch) -> Result<Forward<MarketPage>> {
+    let assets = cx.assets()?;
+    let id = assets.current_id(cx.key());
+    let books = assets.former_ids(id).chain([id]).filter(|book| *book != cx.key()).map(str::to_owned).collect();
     let from = if search.from.is_empty() { ListingId::default() } else { search.from.parse()? };
-    let found = cx.rows::<Listing>(from.row(), PAGE_MAX + 1)?;
-    let affordable = found.iter().filter(|it| search.price_max.is_none_or(|most| it.id.price <= most));
-    let (listings, next) = crate::page(affordable.map(Listing::shown), PAGE_MAX);
-    Ok(MarketPage { listings, next: next.map(|listing| listing.id).unwrap_or_default() })
+    gather(cx, book, Gather { from, price_max: search.price_max, found: Vec::new(), books })
+}
+
+fn gather(cx: &mut ServiceCtx<'_>, _: &mut Book, mut search: Gather) -> Result<Forward<MarketPage>> {
+    let own = cx.rows::<Listing>(search.from.row(), PAGE_MAX + 1)?;
+    search.found.extend(own.into_iter().filter(|it| search.price_max.is_none_or(|most| it.id.price <= most)));
+    search.found.sort_by_key(|listing| listing.id.row());
+    search.found.truncate(PAGE_MAX + 1);
+    if let Some(book) = search.books.pop() {
+        cx.reset_hops();
+        return Ok(forward(gather, book, search));
+    }
+    let assets = cx.assets()?;
+    let (listings, next) = crate::page(search.found.iter().map(|listing| listing.shown(assets)), PAGE_MAX);
+    Ok(Forward::reply(MarketPage { listings, next: next.map(|listing| listing.id).unwrap_or_default() }))
+}
+
+/// Closes a page of listings, and then the next one.
+fn close_all(cx: &mut ServiceCtx<'_>, book: &mut Book, retired: PluginRetired) -> Result {
+    let page = cx.rows::<Listing>((), PAGE_MAX)?;
+    let is_last = page.len() < PAGE_MAX;
+    let close_one = |Listing { id, .. }| close(cx, book, Close { id }).and_then(|update| cx.dispatch(update));
+    crate::read_all(page.into_iter().map(close_one))?;
+    if is_last { Ok(()) } else { cx.start_timer(close_all, "", Schedule::at(cx.now()), retired) }
 }
 
 /// It reads the slot too, so that the handler runs once less.
@@ -163,11 +205,11 @@ pub(crate) fn buy(cx: &mut ServiceCtx<'_>, _: &mut Book, MarketBuy { listing, co
     let mut listing = find(cx, &listing.parse()?)?;
     // After an outage, a purchase can come before the timer.
     (cx.now() < listing.expires).or_refuse(GONE)?;
-    crate::check_payable(&listing.currency, cx.setting::<Market>()?.currency)?;
+    crate::check_payable(cx, &listing.currency, cx.setting::<Market>()?.currency)?;
     let left =
         listing.lot.count.checked_sub(count).or_refuse(format!("the listing has only {} left", listing.lot.count))?;
     let (lot, total, earlier_fees) =
-        (Lot { count, ..listing.lot.clone() }, product(listing.id.price, count)?, listing.fees());
+        (Lot { count, ..cx.assets()?.current_lot(&listing.lot) }, product(listing.id.price, count)?, listing.fees());
     (listing.lot.count, listing.paid) = (left, listing.paid + total);
     let fee = listing.fees() - earlier_fees;
     cx.give(listing.id.slot(), cx.caller()?.id, lot.clone(), "market")?;
@@ -189,8 +231,9 @@ pub(crate) fn close(cx: &mut ServiceCtx<'_>, _: &mut Book, Close { id }: Close) 
 }
 
 impl Stall {
-    fn page(&self) -> MarketPage {
-        MarketPage { listings: self.listings.values().map(Listing::shown).collect(), next: String::new() }
+    fn page(&self, cx: &ServiceCtx<'_>) -> Result<MarketPage> {
+        let assets = cx.assets()?;
+        Ok(MarketPage { listings: self.listings.values().map(|it| it.shown(assets)).collect(), next: String::new() })
     }
 }
 
@@ -208,8 +251,8 @@ fn update(cx: &mut ServiceCtx<'_>, stall: &mut Stall, Left { number, count, sold
     sold.map_or(Ok(()), |sold| cx.tell(To::online([cx.key_character()?]), sold))
 }
 
-pub(crate) fn mine(_: &mut ServiceCtx<'_>, stall: &mut Stall, (): ()) -> Result<MarketPage> {
-    Ok(stall.page())
+pub(crate) fn mine(cx: &mut ServiceCtx<'_>, stall: &mut Stall, (): ()) -> Result<MarketPage> {
+    stall.page(cx)
 }
 
 /// A deleted character's goods wait for it, in case it is undeleted.

@@ -2,7 +2,7 @@
 
 use marchland::goods::{Enclosed, Goods, Lot};
 use marchland::prelude::*;
-use marchland_social::extend::{GuildCall, OnGuildEnded, guild_call};
+use marchland_social::extend::{GuildCall, OnGuildEnded, guild_call, on_retired_in_guilds};
 use marchland_social::groups::GroupRank;
 
 use crate::{catalogue, check_some, name_of, read_all, tradable};
@@ -89,6 +89,8 @@ struct Withdraw {
 
 impl Plugin for GuildBank {
     fn build(self, app: &mut App) {
+        app.track_setting("GuildBank.rank", format!("{:?}", self.rank));
+        on_retired_in_guilds(app, |cx, leader| cx.give(SLOT, leader, cx.goods(SLOT)?, "plugin retired"));
         app.setting(self).setting(OnGuildEnded(close)).requires(marchland_social::guilds).plugin(catalogue::plugin);
         app.plugin(guild_call::<Show>).plugin(guild_call::<ShowLog>).plugin(guild_call::<BankRank>);
         app.plugin(guild_call::<Deposit>).plugin(guild_call::<Withdraw>);
@@ -119,7 +121,9 @@ impl GuildCall for ShowLog {
 
     fn run(self, cx: &mut ServiceCtx<'_>, _: GroupRank) -> Result<BankLog> {
         let BankLog { entries } = cx.row(())?.unwrap_or_default();
-        let named = read_all(entries.into_iter().map(|entry| Ok(BankEntry { name: name_of(cx, entry.by)?, ..entry })))?;
+        let named = read_all(entries.into_iter().map(|entry| {
+            Ok(BankEntry { name: name_of(cx, entry.by)?, lot: cx.assets()?.current_lot(&entry.lot), ..entry })
+        }))?;
         Ok(BankLog { entries: crate::page(named, LOG_MAX).0 })
     }
 }
@@ -148,7 +152,7 @@ impl GuildCall for Withdraw {
 
     fn run(self, cx: &mut ServiceCtx<'_>, rank: GroupRank) -> Result {
         let BankContents { lots, rank: lowest } = Show.run(cx, rank)?;
-        let goods = check_rank(rank, lowest).and(Goods { lots }.select(self.goods))?;
+        let goods = check_rank(rank, lowest).and(Goods { lots }.select(cx.assets()?.current(self.goods)))?;
         cx.give(SLOT, cx.caller()?.id, &goods, "guild bank").and_then(|()| log(cx, &goods, false))
     }
 }

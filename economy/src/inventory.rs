@@ -80,7 +80,10 @@ struct Decay;
 
 impl Plugin for Inventory {
     fn build(self, app: &mut App) {
-        let Self { slots, piles_last, .. } = self;
+        let Self { slots, reach_m, piles_last } = self;
+        app.track_setting("Inventory.slots", slots).track_setting("Inventory.reach_m", reach_m);
+        app.track_setting("Inventory.piles_last", crate::seconds(piles_last));
+        let show = if app.is_retiring() { show_none } else { show };
         app.setting(self).plugin(catalogue::plugin).component::<Bag>().limit_goods(check_room).on_goods_changed(show);
         app.route("bag.move", |ctx, who, BagMove { from, to, count }| {
             let assets = ctx.assets()?;
@@ -88,7 +91,8 @@ impl Plugin for Inventory {
         });
         app.route("bag.equip", equip).route("bag.unequip", unequip).route("bag.pick_up", pick_up);
         app.route("bag.destroy", |ctx, who, request: BagRemove| {
-            let goods = crate::unworn(ctx, who, &request.lot.clone().into())?.select(request.lot.clone())?;
+            let wanted = ctx.assets()?.current(request.lot.clone());
+            let goods = crate::unworn(ctx, who, &wanted)?.select(wanted)?;
             shrink(ctx, who, &request).and_then(|()| ctx.burn(who, goods, "destroyed"))
         });
         app.route("bag.drop", |ctx, who, request: BagRemove| {
@@ -110,8 +114,12 @@ impl Plugin for Inventory {
 
 /// A character's bag as it would be with some more goods.
 fn bag_with(ctx: &Ctx<'_>, who: Entity, more: &Goods) -> Result<Bag> {
-    let bag = Bag { size: ctx.setting::<Inventory>()?.slots, ..ctx.get::<Bag>(who).cloned().unwrap_or_default() };
-    Ok(bag.holding(ctx.assets()?, &ctx.goods(who)?.and(more)))
+    let mut bag = Bag { size: ctx.setting::<Inventory>()?.slots, ..ctx.get::<Bag>(who).cloned().unwrap_or_default() };
+    let goods = ctx.goods(who)?.and(more);
+    if ctx.in_force(marchland::Change::Patches) {
+        bag.rename(ctx.assets()?, &goods);
+    }
+    Ok(bag.holding(ctx.assets()?, &goods))
 }
 
 fn check_room(ctx: &Ctx<'_>, who: Entity, goods: &Goods) -> Result {
@@ -127,6 +135,12 @@ fn show(ctx: &mut Ctx<'_>, holder: Entity) -> Result {
     } else {
         Ok(())
     }
+}
+
+/// Without the routes, nothing could be taken off. Bindings stay.
+fn show_none(ctx: &mut Ctx<'_>, holder: Entity) -> Result {
+    let Ok(bag) = ctx.get::<Bag>(holder) else { return Ok(()) };
+    ctx.insert(holder, Bag { bound: bag.bound.clone(), ..Bag::default() })
 }
 
 fn shrink(ctx: &mut Ctx<'_>, who: Entity, BagRemove { lot, slot }: &BagRemove) -> Result {

@@ -34,7 +34,7 @@ pub fn tradable(ctx: &Ctx<'_>, who: Entity, wanted: impl Into<Goods>) -> Result<
         assets.get(&lot.asset).is_ok_and(|asset| asset.binds == Some(Binding::Pickup))
             || bag.zip(lot.item).is_some_and(|(bag, item)| bag.bound.contains(&item))
     };
-    let wanted = wanted.into();
+    let wanted = assets.current(wanted);
     let free = unworn(ctx, who, &wanted)?.lots.into_iter().filter(|lot| !is_bound(lot));
     Goods::from_iter(free).select(wanted).or_refuse("it is bound to you")
 }
@@ -84,13 +84,19 @@ fn name_of(cx: &ServiceCtx<'_>, id: CharacterId) -> Result<String> {
     Ok(cx.standing(id)?.and_then(|found| found.name).unwrap_or_default())
 }
 
-fn check_payable(priced_in: &str, currency: &str) -> Result {
-    (priced_in == currency).or_refuse(format!("its price is in {priced_in}, but the game now uses {currency}"))
+fn seconds(duration: Duration) -> String {
+    format!("{} s", duration.as_secs_f64())
+}
+
+fn check_payable(cx: &ServiceCtx<'_>, priced_in: &str, currency: &str) -> Result {
+    (cx.assets()?.current_id(priced_in) == currency)
+        .or_refuse(format!("its price is in {priced_in}, but the game now uses {currency}"))
 }
 
 fn check_currency(app: &mut App, id: &'static str) {
     app.check(move |rules| {
-        let asset = rules.assets()?.get(id)?;
+        let asset = rules.assets()?.need(id)?;
+        (asset.id == id).or_refuse(format!("its currency `{id}` is now called `{}`", asset.id))?;
         let is_money = asset.form != AssetForm::Unique && asset.binds != Some(Binding::Pickup);
         is_money.or_refuse(format!("`{id}` cannot be its currency, because it is unique or bound"))
     });

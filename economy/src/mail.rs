@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 
 use marchland::goods::{Enclosed, Goods, Lot};
 use marchland::prelude::*;
-use marchland::{CharacterEvent, Fate};
+use marchland::{CharacterEvent, Fate, PluginRetired};
 use marchland_social::extend::{Blockable, blockable, screen_text};
 
 use crate::{catalogue, check_currency, check_payable, check_some, name_of, next_id, product, read_all, tradable};
@@ -174,7 +174,9 @@ pub struct MailTerms {
 
 impl Plugin for Mail {
     fn build(self, app: &mut App) {
-        let Self { currency, postage, .. } = self;
+        let Self { currency, postage, kept_for } = self;
+        app.track_setting("Mail.currency", currency).track_setting("Mail.postage", postage);
+        app.track_setting("Mail.kept_for", crate::seconds(kept_for)).on_retired(return_all);
         check_currency(app, currency);
         app.setting(self).plugin(catalogue::plugin).plugin(blockable::<Post>).rows::<Letter>();
         app.serve(address).serve(store).serve(list).serve(take).serve(remove);
@@ -244,8 +246,11 @@ fn find(cx: &ServiceCtx<'_>, id: u64) -> Result<Letter> {
 }
 
 fn take(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, MailTake { id, lots, .. }: MailTake) -> Result {
-    let (letter, all, wanted) = (find(cx, id)?, cx.goods(id.to_string())?, Goods { lots });
-    letter.price.lots.iter().try_for_each(|lot| check_payable(&lot.asset, cx.setting::<Mail>()?.currency))?;
+    let mut letter = find(cx, id)?;
+    letter.price = cx.assets()?.current(letter.price);
+    let all = cx.goods(id.to_string())?;
+    let wanted = cx.assets()?.current(Goods { lots });
+    letter.price.lots.iter().try_for_each(|lot| check_payable(cx, &lot.asset, cx.setting::<Mail>()?.currency))?;
     // What is paid for must not return to the sender later.
     let taken = all.select(wanted).map(|part| if letter.price.is_empty() { part } else { all })?;
     cx.give(id.to_string(), cx.key_character()?, taken, "mail")?;
@@ -270,6 +275,12 @@ fn remove(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, Remove { id, returns_g
         *mailbox = Mailbox::default();
     }
     cx.stop_timer::<Remove>(id).and_then(|()| cx.remove_row::<Letter>(Reverse(id)))
+}
+
+fn return_all(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, _: PluginRetired) -> Result {
+    let mut ids = cx.slots("", LETTERS_MAX)?.into_iter().flat_map(|(slot, _)| slot.parse());
+    // A timer replaces the letter's own, so a repetition is harmless.
+    ids.try_for_each(|id| cx.start_timer(remove, id, Schedule::at(cx.now()), Remove { id, returns_goods: true }))
 }
 
 fn hear(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, event: CharacterEvent) -> Result {

@@ -110,7 +110,10 @@ pub struct MarketTerms {
 
 impl Plugin for Market {
     fn build(self, app: &mut App) {
-        let Self { currency, listing_fee, fee_percent, .. } = self;
+        let Self { currency, listing_fee, fee_percent, listed_for } = self;
+        app.track_setting("Market.currency", currency).track_setting("Market.listing_fee", listing_fee);
+        app.track_setting("Market.fee_percent", fee_percent);
+        app.track_setting("Market.listed_for", crate::seconds(listed_for));
         check_currency(app, currency);
         app.check(move |_| (fee_percent <= 100).or_refuse("`fee_percent` must be at most 100"));
         app.setting(self).plugin(catalogue::plugin).plugin(book::register);
@@ -156,7 +159,7 @@ fn checked(ctx: &Ctx<'_>, goods: Goods, price: u64) -> Result<Open> {
 /// Lists an entity's goods in the game's own name, for example to fill a new world's market. There is no limit and no
 /// fee. The proceeds, and what is not sold in time, are burned.
 pub fn supply(ctx: &mut Ctx<'_>, from: Entity, lot: Lot, price: u64) -> Result {
-    let open = checked(ctx, ctx.goods(from)?.select(lot)?, price)?;
+    let open = checked(ctx, ctx.goods(from)?.select(ctx.assets()?.current(lot))?, price)?;
     let lot = open.lot.clone();
     ctx.send(To::key(book::open, &lot.asset), open.enclose(from, lot))
 }

@@ -127,7 +127,10 @@ struct Update {
 
 impl Plugin for Trade {
     fn build(self, app: &mut App) {
+        app.track_setting("Trade.reach_m", self.reach_m).track_setting("Trade.timeout", crate::seconds(self.timeout));
         app.setting(self).plugin(catalogue::plugin).component::<Trading>().serve(take_step);
+        app.on_retired(|cx: &mut ServiceCtx<'_>, table: &mut Table, _| table.end(cx, false));
+        app.on_goods_changed(rename_offers);
         app.route("trade.open", open).plugin(rate_limit("trade.open", 30, Duration::from_secs(60)));
         app.event::<TradeWithdrawn>().route("trade.decline", |ctx, who, TradeOpen { partner }| {
             step_with(ctx, who, ctx.character_id(partner).or_refuse("that player has gone")?, Step::Decline)
@@ -152,6 +155,16 @@ impl Plugin for Trade {
             ctx.dispatch(cancel)
         });
     }
+}
+
+fn rename_offers(ctx: &mut Ctx<'_>, who: Entity) -> Result {
+    let assets = ctx.assets()?;
+    let is_renamed = |lot: &Lot| assets.current_id(&lot.asset) != lot.asset;
+    if ctx.get::<Trading>(who).is_ok_and(|it| it.mine.lots.iter().chain(&it.theirs.lots).any(is_renamed)) {
+        let Trading { mine, theirs, .. } = ctx.get_mut(who)?;
+        mine.lots.iter_mut().chain(&mut theirs.lots).for_each(|lot| *lot = assets.current_lot(lot));
+    }
+    Ok(())
 }
 
 fn open(ctx: &mut Ctx<'_>, who: Entity, TradeOpen { partner: other }: TradeOpen) -> Result<Forward<()>> {

@@ -4,6 +4,7 @@
 
 mod gifts;
 mod patched;
+mod seasons;
 
 use marchland::prelude::*;
 use marchland::{Content, Staff, Task, json};
@@ -72,6 +73,8 @@ fn main() -> ExitCode {
         Ok("gifts") => App::new("gifts").plugin(gifts::by_mail).run(),
         Ok("gifts-without-services") => App::new("gifts").plugin(gifts::by_hand).run(),
         Ok("patched") => patched::app().run(),
+        Ok("first-season") => App::new("seasons").plugin(seasons::first).run(),
+        Ok("second-season") => App::new("seasons").plugin(seasons::second).run(),
         Ok("skills") => App::new("skills").plugin(skills).run(),
         _ => App::new("broken-services").plugin(counters).run(),
     }

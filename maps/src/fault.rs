@@ -133,6 +133,14 @@ pub enum Lack {
     /// It says so in a way that cannot be used.
     #[error("the property tile_m is {0:?}; it must be a number of metres from 0.7 to 64, written like 1.5")]
     Scale(String),
+    /// `grown_west` or `grown_north` cannot be used.
+    #[error("the property {property} is {value:?}; it must be a whole number of tiles from -4096 to 4096")]
+    Growth {
+        /// Which of the two.
+        property: &'static str,
+        /// As it is written.
+        value: String,
+    },
     /// `solid` is neither yes nor no.
     #[error("the property solid of {what} is {value:?}; change its type to bool (a checkbox)")]
     Solid {

@@ -176,6 +176,7 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     let own_tile_m = property(map.root, "tile_m");
     let default_tile_m = (own_tile_m.is_none() && !is_first).then_some(DEFAULT_TILE_M);
     let tile_m = default_tile_m.or_else(|| tile_m(own_tile_m).map_err(&mut report).ok());
+    let first = GROWTH.map(|name| -growth(map.root, name).map_err(&mut report).unwrap_or(0));
     reading.marks.start(map.root);
     reading.side_view = SideView::of(map.root).filter(|_| !is_first);
     let is_side_view = reading.side_view.is_some();
@@ -215,10 +216,12 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     // Without a scale, the largest one reports only the places that are inside a wall.
     let scale = tile_m.unwrap_or(*TILE_M.end());
     let ground =
-        TileGround::new(cells.size[0] as u32, scale, cells.cells.iter().map(|cell| cell.is_solid()).collect())?;
+        TileGround::new(cells.size[0] as u32, scale, cells.cells.iter().map(|cell| cell.is_solid()).collect())?
+            .starting_at(first);
+    let origin = [0, 1].map(|axis: usize| cells.at[axis] - i64::from(first[axis]));
     let at = |object: &Placed<'_>| {
         let px = object.at_px();
-        [0, 1].map(|axis: usize| metres(px[axis], tile_px[axis], cells.at[axis], scale))
+        [0, 1].map(|axis: usize| metres(px[axis], tile_px[axis], origin[axis], scale))
     };
     for object in
         placed.iter().filter(|object| !is_side_view && place_of(object).is_some() && !ground.is_free(at(object)))
@@ -242,7 +245,7 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     };
     let mut objects: Vec<_> = placed.into_iter().map(object).collect();
     let starts = if needs_spawn { spawn::choose(&objects, &cells, &ground) } else { Vec::new() };
-    let tile_of = |start: &MapObject| [0, 1].map(|axis: usize| (start.at[axis] / scale) as i64 + cells.at[axis]);
+    let tile_of = |start: &MapObject| [0, 1].map(|axis: usize| (start.at[axis] / scale).floor() as i64 + origin[axis]);
     if let Some(value) = property(map.root, "movement").filter(|it| !is_first && !is_side_view && it != "top_down") {
         marks.warnings.add(Warning::UnknownMovement { value: crate::values::shortened(&value) });
     }
@@ -260,10 +263,19 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     objects.extend(starts);
     ids.resize(objects.len(), 0);
     shapes.resize(objects.len(), Shape::rectangle([0.0; 2]));
-    let level = side_view.take().map(|view| view.finish(map.root, &cells, scale)).transpose();
+    let level = side_view.take().map(|view| view.finish(map.root, &cells, origin, scale)).transpose();
     let level = level.map_err(|lack| faults.add(|| map.fault(map.root, None, lack))).ok()?;
     let map = TiledMap { ground, classes, class_names, objects, properties: properties(map.root) };
     Some(Loaded { map, ids, shapes, level, report })
+}
+
+/// The map's properties that count the columns and rows before its origin.
+const GROWTH: [&str; 2] = ["grown_west", "grown_north"];
+
+fn growth(map: roxmltree::Node<'_, '_>, property_name: &'static str) -> Result<i32, Lack> {
+    let Some(value) = property(map, property_name) else { return Ok(0) };
+    let tiles = value.parse().ok().filter(|tiles: &i32| u64::from(tiles.unsigned_abs()) <= crate::ground::SIDE_MAX);
+    tiles.ok_or_else(|| Lack::Growth { property: property_name, value: crate::values::shortened(&value) })
 }
 
 fn tile_m(value: Option<String>) -> Result<f32, Lack> {
@@ -271,7 +283,7 @@ fn tile_m(value: Option<String>) -> Result<f32, Lack> {
     value.parse().ok().filter(|tile_m| TILE_M.contains(tile_m)).ok_or(Lack::Scale(value))
 }
 
-/// Converts pixels to metres from the corner of the first tile.
+/// Converts pixels to metres from the corner of the tile `first`.
 fn metres(px: f64, tile_px: f64, first: i64, tile_m: f32) -> f32 {
     ((px - first as f64 * tile_px) * (f64::from(tile_m) / tile_px)) as f32
 }

@@ -75,16 +75,23 @@ impl SideView {
         Ok(())
     }
 
-    pub(crate) fn finish(mut self, map: Node<'_, '_>, cells: &Cells, tile_m: f32) -> Result<LevelFile, Lack> {
+    pub(crate) fn finish(
+        mut self,
+        map: Node<'_, '_>,
+        cells: &Cells,
+        origin: [i64; 2],
+        tile_m: f32,
+    ) -> Result<LevelFile, Lack> {
         self.add_cells(cells)?;
         let physique = physique(&properties(map)).map_err(Lack::Level)?;
-        let metres = |at: Point, axis: usize| ((at[axis] - cells.at[axis] as f64) * f64::from(tile_m)) as f32;
+        let metres = |at: Point, axis: usize| ((at[axis] - origin[axis] as f64) * f64::from(tile_m)) as f32;
         let triangles = self.0.into_iter().filter(|([a, b], _)| a != b).map(|([a, b], kind)| Triangle {
             corners: [(a, 0.0), (b, 0.0), (a, 1.0)].map(|(at, z)| [metres(at, 0), -metres(at, 1), z]),
             kind,
         });
         let ([width, depth], half) = (cells.size.map(|side| side as f32 * tile_m), physique.height / 2.0);
-        let bounds = [[0.0, -depth - half, -2.0], [width, SKY_M - half, 2.0]];
+        let [west, north] = [0, 1].map(|axis: usize| (cells.at[axis] - origin[axis]) as f32 * tile_m);
+        let bounds = [[west, -north - depth - half, -2.0], [west + width, SKY_M - north - half, 2.0]];
         let parts =
             Parts { physique, bounds, is_side_view: true, triangles: triangles.collect(), height_maps: Vec::new() };
         LevelFile::read(LevelFile::write(&parts, &[]).into()).map_err(Lack::Level)

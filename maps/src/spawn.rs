@@ -32,7 +32,10 @@ pub(crate) fn choose(objects: &[MapObject], cells: &Cells, ground: &TileGround) 
         starts.map(|object| object.at).collect::<Vec<_>>()
     });
     let places = named.find(|places| !places.is_empty()).unwrap_or_else(|| {
-        in_the_open(cells).map(|cell| cell.map(|at| (at as f32 + 0.5) * ground.tile_m())).into_iter().collect()
+        in_the_open(cells)
+            .map(|cell| [0, 1].map(|axis| (cell[axis] as f32 + ground.first()[axis] as f32 + 0.5) * ground.tile_m()))
+            .into_iter()
+            .collect()
     });
     let object = |at| MapObject {
         layer: LAYER.to_owned(),

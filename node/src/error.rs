@@ -84,8 +84,8 @@ pub enum NodeError {
 pub enum OtherShape {
     /// The world's size in metres, and that of the node's map.
     #[error(
-        "the world measures {} by {} m, but its map or terrain now measures {} by {} m. Even an upgrade cannot resize \
-         a world: restore the size, or start a new world in another data folder",
+        "the world measures {} by {} m, but its map or terrain now measures {} by {} m. Open terrain and a map \
+         that --grid repeats cannot be resized: restore the size, or start a new world in another data folder",
         .0[0], .0[1], .1[0], .1[1]
     )]
     Size([f32; 2], [f32; 2]),

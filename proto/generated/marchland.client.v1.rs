@@ -204,6 +204,14 @@ pub struct Walls {
     /// its file, if that is at most 128 KiB
     #[prost(bytes = "bytes", tag = "9")]
     pub level: ::prost::bytes::Bytes,
+    /// the map's north-west tile; column 0 begins at x = 0
+    #[prost(sint32, tag = "10")]
+    pub first_column: i32,
+    #[prost(sint32, tag = "11")]
+    pub first_row: i32,
+    /// replaces `width` unless both are 0, because older clients would misplace the walls
+    #[prost(uint32, tag = "12")]
+    pub shifted_width: u32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Welcome {

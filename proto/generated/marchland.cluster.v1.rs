@@ -1303,7 +1303,7 @@ pub struct RegisterNodeRequest {
 pub struct OperateRequest {
     #[prost(
         oneof = "operate_request::What",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19"
     )]
     pub what: ::core::option::Option<operate_request::What>,
 }
@@ -1360,6 +1360,9 @@ pub mod operate_request {
         Pool(u32),
         #[prost(message, tag = "18")]
         Worlds(super::WorldRequest),
+        /// between nodes: extends the outer regions over this area
+        #[prost(message, tag = "19")]
+        Cover(super::super::super::storage::v1::Area),
     }
 }
 /// Without a change, it lists the worlds.
@@ -1780,7 +1783,7 @@ pub struct ChangeRulesRequest {
     #[prost(uint32, tag = "4")]
     pub behaviour: u32,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ChangeRulesReply {
     /// a stable code: Ok, NotLeader, Unavailable (outcome unknown), or why it is refused
     #[prost(uint32, tag = "1")]
@@ -1790,6 +1793,30 @@ pub struct ChangeRulesReply {
     /// the replica that leads, as far as is known
     #[prost(uint64, tag = "3")]
     pub leader: u64,
+    /// from a trial
+    #[prost(message, repeated, tag = "4")]
+    pub patch: ::prost::alloc::vec::Vec<PatchItem>,
+}
+/// One part of a game's content, as one region sees it before an upgrade.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PatchItem {
+    #[prost(enumeration = "PatchSubject", tag = "1")]
+    pub subject: i32,
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(enumeration = "PatchChange", tag = "3")]
+    pub change: i32,
+    /// such as `takes: 40 gold -> 90 gold`
+    #[prost(string, repeated, tag = "4")]
+    pub details: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// in this region, as are the next two
+    #[prost(uint64, tag = "5")]
+    pub characters: u64,
+    /// other than characters
+    #[prost(uint64, tag = "6")]
+    pub entities: u64,
+    #[prost(uint64, tag = "7")]
+    pub goods: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ChangeMapRequest {
@@ -1983,6 +2010,9 @@ pub struct StatusReply {
     pub executable: u32,
     #[prost(message, repeated, tag = "101")]
     pub divergences: ::prost::alloc::vec::Vec<DivergenceReport>,
+    /// the id that releases before 0.2.0 give to `rules`
+    #[prost(message, optional, tag = "102")]
+    pub former_rules: ::core::option::Option<RulesId>,
 }
 /// The realm, as a node of another world finds it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3020,6 +3050,96 @@ impl PlayerFilter {
             "PLAYER_FILTER_ONLINE" => Some(Self::Online),
             "PLAYER_FILTER_BANNED" => Some(Self::Banned),
             "PLAYER_FILTER_MUTED" => Some(Self::Muted),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum PatchSubject {
+    /// its name is a sentence
+    Note = 0,
+    Asset = 1,
+    Row = 2,
+    Map = 3,
+    Object = 4,
+    Type = 5,
+    Setting = 6,
+    Plugin = 7,
+}
+impl PatchSubject {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Note => "PATCH_SUBJECT_NOTE",
+            Self::Asset => "PATCH_SUBJECT_ASSET",
+            Self::Row => "PATCH_SUBJECT_ROW",
+            Self::Map => "PATCH_SUBJECT_MAP",
+            Self::Object => "PATCH_SUBJECT_OBJECT",
+            Self::Type => "PATCH_SUBJECT_TYPE",
+            Self::Setting => "PATCH_SUBJECT_SETTING",
+            Self::Plugin => "PATCH_SUBJECT_PLUGIN",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "PATCH_SUBJECT_NOTE" => Some(Self::Note),
+            "PATCH_SUBJECT_ASSET" => Some(Self::Asset),
+            "PATCH_SUBJECT_ROW" => Some(Self::Row),
+            "PATCH_SUBJECT_MAP" => Some(Self::Map),
+            "PATCH_SUBJECT_OBJECT" => Some(Self::Object),
+            "PATCH_SUBJECT_TYPE" => Some(Self::Type),
+            "PATCH_SUBJECT_SETTING" => Some(Self::Setting),
+            "PATCH_SUBJECT_PLUGIN" => Some(Self::Plugin),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum PatchChange {
+    /// the region only counts, and another one knows whether it changes
+    Unknown = 0,
+    Added = 1,
+    Changed = 2,
+    Moved = 3,
+    Renamed = 4,
+    Merged = 5,
+    Retired = 6,
+    Removed = 7,
+}
+impl PatchChange {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Unknown => "PATCH_CHANGE_UNKNOWN",
+            Self::Added => "PATCH_CHANGE_ADDED",
+            Self::Changed => "PATCH_CHANGE_CHANGED",
+            Self::Moved => "PATCH_CHANGE_MOVED",
+            Self::Renamed => "PATCH_CHANGE_RENAMED",
+            Self::Merged => "PATCH_CHANGE_MERGED",
+            Self::Retired => "PATCH_CHANGE_RETIRED",
+            Self::Removed => "PATCH_CHANGE_REMOVED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "PATCH_CHANGE_UNKNOWN" => Some(Self::Unknown),
+            "PATCH_CHANGE_ADDED" => Some(Self::Added),
+            "PATCH_CHANGE_CHANGED" => Some(Self::Changed),
+            "PATCH_CHANGE_MOVED" => Some(Self::Moved),
+            "PATCH_CHANGE_RENAMED" => Some(Self::Renamed),
+            "PATCH_CHANGE_MERGED" => Some(Self::Merged),
+            "PATCH_CHANGE_RETIRED" => Some(Self::Retired),
+            "PATCH_CHANGE_REMOVED" => Some(Self::Removed),
             _ => None,
         }
     }

@@ -590,7 +590,7 @@ pub struct DirectoryEntry {
     pub now_ms: u64,
     #[prost(
         oneof = "directory_entry::Body",
-        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22"
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23"
     )]
     pub body: ::core::option::Option<directory_entry::Body>,
 }
@@ -640,6 +640,9 @@ pub mod directory_entry {
         /// the first one enables version 9 of the orders
         #[prost(message, tag = "22")]
         Upkeep(super::UpkeepOrder),
+        /// the outer regions grow until the map covers it
+        #[prost(message, tag = "23")]
+        Cover(super::Area),
     }
 }
 /// Creates regions for instances. Needs orders of version 6.
@@ -797,6 +800,18 @@ pub struct MapOrder {
     pub map_epoch: u64,
     #[prost(message, repeated, tag = "2")]
     pub map: ::prost::alloc::vec::Vec<Neighbour>,
+}
+/// A rectangle, in metres.
+#[derive(Clone, Copy, PartialEq, ::prost::Message)]
+pub struct Area {
+    #[prost(float, tag = "1")]
+    pub min_x: f32,
+    #[prost(float, tag = "2")]
+    pub min_z: f32,
+    #[prost(float, tag = "3")]
+    pub max_x: f32,
+    #[prost(float, tag = "4")]
+    pub max_z: f32,
 }
 /// What a sender delivered at once: consecutive messages of one channel.
 #[derive(Clone, PartialEq, ::prost::Message)]

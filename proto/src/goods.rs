@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use marchland_types::GroupId;
 
-use crate::cluster::{GoodsColumn, GoodsCount};
+use crate::cluster::{AssetName, GoodsColumn, GoodsCount};
 
 /// The cause of the unique items that a world had before its game declared assets.
 pub const BEFORE_THE_LEDGER: &str = "before the ledger";
@@ -23,6 +23,13 @@ pub struct Balance {
 }
 
 impl Balance {
+    fn add(&mut self, other: Self) {
+        other.minted.into_iter().for_each(|(cause, count)| *self.minted.entry(cause).or_default() += count);
+        other.burned.into_iter().for_each(|(cause, count)| *self.burned.entry(cause).or_default() += count);
+        self.held += other.held;
+        self.in_flight += other.in_flight;
+    }
+
     /// How much more exists than the ledger explains. It is negative after a loss.
     #[must_use]
     pub fn surplus(&self) -> i128 {
@@ -76,12 +83,22 @@ impl Balances {
         // The count of items that were burned outside belongs to no asset.
         all.assets.remove("");
         all.inherit(items_minted);
-        let names = BTreeMap::from_iter(counts.flat_map(|(_, count)| &count.names).map(|it| (&it.asset, &it.id)));
-        for (asset, id) in names {
-            let balance = all.assets.remove(asset).unwrap_or_default();
-            all.assets.insert(id.clone(), balance);
-        }
+        all.name(counts.flat_map(|(_, count)| &count.names));
         all
+    }
+
+    /// Adds up the accounts of each asset under its id. During an upgrade, regions can name one account differently.
+    fn name<'a>(&mut self, names: impl Iterator<Item = &'a AssetName>) {
+        let mut merged_into = BTreeMap::<&str, &str>::new();
+        for AssetName { asset, id } in names {
+            let last = |name: &'a String| {
+                std::iter::successors(Some(name.as_str()), |name| merged_into.get(name).copied()).last().unwrap_or(name)
+            };
+            let [from, to] = [asset, id].map(last);
+            let balance = self.assets.remove(from).unwrap_or_default();
+            self.assets.entry(to.to_owned()).or_default().add(balance);
+            merged_into.extend((from != to).then_some((from, to)));
+        }
     }
 
     /// Regions have always counted unique items, but not by kind. If that count is right, each kind's difference from

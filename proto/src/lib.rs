@@ -29,9 +29,11 @@ pub use generated::client::v1 as client;
 pub use generated::cluster::v1 as cluster;
 pub use generated::storage::v1 as storage;
 
+mod area;
 pub mod codes;
 pub mod goods;
 pub mod net;
+pub mod patch;
 mod placement;
 pub mod records;
 pub mod role;

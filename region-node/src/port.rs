@@ -7,6 +7,7 @@ use bytes::Bytes;
 use marchland_proto::cluster::{
     CallAnswer, CompareReply, CompareRequest, EdgePlayers, EdgeToRegion, GoodsCount, InspectReply, NodeToEdge,
 };
+use marchland_proto::patch::PatchItem;
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Snapshot};
 use marchland_region_core::service::KeptCounts;
@@ -182,5 +183,5 @@ pub trait RegionPort: Send + Sync + 'static {
 
     /// Tries on a copy whether this build's rules can take over a state of the region: a peer's, or the newest checkpoint here. The error says
     /// why not.
-    fn try_rules(self: Arc<Self>, state: Option<Snapshot>) -> BoxFuture<'static, Result<(), String>>;
+    fn try_rules(self: Arc<Self>, state: Option<Snapshot>) -> BoxFuture<'static, Result<Vec<PatchItem>, String>>;
 }

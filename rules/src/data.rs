@@ -144,6 +144,8 @@ pub trait Bundle: Send + Sync + 'static {
     fn put(self, ctx: &mut Ctx<'_>, entity: Entity) -> Result;
     #[doc(hidden)]
     fn copy(&self) -> Self;
+    #[doc(hidden)]
+    fn stored(&self) -> Vec<Vec<u8>>;
 }
 
 #[diagnostic::do_not_recommend]
@@ -160,6 +162,10 @@ impl<C: Component> Bundle for C {
 
     fn copy(&self) -> Self {
         self.duplicate()
+    }
+
+    fn stored(&self) -> Vec<Vec<u8>> {
+        vec![crate::service::encode(self)]
     }
 }
 
@@ -180,6 +186,10 @@ macro_rules! tuples {
 
             fn copy(&self) -> Self {
                 ($(self.$at.duplicate(),)+)
+            }
+
+            fn stored(&self) -> Vec<Vec<u8>> {
+                vec![$(crate::service::encode(&self.$at)),+]
             }
         }
     )*};

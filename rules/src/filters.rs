@@ -29,6 +29,7 @@ pub fn rate_limit(pattern: &'static str, calls: u32, period: Duration) -> impl P
     assert!(calls > 0, "the rate limit of {pattern} must allow at least one call");
     let (key, cost) = (format!("{pattern} {calls}/{}", period.as_millis()), period / calls);
     move |app: &mut App| {
+        app.track_setting(&format!("rate limit of {pattern}"), format!("{calls} in {} s", period.as_secs_f64()));
         app.every_character::<RateLimits>().before(pattern, move |ctx, who, _| {
             let now = ctx.now();
             let full_at = &mut ctx.get_mut::<RateLimits>(who)?.full_at;

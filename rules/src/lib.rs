@@ -13,6 +13,8 @@
 //! | [`goods`] | currencies, stacks and unique items, and their ledger |
 //! | `map` | maps, their objects, trigger areas and doors |
 //! | [`instances`] | dungeons, rooms and matches |
+//! | [`patch`] | how a live world follows a change of its content |
+//! | [`references`] | checks of names in tables and maps |
 //! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
 //! | [`drill`] | a game's own bots and invariants |
 //! | [`testing`] | a world for tests of rules |
@@ -34,6 +36,8 @@ pub mod goods;
 pub mod instances;
 pub mod limits;
 mod map;
+pub mod patch;
+pub mod references;
 mod rules;
 mod schedule;
 pub mod schema;
@@ -67,13 +71,14 @@ pub use crate::data::{Bundle, Component, Message, Resource, SeenBy, code_of};
 pub use crate::delivery::kept::{KeptMessage, KeptState};
 pub use crate::delivery::target::{InstanceTarget, Outgoing, Recipients, Sendable, Target};
 pub use crate::error::{Error, OrRefuse, Result, refuse};
+pub use crate::instances::journey::Arrival;
 pub use crate::map::MapObject;
 pub use crate::map::wall::{Wall, WallHeight};
 pub use crate::rules::{AnyGround, Rules};
 pub use crate::schedule::Schedule;
 pub use crate::service::{
-    Answer, Character, CharacterChanged, CharacterEvent, Fate, Forward, Handler, LoggedEvent, Presence, Reindex,
-    RowKey, ServiceCtx, Staff, Standing, Task, TaskError, To, forward, forward_event,
+    Answer, Character, CharacterChanged, CharacterEvent, Fate, Forward, Handler, LoggedEvent, PluginRetired, Presence,
+    Reindex, RowKey, ServiceCtx, Staff, Standing, Task, TaskError, To, forward, forward_event,
 };
 pub use crate::table::{Table, TableError};
 pub use crate::time::Time;

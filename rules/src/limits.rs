@@ -115,6 +115,8 @@ pub const DASH_MAX: Duration = Duration::from_secs(2);
 pub const AMOUNT_MAX: u64 = (1 << 53) - 1;
 /// The id of an asset.
 pub const ASSET_ID_MAX_BYTES: usize = 32;
+/// The former ids of one asset. A search of the market asks for each.
+pub const FORMER_IDS_MAX: usize = 32;
 /// The ledger cuts a longer cause.
 pub const CAUSE_MAX_BYTES: usize = 40;
 /// The different currencies and stacks on one entity.

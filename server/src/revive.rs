@@ -134,7 +134,7 @@ fn restore_backup(
         revival::check(&world, &served, shelf, &backup)?;
         if let Some(data) = &args.data {
             let before = revival::FolderBefore::note(data)?;
-            let layout = new_cluster(data.clone(), &world, served.game.content_hash());
+            let layout = new_cluster(data.clone(), &world, served.game.former_content_hash());
             match layout.and_then(|layout| restore(data, &layout.nodes[0].1)) {
                 Ok(()) => {}
                 // Whatever is new in the folder is the other process's.

@@ -78,3 +78,15 @@ pub struct OnGuildEnded(pub fn(&mut ServiceCtx<'_>, CharacterId) -> Result);
 pub(crate) fn end_guild(cx: &mut ServiceCtx<'_>, leader: CharacterId) -> Result {
     cx.settings::<OnGuildEnded>().try_for_each(|hook| hook.0(cx, leader))
 }
+
+struct OnRetired(fn(&mut ServiceCtx<'_>, CharacterId) -> Result);
+
+/// Like [`App::on_retired`], for a plugin that keeps goods in the keys of guilds. The hook gets a guild's leader.
+pub fn on_retired_in_guilds(app: &mut App, hook: fn(&mut ServiceCtx<'_>, CharacterId) -> Result) {
+    if app.is_retiring() {
+        app.setting(OnRetired(hook)).on_retired(|cx: &mut ServiceCtx<'_>, roster: &mut Roster, _| {
+            let Some(leader) = roster.members.iter().max_by_key(|member| member.rank) else { return Ok(()) };
+            cx.settings::<OnRetired>().try_for_each(|hook| hook.0(cx, leader.character.id))
+        });
+    }
+}

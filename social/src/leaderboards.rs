@@ -195,6 +195,14 @@ impl Leaderboards {
 
 impl Plugin for Leaderboards {
     fn build(self, app: &mut App) {
+        for (name, (keep, reset)) in &self.boards {
+            let reset = match reset {
+                Reset::Every(period) => format!("every {} s", period.as_secs_f64()),
+                Reset::Never | Reset::Daily | Reset::Weekly => format!("{reset:?}"),
+            };
+            let rewarded = self.rewards.get(name).map_or(0, |(ranks, _)| *ranks);
+            app.track_setting(&format!("leaderboard {name}"), format!("{keep:?}, reset {reset}, {rewarded} rewarded"));
+        }
         app.setting(self).serve(record).serve(read).serve(delete).rows::<Ranked>().rows::<Position>();
         app.on_character_changed(tell_seasons).on_character_changed(changed).extend(seasons::register);
         app.open_to(Staff::Viewer, "leaderboard.page").read_only("leaderboard.page");

@@ -180,6 +180,9 @@ struct Withdraw {
 
 impl Plugin for Matchmaking {
     fn build(self, app: &mut App) {
+        for Queue { name, size, range, widens_per_s, .. } in &self.queues {
+            app.track_setting(&format!("queue {name}"), format!("{size} players within {range} + {widens_per_s}/s"));
+        }
         app.setting(self).event::<MatchChanged>().serve(add_party).serve(enqueue).serve(cancel).serve(retry);
         app.serve(withdraw).since_behaviour_2::<Withdraw>();
         app.route("match.join", |ctx, who, MatchJoin { queue }| {

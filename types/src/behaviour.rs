@@ -56,6 +56,10 @@ pub enum Change {
     UnifiedMutes,
     /// The demo's leaderboard counts only ore, instead of all items.
     DemoCountsOre,
+    /// Regions record their content, and entities, areas and goods follow a patch of it.
+    Patches,
+    /// Doors lock portals of any shape, rules win over portals, and pending moves end with a journey.
+    Journeys,
 }
 
 impl Change {
@@ -80,7 +84,7 @@ impl Change {
             | Self::PartySwitching => 3,
             Self::FasterSpeeds | Self::PluginAudiences | Self::FirstTickRedraw => 4,
             Self::RestoredComponents => 5,
-            Self::UnifiedMutes | Self::DemoCountsOre => 6,
+            Self::UnifiedMutes | Self::DemoCountsOre | Self::Patches | Self::Journeys => 6,
         }
     }
 

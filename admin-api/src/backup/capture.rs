@@ -54,7 +54,9 @@ fn keep_readable(found: &mut Survey<'_>, statuses: &[StatusReply]) -> Result<(),
     let outgrown = Vec::from_iter(outgrown.filter_map(|node| node.rules));
     let newest = in_use.iter().max_by_key(|rules| !outgrown.contains(rules));
     // The directory comes with its node's `[world]` section, which must be that of the build that can restore it.
-    let has_rules = |node: &StatusReply| node.rules.zip(newest).is_none_or(|(own, newest)| own == *newest);
+    let has_rules = |node: &StatusReply| {
+        node.rules.zip(newest).is_none_or(|(own, newest)| own == *newest || node.former_rules == Some(*newest))
+    };
     for (id, group) in &mut found.groups {
         let is_readable = |node| has_state(node, *id) && (id.kind() != Some(GroupKind::Directory) || has_rules(node));
         group.replicas.retain(|replica| statuses.iter().any(|node| node.node == replica.node().0 && is_readable(node)));

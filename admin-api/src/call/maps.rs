@@ -17,6 +17,8 @@ pub(crate) struct Map {
     /// `None` until its first visitor comes.
     pub(crate) region: Option<u32>,
     pub(crate) players: u32,
+    #[serde(default)]
+    pub(crate) is_closed: bool,
 }
 
 #[derive(Deserialize)]

@@ -39,15 +39,23 @@ pub(super) struct CallArgs {
 }
 
 impl<W: Write> Terminal<'_, W> {
-    pub(super) async fn maps(&mut self) -> Ended {
+    pub(super) async fn maps(&mut self, close: Option<&str>, open: Option<&str>) -> Ended {
         let (cluster, end) = (self.cluster, Instant::now() + Duration::from_secs(30));
+        for (map, is_closed) in close.map(|map| (map, true)).into_iter().chain(open.map(|map| (map, false))) {
+            let arguments = serde_json::json!({ "map": map, "is_closed": is_closed }).to_string();
+            crate::kept::in_services(&|what| ask_until(cluster, what, end), "instance.close_map", arguments).await?;
+        }
         let maps = crate::call::maps::list(&|what| ask_until(cluster, what, end)).await?;
         self.print(&std::collections::BTreeMap::from([("maps", maps)]), |all| {
             let maps = &all["maps"];
             let mut rows = super::output::table(&["map", "region", "players"]);
             for map in maps {
                 let region = map.region.map_or("not visited yet".into(), |region| region.to_string());
-                rows.add_row([printable(&map.name), region, map.players.to_string()]);
+                rows.add_row([
+                    printable(&map.name),
+                    region,
+                    if map.is_closed { "closed".into() } else { map.players.to_string() },
+                ]);
             }
             if maps.is_empty() { "the game has only its main map\n".into() } else { format!("{rows}\n") }
         })

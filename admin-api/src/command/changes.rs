@@ -18,7 +18,8 @@ impl AdminCommand {
     pub(super) fn may_change(&self) -> bool {
         match self {
             Self::Health { acknowledge } => *acknowledge,
-            Self::Maps | Self::Cluster { .. } | Self::Events(_) | Self::Backup(_) => false,
+            Self::Maps { close, open } => close.is_some() || open.is_some(),
+            Self::Cluster { .. } | Self::Events(_) | Self::Backup(_) => false,
             Self::Character { .. } | Self::Certs(_) | Self::Dashboard(_) => true,
             Self::Call(args) => args.name.is_some(),
             Self::Map(args) => args.change.is_some() || args.border.is_some(),
@@ -27,7 +28,10 @@ impl AdminCommand {
             Self::Message(it) => !matches!(it, MessageCommand::List(_)),
             Self::Ledger(it) => !matches!(
                 it,
-                LedgerCommand::Statement { .. } | LedgerCommand::Item { .. } | LedgerCommand::Supply { .. }
+                LedgerCommand::Statement { .. }
+                    | LedgerCommand::Item { .. }
+                    | LedgerCommand::Supply { .. }
+                    | LedgerCommand::Unclaimed
             ),
             Self::Webhook(it) => !matches!(it, WebhookCommand::List),
             Self::Player(PlayerCommand::Compare(_)) => false,
@@ -42,7 +46,9 @@ impl AdminCommand {
                 OperationCommand::List { .. } | OperationCommand::Show { .. } | OperationCommand::Watch { .. }
             ),
             Self::Balancer(it) => !matches!(it, BalancerCommand::Status),
-            Self::World { command } => !matches!(command, WorldCommand::List),
+            Self::World { command } => {
+                !matches!(command, WorldCommand::List | WorldCommand::Upgrade { dry_run: true, .. })
+            }
         }
     }
 }

@@ -24,7 +24,7 @@ use crate::operations;
 use crate::relocate::move_owner;
 use crate::seed::seed;
 use crate::skip::skip_entry;
-use crate::upgrade::{Scope, upgrade_regions};
+use crate::upgrade::{Mode, Scope, upgrade_regions};
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct MapArgs {
@@ -108,10 +108,10 @@ impl<W: Write> Terminal<'_, W> {
         self.conclude(&skipped, told, Some(record_of(What::Skipped(EntrySkipped { region, index }), reason))).await
     }
 
-    pub(super) async fn upgrade(&mut self, like: Option<u32>, scope: Scope, backs_up: bool, reason: &str) -> Ended {
+    pub(super) async fn upgrade(&mut self, like: Option<u32>, scope: Scope, mode: Mode, reason: &str) -> Ended {
         let bar = bar(self.json, 0);
         let upgraded =
-            upgrade_regions(&self.cluster.with_reason(reason), like.map(NodeId), scope, backs_up, |done, all| {
+            upgrade_regions(&self.cluster.with_reason(reason), like.map(NodeId), scope, mode, |done, all| {
                 bar.set_length(all);
                 bar.set_position(done);
             })

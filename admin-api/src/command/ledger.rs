@@ -53,6 +53,15 @@ pub(super) enum LedgerCommand {
         /// How much of it.
         count: u64,
     },
+    /// List the goods that a patch has left without an owner.
+    Unclaimed,
+    /// Give a parcel of unclaimed goods to a character. Requires the game-master or admin role.
+    HandOut {
+        #[command(flatten)]
+        order: Order,
+        /// The parcel's id.
+        parcel: u64,
+    },
     /// Destroy a character's goods. Requires the game-master or admin role.
     Confiscate {
         #[command(flatten)]
@@ -109,6 +118,21 @@ struct Page {
 }
 
 #[derive(Serialize, Deserialize)]
+struct Unclaimed {
+    parcels: Vec<Parcel>,
+    #[serde(skip_serializing)]
+    next: Option<u64>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Parcel {
+    id: u64,
+    time: u64,
+    source: String,
+    goods: String,
+}
+
+#[derive(Serialize, Deserialize)]
 struct Supply {
     assets: Vec<Asset>,
     #[serde(skip_serializing)]
@@ -152,6 +176,16 @@ impl<W: Write> Terminal<'_, W> {
                 return self.list_lines("ledger.item", &id.to_string(), listing).await;
             }
             LedgerCommand::Supply { asset, period } => return self.supply(asset.as_deref(), *period).await,
+            LedgerCommand::Unclaimed => return self.unclaimed().await,
+            LedgerCommand::HandOut { order, parcel } => {
+                let Order { name: to, reason, once } = order.clone();
+                let arguments = Some(json!({ "id": parcel, "to": to }).to_string());
+                let name = "goods.hand_out".into();
+                let on = Some(parcel.to_string());
+                return self
+                    .service(&ServiceCommand::Call { name, arguments, on, character: None, once, reason })
+                    .await;
+            }
             LedgerCommand::Grant { order, asset, count } => {
                 ("goods.grant", order, json!({ "asset": asset, "count": count }))
             }
@@ -196,6 +230,23 @@ impl<W: Write> Terminal<'_, W> {
             marchland_types::output::error_line(format_args!("these are the newest {count} lines; -n shows more"));
         }
         self.print(&all, if csv { as_csv } else { as_table })
+    }
+
+    async fn unclaimed(&mut self) -> Ended {
+        let mut all = Unclaimed { parcels: Vec::new(), next: Some(0) };
+        while all.next.is_some() {
+            let Unclaimed { parcels, next } =
+                self.ask_ledger("goods.unclaimed", "", json!({ "from": all.next })).await?;
+            all.parcels.extend(parcels);
+            all.next = next;
+        }
+        self.print(&all, |all| {
+            let mut rows = table(&["parcel", "time", "source", "goods"]);
+            for Parcel { id, time, source, goods } in &all.parcels {
+                rows.add_row([id.to_string(), timestamp(*time), printable(source), printable(goods)]);
+            }
+            if all.parcels.is_empty() { "no goods are unclaimed\n".into() } else { format!("{rows}\n") }
+        })
     }
 
     async fn supply(&mut self, asset: Option<&str>, period: Period) -> Ended {

@@ -191,7 +191,14 @@ enum AdminCommand {
     #[command(subcommand)]
     Instance(instances::InstanceCommand),
     /// List the game's further maps, with their regions and players.
-    Maps,
+    Maps {
+        /// First send this map's players back to the main map, and let nobody in. Its entities are kept.
+        #[arg(long, value_name = "MAP")]
+        close: Option<String>,
+        /// First open this closed map again.
+        #[arg(long, value_name = "MAP")]
+        open: Option<String>,
+    },
     /// List, retry and discard the messages that could not be delivered. Requires the admin role.
     #[command(subcommand)]
     Message(messages::MessageCommand),
@@ -391,7 +398,7 @@ impl AdminArgs {
             | AdminCommand::Player(_)
             | AdminCommand::Service(_)
             | AdminCommand::Instance(_)
-            | AdminCommand::Maps
+            | AdminCommand::Maps { .. }
             | AdminCommand::Message(_)
             | AdminCommand::Events(_)
             | AdminCommand::Ledger(_)
@@ -414,7 +421,7 @@ impl AdminArgs {
             AdminCommand::Player(PlayerCommand::Compare(args)) => terminal.compare(args).await,
             AdminCommand::Player(PlayerCommand::Restore(args)) => terminal.restore_components(args).await,
             AdminCommand::Service(command) => terminal.service(command).await,
-            AdminCommand::Maps => terminal.maps().await,
+            AdminCommand::Maps { close, open } => terminal.maps(close.as_deref(), open.as_deref()).await,
             AdminCommand::Instance(command) => terminal.instance(command).await,
             AdminCommand::Message(command) => terminal.message(command).await,
             AdminCommand::Events(command) => terminal.events(command).await,

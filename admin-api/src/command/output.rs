@@ -48,15 +48,36 @@ pub(super) fn made(seeded: &Seeded) -> String {
 
 /// A world that got other rules, for people.
 pub(super) fn renewed(upgraded: &Upgraded) -> String {
-    let Upgraded { rules, regions, changed, longest_still_ms, kept, remaining, raised_behaviour } = upgraded;
-    let mut text = match (changed, kept.len(), remaining) {
+    let Upgraded {
+        rules,
+        regions,
+        changed,
+        longest_still_ms,
+        kept,
+        remaining,
+        raised_behaviour,
+        dry_run,
+        backup,
+        patch,
+    } = upgraded;
+    let mut text = patch.to_string();
+    if let Some(backup) = backup {
+        text += &format!("backup {backup} has the world as it was before\n");
+    }
+    text += &match (changed, kept.len(), remaining) {
+        _ if *dry_run => {
+            format!(
+                "dry run: rules {rules} can take over {} of {regions} regions; nothing was changed\n",
+                regions - remaining
+            )
+        }
         (0, 0, 0) => format!("all {regions} regions already have rules {rules}\n"),
         _ => format!(
             "{changed} of {regions} regions upgraded to rules {rules}; the longest pause was {longest_still_ms} ms\n"
         ),
     };
     if let Some(behaviour) = raised_behaviour {
-        text += &format!("they now run behaviour {behaviour}\n");
+        text += &format!("they {} run behaviour {behaviour}\n", if *dry_run { "would" } else { "now" });
     }
     if *remaining > 0 {
         text += &format!("{remaining} have no host with these rules yet: replace one more node, and run this again\n");

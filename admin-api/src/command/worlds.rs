@@ -19,7 +19,7 @@ use super::{CommandError, NewWorldArgs};
 use crate::client::{AdminCluster, Worlds};
 use crate::operations::{OperateError, random_id};
 use crate::status::timestamp;
-use crate::upgrade::Scope;
+use crate::upgrade::{Mode, Scope};
 use crate::worlds;
 
 #[derive(Clone, Debug, Subcommand)]
@@ -69,6 +69,9 @@ pub(super) enum WorldCommand {
         /// In a placed world, upgrade only the regions that have a host with that build. Repeat it after each node.
         #[arg(long)]
         partial: bool,
+        /// Try the new rules and print what they would change, but change nothing.
+        #[arg(long)]
+        dry_run: bool,
         /// Do not take a backup first, although the world has a backup schedule.
         #[arg(long)]
         no_backup: bool,
@@ -161,8 +164,13 @@ impl<W: Write> Terminal<'_, W> {
                 change(self.cluster, Change::Maintenance(String::new()), "").await?;
                 self.print(&json!({ "maintenance": false }), |_| "maintenance is off\n".into())
             }
-            WorldCommand::Upgrade { like, partial, no_backup, reason } => {
-                self.upgrade(*like, if *partial { Scope::Covered } else { Scope::All }, !no_backup, reason).await
+            WorldCommand::Upgrade { like, partial, dry_run, no_backup, reason } => {
+                let mode = match (dry_run, no_backup) {
+                    (true, _) => Mode::DryRun,
+                    (false, true) => Mode::WithoutBackup,
+                    (false, false) => Mode::WithBackup,
+                };
+                self.upgrade(*like, if *partial { Scope::Covered } else { Scope::All }, mode, reason).await
             }
             WorldCommand::Replicas { replicas, repair_after, order } => {
                 self.replicas(ReplicaCount { replicas: *replicas, repair_after_s: *repair_after }, order).await

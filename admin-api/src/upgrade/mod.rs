@@ -11,6 +11,7 @@
 
 mod behaviour;
 mod coverage;
+mod patch;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -20,6 +21,7 @@ use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::{self, ChangeRulesRequest, GroupStatus, StatusReply};
 use marchland_proto::codes::Code;
+use marchland_proto::patch::Patch;
 use marchland_proto::role::ReplicaRole;
 use marchland_types::{GroupId, GroupKind, NodeId, RegionId};
 use serde::Serialize;
@@ -78,6 +80,13 @@ pub struct Upgraded {
     pub remaining: u64,
     /// The new behaviour of the changed regions, if they were running an older one.
     pub raised_behaviour: Option<u32>,
+    /// Nothing was changed, because only the trial was asked for.
+    pub dry_run: bool,
+    /// The number of the backup that was taken first.
+    pub backup: Option<u32>,
+    /// What the new rules change in the game's content.
+    #[serde(serialize_with = "patch::serialize")]
+    pub patch: Patch,
 }
 
 /// A region that did not get the new rules.
@@ -188,7 +197,18 @@ struct Look(Vec<Option<StatusReply>>);
 
 impl Look {
     async fn at(cluster: &AdminCluster) -> Self {
-        Self(join_all(cluster.nodes.iter().map(async |node: &AdminNode| node.status().await.ok())).await)
+        Self::of(join_all(cluster.nodes.iter().map(async |node: &AdminNode| node.status().await.ok())).await)
+    }
+
+    /// Replaces the ids of earlier releases by the current ids of the same rules.
+    fn of(mut replies: Vec<Option<StatusReply>>) -> Self {
+        let renamed = Vec::from_iter(replies.iter().flatten().filter_map(|node| node.former_rules.zip(node.rules)));
+        for node in replies.iter_mut().flatten() {
+            for rules in node.groups.iter_mut().map(|replica| &mut replica.rules).chain([&mut node.rules]).flatten() {
+                *rules = renamed.iter().find(|(former, _)| former == rules).map_or(*rules, |(_, current)| *current);
+            }
+        }
+        Self(replies)
     }
 
     fn said(&self) -> impl Iterator<Item = &StatusReply> {
@@ -273,7 +293,7 @@ pub async fn upgrade(
     like: Option<NodeId>,
     progress: impl FnMut(u64, u64),
 ) -> Result<Upgraded, UpgradeError> {
-    upgrade_regions(cluster, like, Scope::All, true, progress).await
+    upgrade_regions(cluster, like, Scope::All, Mode::WithBackup, progress).await
 }
 
 /// The regions that an upgrade is for.
@@ -284,11 +304,19 @@ pub(crate) enum Scope {
     Covered,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    DryRun,
+    /// If the world has a schedule.
+    WithBackup,
+    WithoutBackup,
+}
+
 pub(crate) async fn upgrade_regions(
     cluster: &AdminCluster,
     like: Option<NodeId>,
     scope: Scope,
-    backs_up: bool,
+    mode: Mode,
     mut progress: impl FnMut(u64, u64),
 ) -> Result<Upgraded, UpgradeError> {
     let look = Look::at(cluster).await;
@@ -306,27 +334,35 @@ pub(crate) async fn upgrade_regions(
     }
     let uncovered: BTreeSet<_> = look.uncovered(GroupKind::Region, rules).map(|entry| entry.id()).collect();
     let (remaining, old): (Vec<_>, Vec<_>) = old.into_iter().partition(|group| uncovered.contains(group));
-    try_all(cluster, &look, &old, rules).await?;
-    // A later run of a partial upgrade has no state to go back to, and only the old build can read the old state.
-    let is_untouched = regions.values().all(|had| Some(had) == regions.values().next());
-    let is_readable = look.replicas().any(|(_, replica)| !replica.awaits_rules);
-    if backs_up && !old.is_empty() && is_untouched && is_readable && look.said().any(|node| node.backup.is_some()) {
-        let flaw =
-            crate::backup::request(cluster).await.map_or_else(|error| Some(error.to_string()), |made| made.flaw());
-        flaw.map_or(Ok(()), |flaw| Err(UpgradeError::Backup(flaw)))?;
-    }
-    look.cover_services(cluster, rules).await.map_err(|error| UpgradeError::Services(rules, error.to_string()))?;
-    switch_services(cluster, &look, &regions, rules).await?;
-    let (regions, remaining) = (regions.len() as u64, remaining.len() as u64);
     let mut upgraded = Upgraded {
         rules,
-        regions,
+        regions: regions.len() as u64,
         changed: 0,
         longest_still_ms: 0,
         kept: Vec::new(),
-        remaining,
+        remaining: remaining.len() as u64,
         raised_behaviour: None,
+        dry_run: mode == Mode::DryRun,
+        backup: None,
+        patch: try_all(cluster, &look, &old, rules).await?,
     };
+    let is_readable = look.replicas().any(|(_, replica)| !replica.awaits_rules);
+    if is_readable {
+        patch::count_all_goods(cluster, &mut upgraded.patch).await;
+    }
+    if mode == Mode::DryRun {
+        return Ok(Upgraded { raised_behaviour: (!outdated.is_empty()).then_some(behaviour), ..upgraded });
+    }
+    // A later run of a partial upgrade has no state to go back to, and only the old build can read the old state.
+    let is_untouched = regions.values().all(|had| Some(had) == regions.values().next());
+    let has_schedule = look.said().any(|node| node.backup.is_some());
+    if mode == Mode::WithBackup && !old.is_empty() && is_untouched && is_readable && has_schedule {
+        let made = crate::backup::request(cluster).await.map_err(|error| UpgradeError::Backup(error.to_string()))?;
+        made.flaw().map_or(Ok(()), |flaw| Err(UpgradeError::Backup(flaw)))?;
+        upgraded.backup = Some(made.backup);
+    }
+    look.cover_services(cluster, rules).await.map_err(|error| UpgradeError::Services(rules, error.to_string()))?;
+    switch_services(cluster, &look, &regions, rules).await?;
     for (done, group) in (0..).zip(&old) {
         progress(done, old.len() as u64);
         match change(cluster, *group, rules, behaviour).await {
@@ -349,7 +385,7 @@ fn request(group: GroupId, rules: Rules, only_tries: bool) -> ChangeRulesRequest
 }
 
 /// Has the new build try every region on a copy.
-async fn try_all(cluster: &AdminCluster, look: &Look, groups: &[GroupId], rules: Rules) -> Result<(), UpgradeError> {
+async fn try_all(cluster: &AdminCluster, look: &Look, groups: &[GroupId], rules: Rules) -> Result<Patch, UpgradeError> {
     let triers = groups.iter().map(|group| match look.trier(*group, rules) {
         Some(at) => Ok((*group, &cluster.nodes[at])),
         None => Err(UpgradeError::NoReplica { group: *group, rules }),
@@ -361,9 +397,9 @@ async fn try_all(cluster: &AdminCluster, look: &Look, groups: &[GroupId], rules:
             CallError::Refused { .. } => UpgradeError::Call(error),
             CallError::NoAnswer { .. } => untaken(error.to_string()),
         })?;
-        if Code::from_u32(reply.code) == Some(Code::Ok) { Ok(()) } else { Err(untaken(reply.reason)) }
+        if Code::from_u32(reply.code) == Some(Code::Ok) { Ok(reply.patch) } else { Err(untaken(reply.reason)) }
     });
-    futures::stream::iter(tries).buffer_unordered(TRIED_AT_ONCE).try_collect().await
+    futures::stream::iter(tries).buffered(TRIED_AT_ONCE).try_concat().await.map(Patch::from_iter)
 }
 
 /// Services go first, so that they understand whatever a region with the new rules sends.
@@ -440,122 +476,4 @@ async fn change(cluster: &AdminCluster, group: GroupId, rules: Rules, behaviour:
 }
 
 #[cfg(test)]
-mod tests {
-    use marchland_types::WorldId;
-
-    use super::*;
-
-    fn rules(version: u64) -> Rules {
-        Rules { version, content: 7 }
-    }
-
-    fn told(version: u64) -> Option<cluster::RulesId> {
-        Some(cluster::RulesId { rules_version: version, content_hash: 7 })
-    }
-
-    /// A node with a build of this version, and replicas of regions that have these versions.
-    fn node(number: u32, build: u64, regions: &[u64]) -> Option<StatusReply> {
-        let replica = |(region, version): (u32, &u64)| GroupStatus {
-            group: GroupId::region(WorldId(1), RegionId(region)).0,
-            rules: told(*version),
-            awaits_rules: *version != build,
-            outgrown: *version > build,
-            ..GroupStatus::default()
-        };
-        let groups = (1..).zip(regions).map(replica).collect();
-        Some(StatusReply { node: number, rules: told(build), groups, ..StatusReply::default() })
-    }
-
-    fn wanted(nodes: Vec<Option<StatusReply>>, like: Option<u32>) -> Result<Rules, UpgradeError> {
-        let look = Look(nodes);
-        look.wanted(&look.regions(), like.map(NodeId))
-    }
-
-    #[test]
-    fn the_build_that_waits_for_the_world_is_meant_and_never_one_that_the_world_left_behind() {
-        assert_eq!(wanted(vec![node(1, 1, &[1, 1]), node(2, 1, &[1, 1]), node(3, 2, &[1, 1])], None), Ok(rules(2)));
-        assert_eq!(
-            wanted(vec![node(1, 1, &[1]), None, node(3, 1, &[1])], None),
-            Err(UpgradeError::NothingNew(rules(1)))
-        );
-        // The same order again, before the other nodes are replaced, and in the middle.
-        assert_eq!(
-            wanted(vec![node(1, 1, &[2, 2]), node(3, 2, &[2, 2])], None),
-            Err(UpgradeError::NothingNew(rules(2)))
-        );
-        assert_eq!(wanted(vec![node(1, 1, &[2, 1]), node(3, 2, &[2, 1])], None), Ok(rules(2)));
-        assert_eq!(wanted(vec![node(1, 1, &[])], None), Err(UpgradeError::NoRegions));
-    }
-
-    #[test]
-    fn a_region_whose_rules_nobody_knows_is_not_taken_for_upgraded() {
-        let mut restarted = node(1, 1, &[2, 1]);
-        restarted.as_mut().unwrap().groups[1].rules = None;
-        let second = GroupId::region(WorldId(1), RegionId(2));
-        assert_eq!(wanted(vec![restarted.clone()], Some(1)), Err(UpgradeError::NotStarted(second)));
-        assert_eq!(Look(vec![restarted, node(2, 2, &[2, 1])]).regions()[&second], Some(rules(1)));
-    }
-
-    #[test]
-    fn a_behaviour_is_raised_only_if_no_replica_would_stop() {
-        use marchland_types::{Incarnation, ReplicaId};
-        // The region has rules 1. Each build is its rules and its behaviour.
-        let plan = |in_force: u32, builds: &[(u64, u32)]| {
-            let status = |(number, &(build, behaviour))| {
-                let mut status = StatusReply { behaviour, ..node(number, build, &[1])? };
-                status.groups[0].behaviour = in_force.min(behaviour);
-                status.groups[0].voters = (1..=3).map(|it| ReplicaId::new(NodeId(it), Incarnation(1)).0).collect();
-                Some(status)
-            };
-            let look = Look((1..).zip(builds).map(status).collect());
-            let rules = look.wanted(&look.regions(), None)?;
-            look.check_behaviour(rules).map(|()| look.outdated(rules).len())
-        };
-        let third_lacks_it = Err(UpgradeError::LacksBehaviour { behaviour: 2, nodes: [3].into() });
-        assert_eq!(plan(1, &[(1, 2); 3]), Ok(1));
-        assert_eq!(plan(2, &[(1, 2); 3]), Err(UpgradeError::NothingNew(rules(1))));
-        assert_eq!(plan(1, &[(1, 2), (1, 2), (1, 0)]), third_lacks_it);
-        assert_eq!(plan(1, &[(1, 2), (1, 2)]), third_lacks_it);
-        assert_eq!(plan(1, &[(1, 0), (2, 2)]), Ok(1), "builds with the old rules wait");
-        assert_eq!(plan(1, &[(1, 0), (2, 2), (2, 0)]), third_lacks_it);
-        assert_eq!(plan(2, &[(1, 2), (2, 0)]), Err(UpgradeError::OlderBehaviour { in_force: 2, build: 1 }));
-    }
-
-    #[test]
-    fn the_leader_tries_the_rules_if_its_build_has_them() {
-        let region = GroupId::region(WorldId(1), RegionId(1));
-        let led_by_third = |build| {
-            let mut third = node(3, build, &[1]);
-            third.as_mut().unwrap().groups[0].role = ReplicaRole::Leader.to_string();
-            Look(vec![None, node(2, 2, &[1]), third]).trier(region, rules(2))
-        };
-        assert_eq!((led_by_third(2), led_by_third(1)), (Some(2), Some(1)));
-    }
-
-    #[test]
-    fn no_set_of_nodes_is_recommended_that_would_stop_a_region() {
-        use marchland_proto::storage::{GroupHosts, Placement};
-        let check = |hosts: Vec<Vec<u32>>| {
-            let ids: Vec<_> = (1..=hosts.len() as u32).map(|it| GroupId::region(WorldId(1), RegionId(it))).collect();
-            let groups = ids.iter().zip(hosts).map(|(id, hosts)| GroupHosts { group: id.0, hosts, ..<_>::default() });
-            let mut first = node(1, 2, &[]);
-            first.as_mut().unwrap().placement = Some(Placement { groups: groups.collect(), ..Placement::default() });
-            Look(vec![first]).check_covered(&ids, rules(2))
-        };
-        let uncovered = UpgradeError::Uncovered { regions: 1, rules: rules(2), nodes: vec![5] };
-        assert_eq!(check(vec![vec![1, 2, 3], vec![3, 4, 5]]), Err(uncovered));
-        let triples = (1..=5).flat_map(|a| (1..a).flat_map(move |b| (1..b).map(move |c| vec![a, b, c])));
-        assert_eq!(check(triples.collect()), Err(UpgradeError::NeedsSteps(rules(2))));
-    }
-
-    #[test]
-    fn where_several_builds_may_be_meant_one_has_to_be_named() {
-        let nodes = || vec![node(1, 1, &[1]), node(2, 2, &[1]), node(3, 3, &[1])];
-        let Err(UpgradeError::Several(builds)) = wanted(nodes(), None) else { panic!("one was chosen") };
-        assert!(builds.contains("node 3 has 3 with content 0x0000000000000007"), "{builds}");
-        assert_eq!(wanted(nodes(), Some(2)), Ok(rules(2)));
-        assert_eq!(wanted(nodes(), Some(4)), Err(UpgradeError::NoSuchNode(NodeId(4))));
-        // Back to older rules, if somebody says so.
-        assert_eq!(wanted(vec![node(1, 1, &[2]), node(2, 2, &[2])], Some(1)), Ok(rules(1)));
-    }
-}
+mod tests;

@@ -1234,7 +1234,8 @@ class _VendorOffersReply:
 ## A row of the table of assets.
 class _Asset:
 	extends RefCounted
-	## Lower-case letters, digits and underscores. It is stored, so it cannot change.
+	## Lower-case letters, digits and underscores. To change it, put the old one into the column
+	## `was`.
 	var id := ""
 	## It cannot change between an amount and unique items.
 	var form := FrontierGame.AssetForm.CURRENCY

@@ -6,7 +6,7 @@ use marchland_social::groups::{GroupAccept, GroupInvitation, GroupRank};
 use crate::*;
 
 /// Ada leads the guild, and Bob has deposited 60 gold.
-fn stocked() -> (TestWorld, Entity, Entity) {
+pub fn stocked() -> (TestWorld, Entity, Entity) {
     let (mut world, ada, bob) = start();
     world.act(ada, "guild.create", by("Miners")).unwrap();
     world.act(ada, "guild.invite", by("Bob")).unwrap();

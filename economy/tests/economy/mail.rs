@@ -6,11 +6,11 @@ use marchland_economy::mail::{
 
 use crate::*;
 
-fn letter(lot: Lot, price: u64) -> MailSend {
+pub fn letter(lot: Lot, price: u64) -> MailSend {
     MailSend { to: "bob".into(), text: "Dear Bob,\n<b>hello</b>".into(), lots: vec![lot], price }
 }
 
-fn letters(world: &mut TestWorld, who: Entity) -> Vec<MailLetter> {
+pub fn letters(world: &mut TestWorld, who: Entity) -> Vec<MailLetter> {
     world.call::<MailPage>(who, "mail.list", MailBrowse::default()).unwrap().letters
 }
 

@@ -9,6 +9,7 @@ mod ledger;
 mod mail;
 mod market;
 mod movements;
+mod patches;
 mod random;
 mod trade;
 mod upgrades;

@@ -57,7 +57,9 @@ fn an_upgrade_cannot_change_what_waiting_goods_are() {
         assert!(error.contains(why), "{error}");
     }
     assert!(world.upgrade(|app: &mut App| _ = app.services()).unwrap_err().to_string().contains("must keep"));
-    world.upgrade(|app: &mut App| _ = app.plugin(with(ASSETS.replace("wood", "timber"))).retire("wood")).unwrap();
+    let without = |id| move |app: &mut App| _ = app.plugin(with(ASSETS.replace(id, "timber"))).retire(id);
+    assert!(world.upgrade(without("wood")).unwrap_err().to_string().contains("players may have it"));
+    world.upgrade(without("stone")).unwrap();
     world.join("Bob");
     assert_eq!(world.goods(bob).lots, [wood(5)]);
 }
@@ -101,9 +103,11 @@ fn mistakes_stop_the_start() {
     ] {
         fails(&|app| app.assets(csv(&ASSETS.replace(old, new))), why);
     }
-    for (new, why) in
-        [("3 gld", r#"table.csv: deal "buy": there is no asset `gld`"#), ("gold 3", "such as"), ("0 gold", "between")]
-    {
+    for (new, why) in [
+        ("3 gld", r#"row 2: deal "buy": there is no asset `gld`; the nearest is `gold`"#),
+        ("gold 3", "such as"),
+        ("0 gold", "between"),
+    ] {
         fails(&|app| app.assets(csv(ASSETS)).plugin(Vendors::new(csv(&DEALS.replace("3 gold", new)))), why);
     }
     fails(&|app| app.plugin(Trade::default()), "app.assets");

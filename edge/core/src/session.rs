@@ -78,6 +78,8 @@ pub struct SessionConfig {
     pub walls: Walls,
     /// The same for instances, by their template.
     pub instance_walls: std::collections::BTreeMap<String, Walls>,
+    /// Another hash for which these walls hold: that of a world from an earlier release.
+    pub former_content_hash: Option<u64>,
 }
 
 impl SessionConfig {
@@ -94,6 +96,7 @@ impl SessionConfig {
             actions_per_s: ACTIONS_PER_S,
             walls: Walls::default(),
             instance_walls: std::collections::BTreeMap::new(),
+            former_content_hash: None,
         }
     }
 }

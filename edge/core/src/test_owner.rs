@@ -19,7 +19,7 @@ pub(crate) struct Ent {
     /// Cell in which watchers know it.
     cell: Option<u32>,
     pub(crate) look: u8,
-    looked: bool,
+    pub(crate) looked: bool,
     pub(crate) audience: Option<Vec<u64>>,
     pub(crate) priority: u32,
     pub(crate) wall: u32,

@@ -212,7 +212,7 @@ pub async fn mutes(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.start().await?;
     MUTES.is_in(scene, &cluster).await?;
     let muted = desk.admin("player list muted").await?;
-    ensure!(muted["players"][0]["name"] == "Ada" && muted["players"][0]["mute"]["reason"] == "chat.mute", "{muted}");
+    ensure!(muted["players"][0]["name"] == "bot-0" && muted["players"][0]["mute"]["reason"] == "chat.mute", "{muted}");
     cluster.stop().await?;
     Ok(Outcome::Shown("a character with a mute from chat.mute".into()))
 }
@@ -514,6 +514,20 @@ const MAPS: Stored = Stored {
     items: 0,
     operations: 1,
 };
+
+/// Made by commit `76ea886`. Its one character is in the cellar.
+pub const FIRST_SEASON: Stored = Stored {
+    file: "cluster-season.tar.zst",
+    cluster: "dev-3b079714",
+    nodes: 3,
+    regions: 5,
+    characters: 1,
+    items: 0,
+    operations: 0,
+};
+
+/// The same world after its patch.
+pub const SECOND_SEASON: Stored = Stored { file: "cluster-patched.tar.zst", characters: 5, ..FIRST_SEASON };
 
 impl Stored {
     /// Unpacks it into `data`, which must not exist, and makes its certificates.

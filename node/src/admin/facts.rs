@@ -62,7 +62,7 @@ impl<C: Clock> NodeAdmin<C> {
             troubles: troubles.chain(self.clock.overload.trouble(|| self.player_count())).collect(),
             behaviour: self.groups.get().map(|groups| groups.behaviour),
             replica: groups.map(|groups| groups.raft.replica()),
-            rules: self.groups.get().map(|groups| groups.rules),
+            rules: self.groups.get().map(|groups| groups.rules.current),
             has_built_in_accounts: self.has_built_in_accounts,
             accounts_key: self.accounts_key,
             realm: *self.realm.borrow(),

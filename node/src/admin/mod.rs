@@ -28,7 +28,7 @@ use marchland_edge::Edge;
 use marchland_proto::cluster::{
     BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
     InspectCode, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, RealmStatus,
-    RulesId, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::ServiceSetup;
@@ -43,6 +43,7 @@ use tokio::sync::{oneshot, watch};
 use tonic::Status;
 
 use crate::clocks::NodeClock;
+use crate::game::served::BuildRules;
 use crate::host::{Hosted, Replicas};
 use crate::members::Members;
 use crate::metrics::failures::Failures;
@@ -95,7 +96,7 @@ pub(crate) struct Groups {
     /// The record of a new character, for those that are created by the thousand; or why there is none.
     pub(crate) template: Result<Bytes, String>,
     /// The rules of this build.
-    pub(crate) rules: RulesId,
+    pub(crate) rules: BuildRules,
     /// What they need of the world's services.
     pub(crate) services: ServiceSetup,
     /// The newest that this build has.

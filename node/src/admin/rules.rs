@@ -44,7 +44,8 @@ impl<C: Clock> NodeAdmin<C> {
         let mut peers = status.voters;
         peers.sort_by_key(|peer| Some(*peer) != status.leader);
         let Some(groups) = self.groups.get() else { return refuse(Code::Unavailable, "the node has not started yet") };
-        let state = if rules.state == Some(wanted) && !rules.waits {
+        let state = if rules.state.is_some_and(|it| groups.rules.fit(it.rules_version, it.content_hash)) && !rules.waits
+        {
             // Only the behaviour changes, and the world may have no other node.
             let own = region.clone().state_at(CutNumber(0)).await.map_err(|fault| fault.reason);
             own.map(|(bytes, _)| Snapshot { applied: Applied::default(), body: Box::new(MemoryBody(bytes)) })
@@ -62,7 +63,7 @@ impl<C: Clock> NodeAdmin<C> {
         };
         point!("rules.before_try");
         match region.clone().try_rules(state).await {
-            Ok(()) => ChangeRulesReply::default(),
+            Ok(patch) => ChangeRulesReply { patch, ..ChangeRulesReply::default() },
             Err(reason) => refuse(Code::Refused, reason),
         }
     }
@@ -72,7 +73,7 @@ impl<C: Clock> NodeAdmin<C> {
         let (Some(groups), Some(operations)) = (self.groups.get(), self.operations()) else {
             return refuse(Code::Unavailable, "the node has not started yet");
         };
-        if wanted != RulesId::from((groups.rules.rules_version, groups.rules.content_hash)) {
+        if !groups.rules.fit(wanted.rules_version, wanted.content_hash) {
             return refuse(Code::Refused, format!("node {} does not have {wanted}", self.node));
         }
         if groups.services.groups == 0 && self.services.setup.borrow().groups == 0 {
@@ -109,7 +110,7 @@ async fn order(raft: &Group, rules: &RulesFacts, wanted: RulesId, behaviour: u32
         }
         return refuse(Code::Refused, UNFINISHED);
     }
-    if !has_rules && !rules.waits && raft.fits().iter().all(|(_, fit)| *fit == Fit::Fits) {
+    if !has_rules && rules.build != wanted && !rules.waits && raft.fits().iter().all(|(_, fit)| *fit == Fit::Fits) {
         return refuse(
             Code::Unavailable,
             "as far as the region's owner knows, no replica is waiting for different rules",

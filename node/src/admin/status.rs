@@ -79,6 +79,7 @@ impl<C: Clock> NodeAdmin<C> {
                 .collect(),
             clock_ahead_ms: facts.clock_ahead_ms,
             rules: facts.rules,
+            former_rules: self.groups.get().map(|groups| groups.rules.former),
             realm: facts.realm,
             other_worlds: self.members.callers.other_worlds().unwrap_or_default(),
             edges: self.members.callers.edges(),

@@ -30,9 +30,21 @@ pub fn map_json(
 ) -> serde_json::Result<String> {
     let GridConfig { columns, rows } = grid;
     let [width, height] = ground.size();
-    let tiles = (0..height as i32).flat_map(|z| (0..width as i32).map(move |x| (x, z)));
+    let [first_column, first_row] = ground.first();
+    let tiles = (0..height as i32).flat_map(|z| (0..width as i32).map(move |x| (first_column + x, first_row + z)));
     let solid = tiles.map(|(x, z)| u8::from(ground.is_solid(x, z))).collect();
-    serde_json::to_string(&MapJson { width, height, tile_m: ground.tile_m(), solid, kinds, kind_names, columns, rows })
+    serde_json::to_string(&MapJson {
+        width,
+        height,
+        tile_m: ground.tile_m(),
+        solid,
+        kinds,
+        kind_names,
+        columns,
+        rows,
+        first_column,
+        first_row,
+    })
 }
 
 /// Written as it stands: as a JSON value, each tile of a large map would take 32 bytes.
@@ -46,6 +58,8 @@ struct MapJson<'a> {
     kind_names: &'a [String],
     columns: u32,
     rows: u32,
+    first_column: i32,
+    first_row: i32,
 }
 
 /// `null` when the page knows the game by itself.

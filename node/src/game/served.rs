@@ -10,6 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_maps::TiledMap;
 use marchland_proto::client::Walls;
+use marchland_proto::cluster::RulesId;
 use marchland_proto::storage::Genesis;
 use marchland_region::{RegionMachine, RegionMachineOptions, RegionUnit};
 use marchland_region_core::service::Services;
@@ -58,6 +59,14 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     fn rules_version(&self) -> u64;
     /// See [`Game::content_hash`].
     fn content_hash(&self) -> u64;
+    /// See [`Game::former_content_hash`].
+    fn former_content_hash(&self) -> u64 {
+        self.content_hash()
+    }
+    /// Whether the ground's size follows from the game's content, so that an upgrade can change it.
+    fn can_resize(&self, parameters: &[u8]) -> bool {
+        parameters.is_empty()
+    }
     /// See [`Game::behaviour`].
     fn behaviour(&self) -> u32 {
         1
@@ -154,6 +163,15 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
         self.0.content_hash()
     }
 
+    fn former_content_hash(&self) -> u64 {
+        self.0.former_content_hash()
+    }
+
+    fn can_resize(&self, parameters: &[u8]) -> bool {
+        let is_one_map = |ground: G::Ground| ground.tiles().is_some_and(|tiles| tiles.copies() == [1, 1]);
+        parameters.is_empty() || self.0.ground(parameters).is_ok_and(is_one_map)
+    }
+
     fn behaviour(&self) -> u32 {
         self.0.behaviour()
     }
@@ -212,7 +230,30 @@ pub struct AnyServed<S: Seams> {
     pub guide_json: String,
 }
 
+/// The ids under which a world can know the rules of this build.
+#[derive(Clone, Copy)]
+pub(crate) struct BuildRules {
+    pub(crate) current: RulesId,
+    /// See [`Game::former_content_hash`].
+    pub(crate) former: RulesId,
+}
+
+impl BuildRules {
+    pub(crate) fn fit(self, rules_version: u64, content_hash: u64) -> bool {
+        [self.current, self.former].contains(&RulesId { rules_version, content_hash })
+    }
+}
+
 impl<S: Seams> AnyServed<S> {
+    pub(crate) fn rules(&self) -> BuildRules {
+        let id = |content_hash| RulesId { rules_version: self.game.rules_version(), content_hash };
+        BuildRules { current: id(self.game.content_hash()), former: id(self.game.former_content_hash()) }
+    }
+
+    pub(crate) fn can_resize(&self) -> bool {
+        self.game.can_resize(&self.parameters)
+    }
+
     /// The regions that a new world begins with.
     ///
     /// # Errors

@@ -20,14 +20,15 @@ pub(crate) fn of(ground: &impl Ground) -> Walls {
             _ => Walls::default(),
         };
     };
-    let (size, copy) = (tiles.size(), tiles.repeated(1, 1));
-    let (width, count) = (size[0] as usize, size[0] as usize * size[1] as usize);
-    let mut bits = vec![0; count.div_ceil(8)];
-    for index in 0..count {
-        let solid = copy.as_ref().is_some_and(|copy| copy.is_solid((index % width) as i32, (index / width) as i32));
-        bits[index / 8] |= u8::from(solid) << (index % 8);
+    let mut bits = vec![0; tiles.solid().len().div_ceil(8)];
+    for (index, solid) in tiles.solid().iter().enumerate() {
+        bits[index / 8] |= u8::from(*solid) << (index % 8);
     }
-    packed(size, tiles.tile_m(), tiles.copies(), &bits)
+    let walls = packed(tiles.size(), tiles.tile_m(), tiles.copies(), &bits);
+    match tiles.first() {
+        [0, 0] => walls,
+        [first_column, first_row] => Walls { first_column, first_row, shifted_width: walls.width, width: 0, ..walls },
+    }
 }
 
 fn packed([width, height]: [u32; 2], tile_m: f32, [columns, rows]: [u32; 2], bits: &[u8]) -> Walls {
@@ -66,6 +67,12 @@ mod tests {
         let walls = of(&tiles.repeated(2, 3).unwrap());
         assert_eq!((walls.width, walls.height, walls.tile_m, walls.columns, walls.rows), (3, 3, 2.0, 2, 3));
         assert_eq!(bits(&walls), [0b1010_0101, 1]);
+    }
+
+    #[test]
+    fn older_clients_get_no_walls_of_a_map_that_has_grown_west() {
+        let walls = of(&TileGround::new(2, 1.0, vec![true, false]).unwrap().starting_at([-1, 0]));
+        assert_eq!((walls.width, walls.shifted_width, walls.first_column, bits(&walls)), (0, 2, -1, vec![1]));
     }
 
     #[test]

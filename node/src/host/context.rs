@@ -83,14 +83,10 @@ impl<S: Seams> Context<S> {
         }
     }
 
-    /// The rules of this build.
-    pub(crate) fn rules(&self) -> RulesId {
-        RulesId { rules_version: self.served.game.rules_version(), content_hash: self.served.game.content_hash() }
-    }
-
     /// What this build's rules need of the world's services. The number of groups is 0 if they have none.
     pub(crate) fn service_setup(&self) -> ServiceSetup {
-        let (RulesId { rules_version, content_hash }, game) = (self.rules(), self.served.game.with_services());
+        let RulesId { rules_version, content_hash } = self.served.rules().current;
+        let game = self.served.game.with_services();
         let groups = game.as_ref().and_then(|game| game.services()).map_or(0, |services| services.groups());
         ServiceSetup { groups, rules_version, content_hash, rules_epoch: 1 }
     }

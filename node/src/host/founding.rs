@@ -125,7 +125,7 @@ pub(crate) async fn found_world<S: Seams>(
         fatal: fatal.clone(),
     };
     let founding = OptionFuture::from(founding.needed().filter(|_| context.founds).map(Founding::run));
-    futures::join!(propose_directory_genesis(directory, genesis, fatal.clone()), founding);
+    futures::join!(propose_directory_genesis(directory, genesis, context.served.can_resize(), fatal.clone()), founding);
 }
 
 /// A new world's groups, as one of its founding nodes has them.

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::StreamExt;
+use marchland_edge::SessionConfig;
 use marchland_edge::{Edge, EdgeStats};
 use marchland_proto::net::ClusterSecurity;
 use marchland_raft::{Group, RaftNode};
@@ -99,7 +100,12 @@ impl<S: Seams> Node<S> {
         // for.
         let stop_server = start.serve_port().await?;
         let (mut raft, mut storage) = (None, None);
-        let walls = (served.game.walls(&served.parameters), served.game.instance_walls(&served.parameters));
+        let session = SessionConfig {
+            walls: served.game.walls(&served.parameters),
+            instance_walls: served.game.instance_walls(&served.parameters),
+            former_content_hash: Some(served.game.former_content_hash()),
+            ..SessionConfig::of_world(&settings.world_name)
+        };
         if settings.shard {
             let storage = storage.insert(start.open_storage().await?);
             let incarnation = start.learn_incarnation(storage).await?;
@@ -109,7 +115,7 @@ impl<S: Seams> Node<S> {
         } else {
             start.start_edge_upkeep();
         }
-        let (edge, edge_end) = start.start_edge(walls).await?.unzip();
+        let (edge, edge_end) = start.start_edge(session).await?.unzip();
         start.watch_overload(edge.clone());
         source.waits(None);
         let Start { tasks, watchers, fatal, stopping, .. } = start;

@@ -6,7 +6,6 @@ use std::sync::atomic::AtomicU64;
 use futures::FutureExt;
 use marchland_admin::{AdminService, add_standard_services};
 use marchland_edge::{Edge, EdgeOptions, SessionConfig};
-use marchland_proto::client::Walls;
 use marchland_proto::cluster::directory_server::DirectoryServer;
 use marchland_proto::net::{ClusterSecurity, Gate, PlayersTls, Transport, serve_cluster};
 use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot, Spool};
@@ -254,7 +253,7 @@ impl<'a, S: Seams> Start<'a, S> {
         self.tasks.spawn(host::start(context.clone()).await?);
         let game = context.served.game.with_services();
         let template = context.served.game.template(&context.genesis(context.first_map.entrance().region));
-        let (rules, services) = (context.rules(), context.service_setup());
+        let (rules, services) = (context.served.rules(), context.service_setup());
         let (log, behaviour, stalls) =
             (storage.log.clone(), context.served.game.behaviour(), context.delivery.stalls());
         source.set_groups(Groups { raft: raft.clone(), log, template, rules, services, behaviour, game, stalls });
@@ -326,10 +325,7 @@ impl<'a, S: Seams> Start<'a, S> {
     }
 
     /// Returns the edge and its end, if this node serves players.
-    pub(crate) async fn start_edge(
-        &mut self,
-        (walls, instance_walls): (Walls, std::collections::BTreeMap<String, Walls>),
-    ) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
+    pub(crate) async fn start_edge(&mut self, session: SessionConfig) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
         let Self { seams, settings, ref security, source, .. } = *self;
         let Some(listen) = &settings.listen_ws else { return Ok(None) };
         let configured = settings.members.iter().map(|(node, member)| (*node, member.grpc.clone())).collect();
@@ -342,7 +338,7 @@ impl<'a, S: Seams> Start<'a, S> {
             io_uring: settings.io_uring,
             tls: settings.edge_tls.as_ref().map(PlayersTls::acceptor),
             own_node: settings.members.contains_key(&settings.node).then_some(settings.node),
-            session: SessionConfig { walls, instance_walls, ..SessionConfig::of_world(&settings.world_name) },
+            session,
             ..EdgeOptions::of_world(listen, settings.world, &settings.world_name, configured)
         };
         let (edge, workers) =

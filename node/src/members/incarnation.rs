@@ -28,7 +28,7 @@ use marchland_proto::cluster::directory_client::DirectoryClient as Grpc;
 use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::directory_entry::Body;
-use marchland_proto::storage::{DirectoryGenesis, Neighbour, NodeRegistration, NodeState, Roster};
+use marchland_proto::storage::{Area, DirectoryGenesis, Neighbour, NodeRegistration, NodeState, Roster};
 use marchland_raft::{Group, Role, Standing};
 use marchland_router::{
     ClientOptions, DirectoryClient, DirectoryError, DirectoryService, DirectoryView, Peers, ReadError, Registry,
@@ -348,18 +348,19 @@ pub(crate) fn check_shape(
     (founded, world): &(usize, DirectoryGenesis),
     map: &[Neighbour],
     vaults: u32,
+    can_resize: bool,
 ) -> Result<(), OtherShape> {
-    let size = |map: &[Neighbour]| map.iter().fold([0.0_f32; 2], |[x, z], one| [x.max(one.max_x), z.max(one.max_z)]);
-    let differs = world.map != map && world.map_epoch <= 1;
-    let same_cuts = |axis: fn(&Neighbour) -> f32| {
-        let first = |map: &[Neighbour]| map.iter().filter(|one| axis(one) == 0.0).count();
-        first(&world.map) == first(map)
+    let grid = |map: &[Neighbour]| {
+        let Area { min_x, min_z, .. } = Area::around(map);
+        [map.iter().filter(|one| one.min_z == min_z).count(), map.iter().filter(|one| one.min_x == min_x).count()]
     };
-    if differs && same_cuts(|one| one.min_x) && same_cuts(|one| one.min_z) && size(&world.map) != size(map) {
-        return Err(OtherShape::Size(size(&world.map), size(map)));
-    }
-    if differs || *founded != map.len() {
+    let differs = world.map != map && world.map_epoch <= 1;
+    if *founded != map.len() || differs && grid(&world.map) != grid(map) {
         return Err(OtherShape::Grid(*founded, map.len()));
+    }
+    if differs && !can_resize {
+        let [had, has] = [&world.map, map].map(Area::around).map(|it| [it.max_x - it.min_x, it.max_z - it.min_z]);
+        return Err(OtherShape::Size(had, has));
     }
     // A world without vaults keeps logged-out characters in its regions.
     if world.vaults != 0 && world.vaults != vaults { Err(OtherShape::Vaults(world.vaults, vaults)) } else { Ok(()) }
@@ -370,6 +371,7 @@ pub(crate) fn check_shape(
 pub(crate) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
     service: Arc<DirectoryService<Group, K, C>>,
     genesis: DirectoryGenesis,
+    can_resize: bool,
     fatal: watch::Sender<Option<String>>,
 ) {
     let mut status = service.group().watch();
@@ -380,7 +382,7 @@ pub(crate) async fn propose_directory_genesis<K: KeyedStore, C: Clock>(
         }
         match founded(service.view()).await {
             Ok(Some(world)) => {
-                if let Err(other) = check_shape(&world, &genesis.map, genesis.vaults) {
+                if let Err(other) = check_shape(&world, &genesis.map, genesis.vaults, can_resize) {
                     fatal.send_replace(Some(other.to_string()));
                 }
                 return;

@@ -9,6 +9,7 @@
 
 mod characters;
 mod driver;
+mod growth;
 mod invitation;
 mod load;
 mod nodes;
@@ -29,7 +30,7 @@ use marchland_edge::Edge;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::operations_client::OperationsClient;
 use marchland_proto::cluster::{
-    CallAnswer, CharacterQuery, LookRequest, OperateReply, OperateRequest, OperationPage, RegionCall, RulesId,
+    CallAnswer, CharacterQuery, LookRequest, OperateReply, OperateRequest, OperationPage, RegionCall,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
@@ -47,6 +48,7 @@ use marchland_types::{GroupId, NodeId, Tick, WorldId, point};
 pub(crate) use self::reports::RecentReports;
 use self::steps::Next;
 use crate::clocks::NodeClock;
+use crate::game::served::BuildRules;
 use crate::members::Members;
 use crate::seams::Seams;
 use crate::services::ServiceHub;
@@ -110,7 +112,7 @@ pub(super) struct Operations<S: Seams> {
     pub(super) clock: NodeClock<S::Clock>,
     pub(super) recent: RecentReports,
     /// The rules of this build.
-    pub(super) rules: RulesId,
+    pub(super) rules: BuildRules,
     pub(super) keyed: S::KeyedNode,
     /// Set once every replica of the directory is known to apply orders about characters.
     pub(super) has_character_orders: AtomicBool,
@@ -231,6 +233,7 @@ impl<S: Seams> Operations<S> {
             What::Reports(request) => reply.reports = self.own_reports(request).await,
             What::Service(request) => reply.service = Some(self.ask_service(request).await?),
             What::Services(setup) => self.set_services(setup).await?,
+            What::Cover(area) => self.cover(area).await?,
             What::Pool(wanted) => self.grow_pool(wanted).await?,
             What::Characters(order) => return self.change_characters(order).await,
             What::Find(CharacterQuery { list: Some(query), .. }) => {

@@ -11,8 +11,8 @@ use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, NodeCard, NodeChange, NodeState, Placement, RosterNode};
 use marchland_raft::{AddressBook, Group, has_seat};
 use marchland_router_core::operation::{
-    CHARACTERS_VERSION, MAINTENANCE_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION, POOL_VERSION, REALM_VERSION,
-    SERVICES_VERSION, UPKEEP_VERSION,
+    CHARACTERS_VERSION, GROWTH_VERSION, MAINTENANCE_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION,
+    POOL_VERSION, REALM_VERSION, SERVICES_VERSION, UPKEEP_VERSION,
 };
 use marchland_router_core::roster::{self, Unwise, is_inside};
 use marchland_types::{GroupId, GroupKind, NodeId, planted};
@@ -59,7 +59,7 @@ impl<S: Seams> Operations<S> {
             unsettled: all - groups.iter().filter(is_settled).count() as u32,
             roster_epoch,
             version: ORDERS_VERSION,
-            rules: Some(self.rules),
+            rules: Some(self.shown_rules()),
             awaits_rules: regions.iter().any(|region| region.rules().borrow().waits),
             settled: self.settled().await,
             replicas: open.iter().filter(|group| !is_common(group)).count() as u32,
@@ -127,6 +127,7 @@ impl<S: Seams> Operations<S> {
                 || is_older(POOL_VERSION, !all.pool.is_empty())
                 || is_older(MAINTENANCE_VERSION, all.version >= MAINTENANCE_VERSION)
                 || is_older(REALM_VERSION, all.version >= REALM_VERSION)
+                || is_older(GROWTH_VERSION, all.version >= GROWTH_VERSION)
                 || is_older(UPKEEP_VERSION, self.directory.upkeep().await?.is_some())
             {
                 return refuse(format!("node {add} runs an older version: update it first"));

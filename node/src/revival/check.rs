@@ -58,7 +58,7 @@ pub fn check(
         let hash = match group.kind() {
             Some(GroupKind::Region) => whole(shelf, state).and_then(|bytes| {
                 let facts = state_facts(&bytes)?;
-                if facts.rules != build {
+                if !fits(served, facts.rules) {
                     with_other_rules.push((state, facts.rules));
                     return Ok(facts.state_hash);
                 }
@@ -73,7 +73,7 @@ pub fn check(
         };
         hash.and_then(|hash| same_hash(state, hash)).with_context(|| format!("cannot restore {group}"))?;
     }
-    let is_upgrade_to_build = described.service_rules.map_or(has_own_rules, |rules| rules == build);
+    let is_upgrade_to_build = described.service_rules.map_or(has_own_rules, |rules| fits(served, rules));
     for (state, rules) in with_other_rules {
         ensure!(
             is_upgrade_to_build,
@@ -91,7 +91,7 @@ pub fn check(
     let founded = if described.founded == 0 { genesis.map.len() } else { described.founded };
     let first_map = served.first_map(id, world.grid).map_err(anyhow::Error::msg)?;
     let configured: Vec<_> = first_map.regions().iter().map(MapRegion::record).collect();
-    check_shape(&(founded, genesis), &configured, world.vault_count())
+    check_shape(&(founded, genesis), &configured, world.vault_count(), served.can_resize())
         .context("the backup's map differs from the one this node is configured for, or its vaults do")
 }
 
@@ -102,6 +102,10 @@ pub(super) fn same_hash(state: &GroupState, hash: u64) -> anyhow::Result<()> {
 
 fn whole(shelf: &Shelf, state: &GroupState) -> anyhow::Result<Bytes> {
     Ok(shelf.chunks(state.chunks.iter().collect()).collect::<Result<Vec<_>, _>>()?.concat().into())
+}
+
+fn fits(served: &AnyServed<Production>, rules: RulesId) -> bool {
+    served.rules().fit(rules.rules_version, rules.content_hash)
 }
 
 fn rules_of(served: &AnyServed<Production>) -> RulesId {
@@ -115,7 +119,7 @@ pub(super) fn region_to_install(
     state: &GroupState,
 ) -> anyhow::Result<(GroupState, Bytes)> {
     let bytes = whole(shelf, state)?;
-    if state_facts(&bytes)?.rules == rules_of(served) {
+    if fits(served, state_facts(&bytes)?.rules) {
         return Ok((state.clone(), bytes));
     }
     let bytes = served.game.upgrade_state(&bytes).context(

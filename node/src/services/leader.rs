@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use marchland_admin::health::MAJORITY_WITHIN;
-use marchland_proto::cluster::{DeliverAnswer, KeptStatus, ListenRequest, RulesId};
+use marchland_proto::cluster::{DeliverAnswer, KeptStatus, ListenRequest};
 use marchland_proto::storage::{ServiceProgress, ServiceSetup, Subscriptions};
 use marchland_raft::{ProposeError, Role};
 use marchland_region::ExecutorError;
@@ -29,6 +29,7 @@ use super::listeners::Listeners;
 use super::metrics::LeaderGauge;
 use super::{Queued, ServiceHub, Work};
 use crate::clocks::NodeClock;
+use crate::game::served::BuildRules;
 use crate::game::served::WithServices;
 use crate::seams::Seams;
 
@@ -63,7 +64,7 @@ pub(crate) struct Leader<S: Seams> {
     pub(crate) game: Option<Arc<dyn WithServices>>,
     pub(crate) era: Era,
     /// The rules of this build.
-    pub(crate) rules: RulesId,
+    pub(crate) rules: BuildRules,
     pub(crate) hub: ServiceHub,
     /// As of the last batch that this replica has led.
     pub(crate) kept: watch::Sender<KeptStatus>,
@@ -158,7 +159,7 @@ impl<S: Seams> Leader<S> {
 
     async fn lead(&self, setup: ServiceSetup, inbox: &mut Receiver<Queued>) -> Result<Infallible, Interrupted> {
         let (raft, records) = (self.group.group(), self.group.records());
-        if (setup.rules_version, setup.content_hash) != (self.rules.rules_version, self.rules.content_hash) {
+        if !self.rules.fit(setup.rules_version, setup.content_hash) {
             return Err(Interrupted::OtherRules);
         }
         raft.read_barrier().await?;

@@ -9,8 +9,7 @@ use crate::muted::Muted;
 use crate::step::{Dash, Flight};
 use crate::wall::{ForeignWalls, Solid};
 
-/// Those that `verify` leaves out while they are empty. A replica of an earlier release would otherwise seem to differ.
-pub(crate) const OPTIONAL: [&str; 8] =
+const OPTIONAL: [&str; 8] =
     [Muted::NAME, Dash::NAME, Solid::NAME, Groups::NAME, ForeignWalls::NAME, Flight::NAME, Route::NAME, Searches::NAME];
 
 impl Registry {
@@ -18,6 +17,7 @@ impl Registry {
     pub(crate) fn of(game: &impl Game) -> Self {
         let mut registry = Self::default();
         game.components(&mut registry);
+        registry.omit_while_empty(&OPTIONAL);
         registry.add_if_free::<Muted>();
         registry.add_if_free::<Dash>();
         registry.add_if_free::<Solid>();

@@ -298,7 +298,7 @@ impl<G: Game> Region<G> {
         let mut ground = None;
         if let Some(genesis) = &state.genesis {
             let (wanted, found) = (state.core.rules(), RulesId::of(&*game));
-            if wanted != found && state.core.barrier != Some(found) && !any_rules {
+            if !wanted.fits(&*game) && state.core.barrier != Some(found) && !any_rules {
                 return Err(DecodeError::Rules { wanted: wanted.into(), found: found.into() });
             }
             NewerBehaviour::check(&*game, state.behaviour())?;

@@ -273,6 +273,8 @@ pub struct Registry {
     pub(crate) lasting: Vec<u32>,
     /// See [`Registry::add_goods`].
     pub(crate) goods: Option<u32>,
+    /// See [`Registry::omit_while_empty`].
+    pub(crate) optional: Vec<&'static str>,
 }
 
 impl Registry {
@@ -308,6 +310,12 @@ impl Registry {
         self.lasting.push(R::TAG);
     }
 
+    /// Makes `verify` leave out components or resources while they are empty. A replica of an earlier release, which
+    /// does not know them, would otherwise seem to differ.
+    pub fn omit_while_empty(&mut self, names: &[&'static str]) {
+        self.optional.extend(names);
+    }
+
     /// Like [`Registry::column`], for a resource.
     pub(crate) fn resource_column(&mut self, tag: u32) -> &mut dyn Column {
         self.resources.entry(tag).or_insert_with(|| Box::new(Typed::<Opaque>::new(tag, "unknown resource"))).as_mut()
@@ -340,6 +348,13 @@ impl Registry {
             columns.iter().map(|(tag, column)| (*tag, column.share())).collect()
         };
         let (on_ghosts, lasting) = (self.on_ghosts.clone(), self.lasting.clone());
-        Self { columns: share(&self.columns), resources: share(&self.resources), on_ghosts, lasting, goods: self.goods }
+        Self {
+            optional: self.optional.clone(),
+            columns: share(&self.columns),
+            resources: share(&self.resources),
+            on_ghosts,
+            lasting,
+            goods: self.goods,
+        }
     }
 }

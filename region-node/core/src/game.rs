@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use marchland_proto::codes::Code;
+use marchland_proto::patch::PatchItem;
 use marchland_types::{CharacterId, EntityId, GroupId, limits};
 
 use crate::checkpoint::StoredState;
@@ -165,6 +166,12 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// Hash of the world's content: maps and tables.
     fn content_hash(&self) -> u64;
 
+    /// The hash that releases before 0.2.0 give to the same content. They leave out the settings of plugins. This build
+    /// also runs a world with that hash, whose next upgrade replaces it.
+    fn former_content_hash(&self) -> u64 {
+        self.content_hash()
+    }
+
     /// Makes the game's components known.
     fn components(&self, registry: &mut Registry);
 
@@ -274,6 +281,11 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// anything, and the error is shown to the operator.
     fn accepts(&self, _state: StoredState<'_>) -> Result<(), String> {
         Ok(())
+    }
+
+    /// Like [`Game::accepts`], once the region is decoded. Returns what the upgrade would change, for operators.
+    fn plan_upgrade(&self, _world: &World, _from: RulesId) -> Result<Vec<PatchItem>, String> {
+        Ok(Vec::new())
     }
 
     /// Decides whether this build may start from a checkpoint that has its own version and content hash. It can refuse

@@ -11,6 +11,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
+use marchland_proto::patch::PatchItem;
 use marchland_proto::storage::{Barrier, RegionEntry, TickEntry, region_entry};
 use marchland_types::limits::TICK_MS;
 use marchland_types::{LogIndex, Tick};
@@ -40,6 +41,12 @@ impl RulesId {
     /// Those of a game.
     pub fn of<G: Game>(game: &G) -> Self {
         Self { rules_version: game.rules_version(), content_hash: game.content_hash() }
+    }
+
+    /// Whether a game runs a region that has these rules. See [`Game::former_content_hash`].
+    pub fn fits<G: Game>(self, game: &G) -> bool {
+        self.rules_version == game.rules_version()
+            && [game.content_hash(), game.former_content_hash()].contains(&self.content_hash)
     }
 
     /// For places that do not know what a region is.
@@ -136,7 +143,18 @@ pub struct Untaken(pub String);
 /// # Errors
 /// What went wrong.
 pub fn try_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
-    catch_panic(|| try_tick(take_over(game, state)?))
+    preview_rules(game, state).map(drop)
+}
+
+/// Like [`try_rules`], but returns the result of [`Game::plan_upgrade`].
+///
+/// # Errors
+/// The rules cannot take the state over.
+pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
+    catch_panic(|| {
+        let (region, plan) = take_over(game, state)?;
+        try_tick(region).map(|()| plan)
+    })
 }
 
 /// Like [`try_rules`], but returns the state as it is before that tick. It has applied two more entries.
@@ -145,7 +163,7 @@ pub fn try_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
 /// The rules cannot take the state over.
 pub fn upgrade_state<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<u8>, Untaken> {
     catch_panic(|| {
-        let region = take_over(game, state)?;
+        let (region, _) = take_over(game, state)?;
         let upgraded = region.view().encode();
         try_tick(region).map(|()| upgraded)
     })
@@ -158,16 +176,20 @@ fn catch_panic<T>(run: impl FnOnce() -> Result<T, Untaken>) -> Result<T, Untaken
     })
 }
 
-fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Region<G>, Untaken> {
+fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(Region<G>, Vec<PatchItem>), Untaken> {
     game.accepts(StoredState(state)).map_err(Untaken)?;
     let read = Region::decode_to_upgrade(game.clone(), state);
+    if let Err(DecodeError::Parameters(reason)) = read {
+        return Err(Untaken(reason.0));
+    }
     let mut region = read.map_err(|error| Untaken(format!("they cannot read the world: {error}")))?;
+    let plan = game.plan_upgrade(&region.world, region.world.state.core.rules()).map_err(Untaken)?;
     let own = RulesId::of(&**game);
     for entry in [order_rules(own, false), activate_rules(own, game.behaviour())] {
         apply_whole(&mut region, &entry)?;
     }
     region.check().map_err(|wrong| Untaken(format!("the world is not one of theirs: {wrong}")))?;
-    Ok(region)
+    Ok((region, plan))
 }
 
 fn try_tick<G: Game>(mut region: Region<G>) -> Result<(), Untaken> {

@@ -110,7 +110,7 @@ impl<G: Game> RegionView<G> {
         reply.characters.sort_unstable();
         reply.sessions.sort_by_key(|session| session.character);
         let mut hashes = self.state.hashes(true, &mut Writer::new());
-        hashes.retain(|(name, hash)| *hash != 0 || !crate::built_in::OPTIONAL.contains(name));
+        hashes.retain(|(name, hash)| *hash != 0 || !self.state.components.optional.contains(name));
         reply.components =
             hashes.into_iter().map(|(name, hash)| cluster::ComponentHash { name: name.into(), hash }).collect();
         reply

@@ -8,6 +8,7 @@ use marchland_proto::cluster::{
     CallAnswer, CompareReply, CompareRequest, EdgePlayers, EdgeToRegion, GoodsCount, InspectCode, InspectReply,
     NodeToEdge,
 };
+use marchland_proto::patch::PatchItem;
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
 use marchland_region_core::{Census, Game, Region};
@@ -169,7 +170,7 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
         self.outlets.rules.subscribe()
     }
 
-    fn try_rules(self: Arc<Self>, state: Option<Snapshot>) -> BoxFuture<'static, Result<(), String>> {
+    fn try_rules(self: Arc<Self>, state: Option<Snapshot>) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
         Box::pin(async move {
             let state = state.map_or_else(|| self.as_it_came(), Ok).map_err(|fault| fault.reason)?;
             let bytes = self.collect(state.body).await.map_err(|fault| fault.reason)?;

@@ -6,8 +6,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use marchland_proto::patch::PatchItem;
 use marchland_raft::{Applied, BoxFuture, Entry, Fit, Machine as _, MachineFault, Payload, PersistError, Snapshot};
-use marchland_region_core::{Game, Region, RulesId, StateFacts, order_rules, try_rules};
+use marchland_region_core::{Game, Region, RulesId, StateFacts, order_rules, preview_rules};
 use marchland_storage::disk::Disk;
 use marchland_types::point;
 use tokio::sync::oneshot;
@@ -23,11 +24,11 @@ const TRY_WITHIN: Duration = Duration::from_secs(4);
 impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     pub(super) fn fit_of_rules(&self) -> Fit {
         let rules = self.outlets.rules.borrow();
-        let build = Some(rules.build);
+        let fits = rules.state.is_some_and(|state| state.fits(&*self.game));
         match (rules.waits, &rules.refused) {
             (true, Some(_)) => Fit::Refuses,
             (true, None) => Fit::Waits,
-            (false, _) if rules.awaited == build && rules.state != build => Fit::Awaited,
+            (false, _) if rules.awaited == Some(rules.build) && !fits => Fit::Awaited,
             (false, _) => Fit::Fits,
         }
     }
@@ -62,7 +63,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         let empty = Region::new(self.game.clone());
         self.run(move |replica| replica.leave_off(empty)).await?;
         self.outlets.rules.send_modify(|known| {
-            let outgrown = known.outgrown || known.state == Some(known.build);
+            let outgrown = known.outgrown || known.state.is_some_and(|state| state.fits(&*self.game));
             *known = RulesFacts {
                 build: known.build,
                 build_behaviour: known.build_behaviour,
@@ -146,18 +147,18 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     /// The same with the newest checkpoint.
     pub(super) async fn tries_stored(&self) -> Result<Result<(), String>, MachineFault> {
         let stored = self.as_it_came()?;
-        Ok(self.tries(self.collect(stored.body).await?).await)
+        Ok(self.tries(self.collect(stored.body).await?).await.map(drop))
     }
 
     /// Tries this build's rules on a copy.
-    pub(super) fn tries(&self, bytes: Bytes) -> BoxFuture<'static, Result<(), String>> {
+    pub(super) fn tries(&self, bytes: Bytes) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
         let (done, result) = oneshot::channel();
         let game = self.game.clone();
         let submitted = self.executor.submit_background(
             self.group,
             Box::new(move || {
                 // Whoever asked may have given up.
-                let _ = done.send(try_rules(&game, &bytes).map_err(|untaken| untaken.0));
+                let _ = done.send(preview_rules(&game, &bytes).map_err(|untaken| untaken.0));
             }),
         );
         Box::pin(async move {

@@ -32,7 +32,7 @@ impl<G: Game> Replica<G> {
     pub(super) fn check(&mut self, entry: Position, checks: &EntryChecks) -> Result<(), NotApplied> {
         // A build that is about to take over may encode the same state differently.
         let rules = RulesId { rules_version: self.region.rules_version(), content_hash: self.region.content_hash() };
-        if rules != self.outlets.rules.borrow().build {
+        if !rules.fits(&**self.region.game()) {
             return Ok(());
         }
         let history = self.outlets.agreement.history();

@@ -8,7 +8,8 @@ use super::{App, SetupError, SetupErrors, TypeInfo};
 use crate::SeenBy;
 use crate::data::code_of;
 use crate::map::Land;
-use crate::rules::{MapEntity, Rules};
+use crate::map::blueprint::MapEntity;
+use crate::rules::Rules;
 use crate::schema::{ComponentSchema, EventSchema, RouteSchema, Schema, Types};
 
 impl App {
@@ -18,6 +19,8 @@ impl App {
     /// Every mistake that was found.
     pub fn build(&mut self) -> Result<Rules, SetupErrors> {
         let mut app = std::mem::take(self);
+        app.add_retired_plugins();
+        app.resolve_item_data();
         let (land, map_entities) = app.load_lands();
         app.stored.sort_by(|a, b| (a.role, &a.name).cmp(&(b.role, &b.name)));
 

@@ -41,7 +41,11 @@ pub enum SetupError {
     Map(MapError),
     #[error("`map_object(\"{0}\")` needs a map; call `map` on the same app or template")]
     NoMap(&'static str),
-    #[error("{file}: no object has the class or layer `{selector}`; the map has {known}")]
+    #[error(
+        "{file}: no object has the class or layer `{selector}`; the map has {known}{}. If you deleted the last one, \
+         call app.retire({selector:?})",
+        crate::references::suggest(.selector, .known.split(", "))
+    )]
     UnusedSelector { file: &'static str, selector: &'static str, known: String },
     #[error("{file}: object {id} of `{selector}`: {error}")]
     MapObject { file: &'static str, id: u32, selector: &'static str, error: Error },

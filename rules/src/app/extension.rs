@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::App;
 use crate::{Ctx, Entity, Result, code_of};
 
-type Extension = Box<dyn FnOnce(&mut App) + Send + Sync>;
+pub(super) type Extension = Box<dyn FnOnce(&mut App) + Send + Sync>;
 pub(crate) type ActionFilter = fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>>;
 pub(crate) type MuteCheck = fn(&Ctx<'_>, Entity) -> Result;
 
@@ -26,7 +26,10 @@ impl App {
     /// checked at upgrades, so they may only ever gain fields.
     #[doc(hidden)]
     pub fn extend(&mut self, extension: impl FnOnce(&mut Self) + Send + Sync + 'static) -> &mut Self {
-        self.extensions.pending.push(Box::new(extension));
+        let is_retiring = self.is_retiring();
+        self.extensions
+            .pending
+            .push(Box::new(move |app| if is_retiring { app.add_retired(extension) } else { extension(app) }));
         self
     }
 
@@ -60,7 +63,7 @@ impl App {
     }
 
     /// Whether an extension must leave this name to the game.
-    pub(super) fn yields(&self, name: &str) -> bool {
+    pub(crate) fn yields(&self, name: &str) -> bool {
         let is_below = |route: &str| route.strip_prefix(name).is_some_and(|it| it.is_empty() || it.starts_with('.'));
         self.extensions.has_begun && (self.has_outside_name(name) || self.routes.values().any(|it| is_below(it.name)))
     }

@@ -59,6 +59,9 @@ pub(crate) struct Hooks {
     pub(crate) left: Vec<EntityHook>,
     pub(crate) map_entered: Vec<EntityHook>,
     pub(crate) map_left: Vec<EntityHook>,
+    pub(crate) arrived: Vec<crate::instances::journey::ArrivalHook>,
+    pub(crate) object_changed: Vec<crate::map::areas::Hook>,
+    pub(crate) removal: Vec<EntityHook>,
     pub(crate) landed: Vec<LandingHook>,
     pub(crate) fell_out: Vec<EntityHook>,
 }
@@ -216,7 +219,8 @@ impl App {
         self
     }
 
-    /// Runs when a character has arrived on a [further map](App::maps), also by signing in.
+    /// Runs when a character has arrived on a [further map](App::maps), also by signing in. [`App::on_arrived`]
+    /// also knows how.
     pub fn on_map_entered(
         &mut self,
         hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,

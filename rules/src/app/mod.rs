@@ -6,6 +6,7 @@ mod error;
 mod extension;
 mod hooks;
 mod plugin;
+mod retired;
 mod routes;
 mod services;
 
@@ -20,13 +21,16 @@ pub use self::characters::SavedCharacter;
 pub use self::error::{SetupError, SetupErrors};
 pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, Named, System};
 pub use self::plugin::Plugin;
+pub(crate) use self::retired::RETIRED_PLUGIN;
 pub use self::routes::Call;
 pub(crate) use self::routes::{Command, Filter, Route};
 use crate::data::Stored;
+use crate::map::blueprint::{Spawner, spawner};
 use crate::rules::{Wrapped, Wrapper};
 use crate::schema::{Role, Shape, StoredType, Type, Types};
 use crate::service::Catalogue;
-use crate::{Bundle, Component, Content, Ctx, Entity, MapObject, Message, Resource, Result, SeenBy};
+use crate::table::{AnyTable, Table};
+use crate::{Bundle, Component, Content, MapObject, Message, Resource, Result, SeenBy};
 
 /// Collects a game's components, routes, systems and content.
 ///
@@ -52,6 +56,11 @@ pub struct App {
     pub(crate) goods: crate::goods::setup::Setup,
     /// Each with its plugin.
     checks: Vec<(&'static str, Check)>,
+    pub(crate) warnings: Vec<Check>,
+    /// See [`App::track_setting`].
+    pub(crate) tracked: BTreeMap<String, String>,
+    pub(crate) map_changes: crate::instances::map_changes::MapChanges,
+    retiring: retired::Retiring,
     pub(crate) templates: crate::instances::template::Templates,
     pub(crate) settings: Vec<Box<dyn Any + Send + Sync>>,
     pub(crate) stored: Vec<StoredType>,
@@ -64,8 +73,8 @@ pub struct App {
     pub(crate) name_checks: Vec<characters::NameCheck>,
     pub(crate) query_results: BTreeMap<&'static str, TypeInfo>,
     pub(crate) retired: Vec<&'static str>,
-    /// Each is a `Table` of its type, with its hash.
-    pub(crate) tables: Vec<(Box<dyn Any + Send + Sync>, u64)>,
+    /// Each with its hash.
+    pub(crate) tables: Vec<(Box<dyn AnyTable>, u64)>,
     pub(crate) table_warnings: Vec<crate::TableError>,
     pub(crate) wrapped: Option<Box<dyn Wrapped>>,
     pub(crate) parameters: Bytes,
@@ -78,6 +87,7 @@ pub struct App {
     pub(crate) further_maps: Option<Vec<Content>>,
     pub(crate) added_objects: Vec<MapObject>,
     pub(crate) areas: crate::map::areas::AreaHooks,
+    pub(crate) portals: crate::map::portals::PortalHooks,
     pub(crate) has_areas: bool,
     plugins: plugin::Plugins,
     /// The Rust type behind each code.
@@ -86,25 +96,6 @@ pub struct App {
 }
 
 type Check = Box<dyn Fn(&crate::Rules) -> Result + Send + Sync>;
-/// Spawns the entity of one map object.
-pub(crate) type Spawn = Box<dyn Fn(&mut Ctx<'_>) -> Result<Entity> + Send + Sync>;
-pub(crate) type Spawner = Box<dyn Fn(&MapObject) -> Result<Spawn> + Send + Sync>;
-
-pub(crate) fn spawner<B: Bundle>(components: impl Fn(&MapObject) -> Result<B> + Send + Sync + 'static) -> Spawner {
-    Box::new(move |object| {
-        let (bundle, position, heights) = (components(object)?, object.position, object.heights);
-        let middle = B::CODES.contains(&crate::Wall::CODE).then(|| object.middle());
-        Ok(Box::new(move |ctx| {
-            let wall = middle.filter(|_| ctx.rules.app.has_walls());
-            let Some([bottom, top]) = heights else { return ctx.spawn(wall.unwrap_or(position), bundle.copy()) };
-            let entity = ctx.spawn_3d(crate::map::at_zero(wall.unwrap_or(position)).with_y(bottom), bundle.copy())?;
-            if wall.is_some() && top > bottom && !ctx.has::<crate::WallHeight>(entity) {
-                ctx.insert(entity, crate::WallHeight { metres: top - bottom })?;
-            }
-            Ok(entity)
-        }))
-    })
-}
 
 #[derive(Clone, Copy)]
 pub(crate) struct TypeInfo {
@@ -151,6 +142,7 @@ pub(crate) struct ComponentInfo {
     pub(crate) on_ghosts: bool,
     pub(crate) colour: Option<&'static str>,
     pub(crate) register: fn(&mut Registry),
+    pub(crate) follow: crate::patch::values::Follow,
 }
 
 type AnyValue = Box<dyn Any + Send + Sync>;
@@ -221,9 +213,9 @@ impl App {
         self
     }
 
-    /// Spawns an entity for each map object whose class or layer is `selector`, once in the world's life. An object
-    /// that is added later is spawned by the upgrade. Moving or deleting an object does not affect its entity.
-    /// It also applies to [further maps](App::maps).
+    /// Spawns an entity for each map object whose class or layer is `selector`, on the main map and on
+    /// [further maps](App::maps). An upgrade makes the entity [follow](crate::patch) an object that was added, moved,
+    /// edited or deleted. One that the rules have despawned is not spawned again.
     ///
     /// ```
     /// # use marchland_rules::examples::*;
@@ -247,22 +239,27 @@ impl App {
 
     /// Loads a table from a CSV or TOML file, with one `R` per row. Rules read it with [`Ctx::table`].
     pub fn table<R: Message>(&mut self, file: Content) -> &mut Self {
-        match file.table::<R>() {
-            _ if self.tables.iter().any(|(table, _)| table.is::<crate::Table<R>>()) => {
-                self.errors.push(SetupError::SecondTable { row: R::NAME, file: file.path });
-            }
-            Ok(table) => {
-                let hash = mix(R::CODE.into(), table.hash);
-                self.table_warnings.extend_from_slice(table.warnings());
-                self.tables.push((Box::new(table), hash));
-            }
-            Err(errors) => self.errors.extend(errors.into_iter().map(SetupError::Table)),
+        if let Some(table) = self.load_table::<R>(file) {
+            self.add_table(table);
         }
         self
     }
 
+    pub(crate) fn load_table<R: Message>(&mut self, file: Content) -> Option<Table<R>> {
+        file.table().map_err(|errors| self.errors.extend(errors.into_iter().map(SetupError::Table))).ok()
+    }
+
+    pub(crate) fn add_table<R: Message>(&mut self, table: Table<R>) {
+        if self.tables.iter().any(|(known, _)| known.row_type().is::<R>()) {
+            return self.errors.push(SetupError::SecondTable { row: R::NAME, file: table.file });
+        }
+        let hash = mix(R::CODE.into(), table.hash);
+        self.table_warnings.extend_from_slice(table.warnings());
+        self.tables.push((Box::new(table), hash));
+    }
+
     /// Keeps a plugin's settings for its handlers, which read them by type with [`Ctx::setting`]. A later value of the
-    /// same type replaces an earlier one. A change is not detected, so raise the [version](App::version) with it.
+    /// same type replaces an earlier one. Pass its parts to [`App::track_setting`], so that a change is detected.
     ///
     /// ```
     /// # use marchland_rules::examples::*;
@@ -275,6 +272,15 @@ impl App {
         self
     }
 
+    /// Makes a value part of the rules' identity, so that a change of it needs an upgrade, which lists it.
+    pub fn track_setting(&mut self, name: &str, value: impl std::fmt::Display) -> &mut Self {
+        if !self.extensions.has_begun {
+            let known = self.tracked.entry(name.to_owned()).or_default();
+            *known = if known.is_empty() { value.to_string() } else { format!("{known}, {value}") };
+        }
+        self
+    }
+
     /// Whether a setting of this type was added. Plugins with a common part use it to register that part once.
     #[must_use]
     pub fn has_setting<T: Any>(&self) -> bool {
@@ -284,6 +290,12 @@ impl App {
     /// Adds a check that runs at startup, for example that a table names only known assets. A refusal stops the start.
     pub fn check(&mut self, check: impl Fn(&crate::Rules) -> Result + Send + Sync + 'static) -> &mut Self {
         self.checks.push((self.plugins.current(), Box::new(check)));
+        self
+    }
+
+    /// Like [`App::check`], for a probable mistake. The server logs the refusal, and upgrades print it.
+    pub fn warn(&mut self, check: impl Fn(&crate::Rules) -> Result + Send + Sync + 'static) -> &mut Self {
+        self.warnings.push(Box::new(check));
         self
     }
 
@@ -307,6 +319,7 @@ impl App {
                 on_ghosts: C::ON_GHOSTS,
                 colour: C::COLOUR,
                 register,
+                follow: crate::patch::values::follow::<C>,
             };
             self.components.insert(C::CODE, info);
         }
@@ -361,7 +374,7 @@ impl App {
     /// and resources are kept, unread. Pending timers and messages fail as if they were refused.
     ///
     /// It also allows the removal or change of an event, a command or character options whose values may be waiting.
-    /// The refusal of the upgrade gives the name to pass.
+    /// The refusal of the upgrade gives the name to pass. A retired class or layer of map objects may be unused.
     pub fn retire(&mut self, name: &'static str) -> &mut Self {
         self.retired.push(name);
         self

@@ -22,11 +22,11 @@ impl<F: FnOnce(&mut App)> Plugin for F {
 
 #[derive(Default)]
 pub(super) struct Plugins {
-    added: Vec<&'static str>,
+    pub(super) added: Vec<&'static str>,
     /// The one that is being built.
     current: Option<&'static str>,
     /// Each plugin with one that it requires.
-    required: Vec<(&'static str, &'static str)>,
+    pub(super) required: Vec<(&'static str, &'static str)>,
 }
 
 impl Plugins {
@@ -40,7 +40,7 @@ impl Plugins {
     }
 }
 
-fn name_of<P>() -> &'static str {
+pub(super) fn name_of<P>() -> &'static str {
     type_name::<P>().trim_end_matches("::{{closure}}")
 }
 

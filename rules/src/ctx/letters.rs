@@ -77,6 +77,9 @@ impl Ctx<'_> {
             let seq = self.raw.next_reply_seq(character);
             self.raw.tell(character, letter.code, body).map_err(|_| Error::Congested)?;
             self.mailbox_mut(who).unseen.insert(number, seq);
+            if letter.code == <crate::instances::EntryRefused as crate::Message>::CODE {
+                self.hear_refusal(who);
+            }
         } else if let Content::Reply { epoch, seq: seq @ 1.. } = letter.content
             && self.is_in_session(who, epoch)
         {

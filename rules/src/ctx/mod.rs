@@ -68,6 +68,8 @@ pub struct Ctx<'a> {
     pub(crate) needed: Cell<Option<Entity>>,
     /// The running route has passed its call on to a service.
     pub(crate) is_forwarded: bool,
+    /// The hooks for an arrival are running.
+    pub(crate) is_arriving: bool,
     pub(crate) moves: crate::goods::region::Moves,
     scratch: Writer,
 }
@@ -92,6 +94,7 @@ impl<'a> Ctx<'a> {
             removals: 0,
             needed,
             is_forwarded: false,
+            is_arriving: false,
             moves,
             scratch,
         }
@@ -225,7 +228,7 @@ impl<'a> Ctx<'a> {
     }
 
     /// The slot of an entity that this region can change.
-    fn local(&self, entity: Entity) -> Result<u32> {
+    pub(crate) fn local(&self, entity: Entity) -> Result<u32> {
         self.raw.slot_of(entity).ok_or_else(|| self.not_local(entity))
     }
 

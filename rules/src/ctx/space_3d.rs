@@ -177,7 +177,11 @@ impl Ctx<'_> {
         let to = self.on_map(to)?;
         let fitted =
             self.raw.level().and_then(|level| level.fit(to.into(), &[])).map_or(to.into(), |pose| pose.position);
-        if self.is_free_3d(to) && self.raw.jump(entity, fitted) { Ok(()) } else { Err(Error::Blocked(to.xz())) }
+        if !self.is_free_3d(to) || !self.raw.jump(entity, fitted) {
+            return Err(Error::Blocked(to.xz()));
+        }
+        self.cancel_portal(entity);
+        Ok(())
     }
 
     /// Like [`Ctx::walk_towards`], to the floor below a target. A path takes slopes and stairs, but no jump or fall.

@@ -100,7 +100,7 @@ pub(crate) trait Visitor {
             Ok(Order::Deliver { code, body, name, fallback, .. }) => {
                 self.waiting([Mail { fallback, ..Relay { name, code, body }.mail() }])
             }
-            Ok(Order::Close { .. }) | Err(_) => {}
+            Ok(Order::Close { .. } | Order::Lock { .. }) | Err(_) => {}
         }
     }
 

@@ -1,10 +1,11 @@
 //! The table that declares a game's assets.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::Lot;
+use super::{Goods, Lot};
 use crate::app::TypeInfo;
-use crate::limits::{AMOUNT_MAX, ASSET_ID_MAX_BYTES};
+use crate::limits::{AMOUNT_MAX, ASSET_ID_MAX_BYTES, FORMER_IDS_MAX};
+use crate::references::suggest;
 use crate::service::decode;
 use crate::{Error, Item, Message, OrRefuse, Result, code_of, refuse};
 
@@ -35,7 +36,7 @@ pub enum Binding {
 /// A row of the table of assets.
 #[derive(Message, Clone, Debug, PartialEq, Eq)]
 pub struct Asset {
-    /// Lower-case letters, digits and underscores. It is stored, so it cannot change.
+    /// Lower-case letters, digits and underscores. To change it, put the old one into the column `was`.
     pub id: String,
     /// It cannot change between an amount and unique items.
     pub form: AssetForm,
@@ -53,6 +54,43 @@ pub struct Asset {
     pub binds: Option<Binding>,
 }
 
+/// An [`Asset`] with the columns that clients do not get. Without those, both have the same encoding and hash.
+#[derive(Message)]
+pub(super) struct AssetRow {
+    id: String,
+    form: AssetForm,
+    name: Option<String>,
+    limit: Option<u64>,
+    stack: Option<u64>,
+    kind: Option<u32>,
+    equip: Option<String>,
+    binds: Option<Binding>,
+    was: Option<String>,
+    retired: Option<bool>,
+}
+
+impl AssetRow {
+    pub(super) fn asset(&self) -> Asset {
+        let Self { id, form, name, limit, stack, kind, equip, binds, .. } = self.duplicate();
+        Asset { id, form, name, limit, stack, kind, equip, binds }
+    }
+
+    fn former_ids(&self) -> impl Iterator<Item = &str> {
+        self.was.iter().flat_map(|was| was.split(['|', ',', ';', ' '])).filter(|id| !id.is_empty())
+    }
+}
+
+/// The kind in a name such as `#7`.
+pub(super) fn kind_in(name: &str) -> Option<u32> {
+    name.strip_prefix('#')?.parse().ok()
+}
+
+fn check_word(word: &str) -> Result {
+    let is_plain = word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
+    (is_plain && (1..=ASSET_ID_MAX_BYTES).contains(&word.len()))
+        .or_refuse(format!("{word:?} must be 1 to {ASSET_ID_MAX_BYTES} lower-case letters, digits or underscores"))
+}
+
 impl Asset {
     pub(super) fn item_kind(&self) -> Option<u32> {
         (self.form == AssetForm::Unique).then(|| self.kind.unwrap_or(code_of(&self.id)))
@@ -64,12 +102,7 @@ impl Asset {
     }
 
     fn check(&self) -> Result {
-        for word in self.equip.iter().chain([&self.id]) {
-            let is_plain = word.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'));
-            (is_plain && (1..=ASSET_ID_MAX_BYTES).contains(&word.len())).or_refuse(format!(
-                "{word:?} must be 1 to {ASSET_ID_MAX_BYTES} lower-case letters, digits or underscores"
-            ))?;
-        }
+        self.equip.iter().chain([&self.id]).try_for_each(|word| check_word(word))?;
         Error::check_limit(self.name.as_ref().map_or(0, String::len), NAME_MAX_BYTES, || "the bytes of `name`".into())?;
         let are_in_range = self.limit.iter().chain(&self.stack).all(|count| (1..=AMOUNT_MAX).contains(count));
         are_in_range.or_refuse(format!("`limit` and `stack` must be empty, or between 1 and {AMOUNT_MAX}"))?;
@@ -83,14 +116,64 @@ impl Asset {
 #[derive(Default)]
 pub struct Assets {
     by_id: BTreeMap<String, Asset>,
-    by_kind: BTreeMap<u32, String>,
-    pub(super) data: BTreeMap<&'static str, TypeInfo>,
+    pub(super) by_kind: BTreeMap<u32, String>,
+    /// The current id for each former one. Stored goods keep their ids and kinds, and are renamed when they are read.
+    pub(crate) renamed: BTreeMap<String, String>,
+    pub(crate) retired: BTreeSet<String>,
+    pub(super) data: BTreeMap<String, TypeInfo>,
 }
 
 impl Assets {
-    /// An unknown id is a refusal, because it may come from a player.
+    /// It also accepts a former id. An unknown one is a refusal, because it may come from a player.
     pub fn get(&self, id: &str) -> Result<&Asset> {
-        self.by_id.get(id).map_or_else(|| refuse(format!("there is no asset `{id:.32}`")), Ok)
+        self.by_id.get(self.current_id(id)).map_or_else(|| refuse(format!("there is no asset `{id:.32}`")), Ok)
+    }
+
+    /// Like [`Assets::get`], for checks at startup. The refusal names the nearest id.
+    pub fn need(&self, id: &str) -> Result<&Asset> {
+        self.get(id).or_else(|error| refuse(format!("{error}{}", self.suggest(id))))
+    }
+
+    pub(super) fn suggest(&self, id: &str) -> String {
+        suggest(id, self.by_id.keys().map(String::as_str))
+    }
+
+    /// The id that an asset has now, if it was renamed or merged. Any other is returned as it is.
+    #[must_use]
+    pub fn current_id<'a>(&'a self, id: &'a str) -> &'a str {
+        self.renamed.get(id).map_or(id, String::as_str)
+    }
+
+    /// The same for a description of goods that was stored earlier, or that a client has sent.
+    #[must_use]
+    pub fn current(&self, goods: impl Into<Goods>) -> Goods {
+        let goods = goods.into();
+        if !goods.lots.iter().any(|lot| self.renamed.contains_key(&lot.asset)) {
+            return goods;
+        }
+        let renamed = Goods::from_iter(goods.lots.iter().map(|lot| self.current_lot(lot)));
+        let mut merged = Goods::default();
+        // Only a forged request can overflow, and its counts are refused later.
+        if merged.add(renamed.clone()).is_ok() { merged } else { renamed }
+    }
+
+    /// The same for one lot.
+    #[must_use]
+    pub fn current_lot(&self, lot: &Lot) -> Lot {
+        Lot { asset: self.current_id(&lot.asset).to_owned(), ..lot.clone() }
+    }
+
+    /// The column `was` of an asset, in alphabetical order.
+    pub fn former_ids<'a>(&'a self, id: &'a str) -> impl Iterator<Item = &'a str> {
+        self.renamed.iter().filter(move |(_, current)| *current == id).map(|(former, _)| former.as_str())
+    }
+
+    /// Refuses to create more of an asset whose column `retired` is true.
+    pub fn check_mintable(&self, id: &str) -> Result {
+        match self.retired.get(self.current_id(id)) {
+            Some(id) => refuse(format!("`{id}` is retired, so no more of it can be created")),
+            None => Ok(()),
+        }
     }
 
     /// In the order of their ids.
@@ -106,20 +189,53 @@ impl Assets {
     /// The same as JSON, whatever its type. It is `null` if the asset has none.
     #[must_use]
     pub fn data_json(&self, item: &Lot) -> serde_json::Value {
-        self.data.get(item.asset.as_str()).and_then(|ty| (ty.to_json)(&item.data).ok()).unwrap_or_default()
+        self.data.get(self.current_id(&item.asset)).and_then(|ty| (ty.to_json)(&item.data).ok()).unwrap_or_default()
     }
 
     pub(super) fn check_data<D: Message>(&self, asset: &str) -> Result {
-        let fits = self.data.get(asset).map_or(D::CODE == <()>::CODE, TypeInfo::is::<D>);
+        let fits = self.data.get(self.current_id(asset)).map_or(D::CODE == <()>::CODE, TypeInfo::is::<D>);
         if fits { Ok(()) } else { Err(Error::NotRegistered { name: D::NAME, method: "item_data" }) }
     }
 
-    pub(super) fn add(&mut self, asset: &Asset) -> Result {
+    pub(super) fn add(&mut self, row: &AssetRow) -> Result {
+        let asset = row.asset();
         self.by_id.insert(asset.id.clone(), asset.clone());
-        match asset.item_kind().and_then(|kind| self.by_kind.insert(kind, asset.id.clone())) {
-            Some(other) => refuse(format!("`{other}` has the same `kind`")),
-            None => asset.check(),
+        self.retired.extend((row.retired == Some(true)).then(|| asset.id.clone()));
+        asset.item_kind().map_or(Ok(()), |kind| self.add_kind(kind, &asset.id)).and(asset.check())
+    }
+
+    fn add_kind(&mut self, kind: u32, id: &str) -> Result {
+        let other = self.by_kind.insert(kind, id.to_owned()).filter(|other| other != id);
+        other.map_or(Ok(()), |other| refuse(format!("`{other}` has the same `kind`")))
+    }
+
+    /// Runs once all rows are added.
+    pub(super) fn add_former_ids(&mut self, row: &AssetRow) -> Result {
+        Error::check_limit(row.former_ids().count(), FORMER_IDS_MAX, || "the ids in `was`".into())?;
+        for former in row.former_ids() {
+            if let Ok(other) = self.get(former) {
+                return refuse(format!("`was` has `{former}`, which already names the row `{}`", other.id));
+            }
+            let kind = kind_in(former).filter(|_| row.form == AssetForm::Unique);
+            if kind.is_none() {
+                check_word(former)?;
+            }
+            if row.form == AssetForm::Unique {
+                self.add_kind(kind.unwrap_or(code_of(former)), &row.id)?;
+            }
+            self.renamed.insert(former.to_owned(), row.id.clone());
         }
+        Ok(())
+    }
+
+    /// The ledger keeps the totals of an asset under each id or kind that it has had.
+    pub(super) fn accounts(&self, id: &str) -> BTreeSet<String> {
+        let Ok(asset) = self.get(id) else { return [id.to_owned()].into() };
+        let account = |former: &str| match asset.form {
+            AssetForm::Unique => format!("#{}", kind_in(former).unwrap_or(code_of(former))),
+            AssetForm::Currency | AssetForm::Stack => former.to_owned(),
+        };
+        self.former_ids(&asset.id).map(account).chain([asset.account()]).collect()
     }
 
     pub(super) fn limit(&self, id: &str) -> u64 {
@@ -128,22 +244,12 @@ impl Assets {
 
     /// The inverse of [`Asset::account`].
     pub(super) fn id_of(&self, account: &str) -> String {
-        let id = account.strip_prefix('#').and_then(|kind| self.by_kind.get(&kind.parse().ok()?));
-        id.map_or(account, String::as_str).to_owned()
+        let id = kind_in(account).and_then(|kind| self.by_kind.get(&kind));
+        id.map_or(self.current_id(account), String::as_str).to_owned()
     }
 
     pub(crate) fn lot_of(&self, Item { item, kind, data }: &Item) -> Lot {
         let asset = self.by_kind.get(kind).cloned().unwrap_or_else(|| format!("#{kind}"));
         Lot { asset, count: 1, item: Some(*item), kind: *kind, data: data.clone() }
-    }
-
-    /// For each asset, what its stored goods depend on. A later version may only add to it.
-    pub(crate) fn signatures(&self) -> BTreeMap<String, String> {
-        let signature = |asset: &Asset| match (asset.item_kind(), self.data.get(asset.id.as_str())) {
-            (None, _) => "an amount".to_owned(),
-            (Some(kind), None) => format!("unique (kind {kind})"),
-            (Some(kind), Some(data)) => format!("unique (kind {kind}) with the data `{}`", data.name),
-        };
-        self.iter().map(|asset| (asset.id.clone(), signature(asset))).collect()
     }
 }

@@ -7,11 +7,11 @@ use marchland_proto::storage::GameMessage;
 use marchland_region_core::service::Space;
 use marchland_region_core::{GoodsCounter, GroupId, Record, World};
 
-use super::Goods;
 use super::ledger::Ledger;
 use super::line::Append;
 use super::slots::Slot;
 use super::supply::Supply;
+use super::{Asset, Goods};
 use crate::delivery::Parcel;
 use crate::drill::queues::{Found, Visitor};
 use crate::service::mail::{Address, Mail};
@@ -83,8 +83,10 @@ impl GoodsCounter for Counter<'_> {
     }
 
     fn region(&mut self, world: &World) {
-        let assets = self.rules.app.goods.assets.iter().filter(|_| !world.is_pooled());
-        self.count.names.extend(assets.map(|asset| AssetName { asset: asset.account(), id: asset.id.clone() }));
+        let assets = &self.rules.app.goods.assets;
+        for Asset { id, .. } in assets.iter().filter(|_| !world.is_pooled()) {
+            self.count.names.extend(assets.accounts(id).into_iter().map(|asset| AssetName { asset, id: id.clone() }));
+        }
         self.visit_region(world);
     }
 

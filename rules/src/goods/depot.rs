@@ -55,10 +55,11 @@ pub(super) fn register(app: &mut App) {
         Ok(Some(first_lots(cx, crate::limits::ROWS_READ_MAX)?).filter(|it| !it.is_empty()))
     });
     app.on(|ctx, who, shipment: Shipment| {
-        ctx.moving(|ctx| ctx.deposit_or_store(who, shipment.clone(), &shipment.cause))
+        ctx.moving(|ctx| ctx.deposit_or_store(who, shipment.clone().renamed(ctx.assets()?), &shipment.cause))
     });
     app.on(|ctx, who, Waiting { goods }| {
         ctx.post_mail(&Mail::new::<Depot, _>(ctx.character(who)?.id, &Claim { goods: Goods::default() }), Room::Reply)?;
+        let goods = ctx.assets()?.current(goods);
         ctx.change_holdings(who, |holdings| holdings.waiting = goods);
         ctx.moving(|_| Ok(()))
     });
@@ -77,7 +78,11 @@ fn slot_of(lot: &Lot) -> String {
 
 fn first_lots(cx: &ServiceCtx<'_>, limit: usize) -> Result<Goods> {
     let lots = cx.slots("", limit)?.into_iter().flat_map(|(_, goods)| goods.lots);
-    Ok(lots.map(|lot| Lot { count: lot.count.min(AMOUNT_MAX), ..lot.brief() }).collect())
+    Ok(lots.map(|lot| capped(&lot)).collect())
+}
+
+fn capped(lot: &Lot) -> Lot {
+    Lot { count: lot.count.min(AMOUNT_MAX), ..lot.brief() }
 }
 
 /// Reads the slots of these lots in one run of the handler.
@@ -102,9 +107,18 @@ fn store(cx: &mut ServiceCtx<'_>, depot: &mut Depot, shipment: Shipment) -> Resu
 
 fn claim(cx: &mut ServiceCtx<'_>, depot: &mut Depot, Claim { goods }: Claim) -> Result {
     depot.is_unanswered &= !goods.is_empty();
-    for (mut held, lot) in load(cx, &goods)?.into_iter().zip(goods.lots) {
+    let assets = cx.assets()?;
+    let goods = assets.current(goods);
+    load(cx, &goods)?;
+    for lot in &goods.lots {
         depot.has_changed = true;
-        cx.give(slot_of(&lot), cx.key_character()?, held.take_available(&mut lot.into())?, "had waited")?;
+        let mut wanted = Goods::from(lot.clone());
+        // Amounts that were stored before a rename are in the slots of their former ids.
+        let former = assets.former_ids(&lot.asset).filter(|_| lot.item.is_none()).map(str::to_owned);
+        for slot in former.chain([slot_of(lot)]) {
+            let found = cx.goods(slot.as_str())?.take_available(&mut wanted)?;
+            cx.give(slot, cx.key_character()?, found, "had waited")?;
+        }
     }
     announce(cx, depot)
 }
@@ -118,6 +132,7 @@ fn announce(cx: &mut ServiceCtx<'_>, depot: &mut Depot) -> Result {
 }
 
 fn seize(cx: &mut ServiceCtx<'_>, depot: &mut Depot, mut order: Seize) -> Result {
+    order.goods = cx.assets()?.current(order.goods);
     let mut slots = cx.slots(&order.from, SHOWN_MAX + 1)?.into_iter();
     for (name, mut held) in slots.by_ref().take(SHOWN_MAX) {
         cx.burn(name, held.take_available(&mut order.goods)?, "confiscated")?;
@@ -132,11 +147,15 @@ fn seize(cx: &mut ServiceCtx<'_>, depot: &mut Depot, mut order: Seize) -> Result
 fn hear(cx: &mut ServiceCtx<'_>, depot: &mut Depot, event: CharacterEvent) -> Result {
     let Fate::Erased { .. } = event.fate else { return Ok(()) };
     *depot = Depot::default();
-    let page = first_lots(cx, SHOWN_MAX)?;
-    if !load(cx, &page)?.is_empty() {
+    let page = cx.slots("", SHOWN_MAX)?;
+    if !page.is_empty() {
         cx.post_always(&Mail::new::<Depot, _>(event.id, &event));
     }
-    page.lots.into_iter().try_for_each(|lot| cx.burn(slot_of(&lot), lot, "character erased"))
+    // All reads come before the first error, so that one more run is enough.
+    let burn = |(slot, goods): (String, Goods)| {
+        cx.burn(slot, Goods::from_iter(goods.lots.iter().map(capped)), "character erased")
+    };
+    Vec::from_iter(page.into_iter().map(burn)).into_iter().collect()
 }
 
 impl Ctx<'_> {

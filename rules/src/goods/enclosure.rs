@@ -4,9 +4,9 @@
 //! every hop, and returns them after any failure. A handler takes goods by reducing that refund. Unlike other refunds,
 //! the rest is also sent after a success.
 
-use super::Goods;
 use super::depot::Waiting;
 use super::line::{Append, Party, Shipment};
+use super::{Assets, Goods};
 use crate::delivery::{Carrier, Fallback, Parcel, Refund, Sender};
 use crate::limits::ENCLOSED_LOTS_MAX;
 use crate::service::mail::{Content, Letter, Mail};
@@ -23,9 +23,11 @@ pub(crate) struct Enclosure {
 pub(crate) struct Enclosures(pub(super) Vec<Enclosure>);
 
 impl Enclosures {
-    pub(crate) fn of(fallback: Option<&Fallback>) -> Self {
+    pub(crate) fn of(fallback: Option<&Fallback>, assets: &Assets) -> Self {
         let refunds = fallback.iter().flat_map(|it| &it.refunds).filter(|refund| refund.code == Shipment::CODE);
-        let open = |it: &Refund| Some(Enclosure { back_to: it.to.clone(), shipment: Shipment::decode(&it.body).ok()? });
+        let open = |it: &Refund| {
+            Some(Enclosure { back_to: it.to.clone(), shipment: Shipment::decode(&it.body).ok()?.renamed(assets) })
+        };
         Self(refunds.filter_map(open).collect())
     }
 
@@ -74,6 +76,11 @@ pub(super) fn letter<M: Message>(to: CharacterId, message: &M) -> Mail {
 }
 
 impl Shipment {
+    /// It may have been sent before an upgrade.
+    pub(super) fn renamed(self, assets: &Assets) -> Self {
+        Self { goods: assets.current(self.goods), ..self }
+    }
+
     /// Parts that each fit a message.
     pub(super) fn parts(&self, cause: &str) -> Vec<Self> {
         let part = |lots: &[_]| Self {
@@ -90,7 +97,7 @@ impl Parcel {
     /// All goods that it carries.
     pub(super) fn shipments(&self, rules: &Rules) -> Vec<Shipment> {
         let own = self.payload(rules).filter(|(code, _)| *code == Shipment::CODE);
-        let enclosed = Enclosures::of(self.fallback()).0.into_iter().map(|it| it.shipment);
+        let enclosed = Enclosures::of(self.fallback(), &rules.app.goods.assets).0.into_iter().map(|it| it.shipment);
         enclosed.chain(own.and_then(|(_, body)| Shipment::decode(&body).ok())).collect()
     }
 

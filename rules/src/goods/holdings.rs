@@ -8,7 +8,7 @@ use super::{AssetForm, Assets, Goods, Lot, Place};
 use crate::data::Stored;
 use crate::limits::HELD_ASSETS_MAX;
 use crate::rules::run_hooks;
-use crate::{Component, Ctx, Entity, Error, Item, ItemId, Message, Result, SavedCharacter, refuse};
+use crate::{Change, Component, Ctx, Entity, Error, Item, ItemId, Message, Result, SavedCharacter, refuse};
 
 pub(super) const NO_SLOTS: Error = Error::Misused("only a service's key has slots; a region keeps goods on entities");
 
@@ -18,11 +18,18 @@ pub(super) const MOVED_IN_HOOK: Error =
 #[derive(Message, Clone, Default)]
 #[message(name = "MarchlandHoldings")]
 pub(crate) struct Holdings {
-    amounts: BTreeMap<String, u64>,
+    pub(super) amounts: BTreeMap<String, u64>,
     /// That of its last line in the ledger.
     pub(super) order: u64,
     /// A copy of the first lots in its depot, less those that it has claimed.
     pub(crate) waiting: Goods,
+}
+
+impl Holdings {
+    pub(crate) fn renamed(&self, assets: &Assets) -> Self {
+        let amounts = assets.held(Some(self), &[]).lots.into_iter().map(|lot| (lot.asset, lot.count)).collect();
+        Self { amounts, order: self.order, waiting: assets.current(&self.waiting) }
+    }
 }
 
 /// A character's currencies and stacks, for its player. It is a copy: changing it moves no goods.
@@ -38,7 +45,7 @@ pub struct Wallet {
 impl Assets {
     fn held(&self, holdings: Option<&Holdings>, items: &[Item]) -> Goods {
         let amounts = holdings.iter().flat_map(|it| &it.amounts).map(|(asset, count)| Lot::new(asset, *count));
-        amounts.chain(items.iter().map(|item| self.lot_of(item))).collect()
+        self.current(Goods::from_iter(amounts.chain(items.iter().map(|item| self.lot_of(item)))))
     }
 
     pub(crate) fn in_record(&self, record: &Record) -> Goods {
@@ -86,7 +93,11 @@ impl<'a> Ctx<'a> {
     /// # Ok(()) });
     /// ```
     pub fn balance(&self, entity: Entity, asset: &str) -> Result<u64> {
-        self.assets()?.get(asset).and(self.goods(entity)).map(|held| held.count(asset))
+        let assets = self.assets()?;
+        if !(self.in_force(Change::Patches) && self.rules.app.retired.contains(&asset)) {
+            assets.get(asset)?;
+        }
+        Ok(self.goods(entity)?.count(assets.current_id(asset)))
     }
 
     /// The data of an item that an entity holds. See [`App::item_data`](crate::App::item_data).
@@ -110,7 +121,9 @@ impl<'a> Ctx<'a> {
 
     /// Refuses if an entity has no room for these goods. Use it before a call whose reply would bring them.
     pub fn check_room(&self, entity: Entity, goods: impl Into<Goods>) -> Result {
-        let (assets, mut goods, mut all) = (self.assets()?, goods.into(), self.goods(entity)?);
+        let assets = self.assets()?;
+        let mut goods = assets.current(goods);
+        let mut all = self.goods(entity)?;
         goods.lots.iter_mut().filter(|lot| lot.item.is_some()).for_each(|lot| lot.count = 1);
         all.add(goods.clone())?;
         if let Some(lot) = goods.lots.iter().find(|lot| all.count(&lot.asset) > assets.limit(&lot.asset)) {
@@ -189,11 +202,20 @@ impl<'a> Ctx<'a> {
     }
 
     /// An entity has arrived, or the rules have changed.
-    pub(crate) fn catch_up_goods(&mut self, entity: Entity) {
+    pub(crate) fn catch_up_goods(&mut self, entity: Entity) -> Result {
         self.record_engine_changes();
+        let may_be_renamed = self.rename_holdings(entity);
         run_hooks(self, &self.rules.app.goods.conversions, entity);
-        if self.rules.app.goods.is_on && self.character_id(entity).is_some() {
-            self.run_logged("showing goods", Some(entity), |ctx| ctx.show_goods(entity));
+        if may_be_renamed || self.rules.app.goods.is_on && self.character_id(entity).is_some() {
+            self.attempt_as(Some(entity), |ctx| ctx.show_goods(entity))?;
         }
+        Ok(())
+    }
+
+    fn rename_holdings(&mut self, entity: Entity) -> bool {
+        let assets = &self.rules.app.goods.assets;
+        let Some(old) = self.holdings(entity).filter(|_| !assets.renamed.is_empty()) else { return false };
+        let new = old.renamed(assets);
+        self.raw.set(entity, Stored(new))
     }
 }

@@ -12,7 +12,7 @@ use crate::ctx::services::Room;
 use crate::data::Stored;
 use crate::delivery::Parcel;
 use crate::service::mail::Mail;
-use crate::{Ctx, Entity, Error, Message, Result};
+use crate::{Change, Ctx, Entity, Error, Message, Result};
 
 /// With so many unsent messages, about 16,000 lines, the region refuses new movements.
 const UNSENT_MAX: usize = 256;
@@ -130,6 +130,9 @@ impl Ctx<'_> {
             return;
         }
         let (order, lines) = (self.last_order(), std::mem::take(&mut self.moves.lines));
+        if self.in_force(Change::Patches) {
+            lines.iter().filter(|line| line.is_mint()).for_each(|line| self.note_minted(&line.lot.asset));
+        }
         let journal = self.journal_mut();
         journal.order = order;
         Append::pack(&mut journal.unsent, lines);

@@ -62,6 +62,7 @@ impl Party {
             Self::Character { id } => format!("character id:{id}"),
             Self::Entity { id } => format!("entity {id}"),
             Self::Key { service: super::depot::Depot::CODE, key, .. } => format!("waiting for character id:{key}"),
+            Self::Key { service: super::unclaimed::Unclaimed::CODE, .. } => "unclaimed goods".into(),
             Self::Key { service, key, .. } => {
                 Sender::Key { address: Address { service: *service, key: key.clone() } }.describe(rules)
             }

@@ -7,6 +7,7 @@ mod assets;
 pub(crate) mod count;
 mod depot;
 pub(crate) mod enclosure;
+pub(crate) mod history;
 pub(crate) mod holdings;
 pub(crate) mod journal;
 mod ledger;
@@ -17,6 +18,7 @@ pub(crate) mod region;
 pub(crate) mod setup;
 pub(crate) mod slots;
 mod supply;
+mod unclaimed;
 
 pub use self::assets::{Asset, AssetForm, Assets, Binding};
 pub use self::holdings::Wallet;

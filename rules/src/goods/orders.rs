@@ -48,7 +48,7 @@ pub(super) fn register(app: &mut App) {
     app.character_command("goods.grant", |ctx, who, GoodsGrant { asset, count, reason }| {
         check_reason(&reason).and(ctx.check_ledger())?;
         let before = ctx.balance(who, &asset)?;
-        ctx.grant_with_note(who, (asset.as_str(), count).into(), "granted", &reason)?;
+        ctx.grant_with_note(who, ctx.mintable((asset.as_str(), count))?, "granted", &reason)?;
         Ok(GoodsGranted { count, waiting: before + count - ctx.balance(who, &asset)? })
     });
     app.character_command("goods.confiscate", confiscate);
@@ -60,6 +60,7 @@ pub(crate) fn check_early(rules: &crate::Rules, name: &str, request: &[u8]) -> R
     match (name, rules.assets()) {
         ("goods.grant", Ok(assets)) => {
             let GoodsGrant { asset, count, reason } = decode(request)?;
+            assets.check_mintable(&asset)?;
             let is_too_many = assets.get(&asset)?.item_kind().is_some() && count > INVENTORY_MAX_ITEMS as u64;
             (!is_too_many).or_refuse(format!("at most {INVENTORY_MAX_ITEMS} items can be created at once"))?;
             check_reason(&reason).and(Lot::new(asset, count).check_count())
@@ -95,7 +96,7 @@ pub(super) fn parse_item(id: &str) -> Result<ItemId> {
 
 /// Waiting goods go first, or they would refill the bag.
 fn confiscate(ctx: &mut Ctx<'_>, who: Entity, order: GoodsConfiscate) -> Result<GoodsTaken> {
-    let lot = order.at_most()?;
+    let lot = ctx.assets()?.current_lot(&order.at_most()?);
     let (mut wanted, mut listed) = (Goods::from(lot.clone()), ctx.holdings(who).cloned().unwrap_or_default().waiting);
     let may_wait = !listed.is_empty();
     let (waiting, carried) = (listed.take_available(&mut wanted)?, ctx.goods(who)?.take_available(&mut wanted)?);

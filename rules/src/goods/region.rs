@@ -48,15 +48,15 @@ impl Ctx<'_> {
     /// # Ok(()) });
     /// ```
     pub fn mint(&mut self, to: Entity, goods: impl Into<Goods>, cause: &'static str) -> Result {
-        self.check_ledger()?;
-        self.moving(|ctx| ctx.create(goods.into()).and_then(|new| ctx.deposit(to, new, cause)))
+        let goods = self.mintable(goods)?;
+        self.moving(|ctx| ctx.create(goods).and_then(|new| ctx.deposit(to, new, cause)))
     }
 
     /// Creates a unique item with its [data](crate::App::item_data).
     pub fn mint_item<D: Message>(&mut self, to: Entity, asset: &str, data: &D, cause: &'static str) -> Result<ItemId> {
-        self.check_ledger()?;
+        let goods = self.mintable((asset, 1))?;
         self.moving(|ctx| {
-            let mut new = ctx.create((asset, 1).into())?;
+            let mut new = ctx.create(goods)?;
             let item = new.goods.lots[0].item.ok_or(Error::Misused("`mint_item` takes a unique asset"))?;
             new.goods.lots[0].data = ctx.encode_item_data(asset, data)?;
             ctx.deposit(to, new, cause).map(|()| item)
@@ -65,7 +65,7 @@ impl Ctx<'_> {
 
     /// Like [`Ctx::mint`], but what does not fit a character waits for it. Use it for rewards and purchases.
     pub fn grant(&mut self, to: Entity, goods: impl Into<Goods>, cause: &'static str) -> Result {
-        self.check_ledger().and_then(|()| self.grant_with_note(to, goods.into(), cause, ""))
+        self.grant_with_note(to, self.mintable(goods)?, cause, "")
     }
 
     /// Destroys goods. It is a refusal if any are missing.
@@ -144,9 +144,20 @@ impl Ctx<'_> {
         })
     }
 
-    fn move_each(&mut self, from: Place, goods: Goods, end: impl Fn(&mut Self, Shipment) -> Result) -> Result {
+    pub(super) fn move_each(
+        &mut self,
+        from: Place,
+        goods: Goods,
+        end: impl Fn(&mut Self, Shipment) -> Result,
+    ) -> Result {
         self.check_ledger()?;
         self.moving(|ctx| ctx.withdraw(from, goods)?.into_iter().try_for_each(|it| end(ctx, it.shipment)))
+    }
+
+    pub(super) fn mintable(&self, goods: impl Into<Goods>) -> Result<Goods> {
+        self.check_ledger()?;
+        let goods = goods.into();
+        goods.lots.iter().try_for_each(|lot| self.rules.app.goods.assets.check_mintable(&lot.asset)).map(|()| goods)
     }
 
     fn create(&mut self, wanted: Goods) -> Result<Shipment> {
@@ -170,6 +181,7 @@ impl Ctx<'_> {
     }
 
     fn withdraw(&mut self, from: Place, wanted: Goods) -> Result<Vec<Enclosure>> {
+        let wanted = self.rules.app.goods.assets.current(wanted);
         match from {
             _ if wanted.is_empty() => Ok(Vec::new()),
             Place::Slot(_) => Err(NO_SLOTS),
@@ -230,7 +242,9 @@ impl Ctx<'_> {
 
     /// Runs the handler of a message, and sends back the goods that it leaves.
     pub(crate) fn opening(&mut self, fallback: Option<&Fallback>, handle: impl FnOnce(&mut Self) -> Result) -> Result {
-        self.moves.enclosed.extend(Some(Enclosures::of(fallback)).filter(|enclosed| !enclosed.is_empty()));
+        self.moves.enclosed.extend(
+            Some(Enclosures::of(fallback, &self.rules.app.goods.assets)).filter(|enclosed| !enclosed.is_empty()),
+        );
         let (result, rest) = (handle(self), self.moves.enclosed());
         self.moves.enclosed.clear();
         result.map(|()| rest.send_back(self))

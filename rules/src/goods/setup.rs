@@ -1,14 +1,13 @@
 //! Registers a game's assets, and its hooks for goods.
 
 use std::any::type_name;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use super::{Asset, AssetForm, Assets, Goods, Lot, Wallet, depot, ledger, orders};
+use super::assets::AssetRow;
+use super::{AssetForm, Assets, Goods, Lot, Wallet, depot, ledger, orders, unclaimed};
 use crate::app::{EntityHook, TypeInfo};
 use crate::schema::Role;
-use crate::{
-    App, Component, Content, Ctx, Entity, Error, Message, OrRefuse, Result, Rules, SetupError, Table, TableError,
-};
+use crate::{App, Component, Content, Ctx, Entity, Error, Message, OrRefuse, Result, Rules, SetupError};
 
 type RoomCheck = Box<dyn Fn(&Ctx<'_>, Entity, &Goods) -> Result + Send + Sync>;
 
@@ -16,7 +15,8 @@ type RoomCheck = Box<dyn Fn(&Ctx<'_>, Entity, &Goods) -> Result + Send + Sync>;
 pub(crate) struct Setup {
     pub(crate) is_on: bool,
     pub(crate) assets: Assets,
-    pub(super) room_checks: Vec<RoomCheck>,
+    item_data: Vec<(&'static str, TypeInfo)>,
+    pub(crate) room_checks: Vec<RoomCheck>,
     pub(super) changed: Vec<EntityHook>,
     pub(super) conversions: Vec<EntityHook>,
     /// The codes of the components that they replace.
@@ -25,8 +25,8 @@ pub(crate) struct Setup {
 }
 
 impl App {
-    /// Declares the game's currencies, stacks and unique items, with one [`Asset`] per row of a table. It turns on
-    /// services and the ledger, and gives every character a [`Wallet`].
+    /// Declares the game's currencies, stacks and unique items, with one [`Asset`](super::Asset) per row of a table. It
+    /// turns on services and the ledger, and gives every character a [`Wallet`].
     ///
     /// ```
     /// # use marchland_rules::examples::*;
@@ -36,30 +36,40 @@ impl App {
     /// # });
     /// ```
     pub fn assets(&mut self, file: Content) -> &mut Self {
-        if std::mem::replace(&mut self.table::<Asset>(file).goods.is_on, true) {
+        let is_second = std::mem::replace(&mut self.goods.is_on, true);
+        if let Some(table) = self.load_table::<AssetRow>(file) {
+            for add in [Assets::add, Assets::add_former_ids].into_iter().filter(|_| !is_second) {
+                let errors = table.errors(|row| add(&mut self.goods.assets, row));
+                self.errors.extend(errors.into_iter().map(SetupError::Table));
+            }
+            self.add_table(table.convert(AssetRow::asset));
+        }
+        if is_second {
             return self;
         }
-        let table = self.tables.iter().find_map(|(table, _)| table.downcast_ref::<Table<Asset>>());
-        for asset in table.iter().flat_map(|table| table.iter()) {
-            if let Err(error) = self.goods.assets.add(asset) {
-                let place = format!("asset {:?}", asset.id);
-                self.errors.push(SetupError::Table(TableError { file: file.path, place, problem: error.to_string() }));
-            }
-        }
+        self.extend(unclaimed::register);
         self.services().component::<Wallet>().plugin(depot::register).plugin(ledger::register).plugin(orders::register)
     }
 
     /// Declares the type of the data that the items of these unique assets have. Upgrades check it like a component.
     pub fn item_data<D: Message>(&mut self, assets: &[&'static str]) -> &mut Self {
         self.store::<D>(Role::Message);
-        for &id in assets {
-            let is_first = self.goods.assets.data.insert(id, TypeInfo::of::<D>()).is_none();
+        self.goods.item_data.extend(assets.iter().map(|id| (*id, TypeInfo::of::<D>())));
+        self
+    }
+
+    /// The table may come after [`App::item_data`], and may have merged some of its assets.
+    pub(crate) fn resolve_item_data(&mut self) {
+        let mut named = BTreeSet::new();
+        for (id, ty) in std::mem::take(&mut self.goods.item_data) {
+            let assets = &mut self.goods.assets;
+            let other = assets.data.insert(assets.current_id(id).to_owned(), ty);
+            let is_first = named.insert(id) && other.is_none_or(|other| other.name == ty.name);
             self.check(move |rules| {
-                let fits = is_first && rules.assets()?.get(id)?.form == AssetForm::Unique;
+                let fits = is_first && rules.assets()?.need(id)?.form == AssetForm::Unique;
                 fits.or_refuse(format!("`item_data` takes each unique asset once, so it cannot take `{id}`"))
             });
         }
-        self
     }
 
     /// Adds a limit to what an entity can hold, such as a weight. It gets the goods that are about to arrive, and
@@ -91,7 +101,7 @@ impl App {
         // A misspelt asset would otherwise go unnoticed until a character signs in.
         let sample: Goods = C::decode(&[]).map(|empty| convert(empty).into()).unwrap_or_default();
         for Lot { asset, .. } in sample.lots.into_iter().filter(|lot| !lot.asset.is_empty()) {
-            self.check(move |rules| rules.assets()?.get(&asset).map(drop));
+            self.check(move |rules| rules.assets()?.need(&asset).map(drop));
         }
         let hook = EntityHook::new(move |ctx, entity| {
             let Some(old) = (if ctx.has::<C>(entity) { ctx.remove(entity)? } else { None }) else { return Ok(()) };
@@ -121,23 +131,5 @@ impl Rules {
     pub fn assets(&self) -> Result<&Assets> {
         let assets = self.app.goods.is_on.then_some(&self.app.goods.assets);
         assets.ok_or(Error::NotRegistered { name: "the table of assets", method: "assets" })
-    }
-
-    /// Why these rules cannot take over a world that has had these assets.
-    pub(crate) fn check_assets(
-        &self,
-        old: &BTreeMap<String, String>,
-        is_retired: impl Fn(&str) -> bool,
-    ) -> Vec<String> {
-        let new = self.app.goods.assets.signatures();
-        let check = |(id, was): (&String, &String)| match new.get(id) {
-            _ if !self.app.goods.is_on => Some("the world has goods, so its game must keep `app.assets`".to_owned()),
-            Some(is) => (!is.starts_with(was)).then(|| format!("asset `{id}` was {was}, and cannot become {is}")),
-            None => (!is_retired(id))
-                .then(|| format!("asset `{id}` is missing: restore its row, or call `app.retire({id:?})`")),
-        };
-        let mut refused: Vec<_> = old.iter().filter_map(check).collect();
-        refused.dedup();
-        refused
     }
 }

@@ -18,13 +18,13 @@ const NO_ENTITIES: Error = Error::Misused("a service keeps goods in slots; use `
 
 #[derive(Message, Clone, Default)]
 #[message(name = "MarchlandSlot")]
-pub(super) struct Slot {
-    name: String,
-    pub(super) goods: Goods,
+pub(crate) struct Slot {
+    pub(crate) name: String,
+    pub(crate) goods: Goods,
     /// That of its last line.
     order: u64,
     /// The character that all its goods came from, if there is one. Statements name it as their sender.
-    source: Option<CharacterId>,
+    pub(crate) source: Option<CharacterId>,
 }
 
 /// What one handler has done with goods.
@@ -37,8 +37,8 @@ pub(crate) struct Moves {
 }
 
 impl Moves {
-    pub(crate) fn of(mail: &Mail) -> Self {
-        Self { enclosed: Enclosures::of(mail.fallback.as_ref()), ..Self::default() }
+    pub(crate) fn of(mail: &Mail, assets: &Assets) -> Self {
+        Self { enclosed: Enclosures::of(mail.fallback.as_ref(), assets), ..Self::default() }
     }
 }
 
@@ -70,7 +70,8 @@ impl<'a> ServiceCtx<'a> {
 
     /// This key's first `limit` slots in the order of their names, starting at `from`.
     pub fn slots(&self, from: &str, limit: usize) -> Result<Vec<(String, Goods)>> {
-        Ok(self.assets().and(self.rows::<Slot>(from, limit))?.into_iter().map(|slot| (slot.name, slot.goods)).collect())
+        let assets = self.assets()?;
+        Ok(self.rows::<Slot>(from, limit)?.into_iter().map(|slot| (slot.name, assets.current(slot.goods))).collect())
     }
 
     /// Moves goods from a slot or from the message into a slot. It is a refusal if any are missing, or do not fit.
@@ -118,7 +119,8 @@ impl<'a> ServiceCtx<'a> {
     fn slot(&self, name: &str) -> Result<Slot> {
         self.assets().and(check_key(name))?;
         let found = self.moves.slots.get(name).map_or_else(|| self.row(name), |slot| Ok(Some(slot.clone())))?;
-        Ok(found.unwrap_or_else(|| Slot { name: name.to_owned(), ..Slot::default() }))
+        let slot = found.unwrap_or_else(|| Slot { name: name.to_owned(), ..Slot::default() });
+        Ok(Slot { goods: self.assets()?.current(slot.goods), ..slot })
     }
 
     /// The transaction around one movement. A handler may ignore its error and continue.
@@ -139,12 +141,18 @@ impl<'a> ServiceCtx<'a> {
         Ok(())
     }
 
-    fn move_each(&mut self, from: Place, goods: Goods, end: impl Fn(&mut Self, Shipment) -> Result) -> Result {
+    pub(super) fn move_each(
+        &mut self,
+        from: Place,
+        goods: Goods,
+        end: impl Fn(&mut Self, Shipment) -> Result,
+    ) -> Result {
         self.moving(|cx| cx.withdraw(from, goods)?.into_iter().try_for_each(|it| end(cx, it.shipment)))
     }
 
     fn withdraw(&mut self, from: Place, wanted: Goods) -> Result<Vec<Enclosure>> {
         let ledger = self.rules.group_of(self.conditions.world, &Address::of::<Ledger>(""));
+        let wanted = self.rules.app.goods.assets.current(wanted);
         match from {
             _ if wanted.is_empty() => Ok(Vec::new()),
             _ if self.conditions.congested.contains(&ledger) => Err(Error::Congested),
@@ -159,15 +167,28 @@ impl<'a> ServiceCtx<'a> {
         }
     }
 
-    pub(super) fn deposit(&mut self, name: &str, mut shipment: Shipment, cause: &str) -> Result {
+    pub(super) fn deposit(&mut self, name: &str, shipment: Shipment, cause: &str) -> Result {
+        let mut shipment = shipment.renamed(self.assets()?);
+        self.notify_if_retired(self.mail.to.clone());
         let mut slot = self.slot(name)?;
         self.moves.lines.extend(shipment.arrive(&Party::slot(&self.mail.to, name), slot.order, cause, self.now()));
-        let source = if let Party::Character { id } = shipment.from { Some(id) } else { None };
+        let source = self.source_of(&shipment.from);
         slot.source = source.filter(|_| slot.goods.is_empty() || slot.source == source);
         slot.goods.add(shipment.goods)?;
         let fits = slot.goods.lots.len() <= SLOT_LOTS_MAX;
         self.moves.slots.insert(name.to_owned(), slot);
         fits.or_refuse(format!("there is no room for more than {SLOT_LOTS_MAX} different things"))
+    }
+
+    /// Goods keep their source when they move between the slots of one key.
+    fn source_of(&self, from: &Party) -> Option<CharacterId> {
+        if let Party::Key { slot, .. } = from
+            && *from == Party::slot(&self.mail.to, slot)
+            && self.in_force(crate::Change::Patches)
+        {
+            return self.moves.slots.get(slot)?.source;
+        }
+        if let Party::Character { id } = from { Some(*id) } else { None }
     }
 
     /// Handles goods that come back to their slot, for any service.

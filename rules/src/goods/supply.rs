@@ -26,8 +26,8 @@ impl Sum {
         u128::from(self.high) << 64 | u128::from(self.low)
     }
 
-    fn add(&mut self, count: u64) {
-        let sum = self.get() + u128::from(count);
+    fn add(&mut self, count: impl Into<u128>) {
+        let sum = self.get() + count.into();
         *self = Self { low: sum as u64, high: (sum >> 64) as u64 };
     }
 }
@@ -46,6 +46,29 @@ pub(super) struct Supply {
     changed: Time,
     /// For each [`Period`], the number of samples so far.
     samples: BTreeMap<u32, u64>,
+}
+
+impl Supply {
+    fn flow_mut(&mut self, cause: &str) -> &mut Flow {
+        let has_room = self.causes.len() < CAUSES_MAX || self.causes.contains_key(cause);
+        self.causes.entry(if has_room { cause } else { OTHER }.into()).or_default()
+    }
+
+    /// The totals of an asset that was renamed or merged.
+    fn causes_of(accounts: &[Self]) -> BTreeMap<String, Flow> {
+        let mut sum = Self::default();
+        for (cause, flow) in accounts.iter().flat_map(|account| &account.causes) {
+            sum.flow_mut(cause).minted.add(flow.minted.get());
+            sum.flow_mut(cause).burned.add(flow.burned.get());
+        }
+        sum.causes
+    }
+}
+
+/// The accounts of an asset that have any lines, in the order of their rows.
+fn accounts(cx: &ServiceCtx<'_>, id: &str) -> Result<Vec<Supply>> {
+    let rows = Vec::from_iter(cx.assets()?.accounts(id).iter().map(|account| cx.row(account)));
+    rows.into_iter().filter_map(Result::transpose).collect()
 }
 
 /// The totals at the end of a period in which they changed. The last ones of each kind of period form a ring.
@@ -146,8 +169,7 @@ pub(super) fn add(cx: &mut ServiceCtx<'_>, lines: &[Line]) -> Result {
             }
         }
         for line in lines {
-            let has_room = supply.causes.len() < CAUSES_MAX || supply.causes.contains_key(&line.cause);
-            let flow = supply.causes.entry(if has_room { line.cause.clone() } else { OTHER.into() }).or_default();
+            let flow = supply.flow_mut(&line.cause);
             if line.is_mint() { &mut flow.minted } else { &mut flow.burned }.add(line.lot.count);
         }
         supply.changed = now;
@@ -158,14 +180,28 @@ pub(super) fn add(cx: &mut ServiceCtx<'_>, lines: &[Line]) -> Result {
 
 fn list(cx: &mut ServiceCtx<'_>, _: &mut Ledger, LedgerSupply { from }: LedgerSupply) -> Result<SupplyPage> {
     let (mut page, capped) = (SupplyPage::default(), |sum: Sum| sum.get().try_into().unwrap_or(u64::MAX));
-    for Supply { account, causes, .. } in cx.rows(from.unwrap_or_default(), PAGE_MAX + 1)? {
+    let mut reads = 0;
+    for Supply { account, mut causes, .. } in cx.rows(from.unwrap_or_default(), PAGE_MAX + 1)? {
+        if reads >= PAGE_MAX {
+            return Ok(SupplyPage { next: Some(account), ..page });
+        }
+        let asset = cx.assets()?.id_of(&account);
+        let count = cx.assets()?.accounts(&asset).len();
+        reads += count;
+        if count > 1 {
+            let all = accounts(cx, &asset)?;
+            if all.first().is_some_and(|first| first.account != account) {
+                continue;
+            }
+            causes = Supply::causes_of(&all);
+        }
         let causes = causes.into_iter().map(|(cause, it)| CauseSupply {
             cause,
             minted: capped(it.minted),
             burned: capped(it.burned),
         });
-        page.assets.push(AssetSupply { asset: cx.assets()?.id_of(&account), causes: causes.collect() });
-        if page.assets.len() > PAGE_MAX || page.encode().len() > MESSAGE_MAX_BYTES - 64 {
+        page.assets.push(AssetSupply { asset, causes: causes.collect() });
+        if page.encode().len() > MESSAGE_MAX_BYTES - 64 {
             page.assets.pop();
             return Ok(SupplyPage { next: Some(account), ..page });
         }
@@ -174,25 +210,29 @@ fn list(cx: &mut ServiceCtx<'_>, _: &mut Ledger, LedgerSupply { from }: LedgerSu
 }
 
 fn chart(cx: &mut ServiceCtx<'_>, _: &mut Ledger, LedgerChart { asset, period }: LedgerChart) -> Result<Chart> {
-    let (declared, period) = (cx.assets()?.get(&asset), period.unwrap_or(Period::Hour));
-    let stored = cx.row::<Supply>(declared.as_ref().map_or(asset, |it| it.account()))?;
-    let latest = stored.map_or_else(|| declared.map(|_| Supply::default()), Ok)?;
-    let count = latest.samples.get(&(period as u32)).map_or(0, |count| CHART_POINTS.min(*count));
-    let samples: Vec<Sample> =
-        if count == 0 { Vec::new() } else { cx.rows((&latest.account, period as u32), count as usize)? };
-
-    let mut largest = Vec::from_iter(&latest.causes);
+    let period = period.unwrap_or(Period::Hour);
+    let accounts = accounts(cx, &asset)?;
+    if accounts.is_empty() {
+        cx.assets()?.get(&asset)?;
+    }
+    let causes = Supply::causes_of(&accounts);
+    let mut largest = Vec::from_iter(&causes);
     largest.sort_by_key(|(_, flow)| Reverse(flow.minted.get() + flow.burned.get()));
     largest.truncate(CHART_CAUSES);
     let (mut series, now_ms) = (BTreeMap::new(), cx.now().unix_ms());
     let end_of = |ago: u64| (((now_ms / period.ms()).saturating_sub(ago) + 1) * period.ms() - 1).min(now_ms);
     let times = Vec::from_iter((0..CHART_POINTS).rev().map(end_of).map(Time::from_unix_ms));
-    for (at, time) in times.iter().enumerate() {
-        let earlier = samples.iter().map(|sample| &sample.supply).chain([&latest]).filter(|it| it.changed <= *time);
-        for (cause, flow) in earlier.max_by_key(|it| it.changed).iter().flat_map(|it| &it.causes) {
-            let name = if largest.iter().any(|(large, _)| *large == cause) { cause } else { OTHER };
-            let values = series.entry(name.to_owned()).or_insert_with(|| vec![0.0; times.len()]);
-            values[at] += flow.minted.get() as f64 - flow.burned.get() as f64;
+    for latest in &accounts {
+        let count = latest.samples.get(&(period as u32)).map_or(0, |count| CHART_POINTS.min(*count));
+        let samples: Vec<Sample> =
+            if count == 0 { Vec::new() } else { cx.rows((&latest.account, period as u32), count as usize)? };
+        for (at, time) in times.iter().enumerate() {
+            let earlier = samples.iter().map(|sample| &sample.supply).chain([latest]).filter(|it| it.changed <= *time);
+            for (cause, flow) in earlier.max_by_key(|it| it.changed).iter().flat_map(|it| &it.causes) {
+                let name = if largest.iter().any(|(large, _)| *large == cause) { cause } else { OTHER };
+                let values = series.entry(name.to_owned()).or_insert_with(|| vec![0.0; times.len()]);
+                values[at] += flow.minted.get() as f64 - flow.burned.get() as f64;
+            }
         }
     }
     Ok(Chart { times, series: series.into_iter().map(|(cause, values)| Series { cause, values }).collect() })

@@ -31,6 +31,7 @@ pub(crate) enum Order {
     Enter { serial: u64, request: Request },
     Deliver { serial: u64, code: u32, body: Bytes, reply_to: ReplyTo, name: Name, fallback: Option<Fallback> },
     Close { serial: u64 },
+    Lock { serial: u64, is_locked: bool },
 }
 
 #[derive(Message, Clone, Copy, PartialEq, Eq)]
@@ -62,6 +63,8 @@ pub(crate) struct Hosted {
     wakes_at: Option<Time>,
     /// Those that wait for a character to arrive. See `seats.rs`.
     pub(crate) requests: Vec<Request>,
+    /// An operator has closed this map. It keeps its entities, but has no characters.
+    is_locked: bool,
 }
 
 impl<'a> Ctx<'a> {
@@ -79,6 +82,10 @@ impl<'a> Ctx<'a> {
     }
 
     pub(super) fn is_open(&self, serial: u64) -> bool {
+        self.hosts(serial) && self.hosted().is_some_and(|hosted| !hosted.is_locked)
+    }
+
+    fn hosts(&self, serial: u64) -> bool {
         self.hosted().is_some_and(|hosted| hosted.info.serial == serial && hosted.phase == Phase::Open)
     }
 
@@ -172,7 +179,12 @@ impl<'a> Ctx<'a> {
                     self.pass(News::Standby { region: self.raw.region().0 }.mail());
                 }
             }
-            Order::Enter { serial, request } if self.is_open(serial) => self.invite(request),
+            Order::Enter { serial, request } if self.hosts(serial) => {
+                match self.is_open(serial) || request.members.is_none() {
+                    true => self.invite(request),
+                    false => request.refuse(self, &super::map_changes::CLOSED),
+                }
+            }
             Order::Enter { request, .. } => {
                 self.report_closing();
                 self.pass(request.mail());
@@ -189,8 +201,9 @@ impl<'a> Ctx<'a> {
                     Err(error) => self.fail(Mail { reply_to, fallback, ..Relay { name, code, body }.mail() }, &error),
                 }
             }
-            Order::Close { serial } if self.is_open(serial) => self.hosted_mut().phase = Phase::Closing,
-            Order::Close { .. } => {}
+            Order::Close { serial } if self.hosts(serial) => self.hosted_mut().phase = Phase::Closing,
+            Order::Lock { serial, is_locked } if self.hosts(serial) => self.hosted_mut().is_locked = is_locked,
+            Order::Close { .. } | Order::Lock { .. } => {}
         }
     }
 
@@ -204,7 +217,7 @@ impl<'a> Ctx<'a> {
         let (Ok(Order::Open { info, parameters, requests }), Some(plan)) = (decode(order), self.plan()) else { return };
         let (info, opened_at) = (InstanceInfo { state: InstanceState::Open, ..info }, self.now());
         *self.hosted_mut() = Hosted { info, parameters: parameters.clone(), opened_at, ..Hosted::zero() };
-        self.rules.spawn_map_objects(self, None, |ctx, error| ctx.log_failure("spawning a map object", &error));
+        self.spawn_map_objects(None, |ctx, _, error| ctx.log_failure("spawning a map object", &error));
         if let Err(error) = plan.opened.iter().try_for_each(|hook| self.receive_guarded(hook, &parameters)) {
             self.hosted_mut().phase = Phase::Closing;
             self.report_closing();
@@ -214,6 +227,20 @@ impl<'a> Ctx<'a> {
         self.report_info();
         self.tell_watchers(InstanceChange::Ready);
         requests.into_iter().for_each(|request| self.invite(request));
+        self.follow_map_changes();
+    }
+
+    /// These rules may have renamed or removed this map.
+    pub(crate) fn follow_map_changes(&mut self) {
+        let (Some(plan), Some(info)) = (self.plan(), self.info()) else { return };
+        if plan.is_removed() && self.hosts(info.serial) {
+            self.hosted_mut().phase = Phase::Closing;
+        } else if info.template != plan.name {
+            self.raw.rename_instance(plan.name);
+            self.change_info(|info| {
+                [&mut info.template, &mut info.id].into_iter().for_each(|it| *it = plan.name.into())
+            });
+        }
     }
 
     fn report_info(&mut self) {
@@ -241,7 +268,7 @@ impl<'a> Ctx<'a> {
         self.report_closing();
         if self.hosted().is_some_and(|hosted| hosted.phase == Phase::Closed) {
             self.fail_requests(&Error::Undeliverable("the instance has closed"));
-            if self.is_drained() {
+            if self.is_drained() && (!self.is_further_map() || self.empty_map()) {
                 self.end_instance();
             }
         }

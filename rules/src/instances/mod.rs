@@ -14,9 +14,13 @@
 //! | `archive.rs` | what invariants can see of closed instances |
 //! | `visit.rs` | a character's way in and out |
 //! | `travel.rs` | further maps, which are persistent instances |
+//! | `journey.rs` | why a character is changing maps, and its arrival |
+//! | `map_changes.rs` | renames, removes and closes further maps |
 
 pub(crate) mod archive;
 pub(crate) mod host;
+pub(crate) mod journey;
+pub(crate) mod map_changes;
 mod queries;
 pub(crate) mod registry;
 mod seats;

@@ -13,7 +13,7 @@ use crate::{
 /// The commands take any key, and pass themselves on to the registry's.
 #[derive(Message, Default)]
 #[message(name = "MarchlandInstanceDesk")]
-struct Desk;
+pub(super) struct Desk;
 
 #[derive(Message)]
 #[message(name = "MarchlandShow")]
@@ -88,6 +88,7 @@ struct MapInfo {
     /// `None` until its first visitor comes.
     region: Option<u32>,
     players: u32,
+    is_closed: bool,
 }
 
 #[derive(Message)]
@@ -106,13 +107,19 @@ pub(super) fn register_maps(app: &mut App) {
     app.open_to(Staff::Viewer, "instance.maps");
 }
 
-fn list_maps(cx: &mut ServiceCtx<'_>, _: &mut Registry, Maps { after }: Maps) -> Result<MapPage> {
+fn list_maps(cx: &mut ServiceCtx<'_>, registry: &mut Registry, Maps { after }: Maps) -> Result<MapPage> {
     let mut names =
         Vec::from_iter(cx.rules.app.templates.maps().map(|(_, it)| it.name).filter(|it| Some(*it) > after.as_deref()));
     names.sort_unstable();
     let describe = |name: &&str| {
-        let (region, players) = cx.row::<Entry>((*name, *name))?.map_or((0, 0), |it| (it.info.region, it.info.players));
-        Ok(MapInfo { name: name.to_string(), region: (region != 0).then_some(region), players })
+        let (region, players) =
+            registry::find_row(cx, name, name)?.map_or((0, 0), |it| (it.info.region, it.info.players));
+        Ok(MapInfo {
+            name: name.to_string(),
+            region: (region != 0).then_some(region),
+            players,
+            is_closed: registry.closed.contains(*name),
+        })
     };
     // All reads come before the first error, so that one more run is enough.
     let maps = Vec::from_iter(names.iter().take(MAPS_PER_PAGE).map(describe)).into_iter().collect::<Result<_>>()?;
@@ -142,7 +149,7 @@ fn with_id(cx: &ServiceCtx<'_>, id: &str) -> Result<Vec<(Name, InstanceInfo)>> {
     looked_up.into_iter().filter_map(Result::transpose).collect()
 }
 
-fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command: M) -> Result<Forward<R>> {
+pub(super) fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command: M) -> Result<Forward<R>> {
     Ok(Forward::to(Draft::to_key::<Registry, M>("", &command)))
 }
 

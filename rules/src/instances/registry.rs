@@ -40,6 +40,8 @@ pub(crate) struct Registry {
     /// An operator's override of the game's number.
     pub(super) standbys_wanted: Option<u32>,
     is_tending: bool,
+    /// The maps that an operator has closed.
+    pub(super) closed: BTreeSet<String>,
 }
 
 #[derive(Message, Clone)]
@@ -193,7 +195,17 @@ pub(super) fn register(catalogue: &mut Catalogue) {
 
 pub(super) fn find(cx: &ServiceCtx<'_>, name: &Name) -> Result<Option<Entry>> {
     check_key(&name.id)?;
-    cx.row((cx.rules.app.templates.get(name.template)?.name, &name.id))
+    find_row(cx, cx.rules.app.templates.get(name.template)?.name, &name.id)
+}
+
+/// The row of a renamed map has its old name until its region has reported the new one.
+pub(super) fn find_row(cx: &ServiceCtx<'_>, template: &str, id: &str) -> Result<Option<Entry>> {
+    match cx.rules.app.templates.named(template) {
+        Ok((_, plan)) if plan.is_map && template == id => {
+            plan.names().find_map(|name| cx.row((name, name)).transpose()).transpose()
+        }
+        Ok(_) | Err(_) => cx.row((template, id)),
+    }
 }
 
 pub(super) fn need(cx: &ServiceCtx<'_>, name: &Name) -> Result<Entry> {
@@ -205,7 +217,7 @@ fn store(cx: &mut ServiceCtx<'_>, entry: &Entry) -> Result {
     cx.put_row((&entry.info.template, &entry.info.id), entry)
 }
 
-fn order(cx: &mut ServiceCtx<'_>, region: u32, order: &Order) {
+pub(super) fn order(cx: &mut ServiceCtx<'_>, region: u32, order: &Order) {
     cx.post_to_region(region, Content::Instance, encode(order));
 }
 
@@ -217,6 +229,10 @@ pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request:
     let mut request = Request { reply_to, fallback, ..request };
     if let Some(map) = cx.rules.app.templates.get(request.name.template).ok().filter(|plan| plan.is_map) {
         map.name.clone_into(&mut request.name.id);
+        if map.is_removed() || request.members.is_some() && map.names().any(|name| registry.closed.contains(name)) {
+            request.refuse(cx, &super::map_changes::CLOSED);
+            return Ok(());
+        }
     }
     // A world of behaviour 1 must continue unchanged, whatever its plugins ask for.
     request.members.iter_mut().filter(|_| !cx.keeps_messages()).for_each(|members| members.followers.clear());
@@ -293,7 +309,7 @@ fn open(cx: &mut ServiceCtx<'_>, mut entry: Entry, region: u32) -> Result {
 }
 
 /// Frees an instance's name, and refuses the requests that wait with it.
-fn remove(cx: &mut ServiceCtx<'_>, registry: &mut Registry, entry: &Entry, reason: &'static str) -> Result {
+pub(super) fn remove(cx: &mut ServiceCtx<'_>, registry: &mut Registry, entry: &Entry, reason: &'static str) -> Result {
     entry.requests.iter().for_each(|request| request.refuse(cx, &Error::Refused(reason.into())));
     if entry.info.state == InstanceState::Waiting {
         registry.waiting -= 1;
@@ -332,10 +348,15 @@ fn relay(cx: &mut ServiceCtx<'_>, _: &mut Registry, Relay { name, code, body }: 
 
 fn hear(cx: &mut ServiceCtx<'_>, registry: &mut Registry, news: News) -> Result {
     let current = |cx: &ServiceCtx<'_>, info: &InstanceInfo| {
-        Ok::<_, Error>(cx.row::<Entry>((&info.template, &info.id))?.filter(|it| it.info.serial == info.serial))
+        Ok::<_, Error>(find_row(cx, &info.template, &info.id)?.filter(|it| it.info.serial == info.serial))
     };
     match news {
-        News::Started => want_regions(cx, registry, false),
+        News::Started => {
+            let maps = cx.rules.app.templates.maps().map(|(_, plan)| plan);
+            let closed = maps.filter(|plan| plan.names().any(|name| registry.closed.contains(name)));
+            registry.closed = closed.map(|plan| plan.name.to_owned()).collect();
+            want_regions(cx, registry, false)
+        }
         News::Tend => {
             registry.is_tending = false;
             let now = cx.now();
@@ -360,7 +381,10 @@ fn hear(cx: &mut ServiceCtx<'_>, registry: &mut Registry, news: News) -> Result 
             }
             if is_new { want_regions(cx, registry, false) } else { Ok(()) }
         }
-        News::Report { info } => current(cx, &info)?.map_or(Ok(()), |entry| store(cx, &Entry { info, ..entry })),
+        News::Report { info } => current(cx, &info)?.map_or(Ok(()), |entry| {
+            cx.remove_row::<Entry>((&entry.info.template, &entry.info.id))?;
+            store(cx, &Entry { info, ..entry })
+        }),
         News::Closed { info } => current(cx, &info)?.map_or(Ok(()), |entry| remove(cx, registry, &entry, "")),
     }
 }

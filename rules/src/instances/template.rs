@@ -8,10 +8,10 @@ use glam::Vec3;
 use marchland_region_core::{hash, mix};
 
 use super::{EntryRefused, InstanceEvent, InstanceReady, queries, registry, visit};
-use crate::app::{EntityHook, Named, Spawner, System, TypeInfo, spawner};
+use crate::app::{EntityHook, Named, System, TypeInfo};
 use crate::limits::{INSTANCE_PLAYERS_MAX, INSTANCES_DEFAULT, INSTANCES_PER_CHARACTER_DEFAULT, STANDBYS_DEFAULT};
+use crate::map::blueprint::{MapEntity, Spawner, spawner};
 use crate::map::{Land, Map};
-use crate::rules::MapEntity;
 use crate::schema::Role;
 use crate::service::{ToJson, decode, encode, to_json};
 use crate::{App, Bundle, Content, Ctx, Entity, Error, Handler, MapObject, Message, OrRefuse, Result, SetupError};
@@ -51,6 +51,10 @@ pub(crate) struct Plan {
     pub(crate) map: Option<Content>,
     /// It is one of [`App::maps`], and has one instance, whose id is its name.
     pub(crate) is_map: bool,
+    /// See [`App::rename_map`].
+    pub(crate) former_names: Vec<&'static str>,
+    /// See [`App::remove_map`].
+    pub(crate) exit: Option<super::travel::Destination>,
 }
 
 /// A game's templates, by the code of their parameters, and its limits.
@@ -70,18 +74,23 @@ impl Default for Templates {
 
 impl Templates {
     pub(crate) fn get(&self, code: u32) -> Result<&Plan> {
-        self.plans.get(&code).or_refuse("the game has no such template: add it with `app.template`")
+        let renamed = || self.plans.values().find(|plan| plan.former_names.iter().any(|name| map_code(name) == code));
+        self.plans.get(&code).or_else(renamed).or_refuse("the game has no such template: add it with `app.template`")
     }
 
     pub(crate) fn named(&self, name: &str) -> Result<(u32, &Plan)> {
-        let found = self.plans.iter().find(|(_, plan)| plan.name == name).map(|(code, plan)| (*code, plan));
+        let found = self
+            .plans
+            .iter()
+            .find(|(_, plan)| plan.names().any(|known| known == name))
+            .map(|(code, plan)| (*code, plan));
         found.ok_or_else(|| {
             Error::Refused(format!("there is no template {name:?}; the game has {}", self.names().join(", ")).into())
         })
     }
 
     pub(crate) fn maps(&self) -> impl Iterator<Item = (u32, &Plan)> {
-        self.plans.iter().filter(|(_, plan)| plan.is_map).map(|(code, plan)| (*code, plan))
+        self.plans.iter().filter(|(_, plan)| plan.is_map && !plan.is_removed()).map(|(code, plan)| (*code, plan))
     }
 
     pub(crate) fn names(&self) -> Vec<&'static str> {
@@ -105,7 +114,9 @@ impl Templates {
             let options = (plan.map_entities.iter().map(|entity| entity.key))
                 .chain(plan.rejoin_within.map(crate::time::millis))
                 .chain(plan.is_exclusive.then_some(1))
-                .chain(plan.admit.iter().map(|_| 2));
+                .chain(plan.admit.iter().map(|_| 2))
+                .chain(plan.former_names.iter().map(|name| map_code(name).into()))
+                .chain(plan.exit.map(|exit| hash(0, &exit.encode())));
             parts.into_iter().chain(messages).chain(options).fold(hash((*code).into(), plan.name.as_bytes()), mix)
         };
         let limits = [self.standbys, self.per_world, self.per_character].map(u64::from);
@@ -153,6 +164,8 @@ impl<P: Message> Template<P> {
             map_entities: Vec::new(),
             map: None,
             is_map: false,
+            former_names: Vec::new(),
+            exit: None,
         };
         Self { plan, register: Vec::new(), parameters: PhantomData }
     }
@@ -281,7 +294,21 @@ fn receiver<M: Message, F: Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static
     Named { name: std::any::type_name::<F>(), run: Box::new(move |ctx, bytes| run(ctx, decode(bytes)?)) }
 }
 
+fn map_code(name: &str) -> u32 {
+    crate::code_of(&format!("map {name}"))
+}
+
 impl Plan {
+    /// Its name, and then its former ones.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &'static str> {
+        [self.name].into_iter().chain(self.former_names.iter().copied())
+    }
+
+    /// A removed map remains as an empty template, so that its region can still run while it closes.
+    pub(crate) fn is_removed(&self) -> bool {
+        self.is_map && self.map.is_none()
+    }
+
     /// Where the character with this number in the order of invitations arrives.
     pub(crate) fn entrance(&self, number: u32) -> Vec3 {
         self.land.spawn_points[number as usize % self.land.spawn_points.len()]
@@ -298,12 +325,13 @@ impl App {
         self.add_plan(P::CODE, plan)
     }
 
-    pub(crate) fn add_map_template(&mut self, name: &'static str, map: Content) {
-        let Template { plan, .. } = Template::<()>::new(name).map(map).persistent().players_max(INSTANCE_PLAYERS_MAX);
-        let is_first = self.templates.maps().next().is_none();
-        self.add_plan(crate::code_of(&format!("map {name}")), Plan { is_map: true, ..plan });
+    pub(crate) fn add_map_template(&mut self, name: &'static str, map: Option<Content>) {
+        let Template { plan, .. } = Template::<()>::new(name).persistent().players_max(INSTANCE_PLAYERS_MAX);
+        let is_first = !self.templates.plans.values().any(|plan| plan.is_map);
+        self.add_plan(map_code(name), Plan { is_map: true, map, ..plan });
         if is_first {
             queries::register_maps(self);
+            self.extend(super::map_changes::register);
         }
     }
 

@@ -12,16 +12,18 @@ use super::visit::Visit;
 use crate::data::Stored;
 use crate::delivery::target::Terms;
 use crate::map::{Land, name_of};
+use crate::references::suggest;
 use crate::service::encode;
 use crate::service::mail::Draft;
-use crate::{Ctx, Entity, Error, Message, Result, Rules};
+use crate::{Ctx, Entity, Error, MapObject, Message, Result, Rules, refuse};
 
 /// The name of the main map.
 pub(crate) const WORLD: &str = "world";
 /// Its code. The others have the codes of their templates.
-pub(super) const WORLD_CODE: u32 = 0;
+pub(crate) const WORLD_CODE: u32 = 0;
 
-#[derive(Clone, Copy)]
+#[derive(Message, Clone, Copy)]
+#[message(name = "MarchlandDestination")]
 pub(crate) struct Destination {
     pub(crate) map: u32,
     pub(super) at: Option<Vec3>,
@@ -62,7 +64,10 @@ impl<'a> Atlas<'a> {
 
     /// `map` is a name or a path.
     pub(crate) fn code(&self, map: &str) -> Result<u32> {
-        let find = |wanted: String| self.names().find(|(name, ..)| name.to_lowercase() == wanted).map(|it| it.1);
+        let former =
+            || self.templates.maps().flat_map(|(code, plan)| plan.former_names.iter().map(move |it| (*it, code)));
+        let all = || self.names().map(|(name, code, _)| (name, code)).chain(former());
+        let find = |wanted: String| all().find(|(name, _)| name.to_lowercase() == wanted).map(|(_, code)| code);
         find(map.to_lowercase()).or_else(|| find(name_of(map).to_lowercase())).ok_or_else(|| {
             let mut names = Vec::from_iter(self.names().map(|(name, ..)| name));
             names.sort_unstable();
@@ -70,8 +75,30 @@ impl<'a> Atlas<'a> {
         })
     }
 
+    /// The name and the land for a code.
+    pub(crate) fn map(&self, code: u32) -> (&'static str, &'a Land) {
+        self.templates.get(code).map_or((WORLD, self.world), |plan| (plan.name, &plan.land))
+    }
+
+    /// For checks at startup: a refusal has the nearest name. Without a `map`, it is the one with the code `on`.
+    pub(crate) fn check_destination(&self, on: u32, map: Option<&str>, point: Option<&str>) -> Result<Destination> {
+        if let Some((_, plan)) = map.and_then(|map| self.templates.named(name_of(map)).ok())
+            && plan.is_removed()
+        {
+            return refuse(format!("the map {:?} was removed", plan.name));
+        }
+        let maps = || self.names().map(|(name, ..)| name);
+        let find = |map| self.code(map).or_else(|error| refuse(format!("{error}{}", suggest(name_of(map), maps()))));
+        let map = map.map_or(Ok(on), find)?;
+        let points = || self.map(map).1.objects().map(MapObject::name);
+        self.destination(map, point).or_else(|error| {
+            let unknown = point.filter(|point| points().all(|name| name != *point));
+            refuse(format!("{error}{}", unknown.map(|point| suggest(point, points())).unwrap_or_default()))
+        })
+    }
+
     pub(crate) fn destination(&self, map: u32, point: Option<&str>) -> Result<Destination> {
-        let land = self.templates.plans.get(&map).map_or(self.world, |plan| &plan.land);
+        let (_, land) = self.map(map);
         Ok(Destination { map, at: point.map(|name| land.point(name)).transpose()? })
     }
 }
@@ -89,7 +116,7 @@ impl Rules {
         let Stored(Visit { stay, inside, .. }) = record.get()?;
         let (position, stay) = (record.body.position, stay.filter(|stay| [0, stay.serial].contains(&inside))?);
         Some((
-            self.app.templates.get(stay.passage?.map).ok()?.name,
+            self.app.templates.get(stay.passage?.map).ok().filter(|plan| !plan.is_removed())?.name,
             if inside == 0 { stay.at.into() } else { position },
         ))
     }
@@ -117,10 +144,11 @@ impl Ctx<'_> {
     pub fn travel(&mut self, character: Entity, map: &str, point: Option<&str>) -> Result {
         let atlas = self.rules.atlas();
         let to = atlas.destination(atlas.code(map)?, point)?;
-        self.attempt(|ctx| ctx.go(character, to, None))
+        self.attempt(|ctx| ctx.go(character, to))
     }
 
-    pub(crate) fn go(&mut self, who: Entity, Destination { map, at }: Destination, from: Option<Vec3>) -> Result {
+    /// Moves a character within this map, or starts its way to another one.
+    pub(crate) fn set_out(&mut self, who: Entity, Destination { map, at }: Destination, from: Option<Vec3>) -> Result {
         let id = self.character(who)?.id;
         let is_signing_in = !self.raw.is_pooled() && self.visit(who).is_some_and(|visit| visit.stay.is_some());
         if is_signing_in {
@@ -146,10 +174,11 @@ impl Ctx<'_> {
     pub(crate) fn move_to_map(&mut self, who: Entity, map: &str, at: Option<Vec3>) -> bool {
         if !map.is_empty() {
             self.run_logged("moving a character to a map", Some(who), |ctx| {
-                ctx.go(who, Destination { map: ctx.rules.atlas().code(map)?, at }, None)
+                ctx.go(who, Destination { map: ctx.rules.atlas().code(map)?, at })
             });
             return true;
         }
+        self.cancel_portal(who);
         // It is signing in, and has not returned to its map yet.
         let stay = self.visit(who).filter(|visit| visit.inside == 0).and_then(|visit| visit.stay);
         let lead = stay.zip(at).map(|(stay, at)| super::visit::Lead { at, ..stay });

@@ -12,7 +12,7 @@ use super::{EntryRefused, InstanceChange};
 use crate::data::Stored;
 use crate::map::{at_zero, is_free};
 use crate::rules::run_hooks;
-use crate::{CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
+use crate::{Change, CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
 
 /// The letter that sends for a character.
 #[derive(Message, Clone, Copy)]
@@ -47,6 +47,8 @@ pub(crate) struct Visit {
     pub(super) exit: Option<Vec3>,
     /// The map that it is on or has come from. It returns there instead of home.
     pub(super) stay: Option<Lead>,
+    /// Where it goes from home, because its map was removed.
+    onward: Option<Destination>,
 }
 
 pub(super) fn ready(ctx: &mut Ctx<'_>, who: Entity, serial: u64) -> Result {
@@ -125,7 +127,7 @@ impl Ctx<'_> {
             return Err(Error::Blocked(to.xz()));
         }
         if self.is_further_map() {
-            return self.go(character, Destination { map: WORLD_CODE, at: Some(to) }, None);
+            return self.go(character, Destination { map: WORLD_CODE, at: Some(to) });
         }
         self.lead_out(character).map(|()| self.visit_mut(character).exit = Some(to))
     }
@@ -141,8 +143,10 @@ impl Ctx<'_> {
             }
             Some(Lead { passage: Some(passage), .. }) if passage.origin != self.serial() || self.is_on_own_way(who) => {
             }
-            Some(lead) => self.visit_mut(who).lead = Some(lead),
-            None => {}
+            Some(lead) if lead.passage.is_none_or(|passage| self.take_seat(who, lead, passage)) => {
+                self.visit_mut(who).lead = Some(lead);
+            }
+            Some(_) | None => {}
         }
     }
 
@@ -180,25 +184,43 @@ impl Ctx<'_> {
     }
 
     /// A character has appeared in the world by a handoff or a sign-in. Its position may be one of another map.
-    pub(crate) fn end_visit(&mut self, who: Entity) {
-        if !self.raw.is_pooled()
-            && let Some(Stored(visit)) = self.raw.remove::<Stored<Visit>>(who)
-        {
-            let has_left = visit.home_region != 0;
-            if has_left {
-                self.put_at(who, visit.exit.unwrap_or(visit.home));
-            }
-            if let lead @ Some(_) =
-                visit.lead.filter(|lead| has_left && lead.rejoins_until > Some(self.now())).or(visit.stay)
-            {
-                *self.visit_mut(who) = Visit { lead, stay: visit.stay, ..Visit::default() };
-            }
+    /// Returns whether it has come from there, and stays here.
+    pub(crate) fn end_visit(&mut self, who: Entity) -> bool {
+        if self.raw.is_pooled() {
+            return false;
         }
+        let Some(Stored(visit)) = self.raw.remove::<Stored<Visit>>(who) else { return false };
+        let has_left = visit.home_region != 0;
+        if has_left {
+            self.put_at(who, visit.exit.unwrap_or(visit.home));
+        }
+        let lead = visit.lead.filter(|lead| has_left && lead.rejoins_until > Some(self.now())).or(visit.stay);
+        match lead.map_or(visit.onward.filter(|_| visit.exit.is_none()), |lead| self.exit_of(lead)) {
+            Some(Destination { map: WORLD_CODE, at }) => _ = at.inspect(|at| self.put_at(who, *at)),
+            Some(onward) => {
+                self.run_logged("leaving a removed map", Some(who), |ctx| ctx.go(who, onward));
+                return false;
+            }
+            None if lead.is_some() => {
+                *self.visit_mut(who) = Visit { lead, stay: visit.stay, ..Visit::default() };
+                return false;
+            }
+            None => {}
+        }
+        has_left
     }
 
-    pub(super) fn put_at(&mut self, who: Entity, at: Vec3) {
+    /// Where a character goes instead, if its map was removed.
+    fn exit_of(&self, lead: Lead) -> Option<Destination> {
+        self.rules.app.templates.get(lead.passage?.map).ok()?.exit
+    }
+
+    pub(crate) fn put_at(&mut self, who: Entity, at: Vec3) {
         // The map may have changed in an upgrade.
-        let place = self.raw.free_place(at.into());
+        let mut place = self.raw.free_place(at.into());
+        if self.in_force(Change::Patches) && !self.is_walkable(place.into()) {
+            place = self.raw.free_place(self.land().spawn_points[0].into());
+        }
         let _ = self.raw.jump(who, place);
     }
 
@@ -238,6 +260,7 @@ impl Ctx<'_> {
         {
             run_hooks(self, if plan.is_map { &self.rules.app.hooks.map_left } else { &plan.left }, who);
             self.visit_mut(who).inside = 0;
+            self.visit_mut(who).onward = plan.exit.or(self.visit_mut(who).onward);
             self.count_visitors();
             self.tell_watchers(InstanceChange::Left { character });
         }
@@ -265,7 +288,9 @@ impl Ctx<'_> {
             if let Some(lead) = self.visit(who).and_then(|visit| visit.lead).filter(|lead| lead.region == here) {
                 self.visit_mut(who).lead = None;
                 if let Err(error) = self.enter_instance(who, lead) {
-                    self.visit_mut(who).stay.take_if(|stay| stay.serial == lead.serial);
+                    if self.visit_mut(who).stay.take_if(|stay| stay.serial == lead.serial).is_some() {
+                        self.visit_mut(who).onward = self.exit_of(lead);
+                    }
                     self.tell_refusal(who, &error);
                     self.fail_requests(&error);
                 }
@@ -308,11 +333,15 @@ impl Ctx<'_> {
         self.complete_requests(character.id);
         self.visit_mut(who).inside = serial;
         if plan.is_map {
-            (self.visit_mut(who).stay, self.visit_mut(who).exit) = (Some(lead), None);
+            let visit = self.visit_mut(who);
+            visit.stay = Some(lead);
+            visit.exit = None;
+            visit.onward = None;
         }
         self.put_at(who, at);
         self.count_visitors();
         self.tell_watchers(InstanceChange::Joined { character });
+        self.arrive(who);
         run_hooks(self, if plan.is_map { &self.rules.app.hooks.map_entered } else { &plan.entered }, who);
         Ok(())
     }

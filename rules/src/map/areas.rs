@@ -12,30 +12,35 @@ use marchland_region_core::boxes::{Boxes, around};
 use marchland_region_core::level::Level;
 use marchland_types::exact::Exact;
 
+use super::saved::SavedObject;
 use crate::app::Named;
 use crate::data::Stored;
 use crate::instances::travel::Destination;
-use crate::{App, Ctx, Entity, MapObject, Message, Result, Time};
+use crate::{App, Change, Ctx, Entity, MapObject, Message, Result, Time};
 
 /// A character counts as this much larger, so that it also touches a door that is drawn on a wall.
 const MARGIN_M: f32 = 0.02;
-/// A closed wall locks a portal if it is this near to the character, on the way to the portal's centre.
-const DOOR_WITHIN_M: f32 = 2.0;
 /// A character that has asked for another map asks again only after this long.
 const PORTAL_PAUSE: Duration = Duration::from_secs(1);
 
-type Hook = Named<dyn Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync>;
-type Check = Box<dyn Fn(&Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync>;
+pub(crate) type Hook = Named<dyn Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync>;
 
 /// Each hook has its selector.
 #[derive(Default)]
 pub(crate) struct AreaHooks {
-    entered: Vec<(&'static str, Hook)>,
+    pub(crate) entered: Vec<(&'static str, Hook)>,
     left: Vec<(&'static str, Hook)>,
-    portal_checks: Vec<Check>,
 }
 
 impl AreaHooks {
+    pub(crate) fn has_exits(&self) -> bool {
+        !self.left.is_empty()
+    }
+
+    pub(crate) fn has_exit(&self, object: &MapObject) -> bool {
+        self.left.iter().any(|(selector, _)| object.is(selector))
+    }
+
     pub(crate) fn selectors(&self) -> impl Iterator<Item = &'static str> {
         self.entered.iter().chain(&self.left).map(|(selector, _)| *selector)
     }
@@ -50,7 +55,7 @@ pub(crate) struct Area {
 /// Those of one map, by the ids of their objects.
 #[derive(Default)]
 pub(crate) struct Areas {
-    by_id: BTreeMap<u32, Area>,
+    pub(crate) by_id: BTreeMap<u32, Area>,
     index: Boxes<u32>,
     /// The radius and height of a character.
     size: [f32; 2],
@@ -88,10 +93,14 @@ impl Areas {
     }
 }
 
+/// The share of a line, from 0 to 1, at which it is nearest to a point.
+pub(super) fn nearest_share(point: Vec2, [a, b]: [Vec2; 2]) -> f32 {
+    ((point - a).dot(b - a) / (b - a).length_squared().exact_max(f32::MIN_POSITIVE)).clamp(0.0, 1.0)
+}
+
 fn touches(outline: &[Vec2], line @ [from, to]: [Vec2; 2], radius: f32) -> bool {
     let is_near = |point: Vec2, [a, b]: [Vec2; 2]| {
-        let share = (point - a).dot(b - a) / (b - a).length_squared().exact_max(f32::MIN_POSITIVE);
-        point.distance_squared(a + (b - a) * share.clamp(0.0, 1.0)) < radius * radius
+        point.distance_squared(a + (b - a) * nearest_share(point, [a, b])) < radius * radius
     };
     let divides = |[a, b]: [Vec2; 2], [c, d]: [Vec2; 2]| (b - a).perp_dot(c - a) * (b - a).perp_dot(d - a) < 0.0;
     let meets = |edge @ [a, b]: [Vec2; 2]| {
@@ -110,10 +119,17 @@ fn touches(outline: &[Vec2], line @ [from, to]: [Vec2; 2], radius: f32) -> bool 
 pub(crate) struct Inside {
     /// The serial of the instance whose map has the areas, or 0 in the world.
     serial: u64,
-    ids: BTreeSet<u32>,
+    pub(crate) ids: BTreeSet<u32>,
     portals_from: Time,
     /// A portal that it has walked into, and that takes it once the door or the pause is out of the way.
     waits_at: Option<u32>,
+}
+
+/// The objects of a character's areas that have a handler for leaving, as they were when it entered them.
+#[derive(Message, Clone)]
+#[message(name = "MarchlandEntered")]
+pub(crate) struct Entered {
+    pub(crate) objects: Vec<SavedObject>,
 }
 
 impl App {
@@ -127,23 +143,14 @@ impl App {
         self
     }
 
-    /// Runs when a character no longer touches such an object, also because it signs out or leaves the map.
+    /// Runs when a character no longer touches such an object, also because it signs out or leaves the map. If an
+    /// upgrade deletes or edits the object, this gets the old one.
     pub fn on_area_left<F>(&mut self, selector: &'static str, hook: F) -> &mut Self
     where
         F: Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
     {
         self.areas.left.push((selector, Named { name: std::any::type_name::<F>(), run: Box::new(hook) }));
         self
-    }
-
-    /// Decides whether a character may use a portal. Its player gets a refusal as the event
-    /// [`EntryRefused`](crate::instances::EntryRefused).
-    pub fn check_portal(
-        &mut self,
-        check: impl Fn(&Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
-    ) -> &mut Self {
-        self.areas.portal_checks.push(Box::new(check));
-        self.event::<crate::instances::EntryRefused>()
     }
 }
 
@@ -177,55 +184,64 @@ impl Ctx<'_> {
         let portal =
             touched.iter().filter(is_new).map(|id| &areas.by_id[id]).find_map(|it| Some((&it.object, it.portal?)));
         let mut inside = Inside { serial: self.serial(), ids, waits_at: None, ..was };
-        if let Some((portal, destination)) = portal {
-            let ahead = to.xz().move_towards(portal.middle(), DOOR_WITHIN_M);
-            if self.now() < was.portals_from || self.is_door_between(to, ahead) {
+        if let Some((portal, destination)) = portal.filter(|_| !self.is_sent_elsewhere(who, to)) {
+            if self.now() < was.portals_from || self.is_locked(portal, [from, to]) {
                 inside.waits_at = Some(portal.id).filter(|id| inside.ids.contains(id));
             } else if self.use_portal(who, portal, destination, from) && destination.map != self.map_code() {
                 inside.portals_from = self.now() + PORTAL_PAUSE;
             }
         }
         if inside != was {
-            self.raw.set(who, Stored(inside));
+            self.set_inside(who, inside);
         }
     }
 
-    fn is_door_between(&self, at: Vec3, ahead: Vec2) -> bool {
-        let Some(level) = self.level_3d() else {
-            return self.raw.obstacles().sight(at.xz().into(), ahead.into()) < 1.0;
-        };
-        let from = level.chest(at.into());
-        let to = [ahead.x, from[1], ahead.y];
-        self.raw.sight_3d(from, to) < level.ray(from, to, &[])
+    fn set_inside(&mut self, who: Entity, inside: Inside) {
+        let objects = inside.ids.iter().filter_map(|id| Some(&self.land().areas.by_id.get(id)?.object));
+        let objects = objects.filter(|it| self.in_force(Change::Patches) && self.rules.app.areas.has_exit(it));
+        let objects = Vec::from_iter(objects.map(|object| SavedObject::of(object, true)));
+        self.raw.remove::<Stored<Entered>>(who);
+        if !objects.is_empty() {
+            self.raw.set(who, Stored(Entered { objects }));
+        }
+        self.raw.set(who, Stored(inside));
     }
 
-    /// Returns whether the character may.
-    fn use_portal(&mut self, who: Entity, portal: &MapObject, to: Destination, from: Vec3) -> bool {
-        let used = self.attempt_guarded(who, |ctx| {
-            ctx.rules.app.areas.portal_checks.iter().try_for_each(|check| check(ctx, who, portal))?;
-            ctx.go(who, to, Some(ctx.without_hills(from)))
-        });
-        if let Err(error) = &used {
-            self.log_failure("using a portal", error);
-            self.tell_refusal(who, error);
+    /// Takes a character out of the areas that these rules do not have as it entered them. If it touches the new form
+    /// of one, it enters that in the next tick.
+    pub(crate) fn leave_changed_areas(&mut self, who: Entity) {
+        let Some(mut inside) = self.inside(who).filter(|inside| !inside.ids.is_empty()).cloned() else { return };
+        let areas = &self.land().areas.by_id;
+        for old in self.raw.get::<Stored<Entered>>(who).map(|it| it.0.objects.clone()).unwrap_or_default() {
+            if areas.get(&old.id).is_none_or(|new| SavedObject::of(&new.object, true) != old)
+                && inside.ids.remove(&old.id)
+            {
+                self.run_hooks_of(&self.rules.app.areas.left, who, &old.restore());
+            }
         }
-        used.is_ok()
+        inside.ids.retain(|id| areas.contains_key(id));
+        self.set_inside(who, inside);
     }
 
     /// The character is about to sign out, or to leave this map.
     pub(crate) fn leave_areas(&mut self, who: Entity) {
         let ids = self.inside(who).map(|inside| inside.ids.clone()).unwrap_or_default();
         self.raw.remove::<Stored<Inside>>(who);
+        self.raw.remove::<Stored<Entered>>(who);
         self.run_area_hooks(&self.rules.app.areas.left, who, &ids);
     }
 
     fn run_area_hooks(&mut self, hooks: &[(&str, Hook)], who: Entity, ids: &BTreeSet<u32>) {
         let areas = &self.land().areas;
         for Area { object, .. } in ids.iter().filter_map(|id| areas.by_id.get(id)) {
-            for (_, hook) in hooks.iter().filter(|(selector, _)| object.is(selector)) {
-                if let Err(error) = self.attempt_guarded(who, |ctx| (hook.run)(ctx, who, object)) {
-                    self.log_failure(hook.name, &error);
-                }
+            self.run_hooks_of(hooks, who, object);
+        }
+    }
+
+    fn run_hooks_of(&mut self, hooks: &[(&str, Hook)], who: Entity, object: &MapObject) {
+        for (_, hook) in hooks.iter().filter(|(selector, _)| object.is(selector)) {
+            if let Err(error) = self.attempt_guarded(who, |ctx| (hook.run)(ctx, who, object)) {
+                self.log_failure(hook.name, &error);
             }
         }
     }

@@ -73,12 +73,16 @@ impl Map {
 
     /// A hash of what rules can read. It does not depend on how the file was saved, such as its line endings.
     pub(crate) fn hash(&self) -> u64 {
+        self.objects.iter().fold(self.ground_hash(), MapObject::hash)
+    }
+
+    pub(crate) fn ground_hash(&self) -> u64 {
         let tiles = self.tiled.iter().map(|(TiledMap { ground, .. }, _)| {
-            let [width, depth] = ground.size().map(|tiles| tiles as i32);
-            let solid: Vec<u8> = (0..width * depth).map(|at| ground.is_solid(at % width, at / width).into()).collect();
-            hash(mix(width as u64, ground.tile_m().to_bits().into()), &solid)
+            let solid = Vec::from_iter(ground.solid().iter().copied().map(u8::from));
+            let tiles = hash(mix(ground.size()[0].into(), ground.tile_m().to_bits().into()), &solid);
+            let first = Some(ground.first()).filter(|first| *first != [0, 0]);
+            first.into_iter().flatten().fold(tiles, |sum, first| mix(sum, first as u64))
         });
-        let ground = self.level.iter().map(|level| level.hash).chain(tiles).next().unwrap_or_default();
-        self.objects.iter().fold(ground, MapObject::hash)
+        self.level.iter().map(|level| level.hash).chain(tiles).next().unwrap_or_default()
     }
 }

@@ -1,7 +1,10 @@
 //! A game's maps and their objects.
 
 pub(crate) mod areas;
+pub(crate) mod blueprint;
 mod file;
+pub(crate) mod portals;
+pub(crate) mod saved;
 mod setup;
 pub(crate) mod wall;
 
@@ -126,11 +129,13 @@ pub(crate) struct Land {
     pub(crate) spawn_points: Vec<Vec3>,
     open_side_m: f32,
     /// See [`App::add_map_object`](crate::App::add_map_object).
-    added: Vec<MapObject>,
-    areas: areas::Areas,
+    pub(crate) added: Vec<MapObject>,
+    pub(crate) areas: areas::Areas,
     /// The indexes of the map's objects, by their [`plain`] names.
     names: OnceLock<BTreeMap<String, Vec<usize>>>,
     marks: OnceLock<Vec<Vec3>>,
+    /// The indexes of the map's entities, by their keys.
+    pub(crate) entity_index: OnceLock<BTreeMap<u64, usize>>,
 }
 
 impl Land {
@@ -142,7 +147,7 @@ impl Land {
         Self { spawn_points: map.spawn_points.clone(), map: Some(map), ..Self::default() }
     }
 
-    fn file(&self) -> &'static str {
+    pub(crate) fn file(&self) -> &'static str {
         self.map.as_ref().map_or("the world", |map| map.path)
     }
 

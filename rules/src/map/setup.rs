@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_region_core::{hash, mix};
 
 use super::areas::{Area, Areas};
+use super::blueprint::{MapEntity, Spawner};
 use super::{Land, Map, MapObject, name_of, plain};
-use crate::app::Spawner;
 use crate::instances::travel::{Atlas, Destination, WORLD};
-use crate::rules::MapEntity;
 use crate::{App, Content, Result, SetupError, code_of, refuse};
 
 const OPEN_SIDE_M: f32 = 200.0;
@@ -36,7 +35,7 @@ fn portal(atlas: &Atlas<'_>, on: u32, object: &MapObject) -> Result<Option<Desti
         (None, None) if object.drawn.class.eq_ignore_ascii_case("portal") => refuse("it has no property `to_map`"),
         (None, None) => Ok(None),
         (_, None) if let Some((name, _)) = misspelt => refuse(format!("it has `{name}`, but no property `to_point`")),
-        (map, point) => atlas.destination(map.map_or(Ok(on), |map| atlas.code(map))?, point).map(Some),
+        (map, point) => atlas.check_destination(on, map, point).map(Some),
     }
 }
 
@@ -48,9 +47,14 @@ fn entities(spawners: &[(&'static str, Spawner)], land: &Land, errors: &mut Vec<
             let id = object.id;
             match spawner(object) {
                 _ if !ids.insert(id) => errors.push(SetupError::ObjectId { file, id, selector }),
-                Ok(spawn) => {
+                Ok(blueprint) => {
                     let key = u64::from(code_of(selector)) << 32 | u64::from(id);
-                    entities.push(MapEntity { key, position: object.position, spawn, is_added: at < land.added.len() });
+                    entities.push(MapEntity {
+                        key,
+                        object: object.clone(),
+                        blueprint,
+                        is_added: at < land.added.len(),
+                    });
                 }
                 // Godot does not show the id.
                 Err(error) if object.heights.is_some() => {
@@ -110,6 +114,7 @@ impl App {
         for file in further.iter().filter(|file| is_map(file) && paths.insert(super::normalised(file.path.as_ref()))) {
             self.add_map(*file);
         }
+        self.add_map_changes();
         let (files, reader) =
             ([further, self.map_files.clone()].concat(), self.map_reader.unwrap_or(crate::MapReader::LATEST));
         let load = |map| Map::load(map, &files, reader).map_err(SetupError::Map);
@@ -129,7 +134,14 @@ impl App {
         // A map that cannot be read would make every portal to it an error too.
         if !errors.iter().any(|error| matches!(error, SetupError::Map(_))) {
             self.find_areas(&mut world);
+            self.find_exits(&world);
         }
+        self.errors.retain(|error| {
+            let (SetupError::UnusedSelector { selector, .. } | SetupError::NoMap(selector)) = error else {
+                return true;
+            };
+            !self.retired.contains(selector)
+        });
         let atlas = Atlas { world: &world, templates: &self.templates };
         if self.has_walls() && atlas.lands().any(|(_, land)| land.level_3d().is_some()) {
             self.component::<crate::WallHeight>();
@@ -146,7 +158,7 @@ impl App {
         match (same, crate::service::mail::check_key(name)) {
             (Some((_, first)), _) => self.errors.push(SetupError::SameMap { name, first, second: file.path }),
             (None, Err(error)) => self.errors.push(SetupError::Check { plugin: file.path, error }),
-            (None, Ok(())) => self.add_map_template(name, file),
+            (None, Ok(())) => self.add_map_template(name, Some(file)),
         }
     }
 
@@ -180,7 +192,10 @@ impl App {
         let corners = atlas.lands().flat_map(|(_, land)| land.objects()).flat_map(MapObject::outline);
         let parts = corners.map(|at| mix(at.x.to_bits().into(), at.y.to_bits().into()));
         let parts = parts.chain(self.areas.selectors().map(|selector| hash(0, selector.as_bytes())));
-        let is_seen = self.has_areas || self.has_walls() || self.templates.maps().next().is_some();
-        is_seen.then(|| parts.fold(self.further_maps.is_some().into(), mix))
+        self.sees_shapes().then(|| parts.fold(self.further_maps.is_some().into(), mix))
+    }
+
+    pub(crate) fn sees_shapes(&self) -> bool {
+        self.has_areas || self.has_walls() || self.templates.maps().next().is_some()
     }
 }

@@ -21,14 +21,20 @@ use crate::ctx::services::Pinned;
 use crate::ctx::timers::Pending;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::region::{ALARM, Store};
+use crate::goods::history::Minted;
 use crate::goods::holdings::Holdings;
 use crate::goods::journal::Journal;
 use crate::instances::archive::Archive;
 use crate::instances::host::Hosted;
+use crate::instances::journey::{Journey, MovesHeld};
 use crate::instances::visit::Visit;
-use crate::map::areas::Inside;
+use crate::map::areas::{Entered, Inside};
+use crate::patch::PatchItem;
+use crate::patch::manifest::StoredManifest;
+use crate::patch::objects::Link;
+use crate::patch::stamp::Stamp;
 use crate::service::to_json;
-use crate::{Change, Ctx, Entity, SavedCharacter};
+use crate::{Change, Ctx, Entity, Message, SavedCharacter};
 
 const MAX_SPEED: f32 = 5.0;
 /// Ticks between two attempts to deliver held messages and missed changes.
@@ -53,6 +59,10 @@ impl Game for Rules {
 
     fn content_hash(&self) -> u64 {
         self.content_hash
+    }
+
+    fn former_content_hash(&self) -> u64 {
+        self.former_content_hash
     }
 
     fn behaviour(&self) -> u32 {
@@ -85,8 +95,19 @@ impl Game for Rules {
             registry.add::<Stored<Pinned>>();
             registry.add_resource::<Stored<Departures>>();
         }
-        if self.app.has_areas {
-            registry.add::<Stored<Inside>>();
+        registry.add::<Stored<Inside>>();
+        registry.add::<Stored<Entered>>();
+        registry.add::<Stored<Journey>>();
+        registry.add::<Stored<Link>>();
+        registry.add::<Stored<MovesHeld>>();
+        registry.add::<Stored<Stamp>>();
+        registry.add_resource::<Stored<Stamp>>();
+        registry.add_resource::<Stored<StoredManifest>>();
+        registry.add_lasting_resource::<Stored<Minted>>();
+        registry.omit_while_empty(&[Entered::NAME, Journey::NAME, Link::NAME, MovesHeld::NAME, Stamp::NAME]);
+        registry.omit_while_empty(&[StoredManifest::NAME, Minted::NAME]);
+        if !self.app.has_areas {
+            registry.omit_while_empty(&[Inside::NAME]);
         }
         if self.app.goods.is_on {
             registry.add_goods::<Stored<Holdings>>();
@@ -138,7 +159,9 @@ impl Game for Rules {
     }
 
     fn templates(&self) -> Vec<&'static str> {
-        self.app.templates.names()
+        // A client that was on a map before its rename still asks for the walls by the old name.
+        let former = self.app.templates.plans.values().flat_map(|plan| plan.former_names.clone());
+        self.app.templates.names().into_iter().chain(former).collect()
     }
 
     fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
@@ -160,8 +183,9 @@ impl Game for Rules {
     fn instance_ground(&self, parameters: &[u8], template: &str) -> Result<AnyGround, BadParameters> {
         let missing = |_| {
             BadParameters(format!(
-                "an instance of {template} is open, but the game has no such template or map; \
-                 close it with `admin instance despawn`"
+                "an instance of {template} is open, but the game has no such template or map. For a map, call \
+                 app.rename_map({template:?}, NEW) or app.remove_map({template:?}, \"world\", None). Close other \
+                 instances with `admin instance despawn`"
             ))
         };
         let ground = self.app.templates.named(template).map_err(missing)?.1.land.ground();
@@ -189,6 +213,10 @@ impl Game for Rules {
         self.check_stored(state)
     }
 
+    fn plan_upgrade(&self, world: &World, from: RulesId) -> Result<Vec<PatchItem>, String> {
+        self.plan_patch(world, from)
+    }
+
     fn resumes(&self, state: StoredState<'_>) -> Result<(), String> {
         self.wrapped().map_or(Ok(()), |game| game.resumes(state))?;
         self.check_resumed(state)
@@ -196,7 +224,7 @@ impl Game for Rules {
 
     fn upgraded(&self, raw: &mut Context<'_, Self>, from: RulesId) {
         // An upgrade of only the framework's behaviour must not repeat the game's migrations.
-        let has_new_rules = from != RulesId::of(self);
+        let has_new_rules = !from.fits(self);
         self.wrapped().filter(|_| has_new_rules).inspect(|game| game.upgraded(raw, from));
         self.with_ctx(raw, |ctx| self.upgrade(ctx, has_new_rules));
     }
@@ -245,8 +273,11 @@ impl Game for Rules {
     fn component_json(&self, tag: u32, bytes: &[u8]) -> Option<String> {
         let json = match self.app.components.get(&tag) {
             Some(component) => (component.ty.to_json)(bytes),
-            None if tag == <Account as crate::Message>::CODE => to_json::<Account>(bytes),
-            None if tag == <Holdings as crate::Message>::CODE => to_json::<Holdings>(bytes),
+            None if tag == Account::CODE => to_json::<Account>(bytes),
+            None if tag == Holdings::CODE => {
+                let renamed = |it: Holdings| to_json::<Holdings>(&it.renamed(&self.app.goods.assets).encode());
+                crate::service::decode(bytes).and_then(renamed)
+            }
             None => return self.wrapped()?.component_json(tag, bytes),
         };
         json.ok().map(|json| json.to_string())
@@ -259,7 +290,13 @@ impl Game for Rules {
     fn goods_of(&self, record: &marchland_region_core::Record) -> Vec<(String, u64)> {
         let Ok(assets) = self.assets() else { return Vec::new() };
         let waiting = record.get::<Stored<Holdings>>().map(|it| it.0.waiting).unwrap_or_default();
-        assets.in_record(record).and(waiting).lots.into_iter().map(|lot| (lot.asset, lot.count)).collect()
+        assets
+            .in_record(record)
+            .and(assets.current(waiting))
+            .lots
+            .into_iter()
+            .map(|lot| (lot.asset, lot.count))
+            .collect()
     }
 
     fn signed_in(&self, raw: &mut Context<'_, Self>, who: Entity, account: &str) {
@@ -267,6 +304,7 @@ impl Game for Rules {
         raw.set(who, Stored(Account { id: account.to_owned() }));
         raw.remove::<Stored<Moves>>(who);
         raw.remove::<Stored<Backlog>>(who);
+        raw.remove::<Stored<MovesHeld>>(who);
         self.with_ctx(raw, |ctx| {
             ctx.send_all_owned(who);
             ctx.open_mailbox(who, true);
@@ -286,6 +324,7 @@ impl Game for Rules {
         self.with_ctx(raw, |ctx| {
             ctx.close_mailbox(who);
             ctx.drop_backlog(who);
+            ctx.forget_journey(who);
         });
     }
 
@@ -328,6 +367,7 @@ impl Game for Rules {
         let is_standby = raw.is_pooled() && raw.instance().is_none();
         self.wrapped().filter(|_| !raw.is_pooled()).inspect(|game| game.tick(raw));
         self.with_ctx(raw, |ctx| {
+            ctx.date_stamp();
             if ctx.raw.has_leapt() {
                 let entities: Vec<_> = ctx.raw.with::<Stored<Pending>>().map(|(entity, _)| entity).collect();
                 entities.into_iter().for_each(|entity| ctx.restart_fixed_timers(entity));
@@ -346,7 +386,15 @@ impl Game for Rules {
             }
         });
         // After the messages that the systems sent have been delivered.
-        self.with_ctx(raw, |ctx| if ctx.raw.is_pooled() { ctx.tend_instance() } else { ctx.send_visitors() });
+        self.with_ctx(raw, |ctx| ctx.pass_portals());
+        self.with_ctx(raw, |ctx| {
+            if ctx.raw.is_pooled() {
+                ctx.tend_instance()
+            } else {
+                ctx.send_visitors()
+            }
+            ctx.cancel_held_moves();
+        });
     }
 
     fn may_cross(&self, world: &World, who: Entity) -> bool {
@@ -363,12 +411,19 @@ impl Game for Rules {
 
     fn departing(&self, raw: &mut Context<'_, Self>, who: Entity, to: GroupId) {
         self.wrapped().inspect(|game| game.departing(raw, who, to));
-        self.with_ctx(raw, |ctx| ctx.follow_with_kept(who, to.serial()));
+        self.with_ctx(raw, |ctx| {
+            ctx.follow_with_kept(who, to.serial());
+            ctx.stamp_entity(who);
+        });
     }
 
     fn arrived(&self, raw: &mut Context<'_, Self>, who: Entity, from: GroupId) {
         self.wrapped().inspect(|game| game.arrived(raw, who, from));
-        self.with_ctx(raw, |ctx| self.catch_up(ctx, who));
+        self.with_ctx(raw, |ctx| {
+            if self.catch_up(ctx, who) {
+                ctx.arrive(who);
+            }
+        });
     }
 
     fn returned(&self, raw: &mut Context<'_, Self>, letter: Letter<'_>) {

@@ -4,22 +4,21 @@ mod calls;
 mod game;
 mod life_cycle;
 mod log;
-mod record;
+pub(crate) mod record;
 mod wrapped;
 
 use std::any::{Any, type_name};
 use std::sync::Mutex;
 
-use glam::Vec2;
 use marchland_maps::TiledMap;
-use marchland_region_core::Context;
+use marchland_region_core::{Context, hash};
 
 pub(crate) use self::life_cycle::{run_hooks, run_systems};
 use self::log::Log;
 pub use self::wrapped::AnyGround;
 pub(crate) use self::wrapped::{Wrapped, Wrapper};
-use crate::app::Spawn;
 use crate::map::Land;
+use crate::map::blueprint::MapEntity;
 use crate::schema::Schema;
 use crate::{App, Bytes, Ctx, Error, Message, Result, SeenBy, Table};
 
@@ -37,22 +36,14 @@ pub struct Rules {
     pub(crate) log: Log,
     /// Code that a [`TestWorld`](crate::testing::TestWorld) runs through an admin command. A server never sets it.
     pub(crate) test_code: Mutex<Option<TestCode>>,
-    map_entities: Vec<MapEntity>,
+    pub(crate) map_entities: Vec<MapEntity>,
     schema: Schema,
     content_hash: u64,
+    /// Without the tracked settings.
+    former_content_hash: u64,
 }
 
 pub(crate) type TestCode = Box<dyn Fn(&mut Ctx<'_>) -> Result + Send>;
-
-/// An entity that a map object becomes.
-pub(crate) struct MapEntity {
-    /// Identifies the object and its selector in the region's record.
-    pub(crate) key: u64,
-    pub(crate) position: Vec2,
-    pub(crate) spawn: Spawn,
-    /// See [`App::add_map_object`].
-    pub(crate) is_added: bool,
-}
 
 #[derive(Message)]
 #[message(name = "MarchlandAccount")]
@@ -66,8 +57,10 @@ impl Rules {
         land: Land,
         map_entities: Vec<MapEntity>,
         schema: Schema,
-        content_hash: u64,
+        former_content_hash: u64,
     ) -> Self {
+        let settings = app.tracked.iter().flat_map(|(name, value)| [name, value]);
+        let content_hash = settings.fold(former_content_hash, |sum, text| hash(sum, text.as_bytes()));
         // After the content hash, because these commands are not the game's.
         crate::delivery::region::register(&mut app);
         if app.services.groups > 0 {
@@ -79,7 +72,7 @@ impl Rules {
         };
         let (public, owned) = (seen(&[SeenBy::Everyone]), seen(&[SeenBy::Everyone, SeenBy::Owner]));
         let (log, test_code) = Default::default();
-        Self { app, land, public, owned, log, test_code, map_entities, schema, content_hash }
+        Self { app, land, public, owned, log, test_code, map_entities, schema, content_hash, former_content_hash }
     }
 
     /// What clients can know about the game.
@@ -108,9 +101,14 @@ impl Rules {
 
     /// Logs the [warnings](Table::warnings) of all tables. [`App::build`] runs before the server has a log.
     pub fn log_table_warnings(&self) {
-        for warning in &self.app.table_warnings {
+        for warning in self.warnings() {
             tracing::warn!(target: "marchland_tables", "table {warning}");
         }
+    }
+
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let own = self.app.warnings.iter().filter_map(|check| Some(check(self).err()?.to_string()));
+        self.app.table_warnings.iter().map(ToString::to_string).chain(own).collect()
     }
 
     /// The parameters of a new world's regions. Only a [wrapped](App::wrap) game has any.
@@ -121,11 +119,12 @@ impl Rules {
 
     /// See [`Ctx::table`].
     pub fn table<R: Message>(&self) -> Result<&Table<R>> {
-        let table = self.app.tables.iter().find_map(|(table, _)| table.downcast_ref());
+        let table = self.app.tables.iter().find_map(|(table, _)| (&**table as &dyn Any).downcast_ref());
         table.ok_or(Error::NotRegistered { name: R::NAME, method: "table" })
     }
 
-    pub(crate) fn setting<T: Any>(&self) -> Result<&T> {
+    /// See [`Ctx::setting`].
+    pub fn setting<T: Any>(&self) -> Result<&T> {
         let setting = self.app.settings.iter().find_map(|setting| setting.downcast_ref());
         setting.ok_or(Error::NotRegistered { name: type_name::<T>(), method: "setting" })
     }

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use marchland_region_core::{Ground, StoredState};
+use marchland_region_core::{Ground, StoredState, World};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -17,20 +17,22 @@ use crate::{Change, Ctx, Message, Vec2};
 /// What a region remembers about the rules that it has had.
 #[derive(Message, Default)]
 #[message(name = "MarchlandRecord")]
-pub(super) struct Record {
+pub(crate) struct Record {
     /// The JSON of every [`StoredType`], including retired ones.
     schema: String,
     /// The map objects of the whole world that have been spawned. Regions record the same ones, so that an object is
     /// not spawned again when its place passes to another region.
-    pub(super) map_objects: BTreeSet<u64>,
+    pub(crate) map_objects: BTreeSet<u64>,
     /// The JSON of [`Detail`]. In behaviour 1 it is empty, and therefore not encoded.
     detail: String,
     /// The signature of every asset, including retired ones.
-    assets: BTreeMap<String, String>,
+    pub(crate) assets: BTreeMap<String, String>,
     /// Its area changed in its first tick, so it has already filled the area that it began with.
     pub(super) is_redrawn_at_once: bool,
-    /// The corners of the 3D level that the world began with. Its regions divide that area.
+    /// The corners of the 3D level that the world began with.
     level_bounds: Vec<Vec2>,
+    /// The current id of each asset that was renamed or merged.
+    pub(crate) renamed_assets: BTreeMap<String, String>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -41,11 +43,19 @@ struct Detail {
     queued: Vec<QueuedType>,
 }
 
-fn key(ty: &StoredType) -> String {
+pub(crate) fn key(ty: &StoredType) -> String {
     format!("{} {}", ty.role, ty.name)
 }
 
 impl Record {
+    pub(crate) fn of(world: &World) -> Option<&Self> {
+        world.resource::<Stored<Self>>().map(|record| &record.0)
+    }
+
+    pub(crate) fn types(&self) -> Vec<StoredType> {
+        serde_json::from_str(&self.schema).unwrap_or_default()
+    }
+
     fn parse(&self) -> serde_json::Result<(Vec<StoredType>, Detail)> {
         fn parse<T: Default + DeserializeOwned>(json: &str) -> serde_json::Result<T> {
             if json.is_empty() { Ok(T::default()) } else { serde_json::from_str(json) }
@@ -54,7 +64,7 @@ impl Record {
     }
 }
 
-pub(super) fn record<'a>(ctx: &'a mut Ctx<'_>) -> &'a mut Record {
+pub(crate) fn record<'a>(ctx: &'a mut Ctx<'_>) -> &'a mut Record {
     &mut ctx.raw.resource_mut(|| Stored(Record::default())).expect("the framework registers it").0
 }
 
@@ -86,36 +96,31 @@ impl Rules {
         let new = self.queued_types();
         let queued = detail.queued.iter().filter_map(|old| old.check(&new, &is_retired));
         let mut refused = self.check_assets(&record.assets, &is_retired);
-        refused.extend(stored.chain(queued).map(|refused| match refused {
-            Refused::Missing { role: Role::Message, .. } if !record.assets.is_empty() => {
-                format!("{refused}. If it is a service, empty its slots first, because their goods stay there")
-            }
-            _ => refused.to_string(),
-        }));
-        refused.extend(self.check_bounds(&record.level_bounds));
+        let types = Vec::from_iter(stored.chain(queued));
+        // A type of item data that is missing has its own refusal.
+        let holds_goods = !record.assets.is_empty() && refused.is_empty();
+        if holds_goods && types.iter().any(|it| matches!(it, Refused::Missing { role: Role::Message, .. })) {
+            refused.push("to remove a plugin, pass it to `app.retire_plugin`, which will empty its slots first".into());
+        }
+        refused.extend(types.iter().map(Refused::to_string));
+        if record.level_bounds.is_empty() == self.land.level_3d().is_some() {
+            refused.push("a world's main map cannot change between 2D and 3D; start a new world".into());
+        }
         if refused.is_empty() { Ok(()) } else { Err(refused.join("; ")) }
     }
 
-    fn check_bounds(&self, first: &[Vec2]) -> Option<String> {
-        let [low, high] = self.land.ground().bounds().map(Vec2::from);
-        match (first, self.land.level_3d()) {
-            ([], None) => None,
-            (&[a, b], Some(_)) if low.cmpge(a).all() && high.cmple(b).all() => None,
-            ([a, b], Some(_)) => Some(format!(
-                "the level reaches from {low} to {high}, but the world only from {a} to {b}; set the metadata \
-                 `bounds` on the scene's root, or start a new world"
-            )),
-            _ => Some("a world's main map cannot change between 2D and 3D; start a new world".into()),
-        }
-    }
-
     pub(super) fn record_schema(&self, ctx: &mut Ctx<'_>) {
+        if ctx.in_force(Change::Patches) {
+            ctx.stamp_region(false);
+            ctx.record_manifest();
+        }
         let has_detail = ctx.in_force(Change::DetailedSchema);
         let record = record(ctx);
         if let Some(level) = self.land.level_3d().filter(|_| record.level_bounds.is_empty()) {
             record.level_bounds = level.bounds().map(Vec2::from).into();
         }
         record.assets.extend(self.app.goods.assets.signatures());
+        record.renamed_assets.clone_from(&self.app.goods.assets.renamed);
         let (mut types, mut detail) = record.parse().expect("it was checked before the upgrade");
         let stored = || self.app.stored.iter().filter(|ty| has_detail || self.app.is_hashed(&ty.name));
         types.retain(|old| !stored().any(|new| new.is(old)));

@@ -3,8 +3,8 @@
 //! Regions get it from their logs, and announce it to every group. Each group stores it in a record of its own.
 
 use marchland_proto::storage::GameMessage;
-use marchland_region_core::GroupId;
 use marchland_region_core::service::{MESSAGE_CODE, Query, Space};
+use marchland_region_core::{Game, GroupId};
 
 use super::mail::{Address, Mail};
 use super::{Catalogue, ServiceCtx, decode, encode};
@@ -28,6 +28,19 @@ struct Sweep {
     from: Bytes,
 }
 
+/// The content with which a group last began to empty the retired services. Every region announces each upgrade.
+#[derive(Message, Default, PartialEq)]
+#[message(name = "MarchlandEmptied")]
+struct Emptied {
+    content_hash: Option<u64>,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandEmpty")]
+struct Empty {
+    from: Bytes,
+}
+
 /// The changes that must index existing keys.
 const INDEXED: [Change; 2] = [Change::TrackedCharacters, Change::UnifiedMutes];
 /// About a thousand keys a second in each group.
@@ -38,12 +51,32 @@ pub(crate) fn record_key() -> Bytes {
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(reindex).built_in(|cx: &mut ServiceCtx<'_>, known: &mut Behaviour, Behaviour { version }| {
-        let before = known.version;
-        known.version = before.max(version);
-        let is_gained = |change: &Change| !change.is_in(before) && change.is_in(version);
-        if INDEXED.iter().any(is_gained) { reindex(cx, known, Sweep { from: Bytes::new() }) } else { Ok(()) }
-    });
+    catalogue.rows.insert(Emptied::CODE);
+    catalogue.built_in(empty).built_in(reindex).built_in(
+        |cx: &mut ServiceCtx<'_>, known: &mut Behaviour, Behaviour { version }| {
+            let before = known.version;
+            known.version = before.max(version);
+            if Change::Patches.is_in(version) && cx.rules.app.goods.is_on {
+                begin_emptying(cx, known)?;
+            }
+            let is_gained = |change: &Change| !change.is_in(before) && change.is_in(version);
+            if INDEXED.iter().any(is_gained) { reindex(cx, known, Sweep { from: Bytes::new() }) } else { Ok(()) }
+        },
+    );
+}
+
+fn begin_emptying(cx: &mut ServiceCtx<'_>, known: &mut Behaviour) -> Result {
+    let retired =
+        Emptied { content_hash: (!cx.rules.app.services.retired.is_empty()).then(|| cx.rules.content_hash()) };
+    if cx.row::<Emptied>(())?.unwrap_or_default() == retired {
+        return Ok(());
+    }
+    cx.put_row((), &retired)?;
+    empty(cx, known, Empty { from: Bytes::new() })
+}
+
+fn empty(cx: &mut ServiceCtx<'_>, _: &mut Behaviour, Empty { from }: Empty) -> Result {
+    cx.notify_retired_keys(&from)?.map_or(Ok(()), |from| cx.at(cx.now(), empty, Empty { from }))
 }
 
 /// Sends one page of [`Reindex`] messages. The timer paces the pages, and stays in this group.

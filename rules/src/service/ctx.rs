@@ -39,6 +39,7 @@ pub struct ServiceCtx<'a> {
     /// The handler has passed the duty to reply on.
     pub(super) is_deferred: bool,
     behaviour: u32,
+    hops: u32,
     reads: &'a Reads,
     missing: RefCell<Vec<Query>>,
 }
@@ -47,10 +48,11 @@ impl<'a> ServiceCtx<'a> {
     pub(super) fn new(rules: &'a Rules, conditions: &'a Conditions, reads: &'a Reads, mail: &'a Mail) -> Self {
         let cx = Self {
             behaviour: 1,
+            hops: mail.hops,
             rules,
             conditions,
             mail,
-            moves: Moves::of(mail),
+            moves: Moves::of(mail, &rules.app.goods.assets),
             out: Output::default(),
             speaker: None,
             is_deferred: false,
@@ -71,6 +73,12 @@ impl<'a> ServiceCtx<'a> {
     #[must_use]
     pub fn in_force(&self, change: Change) -> bool {
         change.is_in(self.behaviour())
+    }
+
+    /// For Marchland's own plugins: exempts a chain of messages that has a bound of its own from [`HOPS_MAX`].
+    #[doc(hidden)]
+    pub fn reset_hops(&mut self) {
+        self.hops = 0;
     }
 
     /// The key whose state the handler has.
@@ -208,7 +216,7 @@ impl<'a> ServiceCtx<'a> {
     }
 
     pub(crate) fn post(&mut self, mail: Mail) -> Result {
-        let hops = self.mail.hops + 1;
+        let hops = self.hops + 1;
         Error::check_limit(hops as usize, HOPS_MAX, || "the handlers in one chain of messages".into())?;
         Error::check_limit(self.out.posts.len() + 1, SERVICE_SENDS_MAX, || "the messages of one handler".into())?;
         if self.conditions.congested.contains(&self.rules.group_of(self.conditions.world, &mail.to)) {

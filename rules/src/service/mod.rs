@@ -9,6 +9,7 @@
 //! | `changes.rs`, `export.rs`, `standing.rs` | what keys know about a character, and how they hear of changes |
 //! | `outside.rs`, `events.rs`, `webhooks.rs` | the built-in services for the studio's website |
 //! | `behaviour.rs` | the version of the framework's behaviour |
+//! | `retired.rs` | returns the goods of retired plugins |
 //! | `task.rs` | background tasks |
 
 mod authors;
@@ -21,6 +22,7 @@ mod export;
 pub(crate) mod home;
 pub(crate) mod mail;
 pub(crate) mod outside;
+mod retired;
 mod rows;
 pub(crate) mod run;
 pub(crate) mod standing;
@@ -42,6 +44,7 @@ pub use self::home::Presence;
 use self::mail::Outcome;
 pub use self::mail::{Answer, Character, Forward, To, forward, forward_event};
 pub use self::outside::Staff;
+pub use self::retired::PluginRetired;
 pub use self::rows::RowKey;
 pub use self::standing::Standing;
 pub use self::task::{LoggedEvent, Task, TaskError};
@@ -143,6 +146,8 @@ pub(crate) struct Catalogue {
     pub(crate) groups: u32,
     pub(crate) handlers: BTreeMap<Selector, Registered>,
     pub(crate) rows: BTreeSet<u32>,
+    /// The services that return the goods in their slots.
+    pub(crate) retired: BTreeSet<u32>,
     pub(crate) endpoints: BTreeMap<&'static str, Endpoint>,
     pub(crate) queries: BTreeMap<&'static str, CharacterQuery>,
     pub(crate) exports: BTreeMap<u32, (&'static str, ToJson)>,

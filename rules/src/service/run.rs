@@ -16,6 +16,7 @@ use marchland_types::planted;
 use super::events::Log;
 use super::mail::{Address, Mail, Outcome, ReplyTo};
 use super::outside::Outside;
+use super::retired::{PluginRetired, ReturnSlots};
 use super::{ServiceCtx, behaviour, events, export, outside, webhooks};
 use crate::delivery::Carrier;
 use crate::delivery::kept::{Index, Kept};
@@ -100,6 +101,9 @@ impl ServiceCtx<'_> {
         let repeats = timer.is_some_and(|timer| self.consume_timer(timer));
         let result = match handler {
             None if self.mail.code == Shipment::CODE => self.guarded(Self::restock),
+            None if [ReturnSlots::CODE, PluginRetired::CODE].contains(&self.mail.code) => {
+                self.guarded(Self::return_slots)
+            }
             None if self.keeps_messages() => Err(self.rules.unhandled(self.mail.code)),
             None => Err(Error::NoHandler),
             Some(_) if self.conditions.is_abandoned => Err(Error::Hung),

@@ -11,8 +11,9 @@ use marchland_region_core::hash;
 use serde_json::Value as Json;
 
 use crate::limits::TABLE_MAX_BYTES;
+use crate::references::suggest;
 use crate::schema::{JsonError, Origin, Scalar, Type, Types};
-use crate::{Content, Message};
+use crate::{Content, Message, OrRefuse, refuse};
 
 /// The field by which [`Table::by_id`] finds a row.
 const ID: &str = "id";
@@ -22,7 +23,10 @@ const ERRORS_MAX: usize = 10;
 /// The rows of a table, in the order of the file. It dereferences to a slice.
 #[derive(Debug)]
 pub struct Table<R> {
+    pub(crate) file: &'static str,
     rows: Vec<R>,
+    /// Of each row in the file, such as `row 3`.
+    places: Vec<String>,
     by_id: BTreeMap<String, usize>,
     /// Of the values, so that saving the file in another way does not change the world's content.
     pub(crate) hash: u64,
@@ -62,6 +66,27 @@ struct Row<'a> {
 /// Names the place in the file of the value at a path, and counts the parts of the path that this name covers.
 type Place<'a> = dyn Fn(&[String]) -> (String, usize) + 'a;
 
+/// A [`Table`] without its type.
+pub(crate) trait AnyTable: std::any::Any + Send + Sync {
+    fn file(&self) -> &'static str;
+    fn row_type(&self) -> crate::app::TypeInfo;
+    fn encoded_rows(&self) -> Vec<crate::Bytes>;
+}
+
+impl<R: Message> AnyTable for Table<R> {
+    fn file(&self) -> &'static str {
+        self.file
+    }
+
+    fn row_type(&self) -> crate::app::TypeInfo {
+        crate::app::TypeInfo::of::<R>()
+    }
+
+    fn encoded_rows(&self) -> Vec<crate::Bytes> {
+        self.iter().map(|row| row.encode().into()).collect()
+    }
+}
+
 impl<R> Deref for Table<R> {
     type Target = [R];
 
@@ -76,6 +101,30 @@ impl<R: Message> Table<R> {
         self.by_id.get(&id.to_string()).map(|at| &self.rows[*at])
     }
 
+    /// Checks each row, for [`App::check`](crate::App::check). The refusal names the file and the rows.
+    pub fn check(&self, check: impl Fn(&R) -> crate::Result) -> crate::Result {
+        let errors = Vec::from_iter(self.errors(check).iter().map(ToString::to_string));
+        errors.is_empty().or_refuse(errors.join("\n"))
+    }
+
+    pub(crate) fn errors(&self, mut check: impl FnMut(&R) -> crate::Result) -> Vec<TableError> {
+        let error = |(row, place): (&R, &String)| {
+            Some(TableError { problem: check(row).err()?.to_string(), file: self.file, place: place.clone() })
+        };
+        self.rows.iter().zip(&self.places).filter_map(error).take(ERRORS_MAX).collect()
+    }
+
+    /// Like [`Table::by_id`], for checks at startup. The refusal names the nearest id.
+    pub fn need(&self, id: &str) -> crate::Result<&R> {
+        let ids = self.by_id.keys().map(String::as_str);
+        self.by_id(id).map_or_else(|| refuse(format!("{} has no `{id}`{}", self.file, suggest(id, ids))), Ok)
+    }
+
+    pub(crate) fn convert<T>(self, convert: impl Fn(&R) -> T) -> Table<T> {
+        let Self { file, rows, places, by_id, hash, warnings } = self;
+        Table { file, rows: rows.iter().map(convert).collect(), places, by_id, hash, warnings }
+    }
+
     /// Possible mistakes that did not prevent loading, such as unused columns.
     #[must_use]
     pub fn warnings(&self) -> &[TableError] {
@@ -85,9 +134,17 @@ impl<R: Message> Table<R> {
     /// Reads a `.csv`, `.tsv` or `.toml` file. [`App::table`](crate::App::table) calls this.
     pub fn load(path: &'static str, bytes: &[u8]) -> Result<Self, Vec<TableError>> {
         let types = Types::of::<R>();
-        let mut table = Self { rows: Vec::new(), by_id: BTreeMap::new(), hash: 0, warnings: Vec::new() };
+        let mut table = Self {
+            file: path,
+            places: Vec::new(),
+            rows: Vec::new(),
+            by_id: BTreeMap::new(),
+            hash: 0,
+            warnings: Vec::new(),
+        };
         let mut faults = Vec::new();
         let mut add = |row: Row<'_>| {
+            table.places.push((row.place)(&[]).0);
             if let Err(error) = row.values.and_then(|values| table.add(&types, &values)) {
                 let (place, named) = (row.place)(&error.path);
                 let inner = JsonError { path: error.path.into_iter().skip(named).collect(), problem: error.problem };

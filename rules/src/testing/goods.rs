@@ -24,8 +24,8 @@ impl TestWorld {
     #[must_use]
     #[track_caller]
     pub fn balance(&self, entity: Entity, asset: &str) -> u64 {
-        self.rules.assets().and_then(|assets| assets.get(asset)).unwrap_or_else(|error| panic!("{error}"));
-        self.goods(entity).count(asset)
+        let asset = self.rules.assets().and_then(|assets| assets.need(asset)).unwrap_or_else(|error| panic!("{error}"));
+        self.goods(entity).count(&asset.id)
     }
 
     /// Creates goods on an entity, with the cause `test`.

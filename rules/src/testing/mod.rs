@@ -31,6 +31,7 @@ mod levels;
 mod players;
 mod random;
 mod services;
+mod upgrades;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -39,7 +40,7 @@ use std::time::Duration;
 use glam::Vec2;
 use marchland_proto::storage::AdminOrder;
 use marchland_region_core::testing::Country;
-use marchland_region_core::{Code, Game, Ground, OrderOutcome, Refusal, Region, Untaken, World};
+use marchland_region_core::{Code, Game, Ground, OrderOutcome, Refusal, Region, World};
 use marchland_types::RegionId;
 use serde_json::{Value as Json, json};
 
@@ -217,18 +218,6 @@ impl TestWorld {
         let (origin, size) = cell(&self.rules, columns, rows);
         self.country.redraw([columns, rows], origin, size);
         self.settle();
-    }
-
-    /// Upgrades the world to other rules.
-    ///
-    /// # Errors
-    /// Why a server would refuse the upgrade. The world keeps its rules then.
-    pub fn upgrade(&mut self, game: impl Plugin) -> Result<(), Untaken> {
-        let rules = build(game);
-        self.country.upgrade(rules.clone())?;
-        self.rules = rules;
-        self.settle();
-        Ok(())
     }
 
     /// Runs ticks until handoffs have arrived, and ghosts show the result.

@@ -234,13 +234,24 @@ fn an_upgrade_of_the_level_leaves_everyone_on_a_floor() {
     let monster = world.spawn_3d(buried, seeks(buried));
     [(ada, DECK), (bo, buried), (cy, buried)].into_iter().for_each(|(who, at)| world.place_3d(who, at));
     world.leave(cy);
-    assert_contains(world.upgrade(changed(|parts| parts.bounds[1][0] = 128.0)).unwrap_err(), "the world only from");
+    let annex = Vec3::new(-100.0, 1.0, 100.0);
+    let grown = changed(|parts| {
+        parts.bounds[0][0] = -128.0;
+        parts.bounds[1][2] = 128.0;
+        parts.add_box([-110.0, 0.0, 90.0], [-90.0, 1.0, 110.0]);
+    });
+    world.upgrade(grown).unwrap();
+    let di = world.join("Di");
+    let spawn_point = world.position_3d(di);
+    world.place_3d(di, annex);
+    assert_at(&world, di, annex);
     let rebuilt = changed(|parts| {
         parts.triangles.truncate(12);
         parts.add_box([-35.0, 0.0, -35.0], [-15.0, 3.0, -15.0]);
     });
     world.upgrade(rebuilt).unwrap();
     world.join("Cy");
+    assert_at(&world, di, spawn_point);
     assert_at(&world, ada, BELOW_DECK);
     [bo, cy, monster].into_iter().for_each(|who| assert_at(&world, who, buried + Vec3::Y * 3.0));
     assert_eq!(world.get::<Diary>(ada).text, "");

@@ -15,6 +15,7 @@ mod levels;
 mod limits;
 mod maps;
 mod movement;
+mod patches;
 mod restore;
 mod schema_changes;
 mod services;

@@ -53,12 +53,12 @@ fn game(app: &mut App) {
 }
 
 #[track_caller]
-fn assert_at(world: &mut TestWorld, who: Entity, map: &str, at: [f32; 2]) {
+pub fn assert_at(world: &mut TestWorld, who: Entity, map: &str, at: [f32; 2]) {
     assert_eq!(world.map_of(who), map);
     assert_near(world.position(who), at);
 }
 
-fn travel(world: &mut TestWorld, who: Entity, map: &'static str, point: Option<&'static str>) {
+pub fn travel(world: &mut TestWorld, who: Entity, map: &'static str, point: Option<&'static str>) {
     world.run(who, move |ctx| ctx.travel(who, map, point)).unwrap();
     assert_eq!(world.map_of(who), map);
 }

@@ -40,7 +40,7 @@ fn rules() -> Rules {
 #[test]
 fn a_log_replays_to_the_recorded_hashes_and_its_checkpoint_opens() {
     let rules = rules();
-    let (route, content_hash) = (rules.client_schema().routes[0].code, rules.content_hash());
+    let (route, content_hash) = (rules.client_schema().routes[0].code, rules.former_content_hash());
     let mut country = Country::new(rules, &[], 2, 1, 320.0 / 2.0);
     country.enter(2, 1, "Ada");
     country.ticks(2);

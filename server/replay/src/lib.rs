@@ -122,7 +122,11 @@ fn failure(summary: &Summary) -> Option<String> {
 /// Whether the region was recorded with the content of this game. False if that cannot be read.
 pub fn is_recorded_with<G: Game>(args: &ReplayArgs, serve: impl Fn(&WorldConfig) -> anyhow::Result<Served<G>>) -> bool {
     let Ok(mut source) = Source::open(&args.data, args.region) else { return false };
-    game_of(args, &mut source, &serve).is_ok_and(|game| source.content_hash(args.from) == Some(game.content_hash()))
+    game_of(args, &mut source, &serve).is_ok_and(|game| has_content(&*game, source.content_hash(args.from)))
+}
+
+fn has_content(game: &impl Game, recorded: Option<u64>) -> bool {
+    recorded.is_some_and(|hash| [game.content_hash(), game.former_content_hash()].contains(&hash))
 }
 
 fn game_of<G: Game>(args: &ReplayArgs, source: &mut Source, serve: Serve<'_, G>) -> anyhow::Result<Arc<G>> {
@@ -132,12 +136,12 @@ fn game_of<G: Game>(args: &ReplayArgs, source: &mut Source, serve: Serve<'_, G>)
     let game = serve(&config)?.game;
     // Without a version, the map is read by the first reader that accepts it. A newer world needs a later one.
     let recorded = source.content_hash(args.from);
-    if args.map.is_none() || recorded == Some(game.content_hash()) {
+    if args.map.is_none() || has_content(&*game, recorded) {
         return Ok(game);
     }
     let read = |version| serve(&WorldConfig { map_reader: Some(version), ..config.clone() }).ok();
     let mut newer = (2..=Reader::LATEST.version().unwrap_or_default()).filter_map(read).map(|served| served.game);
-    Ok(newer.find(|newer| recorded == Some(newer.content_hash())).unwrap_or(game))
+    Ok(newer.find(|newer| has_content(&**newer, recorded)).unwrap_or(game))
 }
 
 fn run<G: Game>(args: &ReplayArgs, serve: Serve<'_, G>, output: &mut dyn Output) -> anyhow::Result<Summary> {

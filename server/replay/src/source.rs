@@ -155,7 +155,7 @@ impl Source {
     pub fn check_rules<G: Game>(&self, stored: &Stored, game: &G) -> anyhow::Result<()> {
         let (rules, content) = (stored.header.rules_version, stored.header.content_hash);
         ensure!(
-            (rules, content) == (game.rules_version(), game.content_hash()),
+            marchland_region_core::RulesId::from((rules, content)).fits(game),
             "checkpoint {} was written with rules {rules} and content {content:#018x}, but this build has rules {} \
              and content {:#018x}: replay it with the build that wrote it (version {}), and give the \
              world's own map, if it has one, with --map",

@@ -46,7 +46,7 @@ fn the_demo_world_is_served_on_the_map() {
     let served = demo::serve(&world).unwrap();
     let json: serde_json::Value = serde_json::from_str(&served.map_json).unwrap();
     let expected = serde_json::json!({
-        "width": 4, "height": 3, "tile_m": 2.0, "columns": 2, "rows": 1,
+        "width": 4, "height": 3, "tile_m": 2.0, "columns": 2, "rows": 1, "first_column": 0, "first_row": 0,
         "solid": [0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 0, 0],
         "kinds": [1, 1, 0, 1, 1, 1, 0, 1, 1, 1, 1, 1],
         "kind_names": ["wall", ""],

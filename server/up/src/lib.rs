@@ -188,7 +188,7 @@ impl UpArgs {
         if sets_map || is_new_grid {
             let served = served?;
             served.first_map(WorldId(world.id), world.grid).map_err(anyhow::Error::msg)?;
-            let content = format!("{:#018x}", served.game.content_hash());
+            let content = format!("{:#018x}", served.game.former_content_hash());
             self.own_map = world.map.map(|file| OwnMap { file, content, reader: world.map_reader });
         }
         Ok(())

@@ -48,6 +48,9 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
     if upgraded.changed > 0 {
         let behaviour = upgraded.raised_behaviour.map_or_else(String::new, |it| format!(" and behaviour {it}"));
         println!("upgraded world {world} to rules {}{behaviour}", upgraded.rules);
+        if let Some(summary) = Some(upgraded.patch.summary()).filter(|summary| !summary.is_empty()) {
+            println!("patch: {summary}");
+        }
     }
     Ok(())
 }

@@ -17,7 +17,7 @@ use crate::placement::{self, MOVES_MAX, Misplaced};
 use crate::roster::{self, Unwise};
 
 /// Raised when orders get a kind or a field. A replica that does not know it would store something else than the others.
-pub const ORDERS_VERSION: u32 = 9;
+pub const ORDERS_VERSION: u32 = 10;
 /// The version that has placement. Every node of a placed world must know it.
 pub const PLACEMENT_VERSION: u32 = 3;
 /// The version that has service groups. Every node of a world with services must know it.
@@ -33,6 +33,8 @@ pub const REALM_VERSION: u32 = 8;
 /// The version that knows lookalike names, former names and the login of each session. A world uses it once its
 /// directory has the record [`Key::Upkeep`](crate::Key::Upkeep).
 pub const UPKEEP_VERSION: u32 = 9;
+/// The version in which the world's area can grow. Every node must know it before the first growth.
+pub const GROWTH_VERSION: u32 = 10;
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
 /// Splits, merges and changes of owner that run at a time.

@@ -87,6 +87,14 @@ impl<G: Game> Game for Watched<G> {
         self.game.content_hash()
     }
 
+    fn former_content_hash(&self) -> u64 {
+        self.game.former_content_hash()
+    }
+
+    fn plan_upgrade(&self, world: &World, from: RulesId) -> Result<Vec<marchland_proto::patch::PatchItem>, String> {
+        self.game.plan_upgrade(world, from)
+    }
+
     fn components(&self, registry: &mut Registry) {
         self.game.components(registry);
     }

@@ -33,8 +33,9 @@ impl WallsSent {
             return None;
         }
         *self = new;
-        let known = known.filter(|known| known.content_hash == content_hash).cloned();
-        let mut walls = known.unwrap_or(Walls { content_hash, ..Walls::default() });
+        let known = known
+            .filter(|known| known.content_hash == content_hash || config.former_content_hash == Some(content_hash));
+        let mut walls = Walls { content_hash, ..known.cloned().unwrap_or_default() };
         if walls.level.len() > marchland_types::limits::WALLS_MAX_BYTES {
             walls.level.clear();
         }

@@ -112,9 +112,8 @@ impl FrontierMap {
 /// Hash of what rules see and nothing else: a map that is saved in another way, or looks different, is the same to
 /// them.
 fn content_hash(ground: &TileGround, ore: &[[f32; 2]], spawns: &[[f32; 2]]) -> u64 {
-    let [width, depth] = ground.size();
-    let tiles = (0..depth as i32).flat_map(|z| (0..width as i32).map(move |x| (x, z)));
-    let solid: Vec<u8> = tiles.map(|(x, z)| u8::from(ground.is_solid(x, z))).collect();
+    let [width, _] = ground.size();
+    let solid = Vec::from_iter(ground.solid().iter().copied().map(u8::from));
     let places =
         |places: &[[f32; 2]]| places.iter().flatten().flat_map(|metres| metres.to_le_bytes()).collect::<Vec<_>>();
     let sizes = mix(u64::from(width), u64::from(ground.tile_m().to_bits()));

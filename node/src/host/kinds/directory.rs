@@ -60,7 +60,7 @@ impl<S: Seams> Kind for Directories<S> {
         // Before any region is opened: an entry in a region's log would prevent a later upgrade.
         if let Some(world) = founded(directory.view()).await? {
             let map: Vec<_> = self.0.first_map.regions().iter().map(MapRegion::record).collect();
-            check_shape(&world, &map, settings.vaults)?;
+            check_shape(&world, &map, settings.vaults, self.0.served.can_resize())?;
         }
         let recorded = directory.view().operations().await?;
         self.0.services.follow(recorded.services);
@@ -75,7 +75,7 @@ impl<S: Seams> Kind for Directories<S> {
             members: members.clone(),
             clock: clock.clone(),
             recent: RecentReports::default(),
-            rules: self.0.rules(),
+            rules: self.0.served.rules(),
             keyed: keyed.clone(),
             has_character_orders: false.into(),
         });
@@ -141,6 +141,11 @@ impl<S: Seams> Replica<S> {
         tasks.spawn(context.once_open(context.until_stop(operations.clone().place(context.founds))));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().make_way_for_rules())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().ask_for_pool())));
+        if let Ok(bounds) = context.served.game.bounds(&context.served.parameters)
+            && context.served.can_resize()
+        {
+            tasks.spawn(context.once_open(context.until_stop(operations.clone().ask_to_cover(bounds.into()))));
+        }
         tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));
     }
 }

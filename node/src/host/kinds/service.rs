@@ -51,7 +51,7 @@ impl<S: Seams> Kind for Services<S> {
         let leader = Leader::<S> {
             group: group.clone(),
             game: served.game.with_services(),
-            rules: self.0.rules(),
+            rules: self.0.served.rules(),
             era: members.era(),
             hub: services.clone(),
             kept: watch::Sender::default(),

@@ -28,6 +28,27 @@ impl<G: Game> Context<'_, G> {
         self.outputs.reuse = Some(Reuse::End);
     }
 
+    /// Gives the open instance's template another name. It is for [`Game::upgraded`], and is not rolled back.
+    pub fn rename_instance(&mut self, template: &str) {
+        let genesis = self.world.state.genesis.as_mut().map(std::sync::Arc::make_mut);
+        if let Some(instance) = genesis.and_then(|genesis| genesis.instance.as_mut()) {
+            template.clone_into(&mut instance.template);
+            self.world.map_changed = true;
+        }
+    }
+
+    /// Makes a character's queued moves count as done, without moving it.
+    pub fn cancel_moves(&mut self, character: EntityId) {
+        let Some(slot) = self.slot_of(character) else { return };
+        let Some(mut mover) = self.world.state.movers.get(slot).cloned() else { return };
+        for queued in &mut mover.queue {
+            queued.direction = [0.0; 2];
+            queued.jumps = false;
+            queued.left_ms = 0;
+        }
+        self.world.put_mover(slot, Some(mover));
+    }
+
     /// The nearest place within 64 m where a character can stand, or else `position`. In a level it is the floor
     /// below, which may be a closed trapdoor, or else the nearest one within 16 m.
     #[must_use]

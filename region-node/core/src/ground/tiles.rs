@@ -19,7 +19,7 @@ const SIDE_MAX: u32 = 4096;
 /// Longest side of a repeated grid, in metres: up to there positions are no further apart than [`GAP_M`].
 const REPEATED_SIDE_MAX_M: f32 = 16_384.0;
 
-/// A grid of tiles with its corner at the origin. Cloning is cheap.
+/// A grid of tiles. Tile (0, 0) begins at the origin. Cloning is cheap.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TileGround {
     width: u32,
@@ -28,6 +28,7 @@ pub struct TileGround {
     solid: Arc<[bool]>,
     /// Copies to the east and to the south.
     copies: [u32; 2],
+    first: [i32; 2],
 }
 
 impl TileGround {
@@ -44,6 +45,7 @@ impl TileGround {
             tile_m,
             solid: solid.into(),
             copies: [1, 1],
+            first: [0, 0],
         })
     }
 
@@ -55,6 +57,25 @@ impl TileGround {
         let longest = side_m(self.width, columns).exact_max(side_m(self.depth, rows));
         let fits = (columns, rows) == (1, 1) || longest <= f64::from(REPEATED_SIDE_MAX_M);
         (columns > 0 && rows > 0 && fits).then(|| Self { copies: [columns, rows], ..self.clone() })
+    }
+
+    /// The same grid with another north-west tile than (0, 0). A map that grows to the west or north thus keeps its
+    /// coordinates.
+    #[must_use]
+    pub fn starting_at(self, first: [i32; 2]) -> Self {
+        Self { first, ..self }
+    }
+
+    /// The column and row of the north-west tile.
+    #[must_use]
+    pub const fn first(&self) -> [i32; 2] {
+        self.first
+    }
+
+    /// Whether each tile of one copy is solid, row by row.
+    #[must_use]
+    pub fn solid(&self) -> &[bool] {
+        &self.solid
     }
 
     /// Side of a tile in metres.
@@ -84,6 +105,8 @@ impl TileGround {
     #[inline]
     #[must_use]
     pub fn is_solid(&self, x: i32, z: i32) -> bool {
+        let x = x.saturating_sub(self.first[0]);
+        let z = z.saturating_sub(self.first[1]);
         let inside = x >= 0 && z >= 0 && (x as u32) < self.width && (z as u32) < self.depth;
         if inside && matches!(self.copies, [1, 1]) {
             return self.solid[z as usize * self.width as usize + x as usize];
@@ -184,8 +207,8 @@ impl Ground for TileGround {
     }
 
     fn bounds(&self) -> [[f32; 2]; 2] {
-        let [wide, deep] = self.whole();
-        [[0.0, 0.0], [wide as f32 * self.tile_m, deep as f32 * self.tile_m]]
+        let end = [0, 1].map(|axis| self.first[axis] + self.whole()[axis] as i32);
+        [self.first, end].map(|tile| tile.map(|at| at as f32 * self.tile_m))
     }
 
     fn tiles(&self) -> Option<&TileGround> {

@@ -16,7 +16,7 @@ use crate::upgrade::RulesId;
 impl<G: Game> Region<G> {
     fn check_rules(&self, index: LogIndex, rules_version: u64, content_hash: u64) -> Result<(), ApplyFault> {
         let (found_rules, found_content) = (self.game.rules_version(), self.game.content_hash());
-        if (rules_version, content_hash) == (found_rules, found_content) {
+        if (RulesId { rules_version, content_hash }).fits(&*self.game) {
             return Ok(());
         }
         Err(ApplyFault::Rules {

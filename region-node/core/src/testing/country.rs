@@ -8,11 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use marchland_proto::patch::Patch;
 use marchland_proto::storage::{
     Admit, AttachOrder, ChannelAck, ChannelMessage, Genesis, GhostBatch, MapChange, Neighbour, RegionEntry,
     SessionInputs, Sleep, StoredAction, StoredInput, StoredMove, TickEntry, channel_message, region_entry,
     stored_input,
 };
+use marchland_types::behaviour::Change;
 use marchland_types::exact::Exact;
 use marchland_types::limits::{NEIGHBOURS_WITHIN_M, TICK_MS};
 use marchland_types::{CharacterId, EntityId, GroupId, LogIndex, RegionId};
@@ -23,7 +25,7 @@ use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::Game;
 use crate::region::{ENTRY_FORMAT, Region};
-use crate::upgrade::{RulesId, Untaken, activate_rules, order_rules, try_rules};
+use crate::upgrade::{RulesId, Untaken, activate_rules, order_rules, preview_rules};
 
 /// Entries between two restores of a second replica.
 const RESTORE_EVERY: u64 = 64;
@@ -148,7 +150,10 @@ impl<G: Game> Country<G> {
                 region: number,
                 seed: u64::from(number),
                 rules_version: country.game.rules_version(),
-                content_hash: country.game.content_hash(),
+                content_hash: match Change::Patches.is_in(behaviour) {
+                    true => country.game.content_hash(),
+                    false => country.game.former_content_hash(),
+                },
                 parameters: Bytes::copy_from_slice(parameters),
                 map: country.map.iter().filter(|other| are_neighbours(&own, other)).copied().collect(),
                 map_epoch: 1,
@@ -214,18 +219,34 @@ impl<G: Game> Country<G> {
     /// # Errors
     /// The rules cannot take over a region. Nothing has changed then.
     pub fn upgrade(&mut self, game: Arc<G>) -> Result<(), Untaken> {
-        for part in self.parts.values() {
-            try_rules(&game, &part.region.view().encode())?;
-        }
-        for part in self.parts.values_mut() {
-            part.apply(&order_rules(RulesId::of(&*game), false));
+        self.preview(&game)?;
+        (1..=self.parts.len() as u32).try_for_each(|number| self.upgrade_region(number, &game))?;
+        self.game = game;
+        Ok(())
+    }
+
+    /// Tries other rules on a copy of every region.
+    ///
+    /// # Errors
+    /// They cannot take over a region.
+    pub fn preview(&self, game: &Arc<G>) -> Result<Patch, Untaken> {
+        let plans = self.regions().map(|region| preview_rules(game, &region.view().encode()));
+        Ok(plans.collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect())
+    }
+
+    /// One step of an upgrade, without its trial.
+    ///
+    /// # Errors
+    /// The rules cannot decode the region.
+    pub fn upgrade_region(&mut self, number: u32, game: &Arc<G>) -> Result<(), Untaken> {
+        if let Some(part) = self.parts.get_mut(&RegionId(number)) {
+            part.apply(&order_rules(RulesId::of(&**game), false));
             let state = part.region.view().encode();
             let load = || Region::decode(game.clone(), &state).map_err(|error| Untaken(error.to_string()));
             part.region = load()?;
             part.replica = part.replica.as_ref().map(|_| load()).transpose()?;
-            part.apply(&activate_rules(RulesId::of(&*game), game.behaviour()));
+            part.apply(&activate_rules(RulesId::of(&**game), game.behaviour()));
         }
-        self.game = game;
         Ok(())
     }
 
@@ -265,7 +286,19 @@ impl<G: Game> Country<G> {
     /// Moves the borders to a grid with at most as many cells as there are regions, and tells each region. The regions
     /// that are left over become spare.
     pub fn redraw(&mut self, grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) {
-        let former = std::mem::replace(&mut self.map, cells(grid, origin, size));
+        self.change_map(cells(grid, origin, size));
+    }
+
+    /// Extends the outer regions over a ground that has grown, as the directory does.
+    pub fn cover(&mut self, bounds: [[f32; 2]; 2]) {
+        let map = marchland_proto::storage::Area::from(bounds).stretch(&self.map);
+        if map != self.map {
+            self.change_map(map);
+        }
+    }
+
+    fn change_map(&mut self, map: Vec<Neighbour>) {
+        let former = std::mem::replace(&mut self.map, map);
         let regions = self.parts.values().filter(|part| !part.region.world().is_pooled()).count();
         assert!(self.map.len() <= regions, "the world has only {regions} regions");
         for number in 1..=regions as u32 {

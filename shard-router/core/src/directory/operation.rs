@@ -7,6 +7,7 @@
 //!
 //! The map changes in one entry, so nothing is ever rolled back. Orders and steps may be committed twice.
 
+pub(super) mod growth;
 pub(super) mod placement;
 pub(super) mod pool;
 pub(super) mod services;

@@ -705,6 +705,11 @@ class _WallsMessage:
 	var level_id := ""
 	## its file, if that is at most 128 KiB
 	var level := PackedByteArray()
+	## the map's north-west tile; column 0 begins at x = 0
+	var first_column := 0
+	var first_row := 0
+	## replaces `width` unless both are 0, because older clients would misplace the walls
+	var shifted_width := 0
 
 	## Reads a message; [code]null[/code] if the bytes are none.
 	static func decode(bytes: PackedByteArray) -> _WallsMessage:
@@ -743,6 +748,15 @@ class _WallsMessage:
 		if not level.is_empty():
 			writer.write_uint64(74)
 			writer.write_bytes(level)
+		if first_column != 0:
+			writer.write_uint64(80)
+			writer.write_sint32(first_column)
+		if first_row != 0:
+			writer.write_uint64(88)
+			writer.write_sint32(first_row)
+		if shifted_width != 0:
+			writer.write_uint64(96)
+			writer.write_uint32(shifted_width)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -767,8 +781,14 @@ class _WallsMessage:
 				level_id = reader.read_string()
 			elif key == 74:
 				level = reader.read_bytes()
+			elif key == 80:
+				first_column = reader.read_sint32()
+			elif key == 88:
+				first_row = reader.read_sint32()
+			elif key == 96:
+				shifted_width = reader.read_uint32()
 			else:
-				reader.skip(key, key >> 3 <= 9)
+				reader.skip(key, key >> 3 <= 12)
 
 
 class _WelcomeMessage:

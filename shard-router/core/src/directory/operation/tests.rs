@@ -226,3 +226,19 @@ fn a_replica_move_names_every_voter_until_it_is_settled_and_a_cancelled_one_goes
     settle(&mut directory, epoch);
     assert_eq!(hosts(&directory).1, [0; 0]);
 }
+
+#[test]
+fn growth_waits_for_a_split_and_moves_only_the_outer_edges_once() {
+    let mut directory = begun();
+    let cover = || Entry::Cover([[-100.0, 10.0], [1200.0, 512.0]].into());
+    directory.order("a", split(1, Line::X(100.0))).unwrap();
+    assert!(directory.apply(cover()).reason.contains("split or merge"));
+    directory.steps(1, &[create(), Step::Redraw(true), Step::Done(String::new())]);
+    (0..2).for_each(|_| assert_eq!(directory.apply(cover()).reason, ""));
+    let Some(Body::MapChange(change)) = directory.posted(region(3)).pop().and_then(|message| message.body) else {
+        panic!("no map")
+    };
+    let mut edges = Vec::from_iter(change.map.iter().map(|it| [it.min_x, it.max_x, it.min_z].map(|at| at as i32)));
+    edges.sort_unstable();
+    assert_eq!((change.map_epoch, edges), (3, vec![[-100, 100, 0], [100, 512, 0], [512, 1200, 0]]));
+}

@@ -1,0 +1,63 @@
+//! Extends the regions over a main map that an upgrade has made larger.
+//!
+//! Each node with the new build asks until it is done, so neither a crash nor an interrupted command can skip it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use marchland_proto::cluster::OperateRequest;
+use marchland_proto::cluster::operate_request::What;
+use marchland_proto::storage::directory_entry::Body;
+use marchland_proto::storage::{Area, NodeChange};
+use marchland_router_core::MapRegion;
+use marchland_router_core::operation::GROWTH_VERSION;
+use tokio::time::sleep;
+
+use super::{Operate, Operations, Unanswered};
+use crate::seams::Seams;
+
+const ASK_EVERY: Duration = Duration::from_millis(500);
+
+impl<S: Seams> Operations<S> {
+    /// Returns once the regions cover this build's ground.
+    pub(crate) async fn ask_to_cover(self: Arc<Self>, ground: Area) {
+        let mut last_reason = String::new();
+        loop {
+            if let Ok(map) = self.map().await {
+                let map = Vec::from_iter(map.regions().iter().map(MapRegion::record));
+                if ground.stretch(&map) == map {
+                    return;
+                }
+                if self.has_region_with_own_rules() {
+                    let reason = self.answer(OperateRequest { what: Some(What::Cover(ground)) }).await.reason;
+                    if !reason.is_empty() && reason != last_reason {
+                        tracing::warn!(reason, "the regions do not cover the larger map yet");
+                    }
+                    last_reason = reason;
+                }
+            }
+            sleep(ASK_EVERY).await;
+        }
+    }
+
+    fn has_region_with_own_rules(&self) -> bool {
+        self.regions.regions().iter().any(|region| {
+            let rules = region.rules().borrow().clone();
+            rules.state == Some(rules.build)
+        })
+    }
+
+    /// Runs on the directory's leader.
+    pub(super) async fn cover(&self, area: Area) -> Result<(), Unanswered> {
+        if self.directory.view().operations().await?.version < GROWTH_VERSION {
+            let nodes = Vec::from_iter(self.members.inside().iter().map(|node| node.0));
+            let looks = self.looks(nodes.clone(), NodeChange::default()).await;
+            if let Some(node) = nodes.iter().find(|node| looks.get(node).is_none_or(|it| it.version < GROWTH_VERSION)) {
+                return Err(Unanswered::Unavailable(format!(
+                    "a world's first growth needs all nodes, but node {node} does not respond or runs an older version"
+                )));
+            }
+        }
+        self.commit(Body::Cover(area)).await.map(drop)
+    }
+}

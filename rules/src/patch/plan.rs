@@ -1,0 +1,193 @@
+//! One region's view of an upgrade: what it changes, how much that affects here, and why it must be refused.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use marchland_region_core::{RulesId, World};
+
+use super::adoption::Adoption;
+use super::changes::item;
+use super::manifest::{KEEPER, Manifest, SavedMap};
+use super::objects::Link;
+use super::{PatchChange, PatchItem, PatchSubject as Subject};
+use crate::data::Stored;
+use crate::instances::travel::{WORLD, WORLD_CODE};
+use crate::map::areas::{Entered, Inside};
+use crate::map::saved::SavedObject;
+use crate::rules::record::{Record, key};
+use crate::schema::Role;
+use crate::{Change, Rules, Vec2, code_of};
+
+/// The changes that are listed. With the counts, which are smaller, they must fit into one message.
+const ITEMS_MAX: usize = 4096;
+const UPDATE_FIRST: &str =
+    "The world is from an earlier release: upgrade it once with its current content, and then patch it";
+
+fn note(text: impl Into<String>) -> PatchItem {
+    item(Subject::Note, text, PatchChange::Added, Vec::new())
+}
+
+struct Planner<'a> {
+    rules: &'a Rules,
+    world: &'a World,
+    record: &'a Record,
+    /// As the region knows it now.
+    map: &'a str,
+    items: Vec<PatchItem>,
+    refusals: Vec<String>,
+}
+
+impl Rules {
+    pub(crate) fn plan_patch(&self, world: &World, from: RulesId) -> Result<Vec<PatchItem>, String> {
+        let empty = Record::default();
+        let record = Record::of(world).unwrap_or(&empty);
+        let map = world.instance().map_or(WORLD, |instance| &instance.template);
+        let mut planner = Planner { rules: self, world, record, map, items: Vec::new(), refusals: Vec::new() };
+        if !Change::Patches.is_in(world.behaviour()) {
+            planner.adopt();
+        }
+        // With unchanged rules, nothing is lost that the world has not lost already.
+        if from.fits(self) {
+            return Ok(planner.items);
+        }
+        planner.refusals.extend(self.check_asset_history(world, record));
+        planner.check_exits();
+        if world.region() == KEEPER {
+            planner.compare();
+        }
+        planner.count();
+        let refusals = Vec::from_iter(BTreeSet::from_iter(planner.refusals).into_iter().take(10));
+        if refusals.is_empty() { Ok(planner.items) } else { Err(refusals.join("; ")) }
+    }
+}
+
+impl Planner<'_> {
+    fn compare(&mut self) {
+        let Self { rules, record, .. } = *self;
+        self.items.extend(rules.warnings().iter().flat_map(|warning| warning.lines()).map(note));
+        let Some(old) = Manifest::stored_in(self.world) else {
+            self.items
+                .push(note("the world has not recorded its rows, objects and settings yet, so they are not compared"));
+            return self.items.extend(rules.unrecorded_changes(record));
+        };
+        let new = Manifest::of(rules);
+        let mut heirs = BTreeMap::new();
+        for (name, was) in &old.maps {
+            let current = rules.current_map(name);
+            let Some(is) = new.maps.get(current) else { continue };
+            if let Some(other) = heirs.insert(current, name) {
+                self.refusals.push(format!("the maps {other} and {name} cannot both become {current}; remove one"));
+            }
+            self.refusals.extend(self.check_origin(current, was, is));
+        }
+        let changes = rules.changes(record, &old, &new);
+        self.items.extend(
+            (changes.len() > ITEMS_MAX)
+                .then(|| note(format!("only {ITEMS_MAX} of {} changes are listed", changes.len()))),
+        );
+        self.items.extend(changes.into_iter().take(ITEMS_MAX));
+    }
+
+    /// An editor shifts everything when it resizes a map on its west or north side. Stored positions would not follow.
+    fn check_origin(&self, map: &str, was: &SavedMap, is: &SavedMap) -> Option<String> {
+        let atlas = self.rules.atlas();
+        let (_, land) = atlas.map(atlas.code(map).ok().filter(|_| [was.low, was.high] != [is.low, is.high])?);
+        let ground = &land.tiled()?.0.ground;
+        let new = is.by_id();
+        let drawn = was.objects.iter().filter(|old| old.id != 0 && land.added.iter().all(|added| added.id != old.id));
+        let shift = |old: &SavedObject| Some((new.get(&old.id)?.position - old.position) / ground.tile_m());
+        let mut counts = BTreeMap::<_, usize>::new();
+        drawn
+            .filter_map(shift)
+            .for_each(|by: Vec2| *counts.entry(by.round().to_array().map(|it| it as i32)).or_default() += 1);
+        let all: usize = counts.values().sum();
+        let ([east, south], _) = counts.into_iter().find(|(by, count)| *by != [0, 0] && 2 * count > all)?;
+        Some(format!(
+            "{} was resized, and most of its objects moved {east} tiles east and {south} south, but stored positions \
+             would not. Set the map's properties grown_west to {} and grown_north to {}, or move the objects in a \
+             separate patch",
+            land.file(),
+            east - ground.first()[0],
+            south - ground.first()[1],
+        ))
+    }
+
+    /// A character inside an area would keep its effect for good without the handler for leaving.
+    fn check_exits(&mut self) {
+        let app = &self.rules.app;
+        for saved in self.world.with::<Stored<Entered>>().flat_map(|(_, entered)| &entered.0.objects) {
+            let object = saved.clone().restore();
+            if !app.areas.has_exit(&object) && !app.retired.iter().any(|name| object.is(name)) {
+                self.refusals.push(format!(
+                    "a character is inside the area {}, but its `on_area_left` is gone. Keep the handler for one more \
+                     patch, and pass its class or layer to `app.retire`",
+                    saved.label(self.map)
+                ));
+            }
+        }
+    }
+
+    /// For a region whose entities have no links yet.
+    fn adopt(&mut self) {
+        let Self { rules, world, map, .. } = *self;
+        let plan = rules.app.templates.named(map).ok();
+        if world.is_pooled() && plan.is_none() {
+            return;
+        }
+        let (_, land) = rules.atlas().map(plan.map_or(WORLD_CODE, |(code, _)| code));
+        let mut inside = world.with::<Stored<Inside>>().flat_map(|(_, inside)| &inside.0.ids);
+        if let Some(id) = inside.find(|id| !land.areas.by_id.contains_key(id)).filter(|_| rules.app.areas.has_exits()) {
+            self.refusals.push(format!("a character is inside the deleted area {map}/{id}. {UPDATE_FIRST}"));
+        }
+        if plan.is_some_and(|(_, plan)| plan.is_removed()) {
+            return;
+        }
+        let all = plan.map_or(&rules.map_entities, |(_, plan)| &plan.map_entities);
+        if let Some(key) = self.record.map_objects.difference(&all.iter().map(|it| it.key).collect()).next() {
+            self.refusals
+                .push(format!("the entity of the deleted object {map}/{} is unknown. {UPDATE_FIRST}", *key as u32));
+        }
+        let Adoption { elsewhere, missing, .. } = Adoption::find(world, &rules.app, all);
+        let label = |object| SavedObject::of(object, false).label(map);
+        for (_, wanted) in elsewhere {
+            let moved = item(Subject::Object, label(&wanted.object), PatchChange::Moved, Vec::new());
+            self.items.push(PatchItem { entities: 1, ..moved });
+        }
+        if let Some(door) = missing.iter().find(|wanted| wanted.is_wall(&rules.app)) {
+            self.refusals
+                .push(format!("the wall of object {} is not in its place. {UPDATE_FIRST}", label(&door.object)));
+        }
+        let lost = |label| note(format!("object {label} has no entity in its place, so none will follow its changes"));
+        self.items.extend(missing.iter().take(ITEMS_MAX).map(|wanted| lost(label(&wanted.object))));
+    }
+
+    /// Only one region knows what changes, so each counts what any change would affect.
+    fn count(&mut self) {
+        let Self { world, map, .. } = *self;
+        let goods_on = crate::goods::history::counter(self.record);
+        let types = self.record.types();
+        let components = types.iter().filter(|ty| ty.role == Role::Component);
+        let components = Vec::from_iter(components.map(|ty| (code_of(&ty.name), key(ty))));
+        let mut counts = BTreeMap::<_, PatchItem>::new();
+        for view in world.entities() {
+            let entity = view.identity.entity;
+            let is_character = view.identity.character.is_some();
+            let mut add = |subject: Subject, name: &str, goods: u64| {
+                let count = counts.entry((subject == Subject::Object, subject, name.to_owned())).or_default();
+                *(if is_character { &mut count.characters } else { &mut count.entities }) += 1;
+                count.goods = count.goods.saturating_add(goods);
+            };
+            let held = goods_on(world, entity);
+            held.iter().for_each(|(asset, count)| add(Subject::Asset, asset, *count));
+            let left_behind = held.values().filter(|_| !is_character).copied().fold(0, u64::saturating_add);
+            add(Subject::Map, map, left_behind);
+            let areas = world.get::<Stored<Entered>>(entity).into_iter().flat_map(|entered| &entered.0.objects);
+            for object in areas.chain(world.get::<Stored<Link>>(entity).map(|link| &link.0.object)) {
+                add(Subject::Object, &object.label(map), left_behind);
+            }
+            let own = components.iter().filter(|(code, _)| world.has_component(entity, *code));
+            own.for_each(|(_, name)| add(Subject::Type, name, 0));
+        }
+        let counts = counts.into_iter().take(4 * ITEMS_MAX);
+        self.items.extend(counts.map(|((_, subject, name), it)| PatchItem { subject: subject.into(), name, ..it }));
+    }
+}
