@@ -24,6 +24,7 @@ use crate::admin::backups::{Runs, Schedule};
 use crate::config::{NodeConfig, Outside};
 use crate::seams::SystemClock;
 
+const THREAD: &str = "backup";
 const CHECK_EVERY: Duration = Duration::from_millis(250);
 const FIRST_RETRY: Duration = Duration::from_secs(2);
 const RETRY_MAX: Duration = Duration::from_secs(300);
@@ -67,8 +68,18 @@ pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> a
         requests,
         state: runner.state.clone(),
     }));
-    std::thread::Builder::new().name("backup".into()).spawn(move || runner.run(&waiting))?;
+    std::thread::Builder::new().name(THREAD.into()).spawn(move || runner.run(&waiting))?;
     Ok(())
+}
+
+/// A running backup is abandoned when the node exits. Its timers then panic, which must not look like a crash.
+pub(super) fn abandon() {
+    let report = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        if std::thread::current().name() != Some(THREAD) {
+            report(panic);
+        }
+    }));
 }
 
 impl Runner {

@@ -158,6 +158,7 @@ pub fn main_with_version(args: NodeArgs, serve: ServeAny<'_>, version: &'static 
     let runtime = runtime().context("cannot start the runtime")?;
     let code = runtime.block_on(run(&args, config.clone(), serve, failures, version));
     // Whatever still runs has had its time.
+    backups::abandon();
     runtime.shutdown_timeout(Duration::from_secs(1));
     match code {
         Err(error) if is_json => {
