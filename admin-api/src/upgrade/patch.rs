@@ -14,7 +14,7 @@ use crate::operations::ask_until;
 /// An upgrade may be the fix for a ledger that does not respond, so it does not wait long.
 const LEDGER_WITHIN: Duration = Duration::from_secs(5);
 
-/// Regions count only the goods on their entities. The ledger also knows those that are offline or in services.
+/// Regions count only the goods on their entities, and each at another moment. The ledger knows all goods.
 pub(super) async fn count_all_goods(cluster: &AdminCluster, patch: &mut Patch) {
     let has_goods = |item: &PatchItem| item.subject() == PatchSubject::Asset && item.change() != PatchChange::Added;
     if !patch.items.iter().any(has_goods) {
@@ -26,8 +26,7 @@ pub(super) async fn count_all_goods(cluster: &AdminCluster, patch: &mut Patch) {
         return patch.items.insert(0, PatchItem { name, change: PatchChange::Added.into(), ..PatchItem::default() });
     };
     for item in patch.items.iter_mut().filter(|item| has_goods(item)) {
-        // The ledger is up to a second behind.
-        item.goods = item.goods.max(supply.get(&item.name).copied().unwrap_or(0));
+        item.goods = supply.get(&item.name).copied().unwrap_or(item.goods);
     }
 }
 
