@@ -206,7 +206,7 @@ const TESTS: &[Test] = &[
     shared(Gate, "maps: a player stays in the inn through a kill, a sign-out and a restore", |scene| {
         Box::pin(maps::run(scene))
     }),
-    alone(Gate, "seasons: assets and maps are patched while a node is killed", |scene| Box::pin(seasons::run(scene))),
+    alone(Soak, "seasons: assets and maps are patched while a node is killed", |scene| Box::pin(seasons::run(scene))),
     alone(Soak, "seasons_stored: a released world takes the same patch", |scene| Box::pin(seasons::stored(scene))),
     shared(Gate, "seasons_patched: a stored world keeps its patch", |scene| Box::pin(seasons::patched(scene))),
     shared(Gate, "level: a jump survives a kill, and a storey survives a restore", |scene| Box::pin(level::run(scene))),

@@ -7,6 +7,7 @@ use anyhow::{Context, bail, ensure};
 use marchland_jepsen::cluster::{Cluster, regions};
 use marchland_types::{GroupId, GroupKind};
 use serde_json::json;
+use tokio::process::Child;
 use tokio::time::timeout;
 
 use crate::attempt::Client;
@@ -15,7 +16,7 @@ use crate::failover::{all_here, end_bots, start_bots};
 use crate::maps::{enter, place, sign_out, until};
 use crate::moving_borders::judge;
 use crate::scene::{Outcome, Scene};
-use crate::stored::{FIRST_SEASON, SECOND_SEASON};
+use crate::stored::{FIRST_SEASON, SECOND_SEASON, start_four_bots};
 
 const BOTS: usize = 4;
 const WELL: (&str, f32, f32) = ("world", 40.0, 25.0);
@@ -29,7 +30,8 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
     let mut ada = enter(&cluster, 1).await?;
     Desk::of(scene, &cluster).admin("player move Ada --map cellar").await?;
     until(&mut ada, "the cellar", |view| view.instance().is_some()).await?;
-    play(scene, cluster, ada).await
+    let bots = start_bots(scene, &cluster, "populate", BOTS)?;
+    play(scene, cluster, ada, bots).await
 }
 
 /// The same for a world that the previous release has left.
@@ -38,12 +40,13 @@ pub async fn stored(demo: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     FIRST_SEASON.unpack(&scene.binary, &cluster.data()).await?;
     cluster.start_by_hand().await?;
+    FIRST_SEASON.has_all(&cluster).await?;
+    let bots = start_four_bots(scene, &mut cluster, "populate", "bot").await?;
     let desk = Desk::of(scene, &cluster);
     desk.until_well(&cluster, 3).await?;
-    FIRST_SEASON.has_all(&cluster).await?;
     desk.admin("world upgrade").await?;
     let ada = enter(&cluster, 1).await?;
-    play(scene, cluster, ada).await
+    play(scene, cluster, ada, bots).await
 }
 
 /// A stored world that has had the patch.
@@ -59,9 +62,8 @@ pub async fn patched(demo: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown(found))
 }
 
-async fn play(scene: &Scene, mut cluster: Cluster, mut ada: Client) -> anyhow::Result<Outcome> {
+async fn play(scene: &Scene, mut cluster: Cluster, mut ada: Client, mut bots: Child) -> anyhow::Result<Outcome> {
     let desk = Desk::of(scene, &cluster);
-    let mut bots = start_bots(scene, &cluster, "populate", BOTS)?;
     let is_at_well = Cell::new(false);
     let operate = async {
         all_here(&cluster, BOTS + 1).await?;
@@ -170,7 +172,7 @@ async fn upgraded_owner(cluster: &Cluster) -> anyhow::Result<Option<u32>> {
 async fn has_second_season(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<String> {
     let doors = desk.admin("call doors").await?;
     let by_region = [0, 1].map(|region| &doors["results"][region]["result"]["x"]);
-    ensure!(by_region == [&json!([]), &json!([51])], "{doors}");
+    ensure!(by_region == [&json!([]), &json!([51.0])], "{doors}");
     let unclaimed = desk.admin("ledger unclaimed").await?;
     ensure!(unclaimed["parcels"][0]["goods"].as_str().is_some_and(|it| it.ends_with(" timber")), "{unclaimed}");
     ensure!(desk.admin("maps").await?["maps"] == json!([]));

@@ -11,6 +11,7 @@ use marchland_jepsen::cluster::{Binary, Cluster};
 use marchland_proto::codes::Code;
 use ruzstd::decoding::StreamingDecoder;
 use serde_json::{Value, json};
+use tokio::process::Child;
 
 use crate::accounts::serve_site;
 use crate::desk::Desk;
@@ -218,16 +219,25 @@ pub async fn mutes(scene: &Scene) -> anyhow::Result<Outcome> {
 }
 
 /// The stored world's own token key is gone, so the players get their tokens from a site.
+pub async fn start_four_bots(
+    scene: &Scene,
+    cluster: &mut Cluster,
+    behaviour: &str,
+    name: &str,
+) -> anyhow::Result<Child> {
+    let site = serve_site(cluster).await?;
+    let mut bots = scene.binary.command();
+    bots.args(["bots", "--json", "--behaviour", behaviour, "--seconds", "3600", "--count", "4", "--name", name]);
+    bots.args(["--url", &cluster.ready()?.nodes[0].ws, "--http", &site]);
+    Ok(bots.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?)
+}
+
 pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     GROWN.unpack(&scene.binary, &cluster.data()).await?;
     cluster.start_by_hand().await?;
     GROWN.is_in(scene, &cluster).await?;
-    let site = serve_site(&mut cluster).await?;
-    let mut bots = scene.binary.command();
-    bots.args(["bots", "--json", "--behaviour", "cross", "--seconds", "3600", "--count", "4", "--name", "new"]);
-    bots.args(["--url", &cluster.ready()?.nodes[0].ws, "--http", &site]);
-    let mut bots = bots.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    let mut bots = start_four_bots(scene, &mut cluster, "cross", "new").await?;
     all_here(&cluster, 4).await?;
     // The conversion can take less time than the walk to a border.
     let desk = Desk::of(scene, &cluster);
@@ -496,12 +506,12 @@ const ANCESTRY: Stored = Stored {
 
 const MUTES: Stored = Stored {
     file: "cluster-mutes.tar.zst",
-    cluster: "dev-129fa2ef",
+    cluster: "dev-9bedc7b8",
     nodes: 1,
     regions: 1,
     characters: 1,
-    items: 3,
-    operations: 2,
+    items: 1,
+    operations: 3,
 };
 
 /// The demo with its door and inn, at behaviour 4.
