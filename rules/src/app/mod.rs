@@ -237,7 +237,8 @@ impl App {
         self
     }
 
-    /// Loads a table from a CSV or TOML file, with one `R` per row. Rules read it with [`Ctx::table`].
+    /// Loads a table from a CSV or TOML file, with one `R` per row. Rules read it with
+    /// [`Ctx::table`](crate::Ctx::table).
     pub fn table<R: Message>(&mut self, file: Content) -> &mut Self {
         if let Some(table) = self.load_table::<R>(file) {
             self.add_table(table);
@@ -258,8 +259,9 @@ impl App {
         self.tables.push((Box::new(table), hash));
     }
 
-    /// Keeps a plugin's settings for its handlers, which read them by type with [`Ctx::setting`]. A later value of the
-    /// same type replaces an earlier one. Pass its parts to [`App::track_setting`], so that a change is detected.
+    /// Keeps a plugin's settings for its handlers, which read them by type with
+    /// [`Ctx::setting`](crate::Ctx::setting). A later value of the same type replaces an earlier one. Pass its parts
+    /// to [`App::track_setting`], so that a change is detected.
     ///
     /// ```
     /// # use marchland_rules::examples::*;
@@ -354,7 +356,7 @@ impl App {
         self
     }
 
-    /// Registers an event, which rules send to clients with [`Ctx::tell`].
+    /// Registers an event, which rules send to clients with [`Ctx::tell`](crate::Ctx::tell).
     ///
     /// ```
     /// # use marchland_rules::examples::*;
