@@ -69,7 +69,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start_by_hand().await?;
     let (desk, mut ada) = (Desk::of(scene, &cluster), enter(&cluster, 1).await?);
-    ensure!(desk.admin("maps").await?["maps"] == json!([{ "name": "inn", "region": null, "players": 0 }]));
+    for (command, is_closed) in [("maps", false), ("maps --close inn", true), ("maps --open inn", false)] {
+        let maps = desk.admin(command).await?["maps"].take();
+        ensure!(maps == json!([{ "name": "inn", "region": null, "players": 0, "is_closed": is_closed }]), "{maps}");
+    }
     desk.refuses("player move Ada --map inm", "no map").await?;
     desk.refuses("player move Ada --map inn --x 17 --z 1", "16 by 12 m").await?;
     desk.refuses("call anything --map inm", "no map").await?;
