@@ -54,11 +54,35 @@ fn csv(text: &str, count: usize) -> Result<Vec<u32>, Lack> {
     if text.is_empty() {
         return Ok(Vec::new());
     }
-    // A comma after the last one is what some tools leave.
-    let values = text.strip_suffix(',').unwrap_or(text).split(',').map(str::trim).take(count + 1);
-    values
-        .map(|value| value.parse().map_err(|_| Lack::Data(format!("{:?} is not a tile number", shortened(value)))))
-        .collect()
+    // Some tools leave a comma after the last value.
+    let text = text.strip_suffix(',').unwrap_or(text);
+    let mut tiles = Vec::new();
+    let mut start = 0;
+    while start <= text.len() && tiles.len() <= count {
+        let (tile, end) = csv_value(text, start)?;
+        tiles.push(tile);
+        start = end + 1;
+    }
+    Ok(tiles)
+}
+
+/// Returns the value at `start`, and its end. A layer has up to 16 million, so plain digits skip the general parser.
+fn csv_value(text: &str, start: usize) -> Result<(u32, usize), Lack> {
+    const DIGITS_THAT_FIT: usize = 9;
+    let bytes = text.as_bytes();
+    let mut tile = 0;
+    let mut end = start;
+    while end < bytes.len() && end - start < DIGITS_THAT_FIT && bytes[end].is_ascii_digit() {
+        tile = 10 * tile + u32::from(bytes[end] - b'0');
+        end += 1;
+    }
+    if start < end && end < bytes.len() && bytes[end] == b',' {
+        return Ok((tile, end));
+    }
+    let end = text[start..].find(',').map_or(text.len(), |length| start + length);
+    let value = text[start..end].trim();
+    let tile = value.parse().map_err(|_| Lack::Data(format!("{:?} is not a tile number", shortened(value))))?;
+    Ok((tile, end))
 }
 
 /// Whole words of four bytes; part of one at the end is an error.
@@ -96,4 +120,18 @@ fn zstd(packed: &[u8], most: u64, bytes: &mut Vec<u8>) -> io::Result<usize> {
     // Frames need not have a checksum, and the decoder leaves it to its caller.
     let wrong = decoder.get_checksum_from_data().is_some_and(|sum| Some(sum) != decoder.get_calculated_checksum());
     if wrong && (read as u64) < most { Err(io::Error::other("the checksum is wrong")) } else { Ok(read) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::csv;
+
+    #[test]
+    fn csv_values_may_be_padded_or_large_but_not_empty_or_too_large() {
+        assert_eq!(csv("0,12,\r\n3 ,999999999,4294967295,7,", 6).unwrap(), [0, 12, 3, 999_999_999, u32::MAX, 7]);
+        assert_eq!(csv("1,2,x", 1).unwrap(), [1, 2]);
+        for text in ["1,,2", "1,,", ",", "4294967296,1", "1é,2", "1 2,3"] {
+            assert!(csv(text, 9).is_err(), "{text}");
+        }
+    }
 }

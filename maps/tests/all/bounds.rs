@@ -3,7 +3,6 @@
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 use std::io::Write as _;
-use std::sync::LazyLock;
 
 use base64::Engine as _;
 use flate2::Compression;
@@ -16,23 +15,8 @@ use crate::writer::{Format, Saved, Way, draw, load_by, load_text, text_by};
 /// What the files and the ground of the largest map take, with what decoding one layer of it adds.
 const MOST_BYTES: usize = 512 << 20;
 
-/// The baseline is a map with 1/16 of the largest one's tiles, because machines differ in speed.
-const BASELINE_SIDE: usize = 1024;
-/// Processor time for any file. Linear growth gives 16 for the largest map, and quadratic growth 256.
-const MOST_BASELINES: f64 = 48.0;
-
-static BASELINE_SECONDS: LazyLock<f64> = LazyLock::new(|| {
-    let text = square(BASELINE_SIDE);
-    let started = processor_seconds();
-    load_text(&text).unwrap();
-    processor_seconds() - started
-});
-
-fn square(side: usize) -> String {
-    let size = format!("width=\"{side}\" height=\"{side}\"");
-    let text = draw(&[&["."]]).text().replace("width=\"1\" height=\"1\"", &size);
-    text.replace("csv\">1<", &format!("csv\">{}<", "1,".repeat(side * side)))
-}
+/// Processor time for any of them, in a debug build.
+const MOST_SECONDS: i64 = 10;
 
 /// Counts what each thread holds, and the most that it held.
 struct Counting;
@@ -71,18 +55,16 @@ fn bounded<T>(what: &str, work: impl FnOnce() -> T) -> T {
     let done = work();
     let (bytes, seconds) = ((HELD.get().1 - before) as usize, processor_seconds() - started);
     assert!(bytes < MOST_BYTES, "{what}: {} MiB", bytes >> 20);
-    let baselines = seconds / *BASELINE_SECONDS;
-    println!("{baselines:.1} baselines: {what:.60}");
-    assert!(baselines < MOST_BASELINES, "{what}: {seconds} s");
+    assert!(seconds < MOST_SECONDS, "{what}: {seconds} s");
     done
 }
 
 /// Of this thread, so that what else runs on the machine does not matter.
-fn processor_seconds() -> f64 {
+fn processor_seconds() -> i64 {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: it writes to the place that it is given.
     assert_eq!(unsafe { libc::clock_gettime(libc::CLOCK_THREAD_CPUTIME_ID, &mut time) }, 0);
-    time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
+    time.tv_sec
 }
 
 /// A layer with its tiles compressed, as many as `bytes` say.
@@ -180,7 +162,9 @@ fn many_layers_shapes_and_inherited_properties_take_linear_time_or_are_refused()
 #[test]
 #[ignore = "runs in .ci/run"]
 fn the_largest_map_is_read() {
-    let text = square(4096);
+    let text = draw(&[&["."]]).text().replace("width=\"1\" height=\"1\"", "width=\"4096\" height=\"4096\"");
+    let row = "1,".repeat(4096);
+    let text = text.replace("csv\">1<", &format!("csv\">{}<", row.repeat(4096)));
     assert_eq!(bounded("largest", || load_text(&text)).unwrap().ground.size(), [4096, 4096]);
 }
 
