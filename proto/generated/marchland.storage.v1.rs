@@ -395,6 +395,9 @@ pub struct Admit {
     /// no session starts: the region destroys the character and its items
     #[prost(bool, tag = "11")]
     pub erase: bool,
+    /// no session starts: the game handles this, and an offline character stays offline
+    #[prost(bytes = "bytes", tag = "12")]
+    pub errand: ::prost::bytes::Bytes,
 }
 /// Directory to region: what applies to a character that is in the world. A region that does not have it returns this.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -673,7 +676,7 @@ pub struct CharacterOrder {
     pub by_player: bool,
     #[prost(
         oneof = "character_order::What",
-        tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23"
+        tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24"
     )]
     pub what: ::core::option::Option<character_order::What>,
 }
@@ -729,6 +732,9 @@ pub mod character_order {
         /// the same; to the services, the account's characters are deleted or undeleted with it
         #[prost(bool, tag = "23")]
         AccountDeleted(bool),
+        /// for `Admit.errand`; needs orders of version 10, which it enables, and no account
+        #[prost(bytes, tag = "24")]
+        Errand(::prost::bytes::Bytes),
     }
 }
 /// Progress of the leader's background work. What is left out stays as it is.

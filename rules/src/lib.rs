@@ -67,6 +67,7 @@ pub use tracing;
 pub use crate::app::{App, Call, Plugin, SavedCharacter, SetupError, SetupErrors};
 pub use crate::content::Content;
 pub use crate::ctx::Ctx;
+pub use crate::ctx::mail::Postponed;
 pub use crate::data::{Bundle, Component, Message, Resource, SeenBy, code_of};
 pub use crate::delivery::kept::{KeptMessage, KeptState};
 pub use crate::delivery::target::{InstanceTarget, Outgoing, Recipients, Sendable, Target};

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use marchland_region_core::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES};
+use marchland_region_core::INVENTORY_MAX_ITEMS;
 pub use marchland_region_core::{WALL_SIDE_MAX_M, WALLS_MAX};
 use marchland_types::limits::{CARRIED_MAX_BYTES, CHANNEL_MESSAGE_MAX_BYTES, KEPT_REPLIES_MAX_BYTES};
 
@@ -121,6 +121,10 @@ pub const FORMER_IDS_MAX: usize = 32;
 pub const CAUSE_MAX_BYTES: usize = 40;
 /// The different currencies and stacks on one entity.
 pub const HELD_ASSETS_MAX: usize = 128;
+/// The data of one item. It is 64 bytes before behaviour 6, and for `create_item`.
+pub const ITEM_DATA_MAX_BYTES: usize = 256;
+/// The data of all items on one entity.
+pub const HELD_DATA_MAX_BYTES: usize = INVENTORY_MAX_ITEMS * marchland_region_core::ITEM_DATA_MAX_BYTES;
 /// The lots that one handler encloses in a message.
 pub const ENCLOSED_LOTS_MAX: usize = 32;
 /// The lots in one slot of a service.
@@ -130,7 +134,7 @@ pub const LEDGER_KEPT_DEFAULT: u64 = 1_000_000;
 
 // A character that reaches every limit must still fit into a vault, and so into the larger handoff.
 const _: () = assert!(
-    ENTITY_MAX_BYTES + PUBLIC_MAX_BYTES + ENTITY_TIMERS_MAX * 32 + INVENTORY_MAX_ITEMS * (ITEM_DATA_MAX_BYTES + 16)
+    ENTITY_MAX_BYTES + PUBLIC_MAX_BYTES + ENTITY_TIMERS_MAX * 32 + INVENTORY_MAX_ITEMS * 16 + HELD_DATA_MAX_BYTES
         < CARRIED_MAX_BYTES
 );
 const _: () = assert!(CARRIED_MAX_BYTES + KEPT_REPLIES_MAX_BYTES + BACKLOG_MAX_BYTES < CHANNEL_MESSAGE_MAX_BYTES);

@@ -1,5 +1,6 @@
 //! What other plugins need from these: block lists, the chat's rules for text, and a guild's own key.
 
+use marchland::goods::Custody;
 use marchland::prelude::*;
 
 use crate::contacts::{Contacts, Relation};
@@ -77,6 +78,21 @@ pub struct OnGuildEnded(pub fn(&mut ServiceCtx<'_>, CharacterId) -> Result);
 
 pub(crate) fn end_guild(cx: &mut ServiceCtx<'_>, leader: CharacterId) -> Result {
     cx.settings::<OnGuildEnded>().try_for_each(|hook| hook.0(cx, leader))
+}
+
+/// A [setting](App::setting) that runs in a guild's key after a game master has confiscated from the named slot.
+pub struct OnGuildConfiscated(pub fn(&mut ServiceCtx<'_>, &str) -> Result);
+
+impl Custody for Roster {
+    const IS_SHARED: bool = true;
+
+    fn key_name(_: &ServiceCtx<'_>, key: &str) -> Result<String> {
+        Ok(format!("bank of {key}"))
+    }
+
+    fn confiscated(&mut self, cx: &mut ServiceCtx<'_>, slot: &str) -> Result {
+        cx.settings::<OnGuildConfiscated>().try_for_each(|hook| hook.0(cx, slot))
+    }
 }
 
 struct OnRetired(fn(&mut ServiceCtx<'_>, CharacterId) -> Result);

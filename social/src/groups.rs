@@ -11,7 +11,7 @@ use crate::contacts::friends;
 use crate::names::key_of_name;
 use crate::rosters::{self, Act, Action, Join, Seated};
 use crate::switching::{self, Switch};
-use crate::{ByName, Chat, absence, check_text, guild_tools, mutes};
+use crate::{ByName, Chat, absence, check_text, guild_tools, mutes, party};
 
 /// The members of a party.
 pub const PARTY_MAX: usize = 8;
@@ -136,9 +136,9 @@ pub(crate) struct Seat {
 
 /// The groups of a character. It can be a few ticks ahead of their rosters, or behind them.
 #[derive(Component, Default)]
-#[component(name = "SocialMemberships")]
+#[component(name = "SocialMemberships", on_ghosts)]
 pub struct Memberships {
-    seats: Vec<Seat>,
+    pub(crate) seats: Vec<Seat>,
     tickets: u64,
 }
 
@@ -184,6 +184,7 @@ impl Memberships {
         let seats = &mut ctx.get_mut::<Self>(who)?.seats;
         let is_current = seats.extract_if(.., |other| other == seat).count() > 0;
         let is_last = seats.iter().all(|other| other.kind != seat.kind);
+        party::forget(ctx, who, seat)?;
         if is_current && is_last && seat.kind == GroupKind::Party { ctx.pin(who, Vec::new()) } else { Ok(()) }
     }
 }
@@ -321,6 +322,7 @@ fn add_common<'a>(app: &'a mut App, kind: GroupKind, routes: [&'static str; 5]) 
     });
     if !app.has_setting::<Registered>() {
         app.setting(Registered).every_character::<Memberships>().plugin(rosters::register).on(seated);
+        app.gained_on_ghosts::<Memberships>().extend(party::register);
         app.on_returned(|ctx, who, join: Join| Memberships::give_up(ctx, who, &join.seat));
     }
     app.requires(friends)

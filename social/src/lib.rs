@@ -27,6 +27,7 @@ pub mod leaderboards;
 pub mod matchmaking;
 mod mutes;
 pub mod names;
+pub mod party;
 mod ranking;
 pub mod reports;
 mod roster_notes;

@@ -83,7 +83,7 @@ fn hear(cx: &mut ServiceCtx<'_>, roster: &mut Roster, event: CharacterEvent) -> 
 
 fn reindex(cx: &mut ServiceCtx<'_>, roster: &mut Roster, _: Reindex) -> Result {
     history::track_speakers(cx)?;
-    if roster.is_guild { names::announce(cx, GUILDS, Some(&roster.name)) } else { Ok(()) }
+    if roster.is_guild { names::announce(cx, GUILDS, Some(&roster.name)) } else { roster.seat_party(cx) }
 }
 
 fn export(cx: &ServiceCtx<'_>, roster: &Roster, id: CharacterId) -> Result<Option<Exported>> {

@@ -11,6 +11,7 @@ use crate::groups::{
     Seat,
 };
 use crate::names::{self, Claim, GUILDS, Names};
+use crate::party::Party;
 use crate::roster_notes::{self, Notes};
 use crate::{ByName, absence, find, find_live, guild_tools, history, matchmaking};
 
@@ -96,7 +97,7 @@ struct Founding {
 
 pub(crate) fn register(app: &mut App) {
     app.serve(join).serve(act).serve(info).serve(unless_blocked::<GroupInvitation>).on_character_changed(changed);
-    app.event::<GroupInvitation>().event::<GroupChanged>().plugin(history::keep);
+    app.event::<GroupInvitation>().event::<GroupChanged>().plugin(history::keep).custody::<Roster>();
     app.extend(|app| _ = app.serve(claim).serve(founded).plugin(roster_notes::register));
 }
 
@@ -131,11 +132,15 @@ impl Roster {
     fn seat(&self, cx: &mut ServiceCtx<'_>, member: &Member, is_member: bool) -> Result {
         let seat = Seat { kind: self.kind(), key: cx.key().to_owned(), ticket: member.ticket };
         let others = self.members.iter().map(|other| other.entity).filter(|it| !self.is_guild && *it != member.entity);
+        if is_member && !self.is_guild && cx.in_force(Change::PartyMembers) {
+            let members = self.members.iter().map(|it| it.character.id).collect();
+            cx.send(member.character.id, Party { seat: seat.clone(), members }.or_drop())?;
+        }
         cx.send_to(member.character.id, Seated { seat, is_member, companions: others.collect() })
     }
 
     /// Tells each member of a party whom to keep in view.
-    fn seat_party(&self, cx: &mut ServiceCtx<'_>) -> Result {
+    pub(crate) fn seat_party(&self, cx: &mut ServiceCtx<'_>) -> Result {
         self.members.iter().filter(|_| !self.is_guild).try_for_each(|member| self.seat(cx, member, true))
     }
 

@@ -60,6 +60,16 @@ pub enum Change {
     Patches,
     /// Doors lock portals of any shape, rules win over portals, and pending moves end with a journey.
     Journeys,
+    /// Items carry their binding and more data, and the ledger records both. Waiting goods have priority.
+    ItemDetails,
+    /// The economy plugins check prices, walls and distances, and have hooks and further routes.
+    FairEconomy,
+    /// Game masters can find and confiscate goods wherever they are.
+    Custody,
+    /// Regions know the members of a character's party.
+    PartyMembers,
+    /// Any entity can have speed factors.
+    EntitySpeeds,
 }
 
 impl Change {
@@ -84,7 +94,15 @@ impl Change {
             | Self::PartySwitching => 3,
             Self::FasterSpeeds | Self::PluginAudiences | Self::FirstTickRedraw => 4,
             Self::RestoredComponents => 5,
-            Self::UnifiedMutes | Self::DemoCountsOre | Self::Patches | Self::Journeys => 6,
+            Self::UnifiedMutes
+            | Self::DemoCountsOre
+            | Self::Patches
+            | Self::Journeys
+            | Self::ItemDetails
+            | Self::FairEconomy
+            | Self::Custody
+            | Self::PartyMembers
+            | Self::EntitySpeeds => 6,
         }
     }
 

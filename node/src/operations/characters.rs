@@ -1,14 +1,17 @@
 //! Characters, as the players' API and game masters reach them: in the directory, and in a region or a vault.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateReply, OperateRequest, RecordQuery};
+use marchland_proto::codes::Code;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{CharacterOrder, DirectoryCharacter, UpkeepOrder, character_order};
 use marchland_router::Records;
-use marchland_router_core::operation::{CHARACTERS_VERSION, MAINTENANCE_VERSION, UPKEEP_VERSION};
+use marchland_router_core::operation::{CHARACTERS_VERSION, ERRANDS_VERSION, MAINTENANCE_VERSION, UPKEEP_VERSION};
 use marchland_storage::keyed::KeyedNode;
 use marchland_types::{CharacterId, GroupId, GroupKind};
 use tokio::time::timeout;
@@ -16,7 +19,38 @@ use tokio::time::timeout;
 use super::{ANSWER_WITHIN, Operate, Operations, Unanswered};
 use crate::seams::Seams;
 
+const ENABLE_ERRANDS_EVERY: Duration = Duration::from_secs(5);
+
 impl<S: Seams> Operations<S> {
+    /// Passes the errands of this node's service groups on to the directory's leader. Runs until it is dropped.
+    ///
+    /// The first one needs all nodes, so an empty one is sent early. A later outage then does not stop game masters.
+    pub(crate) async fn send_errands(self: Arc<Self>) {
+        let mut must_enable = false;
+        let mut last_refusal = String::new();
+        loop {
+            let (character, errand) = match timeout(ENABLE_ERRANDS_EVERY, self.services.next_errand()).await {
+                Ok((CharacterId(0), _)) => {
+                    must_enable = true;
+                    continue;
+                }
+                Ok((CharacterId(character), errand)) => (character, errand),
+                Err(_) if must_enable && self.has_character_orders().await => (0, Bytes::new()),
+                Err(_) => continue,
+            };
+            let what = Some(character_order::What::Errand(errand));
+            let order = CharacterOrder { character, what, ..CharacterOrder::default() };
+            let reply = self.answer(OperateRequest { what: Some(What::Characters(order)) }).await;
+            if reply.code == Code::Ok as u32 {
+                must_enable = false;
+                last_refusal.clear();
+            } else if character != 0 && reply.reason != last_refusal {
+                tracing::warn!(reason = reply.reason, "cannot reach the goods of an offline character");
+                last_refusal = reply.reason;
+            }
+        }
+    }
+
     /// Whether every replica of the directory applies orders about characters.
     pub(crate) async fn has_character_orders(&self) -> bool {
         if !self.has_character_orders.load(Ordering::Relaxed)
@@ -33,6 +67,9 @@ impl<S: Seams> Operations<S> {
             Some(character_order::What::Staff(_) | character_order::What::Maintenance(_)) => {
                 (MAINTENANCE_VERSION, self.directory.view().operations().await?.version >= MAINTENANCE_VERSION)
             }
+            Some(character_order::What::Errand(_)) => {
+                (ERRANDS_VERSION, self.directory.view().operations().await?.version >= ERRANDS_VERSION)
+            }
             _ => (CHARACTERS_VERSION, self.has_character_orders().await),
         };
         if !is_enabled {
@@ -40,7 +77,7 @@ impl<S: Seams> Operations<S> {
             self.check_versions(version).await.map_err(|why| Unanswered::Unavailable(why.to_string()))?;
             let mut enabling = Self::enabling();
             // As early as possible, because maintenance may first be needed while a node is down.
-            if version == MAINTENANCE_VERSION || self.check_versions(MAINTENANCE_VERSION).await.is_ok() {
+            if version >= MAINTENANCE_VERSION || self.check_versions(MAINTENANCE_VERSION).await.is_ok() {
                 enabling.what = Some(character_order::What::EnableMaintenance(true));
             }
             self.directory.change_characters(enabling).await?;

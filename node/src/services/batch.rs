@@ -14,7 +14,8 @@ use marchland_region_core::service::{Conditions, Job, MESSAGE_CODE, Output, Pair
 use marchland_router::KeyedService;
 use marchland_router_core::{Key, fold};
 use marchland_types::limits::CHARACTER_NEWS_CODE;
-use marchland_types::{GroupId, GroupKind, planted};
+use marchland_types::seam::Entropy;
+use marchland_types::{CharacterId, GroupId, GroupKind, planted};
 use prost::Message;
 
 use super::leader::{Interrupted, Leader};
@@ -29,6 +30,7 @@ pub(super) struct Batch<'a, S: Seams> {
     conditions: Arc<Conditions>,
     pub(super) writes: Writes,
     pub(super) notices: Vec<Notice>,
+    pub(super) errands: Vec<(CharacterId, Bytes)>,
     posts: Vec<ServicePost>,
     /// By sender, the last message that is handled in this batch.
     taken: BTreeMap<GroupId, u64>,
@@ -43,7 +45,19 @@ impl<'a, S: Seams> Batch<'a, S> {
     pub(super) fn new(leader: &'a Leader<S>, conditions: Conditions) -> Self {
         let (writes, notices, posts, taken, cut, jobs, size_bytes, knows_characters) = Default::default();
         let conditions = Arc::new(conditions);
-        Self { leader, conditions, writes, notices, posts, taken, cut, jobs, size_bytes, knows_characters }
+        Self {
+            leader,
+            conditions,
+            writes,
+            notices,
+            errands: Vec::new(),
+            posts,
+            taken,
+            cut,
+            jobs,
+            size_bytes,
+            knows_characters,
+        }
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -88,7 +102,7 @@ impl<'a, S: Seams> Batch<'a, S> {
     pub(super) async fn run(&mut self, job: Job) -> Result<Option<ServiceReply>, Interrupted> {
         self.knows_characters &= matches!(job, Job::Message(_));
         let timer = super::metrics::JobTimer::start(&job);
-        let Output { writes, posts, notices, reply, pool_wanted, has_failed } = self.output(job).await?;
+        let Output { writes, posts, notices, reply, pool_wanted, errands, has_failed } = self.output(job).await?;
         timer.finish(has_failed);
         if pool_wanted > 0 {
             // It need not wait for the commit, because a region too many is only a standby.
@@ -100,6 +114,7 @@ impl<'a, S: Seams> Batch<'a, S> {
         self.jobs += 1;
         self.writes.0.extend(writes.0);
         self.notices.extend(notices);
+        self.errands.extend(errands);
         self.posts.extend(posts.into_iter().map(|(to, body)| ServicePost {
             to_group: to.0,
             message: Some(GameMessage { code: MESSAGE_CODE, body, ..GameMessage::default() }),
@@ -149,6 +164,9 @@ impl<'a, S: Seams> Batch<'a, S> {
             Query::Range(from, to, limit) => {
                 let stored = group.range(from, to, self.writes.widen(from..to, *limit)).await?;
                 return Ok(self.writes.merge(from..to, *limit, stored));
+            }
+            Query::Random => {
+                return Ok(vec![(self.leader.entropy.next_u64().to_le_bytes().to_vec().into(), Bytes::new())]);
             }
             Query::Named(name) => directory.character_named(&fold(name)).await?,
             Query::Character(id) | Query::Standing(id) => directory.character(*id).await?,

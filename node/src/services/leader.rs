@@ -71,6 +71,7 @@ pub(crate) struct Leader<S: Seams> {
     /// Since when the oldest work of the running batch has waited.
     pub(crate) oldest_work: watch::Sender<Option<Instant>>,
     pub(crate) executor: S::Executor,
+    pub(crate) entropy: S::Entropy,
     pub(crate) clock: NodeClock<S::Clock>,
     pub(crate) directory: DirectoryView<S::Keyed>,
     /// Waits until `directory` is up to date, for as long as that is quick.
@@ -239,6 +240,7 @@ impl<S: Seams> Leader<S> {
         let started = batch.writes.0.range(timers).find(|(_, mail)| mail.is_some());
         term.due_ms = term.due_ms.min(started.map_or(u64::MAX, |(key, _)| due_ms(key)));
         let notices = std::mem::take(&mut batch.notices);
+        let errands = std::mem::take(&mut batch.errands);
         let kept = term.kept_key.as_ref().and_then(|key| batch.writes.0.get(key).cloned());
         let next = ServiceProgress { batch: term.progress.batch + 1, ..term.progress };
         let cut = match batch.finish(next) {
@@ -253,6 +255,7 @@ impl<S: Seams> Leader<S> {
             None => self.group.records().counters().await?.cut,
         };
         kept.into_iter().for_each(|record| self.count_kept(record));
+        errands.into_iter().for_each(|errand| self.hub.add_errand(errand));
         term.listeners.notify(&notices);
         point!("service.pushed");
         // A caller may have given up.

@@ -12,9 +12,10 @@ mod listeners;
 pub(crate) mod metrics;
 mod watchdog;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use bytes::Bytes;
 use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{
     DeliverAnswer, DeliverRequest, ListenRequest, Notices, ServiceReply, ServiceRequest, Trouble, TroubleKind,
@@ -23,8 +24,8 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role};
 use marchland_proto::storage::ServiceSetup;
 use marchland_raft::Group;
-use marchland_types::{GroupId, GroupKind};
-use tokio::sync::{mpsc, oneshot, watch};
+use marchland_types::{CharacterId, GroupId, GroupKind};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 pub(crate) use self::leader::Leader;
@@ -32,6 +33,8 @@ pub(crate) use self::listeners::server;
 
 /// Work that waits for one group's next batch. Further callers wait, with their own deadlines.
 const INBOX_MAX: usize = 256;
+/// Errands that wait for the directory. Further ones are dropped, and their services repeat them.
+const ERRANDS_MAX: usize = 256;
 
 /// Something for the leader of a group to do. A replica that does not lead drops it.
 pub(crate) enum Work {
@@ -98,6 +101,7 @@ struct Tables {
     /// For each handler, the abandoned threads that still run it.
     hung: BTreeMap<&'static str, usize>,
     streams: u64,
+    errands: VecDeque<(CharacterId, Bytes)>,
     /// Their names, from this node's configuration.
     webhooks: Vec<String>,
 }
@@ -112,11 +116,29 @@ pub(crate) struct ServiceHub {
     pub(crate) runs_tasks: watch::Sender<bool>,
     /// The newest wish for regions for instances.
     pub(crate) pool_wanted: watch::Sender<u32>,
+    has_errands: Arc<Notify>,
 }
 
 impl ServiceHub {
     fn tables(&self) -> MutexGuard<'_, Tables> {
         self.tables.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn add_errand(&self, errand: (CharacterId, Bytes)) {
+        let errands = &mut self.tables().errands;
+        if errands.len() < ERRANDS_MAX && !errands.contains(&errand) {
+            errands.push_back(errand);
+            self.has_errands.notify_one();
+        }
+    }
+
+    pub(crate) async fn next_errand(&self) -> (CharacterId, Bytes) {
+        loop {
+            if let Some(errand) = self.tables().errands.pop_front() {
+                return errand;
+            }
+            self.has_errands.notified().await;
+        }
     }
 
     pub(crate) fn follow(&self, setup: Option<ServiceSetup>) {

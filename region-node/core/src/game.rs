@@ -190,6 +190,11 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// From behaviour 2 on, gets each message of an entry that an operator has skipped. It must not run the rules.
     fn skipped(&self, _ctx: &mut Context<'_, Self>, _code: u32, _body: &[u8]) {}
 
+    /// Gets one of the [errands](crate::service::Output::errands) of the services, with the character's record if it is
+    /// offline. It may remove items from the record, but not add any.
+    #[doc(hidden)]
+    fn errand(&self, _ctx: &mut Context<'_, Self>, _offline: Option<&mut crate::Record>, _body: &[u8]) {}
+
     /// Runs at the end of a handler that has left [changes of goods](Context::next_goods_change) unread. Only a game
     /// that calls [`Registry::add_goods`] has any.
     fn goods_changed(&self, _ctx: &mut Context<'_, Self>) {}

@@ -113,6 +113,15 @@ impl Record {
         C::take(&mut Reader::new(bytes)).ok()
     }
 
+    /// Adds or replaces a component.
+    pub fn set<C: crate::Component>(&mut self, component: &C) {
+        let mut out = Writer::new();
+        component.put(&mut out);
+        self.components.retain(|(tag, _)| *tag != C::TAG);
+        let at = self.components.partition_point(|(tag, _)| *tag < C::TAG);
+        self.components.insert(at, (C::TAG, out.into_vec().into()));
+    }
+
     /// The entity's id.
     #[must_use]
     pub fn entity(&self) -> EntityId {

@@ -41,6 +41,8 @@ pub enum Space {
     Subscriptions = 4,
     /// Marks a key that stores something about a character, ordered by the character.
     Tracked = 5,
+    /// Marks a slot whose goods came from a character or are kept for it, ordered by the character.
+    Custody = 6,
 }
 
 impl Space {
@@ -120,6 +122,8 @@ pub enum Query {
     Character(CharacterId),
     /// The answer is a character's encoded `DirectoryCharacter` and `DirectoryAccount`, even if it was erased.
     Standing(CharacterId),
+    /// The answer has eight random bytes as its key.
+    Random,
 }
 
 /// Keys and values, in key order.
@@ -184,6 +188,9 @@ pub struct Output {
     pub reply: Option<ServiceReply>,
     /// The world should have at least this many regions for instances. The wish is not stored, so it must be repeated.
     pub pool_wanted: u32,
+    /// For the region that can reach each character, online or not. They can be lost, so they must be repeated. One for
+    /// character 0 only prepares the directory.
+    pub errands: Vec<(CharacterId, Bytes)>,
     /// The handler has failed, as opposed to refusing its message. Only for metrics.
     pub has_failed: bool,
 }

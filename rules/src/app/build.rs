@@ -44,8 +44,9 @@ impl App {
 
     fn check_routes(&mut self, own_filters: usize) {
         for (at, filter) in self.filters.iter().enumerate() {
-            let matching = self.routes.values_mut().filter(|route| filter.matches(route.name));
-            let matching = matching.filter(|it| at < own_filters || self.extensions.codes.contains(&code_of(it.name)));
+            let matching = self.routes.values_mut().filter(|it| it.variant_of.is_none() && filter.matches(it.name));
+            let matching =
+                matching.filter(|it| at < own_filters || self.extensions.codes.contains_key(&code_of(it.name)));
             if matching.map(|route| route.filters.push(at)).count() == 0 && at < own_filters {
                 self.errors.push(SetupError::UnusedFilter(filter.pattern));
             }

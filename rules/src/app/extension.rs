@@ -1,12 +1,12 @@
 //! Lets Marchland's own plugins grow without changing the games that use them.
 //!
-//! A rebuilt game must keep its content hash and replay its log. What behaviour 3 adds is therefore registered after
+//! A rebuilt game must keep its content hash and replay its log. What a release adds is therefore registered after
 //! the hash is computed, is not recorded in regions, and yields to a route or command of the game with the same name.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::App;
-use crate::{Ctx, Entity, Result, code_of};
+use crate::{Change, Component, Ctx, Entity, Result, code_of};
 
 pub(super) type Extension = Box<dyn FnOnce(&mut App) + Send + Sync>;
 pub(crate) type ActionFilter = fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>>;
@@ -14,11 +14,18 @@ pub(crate) type MuteCheck = fn(&Ctx<'_>, Entity) -> Result;
 
 #[derive(Default)]
 pub(crate) struct Extensions {
-    pending: Vec<Extension>,
+    pending: Vec<(Change, Extension)>,
     /// Whether the game's own registrations are complete.
     pub(super) has_begun: bool,
-    /// The codes of the routes, events and commands that were added.
-    pub(crate) codes: BTreeSet<u32>,
+    /// The codes of the routes, events, components and commands that were added, each with the change that it needs.
+    pub(crate) codes: BTreeMap<u32, Change>,
+}
+
+impl Extensions {
+    /// The behaviour that a route or command needs, if a world's is too old for it.
+    pub(crate) fn needed(&self, code: u32, behaviour: u32) -> Option<u32> {
+        self.codes.get(&code).map(|change| change.since()).filter(|since| behaviour < *since)
+    }
 }
 
 impl App {
@@ -26,10 +33,26 @@ impl App {
     /// checked at upgrades, so they may only ever gain fields.
     #[doc(hidden)]
     pub fn extend(&mut self, extension: impl FnOnce(&mut Self) + Send + Sync + 'static) -> &mut Self {
+        self.extend_with(Change::Extensions, extension)
+    }
+
+    /// The same for a later change. Its routes and commands exist once a world has it, but hooks must check that.
+    #[doc(hidden)]
+    pub fn extend_with(
+        &mut self,
+        change: Change,
+        extension: impl FnOnce(&mut Self) + Send + Sync + 'static,
+    ) -> &mut Self {
         let is_retiring = self.is_retiring();
-        self.extensions
-            .pending
-            .push(Box::new(move |app| if is_retiring { app.add_retired(extension) } else { extension(app) }));
+        let add = move |app: &mut Self| if is_retiring { app.add_retired(extension) } else { extension(app) };
+        self.extensions.pending.push((change, Box::new(add)));
+        self
+    }
+
+    /// For Marchland's own plugins: a released component has gained `on_ghosts`. Ghosts are logged, so replays agree.
+    #[doc(hidden)]
+    pub fn gained_on_ghosts<C: Component>(&mut self) -> &mut Self {
+        self.components.entry(C::CODE).and_modify(|component| component.on_ghosts = false);
         self
     }
 
@@ -50,15 +73,16 @@ impl App {
 
     pub(super) fn add_extensions(&mut self) {
         let codes = |app: &Self| -> BTreeSet<u32> {
-            let commands = app.services.endpoints.keys().map(|name| code_of(name));
-            app.routes.keys().chain(app.events.keys()).copied().chain(commands).collect()
+            let commands = app.services.endpoints.keys().chain(app.commands.keys()).map(|name| code_of(name));
+            app.routes.keys().chain(app.events.keys()).chain(app.components.keys()).copied().chain(commands).collect()
         };
-        let (own, stored) = (codes(self), self.stored.len());
+        let stored = self.stored.len();
         self.extensions.has_begun = true;
-        while let Some(extension) = self.extensions.pending.pop() {
+        while let Some((change, extension)) = self.extensions.pending.pop() {
+            let before = codes(self);
             extension(self);
+            self.extensions.codes.extend(codes(self).difference(&before).map(|code| (*code, change)));
         }
-        self.extensions.codes = &codes(self) - &own;
         self.stored.truncate(stored);
     }
 

@@ -15,6 +15,8 @@ pub(crate) struct Route {
     pub(crate) reply: TypeInfo,
     pub(crate) notify: bool,
     pub(crate) handler: Handler,
+    /// See [`App::route_variant`]. The handler then returns the request of this route.
+    pub(crate) variant_of: Option<u32>,
     /// Indexes of the filters that match it.
     pub(crate) filters: Vec<usize>,
     plugin: &'static str,
@@ -118,6 +120,22 @@ impl App {
         self.add_route(name, [TypeInfo::of::<Request>(), TypeInfo::of::<()>()], true, typed(handler))
     }
 
+    /// For Marchland's own plugins: gives a released route without a reply a larger request, under another name.
+    /// `prepare` returns the old request. The old route then runs with its filters, so a game's checks still apply.
+    #[doc(hidden)]
+    pub fn route_variant<New: Message, Old: Message>(
+        &mut self,
+        name: &'static str,
+        old: &'static str,
+        prepare: fn(&mut Ctx<'_>, Entity, New) -> Result<Old>,
+    ) -> &mut Self {
+        if !self.yields(name) {
+            self.add_route(name, [TypeInfo::of::<New>(), TypeInfo::of::<()>()], false, typed(prepare));
+            self.routes.entry(code_of(name)).and_modify(|route| route.variant_of = Some(code_of(old)));
+        }
+        self
+    }
+
     fn add_route(
         &mut self,
         name: &'static str,
@@ -130,7 +148,7 @@ impl App {
         }
         self.check_name(name);
         let plugin = self.plugins.current();
-        let route = Route { name, request, reply, notify, handler, filters: Vec::new(), plugin };
+        let route = Route { name, request, reply, notify, handler, variant_of: None, filters: Vec::new(), plugin };
         if let Some(other) = self.routes.insert(code_of(name), route) {
             self.errors.push(match other.name == name {
                 true => SetupError::Duplicate { what: "route", name, first: other.plugin, second: plugin },

@@ -184,6 +184,18 @@ impl App {
         self.add_endpoint::<S, M, A>(name, HandlerId::of(&handler)).services.built_in(handler);
     }
 
+    /// A built-in command of an extension. Those for viewers must change nothing.
+    pub(crate) fn added_command<S: Message + Default, M: Message, A: Answer>(
+        &mut self,
+        staff: Staff,
+        name: &'static str,
+        handler: impl Handler<S, M, A>,
+    ) {
+        if !self.yields(name) {
+            self.open_to(staff, name).built_in_command(name, staff == Staff::Viewer, handler);
+        }
+    }
+
     fn add_endpoint<S: Message, M: Message, A: Answer>(&mut self, name: &'static str, handler: HandlerId) -> &mut Self {
         self.check_outside_name(name);
         let store = |bytes: &[u8]| match wire::decode::<M>(bytes, Source::Client) {

@@ -51,6 +51,21 @@ impl Ctx<'_> {
         self.character(character).map(|_| self.rules.speed(&self.raw, character))
     }
 
+    /// The product of any entity's speed factors. [`Ctx::walk_towards`] applies it, but [`Ctx::walk`] does not.
+    pub fn speed_factor(&self, entity: Entity) -> Result<f32> {
+        self.local(entity)?;
+        let Some(Stored(speed)) = self.raw.get::<Stored<Speed>>(entity) else { return Ok(1.0) };
+        Ok(speed.factors.values().fold(speed.share, |product, factor| product * factor.by))
+    }
+
+    /// The speed at which an entity walks when the rules ask for `base`.
+    pub(super) fn scaled_speed(&self, entity: Entity, base: f32) -> Result<f32> {
+        if self.raw.get::<Stored<Speed>>(entity).is_none() || self.character_id(entity).is_some() {
+            return Ok(base);
+        }
+        Ok((base * self.speed_factor(entity)?).exact_min(base.exact_max(SPEED_MAX)))
+    }
+
     /// Sets a character's own speed, as a multiple of [`App::max_speed`](crate::App::max_speed). In a world before
     /// [behaviour](crate::BEHAVIOUR) 4, more than 1 counts as 1. For effects that overlap, use [`Ctx::scale_speed`].
     pub fn set_speed(&mut self, character: Entity, share: f32) -> Result {
@@ -58,8 +73,8 @@ impl Ctx<'_> {
         self.speed_mut(character).map(|speed| speed.share = share)
     }
 
-    /// Multiplies a character's speed by a factor with a name, such as 1.6 for "sprint" or 0 for "root". It replaces
-    /// the factor of the same name, and 1 removes it. The character keeps its factors while it is offline.
+    /// Multiplies an entity's speed by a factor with a name, such as 1.6 for "sprint" or 0 for "root". It replaces
+    /// the factor of the same name, and 1 removes it. A character keeps its factors while it is offline.
     ///
     /// ```
     /// # use marchland_rules::examples::*;
@@ -90,7 +105,9 @@ impl Ctx<'_> {
 
     fn speed_mut(&mut self, character: Entity) -> Result<&mut Speed> {
         self.local(character)?;
-        self.character_id(character).ok_or(Error::NotACharacter(character))?;
+        if self.character_id(character).is_none() && !self.in_force(Change::EntitySpeeds) {
+            return Err(Error::NotACharacter(character));
+        }
         self.raw.report_speed(character);
         if self.raw.get::<Stored<Speed>>(character).is_none() {
             self.raw.set(character, Stored(Speed { share: 1.0, factors: BTreeMap::new() }));

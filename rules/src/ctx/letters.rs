@@ -20,15 +20,16 @@ const BLOCKED_MAX: Duration = Duration::from_secs(3);
 impl Ctx<'_> {
     /// Takes a letter if its character is here and it is the next one.
     pub(crate) fn take_letter(&mut self, bytes: &[u8]) {
-        let Ok(Numbered { character, number, letter }) = Numbered::decode(bytes) else { return };
+        let Ok(Numbered { character, number, letter, report }) = Numbered::decode(bytes) else { return };
         match (character.0, &letter.content) {
             (0, Content::Envelope) => return self.receive(&letter.body, false),
             (0, _) => return self.take_instance_order(letter.body),
+            (_, Content::Message) if number == 0 => return self.run_errand(None, &letter.body),
             _ => {}
         }
         let Some(who) = self.raw.entity_of(character) else { return };
         let Some((&Mailbox { received, applied, skipped, .. }, _)) = self.mailbox(who) else { return };
-        if number <= received {
+        if number <= received || self.is_outdated(who, report, number == received + 1) {
             return;
         }
         let is_taken = if number != received + 1 {

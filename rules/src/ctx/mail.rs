@@ -101,6 +101,14 @@ impl Envelope {
     }
 }
 
+/// A message of any type, which a plugin stores until it is due. See [`Ctx::postpone`].
+#[derive(Message, Clone, Debug)]
+#[message(name = "MarchlandPostponed")]
+pub struct Postponed {
+    code: u32,
+    body: Bytes,
+}
+
 /// Messages whose receivers are neither in this region nor near it, oldest first.
 #[derive(Message, Default)]
 #[message(name = "MarchlandHeldMail")]
@@ -141,6 +149,16 @@ impl Ctx<'_> {
                 ctx.post(entity, Kind::Message, M::CODE, ctx.encode_message(&message)?, terms)
             }),
         }
+    }
+
+    /// Checks and encodes a message for an entity, so that a component can hold it.
+    pub fn postpone<M: Message>(&self, message: &M) -> Result<Postponed> {
+        Ok(Postponed { code: M::CODE, body: self.encode_message(message)?.into() })
+    }
+
+    /// Like [`Ctx::send`], for such a message.
+    pub fn send_postponed(&mut self, to: Entity, Postponed { code, body }: Postponed) -> Result {
+        self.post(to, Kind::Message, code, body.into(), Terms::default())
     }
 
     pub(super) fn encode_message<M: Message>(&self, message: &M) -> Result<Vec<u8>> {

@@ -20,7 +20,7 @@ use crate::goods::line::Party;
 use crate::limits::{MESSAGE_MAX_BYTES, OPEN_CALLS_MAX};
 use crate::service::home::{Home, Report, Snapshot, WINDOW};
 use crate::service::mail::{Address, Draft, Mail, ReplyTo};
-use crate::{CharacterId, Entity, Error, Message, OrRefuse, Result, Time};
+use crate::{Change, CharacterId, Entity, Error, Message, OrRefuse, Result, Time};
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandMailbox")]
@@ -208,6 +208,20 @@ impl Ctx<'_> {
             let _ = self.post_mail(&Mail::new::<Home, _>(character, &report), Room::Report);
         }
         self.send_waiting_calls(who);
+    }
+
+    /// Whether the home sent a letter before it had the character's newest report. It will send the letter again, unless
+    /// a game master has changed it meanwhile.
+    pub(super) fn is_outdated(&mut self, who: Entity, known_report: u64, is_next: bool) -> bool {
+        let Some((mailbox, &Session { character, .. })) = self.mailbox(who) else { return false };
+        let is_outdated = (1..mailbox.report).contains(&known_report) && self.in_force(Change::Custody);
+        let here = self.raw.region().0;
+        if is_outdated && is_next && mailbox.reported_in == here {
+            // After a recovery from several nodes, the home may have lost that report.
+            let report = self.mailbox_mut(who).report(Some(here), true);
+            let _ = self.post_mail(&Mail::new::<Home, _>(character, &report), Room::Report);
+        }
+        is_outdated
     }
 
     pub(crate) fn tend_mailboxes(&mut self) {

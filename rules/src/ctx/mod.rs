@@ -133,6 +133,13 @@ impl<'a> Ctx<'a> {
         change.is_in(self.behaviour())
     }
 
+    /// For Marchland's own plugins: it changes with every patch of types, tables or settings.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn content_hash(&self) -> u64 {
+        marchland_region_core::Game::content_hash(self.rules)
+    }
+
     /// The region's random generator, which is the same on every replica.
     ///
     /// ```
@@ -162,6 +169,11 @@ impl<'a> Ctx<'a> {
     /// ```
     pub fn setting<T: Any>(&self) -> Result<&'a T> {
         self.rules.setting()
+    }
+
+    /// All settings of this type that were added, newest first. Plugins keep their hooks that way.
+    pub fn settings<T: Any>(&self) -> impl DoubleEndedIterator<Item = &'a T> + use<'a, T> {
+        self.rules.app.settings.iter().filter_map(|setting| setting.downcast_ref())
     }
 
     /// A character's name. Other entities have an empty one.

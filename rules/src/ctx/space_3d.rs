@@ -186,7 +186,8 @@ impl Ctx<'_> {
 
     /// Like [`Ctx::walk_towards`], to the floor below a target. A path takes slopes and stairs, but no jump or fall.
     pub fn walk_towards_3d(&mut self, entity: Entity, target: Vec3, speed: f32) -> Result<Walk> {
-        let (from, reach) = (self.position(entity)?, 0.0_f32.exact_max(speed * self.delta().as_secs_f32()));
+        let from = self.position(entity)?;
+        let reach = 0.0_f32.exact_max(self.scaled_speed(entity, speed)? * self.delta().as_secs_f32());
         if self.raw.get::<Stored<crate::Wall>>(entity).is_some_and(|wall| !wall.0.is_open) {
             return Err(Error::Misused("a closed Wall blocks its own path; move it with `walk` or `dash`"));
         }

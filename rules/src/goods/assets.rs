@@ -48,7 +48,7 @@ pub struct Asset {
     pub stack: Option<u64>,
     /// The kind that existing unique items of this asset have. By default it is derived from the id.
     pub kind: Option<u32>,
-    /// Where a character wears a unique item, such as `head`.
+    /// Where a character wears a unique item, such as `head`. `left|right` is either place, and `left+right` both.
     pub equip: Option<String>,
     /// By default it never binds.
     pub binds: Option<Binding>,
@@ -67,12 +67,17 @@ pub(super) struct AssetRow {
     binds: Option<Binding>,
     was: Option<String>,
     retired: Option<bool>,
+    category: Option<String>,
 }
 
 impl AssetRow {
     pub(super) fn asset(&self) -> Asset {
         let Self { id, form, name, limit, stack, kind, equip, binds, .. } = self.duplicate();
         Asset { id, form, name, limit, stack, kind, equip, binds }
+    }
+
+    pub(super) fn encode_without_category(&self) -> Vec<u8> {
+        Self { category: None, ..self.duplicate() }.encode()
     }
 
     fn former_ids(&self) -> impl Iterator<Item = &str> {
@@ -92,6 +97,11 @@ fn check_word(word: &str) -> Result {
 }
 
 impl Asset {
+    /// The ways to wear it, each with the places that it takes.
+    pub fn places(&self) -> impl Iterator<Item = Vec<&str>> {
+        self.equip.iter().flat_map(|equip| equip.split('|')).map(|way| way.split('+').map(str::trim).collect())
+    }
+
     pub(super) fn item_kind(&self) -> Option<u32> {
         (self.form == AssetForm::Unique).then(|| self.kind.unwrap_or(code_of(&self.id)))
     }
@@ -102,7 +112,9 @@ impl Asset {
     }
 
     fn check(&self) -> Result {
-        self.equip.iter().chain([&self.id]).try_for_each(|word| check_word(word))?;
+        self.places().flatten().chain([self.id.as_str()]).try_for_each(check_word)?;
+        let firsts = BTreeSet::from_iter(self.places().map(|way| way[0]));
+        (firsts.len() == self.places().count()).or_refuse("each way to wear it must begin with another place")?;
         Error::check_limit(self.name.as_ref().map_or(0, String::len), NAME_MAX_BYTES, || "the bytes of `name`".into())?;
         let are_in_range = self.limit.iter().chain(&self.stack).all(|count| (1..=AMOUNT_MAX).contains(count));
         are_in_range.or_refuse(format!("`limit` and `stack` must be empty, or between 1 and {AMOUNT_MAX}"))?;
@@ -121,6 +133,8 @@ pub struct Assets {
     pub(crate) renamed: BTreeMap<String, String>,
     pub(crate) retired: BTreeSet<String>,
     pub(super) data: BTreeMap<String, TypeInfo>,
+    pub(super) data_types_hash: u64,
+    pub(super) categories: BTreeMap<String, String>,
 }
 
 impl Assets {
@@ -176,6 +190,12 @@ impl Assets {
         }
     }
 
+    /// The column `category` of an asset.
+    #[must_use]
+    pub fn category(&self, id: &str) -> Option<&str> {
+        self.categories.get(self.current_id(id)).map(String::as_str)
+    }
+
     /// In the order of their ids.
     pub fn iter(&self) -> impl Iterator<Item = &Asset> {
         self.by_id.values()
@@ -183,13 +203,16 @@ impl Assets {
 
     /// The data of a unique item. One that was minted without any has the type's zero.
     pub fn data<D: Message>(&self, item: &Lot) -> Result<D> {
-        self.check_data::<D>(&item.asset).and_then(|()| decode(&item.data))
+        self.check_data::<D>(&item.asset).and_then(|()| decode(&item.own_data()))
     }
 
     /// The same as JSON, whatever its type. It is `null` if the asset has none.
     #[must_use]
     pub fn data_json(&self, item: &Lot) -> serde_json::Value {
-        self.data.get(self.current_id(&item.asset)).and_then(|ty| (ty.to_json)(&item.data).ok()).unwrap_or_default()
+        self.data
+            .get(self.current_id(&item.asset))
+            .and_then(|ty| (ty.to_json)(&item.own_data()).ok())
+            .unwrap_or_default()
     }
 
     pub(super) fn check_data<D: Message>(&self, asset: &str) -> Result {
@@ -200,6 +223,7 @@ impl Assets {
     pub(super) fn add(&mut self, row: &AssetRow) -> Result {
         let asset = row.asset();
         self.by_id.insert(asset.id.clone(), asset.clone());
+        self.categories.extend(row.category.clone().map(|category| (asset.id.clone(), category)));
         self.retired.extend((row.retired == Some(true)).then(|| asset.id.clone()));
         asset.item_kind().map_or(Ok(()), |kind| self.add_kind(kind, &asset.id)).and(asset.check())
     }

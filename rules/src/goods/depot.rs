@@ -5,19 +5,20 @@
 //!           ◀─ Waiting ───────────       at most one is unanswered, so none pile up for an offline character
 //!           ─ Claim ─────────────▶       as the answer, and whenever it has gained room
 //!           ◀─ Shipment ──────────
+//!           ─ Look ──────────────▶       if more waits than it knows of: page by page, whenever its goods change
+//!           ◀─ Further ───────────
 //! ```
+//!
+//! The character's side is in `waiting.rs`.
 
 use super::enclosure::{insistent, letter};
 use super::line::{Party, Shipment};
 use super::slots::Slot;
-use super::{Goods, Lot};
-use crate::ctx::services::Room;
+use super::waiting::{CLAIMED, Claim, Further, Look, SHOWN_MAX, Waiting};
+use super::{Custody, Goods, Lot};
 use crate::limits::AMOUNT_MAX;
 use crate::service::mail::{Address, Mail};
-use crate::{App, CharacterEvent, CharacterId, Ctx, Entity, Error, Fate, Message, Result, ServiceCtx};
-
-/// The lots that a character knows of. They must fit its wallet.
-const SHOWN_MAX: usize = 24;
+use crate::{App, CharacterEvent, CharacterId, Error, Fate, Message, Result, ServiceCtx};
 
 /// It has a slot for each lot.
 #[derive(Message, Default)]
@@ -25,18 +26,6 @@ const SHOWN_MAX: usize = 24;
 pub(super) struct Depot {
     is_unanswered: bool,
     has_changed: bool,
-}
-
-#[derive(Message)]
-#[message(name = "MarchlandWaiting")]
-pub(super) struct Waiting {
-    goods: Goods,
-}
-
-#[derive(Message)]
-#[message(name = "MarchlandClaim")]
-struct Claim {
-    goods: Goods,
 }
 
 /// Burns up to so much of what waits.
@@ -50,19 +39,26 @@ pub(super) struct Seize {
 }
 
 pub(super) fn register(app: &mut App) {
+    app.custody::<Depot>().services.built_in(look);
     app.services.built_in(store).built_in(claim).built_in(hear).built_in(seize).rows.insert(Slot::CODE);
     app.services.exporter("waiting_goods", |cx, _: &Depot, _| {
         Ok(Some(first_lots(cx, crate::limits::ROWS_READ_MAX)?).filter(|it| !it.is_empty()))
     });
-    app.on(|ctx, who, shipment: Shipment| {
-        ctx.moving(|ctx| ctx.deposit_or_store(who, shipment.clone().renamed(ctx.assets()?), &shipment.cause))
-    });
-    app.on(|ctx, who, Waiting { goods }| {
-        ctx.post_mail(&Mail::new::<Depot, _>(ctx.character(who)?.id, &Claim { goods: Goods::default() }), Room::Reply)?;
-        let goods = ctx.assets()?.current(goods);
-        ctx.change_holdings(who, |holdings| holdings.waiting = goods);
-        ctx.moving(|_| Ok(()))
-    });
+}
+
+impl Custody for Depot {
+    fn key_name(cx: &ServiceCtx<'_>, key: &str) -> Result<String> {
+        Ok(format!("waiting for {}", cx.display_name(CharacterId(key.parse().unwrap_or_default()))?))
+    }
+
+    fn owners(cx: &ServiceCtx<'_>, _: &str, _: Option<CharacterId>) -> Result<Vec<CharacterId>> {
+        Ok(vec![cx.key_character()?])
+    }
+
+    fn confiscated(&mut self, cx: &mut ServiceCtx<'_>, _: &str) -> Result {
+        self.has_changed = true;
+        announce(cx, self)
+    }
 }
 
 impl Shipment {
@@ -117,10 +113,17 @@ fn claim(cx: &mut ServiceCtx<'_>, depot: &mut Depot, Claim { goods }: Claim) -> 
         let former = assets.former_ids(&lot.asset).filter(|_| lot.item.is_none()).map(str::to_owned);
         for slot in former.chain([slot_of(lot)]) {
             let found = cx.goods(slot.as_str())?.take_available(&mut wanted)?;
-            cx.give(slot, cx.key_character()?, found, "had waited")?;
+            cx.give(slot, cx.key_character()?, found, CLAIMED)?;
         }
     }
     announce(cx, depot)
+}
+
+fn look(cx: &mut ServiceCtx<'_>, _: &mut Depot, Look { from }: Look) -> Result {
+    let mut slots = cx.slots(&from, 2 * SHOWN_MAX + 1)?.into_iter();
+    let goods = slots.by_ref().take(2 * SHOWN_MAX).flat_map(|(_, goods)| goods.lots).map(|lot| capped(&lot)).collect();
+    cx.post_always(&letter(cx.key_character()?, &Further { goods, next: slots.next().map(|(name, _)| name) }));
+    Ok(())
 }
 
 fn announce(cx: &mut ServiceCtx<'_>, depot: &mut Depot) -> Result {
@@ -156,53 +159,4 @@ fn hear(cx: &mut ServiceCtx<'_>, depot: &mut Depot, event: CharacterEvent) -> Re
         cx.burn(slot, Goods::from_iter(goods.lots.iter().map(capped)), "character erased")
     };
     Vec::from_iter(page.into_iter().map(burn)).into_iter().collect()
-}
-
-impl Ctx<'_> {
-    /// As much of some goods as an entity has room for.
-    fn fitting(&self, entity: Entity, goods: &Goods) -> Result<Goods> {
-        let fits = |goods: Goods| match self.check_room(entity, goods) {
-            Err(Error::Refused(_)) => Ok(false),
-            result => result.map(|()| true),
-        };
-        if goods.is_empty() || fits(goods.clone())? {
-            return Ok(goods.clone());
-        }
-        let mut part = Goods::default();
-        for lot in &goods.lots {
-            // Usually not even one fits, so the binary search starts there.
-            let (mut low, mut count, mut high) = (0, 1, lot.count);
-            while low < high {
-                (low, high) = if fits(part.clone().and(Lot { count, ..lot.clone() }))? {
-                    (count, high)
-                } else {
-                    (low, count - 1)
-                };
-                count = high - (high - low) / 2;
-            }
-            part.lots.extend((low > 0).then(|| Lot { count: low, ..lot.clone() }));
-        }
-        Ok(part)
-    }
-
-    /// Only a character has a depot. For any other entity, a lack of room is a refusal.
-    pub(super) fn deposit_or_store(&mut self, to: Entity, mut rest: Shipment, cause: &str) -> Result {
-        let Some(id) = self.character_id(to) else { return self.deposit(to, rest, cause) };
-        let goods = self.fitting(to, &rest.goods).and_then(|fitting| rest.goods.take(fitting))?;
-        self.deposit(to, Shipment { goods, ..rest.clone() }, cause)?;
-        self.depart(&mut rest, &Party::Character { id }, cause);
-        rest.parts(cause)
-            .iter()
-            .try_for_each(|part| self.post_mail(&Shipment::for_depot(id, part.encode().into()), Room::Reply))
-    }
-
-    /// If the channel is full, the next change or crossing tries again.
-    pub(super) fn claim_waiting(&mut self, who: Entity, id: CharacterId) -> Result {
-        let mut waiting = self.holdings(who).map(|holdings| holdings.waiting.clone()).unwrap_or_default();
-        let goods = self.fitting(who, &waiting).and_then(|fitting| waiting.take(fitting))?;
-        if !goods.is_empty() && self.post_mail(&Mail::new::<Depot, _>(id, &Claim { goods }), Room::Reply).is_ok() {
-            self.change_holdings(who, |holdings| holdings.waiting = waiting);
-        }
-        Ok(())
-    }
 }

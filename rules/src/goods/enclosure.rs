@@ -4,8 +4,8 @@
 //! every hop, and returns them after any failure. A handler takes goods by reducing that refund. Unlike other refunds,
 //! the rest is also sent after a success.
 
-use super::depot::Waiting;
-use super::line::{Append, Party, Shipment};
+use super::line::{Append, Line, Party, Shipment};
+use super::waiting::{Further, Waiting};
 use super::{Assets, Goods};
 use crate::delivery::{Carrier, Fallback, Parcel, Refund, Sender};
 use crate::limits::ENCLOSED_LOTS_MAX;
@@ -104,13 +104,13 @@ impl Parcel {
     /// Whether it brings goods, or news of them, to an owner that no longer exists.
     pub(crate) fn is_orphaned(&self, rules: &Rules, error: &Error) -> bool {
         matches!(error, Error::Undeliverable(_))
-            && matches!(self.payload(rules), Some((Shipment::CODE | Waiting::CODE, _)))
+            && matches!(self.payload(rules), Some((Shipment::CODE | Waiting::CODE | Further::CODE, _)))
     }
 
     /// Burns the goods of a message that is being deleted.
     pub(crate) fn write_off(&self, carrier: &mut impl Carrier, cause: &str) {
         let (rules, now) = carrier.rules_and_time();
         let lines = self.shipments(rules).into_iter().flat_map(|mut it| it.arrive(&Party::Nowhere, 0, cause, now));
-        Append::mails(lines.collect()).into_iter().for_each(|mail| carrier.pass(mail));
+        Append::mails(lines.map(Line::brief).collect()).into_iter().for_each(|mail| carrier.pass(mail));
     }
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use marchland_region_core::{INVENTORY_MAX_ITEMS, Record};
 
-use super::{AssetForm, Assets, Goods, Lot, Place};
+use super::waiting::Scan;
+use super::{AssetForm, Assets, BoundTo, Goods, Lot, Place};
 use crate::data::Stored;
 use crate::limits::HELD_ASSETS_MAX;
 use crate::rules::run_hooks;
@@ -23,12 +24,29 @@ pub(crate) struct Holdings {
     pub(super) order: u64,
     /// A copy of the first lots in its depot, less those that it has claimed.
     pub(crate) waiting: Goods,
+    pub(super) bound: BTreeMap<ItemId, BoundTo>,
+    /// They are on their way from its depot, and no other goods may take their room.
+    pub(super) claimed: Vec<Lot>,
+    pub(super) scan: Scan,
+    /// The number of the last errand that has confiscated from it, and how much that took.
+    pub(super) last_errand: u64,
+    pub(super) last_taken: u64,
 }
 
 impl Holdings {
     pub(crate) fn renamed(&self, assets: &Assets) -> Self {
         let amounts = assets.held(Some(self), &[]).lots.into_iter().map(|lot| (lot.asset, lot.count)).collect();
-        Self { amounts, order: self.order, waiting: assets.current(&self.waiting) }
+        let claimed = self.claimed.iter().map(|lot| assets.current_lot(lot)).collect();
+        Self { amounts, waiting: assets.current(&self.waiting), claimed, ..self.clone() }
+    }
+
+    /// Keeps the amounts and bindings of these goods, and returns their items.
+    pub(super) fn replace(&mut self, goods: Goods) -> Vec<Item> {
+        let items = || goods.lots.iter().filter_map(|lot| Some((lot.item?, lot)));
+        let amounts = goods.lots.iter().filter(|lot| lot.item.is_none());
+        self.amounts = amounts.map(|lot| (lot.asset.clone(), lot.count)).collect();
+        self.bound = items().filter_map(|(item, lot)| Some((item, lot.bound_to()?))).collect();
+        items().map(|(item, lot)| Item { item, kind: lot.kind, data: lot.own_data() }).collect()
     }
 }
 
@@ -45,7 +63,9 @@ pub struct Wallet {
 impl Assets {
     fn held(&self, holdings: Option<&Holdings>, items: &[Item]) -> Goods {
         let amounts = holdings.iter().flat_map(|it| &it.amounts).map(|(asset, count)| Lot::new(asset, *count));
-        self.current(Goods::from_iter(amounts.chain(items.iter().map(|item| self.lot_of(item)))))
+        let lot =
+            |item: &Item| self.lot_of(item).with_binding(holdings.and_then(|it| it.bound.get(&item.item).copied()));
+        self.current(Goods::from_iter(amounts.chain(items.iter().map(lot))))
     }
 
     pub(crate) fn in_record(&self, record: &Record) -> Goods {
@@ -100,27 +120,15 @@ impl<'a> Ctx<'a> {
         Ok(self.goods(entity)?.count(assets.current_id(asset)))
     }
 
-    /// The data of an item that an entity holds. See [`App::item_data`](crate::App::item_data).
-    pub fn item_data<D: Message>(&self, holder: Entity, item: ItemId) -> Result<D> {
-        self.assets()?.data(&self.goods(holder)?.select(item)?.lots[0])
-    }
-
-    /// Replaces that data, for example to wear a sword down.
-    pub fn set_item_data<D: Message>(&mut self, holder: Entity, item: ItemId, data: &D) -> Result {
-        let mut held = self.goods(holder)?;
-        let data = self.encode_item_data(&held.select(item)?.lots[0].asset, data)?;
-        held.lots.iter_mut().filter(|lot| lot.item == Some(item)).for_each(|lot| lot.data = data.clone());
-        self.moving(|ctx| ctx.set_goods(holder, held))
-    }
-
-    pub(super) fn encode_item_data<D: Message>(&self, asset: &str, data: &D) -> Result<crate::Bytes> {
-        self.assets()?.check_data::<D>(asset)?;
-        let (data, limit) = (crate::service::encode(data), marchland_region_core::ITEM_DATA_MAX_BYTES);
-        Error::check_limit(data.len(), limit, || format!("the bytes of item data {}", D::NAME)).map(|()| data.into())
-    }
-
     /// Refuses if an entity has no room for these goods. Use it before a call whose reply would bring them.
     pub fn check_room(&self, entity: Entity, goods: impl Into<Goods>) -> Result {
+        let goods = goods.into();
+        let claimed = Goods { lots: self.holdings(entity).map(|it| it.claimed.clone()).unwrap_or_default() };
+        let is_reserved = !claimed.is_empty() && self.check_free_room(entity, claimed.clone()).is_ok();
+        self.check_free_room(entity, if is_reserved { goods.and(claimed) } else { goods })
+    }
+
+    fn check_free_room(&self, entity: Entity, goods: Goods) -> Result {
         let assets = self.assets()?;
         let mut goods = assets.current(goods);
         let mut all = self.goods(entity)?;
@@ -138,6 +146,7 @@ impl<'a> Ctx<'a> {
         if amounts.len() > HELD_ASSETS_MAX {
             return refuse(format!("there is no room for more than {HELD_ASSETS_MAX} different currencies and stacks"));
         }
+        self.check_held_data(&all)?;
         self.rules.app.goods.room_checks.iter().try_for_each(|check| check(self, entity, &goods))
     }
 
@@ -169,17 +178,12 @@ impl<'a> Ctx<'a> {
     }
 
     pub(super) fn set_goods(&mut self, entity: Entity, goods: Goods) -> Result {
-        let (mut amounts, mut items) = (BTreeMap::new(), Vec::new());
-        for Lot { asset, count, item, kind, data } in goods.lots {
-            match item {
-                Some(item) => items.push(Item { item, kind, data }),
-                None => drop(amounts.insert(asset, count)),
-            }
-        }
+        let mut new = self.holdings(entity).cloned().unwrap_or_default();
+        let items = new.replace(goods);
         if items != self.raw.items(entity) {
             self.raw.set_items(entity, items)?;
         }
-        self.change_holdings(entity, |holdings| holdings.amounts = amounts);
+        self.change_holdings(entity, |holdings| *holdings = new);
         Ok(())
     }
 

@@ -63,7 +63,8 @@ impl Ctx<'_> {
     }
 
     pub(super) fn record(&mut self, lines: Vec<Line>) {
-        self.moves.lines.extend(lines);
+        let has_data = self.in_force(Change::ItemDetails);
+        self.moves.lines.extend(lines.into_iter().map(|line| if has_data { line } else { line.brief() }));
     }
 
     /// The entities whose goods have changed. They take the order of the last line with them to other regions.
@@ -98,6 +99,7 @@ impl Ctx<'_> {
         let lines = match change {
             GoodsChange::Moved(item, from, to) => {
                 let cause = from.map_or("created", |_| to.map_or("destroyed", |_| "moved"));
+                self.move_binding(item.item, from, to);
                 self.moves.changed.extend(from.into_iter().chain(to));
                 let [(from, order), (to, after)] =
                     [from, to].map(|it| it.map_or((Party::Nowhere, 0), |it| (self.party(it), self.order_of(it))));

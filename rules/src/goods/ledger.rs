@@ -7,13 +7,11 @@ use marchland_region_core::hash;
 
 use super::depot::Depot;
 use super::line::{Append, Line, Party, Stage};
-use super::orders::parse_item;
-use super::supply;
-use crate::limits::{LEDGER_KEPT_DEFAULT, MESSAGE_MAX_BYTES};
+use super::{statement, supply};
+use crate::limits::LEDGER_KEPT_DEFAULT;
 use crate::service::mail::{Draft, Mail};
-use crate::{App, CharacterId, Forward, ItemId, Message, OrRefuse, Result, Rules, ServiceCtx, Staff, Time};
+use crate::{App, Forward, ItemId, Message, OrRefuse, Result, Rules, ServiceCtx};
 
-const PAGE_MAX: usize = 50;
 /// Each line takes up to five writes to delete.
 const TRIMMED_AT_ONCE: u64 = 128;
 const TRIMS_MAX: u64 = 32;
@@ -23,7 +21,7 @@ const TRIMS_MAX: u64 = 32;
 pub(super) struct Ledger {
     /// The number of lines that have arrived, and of those that are deleted.
     last: u64,
-    deleted: u64,
+    pub(super) deleted: u64,
     /// The messages on their way that delete old lines.
     trims: u64,
     /// See [`Line::is_burn_outside`].
@@ -62,62 +60,13 @@ struct Batch {
 /// An item's last line, which is kept for as long as the item exists.
 #[derive(Message)]
 #[message(name = "MarchlandLedgerLatest")]
-struct Latest {
-    line: Line,
+pub(super) struct Latest {
+    pub(super) line: Line,
 }
 
 #[derive(Message)]
 #[message(name = "MarchlandLedgerTrim")]
 struct Trim;
-
-#[derive(Message)]
-struct LedgerStatement {
-    /// `next` of the previous page.
-    before: Option<String>,
-    /// A holder as lines name it, instead of the character that the key names.
-    holder: Option<String>,
-}
-
-#[derive(Message)]
-struct LedgerItem {
-    /// `next` of the previous page.
-    before: Option<String>,
-}
-
-#[derive(Message)]
-#[message(name = "MarchlandLedgerRead")]
-struct Read {
-    subject: String,
-    item: Option<ItemId>,
-    before: Option<String>,
-}
-
-#[derive(Message)]
-struct LedgerPage {
-    /// Of the statement, or of the item.
-    holder: String,
-    /// Newest first.
-    lines: Vec<LedgerLine>,
-    next: Option<String>,
-    /// Whether the ledger has deleted any old lines.
-    is_trimmed: bool,
-}
-
-#[derive(Message)]
-struct LedgerLine {
-    time: Time,
-    asset: String,
-    count: u64,
-    /// What the holder of the statement has gained.
-    change: i64,
-    /// Text, because JavaScript cannot represent every id.
-    item: Option<String>,
-    from: String,
-    to: String,
-    stage: Stage,
-    cause: String,
-    note: String,
-}
 
 impl Position {
     fn key(self) -> (u64, Reverse<u64>, Reverse<u64>) {
@@ -126,13 +75,8 @@ impl Position {
 }
 
 pub(super) fn register(app: &mut App) {
-    app.services.built_in(append).built_in(trim).built_in(read).rows.extend([Entry::CODE, Batch::CODE, Latest::CODE]);
-    app.built_in_command("ledger.statement", true, statement);
-    app.built_in_command("ledger.item", true, |cx: &mut ServiceCtx<'_>, _: &mut Desk, LedgerItem { before }| {
-        let item = parse_item(cx.key())?;
-        pass_on::<LedgerPage>(&Read { subject: format!("item {item}"), item: Some(item), before })
-    });
-    app.open_to(Staff::Viewer, "ledger.statement").open_to(Staff::Viewer, "ledger.item").plugin(supply::register);
+    app.services.built_in(append).built_in(trim).rows.extend([Entry::CODE, Batch::CODE, Latest::CODE]);
+    app.plugin(statement::register).plugin(supply::register);
 }
 
 pub(super) fn pass_on<R: Message>(request: &impl Message) -> Result<Forward<R>> {
@@ -141,7 +85,10 @@ pub(super) fn pass_on<R: Message>(request: &impl Message) -> Result<Forward<R>> 
 
 impl Line {
     /// The holder that has lost the goods, and the one that has gained them.
-    fn ends(&self) -> [Option<&Party>; 2] {
+    pub(super) fn ends(&self) -> [Option<&Party>; 2] {
+        if self.is_pending {
+            return [None; 2];
+        }
         [(&self.from, Stage::Received), (&self.to, Stage::Sent)]
             .map(|(party, absent_in)| Some(party).filter(|it| **it != Party::Nowhere && self.stage != absent_in))
     }
@@ -149,8 +96,10 @@ impl Line {
     fn subjects(&self, rules: &Rules) -> Vec<String> {
         let parties = match self.ends() {
             [None, None] => vec![if self.is_mint() { &self.to } else { &self.from }],
-            // The sender's statement also says who got its goods in the end.
-            [None, Some(to @ Party::Character { .. })] if matches!(self.from, Party::Character { .. }) => {
+            // A change of an item's data would crowd out its holder's movements.
+            [Some(from), Some(to)] if from == to && self.lot.item.is_some() => Vec::new(),
+            // The sender's statement also says where its goods arrived.
+            [None, Some(to)] if matches!(self.from, Party::Character { .. }) => {
                 vec![&self.from, to]
             }
             ends => ends.into_iter().flatten().collect(),
@@ -160,22 +109,6 @@ impl Line {
             other => other.holder(rules),
         };
         parties.into_iter().map(subject).chain(self.lot.item.map(|item| format!("item {item}"))).collect()
-    }
-
-    fn describe(self, rules: &Rules, subject: &str) -> LedgerLine {
-        let [lost, gained] = self.ends().map(|end| i64::from(end.is_some_and(|it| it.holder(rules) == subject)));
-        LedgerLine {
-            time: self.time(),
-            asset: rules.app.goods.assets.id_of(&self.lot.account()),
-            count: self.lot.count,
-            change: (gained - lost) * i64::try_from(self.lot.count).unwrap_or(i64::MAX),
-            item: self.lot.item.map(|item| item.to_string()),
-            from: self.from.holder(rules),
-            to: self.to.holder(rules),
-            stage: self.stage,
-            cause: self.cause,
-            note: self.note,
-        }
     }
 }
 
@@ -230,43 +163,14 @@ fn trim(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, _: Trim) -> Result {
     Ok(())
 }
 
-fn statement(
-    cx: &mut ServiceCtx<'_>,
-    _: &mut Desk,
-    LedgerStatement { before, holder }: LedgerStatement,
-) -> Result<Forward<LedgerPage>> {
-    // An id also finds an erased character.
-    let id = || match cx.key().strip_prefix("id:").and_then(|id| id.parse().ok()) {
-        Some(id) => Ok(CharacterId(id)),
-        None => cx.find(cx.key())?.map(|found| found.id).or_refuse(format!("there is no character {:?}", cx.key())),
-    };
-    let subject = holder.map_or_else(|| id().map(|id| Party::Character { id }.holder(cx.rules)), Ok)?;
-    pass_on(&Read { subject, item: None, before })
-}
-
-fn read(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, Read { subject, item, before }: Read) -> Result<LedgerPage> {
-    let parse = |text: String| text.split_once('-').and_then(|(a, b)| a.parse().ok().zip(b.parse().ok()));
-    let (order, number) = before.map_or(Some((u64::MAX, u64::MAX)), parse).or_refuse("`before` is not from a page")?;
-    let first = Position { subject: hash(0, subject.as_bytes()), order, number };
-    let holder = item.map_or_else(|| Ok(subject.clone()), |item| holder_of(cx, item))?;
-    let mut page = LedgerPage { holder, lines: Vec::new(), next: None, is_trimmed: ledger.deleted > 0 };
-    for Entry { at, line } in
-        cx.rows::<Entry>(first.key(), PAGE_MAX + 1)?.into_iter().filter(|it| it.at.subject == first.subject)
-    {
-        // No line is longer than the margin.
-        if page.lines.len() == PAGE_MAX || page.encode().len() > MESSAGE_MAX_BYTES - 1536 {
-            return Ok(LedgerPage { next: Some(format!("{}-{}", at.order, at.number)), ..page });
-        }
-        page.lines.push(line.describe(cx.rules, &subject));
+impl ServiceCtx<'_> {
+    /// The ledger's lines of a holder or an item, newest first, each with the cursor at which it comes first.
+    pub(super) fn lines_of(&self, subject: &str, cursor: Option<&str>, limit: usize) -> Result<Vec<(String, Line)>> {
+        let parse = |text: &str| text.split_once('-').and_then(|(a, b)| a.parse().ok().zip(b.parse().ok()));
+        let (order, number) =
+            cursor.map_or(Some((u64::MAX, u64::MAX)), parse).or_refuse("`before` is not from a page")?;
+        let first = Position { subject: hash(0, subject.as_bytes()), order, number };
+        let entries = self.rows::<Entry>(first.key(), limit)?.into_iter().filter(|it| it.at.subject == first.subject);
+        Ok(entries.map(|Entry { at, line }| (format!("{}-{}", at.order, at.number), line)).collect())
     }
-    Ok(page)
-}
-
-fn holder_of(cx: &ServiceCtx<'_>, item: ItemId) -> Result<String> {
-    let Latest { line } = cx.row(item.0)?.or_refuse(format!("the ledger has no line for item {item}"))?;
-    Ok(match line.stage {
-        _ if line.is_burn() => "burned".into(),
-        Stage::Sent => format!("on its way to {}", line.to.holder(cx.rules)),
-        Stage::Direct | Stage::Received => line.to.holder(cx.rules),
-    })
 }

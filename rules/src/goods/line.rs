@@ -97,9 +97,17 @@ pub(super) struct Line {
     pub(super) note: String,
     /// The engine has made the change, so the region's own count of items includes it.
     pub(super) by_engine: bool,
+    /// Whether the lot has its item's data, which may be empty.
+    pub(super) has_data: bool,
+    /// It moves nothing, but names the offline character for which goods that were sent now wait.
+    pub(super) is_pending: bool,
 }
 
 impl Line {
+    pub(super) fn brief(self) -> Self {
+        Self { lot: self.lot.brief(), has_data: false, ..self }
+    }
+
     pub(super) fn is_mint(&self) -> bool {
         self.from == Party::Nowhere && self.stage != Stage::Received
     }
@@ -136,7 +144,7 @@ impl Shipment {
         Self { goods, from, order, is_sent: false, cause: String::new() }
     }
 
-    fn lines(&mut self, stage: Stage, to: &Party, cause: &str, now: Time) -> Vec<Line> {
+    pub(super) fn lines(&mut self, stage: Stage, to: &Party, cause: &str, now: Time) -> Vec<Line> {
         self.order = now.unix_ms().saturating_mul(1000).max(self.order.saturating_add(1));
         let line = |lot: &Lot| Line {
             order: self.order,
@@ -144,7 +152,9 @@ impl Shipment {
             to: to.clone(),
             stage,
             cause: cause[..cause.floor_char_boundary(CAUSE_MAX_BYTES)].to_owned(),
-            lot: lot.brief(),
+            lot: lot.clone(),
+            has_data: lot.item.is_some(),
+            is_pending: false,
             note: String::new(),
             by_engine: false,
         };

@@ -86,6 +86,11 @@ impl Goods {
         self.clone().take(wanted.into())
     }
 
+    /// What is left without that part.
+    pub fn without(mut self, part: impl Into<Self>) -> Result<Self> {
+        self.take(part.into()).map(|_| self)
+    }
+
     pub(super) fn add(&mut self, more: Self) -> Result {
         for lot in more.lots {
             match self.lots.iter_mut().find(|own| own.item.or(lot.item).is_none() && own.asset == lot.asset) {

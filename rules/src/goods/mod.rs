@@ -4,11 +4,14 @@
 //! from one [`Place`] to another, or fails. Copying or forging a description therefore creates nothing.
 
 mod assets;
+mod binding;
 pub(crate) mod count;
+pub(crate) mod custody;
 mod depot;
 pub(crate) mod enclosure;
 pub(crate) mod history;
 pub(crate) mod holdings;
+mod item_data;
 pub(crate) mod journal;
 mod ledger;
 pub(crate) mod line;
@@ -17,10 +20,15 @@ pub(crate) mod orders;
 pub(crate) mod region;
 pub(crate) mod setup;
 pub(crate) mod slots;
+mod statement;
 mod supply;
+mod trail;
 mod unclaimed;
+mod waiting;
 
 pub use self::assets::{Asset, AssetForm, Assets, Binding};
+pub use self::binding::BoundTo;
+pub use self::custody::Custody;
 pub use self::holdings::Wallet;
 pub use self::lot::{Goods, Lot};
 pub use Place::Enclosed;

@@ -8,8 +8,10 @@ use crate::ctx::services::Room;
 use crate::limits::AMOUNT_MAX;
 use crate::service::decode;
 use crate::service::mail::Mail;
-use crate::{App, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, refuse};
+use crate::{App, Change, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, refuse};
 
+pub(crate) const CONFISCATE: &str = "goods.confiscate";
+const GRANT_ITEM: &str = "goods.grant_item";
 const REASON_MAX_BYTES: usize = 200;
 
 #[derive(Message)]
@@ -20,13 +22,22 @@ struct GoodsGrant {
 }
 
 #[derive(Message)]
-struct GoodsConfiscate {
-    asset: Option<String>,
-    /// At most this much. By default all that the character has.
-    count: Option<u64>,
-    /// The id of a unique item, instead of an asset.
-    item: Option<String>,
+#[message(name = "MarchlandGrantItem")]
+struct GrantItem {
+    asset: String,
+    /// JSON, as the ledger shows it.
+    data: String,
     reason: String,
+}
+
+#[derive(Message)]
+pub(super) struct GoodsConfiscate {
+    pub(super) asset: Option<String>,
+    /// At most this much. By default all that the character has.
+    pub(super) count: Option<u64>,
+    /// The id of a unique item, instead of an asset.
+    pub(super) item: Option<String>,
+    pub(super) reason: String,
 }
 
 #[derive(Message)]
@@ -51,8 +62,23 @@ pub(super) fn register(app: &mut App) {
         ctx.grant_with_note(who, ctx.mintable((asset.as_str(), count))?, "granted", &reason)?;
         Ok(GoodsGranted { count, waiting: before + count - ctx.balance(who, &asset)? })
     });
-    app.character_command("goods.confiscate", confiscate);
-    app.open_to(Staff::GameMaster, "goods.grant").open_to(Staff::GameMaster, "goods.confiscate");
+    app.character_command(CONFISCATE, confiscate);
+    app.open_to(Staff::GameMaster, "goods.grant").open_to(Staff::GameMaster, CONFISCATE);
+    app.extend_with(Change::ItemDetails, |app| {
+        if !app.yields(GRANT_ITEM) {
+            app.character_command(GRANT_ITEM, grant_item).open_to(Staff::GameMaster, GRANT_ITEM);
+        }
+    });
+}
+
+fn grant_item(ctx: &mut Ctx<'_>, who: Entity, GrantItem { asset, data, reason }: GrantItem) -> Result<GoodsGranted> {
+    let data = check_reason(&reason).and(ctx.assets()?.data_from_text(&asset, &data))?;
+    let item = ctx.new_item(
+        &asset,
+        |_| Ok(data),
+        |ctx, new| ctx.noting(&reason, |ctx| ctx.deposit_or_store(who, new, "granted")),
+    )?;
+    Ok(GoodsGranted { count: 1, waiting: ctx.held_item(who, item).is_err().into() })
 }
 
 /// Refuses a mistaken command at once. For an offline character, nobody would see it fail later.
@@ -65,7 +91,11 @@ pub(crate) fn check_early(rules: &crate::Rules, name: &str, request: &[u8]) -> R
             (!is_too_many).or_refuse(format!("at most {INVENTORY_MAX_ITEMS} items can be created at once"))?;
             check_reason(&reason).and(Lot::new(asset, count).check_count())
         }
-        ("goods.confiscate", Ok(assets)) => {
+        (GRANT_ITEM, Ok(assets)) if rules.app.commands[GRANT_ITEM].request.is::<GrantItem>() => {
+            let GrantItem { asset, data, reason } = decode(request)?;
+            assets.data_from_text(&asset, &data).and(assets.check_mintable(&asset)).and(check_reason(&reason))
+        }
+        (CONFISCATE, Ok(assets)) => {
             let Lot { asset, item, .. } = decode::<GoodsConfiscate>(request)?.at_most()?;
             let has_no_row = item.is_some() || asset.starts_with('#') || rules.app.retired.contains(&asset.as_str());
             if has_no_row { Ok(()) } else { assets.get(&asset).map(drop) }
@@ -75,7 +105,7 @@ pub(crate) fn check_early(rules: &crate::Rules, name: &str, request: &[u8]) -> R
 }
 
 impl GoodsConfiscate {
-    fn at_most(&self) -> Result<Lot> {
+    pub(super) fn at_most(&self) -> Result<Lot> {
         let lot = match (&self.asset, &self.item) {
             (None, Some(item)) => Lot { item: Some(parse_item(item)?), count: 1, ..Lot::default() },
             (Some(asset), None) => Lot::new(asset, self.count.unwrap_or(AMOUNT_MAX)),
@@ -94,7 +124,7 @@ pub(super) fn parse_item(id: &str) -> Result<ItemId> {
     id.trim().parse().map(ItemId).or_refuse("an item's id is a number")
 }
 
-/// Waiting goods go first, or they would refill the bag.
+/// For `admin call`, and before behaviour 6. Waiting goods go first, or they would refill the bag.
 fn confiscate(ctx: &mut Ctx<'_>, who: Entity, order: GoodsConfiscate) -> Result<GoodsTaken> {
     let lot = ctx.assets()?.current_lot(&order.at_most()?);
     let (mut wanted, mut listed) = (Goods::from(lot.clone()), ctx.holdings(who).cloned().unwrap_or_default().waiting);

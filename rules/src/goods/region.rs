@@ -9,7 +9,7 @@ use super::{AssetForm, Goods, Lot, Place};
 use crate::ctx::services::Room;
 use crate::delivery::target::Terms;
 use crate::delivery::{Fallback, Sender};
-use crate::{CharacterId, Ctx, Entity, Error, ItemId, Message, OrRefuse, Result};
+use crate::{Bytes, CharacterId, Ctx, Entity, Error, ItemId, Message, OrRefuse, Result};
 
 /// What one call from the engine has done with goods. The lists only grow, so a rollback truncates them.
 #[derive(Default)]
@@ -47,24 +47,38 @@ impl Ctx<'_> {
     /// ctx.mint(who, ("gold", 5), "quest")?;
     /// # Ok(()) });
     /// ```
-    pub fn mint(&mut self, to: Entity, goods: impl Into<Goods>, cause: &'static str) -> Result {
+    pub fn mint(&mut self, to: Entity, goods: impl Into<Goods>, cause: &str) -> Result {
         let goods = self.mintable(goods)?;
-        self.moving(|ctx| ctx.create(goods).and_then(|new| ctx.deposit(to, new, cause)))
+        self.moving(|ctx| ctx.create(goods, Some(to)).and_then(|new| ctx.deposit(to, new, cause)))
     }
 
     /// Creates a unique item with its [data](crate::App::item_data).
-    pub fn mint_item<D: Message>(&mut self, to: Entity, asset: &str, data: &D, cause: &'static str) -> Result<ItemId> {
+    pub fn mint_item<D: Message>(&mut self, to: Entity, asset: &str, data: &D, cause: &str) -> Result<ItemId> {
+        self.new_item(asset, |ctx| ctx.encode_item_data(asset, data), |ctx, new| ctx.deposit(to, new, cause))
+    }
+
+    /// Like [`Ctx::mint_item`], but an item that does not fit a character waits for it.
+    pub fn grant_item<D: Message>(&mut self, to: Entity, asset: &str, data: &D, cause: &str) -> Result<ItemId> {
+        self.new_item(asset, |ctx| ctx.encode_item_data(asset, data), |ctx, new| ctx.deposit_or_store(to, new, cause))
+    }
+
+    pub(super) fn new_item(
+        &mut self,
+        asset: &str,
+        data: impl FnOnce(&Self) -> Result<Bytes>,
+        deposit: impl FnOnce(&mut Self, Shipment) -> Result,
+    ) -> Result<ItemId> {
         let goods = self.mintable((asset, 1))?;
         self.moving(|ctx| {
-            let mut new = ctx.create(goods)?;
+            let mut new = ctx.create(goods, None)?;
             let item = new.goods.lots[0].item.ok_or(Error::Misused("`mint_item` takes a unique asset"))?;
-            new.goods.lots[0].data = ctx.encode_item_data(asset, data)?;
-            ctx.deposit(to, new, cause).map(|()| item)
+            new.goods.lots[0].data = data(ctx)?;
+            deposit(ctx, new).map(|()| item)
         })
     }
 
     /// Like [`Ctx::mint`], but what does not fit a character waits for it. Use it for rewards and purchases.
-    pub fn grant(&mut self, to: Entity, goods: impl Into<Goods>, cause: &'static str) -> Result {
+    pub fn grant(&mut self, to: Entity, goods: impl Into<Goods>, cause: &str) -> Result {
         self.grant_with_note(to, self.mintable(goods)?, cause, "")
     }
 
@@ -76,7 +90,7 @@ impl Ctx<'_> {
     /// ctx.burn(who, ("gold", 30), "repair")?;
     /// # Ok(()) });
     /// ```
-    pub fn burn(&mut self, from: impl Into<Place>, goods: impl Into<Goods>, cause: &'static str) -> Result {
+    pub fn burn(&mut self, from: impl Into<Place>, goods: impl Into<Goods>, cause: &str) -> Result {
         self.move_each(from.into(), goods.into(), |ctx, mut shipment| {
             let lines = shipment.arrive(&Party::Nowhere, ctx.last_order(), cause, ctx.now());
             ctx.record(lines);
@@ -93,13 +107,7 @@ impl Ctx<'_> {
     /// ctx.transfer(who, wolf, ("gold", 20), "theft")?;
     /// # Ok(()) });
     /// ```
-    pub fn transfer(
-        &mut self,
-        from: impl Into<Place>,
-        to: Entity,
-        goods: impl Into<Goods>,
-        cause: &'static str,
-    ) -> Result {
+    pub fn transfer(&mut self, from: impl Into<Place>, to: Entity, goods: impl Into<Goods>, cause: &str) -> Result {
         let from = from.into();
         (from != to.into()).or_refuse("the giver and the receiver are the same")?;
         self.move_each(from, goods.into(), |ctx, shipment| ctx.deposit(to, shipment, cause))
@@ -107,13 +115,7 @@ impl Ctx<'_> {
 
     /// Sends goods to a character, wherever it is. They wait while it is offline or has no room, and are burned if it
     /// is erased.
-    pub fn give(
-        &mut self,
-        from: impl Into<Place>,
-        to: CharacterId,
-        goods: impl Into<Goods>,
-        cause: &'static str,
-    ) -> Result {
+    pub fn give(&mut self, from: impl Into<Place>, to: CharacterId, goods: impl Into<Goods>, cause: &str) -> Result {
         self.move_each(from.into(), goods.into(), |ctx, mut shipment| {
             ctx.depart(&mut shipment, &Party::Character { id: to }, cause);
             shipment.parts(cause).iter().try_for_each(|part| ctx.post_mail(&letter(to, part), Room::Game))
@@ -122,7 +124,7 @@ impl Ctx<'_> {
 
     pub(super) fn grant_with_note(&mut self, to: Entity, goods: Goods, cause: &str, note: &str) -> Result {
         self.noting(note, |ctx| {
-            ctx.moving(|ctx| ctx.create(goods).and_then(|new| ctx.deposit_or_store(to, new, cause)))
+            ctx.moving(|ctx| ctx.create(goods, Some(to)).and_then(|new| ctx.deposit_or_store(to, new, cause)))
         })
     }
 
@@ -160,7 +162,8 @@ impl Ctx<'_> {
         goods.lots.iter().try_for_each(|lot| self.rules.app.goods.assets.check_mintable(&lot.asset)).map(|()| goods)
     }
 
-    fn create(&mut self, wanted: Goods) -> Result<Shipment> {
+    /// Items get their initial data only if `holder` is given.
+    fn create(&mut self, wanted: Goods, holder: Option<Entity>) -> Result<Shipment> {
         let mut goods = Goods::default();
         for lot in wanted.lots {
             (lot.item.is_none() && lot.data.is_empty())
@@ -174,7 +177,8 @@ impl Ctx<'_> {
                 .or_refuse(format!("at most {INVENTORY_MAX_ITEMS} items can be created at once"))?;
             for _ in 0..lot.count {
                 let (item, kind) = (Some(self.raw.mint_outside()?), asset.item_kind().unwrap_or_default());
-                goods.lots.push(Lot { item, kind, ..Lot::new(&asset.id, 1) });
+                let data = holder.map_or(Ok(Bytes::new()), |holder| self.initial_data(holder, asset))?;
+                goods.lots.push(Lot { item, kind, data, ..Lot::new(&asset.id, 1) });
             }
         }
         goods.lots.iter().try_for_each(Lot::check_count).map(|()| Shipment::new(goods, Party::Nowhere, 0))

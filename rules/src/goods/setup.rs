@@ -1,13 +1,14 @@
 //! Registers a game's assets, and its hooks for goods.
 
 use std::any::type_name;
-use std::collections::BTreeSet;
+
+use marchland_region_core::{hash, mix};
 
 use super::assets::AssetRow;
-use super::{AssetForm, Assets, Goods, Lot, Wallet, depot, ledger, orders, unclaimed};
-use crate::app::{EntityHook, TypeInfo};
-use crate::schema::Role;
-use crate::{App, Component, Content, Ctx, Entity, Error, Message, OrRefuse, Result, Rules, SetupError};
+use super::{Assets, Goods, Lot, Wallet, custody, depot, item_data, ledger, orders, trail, unclaimed, waiting};
+use crate::app::EntityHook;
+use crate::service::queued;
+use crate::{App, Change, Component, Content, Ctx, Entity, Error, OrRefuse, Result, Rules, SetupError};
 
 type RoomCheck = Box<dyn Fn(&Ctx<'_>, Entity, &Goods) -> Result + Send + Sync>;
 
@@ -15,7 +16,8 @@ type RoomCheck = Box<dyn Fn(&Ctx<'_>, Entity, &Goods) -> Result + Send + Sync>;
 pub(crate) struct Setup {
     pub(crate) is_on: bool,
     pub(crate) assets: Assets,
-    item_data: Vec<(&'static str, TypeInfo)>,
+    pub(super) items: item_data::Setup,
+    pub(super) custodians: custody::Custodians,
     pub(crate) room_checks: Vec<RoomCheck>,
     pub(super) changed: Vec<EntityHook>,
     pub(super) conversions: Vec<EntityHook>,
@@ -37,39 +39,26 @@ impl App {
     /// ```
     pub fn assets(&mut self, file: Content) -> &mut Self {
         let is_second = std::mem::replace(&mut self.goods.is_on, true);
-        if let Some(table) = self.load_table::<AssetRow>(file) {
+        if let Some(mut table) = self.load_table::<AssetRow>(file) {
             for add in [Assets::add, Assets::add_former_ids].into_iter().filter(|_| !is_second) {
                 let errors = table.errors(|row| add(&mut self.goods.assets, row));
                 self.errors.extend(errors.into_iter().map(SetupError::Table));
+            }
+            // A released game may have had this column for its own use, and must keep its hash.
+            table.hash = table.iter().fold(0, |sum, row| hash(sum, &row.encode_without_category()));
+            let categories = self.goods.assets.categories.iter().flat_map(|(id, category)| [id, category]);
+            if let Some(sum) = categories.map(|text| hash(0, text.as_bytes())).reduce(mix) {
+                self.track_setting("categories of assets", format_args!("{sum:016x}"));
             }
             self.add_table(table.convert(AssetRow::asset));
         }
         if is_second {
             return self;
         }
-        self.extend(unclaimed::register);
+        self.extend(unclaimed::register).plugin(waiting::register).extend_with(Change::Custody, |app| {
+            app.plugin(custody::register).plugin(queued::register).plugin(trail::register);
+        });
         self.services().component::<Wallet>().plugin(depot::register).plugin(ledger::register).plugin(orders::register)
-    }
-
-    /// Declares the type of the data that the items of these unique assets have. Upgrades check it like a component.
-    pub fn item_data<D: Message>(&mut self, assets: &[&'static str]) -> &mut Self {
-        self.store::<D>(Role::Message);
-        self.goods.item_data.extend(assets.iter().map(|id| (*id, TypeInfo::of::<D>())));
-        self
-    }
-
-    /// The table may come after [`App::item_data`], and may have merged some of its assets.
-    pub(crate) fn resolve_item_data(&mut self) {
-        let mut named = BTreeSet::new();
-        for (id, ty) in std::mem::take(&mut self.goods.item_data) {
-            let assets = &mut self.goods.assets;
-            let other = assets.data.insert(assets.current_id(id).to_owned(), ty);
-            let is_first = named.insert(id) && other.is_none_or(|other| other.name == ty.name);
-            self.check(move |rules| {
-                let fits = is_first && rules.assets()?.need(id)?.form == AssetForm::Unique;
-                fits.or_refuse(format!("`item_data` takes each unique asset once, so it cannot take `{id}`"))
-            });
-        }
     }
 
     /// Adds a limit to what an entity can hold, such as a weight. It gets the goods that are about to arrive, and

@@ -10,9 +10,9 @@ use super::line::{Append, Line, Party, Shipment};
 use super::{Assets, Goods, Lot, Place};
 use crate::delivery::Sender;
 use crate::delivery::target::Terms;
-use crate::limits::SLOT_LOTS_MAX;
+use crate::limits::{SLOT_LOTS_MAX, STATE_MAX_BYTES};
 use crate::service::mail::{Address, Draft, Mail, check_key};
-use crate::{CharacterId, Error, Message, OrRefuse, Result, ServiceCtx};
+use crate::{Change, CharacterId, Error, Message, OrRefuse, Result, ServiceCtx};
 
 const NO_ENTITIES: Error = Error::Misused("a service keeps goods in slots; use `give` to reach a character");
 
@@ -80,7 +80,7 @@ impl<'a> ServiceCtx<'a> {
         from: impl Into<Place>,
         to: impl AsRef<str>,
         goods: impl Into<Goods>,
-        cause: &'static str,
+        cause: &str,
     ) -> Result {
         self.move_each(from.into(), goods.into(), |cx, shipment| {
             cx.deposit(to.as_ref(), shipment, cause)?;
@@ -89,7 +89,7 @@ impl<'a> ServiceCtx<'a> {
     }
 
     /// See [`Ctx::burn`](crate::Ctx::burn). Only regions can mint.
-    pub fn burn(&mut self, from: impl Into<Place>, goods: impl Into<Goods>, cause: &'static str) -> Result {
+    pub fn burn(&mut self, from: impl Into<Place>, goods: impl Into<Goods>, cause: &str) -> Result {
         self.move_each(from.into(), goods.into(), |cx, mut shipment| {
             cx.moves.lines.extend(shipment.arrive(&Party::Nowhere, 0, cause, cx.now()));
             Ok(())
@@ -97,13 +97,7 @@ impl<'a> ServiceCtx<'a> {
     }
 
     /// See [`Ctx::give`](crate::Ctx::give). Goods for the caller arrive before the reply.
-    pub fn give(
-        &mut self,
-        from: impl Into<Place>,
-        to: CharacterId,
-        goods: impl Into<Goods>,
-        cause: &'static str,
-    ) -> Result {
+    pub fn give(&mut self, from: impl Into<Place>, to: CharacterId, goods: impl Into<Goods>, cause: &str) -> Result {
         self.move_each(from.into(), goods.into(), |cx, mut shipment| {
             cx.moves.lines.extend(shipment.depart(&Party::Character { id: to }, cause, cx.now()));
             if let Party::Key { slot, .. } = &shipment.from
@@ -116,7 +110,7 @@ impl<'a> ServiceCtx<'a> {
         })
     }
 
-    fn slot(&self, name: &str) -> Result<Slot> {
+    pub(super) fn slot(&self, name: &str) -> Result<Slot> {
         self.assets().and(check_key(name))?;
         let found = self.moves.slots.get(name).map_or_else(|| self.row(name), |slot| Ok(Some(slot.clone())))?;
         let slot = found.unwrap_or_else(|| Slot { name: name.to_owned(), ..Slot::default() });
@@ -135,6 +129,8 @@ impl<'a> ServiceCtx<'a> {
         }
         for (name, mut slot) in slots {
             slot.order = self.moves.lines[lines..].iter().map(|line| line.order).fold(slot.order, u64::max);
+            let old = self.row::<Slot>(&name).expect("the movement has read the slot");
+            self.index_slot(&self.mail.to, old.as_ref(), &slot);
             let written = if slot.goods.is_empty() { self.remove_row::<Slot>(name) } else { self.put_row(name, &slot) };
             written.expect("the slot's name and size were checked");
         }
@@ -176,6 +172,8 @@ impl<'a> ServiceCtx<'a> {
         slot.source = source.filter(|_| slot.goods.is_empty() || slot.source == source);
         slot.goods.add(shipment.goods)?;
         let fits = slot.goods.lots.len() <= SLOT_LOTS_MAX;
+        // Its order grows later.
+        (slot.encode().len() + 16 <= STATE_MAX_BYTES).or_refuse("there is no room for more item data")?;
         self.moves.slots.insert(name.to_owned(), slot);
         fits.or_refuse(format!("there is no room for more than {SLOT_LOTS_MAX} different things"))
     }
@@ -184,7 +182,7 @@ impl<'a> ServiceCtx<'a> {
     fn source_of(&self, from: &Party) -> Option<CharacterId> {
         if let Party::Key { slot, .. } = from
             && *from == Party::slot(&self.mail.to, slot)
-            && self.in_force(crate::Change::Patches)
+            && self.in_force(Change::Patches)
         {
             return self.moves.slots.get(slot)?.source;
         }
@@ -221,6 +219,9 @@ impl<'a> ServiceCtx<'a> {
 
     /// Ends a handler that has succeeded.
     pub(crate) fn post_lines(&mut self) {
-        Append::mails(std::mem::take(&mut self.moves.lines)).iter().for_each(|mail| self.post_always(mail));
+        // A ledger of an earlier release could not read the flag for data.
+        let has_data = self.in_force(Change::ItemDetails);
+        let lines = self.moves.lines.drain(..).map(|line| if has_data { line } else { line.brief() });
+        Append::mails(lines.collect()).iter().for_each(|mail| self.post_always(mail));
     }
 }

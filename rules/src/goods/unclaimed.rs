@@ -52,11 +52,8 @@ struct UnclaimedHandOut {
 
 pub(super) fn register(app: &mut App) {
     app.services.built_in(store).built_in(list).built_in(hand_out).rows.insert(Parcel::CODE);
-    if !app.yields("goods.unclaimed") && !app.yields("goods.hand_out") {
-        app.built_in_command("goods.unclaimed", true, pass_on::<UnclaimedList, UnclaimedPage>);
-        app.built_in_command("goods.hand_out", false, pass_on::<UnclaimedHandOut, ()>);
-        app.open_to(Staff::Viewer, "goods.unclaimed").open_to(Staff::GameMaster, "goods.hand_out");
-    }
+    app.added_command(Staff::Viewer, "goods.unclaimed", pass_on::<UnclaimedList, UnclaimedPage>);
+    app.added_command(Staff::GameMaster, "goods.hand_out", pass_on::<UnclaimedHandOut, ()>);
 }
 
 fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command: M) -> Result<Forward<R>> {

@@ -79,6 +79,10 @@ impl Rules {
     ) -> Result<Bytes, Refusal> {
         ctx.route = Some(route.name);
         let result = ctx.attempt_as(Some(who), |ctx| {
+            let old = route.variant_of.and_then(|code| self.app.routes.get(&code));
+            let prepared = old.map(|_| (route.handler)(ctx, who, request)).transpose()?;
+            let request = prepared.as_deref().unwrap_or(request);
+            let route = old.unwrap_or(route);
             let filter = |ctx: &mut Ctx<'_>, call: &Call<'_>, is_before: bool| {
                 let filters = route.filters.iter().map(|at| &self.app.filters[*at]);
                 filters.filter(|it| it.is_before == is_before).try_for_each(|it| (it.run)(ctx, who, call))
@@ -121,7 +125,9 @@ impl Rules {
             crate::schema::json::make_integers(&mut order.arguments);
         }
         let Some(name) = order.command else { return Ok(self.list_commands().to_string().into()) };
-        let Some(command) = self.app.commands.get(name.as_str()).filter(|_| name != RESTORE_COMMAND) else {
+        let Some(command) =
+            self.app.commands.get(name.as_str()).filter(|_| name != RESTORE_COMMAND && self.has_command(ctx, &name))
+        else {
             let known: Vec<_> = self.own_commands().map(|(name, _)| *name).collect();
             let known = if known.is_empty() { "no commands".to_owned() } else { known.join(", ") };
             return Err(refusal(Code::UnknownAction, format!("unknown command {name:?}; the game has {known}")));
@@ -151,7 +157,7 @@ impl Rules {
         name: &str,
         json: &[u8],
     ) -> Result<Result<Bytes>, Refusal> {
-        let command = self.app.commands.get_key_value(name).filter(|_| !restore::needs_upgrade(name, ctx.behaviour()));
+        let command = self.app.commands.get_key_value(name).filter(|_| self.has_command(ctx, name));
         let Some((name, command)) = command.filter(|(_, it)| it.for_character) else {
             return Err(refusal(Code::UnknownAction, format!("the character's region has no command {name:?}")));
         };
@@ -168,8 +174,15 @@ impl Rules {
         Some((crate::code_of(command.request.name), [&version[..], &request].concat().into()))
     }
 
+    fn has_command(&self, ctx: &Ctx<'_>, name: &str) -> bool {
+        !restore::needs_upgrade(name, ctx.behaviour())
+            && self.app.extensions.needed(crate::code_of(name), ctx.behaviour()).is_none()
+    }
+
     pub(super) fn own_commands(&self) -> impl Iterator<Item = (&&'static str, &Command)> {
-        self.app.commands.iter().filter(|(name, _)| !name.starts_with(kept::PREFIX) && **name != RESTORE_COMMAND)
+        let is_added = |name| self.app.extensions.codes.contains_key(&crate::code_of(name));
+        let all = self.app.commands.iter();
+        all.filter(move |(name, _)| !name.starts_with(kept::PREFIX) && **name != RESTORE_COMMAND && !is_added(**name))
     }
 
     fn list_commands(&self) -> Json {

@@ -106,6 +106,8 @@ impl Game for Rules {
         registry.add_lasting_resource::<Stored<Minted>>();
         registry.omit_while_empty(&[Entered::NAME, Journey::NAME, Link::NAME, MovesHeld::NAME, Stamp::NAME]);
         registry.omit_while_empty(&[StoredManifest::NAME, Minted::NAME]);
+        let added = self.app.extensions.codes.keys().filter_map(|code| self.app.components.get(code));
+        added.for_each(|component| registry.omit_while_empty(&[component.ty.name]));
         if !self.app.has_areas {
             registry.omit_while_empty(&[Inside::NAME]);
         }
@@ -329,7 +331,7 @@ impl Game for Rules {
     }
 
     fn command(&self, raw: &mut Context<'_, Self>, who: Entity, action: Action<'_>) -> Result<Bytes, Refusal> {
-        let exists = !self.app.extensions.codes.contains(&action.code) || Change::Extensions.is_in(raw.behaviour());
+        let exists = self.app.extensions.needed(action.code, raw.behaviour()).is_none();
         match (self.app.routes.get(&action.code).filter(|_| exists), self.wrapped()) {
             (Some(route), _) => self.with_ctx(raw, |ctx| self.call_route(ctx, who, route, action.body)),
             (None, Some(game))
@@ -439,6 +441,10 @@ impl Game for Rules {
             MESSAGE_CODE => self.with_ctx(raw, |ctx| ctx.take_letter(letter.body)),
             _ => _ = self.wrapped().inspect(|game| game.letter(raw, letter)),
         }
+    }
+
+    fn errand(&self, raw: &mut Context<'_, Self>, offline: Option<&mut marchland_region_core::Record>, body: &[u8]) {
+        self.with_ctx(raw, |ctx| ctx.run_errand(offline, body));
     }
 
     fn goods_changed(&self, raw: &mut Context<'_, Self>) {

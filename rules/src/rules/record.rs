@@ -141,7 +141,7 @@ impl Rules {
         let mut add = |queue, name: &str, ty: &TypeInfo| all.push(QueuedType::new(queue, name, ty.name, ty.types()));
         app.creation.iter().for_each(|creation| add(Queue::Options, "character_options", &creation.options));
         if app.services.groups > 0 {
-            let is_own = |name| !app.extensions.codes.contains(&crate::code_of(name));
+            let is_own = |name| !app.extensions.codes.contains_key(&crate::code_of(name));
             app.events.values().filter(|it| is_own(it.name)).for_each(|event| add(Queue::Event, event.name, event));
             app.query_results.iter().for_each(|(name, result)| add(Queue::Query, name, result));
             for (name, command) in self.own_commands().filter(|(_, command)| command.for_character) {

@@ -41,6 +41,12 @@ struct Empty {
     from: Bytes,
 }
 
+#[derive(Message)]
+#[message(name = "MarchlandIndexSlots")]
+struct IndexSlots {
+    from: Bytes,
+}
+
 /// The changes that must index existing keys.
 const INDEXED: [Change; 2] = [Change::TrackedCharacters, Change::UnifiedMutes];
 /// About a thousand keys a second in each group.
@@ -52,7 +58,7 @@ pub(crate) fn record_key() -> Bytes {
 
 pub(super) fn register(catalogue: &mut Catalogue) {
     catalogue.rows.insert(Emptied::CODE);
-    catalogue.built_in(empty).built_in(reindex).built_in(
+    catalogue.built_in(index_slots).built_in(empty).built_in(reindex).built_in(
         |cx: &mut ServiceCtx<'_>, known: &mut Behaviour, Behaviour { version }| {
             let before = known.version;
             known.version = before.max(version);
@@ -60,6 +66,10 @@ pub(super) fn register(catalogue: &mut Catalogue) {
                 begin_emptying(cx, known)?;
             }
             let is_gained = |change: &Change| !change.is_in(before) && change.is_in(version);
+            if is_gained(&Change::Custody) && cx.rules.app.goods.is_on {
+                cx.out.errands.push((crate::CharacterId(0), Bytes::new()));
+                index_slots(cx, known, IndexSlots { from: Bytes::new() })?;
+            }
             if INDEXED.iter().any(is_gained) { reindex(cx, known, Sweep { from: Bytes::new() }) } else { Ok(()) }
         },
     );
@@ -77,6 +87,10 @@ fn begin_emptying(cx: &mut ServiceCtx<'_>, known: &mut Behaviour) -> Result {
 
 fn empty(cx: &mut ServiceCtx<'_>, _: &mut Behaviour, Empty { from }: Empty) -> Result {
     cx.notify_retired_keys(&from)?.map_or(Ok(()), |from| cx.at(cx.now(), empty, Empty { from }))
+}
+
+fn index_slots(cx: &mut ServiceCtx<'_>, _: &mut Behaviour, IndexSlots { from }: IndexSlots) -> Result {
+    cx.index_old_slots(from)?.map_or(Ok(()), |from| cx.at(cx.now(), index_slots, IndexSlots { from }))
 }
 
 /// Sends one page of [`Reindex`] messages. The timer paces the pages, and stays in this group.

@@ -125,7 +125,7 @@ impl ServiceCtx<'_> {
     }
 
     /// The keys of these services in the group `own` that are a character's id, or that it is subscribed to.
-    fn keys_of(&self, own: GroupId, id: CharacterId, services: &BTreeSet<u32>) -> Result<Vec<Address>> {
+    pub(crate) fn keys_of(&self, own: GroupId, id: CharacterId, services: &BTreeSet<u32>) -> Result<Vec<Address>> {
         let by_id = services.iter().map(|&service| Address { service, key: id.to_string() });
         let mut keys: Vec<_> = by_id.filter(|to| self.rules.group_of(self.conditions.world, to) == own).collect();
         for (topic, _) in self.subscriptions(id)?.topics.iter().filter_map(|topic| Address::split(topic)) {

@@ -19,7 +19,7 @@ use crate::limits::{
     HOPS_MAX, SERVICE_READS_MAX, SERVICE_SENDS_MAX, SERVICE_WRITES_MAX, SERVICE_WRITES_MAX_BYTES, STATE_MAX_BYTES,
 };
 use crate::{
-    Change, CharacterId, Entity, Error, Message, OrRefuse, Outgoing, Recipients, Result, Rules, Sendable, Table,
+    Change, CharacterId, Entity, Error, Message, OrRefuse, Outgoing, Pcg, Recipients, Result, Rules, Sendable, Table,
     Target, Time,
 };
 
@@ -40,6 +40,7 @@ pub struct ServiceCtx<'a> {
     pub(super) is_deferred: bool,
     behaviour: u32,
     hops: u32,
+    random: Option<Pcg>,
     reads: &'a Reads,
     missing: RefCell<Vec<Query>>,
 }
@@ -49,6 +50,7 @@ impl<'a> ServiceCtx<'a> {
         let cx = Self {
             behaviour: 1,
             hops: mail.hops,
+            random: None,
             rules,
             conditions,
             mail,
@@ -96,6 +98,16 @@ impl<'a> ServiceCtx<'a> {
     #[must_use]
     pub fn now(&self) -> Time {
         Time::from_unix_ms(self.conditions.now_ms)
+    }
+
+    /// A random generator that is seeded for this message. Only the handler's effects are replicated.
+    pub fn random(&mut self) -> &mut Pcg {
+        self.random.get_or_insert_with(|| {
+            let seed = self.reads.get(&Query::Random).and_then(|answer| answer.first()?.0.first_chunk().copied());
+            // Without the seed, this run of the handler is discarded.
+            self.missing.borrow_mut().extend(seed.is_none().then_some(Query::Random));
+            Pcg::new(seed.map_or(0, u64::from_le_bytes), 0)
+        })
     }
 
     /// The character for which the message was sent. Its region writes this, so a client cannot forge it. It is kept
@@ -211,7 +223,8 @@ impl<'a> ServiceCtx<'a> {
 
     /// Sends a letter that is for a region rather than for a character.
     pub(crate) fn post_to_region(&mut self, region: u32, content: Content, body: Vec<u8>) {
-        let numbered = Numbered { character: CharacterId(0), number: 0, letter: Letter::new(content, 0, body.into()) };
+        let numbered =
+            Numbered { character: CharacterId(0), number: 0, letter: Letter::new(content, 0, body.into()), report: 0 };
         self.out.posts.push((GroupId::region(self.conditions.world, RegionId(region)), numbered.encode().into()));
     }
 
@@ -231,7 +244,7 @@ impl<'a> ServiceCtx<'a> {
         self.out.posts.push((self.rules.group_of(self.conditions.world, &mail.to), mail.encode().into()));
     }
 
-    pub(super) fn read(&self, query: Query) -> Result<&'a Pairs> {
+    pub(crate) fn read(&self, query: Query) -> Result<&'a Pairs> {
         if let Some(answer) = self.reads.get(&query) {
             return Ok(answer);
         }
@@ -244,7 +257,7 @@ impl<'a> ServiceCtx<'a> {
     }
 
     /// Runs `work` for another key of this group, and drops its effects.
-    pub(super) fn read_as<T>(&self, mail: &Mail, work: impl FnOnce(&mut ServiceCtx<'_>) -> T) -> T {
+    pub(crate) fn read_as<T>(&self, mail: &Mail, work: impl FnOnce(&mut ServiceCtx<'_>) -> T) -> T {
         let mut other = ServiceCtx::new(self.rules, self.conditions, self.reads, mail);
         let result = work(&mut other);
         self.missing.borrow_mut().extend(other.missing.into_inner());
@@ -262,12 +275,12 @@ impl<'a> ServiceCtx<'a> {
         }
     }
 
-    pub(super) fn write(&mut self, key: Bytes, value: Option<Bytes>) {
+    pub(crate) fn write(&mut self, key: Bytes, value: Option<Bytes>) {
         self.out.writes.0.insert(key, value);
     }
 
     /// Runs `work` on the key's state. A state that equals the default has no record.
-    pub(super) fn with_state<S: Message + Default, T>(
+    pub(crate) fn with_state<S: Message + Default, T>(
         &mut self,
         work: impl FnOnce(&mut Self, &mut S) -> Result<T>,
     ) -> Result<T> {

@@ -33,9 +33,9 @@ pub(crate) const WINDOW: u64 = 64;
 #[message(name = "MarchlandHome")]
 pub(crate) struct Home {
     /// The number of the newest report.
-    report: u64,
+    pub(crate) report: u64,
     /// `None` while the character is offline.
-    pub(super) region: Option<u32>,
+    pub(crate) region: Option<u32>,
     /// Letters up to this number are deleted.
     pub(super) confirmed: u64,
     pub(super) sent: u64,
@@ -54,6 +54,17 @@ pub(crate) struct Home {
     pub(super) names: Vec<String>,
     /// Authors of letters, who are no longer tracked once the home is empty. Any beyond a window's worth stay tracked.
     authors: BTreeSet<CharacterId>,
+    /// The number of the last errand of a game master.
+    pub(crate) last_errand: u64,
+}
+
+impl Home {
+    /// A page of the letters that wait for an offline character. They may be changed, because no region will take an
+    /// earlier copy.
+    pub(crate) fn unread(&self, cx: &ServiceCtx<'_>, from: u64) -> Result<Vec<(u64, Letter)>> {
+        let handled = self.confirmed.max(self.applied.unwrap_or(self.expired));
+        if self.region.is_some() { Ok(Vec::new()) } else { cx.numbered_rows(from.max(handled + 1), WINDOW as usize) }
+    }
 }
 
 /// Has one stateless key for each name as it was typed.
@@ -89,6 +100,8 @@ pub(crate) struct Numbered {
     pub(crate) character: CharacterId,
     pub(crate) number: u64,
     pub(crate) letter: Letter,
+    /// The newest report that the home had, or 0 before behaviour 6.
+    pub(crate) report: u64,
 }
 
 /// A character has entered the world, changed its region or left. See [`App::on_presence`](crate::App::on_presence).
@@ -129,6 +142,9 @@ fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result
     let is_refund = fallback.as_ref().is_some_and(|fallback| fallback.is_refund);
     if letter.code == Shipment::CODE && home.report == 0 {
         cx.character(character)?.ok_or(UNKNOWN)?;
+    }
+    if letter.code == Shipment::CODE && home.region.is_none() && cx.in_force(Change::Custody) {
+        cx.note_pending(character, super::decode(&letter.body)?);
     }
     // The depot adds amounts up, so the sales of an absent seller take no more room.
     if letter.code == Shipment::CODE && home.region.is_none() && home.last - home.confirmed >= WINDOW {
@@ -309,7 +325,8 @@ fn send_window(cx: &mut ServiceCtx<'_>, home: &mut Home) -> Result {
             // Only the character knows whether it took the letter before it left, so it is the one to return it.
             letter.content = if letter.is_transient { Content::Expired } else { letter.content };
         }
-        cx.out.posts.push((region, Numbered { character, number, letter }.encode().into()));
+        let report = if cx.in_force(Change::Custody) { home.report } else { 0 };
+        cx.out.posts.push((region, Numbered { character, number, letter, report }.encode().into()));
         home.sent = number;
     }
     Ok(())

@@ -8,6 +8,7 @@
 //! | `home.rs`, `erasure.rs`, `authors.rs` | the built-in service that reaches characters |
 //! | `changes.rs`, `export.rs`, `standing.rs` | what keys know about a character, and how they hear of changes |
 //! | `outside.rs`, `events.rs`, `webhooks.rs` | the built-in services for the studio's website |
+//! | `queued.rs` | lists and cancels the commands that wait for a character |
 //! | `behaviour.rs` | the version of the framework's behaviour |
 //! | `retired.rs` | returns the goods of retired plugins |
 //! | `task.rs` | background tasks |
@@ -22,6 +23,7 @@ mod export;
 pub(crate) mod home;
 pub(crate) mod mail;
 pub(crate) mod outside;
+pub(crate) mod queued;
 mod retired;
 mod rows;
 pub(crate) mod run;

@@ -18,6 +18,8 @@ use super::{Catalogue, CharacterEvent, Fate, ServiceCtx, To};
 use crate::app::TypeInfo;
 use crate::ctx::restore;
 use crate::delivery::{Carrier, kept};
+use crate::goods::custody;
+use crate::goods::orders::CONFISCATE;
 use crate::limits::{IDEMPOTENCY_KEPT, IDEMPOTENCY_KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::schema::json::{make_integers, rename};
 use crate::{Change, CharacterId, Error, Message, Result, Rules};
@@ -151,6 +153,12 @@ pub(super) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideC
     };
     let is_for_character = matches!(call.target, Some(Target::Character(_))) && cx.in_force(Change::TrackedCharacters);
     let character = mail.to.key.parse().ok().filter(|_| is_for_character).map(CharacterId);
+    if let Some(id) = character.filter(|_| !call.is_query && call.name != CONFISCATE)
+        && cx.is_deleted(id)?
+    {
+        // The key is not remembered, so the same order works after an undeletion.
+        return Ok(reply(ServiceOutcome::Refused, "the character is deleted"));
+    }
     character.map_or(Ok(()), |id| cx.track(id))?;
     cx.post(mail)?;
     *state = Outside { name: call.name.clone(), fingerprint, is_query: call.is_query, character, ..Outside::default() };
@@ -180,15 +188,14 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
             None => format!("the game has no {wanted} {:?}", call.name),
         }))
     };
+    if let Some(needed) = needed_behaviour(cx, &name) {
+        return Ok(Err(format!("{name:?} needs behaviour {needed}: run `marchland admin world upgrade`")));
+    }
     let (letter, character) = match (&call.target, call.is_query) {
         (Some(Target::Key(key)), false) => {
             let Some(endpoint) = app.services.endpoints.get(name.as_str()) else {
                 return unknown("service command");
             };
-            if needs_upgrade(cx, &name) {
-                let needed = Change::Extensions.since();
-                return Ok(Err(format!("{name:?} needs behaviour {needed}: run `marchland admin world upgrade`")));
-            }
             check_key(key)?;
             if cx.keeps_messages() {
                 app.services.check_handler(endpoint.to, endpoint.handler)?;
@@ -221,11 +228,19 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
             if character.parse::<u64>().is_ok() { format!("; write an id as id:{character}") } else { String::new() };
         return Ok(Err(format!("there is no character {character:?}{hint}")));
     };
+    if let Some(command) = command.filter(|_| is_seizure(cx.rules, &call.name) && cx.in_force(Change::Custody)) {
+        let mail = custody::confiscation(cx, found.id, &request(&command.request)?)?;
+        return Ok(Ok(Mail { reply_to: ReplyTo::Outside { key: cx.key().to_owned() }, ..mail }));
+    }
     Ok(Ok(letter.mail(if call.is_query { To::if_online(found.id) } else { found.id.into() })))
 }
 
-fn needs_upgrade(cx: &ServiceCtx<'_>, name: &str) -> bool {
-    !cx.in_force(Change::Extensions) && cx.rules.app.extensions.codes.contains(&crate::code_of(name))
+fn is_seizure(rules: &Rules, name: &str) -> bool {
+    name == CONFISCATE && rules.app.goods.is_on
+}
+
+fn needed_behaviour(cx: &ServiceCtx<'_>, name: &str) -> Option<u32> {
+    cx.rules.app.extensions.needed(crate::code_of(name), cx.behaviour())
 }
 
 fn progress(rules: &Rules, call: &Outside) -> Result<ServiceReply> {
@@ -251,6 +266,7 @@ fn result_json(rules: &Rules, call: &Outside, body: &[u8]) -> Result<Json> {
         return app.services.queries.get(name).map_or(Ok(Json::Null), |query| (query.to_json)(body));
     }
     let ty = app.services.endpoints.get(name).map(|it| it.reply).or(app.commands.get(name).map(|it| it.reply));
+    let ty = is_seizure(rules, name).then(TypeInfo::of::<custody::Seized>).or(ty);
     Ok(ty.and_then(|ty| ty.types().to_json(ty.name, body).ok()).unwrap_or_default())
 }
 
@@ -272,6 +288,8 @@ pub(super) fn list(cx: &ServiceCtx<'_>) -> ServiceReply {
     app.services.queries.keys().for_each(|name| add(name, "character_query", None));
     let for_characters = app.commands.iter().filter(|(_, it)| it.for_character);
     for_characters.for_each(|(name, it)| add(name, "character_command", Some(&it.request)));
-    calls.retain(|name, _| !name.starts_with(kept::PREFIX) && *name != RESTORE_COMMAND && !needs_upgrade(cx, name));
+    calls.retain(|name, _| {
+        !name.starts_with(kept::PREFIX) && *name != RESTORE_COMMAND && needed_behaviour(cx, name).is_none()
+    });
     reply(ServiceOutcome::Done, Json::from_iter(calls.into_values()))
 }

@@ -101,7 +101,7 @@ impl ServiceCtx<'_> {
     }
 
     /// For rows whose key is a number.
-    pub(super) fn numbered_rows<R: Message>(&self, from: u64, limit: usize) -> Result<Vec<(u64, R)>> {
+    pub(crate) fn numbered_rows<R: Message>(&self, from: u64, limit: usize) -> Result<Vec<(u64, R)>> {
         let number = |key: &Bytes| key.last_chunk().map_or(0, |number| u64::from_be_bytes(*number));
         self.records::<R>(from, limit)?.iter().map(|(key, bytes)| Ok((number(key), decode(bytes)?))).collect()
     }

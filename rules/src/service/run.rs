@@ -21,6 +21,7 @@ use super::{ServiceCtx, behaviour, events, export, outside, webhooks};
 use crate::delivery::Carrier;
 use crate::delivery::kept::{Index, Kept};
 use crate::goods::count::Counter;
+use crate::goods::custody::Take;
 use crate::goods::line::Shipment;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::{Error, Message, Result, Rules};
@@ -101,6 +102,7 @@ impl ServiceCtx<'_> {
         let repeats = timer.is_some_and(|timer| self.consume_timer(timer));
         let result = match handler {
             None if self.mail.code == Shipment::CODE => self.guarded(Self::restock),
+            None if self.mail.code == Take::CODE => self.guarded(Self::take_from_slot),
             None if [ReturnSlots::CODE, PluginRetired::CODE].contains(&self.mail.code) => {
                 self.guarded(Self::return_slots)
             }
@@ -121,6 +123,9 @@ impl ServiceCtx<'_> {
         match self.mail.reply_to {
             ReplyTo::Nobody => self.rules.log.failure(name, &error, self.now()),
             ReplyTo::Session { .. } | ReplyTo::Outside { .. } => self.rules.log.route_failure(name, &error, self.now()),
+        }
+        if self.mail.code == Take::CODE {
+            return self.skip_slot(&error);
         }
         // A store that cannot keep a message could not keep this failure either.
         // Planted: a message whose handler fails is dropped.

@@ -5,7 +5,7 @@ use marchland_region_core::hash;
 use marchland_region_core::service::Query;
 use prost::Message;
 
-use crate::{CharacterId, Result, ServiceCtx};
+use crate::{CharacterId, OrRefuse, Result, ServiceCtx, Time};
 
 /// A character as the directory has it now.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,6 +19,10 @@ pub struct Standing {
     pub account: u64,
     /// The account's other characters, including the deleted ones.
     pub siblings: Vec<CharacterId>,
+    /// By the directory's clock.
+    pub created: Time,
+    pub(crate) has_entered: bool,
+    pub(crate) is_account_deleted: bool,
 }
 
 /// A provider's account can be an email address, which services must not store.
@@ -31,14 +35,36 @@ impl ServiceCtx<'_> {
     pub fn standing(&self, id: CharacterId) -> Result<Option<Standing>> {
         Ok(self.read(Query::Standing(id))?.first().and_then(|(character, account)| {
             let character = DirectoryCharacter::decode(&character[..]).ok()?;
-            let DirectoryAccount { characters, deleted, .. } = Message::decode(&account[..]).ok()?;
+            let DirectoryAccount { characters, deleted, is_deleted, .. } = Message::decode(&account[..]).ok()?;
             Some(Standing {
                 name: (character.erased_index == 0).then_some(character.name),
+                created: Time::from_unix_ms(character.created_ms),
+                has_entered: character.located_index != 0,
+                is_account_deleted: is_deleted,
                 is_deleted: character.erase_at_ms != 0,
                 account: account_number(&character.account),
                 siblings: characters.into_iter().chain(deleted).map(CharacterId).filter(|it| *it != id).collect(),
             })
         }))
+    }
+
+    /// The character that the key of a command names, by its name or as `id:7`. An id also finds an erased one.
+    pub fn named_character(&self) -> Result<CharacterId> {
+        let found = match self.key().strip_prefix("id:").and_then(|id| id.parse().ok()).map(CharacterId) {
+            Some(id) => self.standing(id)?.map(|_| id),
+            None => self.find(self.key())?.map(|found| found.id),
+        };
+        found.or_refuse(format!("there is no character {:?}", self.key()))
+    }
+
+    /// Whether a character or its account is deleted or erased, so that nothing should be sold to it.
+    pub fn is_deleted(&self, id: CharacterId) -> Result<bool> {
+        Ok(self.standing(id)?.is_none_or(|it| it.name.is_none() || it.is_deleted || it.is_account_deleted))
+    }
+
+    /// A character's name for staff. An erased one is called by its id.
+    pub fn display_name(&self, id: CharacterId) -> Result<String> {
+        Ok(self.character(id)?.map_or_else(|| format!("id:{id}"), |found| found.name))
     }
 
     pub(crate) fn is_erased(&self, id: CharacterId) -> Result<bool> {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use marchland_region_core::service::Space;
 
 use super::mail::{Draft, Mail, check_key};
-use super::{Answer, Handler, HandlerId, ServiceCtx};
+use super::{Answer, Handler, HandlerId, ServiceCtx, decode};
 use crate::limits::SERVICE_TIMER_MIN;
 use crate::{Message, OrRefuse, Result, Schedule, Time};
 
@@ -43,6 +43,14 @@ impl ServiceCtx<'_> {
             self.write(Space::Due.key(&[&name]), None);
         }
         Ok(())
+    }
+
+    /// The message of the timer with this key, if it is running.
+    pub fn timer<M: Message>(&self, key: impl Display) -> Result<Option<M>> {
+        let key = key.to_string();
+        let name = check_key(&key).map(|()| self.timer_name(M::CODE, &key))?;
+        let Some(due) = self.record(&Space::Due.key(&[&name]))? else { return Ok(None) };
+        self.record(&Space::Timer.key(&[&due, &name]))?.map(|mail| decode(&decode::<Mail>(&mail)?.body)).transpose()
     }
 
     fn timer_name(&self, code: u32, key: &str) -> Vec<u8> {

@@ -101,6 +101,10 @@ impl<R: Message> Table<R> {
         self.by_id.get(&id.to_string()).map(|at| &self.rows[*at])
     }
 
+    pub(crate) fn with_ids(&self) -> impl Iterator<Item = (&str, &R)> {
+        self.by_id.iter().map(|(id, at)| (id.as_str(), &self.rows[*at]))
+    }
+
     /// Checks each row, for [`App::check`](crate::App::check). The refusal names the file and the rows.
     pub fn check(&self, check: impl Fn(&R) -> crate::Result) -> crate::Result {
         let errors = Vec::from_iter(self.errors(check).iter().map(ToString::to_string));

@@ -26,6 +26,7 @@ pub(super) struct Client {
     pub(super) name: String,
     pub(super) account: String,
     pub(super) is_deleted: bool,
+    pub(super) created_ms: u64,
     /// The region that keeps the character while it is offline.
     pub(super) kept_in: Option<u32>,
     pub(super) epoch: u64,
@@ -54,7 +55,8 @@ impl Client {
         let (character, name, epoch) = (self.character, std::mem::take(&mut self.name), self.epoch + 1);
         let (account, options) = (self.account.clone(), options.to_owned());
         country.enter_with(region, Admit { character, name: name.clone(), account, options, ..Admit::default() });
-        *self = Self { epoch, ..Self::new(character, &name, &self.account) };
+        let created_ms = if epoch == 1 { country.now_ms() + 1 } else { self.created_ms };
+        *self = Self { epoch, created_ms, ..Self::new(character, &name, &self.account) };
     }
 
     /// Queues an input, and returns its number.

@@ -60,7 +60,8 @@ impl TestWorld {
         // Like a server, it spreads new characters over the regions, which then hand them to the right one.
         let region = online_in.or(client.kept_in).unwrap_or((character as u32 - 1) % self.founded + 1);
         client.sign_in(&mut self.country, region, options);
-        self.services.entering = Some(Client::new(client.character, name, &client.account));
+        self.services.entering.insert(Client::new(client.character, name, &client.account)).created_ms =
+            client.created_ms;
         self.tick();
         self.services.entering = None;
         client.receive(&self.country, &self.services);

@@ -10,14 +10,14 @@ use marchland_proto::cluster::{
     CharacterExport, EventQuery, OutsideCall, Publication, ServiceOutcome, ServiceRequest, notice,
 };
 use marchland_proto::storage::{
-    ChannelAck, ChannelMessage, CharacterNews, DirectoryAccount, DirectoryCharacter, GameMessage, Subscriptions,
+    Admit, ChannelAck, ChannelMessage, CharacterNews, DirectoryAccount, DirectoryCharacter, GameMessage, Subscriptions,
     channel_message,
 };
-use marchland_region_core::WholeWorld;
 use marchland_region_core::service::{
     Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Services, due_ms, group_of_request, subscriptions_key,
     timers_until,
 };
+use marchland_region_core::{WholeWorld, mix};
 use marchland_types::{GroupId, GroupKind, WorldId};
 use serde_json::Value as Json;
 
@@ -41,6 +41,8 @@ pub(super) struct ServiceGroups {
     /// Regions whose messages do not arrive.
     held: BTreeSet<u32>,
     calls: u64,
+    /// Seeds their random numbers.
+    jobs: u64,
     /// A character that the directory has, but whose entity is not known yet.
     pub(super) entering: Option<Client>,
 }
@@ -104,6 +106,7 @@ impl TestWorld {
 
     fn run_job(&mut self, group: GroupId, job: &Job) -> Output {
         let conditions = Conditions { world: self.world_id(), now_ms: self.country.now_ms(), ..Conditions::default() };
+        self.services.jobs += 1;
         let (mut reads, mut wanted) = (Reads::new(), self.rules.plan(job).reads);
         let mut output = loop {
             reads.extend(wanted.into_iter().map(|query| (query.clone(), self.answer(group, query))));
@@ -120,6 +123,13 @@ impl TestWorld {
             });
         }
         self.grow_pool(output.pool_wanted);
+        for (CharacterId(character), errand) in output.errands.drain(..) {
+            let kept_in = self.clients.values().find(|it| it.character == character).and_then(|it| it.kept_in);
+            if let Some(region) = kept_in.or(self.country.place_of(character)) {
+                self.country
+                    .tell(region, channel_message::Body::Admit(Admit { character, errand, ..Admit::default() }));
+            }
+        }
         output.posts.drain(..).for_each(|(to, body)| self.post(group, to, body));
         for notice in output.notices.drain(..) {
             if let Some(notice::What::Publication(publication)) = notice.what {
@@ -138,6 +148,7 @@ impl TestWorld {
             Query::Range(from, to, limit) => {
                 return records.flat_map(|all| all.range(from.clone()..to.clone())).take(limit).map(pair).collect();
             }
+            Query::Random => return vec![(mix(1, self.services.jobs).to_le_bytes().to_vec().into(), Bytes::new())],
             Query::Standing(id) => return Vec::from_iter(self.standing(id)),
             Query::Named(name) => characters.into_iter().find(|it| it.name.to_lowercase() == name.to_lowercase()),
             Query::Character(id) => characters.into_iter().find(|it| it.character == id.0),
@@ -147,11 +158,13 @@ impl TestWorld {
 
     fn standing(&self, CharacterId(id): CharacterId) -> Option<(Bytes, Bytes)> {
         let all = || self.clients.values().chain(&self.services.entering);
-        let Client { name, account, is_deleted, .. } = all().find(|it| it.character == id)?;
+        let Client { name, account, is_deleted, created_ms, .. } = all().find(|it| it.character == id)?;
         let characters = all().filter(|it| it.account == *account && !it.name.is_empty()).map(|it| it.character);
         let character = DirectoryCharacter {
             name: name.clone(),
             account: account.clone(),
+            created_ms: *created_ms,
+            located_index: 1,
             erase_at_ms: (*is_deleted).into(),
             erased_index: name.is_empty().into(),
             ..DirectoryCharacter::default()

@@ -74,3 +74,21 @@ fn a_teleport_ends_a_dash_and_a_bad_one_is_refused() {
     world.advance(SECOND);
     assert_near(world.position(ada), [20.0, 25.0]);
 }
+
+#[test]
+fn a_slow_works_on_a_monster_until_it_expires() {
+    #[derive(Component)]
+    struct Snail;
+    let mut world = TestWorld::new(|app: &mut App| {
+        app.each::<Snail>(|ctx, it| ctx.walk_towards(it, Vec2::new(50.0, 10.0), 4.0).map(drop));
+    });
+    world.join("Ada");
+    let snail = world.spawn(Vec2::splat(10.0), Snail);
+    world.run(snail, move |ctx| ctx.scale_speed_for(snail, "frost", 0.25, Duration::from_secs(2))).unwrap();
+    let [slowed, _, free] = [(); 3].map(|()| {
+        let before = world.position(snail).x;
+        world.advance(Duration::from_secs(1));
+        (world.position(snail).x - before).round()
+    });
+    assert_eq!([slowed, free], [1.0, 4.0]);
+}

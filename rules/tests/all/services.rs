@@ -251,3 +251,19 @@ fn a_world_gains_services_by_an_upgrade_and_its_players_need_not_sign_in_again()
     world.advance(2 * SECOND);
     assert_eq!(world.get::<Purse>(bo).gold, 4);
 }
+
+#[test]
+fn equal_messages_get_different_random_numbers() {
+    #[derive(Message, Default)]
+    struct Rolls {
+        seen: BTreeSet<u64>,
+    }
+    fn roll(cx: &mut ServiceCtx<'_>, rolls: &mut Rolls, (): ()) -> Result {
+        rolls.seen.extend([cx.random().next_u64(), cx.random().next_u64()]);
+        Ok(())
+    }
+    let mut world = TestWorld::new(|app: &mut App| _ = app.serve(roll));
+    let ada = world.join("Ada");
+    world.run(ada, |ctx| (0..10).try_for_each(|_| ctx.send(To::key(roll, "dice"), ()))).unwrap();
+    assert_eq!(world.state::<Rolls>("dice").seen.len(), 20);
+}

@@ -35,6 +35,8 @@ pub const REALM_VERSION: u32 = 8;
 pub const UPKEEP_VERSION: u32 = 9;
 /// The version in which the world's area can grow. Every node must know it before the first growth.
 pub const GROWTH_VERSION: u32 = 10;
+/// The version in which services can reach offline characters.
+pub const ERRANDS_VERSION: u32 = 10;
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
 /// Splits, merges and changes of owner that run at a time.

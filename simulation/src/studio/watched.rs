@@ -71,6 +71,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.skipped(&mut ctx.lend(), code, body);
     }
 
+    fn errand(&self, ctx: &mut Context<'_, Self>, offline: Option<&mut marchland_region_core::Record>, body: &[u8]) {
+        self.game.errand(&mut ctx.lend(), offline, body);
+    }
+
     fn goods_changed(&self, ctx: &mut Context<'_, Self>) {
         self.game.goods_changed(&mut ctx.lend());
     }

@@ -166,3 +166,27 @@ fn two_players_who_invite_each_other_end_in_one_party_even_if_both_accept_at_onc
         });
     }
 }
+
+#[test]
+fn a_region_follows_the_members_of_a_party() {
+    use marchland_social::groups::GroupInvitation;
+    use marchland_social::party::{OnPartyChanged, Party};
+    #[derive(Component, Default)]
+    struct Sizes {
+        seen: Vec<u32>,
+    }
+    let mut world = TestWorld::new(|app: &mut App| {
+        app.plugin(marchland_social::friends).plugin(marchland_social::parties).every_character::<Sizes>();
+        app.setting(OnPartyChanged(|ctx, who| {
+            let size = ctx.get::<Party>(who).map_or(0, |party| party.members.len() as u32);
+            ctx.get_mut::<Sizes>(who).map(|sizes| sizes.seen.push(size))
+        }));
+    });
+    let [ada, bob] = ["Ada", "Bob"].map(|name| world.join(name));
+    world.act(ada, "party.invite", marchland_social::ByName { name: "Bob".into() }).unwrap();
+    let key = world.events::<GroupInvitation>(bob).remove(0).key;
+    world.act(bob, "party.accept", GroupAccept { key }).unwrap();
+    world.act(bob, "party.leave", ()).unwrap();
+    assert_eq!(world.get::<Sizes>(ada).seen, [1, 2, 1]);
+    assert_eq!(world.get::<Sizes>(bob).seen, [2, 0]);
+}

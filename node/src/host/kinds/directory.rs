@@ -141,6 +141,7 @@ impl<S: Seams> Replica<S> {
         tasks.spawn(context.once_open(context.until_stop(operations.clone().place(context.founds))));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().make_way_for_rules())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().ask_for_pool())));
+        tasks.spawn(context.once_open(context.until_stop(operations.clone().send_errands())));
         if let Ok(bounds) = context.served.game.bounds(&context.served.parameters)
             && context.served.can_resize()
         {

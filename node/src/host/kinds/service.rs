@@ -57,6 +57,7 @@ impl<S: Seams> Kind for Services<S> {
             kept: watch::Sender::default(),
             oldest_work: watch::Sender::default(),
             executor: seams.executor(),
+            entropy: seams.entropy(),
             clock: clock.clone(),
             directory: DirectoryView::new(keyed.namespace(directory)),
             catch_up: Box::new(move || {

@@ -67,6 +67,7 @@ impl<G: Game> Region<G> {
         match &message.body {
             None => self.refuse_message(),
             Some(Body::Admit(admit)) if admit.erase => self.erase(from, admit, effects),
+            Some(Body::Admit(admit)) if !admit.errand.is_empty() => self.run_errand(admit, effects),
             Some(Body::Directive(directive)) => self.take_directive(from, directive, effects),
             Some(Body::Admit(admit)) => self.admit(from, admit, effects),
             Some(Body::Expel(expel)) => self.expel(expel, effects),

@@ -11,6 +11,7 @@ mod border;
 mod changes;
 mod dash;
 mod directive;
+mod errand;
 mod gravity;
 mod handler;
 mod handoff;

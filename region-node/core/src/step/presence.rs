@@ -111,7 +111,7 @@ impl<G: Game> Region<G> {
     }
 
     /// A character that came with its admission and cannot enter now is kept here until it is admitted again.
-    fn keep_carried(&mut self, admit: &Admit) {
+    pub(super) fn keep_carried(&mut self, admit: &Admit) {
         let character = CharacterId(admit.character);
         if admit.carried.is_empty() {
             return;
@@ -293,36 +293,39 @@ impl<G: Game> Region<G> {
         self.world.despawn(slot);
     }
 
-    /// Sends a character that leaves the world to its vault. False when there is none, or none that takes it: the region keeps it then.
+    /// Sends a character that leaves the world to its vault. Returns false if the region must keep it instead.
     fn deposit(&mut self, slot: u32, effects: &mut Effects<G>) -> bool {
-        let vaults = self.world.state.genesis.as_ref().map_or(0, |genesis| genesis.vaults);
-        let Some((session, _)) = self.world.session_at(slot).filter(|_| vaults > 0) else { return false };
-        let (character, epoch) = (session.character, session.epoch);
+        let Some((&Session { character, epoch, .. }, _)) = self.world.session_at(slot) else { return false };
         let Some(mut record) = Record::of(&self.world, slot, false) else { return false };
         let move_number = record.identity.move_number.next();
         record.identity.move_number = move_number;
-        let vault = vault_of(self.world.world(), vaults, character);
-        let items: Vec<u64> = record.inventory.items.iter().map(|item| item.item.0).collect();
-        let bytes = record.put();
-        if bytes.len() + 10 * items.len() > CARRIED_MAX_BYTES {
-            return false;
-        }
-        let deposit = Deposit {
-            character: character.0,
-            epoch: epoch.0,
-            move_number: move_number.0,
-            record: bytes,
-            items: items.clone(),
-        };
-        if !self.post(vault, MessageBody::Deposit(deposit)) {
-            return false;
-        }
+        let Some(vault) = self.post_deposit(character, epoch, &record) else { return false };
         self.moved_on(character, Stub { group: vault, region: RegionId(0), move_number, epoch }, effects);
         self.note_put_away(slot, record.entity(), character);
-        self.world.state.core.ledger.left += items.len() as u64;
         self.world.put_inventory(slot, None);
         self.world.despawn(slot);
         true
+    }
+
+    /// Returns the vault. `None` if the world has none, the record is too large, or the channel is full.
+    pub(super) fn post_deposit(&mut self, id: CharacterId, epoch: SessionEpoch, record: &Record) -> Option<GroupId> {
+        let vaults = self.world.state.genesis.as_ref().map(|genesis| genesis.vaults).filter(|vaults| *vaults > 0)?;
+        let vault = vault_of(self.world.world(), vaults, id);
+        let items = &record.inventory.items;
+        let deposit = Deposit {
+            character: id.0,
+            epoch: epoch.0,
+            move_number: record.identity.move_number.0,
+            record: record.put(),
+            items: items.iter().map(|item| item.item.0).collect(),
+        };
+        if deposit.record.len() + 10 * items.len() > CARRIED_MAX_BYTES
+            || !self.post(vault, MessageBody::Deposit(deposit))
+        {
+            return None;
+        }
+        self.world.state.core.ledger.left += items.len() as u64;
+        Some(vault)
     }
 
     /// Characters whose client was lost long enough ago leave the world.

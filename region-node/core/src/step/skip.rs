@@ -124,6 +124,12 @@ impl<G: Game> Region<G> {
             return;
         }
         match &message.body {
+            Some(Body::Admit(admit)) if !admit.errand.is_empty() => {
+                if self.receive(message, effects) {
+                    skipped.messages += 1;
+                    self.return_to_vault(admit, |_, _| {});
+                }
+            }
             Some(Body::Admit(_) | Body::Game(_) | Body::Moved(_) | Body::Directive(_)) => {
                 if self.receive(message, effects) {
                     skipped.messages += 1;

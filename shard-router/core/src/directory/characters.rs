@@ -29,7 +29,7 @@ use crate::group::post::post;
 use crate::group::{Abort, ApplyFault, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::operation::{CHARACTERS_VERSION, MAINTENANCE_VERSION};
+use crate::operation::{CHARACTERS_VERSION, ERRANDS_VERSION, MAINTENANCE_VERSION};
 use crate::records::order_digest;
 use crate::txn::Txn;
 
@@ -39,11 +39,16 @@ const DAY_MS: u64 = 24 * 3600 * 1000;
 
 pub(super) fn handle(txn: &mut Txn<'_>, order: CharacterOrder) -> Result<DirectoryAnswer, Abort> {
     let digest = order_digest(&order);
-    if let Some(kept) = txn.request(digest)? {
+    // Errands are repeated on purpose, so their answers are not kept.
+    let is_errand = matches!(order.what, Some(What::Errand(_)));
+    if let Some(kept) = txn.request(digest)?.filter(|_| !is_errand) {
         return Ok(answer(kept.answer.unwrap_or_default(), kept.reason));
     }
     let Some(map) = txn.map()? else { return refuse(Code::Unavailable, "the world has not begun") };
     let character = carry_out(txn, &map, order)?;
+    if is_errand {
+        return Ok(DirectoryAnswer::default());
+    }
     decided(txn, digest, SignInAnswer { character, ..SignInAnswer::default() }, String::new())
 }
 
@@ -51,7 +56,10 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: CharacterOrder) -> Result<Directo
 fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Result<u64, Abort> {
     let CharacterOrder { account: owner, character: id, slots, by_player, what, .. } = order;
     let Some(what) = what else { return refuse(Code::Malformed, "the order names no change") };
-    if !matches!(what, What::Enable(_) | What::EnableMaintenance(_) | What::Announce(_) | What::Maintenance(_)) {
+    if !matches!(
+        what,
+        What::Enable(_) | What::EnableMaintenance(_) | What::Announce(_) | What::Maintenance(_) | What::Errand(_)
+    ) {
         check_account(&owner).or_else(|bad| refuse(Code::Malformed, bad.to_string()))?;
     }
     let (mut account, now_ms) = (txn.account(&owner)?, txn.counters.now_ms);
@@ -140,6 +148,10 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
                 false => txn.put(&Key::Maintenance, &maintenance),
             }
             return Ok(0);
+        }
+        What::Errand(errand) => {
+            place::send_errand(txn, map, CharacterId(id), errand)?;
+            return enable(txn, ERRANDS_VERSION);
         }
         What::Enable(_) => return enable(txn, CHARACTERS_VERSION),
         What::EnableMaintenance(_) => return enable(txn, MAINTENANCE_VERSION),

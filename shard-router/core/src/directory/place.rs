@@ -13,6 +13,7 @@
 //!           ── Admit 3 ───────────────────────▶ a newer session
 //! ```
 
+use bytes::Bytes;
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{
     Admit, Directive, DirectoryCharacter, DirectoryGenesis, DropStub, LocationUpdate, Moved, Withdraw,
@@ -21,6 +22,7 @@ use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{CharacterId, GroupId, GroupKind, MapEpoch, RegionId, WorldId, level, planted};
 
 use super::directive;
+use super::sign_in::SIGN_IN_CHANNEL_MESSAGES_MAX;
 use crate::group::post::post;
 use crate::group::{Abort, ApplyFault};
 use crate::keys::Key;
@@ -89,6 +91,15 @@ pub(super) fn admit(
     let body =
         if place == to { Body::Admit(admit) } else { Body::Withdraw(Withdraw { to_group: to.0, admit: Some(admit) }) };
     post(txn, place, limit, body)
+}
+
+/// Sends an errand the way of a sign-in. The directory stores nothing, because the sender repeats an errand that misses.
+pub(super) fn send_errand(txn: &mut Txn<'_>, map: &RegionMap, id: CharacterId, errand: Bytes) -> Result<(), Abort> {
+    let found = txn.character(id)?.filter(|character| character.erased_index == 0 && !errand.is_empty());
+    let Some(mut character) = found else { return Ok(()) };
+    let errand =
+        Admit { character: id.0, epoch: character.epoch, name: character.name.clone(), errand, ..Admit::default() };
+    admit(txn, map, &mut character, errand, SIGN_IN_CHANNEL_MESSAGES_MAX)
 }
 
 /// A region or a vault has, or had, a character. The highest move number is the newest place; whoever reports an older one,
@@ -176,6 +187,9 @@ pub(super) fn moved_on(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, moved:
     // One with a character inside is a vault's, and no business of this group.
     if !returned.carried.is_empty() {
         return Ok(false);
+    }
+    if !returned.errand.is_empty() {
+        return Ok(true);
     }
     let Some(mut character) = txn.character(CharacterId(returned.character))? else { return Ok(false) };
     if returned.epoch != character.epoch {

@@ -1,0 +1,137 @@
+//! Visits the slots of one service group. It reads them from a key of its own, but burns only in the slot's key.
+
+use std::collections::BTreeMap;
+
+use super::index::position;
+use super::place_of;
+use super::search::{CAUSE, Holding, Search, Step, total};
+use crate::goods::Goods;
+use crate::goods::depot::Depot;
+use crate::goods::ledger::Desk;
+use crate::goods::line::Party;
+use crate::goods::slots::Slot;
+use crate::service::decode;
+use crate::service::mail::{Address, Mail};
+use crate::{Bytes, Error, Message, Result, ServiceCtx};
+
+/// Each takes a few reads.
+const SLOTS_AT_ONCE: usize = 16;
+
+/// Every service handles it.
+#[derive(Message)]
+#[message(name = "MarchlandTake")]
+pub(crate) struct Take {
+    pub(super) slot: String,
+    pub(super) search: Search,
+}
+
+impl Take {
+    pub(super) fn post(self, cx: &mut ServiceCtx<'_>, to: Address) {
+        cx.post_always(&Mail::encoded(to, Self::CODE, self.encode().into()));
+    }
+}
+
+fn read_in<T>(cx: &ServiceCtx<'_>, key: &Address, read: impl FnOnce(&mut ServiceCtx<'_>) -> T) -> T {
+    cx.read_as(&Mail::encoded(key.clone(), 0, Bytes::new()), read)
+}
+
+/// The next slots from the cursor on, by their position.
+fn candidates(cx: &ServiceCtx<'_>, search: &Search) -> Result<BTreeMap<Bytes, (Address, String)>> {
+    let from = &search.at.slot;
+    let (mut slots, whole_keys) = if search.at.step == Step::Slots {
+        let shared = cx.rules.app.goods.custodians.iter().filter(|(_, it)| it.is_shared).map(|(service, _)| *service);
+        let group = cx.rules.group_of(cx.conditions.world, &cx.mail.to);
+        (
+            cx.indexed_slots(search.character, from, SLOTS_AT_ONCE + 1)?,
+            cx.keys_of(group, search.character, &shared.collect())?,
+        )
+    } else {
+        (Vec::new(), vec![search.first_key()])
+    };
+    for key in whole_keys {
+        let first = String::from_utf8_lossy(from.strip_prefix(&key.bytes()[..]).unwrap_or_default());
+        let own = read_in(cx, &key, |cx| cx.slots(&first, SLOTS_AT_ONCE + 1))?;
+        slots.extend(own.into_iter().map(|(name, _)| (key.clone(), name)));
+    }
+    Ok(BTreeMap::from_iter(slots.into_iter().map(|(key, slot)| (position(&key, &slot), (key, slot)))).split_off(from))
+}
+
+/// Describes a slot of the current key. It has no goods if it does not concern the search.
+fn inspect(cx: &ServiceCtx<'_>, search: &Search, slot: &str) -> Result<(Holding, Goods)> {
+    let Slot { goods, source, .. } = cx.slot(slot)?;
+    let key = &cx.mail.to;
+    let custodian = cx.rules.app.goods.custodians.get(&key.service);
+    let is_source = source == Some(search.character);
+    let is_own = match custodian {
+        _ if goods.is_empty() => false,
+        Some(it) => !it.is_shared && (it.owners)(cx, slot, source)?.contains(&search.character),
+        None => is_source && cx.key_character() == Ok(search.character),
+    };
+    let is_visited = key.service == Depot::CODE && search.at.step == Step::Slots;
+    let is_listed = search.is_one_place || !is_visited && (is_source || custodian.is_some());
+    let party = Party::slot(key, slot);
+    let place = Holding::at(&place_of(cx.rules, &party).unwrap_or_default(), &party.name(cx)?, is_own);
+    Ok((place, if is_listed { goods } else { Goods::default() }))
+}
+
+pub(super) fn visit(cx: &mut ServiceCtx<'_>, _: &mut Desk, mut search: Search) -> Result {
+    let assets = cx.assets()?;
+    let slots = Vec::from_iter(candidates(cx, &search)?);
+    // All reads come before the first error, so that one more run is enough.
+    let inspect = |(_, (key, slot)): &(_, (_, String))| read_in(cx, key, |cx| inspect(cx, &search, slot));
+    let inspected = Vec::from_iter(slots.iter().take(SLOTS_AT_ONCE).map(inspect));
+    for ((position, (key, slot)), inspected) in slots.iter().zip(inspected) {
+        search.at.slot = position.clone();
+        match inspected {
+            Ok((place, goods)) if place.is_own && !search.matching(assets, &goods).is_empty() => {
+                search.at.slot = [&position[..], &[0]].concat().into();
+                Take { slot: slot.clone(), search }.post(cx, key.clone());
+                return Ok(());
+            }
+            Ok((place, goods)) => search.list(assets, &place, &goods),
+            Err(error) => search.leave_out(cx, key, &error),
+        }
+        if search.is_over() {
+            break;
+        }
+    }
+    match slots.get(SLOTS_AT_ONCE) {
+        Some((next, _)) => search.at.slot = next.clone(),
+        None => search.end_step(),
+    }
+    search.go_on(cx);
+    Ok(())
+}
+
+impl Search {
+    fn leave_out(&mut self, cx: &ServiceCtx<'_>, key: &Address, error: &Error) {
+        let holder = Party::slot(key, "").holder(cx.rules);
+        self.seized.warning = Some(format!("{holder} was left out: {:.200}", error.to_string()));
+    }
+}
+
+impl ServiceCtx<'_> {
+    pub(crate) fn take_from_slot(&mut self) -> Result {
+        let Take { slot, mut search } = decode(&self.mail.body)?;
+        // The slot may have changed since the visit.
+        let (place, goods) = inspect(self, &search, &slot)?;
+        let taken = search.matching(self.assets()?, &goods);
+        if !taken.is_empty() && (place.is_own || search.is_one_place) {
+            self.burn(slot.as_str(), &taken, CAUSE)?;
+            self.moves.lines.iter_mut().for_each(|line| line.note.clone_from(&search.note));
+            let custodian = self.rules.app.goods.custodians.get(&self.mail.to.service);
+            custodian.map_or(Ok(()), |it| (it.confiscated)(self, &slot))?;
+            search.note_burned(&place.place_name, total(&taken));
+        }
+        search.go_on(self);
+        Ok(())
+    }
+
+    /// Continues a search after that has failed.
+    pub(crate) fn skip_slot(&mut self, error: &Error) {
+        if let Ok(Take { mut search, .. }) = decode(&self.mail.body) {
+            search.leave_out(self, &self.mail.to, error);
+            search.go_on(self);
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Lets game masters find and confiscate a character's goods, wherever they are.
+//!
+//! | File | Job |
+//! |---|---|
+//! | `search.rs` | the commands, and the message that visits each kind of place |
+//! | `index.rs` | finds the slots that concern a character |
+//! | `in_slots.rs`, `in_letters.rs`, `carried.rs` | the three kinds of place |
+
+mod carried;
+mod in_letters;
+mod in_slots;
+mod index;
+mod search;
+
+use std::collections::BTreeMap;
+
+pub(crate) use self::in_slots::Take;
+pub(crate) use self::search::{Seized, confiscation, register};
+use super::line::Party;
+use crate::service::mail::Address;
+use crate::{App, CharacterId, Message, OrRefuse, Result, Rules, ServiceCtx, code_of};
+
+/// Explains a service's slots to game masters. Implement it for the service's state, and call [`App::custody`].
+///
+/// Without it, a slot is listed for the character that filled it, and counts as its own only if the key is its id.
+pub trait Custody: Message + Default {
+    /// Whether the slots belong to a group. They are then listed for the key's subscribers, and are confiscated only by
+    /// their place.
+    const IS_SHARED: bool = false;
+
+    /// A key as people call it, such as `mailbox of Ada`. It may run in another key, so it must not read rows.
+    fn key_name(cx: &ServiceCtx<'_>, key: &str) -> Result<String>;
+
+    /// The characters from whom a slot can be confiscated: the `source` of all its goods, the key's, or both.
+    fn owners(_cx: &ServiceCtx<'_>, _slot: &str, source: Option<CharacterId>) -> Result<Vec<CharacterId>> {
+        Ok(Vec::from_iter(source))
+    }
+
+    /// Updates the key after some or all goods of a slot were burned. An error undoes the confiscation.
+    fn confiscated(&mut self, _cx: &mut ServiceCtx<'_>, _slot: &str) -> Result {
+        Ok(())
+    }
+}
+
+/// By service.
+pub(super) type Custodians = BTreeMap<u32, Custodian>;
+
+/// A [`Custody`] without its type.
+pub(super) struct Custodian {
+    pub(super) is_shared: bool,
+    key_name: fn(&ServiceCtx<'_>, &str) -> Result<String>,
+    owners: fn(&ServiceCtx<'_>, &str, Option<CharacterId>) -> Result<Vec<CharacterId>>,
+    confiscated: fn(&mut ServiceCtx<'_>, &str) -> Result,
+}
+
+impl App {
+    /// Registers the [`Custody`] of a service. Adding it needs no upgrade.
+    pub fn custody<S: Custody>(&mut self) -> &mut Self {
+        let custodian = Custodian {
+            is_shared: S::IS_SHARED,
+            key_name: S::key_name,
+            owners: S::owners,
+            confiscated: |cx, slot| cx.with_state(|cx, state: &mut S| state.confiscated(cx, slot)),
+        };
+        self.goods.custodians.insert(S::CODE, custodian);
+        self
+    }
+}
+
+impl Party {
+    /// Like [`Party::holder`], as people call it.
+    pub(super) fn name(&self, cx: &ServiceCtx<'_>) -> Result<String> {
+        match self {
+            Self::Character { id } => cx.display_name(*id),
+            Self::Key { service, key, .. } if let Some(custodian) = cx.rules.app.goods.custodians.get(service) => {
+                (custodian.key_name)(cx, key).map(|name| name[..name.floor_char_boundary(160)].to_owned())
+            }
+            Self::Key { .. } | Self::Nowhere | Self::Entity { .. } | Self::Named => Ok(self.holder(cx.rules)),
+        }
+    }
+}
+
+/// Names a slot for commands, as `Service/key/slot`.
+pub(super) fn place_of(rules: &Rules, party: &Party) -> Option<String> {
+    let Party::Key { service, key, slot } = party else { return None };
+    let service = rules.app.codes.get(service).map_or_else(|| service.to_string(), |ty| ty.name.to_owned());
+    Some(format!("{service}/{}/{slot}", key.replace('%', "%25").replace('/', "%2F")))
+}
+
+fn parse_place(text: &str) -> Result<(Address, String)> {
+    let parts = <[_; 3]>::try_from(Vec::from_iter(text.splitn(3, '/')));
+    let [service, key, slot] = parts.or_refuse(format!("{text:.80} is not a place; `ledger owned` lists them"))?;
+    let key = key.replace("%2F", "/").replace("%25", "%");
+    [&key, slot].into_iter().try_for_each(crate::service::mail::check_key)?;
+    Ok((Address { service: service.parse().unwrap_or(code_of(service)), key }, slot.to_owned()))
+}

@@ -1,0 +1,135 @@
+//! The commands that read the lines of a holder or an item.
+
+use super::ledger::{Desk, Latest, Ledger, pass_on};
+use super::line::{Line, Party, Stage};
+use super::orders::parse_item;
+use super::{Lot, custody};
+use crate::limits::MESSAGE_MAX_BYTES;
+use crate::{App, CharacterId, Forward, ItemId, Message, OrRefuse, Result, ServiceCtx, Staff, Time};
+
+const PAGE_MAX: usize = 50;
+
+#[derive(Message)]
+struct LedgerStatement {
+    /// `next` of the previous page.
+    before: Option<String>,
+    /// A holder as lines name it, instead of the character that the key names.
+    holder: Option<String>,
+}
+
+#[derive(Message)]
+struct LedgerItem {
+    /// `next` of the previous page.
+    before: Option<String>,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandLedgerRead")]
+struct Read {
+    subject: String,
+    item: Option<ItemId>,
+    before: Option<String>,
+}
+
+#[derive(Message)]
+struct LedgerPage {
+    /// Of the statement, or of the item.
+    holder: String,
+    /// Newest first.
+    lines: Vec<LedgerLine>,
+    next: Option<String>,
+    /// Whether the ledger has deleted any old lines.
+    is_trimmed: bool,
+    /// For `goods.seize`, if the item is in a slot.
+    place: Option<String>,
+}
+
+#[derive(Message)]
+struct LedgerLine {
+    time: Time,
+    asset: String,
+    count: u64,
+    /// What the holder of the statement has gained.
+    change: i64,
+    /// Text, because JavaScript cannot represent every id.
+    item: Option<String>,
+    from: String,
+    to: String,
+    stage: Stage,
+    cause: String,
+    note: String,
+    /// The holders as people call them.
+    from_name: String,
+    to_name: String,
+    /// An item's, as JSON.
+    data: Option<String>,
+}
+
+pub(super) fn register(app: &mut App) {
+    app.services.built_in(read);
+    app.built_in_command("ledger.statement", true, statement);
+    app.built_in_command("ledger.item", true, |cx: &mut ServiceCtx<'_>, _: &mut Desk, LedgerItem { before }| {
+        let item = parse_item(cx.key())?;
+        pass_on::<LedgerPage>(&Read { subject: format!("item {item}"), item: Some(item), before })
+    });
+    app.open_to(Staff::Viewer, "ledger.statement").open_to(Staff::Viewer, "ledger.item");
+}
+
+/// The holder that a command names, or else the character in its key.
+pub(super) fn subject(cx: &ServiceCtx<'_>, holder: Option<String>) -> Result<String> {
+    let id = cx.key().strip_prefix("id:").and_then(|id| id.parse().ok()).map(CharacterId);
+    holder
+        .map_or_else(|| Ok(Party::Character { id: id.map_or_else(|| cx.named_character(), Ok)? }.holder(cx.rules)), Ok)
+}
+
+fn statement(cx: &mut ServiceCtx<'_>, _: &mut Desk, request: LedgerStatement) -> Result<Forward<LedgerPage>> {
+    pass_on(&Read { subject: subject(cx, request.holder)?, item: None, before: request.before })
+}
+
+fn describe(cx: &ServiceCtx<'_>, line: &Line, subject: &str) -> Result<LedgerLine> {
+    let [lost, gained] = line.ends().map(|end| i64::from(end.is_some_and(|it| it.holder(cx.rules) == subject)));
+    let [from_name, to_name] = [&line.from, &line.to].map(|party| party.name(cx));
+    let lot = Lot { asset: cx.assets()?.id_of(&line.lot.account()), ..line.lot.clone() };
+    Ok(LedgerLine {
+        time: line.time(),
+        count: lot.count,
+        change: (gained - lost) * i64::try_from(lot.count).unwrap_or(i64::MAX),
+        item: lot.item.map(|item| item.to_string()),
+        from: line.from.holder(cx.rules),
+        to: line.to.holder(cx.rules),
+        stage: line.stage,
+        cause: line.cause.clone(),
+        note: line.note.clone(),
+        from_name: from_name?,
+        to_name: to_name?,
+        data: cx.assets()?.data_text(&lot).filter(|_| line.has_data),
+        asset: lot.asset,
+    })
+}
+
+fn read(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, Read { subject, item, before }: Read) -> Result<LedgerPage> {
+    let lines = cx.lines_of(&subject, before.as_deref(), PAGE_MAX + 1)?;
+    // All reads come before the first error, so that one more run is enough.
+    let described = Vec::from_iter(lines.into_iter().map(|(cursor, line)| (cursor, describe(cx, &line, &subject))));
+    let (holder, place) = item.map_or(Ok((subject, None)), |item| holder_of(cx, item))?;
+    let mut page = LedgerPage { holder, lines: Vec::new(), next: None, is_trimmed: ledger.deleted > 0, place };
+    let mut size = page.encode().len() + 64;
+    for (cursor, line) in described {
+        let line = line?;
+        size += line.encode().len() + 4;
+        if page.lines.len() == PAGE_MAX || size > MESSAGE_MAX_BYTES {
+            return Ok(LedgerPage { next: Some(cursor), ..page });
+        }
+        page.lines.push(line);
+    }
+    Ok(page)
+}
+
+fn holder_of(cx: &ServiceCtx<'_>, item: ItemId) -> Result<(String, Option<String>)> {
+    let Latest { line } = cx.row(item.0)?.or_refuse(format!("the ledger has no line for item {item}"))?;
+    Ok(match line.stage {
+        _ if line.is_burn() => ("burned".into(), None),
+        Stage::Sent => (format!("on its way to {}", line.to.holder(cx.rules)), None),
+        Stage::Direct | Stage::Received => (line.to.holder(cx.rules), custody::place_of(cx.rules, &line.to)),
+    })
+}
