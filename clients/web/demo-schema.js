@@ -5,6 +5,11 @@ export const schema = {
   "components": [
     {"code": 160194513, "name": "Bag", "seen_by": "owner", "type": "Bag"},
     {"code": 145337644, "name": "Boss", "seen_by": "server"},
+    {"code": 183091839, "name": "EconomyBagDetails", "seen_by": "owner", "type": "EconomyBagDetails"},
+    {"code": 237003753, "name": "EconomyBuyBackCourier", "seen_by": "server"},
+    {"code": 43693092, "name": "EconomyChosenPlace", "seen_by": "server"},
+    {"code": 164587862, "name": "EconomyQuotes", "seen_by": "server"},
+    {"code": 264587104, "name": "EconomyTradeEnding", "seen_by": "server"},
     {"code": 179956514, "name": "Fighter", "seen_by": "server"},
     {"code": 90826976, "name": "KitClaimed", "seen_by": "server"},
     {"code": 39619117, "colour": "#b08850", "name": "Pile", "seen_by": "everyone", "type": "Pile"},
@@ -13,6 +18,7 @@ export const schema = {
     {"code": 148671088, "name": "Rating", "seen_by": "server"},
     {"code": 229297535, "name": "SocialMemberships", "seen_by": "server"},
     {"code": 47958949, "name": "SocialMuted", "seen_by": "server"},
+    {"code": 258757854, "name": "SocialParty", "seen_by": "server"},
     {"code": 3911402, "name": "Trading", "seen_by": "owner", "type": "Trading"},
     {"code": 245644915, "colour": "#5b8fb9", "name": "Vendor", "seen_by": "everyone", "type": "Vendor"},
     {"code": 167567925, "colour": "#8a6a45", "name": "Wall", "seen_by": "everyone", "type": "Wall"},
@@ -40,6 +46,7 @@ export const schema = {
   "format": 1,
   "name": "frontier",
   "routes": [
+    {"code": 146538922, "name": "assets.categories", "notify": false, "reply": "EconomyCategories", "request": "Empty"},
     {"code": 201416291, "name": "assets.describe", "notify": false, "reply": "ItemData", "request": "Lot"},
     {"code": 178635166, "name": "assets.list", "notify": false, "reply": "AssetPage", "request": "AssetSearch"},
     {"code": 148219741, "name": "bag.destroy", "notify": false, "reply": "Empty", "request": "BagRemove"},
@@ -48,6 +55,7 @@ export const schema = {
     {"code": 14874236, "name": "bag.move", "notify": false, "reply": "Empty", "request": "BagMove"},
     {"code": 214450888, "name": "bag.pick_up", "notify": false, "reply": "Empty", "request": "BagPickUp"},
     {"code": 232843794, "name": "bag.unequip", "notify": false, "reply": "Empty", "request": "BagItem"},
+    {"code": 130089382, "name": "bag.wear", "notify": false, "reply": "Empty", "request": "EconomyBagWear"},
     {"code": 258735572, "name": "cave.enter", "notify": false, "reply": "Empty", "request": "CaveEnter"},
     {"code": 117201153, "name": "chat.history", "notify": false, "reply": "ChatHistory", "request": "ChatRecall"},
     {"code": 175101503, "name": "chat.join", "notify": false, "reply": "Empty", "request": "ByName"},
@@ -91,6 +99,7 @@ export const schema = {
     {"code": 51009484, "name": "mail.send_back", "notify": false, "reply": "Empty", "request": "MailId"},
     {"code": 165990899, "name": "mail.take", "notify": false, "reply": "Empty", "request": "MailTake"},
     {"code": 24662995, "name": "mail.terms", "notify": false, "reply": "MailTerms", "request": "Empty"},
+    {"code": 207797855, "name": "market.browse", "notify": false, "reply": "EconomyMarketWares", "request": "EconomyMarketBrowse"},
     {"code": 17040371, "name": "market.buy", "notify": false, "reply": "Empty", "request": "MarketBuy"},
     {"code": 55495683, "name": "market.cancel", "notify": false, "reply": "Empty", "request": "MarketCancel"},
     {"code": 45012174, "name": "market.mine", "notify": false, "reply": "MarketPage", "request": "Empty"},
@@ -114,8 +123,12 @@ export const schema = {
     {"code": 233091309, "name": "trade.offer", "notify": false, "reply": "Empty", "request": "Goods"},
     {"code": 23981753, "name": "trade.open", "notify": false, "reply": "Empty", "request": "TradeOpen"},
     {"code": 218979238, "name": "trade.retract", "notify": false, "reply": "Empty", "request": "Goods"},
+    {"code": 259976203, "name": "vendor.accept", "notify": false, "reply": "Empty", "request": "EconomyVendorQuote"},
+    {"code": 233073293, "name": "vendor.buy_back", "notify": false, "reply": "Empty", "request": "EconomyVendorSale"},
     {"code": 96423961, "name": "vendor.deal", "notify": false, "reply": "Empty", "request": "VendorDeal"},
     {"code": 198105168, "name": "vendor.offers", "notify": false, "reply": "VendorOffers", "request": "VendorBrowse"},
+    {"code": 138090289, "name": "vendor.quote", "notify": false, "reply": "EconomyVendorQuote", "request": "VendorDeal"},
+    {"code": 197846593, "name": "vendor.sold", "notify": false, "reply": "EconomyVendorSales", "request": "Empty"},
   ],
   "types": {
     "Asset": {
@@ -302,6 +315,82 @@ export const schema = {
     "ContactList": {
       "fields": [
         {"name": "contacts", "number": 1, "type": {"list": {"named": "Contact"}}},
+      ],
+      "kind": "struct",
+    },
+    "EconomyBagDetails": {
+      "fields": [
+        {"name": "items", "number": 1, "type": {"list": {"named": "EconomyItemDetails"}}},
+      ],
+      "kind": "struct",
+    },
+    "EconomyBagWear": {
+      "fields": [
+        {"name": "item", "number": 1, "type": "item"},
+        {"name": "place", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "EconomyCategories": {
+      "fields": [
+        {"name": "names", "number": 1, "type": {"list": "string"}},
+      ],
+      "kind": "struct",
+    },
+    "EconomyItemDetails": {
+      "fields": [
+        {"name": "item", "number": 1, "type": "item"},
+        {"name": "revision", "number": 2, "type": "u32"},
+        {"name": "json", "number": 3, "type": "string"},
+        {"name": "is_bound", "number": 4, "type": "bool"},
+      ],
+      "kind": "struct",
+    },
+    "EconomyMarketBrowse": {
+      "fields": [
+        {"name": "text", "number": 1, "type": "string"},
+        {"name": "category", "number": 2, "type": "string"},
+        {"name": "from", "number": 3, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "EconomyMarketWare": {
+      "fields": [
+        {"name": "asset", "number": 1, "type": "string"},
+        {"name": "price", "number": 2, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "EconomyMarketWares": {
+      "fields": [
+        {"name": "wares", "number": 1, "type": {"list": {"named": "EconomyMarketWare"}}},
+        {"name": "next", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "EconomyVendorQuote": {
+      "fields": [
+        {"name": "offer", "number": 1, "type": "string"},
+        {"name": "times", "number": 2, "type": "u64"},
+        {"name": "takes", "number": 3, "type": {"list": {"named": "Lot"}}},
+        {"name": "gives", "number": 4, "type": {"list": {"named": "Lot"}}},
+        {"name": "stock", "number": 5, "type": {"optional": "u64"}},
+      ],
+      "kind": "struct",
+    },
+    "EconomyVendorSale": {
+      "fields": [
+        {"name": "id", "number": 1, "type": "u64"},
+        {"name": "vendor", "number": 2, "type": "string"},
+        {"name": "lots", "number": 3, "type": {"list": {"named": "Lot"}}},
+        {"name": "price", "number": 4, "type": {"list": {"named": "Lot"}}},
+        {"name": "expires", "number": 5, "type": "time"},
+      ],
+      "kind": "struct",
+    },
+    "EconomyVendorSales": {
+      "fields": [
+        {"name": "sales", "number": 1, "type": {"list": {"named": "EconomyVendorSale"}}},
       ],
       "kind": "struct",
     },

@@ -14,7 +14,7 @@ export interface Asset {
   stack?: bigint | undefined;
   /** The kind that existing unique items of this asset have. By default it is derived from the id. */
   kind?: number | undefined;
-  /** Where a character wears a unique item, such as `head`. */
+  /** Where a character wears a unique item, such as `head`. `left|right` is either place, and `left+right` both. */
   equip?: string | undefined;
   /** By default it never binds. */
   binds?: Binding | undefined;
@@ -51,9 +51,9 @@ export interface Bag {
   size: number;
   /** The slots that are in use, numbered from 0. */
   slots: Map<number, Lot>;
-  /** Equipped items by their place. They take no slot. */
+  /** Equipped items by their place, or the first of several. They take no slot. */
   worn: Map<string, Lot>;
-  /** The items that were bound by equipping them. As far as there is room, it also has those that have left, because they may return, for example from a repair. */
+  /** The character's bound items. */
   bound: bigint[];
   /** How many things have no slot yet, for example because an upgrade has made the bag smaller. */
   overflow: bigint;
@@ -226,6 +226,98 @@ export interface Contact {
 export interface ContactList {
   /** By id. */
   contacts: Contact[];
+}
+
+/** What [`Bag`] leaves out. A character has it while any of its items has data or is bound. */
+export interface EconomyBagDetails {
+  /** The equipped ones come first. */
+  items: EconomyItemDetails[];
+}
+
+/** The request of `bag.wear`, which is `bag.equip` with a choice. */
+export interface EconomyBagWear {
+  /** One in the bag. */
+  item: bigint;
+  /** One of the places in its asset's `equip`. */
+  place: string;
+}
+
+/** The reply of `assets.categories`. */
+export interface EconomyCategories {
+  /** The first 100 values of the column `category`, in alphabetical order. */
+  names: string[];
+}
+
+/** One of those items. */
+export interface EconomyItemDetails {
+  /** As in the bag. */
+  item: bigint;
+  /** It changes with the data. */
+  revision: number;
+  /** The data. If it is empty, it did not fit, and `assets.describe` returns it. */
+  json: string;
+  /** Whether the item itself is bound. Its asset may also bind on pickup. */
+  is_bound: boolean;
+}
+
+/** The request of `market.browse`. */
+export interface EconomyMarketBrowse {
+  /** A part of an asset's id or name, in any case. */
+  text: string;
+  /** From `assets.categories`, or empty for all. `weapon` also covers `weapon/sword`. */
+  category: string;
+  /** `next` of the previous page. */
+  from: string;
+}
+
+/** An asset with listings. */
+export interface EconomyMarketWare {
+  /** For `market.search`. */
+  asset: string;
+  /** The lowest for one unit. */
+  price: bigint;
+}
+
+/** Its reply. */
+export interface EconomyMarketWares {
+  /** Ordered by the asset's id. */
+  wares: EconomyMarketWare[];
+  /** Empty on the last page. */
+  next: string;
+}
+
+/** The reply of `vendor.quote`, and the request of `vendor.accept`. */
+export interface EconomyVendorQuote {
+  /** The offer's id. */
+  offer: string;
+  /** At least 1. */
+  times: bigint;
+  /** The total from the character, with the ids of its items. */
+  takes: Lot[];
+  /** The total to the character. */
+  gives: Lot[];
+  /** How many times the vendor can still make the deal, if there is a limit. */
+  stock?: bigint | undefined;
+}
+
+/** The request of `vendor.buy_back`. */
+export interface EconomyVendorSale {
+  /** Unique for its character. */
+  id: bigint;
+  /** The name of the vendor that must be within reach, if any. */
+  vendor: string;
+  /** What was sold. A request can leave out the items' data. */
+  lots: Lot[];
+  /** To get all of it back. */
+  price: Lot[];
+  /** When it is burned. */
+  expires: bigint;
+}
+
+/** The reply of `vendor.sold`. */
+export interface EconomyVendorSales {
+  /** Newest first. */
+  sales: EconomyVendorSale[];
 }
 
 export interface Empty {}
@@ -531,7 +623,7 @@ export interface MarketPage {
   next: string;
 }
 
-/** The request of `market.search`. `assets.list` finds assets by their names. */
+/** The request of `market.search`. `market.browse` finds the assets that are for sale. */
 export interface MarketSearch {
   /** Its id. */
   asset: string;
@@ -757,13 +849,13 @@ export interface VendorBrowse {
   from: string;
 }
 
-/** The request of `vendor.deal`. */
+/** The request of `vendor.quote`, and of `vendor.deal`, which expects the price that the player was last shown. */
 export interface VendorDeal {
   /** The offer's id. */
   offer: string;
   /** At least 1. */
   times: bigint;
-  /** The unique items to give up. By default the oldest that are not equipped. */
+  /** The unique items to give up. They can be left out if all candidates are alike. */
   items: bigint[];
 }
 
@@ -806,6 +898,7 @@ export interface Wallet {
 /** The components of an entity. Those that it lacks or hides are undefined. */
 export interface Components {
   Bag?: Bag;
+  EconomyBagDetails?: EconomyBagDetails;
   Pile?: Pile;
   Trading?: Trading;
   Vendor?: Vendor;
@@ -818,6 +911,11 @@ export const EntityKind = {
   Character: 1,
   Bag: 160194513,
   Boss: 145337644,
+  EconomyBagDetails: 183091839,
+  EconomyBuyBackCourier: 237003753,
+  EconomyChosenPlace: 43693092,
+  EconomyQuotes: 164587862,
+  EconomyTradeEnding: 264587104,
   Fighter: 179956514,
   KitClaimed: 90826976,
   Pile: 39619117,
@@ -826,6 +924,7 @@ export const EntityKind = {
   Rating: 148671088,
   SocialMemberships: 229297535,
   SocialMuted: 47958949,
+  SocialParty: 258757854,
   Trading: 3911402,
   Vendor: 245644915,
   Wall: 167567925,
@@ -835,6 +934,7 @@ export const EntityKind = {
 export interface GameTypes {
   components: Components;
   routes: {
+    'assets.categories': { request: Empty; reply: EconomyCategories };
     'assets.describe': { request: Lot; reply: ItemData };
     'assets.list': { request: AssetSearch; reply: AssetPage };
     'bag.destroy': { request: BagRemove; reply: Empty };
@@ -843,6 +943,7 @@ export interface GameTypes {
     'bag.move': { request: BagMove; reply: Empty };
     'bag.pick_up': { request: BagPickUp; reply: Empty };
     'bag.unequip': { request: BagItem; reply: Empty };
+    'bag.wear': { request: EconomyBagWear; reply: Empty };
     'cave.enter': { request: CaveEnter; reply: Empty };
     'chat.history': { request: ChatRecall; reply: ChatHistory };
     'chat.join': { request: ByName; reply: Empty };
@@ -886,6 +987,7 @@ export interface GameTypes {
     'mail.send_back': { request: MailId; reply: Empty };
     'mail.take': { request: MailTake; reply: Empty };
     'mail.terms': { request: Empty; reply: MailTerms };
+    'market.browse': { request: EconomyMarketBrowse; reply: EconomyMarketWares };
     'market.buy': { request: MarketBuy; reply: Empty };
     'market.cancel': { request: MarketCancel; reply: Empty };
     'market.mine': { request: Empty; reply: MarketPage };
@@ -909,8 +1011,12 @@ export interface GameTypes {
     'trade.offer': { request: Goods; reply: Empty };
     'trade.open': { request: TradeOpen; reply: Empty };
     'trade.retract': { request: Goods; reply: Empty };
+    'vendor.accept': { request: EconomyVendorQuote; reply: Empty };
+    'vendor.buy_back': { request: EconomyVendorSale; reply: Empty };
     'vendor.deal': { request: VendorDeal; reply: Empty };
     'vendor.offers': { request: VendorBrowse; reply: VendorOffers };
+    'vendor.quote': { request: VendorDeal; reply: EconomyVendorQuote };
+    'vendor.sold': { request: Empty; reply: EconomyVendorSales };
   };
   events: {
     BankChanged: BankChanged;

@@ -3,8 +3,6 @@
 use marchland::goods::{AssetForm, Assets, Goods, Lot};
 use marchland::prelude::*;
 
-use crate::inventory::{PLACES_MAX, SLOTS_MAX};
-
 /// A character's stacks and unique items, without their data. Currencies are only in its wallet.
 #[derive(Component, Clone, Debug, Default, PartialEq, Eq)]
 #[component(seen_by = owner)]
@@ -13,10 +11,9 @@ pub struct Bag {
     pub size: u32,
     /// The slots that are in use, numbered from 0.
     pub slots: BTreeMap<u32, Lot>,
-    /// Equipped items by their place. They take no slot.
+    /// Equipped items by their place, or the first of several. They take no slot.
     pub worn: BTreeMap<String, Lot>,
-    /// The items that were bound by equipping them. As far as there is room, it also has those that have left,
-    /// because they may return, for example from a repair.
+    /// The character's bound items.
     pub bound: BTreeSet<ItemId>,
     /// How many things have no slot yet, for example because an upgrade has made the bag smaller.
     pub overflow: u64,
@@ -32,7 +29,39 @@ fn stack_of(assets: &Assets, lot: &Lot) -> Option<u64> {
     }
 }
 
+/// The places that an item takes while it is worn at `first`. There are none if it cannot be.
+fn way_of<'a>(assets: &'a Assets, first: &str, lot: &Lot) -> Vec<&'a str> {
+    assets.get(&lot.asset).ok().and_then(|asset| asset.places().find(|way| way[0] == first)).unwrap_or_default()
+}
+
 impl Bag {
+    /// Bounds the list of bindings, which also has the absent items that were bound before behaviour 6.
+    pub(crate) fn forget_bindings(&mut self, goods: &Goods, most: usize) {
+        let excess = self.bound.len().saturating_sub(most);
+        let is_away = |item: &ItemId| goods.lots.iter().all(|lot| lot.item != Some(*item));
+        self.bound.extract_if(.., is_away).take(excess).for_each(drop);
+    }
+
+    /// Equips an item at a place, or where it replaces the fewest others. Those go into the bag.
+    pub(crate) fn wear(&mut self, assets: &Assets, item: ItemId, place: Option<&str>) -> Result {
+        let found = self.slots.extract_if(.., |_, lot| lot.item == Some(item)).next();
+        let (slot, lot) = found.or_refuse("it is not in the bag")?;
+        let asset = assets.get(&lot.asset)?;
+        asset.equip.as_ref().or_refuse("it cannot be equipped")?;
+        let blocks = |way: &[&str], first: &str, worn: &Lot| {
+            way.contains(&first) || way_of(assets, first, worn).iter().any(|place| way.contains(place))
+        };
+        let ways = asset.places().filter(|way| place.is_none_or(|place| way.contains(&place)));
+        let way = ways.min_by_key(|way| self.worn.iter().filter(|(first, worn)| blocks(way, first, worn)).count());
+        let way = way.or_refuse("it cannot be worn there")?;
+        for (_, replaced) in self.worn.extract_if(.., |first, worn| blocks(&way, first, worn)) {
+            let free = [slot].into_iter().chain(0..self.size).find(|slot| !self.slots.contains_key(slot));
+            self.slots.insert(free.or_refuse("the bag is full")?, replaced);
+        }
+        self.worn.insert(way[0].to_owned(), lot);
+        Ok(())
+    }
+
     /// Keeps renamed goods in their places. An item is found by its id, which also works in a region with older rules.
     pub(crate) fn rename(&mut self, assets: &Assets, goods: &Goods) {
         for lot in self.slots.values_mut().chain(self.worn.values_mut()) {
@@ -57,11 +86,13 @@ impl Bag {
             *count -= drawn;
             has + drawn
         };
-        let excess = self.bound.len().saturating_sub(SLOTS_MAX as usize + PLACES_MAX);
-        let is_away = |item: &ItemId| goods.lots.iter().all(|lot| lot.item != Some(*item));
-        self.bound.extract_if(.., is_away).take(excess).for_each(drop);
+        // A patch can make two worn items need the same place.
+        let mut taken = BTreeSet::new();
         self.worn.retain(|place, lot| {
-            assets.get(&lot.asset).is_ok_and(|it| it.equip.as_ref() == Some(place)) && draw(lot, 0, 1) == 1
+            let way = way_of(assets, place, lot);
+            let stays = !way.is_empty() && way.iter().all(|place| !taken.contains(place)) && draw(lot, 0, 1) == 1;
+            taken.extend(way.into_iter().filter(|_| stays));
+            stays
         });
         self.slots.retain(|slot, lot| {
             lot.count = if *slot < self.size { draw(lot, 0, lot.count) } else { 0 };

@@ -4,15 +4,18 @@
 use std::fmt;
 use std::str::FromStr;
 
-use marchland::goods::{Assets, Enclosed, Goods, Lot, Place};
+use marchland::goods::{Assets, Custody, Enclosed, Goods, Lot, Place};
+use marchland::limits::MESSAGE_MAX_BYTES;
 use marchland::prelude::*;
-use marchland::{CharacterEvent, Fate, PluginRetired};
+use marchland::{CharacterEvent, Fate, PluginRetired, Reindex};
 
 use crate::market::{LISTINGS_MAX, Market, MarketBuy, MarketListing, MarketPage, MarketSearch, MarketSold, PAGE_MAX};
-use crate::{next_id, product};
+use crate::{Exchange, Way, browse, next_id, product};
 
 /// The seller of the game's own listings.
 const HOUSE: CharacterId = CharacterId(0);
+/// The listings of a page whose items can have data, if it has to travel between books.
+const GATHERED_MAX: usize = 14;
 const GONE: &str = "the listing is gone";
 
 #[derive(Message, Clone, Default)]
@@ -138,16 +141,48 @@ impl Listing {
 
     fn save(&self, cx: &mut ServiceCtx<'_>) -> Result {
         match self.lot.count {
-            0 => cx.stop_timer::<Close>(self.id.slot()).and_then(|()| cx.remove_row::<Self>(self.id.row())),
+            0 => {
+                cx.stop_timer::<Close>(self.id.slot())?;
+                cx.remove_row::<Self>(self.id.row()).and_then(|()| report_price(cx))
+            }
             _ => cx.put_row(self.id.row(), self),
         }
+    }
+}
+
+fn report_price(cx: &mut ServiceCtx<'_>) -> Result {
+    if cx.in_force(marchland::Change::FairEconomy) { reindex(cx, &mut Book::default(), Reindex) } else { Ok(()) }
+}
+
+fn reindex(cx: &mut ServiceCtx<'_>, _: &mut Book, _: Reindex) -> Result {
+    browse::report(cx, cx.rows::<Listing>((), 1)?.first().map(|cheapest| cheapest.id.price))
+}
+
+/// An upgrade finds only keys that have a state, which most books lack.
+fn reindex_books(cx: &mut ServiceCtx<'_>, stall: &mut Stall, _: Reindex) -> Result {
+    let books = BTreeSet::from_iter(stall.listings.values().map(|listing| &listing.id.asset));
+    books.into_iter().try_for_each(|book| cx.send(To::key(reindex, book), Reindex))
+}
+
+impl Custody for Book {
+    fn key_name(_: &ServiceCtx<'_>, _: &str) -> Result<String> {
+        Ok("the market".into())
+    }
+
+    fn confiscated(&mut self, cx: &mut ServiceCtx<'_>, slot: &str) -> Result {
+        // Only the timer leads from a slot to the listing's price, by which its row is found.
+        let Close { id } = cx.timer(slot)?.or_refuse("the listing is being closed")?;
+        let mut listing = find(cx, &id)?;
+        listing.lot.count = cx.goods(slot)?.lots.iter().map(|lot| lot.count).sum();
+        cx.send(To::key(update, id.seller), Left { number: id.number, count: listing.lot.count, sold: None })?;
+        listing.save(cx)
     }
 }
 
 pub(crate) fn register(app: &mut App) {
     app.serve(open).serve(search).serve(buy).serve(close).rows::<Listing>().event::<MarketSold>();
     app.serve(admit).serve(update).serve(mine).on_character_event(hear).on_retired(close_all);
-    app.extend(|app| _ = app.serve(gather));
+    app.custody::<Book>().extend(|app| _ = app.serve(gather).serve(reindex).serve(reindex_books));
     app.on_character_export("market", |cx, stall: &Stall, _| {
         (!stall.listings.is_empty()).then(|| stall.page(cx)).transpose()
     });
@@ -162,6 +197,7 @@ pub(crate) fn open(cx: &mut ServiceCtx<'_>, book: &mut Book, mut open: Open) -> 
     cx.transfer(Enclosed, id.slot(), listing.lot.clone(), "listed").and(timer)?;
     cx.burn(Enclosed, cx.goods(Enclosed)?, "listing fee")?;
     cx.put_row(id.row(), &listing)?;
+    report_price(cx)?;
     Ok(listing.shown(cx.assets()?))
 }
 
@@ -174,16 +210,18 @@ pub(crate) fn search(cx: &mut ServiceCtx<'_>, book: &mut Book, search: MarketSea
 }
 
 fn gather(cx: &mut ServiceCtx<'_>, _: &mut Book, mut search: Gather) -> Result<Forward<MarketPage>> {
-    let own = cx.rows::<Listing>(search.from.row(), PAGE_MAX + 1)?;
+    let assets = cx.assets()?;
+    let id = assets.current_id(cx.key());
+    let most = if assets.has_data(id) && assets.former_ids(id).next().is_some() { GATHERED_MAX } else { PAGE_MAX };
+    let own = cx.rows::<Listing>(search.from.row(), most + 1)?;
     search.found.extend(own.into_iter().filter(|it| search.price_max.is_none_or(|most| it.id.price <= most)));
     search.found.sort_by_key(|listing| listing.id.row());
-    search.found.truncate(PAGE_MAX + 1);
+    search.found.truncate(most + 1);
     if let Some(book) = search.books.pop() {
         cx.reset_hops();
         return Ok(forward(gather, book, search));
     }
-    let assets = cx.assets()?;
-    let (listings, next) = crate::page(search.found.iter().map(|listing| listing.shown(assets)), PAGE_MAX);
+    let (listings, next) = crate::page(search.found.iter().map(|listing| listing.shown(assets)), most);
     Ok(Forward::reply(MarketPage { listings, next: next.map(|listing| listing.id).unwrap_or_default() }))
 }
 
@@ -215,7 +253,12 @@ pub(crate) fn buy(cx: &mut ServiceCtx<'_>, _: &mut Book, MarketBuy { listing, co
     cx.give(listing.id.slot(), cx.caller()?.id, lot.clone(), "market")?;
     cx.burn(Enclosed, Goods::of(&listing.currency, fee), "market fee")?;
     listing.give_seller(cx, Enclosed, Goods::of(&listing.currency, total - fee), "market")?;
+    let buyer = cx.caller()?.id;
+    let purchase = Exchange::new(Way::Market, Goods::of(&listing.currency, total), lot.clone());
+    purchase.with(listing.id.seller).about(&listing.id).report(cx, buyer)?;
     if listing.id.seller != HOUSE {
+        let sale = Exchange::new(Way::Market, lot.clone(), Goods::of(&listing.currency, total - fee));
+        sale.with(buyer).about(&listing.id).report(cx, listing.id.seller)?;
         let sold = Some(MarketSold { lot, proceeds: total - fee });
         cx.send(To::key(update, listing.id.seller), Left { number: listing.id.number, count: left, sold })?;
     }
@@ -233,7 +276,12 @@ pub(crate) fn close(cx: &mut ServiceCtx<'_>, _: &mut Book, Close { id }: Close) 
 impl Stall {
     fn page(&self, cx: &ServiceCtx<'_>) -> Result<MarketPage> {
         let assets = cx.assets()?;
-        Ok(MarketPage { listings: self.listings.values().map(|it| it.shown(assets)).collect(), next: String::new() })
+        let mut page =
+            MarketPage { listings: self.listings.values().map(|it| it.shown(assets)).collect(), next: String::new() };
+        if page.encode().len() > MESSAGE_MAX_BYTES {
+            page.listings.iter_mut().for_each(|listing| listing.lot = listing.lot.brief());
+        }
+        Ok(page)
     }
 }
 

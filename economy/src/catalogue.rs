@@ -1,7 +1,10 @@
 //! Tells clients which assets exist. Every plugin adds it.
 
-use marchland::goods::{Asset, Lot};
+use marchland::goods::{Asset, Assets, Lot};
 use marchland::prelude::*;
+
+use crate::Exchange;
+use crate::quotes::Quotes;
 
 /// The request of `assets.list`.
 #[derive(Message, Clone, Debug, Default)]
@@ -28,19 +31,42 @@ pub struct ItemData {
     pub json: String,
 }
 
+/// The reply of `assets.categories`.
+#[derive(Message, Clone, Debug)]
+#[message(name = "EconomyCategories")]
+pub struct Categories {
+    /// The first 100 values of the column `category`, in alphabetical order.
+    pub names: Vec<String>,
+}
+
 struct Registered;
 
 pub(crate) fn plugin(app: &mut App) {
     if !app.has_setting::<Registered>() {
         app.setting(Registered).route("assets.list", list).route("assets.describe", describe);
         app.check(|rules| rules.assets().map(drop));
+        crate::extend(app, |app| {
+            _ = app.component::<Quotes>().on(Exchange::finish).route("assets.categories", categories)
+        });
     }
 }
 
-fn list(ctx: &mut Ctx<'_>, _: Entity, AssetSearch { text, from }: AssetSearch) -> Result<AssetPage> {
+/// The assets from an id on whose id or name contains a text, in any case.
+pub(crate) fn matching<'a>(assets: &'a Assets, text: &str, from: &'a str) -> impl Iterator<Item = &'a Asset> + use<'a> {
     let text = text.trim().to_lowercase();
-    let matches = |asset: &&Asset| asset.name.iter().chain([&asset.id]).any(|it| it.to_lowercase().contains(&text));
-    let found = ctx.assets()?.iter().skip_while(|asset| asset.id < from).filter(matches);
+    let matches =
+        move |asset: &&Asset| asset.name.iter().chain([&asset.id]).any(|it| it.to_lowercase().contains(&text));
+    assets.iter().skip_while(move |asset| asset.id.as_str() < from).filter(matches)
+}
+
+fn categories(ctx: &mut Ctx<'_>, _: Entity, (): ()) -> Result<Categories> {
+    let assets = ctx.assets()?;
+    let names = BTreeSet::from_iter(assets.iter().filter_map(|asset| assets.category(&asset.id)));
+    Ok(Categories { names: names.into_iter().take(100).map(str::to_owned).collect() })
+}
+
+fn list(ctx: &mut Ctx<'_>, _: Entity, AssetSearch { text, from }: AssetSearch) -> Result<AssetPage> {
+    let found = matching(ctx.assets()?, &text, &from);
     let (assets, next) = crate::page(found.cloned(), usize::MAX);
     Ok(AssetPage { assets, next: next.map(|asset| asset.id).unwrap_or_default() })
 }

@@ -1,11 +1,13 @@
 //! A bank for each guild. It is a slot of the guild's own key, which also knows the ranks.
 
 use marchland::goods::{Enclosed, Goods, Lot};
+use marchland::limits::MESSAGE_MAX_BYTES;
 use marchland::prelude::*;
-use marchland_social::extend::{GuildCall, OnGuildEnded, guild_call, on_retired_in_guilds};
+use marchland_social::extend::{GuildCall, OnGuildConfiscated, OnGuildEnded, guild_call, on_retired_in_guilds};
 use marchland_social::groups::GroupRank;
 
-use crate::{catalogue, check_some, name_of, read_all, tradable};
+use crate::hooks::check_as_named;
+use crate::{Exchange, Way, catalogue, check_some, name_of, read_all, tradable};
 
 /// The lots in one bank. They fit one reply.
 pub const LOTS_MAX: usize = 60;
@@ -94,14 +96,19 @@ impl Plugin for GuildBank {
         app.setting(self).setting(OnGuildEnded(close)).requires(marchland_social::guilds).plugin(catalogue::plugin);
         app.plugin(guild_call::<Show>).plugin(guild_call::<ShowLog>).plugin(guild_call::<BankRank>);
         app.plugin(guild_call::<Deposit>).plugin(guild_call::<Withdraw>);
+        app.setting(OnGuildConfiscated(|cx, _| cx.tell(To::subscribers(), BankChanged)));
         app.rows::<BankRank>().rows::<BankLog>().event::<BankChanged>();
         app.route("guild_bank.show", |ctx, who, (): ()| Show.in_guild_of(ctx, who));
         app.route("guild_bank.log", |ctx, who, (): ()| ShowLog.in_guild_of(ctx, who));
         app.route("guild_bank.set_rank", |ctx, who, rank: BankRank| rank.in_guild_of(ctx, who));
         app.route("guild_bank.deposit", |ctx, who, goods: Goods| {
-            Ok(check_some(&goods).and(Deposit.in_guild_of(ctx, who))?.enclose(who, tradable(ctx, who, goods)?))
+            let call = check_some(&goods).and(Deposit.in_guild_of(ctx, who))?;
+            let goods = tradable(ctx, who, goods)?;
+            Exchange::new(Way::GuildBank, &goods, Goods::default()).check(ctx, who)?;
+            Ok(call.enclose(who, goods))
         });
         app.route("guild_bank.withdraw", |ctx, who, goods: Goods| {
+            Exchange::new(Way::GuildBank, Goods::default(), ctx.assets()?.current(&goods)).check(ctx, who)?;
             check_some(&goods).and(ctx.check_room(who, &goods)).and(Withdraw { goods }.in_guild_of(ctx, who))
         });
     }
@@ -143,7 +150,10 @@ impl GuildCall for Deposit {
     fn run(self, cx: &mut ServiceCtx<'_>, _: GroupRank) -> Result {
         let goods = cx.goods(Enclosed)?;
         cx.transfer(Enclosed, SLOT, &goods, "guild bank")?;
-        (cx.goods(SLOT)?.lots.len() <= LOTS_MAX).or_refuse("the bank is full").and_then(|()| log(cx, &goods, true))
+        let all = cx.goods(SLOT)?;
+        (all.lots.len() <= LOTS_MAX && all.encode().len() <= MESSAGE_MAX_BYTES - 512).or_refuse("the bank is full")?;
+        log(cx, &goods, true)?;
+        Exchange::new(Way::GuildBank, goods, Goods::default()).report(cx, cx.caller()?.id)
     }
 }
 
@@ -152,8 +162,11 @@ impl GuildCall for Withdraw {
 
     fn run(self, cx: &mut ServiceCtx<'_>, rank: GroupRank) -> Result {
         let BankContents { lots, rank: lowest } = Show.run(cx, rank)?;
-        let goods = check_rank(rank, lowest).and(Goods { lots }.select(cx.assets()?.current(self.goods)))?;
-        cx.give(SLOT, cx.caller()?.id, &goods, "guild bank").and_then(|()| log(cx, &goods, false))
+        let named = cx.assets()?.current(self.goods);
+        let goods = check_rank(rank, lowest).and(Goods { lots }.select(&named))?;
+        check_as_named(cx, &named, &goods)?;
+        cx.give(SLOT, cx.caller()?.id, &goods, "guild bank").and_then(|()| log(cx, &goods, false))?;
+        Exchange::new(Way::GuildBank, Goods::default(), goods).report(cx, cx.caller()?.id)
     }
 }
 

@@ -1,19 +1,22 @@
 //! A bag with slots, equipment, and piles on the ground.
 
-use marchland::goods::{Binding, Goods, Lot};
+use marchland::goods::{Binding, BoundTo, Goods, Lot};
 use marchland::prelude::*;
 
 pub use crate::bag::Bag;
-use crate::{catalogue, tradable};
+pub use crate::details::{BagDetails, ItemDetails};
+use crate::hooks::BagSize;
+use crate::selection::{choose, unworn};
+use crate::{can_reach, catalogue, details, is_fair, tradable, trade};
 
 /// The slots of a bag. With [`PLACES_MAX`], it fits the limit of a component that its owner sees.
 pub const SLOTS_MAX: u32 = 100;
-/// The different values in the column `equip`.
+/// The different places in the column `equip`.
 pub const PLACES_MAX: usize = 16;
 const PILE_SHOWN_MAX: usize = 8;
 
-/// Adds the component [`Bag`], and the routes `bag.move`, `bag.equip`, `bag.unequip`, `bag.drop`, `bag.destroy` and
-/// `bag.pick_up`.
+/// Adds the component [`Bag`], and the routes `bag.move`, `bag.equip`, `bag.wear`, `bag.unequip`, `bag.drop`,
+/// `bag.destroy` and `bag.pick_up`.
 #[derive(Clone, Debug)]
 pub struct Inventory {
     /// 24 by default.
@@ -56,6 +59,23 @@ pub struct BagItem {
     pub item: ItemId,
 }
 
+/// The request of `bag.wear`, which is `bag.equip` with a choice.
+#[derive(Message, Clone, Debug)]
+#[message(name = "EconomyBagWear")]
+pub struct BagWear {
+    /// One in the bag.
+    pub item: ItemId,
+    /// One of the places in its asset's `equip`.
+    pub place: String,
+}
+
+/// Takes that choice to `bag.equip`, within one transaction.
+#[derive(Component)]
+#[component(name = "EconomyChosenPlace")]
+struct ChosenPlace {
+    place: String,
+}
+
 /// The request of `bag.drop` and `bag.destroy`.
 #[derive(Message, Clone, Debug)]
 pub struct BagRemove {
@@ -92,19 +112,25 @@ impl Plugin for Inventory {
         app.route("bag.equip", equip).route("bag.unequip", unequip).route("bag.pick_up", pick_up);
         app.route("bag.destroy", |ctx, who, request: BagRemove| {
             let wanted = ctx.assets()?.current(request.lot.clone());
-            let goods = crate::unworn(ctx, who, &wanted)?.select(wanted)?;
+            let goods = choose(ctx, unworn(ctx, who, &wanted)?, &wanted)?;
             shrink(ctx, who, &request).and_then(|()| ctx.burn(who, goods, "destroyed"))
         });
         app.route("bag.drop", |ctx, who, request: BagRemove| {
             let (goods, pile) = (tradable(ctx, who, request.lot.clone())?, spawn_pile(ctx, who)?);
             shrink(ctx, who, &request).and_then(|()| ctx.transfer(who, pile, goods, "dropped"))
         });
+        crate::extend(app, |app| {
+            app.component::<BagDetails>().component::<ChosenPlace>();
+            app.route_variant("bag.wear", "bag.equip", |ctx, who, BagWear { item, place }| {
+                ctx.insert(who, ChosenPlace { place }).map(|()| BagItem { item })
+            });
+        });
         // Each drop is an entity.
         app.plugin(rate_limit("bag.drop", 30, Duration::from_secs(60)));
         app.on_add::<Pile>(move |ctx, pile| ctx.after(piles_last, pile, Decay))
             .on(|ctx, pile, Decay| ctx.despawn(pile));
         app.check(move |rules| {
-            let places = BTreeSet::from_iter(rules.assets()?.iter().flat_map(|asset| &asset.equip));
+            let places = BTreeSet::from_iter(rules.assets()?.iter().flat_map(|asset| asset.places().flatten()));
             (places.len() <= PLACES_MAX)
                 .or_refuse(format!("the assets have more than {PLACES_MAX} values of `equip`"))?;
             (1..=SLOTS_MAX).contains(&slots).or_refuse(format!("`slots` must be between 1 and {SLOTS_MAX}"))
@@ -114,22 +140,37 @@ impl Plugin for Inventory {
 
 /// A character's bag as it would be with some more goods.
 fn bag_with(ctx: &Ctx<'_>, who: Entity, more: &Goods) -> Result<Bag> {
-    let mut bag = Bag { size: ctx.setting::<Inventory>()?.slots, ..ctx.get::<Bag>(who).cloned().unwrap_or_default() };
+    let size = ctx.settings::<BagSize>().rfold(ctx.setting::<Inventory>()?.slots, |size, hook| hook.0(ctx, who, size));
+    let mut bag = Bag { size: size.min(SLOTS_MAX), ..ctx.get::<Bag>(who).cloned().unwrap_or_default() };
     let goods = ctx.goods(who)?.and(more);
     if ctx.in_force(marchland::Change::Patches) {
         bag.rename(ctx.assets()?, &goods);
     }
+    bag.forget_bindings(&goods, (SLOTS_MAX as usize + PLACES_MAX) * if is_fair(ctx) { 2 } else { 1 });
     Ok(bag.holding(ctx.assets()?, &goods))
 }
 
 fn check_room(ctx: &Ctx<'_>, who: Entity, goods: &Goods) -> Result {
-    let overflow = if ctx.character_id(who).is_some() { bag_with(ctx, who, goods)?.overflow } else { 0 };
+    let overflow = if ctx.character_id(who).is_some() && !trade::is_forced_back(ctx, who, goods) {
+        bag_with(ctx, who, goods)?.overflow
+    } else {
+        0
+    };
     (overflow == 0 || overflow == bag_with(ctx, who, &Goods::default())?.overflow).or_refuse("the bag is full")
 }
 
 fn show(ctx: &mut Ctx<'_>, holder: Entity) -> Result {
     if ctx.character_id(holder).is_some() {
-        ctx.insert(holder, bag_with(ctx, holder, &Goods::default())?)
+        let mut bag = bag_with(ctx, holder, &Goods::default())?;
+        if ctx.setting::<BagSize>().is_ok() {
+            // The size can depend on a worn item that has just left.
+            ctx.insert(holder, bag)?;
+            bag = bag_with(ctx, holder, &Goods::default())?;
+        }
+        if is_fair(ctx) {
+            details::show(ctx, holder, &mut bag)?;
+        }
+        ctx.insert(holder, bag)
     } else if ctx.has::<Pile>(holder) {
         ctx.insert(holder, Pile { lots: ctx.goods(holder)?.lots.iter().take(PILE_SHOWN_MAX).map(Lot::brief).collect() })
     } else {
@@ -152,30 +193,42 @@ fn shrink(ctx: &mut Ctx<'_>, who: Entity, BagRemove { lot, slot }: &BagRemove) -
 }
 
 fn equip(ctx: &mut Ctx<'_>, who: Entity, BagItem { item }: BagItem) -> Result {
-    let (assets, bag) = (ctx.assets()?, ctx.get_mut::<Bag>(who)?);
-    let (slot, lot) =
-        bag.slots.extract_if(.., |_, lot| lot.item == Some(item)).next().or_refuse("it is not in the bag")?;
-    let asset = assets.get(&lot.asset)?;
-    let replaced = bag.worn.insert(asset.equip.clone().or_refuse("it cannot be equipped")?, lot);
-    bag.slots.extend(replaced.map(|lot| (slot, lot)));
-    bag.bound.extend((asset.binds == Some(Binding::Equip)).then_some(item));
-    ctx.refresh_goods(who)
+    trade::check_not_ending(ctx, who)?;
+    let assets = ctx.assets()?;
+    let chosen = if ctx.has::<ChosenPlace>(who) { ctx.remove::<ChosenPlace>(who)? } else { None };
+    ctx.get_mut::<Bag>(who)?.wear(assets, item, chosen.as_ref().map(|it| it.place.as_str()))?;
+    let lot = ctx.goods(who)?.select(item)?.lots.remove(0);
+    if let Some(owner) = lot.bound_to() {
+        [BoundTo::character(ctx, who), BoundTo::account(ctx, who)]
+            .contains(&Ok(owner))
+            .or_refuse("it is bound to another character")?;
+    }
+    let binds = assets.get(&lot.asset)?.binds == Some(Binding::Equip);
+    ctx.get_mut::<Bag>(who)?.bound.extend(binds.then_some(item));
+    show_equipment(ctx, who)
 }
 
 fn unequip(ctx: &mut Ctx<'_>, who: Entity, BagItem { item }: BagItem) -> Result {
     let bag = ctx.get_mut::<Bag>(who)?;
     bag.worn.extract_if(.., |_, lot| lot.item == Some(item)).next().or_refuse("it is not equipped")?;
     (bag.slots.len() < bag.size as usize).or_refuse("the bag is full")?;
-    ctx.refresh_goods(who)
+    show_equipment(ctx, who)
+}
+
+/// A player cannot take off an item whose slots are in use.
+fn show_equipment(ctx: &mut Ctx<'_>, who: Entity) -> Result {
+    let size = ctx.get::<Bag>(who)?.size;
+    ctx.refresh_goods(who)?;
+    let bag = ctx.get::<Bag>(who)?;
+    (bag.size >= size || bag.overflow == 0).or_refuse("the bag is full")
 }
 
 fn pick_up(ctx: &mut Ctx<'_>, who: Entity, BagPickUp { pile, lots }: BagPickUp) -> Result {
+    trade::check_not_ending(ctx, who)?;
     let reach_m = ctx.setting::<Inventory>()?.reach_m;
-    let is_near = |pile: &Entity| {
-        ctx.has::<Pile>(*pile) && ctx.notices(who, *pile) && ctx.distance(who, *pile).is_ok_and(|it| it <= reach_m)
-    };
+    let is_near = |pile: &Entity| ctx.has::<Pile>(*pile) && can_reach(ctx, who, *pile, reach_m);
     // A hidden pile must not cover a visible one.
-    let seen = |nearest| match ctx.notices(who, nearest) {
+    let seen = |nearest| match ctx.notices(who, nearest) && crate::reach::is_in_sight(ctx, who, nearest) {
         true => Some(nearest),
         false => ctx.near_3d(ctx.position_3d(who).ok()?, reach_m).into_iter().find(is_near),
     };

@@ -1,50 +1,65 @@
-//! Plugins for bags, vendors, trade, mail, a market and guild banks. They use only the public API, so a game can copy
-//! one and change it. `docs/economy-plugins.md` lists their routes and limits.
+//! Plugins for bags, vendors, trade, mail, a market and guild banks. A game changes them through [`EconomyHooks`].
+//! `docs/economy-plugins.md` lists their routes and limits.
 
 // The derives refer to `::marchland`.
 extern crate marchland_rules as marchland;
 
 mod bag;
 mod book;
+mod browse;
+mod bulletin;
+mod buy_back;
 pub mod catalogue;
+mod deals;
+mod details;
+mod game_mail;
 pub mod guild_bank;
+mod hooks;
 pub mod inventory;
 pub mod mail;
+mod mailbox;
 pub mod market;
+mod quotes;
+mod reach;
+mod selection;
 pub mod trade;
+mod trade_table;
 pub mod vendors;
 
 use marchland::goods::{AssetForm, Binding, Goods, Lot};
 use marchland::limits::{AMOUNT_MAX, MESSAGE_MAX_BYTES};
 use marchland::prelude::*;
 
-use crate::bag::Bag;
 pub use crate::guild_bank::GuildBank;
+pub use crate::hooks::{EconomyHooks, Exchange, Way};
 pub use crate::inventory::Inventory;
 pub use crate::mail::Mail;
 pub use crate::market::Market;
+pub use crate::reach::can_reach;
+pub use crate::selection::tradable;
 pub use crate::trade::Trade;
 pub use crate::vendors::Vendors;
 
-/// The goods that a player has named, if its character has them and may pass them on: they are neither equipped nor
-/// bound. A game's own routes should call it before they move goods to another player.
-pub fn tradable(ctx: &Ctx<'_>, who: Entity, wanted: impl Into<Goods>) -> Result<Goods> {
-    let (assets, bag) = (ctx.assets()?, ctx.get::<Bag>(who).ok());
-    let is_bound = |lot: &Lot| {
-        assets.get(&lot.asset).is_ok_and(|asset| asset.binds == Some(Binding::Pickup))
-            || bag.zip(lot.item).is_some_and(|(bag, item)| bag.bound.contains(&item))
-    };
-    let wanted = assets.current(wanted);
-    let free = unworn(ctx, who, &wanted)?.lots.into_iter().filter(|lot| !is_bound(lot));
-    Goods::from_iter(free).select(wanted).or_refuse("it is bound to you")
+fn is_fair(ctx: &Ctx<'_>) -> bool {
+    ctx.in_force(marchland::Change::FairEconomy)
 }
 
-/// All that a character has and does not wear, if that includes `wanted`.
-fn unworn(ctx: &Ctx<'_>, who: Entity, wanted: &Goods) -> Result<Goods> {
-    let (mut held, bag) = (ctx.goods(who)?, ctx.get::<Bag>(who).ok());
-    held.select(wanted)?;
-    held.lots.retain(|lot| bag.is_none_or(|bag| bag.worn.values().all(|worn| worn.item != lot.item)));
-    held.select(wanted).or_refuse("it is equipped").map(|_| held)
+/// Registers the parts that a plugin has gained since its first release.
+fn extend(app: &mut App, parts: impl FnOnce(&mut App) + Send + Sync + 'static) {
+    app.extend_with(marchland::Change::FairEconomy, parts);
+}
+
+/// Stops a player from piling up goods that do not fit: `is_same` picks those that its request would add to.
+fn check_none_waiting(ctx: &Ctx<'_>, who: Entity, is_same: impl Fn(&Lot) -> bool) -> Result {
+    match ctx.waiting_goods(who).lots.into_iter().find(|lot| is_fair(ctx) && is_same(lot)) {
+        Some(lot) => refuse(format!("first make room for the {} that is waiting for you", lot.asset)),
+        None => Ok(()),
+    }
+}
+
+/// The name of the character whose id is a key, for staff.
+fn key_owner(cx: &ServiceCtx<'_>, key: &str) -> Result<String> {
+    cx.display_name(CharacterId(key.parse().unwrap_or_default()))
 }
 
 fn check_some(goods: &Goods) -> Result {

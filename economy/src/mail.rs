@@ -1,15 +1,14 @@
-//! Letters with goods. Each receiver has a key, with a row, a slot and a timer for each letter.
-//!
-//! Payments and returned goods go straight to the sender's character, so a full mailbox never stops them.
+//! Letters with goods, as clients and regions see them. `mailbox.rs` has their service.
 
-use std::cmp::Reverse;
-
-use marchland::goods::{Enclosed, Goods, Lot};
+use marchland::goods::{BoundTo, Goods, Lot};
 use marchland::prelude::*;
-use marchland::{CharacterEvent, Fate, PluginRetired};
-use marchland_social::extend::{Blockable, blockable, screen_text};
+use marchland_social::extend::screen_text;
 
-use crate::{catalogue, check_currency, check_payable, check_some, name_of, next_id, product, read_all, tradable};
+pub use crate::game_mail::GameLetter;
+use crate::mailbox::{self, Addressed, Post, Remove, address, list, remove, take};
+use crate::quotes::{self, Quote};
+use crate::selection::tradable_within;
+use crate::{Exchange, Way, catalogue, check_currency, check_none_waiting, check_some, game_mail, product};
 
 /// The letters in one mailbox.
 pub const LETTERS_MAX: usize = 100;
@@ -19,7 +18,6 @@ pub const FROM_ONE_MAX: usize = 20;
 pub const LOTS_MAX: usize = 8;
 /// The text of one letter.
 pub const TEXT_MAX_BYTES: usize = 500;
-const PAGE_MAX: usize = 20;
 
 /// Adds the routes `mail.send`, `mail.list`, `mail.take`, `mail.send_back`, `mail.delete` and `mail.terms`.
 #[derive(Clone, Debug)]
@@ -118,53 +116,6 @@ pub struct MailReturned {
     pub lots: Vec<Lot>,
 }
 
-#[derive(Message, Default)]
-#[message(name = "EconomyMailbox")]
-struct Mailbox {
-    last: u64,
-    /// The sender of each letter.
-    senders: BTreeMap<u64, CharacterId>,
-}
-
-#[derive(Message)]
-#[message(name = "EconomyLetter")]
-struct Letter {
-    id: u64,
-    from: CharacterId,
-    text: String,
-    /// With its currency, which an upgrade may change.
-    price: Goods,
-    expires: Time,
-}
-
-#[derive(Message)]
-#[message(name = "EconomyMailAddress")]
-struct Addressed {
-    to: String,
-    post: Post,
-}
-
-#[derive(Message)]
-#[message(name = "EconomyMailPost")]
-struct Post {
-    text: String,
-    price: Goods,
-    postage: Goods,
-}
-
-#[derive(Message)]
-#[message(name = "EconomyMailRemove")]
-struct Remove {
-    id: u64,
-    returns_goods: bool,
-}
-
-impl Blockable for Post {
-    fn pass(self, to: CharacterId) -> Forward<()> {
-        forward(store, to, self)
-    }
-}
-
 /// The reply of `mail.terms`, for a client to show.
 #[derive(Message, Clone, Debug)]
 pub struct MailTerms {
@@ -176,17 +127,26 @@ impl Plugin for Mail {
     fn build(self, app: &mut App) {
         let Self { currency, postage, kept_for } = self;
         app.track_setting("Mail.currency", currency).track_setting("Mail.postage", postage);
-        app.track_setting("Mail.kept_for", crate::seconds(kept_for)).on_retired(return_all);
+        app.track_setting("Mail.kept_for", crate::seconds(kept_for));
         check_currency(app, currency);
-        app.setting(self).plugin(catalogue::plugin).plugin(blockable::<Post>).rows::<Letter>();
-        app.serve(address).serve(store).serve(list).serve(take).serve(remove);
-        app.on_character_event(hear).on_character_export("mail", export).event::<MailArrived>().event::<MailReturned>();
+        app.setting(self)
+            .plugin(catalogue::plugin)
+            .plugin(mailbox::register)
+            .event::<MailArrived>()
+            .event::<MailReturned>();
+        crate::extend(app, game_mail::register);
         app.route("mail.send", send).plugin(rate_limit("mail.send", 30, Duration::from_secs(60)));
-        app.route("mail.terms", move |_, _, (): ()| Ok(MailTerms { postage: Lot::new(currency, postage) }));
+        app.route("mail.terms", move |ctx, who, (): ()| {
+            quotes::remember(ctx, who, [postage_quote(currency, postage)])?;
+            Ok(MailTerms { postage: Lot::new(currency, postage) })
+        });
         app.route("mail.list", |ctx, who, browse| Ok(forward(list, ctx.character(who)?.id, browse)));
         app.route("mail.take", move |ctx, who, request: MailTake| {
             let (goods, price) = (Goods { lots: request.lots.clone() }, Goods::of(currency, request.price));
-            check_some(&goods).and(ctx.check_room(who, goods))?;
+            check_some(&goods).and(ctx.check_room(who, &goods)).and(crate::trade::check_not_ending(ctx, who))?;
+            // A payment takes all lots, whether they fit or not.
+            check_none_waiting(ctx, who, |_| request.price > 0)?;
+            Exchange::new(Way::Mail, &price, ctx.assets()?.current(goods)).check(ctx, who)?;
             Ok(forward(take, ctx.character(who)?.id, request).enclose(who, price))
         });
         for (route, returns_goods) in [("mail.send_back", true), ("mail.delete", false)] {
@@ -197,112 +157,21 @@ impl Plugin for Mail {
     }
 }
 
+fn postage_quote(currency: &str, postage: u64) -> Quote {
+    Quote::new("postage", &Lot::new(currency, postage).encode())
+}
+
 fn send(ctx: &mut Ctx<'_>, who: Entity, MailSend { to, text, lots, price }: MailSend) -> Result<Forward<()>> {
     let &Mail { currency, postage, .. } = ctx.setting()?;
-    let (goods, text) = (tradable(ctx, who, Goods { lots })?, screen_text(ctx, who, &text, TEXT_MAX_BYTES)?);
+    let goods = tradable_within(ctx, who, Goods { lots }, BoundTo::account(ctx, who).ok())?;
+    let text = screen_text(ctx, who, &text, TEXT_MAX_BYTES)?;
     (goods.lots.len() <= LOTS_MAX).or_refuse(format!("a letter has at most {LOTS_MAX} things"))?;
     (price == 0 || !goods.is_empty()).or_refuse("cash on delivery needs goods")?;
     (!text.is_empty() || !goods.is_empty()).or_refuse("the letter is empty")?;
     let post = Post { text, price: Goods::of(currency, product(price, 1)?), postage: Goods::of(currency, postage) };
+    quotes::check(ctx, who, postage_quote(currency, postage))?;
+    check_none_waiting(ctx, who, |lot| price > 0 && lot.asset == currency)?;
+    Exchange::new(Way::Mail, &goods, &post.price).about(&to).check(ctx, who)?;
     let goods = goods.and(&post.postage);
     Ok(forward(address, ctx.character(who)?.id, Addressed { to, post }).enclose(who, goods))
-}
-
-/// Runs in the sender's key.
-fn address(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, Addressed { to, post }: Addressed) -> Result<Forward<()>> {
-    let to = marchland_social::find_live(cx, &to)?.id;
-    (to != cx.caller()?.id).or_refuse("you cannot send mail to yourself").map(|()| post.unless_blocked(cx, to))
-}
-
-fn store(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, Post { text, price, postage }: Post) -> Result {
-    let (Character { id: from, name }, to) = (cx.caller()?.clone(), cx.key_character()?);
-    cx.character(to)?.or_refuse("there is no character with this name")?;
-    let has_room = mailbox.senders.values().filter(|sender| **sender == from).count() < FROM_ONE_MAX;
-    (has_room && mailbox.senders.len() < LETTERS_MAX).or_refuse("the mailbox is full")?;
-    let (id, expires) = (next_id(&mut mailbox.last, cx.now()), cx.now() + cx.setting::<Mail>()?.kept_for);
-    mailbox.senders.insert(id, from);
-    cx.burn(Enclosed, postage, "postage")?;
-    cx.transfer(Enclosed, id.to_string(), cx.goods(Enclosed)?, "posted")?;
-    cx.put_row(Reverse(id), &Letter { id, from, text, price, expires })?;
-    cx.start_timer(remove, id, Schedule::at(expires), Remove { id, returns_goods: true })?;
-    cx.track(from)?;
-    cx.tell(To::online([to]), MailArrived { from: name })
-}
-
-fn show(cx: &ServiceCtx<'_>, Letter { id, from, text, price, expires }: Letter) -> Result<MailLetter> {
-    let (from, goods, price) =
-        (name_of(cx, from), cx.goods(id.to_string()), price.lots.iter().map(|it| it.count).sum());
-    Ok(MailLetter { id, from: from?, text, lots: goods?.lots, price, expires })
-}
-
-fn list(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, MailBrowse { from }: MailBrowse) -> Result<MailPage> {
-    let rows = cx.rows(Reverse(from.unwrap_or(u64::MAX)), PAGE_MAX + 1)?;
-    let (letters, next) = crate::page(read_all(rows.into_iter().map(|letter| show(cx, letter)))?, PAGE_MAX);
-    Ok(MailPage { letters, next: next.map(|letter| letter.id) })
-}
-
-fn find(cx: &ServiceCtx<'_>, id: u64) -> Result<Letter> {
-    cx.row(Reverse(id))?.or_refuse("there is no such letter")
-}
-
-fn take(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, MailTake { id, lots, .. }: MailTake) -> Result {
-    let mut letter = find(cx, id)?;
-    letter.price = cx.assets()?.current(letter.price);
-    let all = cx.goods(id.to_string())?;
-    let wanted = cx.assets()?.current(Goods { lots });
-    letter.price.lots.iter().try_for_each(|lot| check_payable(cx, &lot.asset, cx.setting::<Mail>()?.currency))?;
-    // What is paid for must not return to the sender later.
-    let taken = all.select(wanted).map(|part| if letter.price.is_empty() { part } else { all })?;
-    cx.give(id.to_string(), cx.key_character()?, taken, "mail")?;
-    cx.goods(Enclosed)?.select(&letter.price).or_refuse(format!("the letter costs {}", letter.price))?;
-    cx.give(Enclosed, letter.from, &letter.price, "cash on delivery")?;
-    cx.put_row(Reverse(id), &Letter { price: Goods::default(), ..letter })
-}
-
-fn remove(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, Remove { id, returns_goods }: Remove) -> Result {
-    let (from, goods) = (mailbox.senders.remove(&id).or_refuse("there is no such letter")?, cx.goods(id.to_string())?);
-    if !goods.is_empty() {
-        returns_goods.or_refuse("take the letter's goods first, or send it back")?;
-        cx.give(id.to_string(), from, &goods, "mail returned")?;
-        if !name_of(cx, from)?.is_empty() {
-            cx.tell(from, MailReturned { lots: goods.lots })?;
-        }
-    }
-    if mailbox.senders.values().all(|sender| *sender != from) {
-        cx.untrack(from);
-    }
-    if mailbox.senders.is_empty() && mailbox.last < cx.now().unix_ms() * 1000 {
-        *mailbox = Mailbox::default();
-    }
-    cx.stop_timer::<Remove>(id).and_then(|()| cx.remove_row::<Letter>(Reverse(id)))
-}
-
-fn return_all(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, _: PluginRetired) -> Result {
-    let mut ids = cx.slots("", LETTERS_MAX)?.into_iter().flat_map(|(slot, _)| slot.parse());
-    // A timer replaces the letter's own, so a repetition is harmless.
-    ids.try_for_each(|id| cx.start_timer(remove, id, Schedule::at(cx.now()), Remove { id, returns_goods: true }))
-}
-
-fn hear(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, event: CharacterEvent) -> Result {
-    let Fate::Erased { .. } = event.fate else { return Ok(()) };
-    for letter in cx.rows::<Letter>((), LETTERS_MAX)? {
-        if event.id == cx.key_character()? {
-            cx.send(To::key(remove, event.id), Remove { id: letter.id, returns_goods: true })?;
-        } else if event.id == letter.from {
-            cx.put_row(Reverse(letter.id), &Letter { text: String::new(), ..letter })?;
-        }
-    }
-    Ok(())
-}
-
-#[derive(Message)]
-struct Exported {
-    letters: Vec<Letter>,
-}
-
-/// The letters that a character has received or sent.
-fn export(cx: &ServiceCtx<'_>, _: &Mailbox, id: CharacterId) -> Result<Option<Exported>> {
-    let (mut letters, is_own) = (cx.rows::<Letter>((), LETTERS_MAX)?, id == cx.key_character()?);
-    letters.retain(|letter| is_own || letter.from == id);
-    Ok((!letters.is_empty()).then_some(Exported { letters }))
 }

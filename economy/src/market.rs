@@ -4,14 +4,17 @@ use marchland::goods::{Goods, Lot};
 use marchland::prelude::*;
 
 use crate::book::{self, Close, ListingId, Open};
-use crate::{catalogue, check_currency, product, tradable};
+pub use crate::browse::{MarketBrowse, MarketWare, MarketWares};
+use crate::quotes::{self, Quote};
+use crate::{Exchange, Way, browse, catalogue, check_currency, check_none_waiting, product, tradable};
 
 /// The open listings of one character. They fit one reply.
 pub const LISTINGS_MAX: usize = 30;
 /// The listings of one page.
 pub const PAGE_MAX: usize = 20;
 
-/// Adds the routes `market.sell`, `market.search`, `market.buy`, `market.cancel`, `market.mine` and `market.terms`.
+/// Adds the routes `market.sell`, `market.browse`, `market.search`, `market.buy`, `market.cancel`, `market.mine` and
+/// `market.terms`.
 #[derive(Clone, Debug)]
 pub struct Market {
     /// The asset of prices and fees.
@@ -54,7 +57,7 @@ pub struct MarketListing {
     pub expires: Time,
 }
 
-/// The request of `market.search`. `assets.list` finds assets by their names.
+/// The request of `market.search`. `market.browse` finds the assets that are for sale.
 #[derive(Message, Clone, Debug, Default)]
 pub struct MarketSearch {
     /// Its id.
@@ -117,11 +120,14 @@ impl Plugin for Market {
         check_currency(app, currency);
         app.check(move |_| (fee_percent <= 100).or_refuse("`fee_percent` must be at most 100"));
         app.setting(self).plugin(catalogue::plugin).plugin(book::register);
-        app.route("market.terms", move |_, _, (): ()| {
-            Ok(MarketTerms { listing_fee: Lot::new(currency, listing_fee), fee_percent: fee_percent.into() })
-        });
+        crate::extend(app, browse::register);
+        let terms = MarketTerms { listing_fee: Lot::new(currency, listing_fee), fee_percent: fee_percent.into() };
+        let fees = Quote::new("market fees", &terms.encode());
+        app.route("market.terms", move |ctx, who, (): ()| quotes::remember(ctx, who, [fees]).map(|()| terms.clone()));
         app.route("market.sell", move |ctx, who, MarketSell { lot, price }| {
             let open = checked(ctx, tradable(ctx, who, lot)?, price)?;
+            quotes::check(ctx, who, fees).and(check_none_waiting(ctx, who, |lot| lot.asset == currency))?;
+            Exchange::new(Way::Market, open.lot.clone(), (currency, price * open.lot.count)).check(ctx, who)?;
             let goods = Goods::of(currency, listing_fee).and(open.lot.clone());
             Ok(forward(book::admit, ctx.character(who)?.id, open).enclose(who, goods))
         });
@@ -132,12 +138,15 @@ impl Plugin for Market {
             let ListingId { asset, price, seller, .. } = buy.listing.parse()?;
             (seller != ctx.character(who)?.id).or_refuse("you cannot buy your own listing")?;
             let (lot, total) = (Lot::new(&asset, buy.count), product(price, buy.count)?);
-            lot.check_count().and(ctx.check_room(who, lot))?;
+            lot.check_count().and(ctx.check_room(who, lot.clone())).and(crate::trade::check_not_ending(ctx, who))?;
+            let exchange = Exchange::new(Way::Market, (currency, total), ctx.assets()?.current(lot));
+            exchange.with(seller).about(&buy.listing).check(ctx, who)?;
             Ok(forward(book::buy, asset, buy).enclose(who, (currency, total)))
         });
         app.route("market.cancel", |ctx, who, MarketCancel { listing }| {
             let id: ListingId = listing.parse()?;
             (id.seller == ctx.character(who)?.id).or_refuse("it is not your listing")?;
+            check_none_waiting(ctx, who, |_| ctx.check_room(who, (id.asset.as_str(), 1)).is_err())?;
             Ok(forward(book::close, id.asset.clone(), Close { id }))
         });
         app.route("market.mine", |ctx, who, (): ()| Ok(forward(book::mine, ctx.character(who)?.id, ())));

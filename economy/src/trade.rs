@@ -1,11 +1,14 @@
-//! Trade between two characters. Each pair has a key, whose slots hold both offers, so one log decides the outcome
-//! wherever the characters go. A confirmation names the revision of the offers that its player saw.
+//! Trade between two characters, as clients and regions see it. `trade_table.rs` has its service.
 
-use marchland::goods::{Enclosed, Goods, Lot};
+use marchland::Postponed;
+use marchland::goods::{Goods, Lot};
 use marchland::prelude::*;
 
-use crate::{catalogue, check_some, next_id, tradable};
+use crate::hooks::TradeRange;
+use crate::trade_table::{Step, Table, Update, take_step};
+use crate::{Exchange, Way, can_reach, catalogue, check_some, is_fair, reach, tradable};
 
+const INSIST_EVERY: Duration = Duration::from_secs(5);
 /// The lots of one offer.
 pub const OFFER_MAX: usize = 16;
 
@@ -13,7 +16,7 @@ pub const OFFER_MAX: usize = 16;
 /// `trade.confirm` and `trade.cancel`.
 #[derive(Clone, Debug)]
 pub struct Trade {
-    /// For opening a trade, 10 m by default.
+    /// For opening, offering and confirming, 10 m by default.
     pub reach_m: f32,
     /// A trade without a change ends after this time, 2 minutes by default.
     pub timeout: Duration,
@@ -89,41 +92,16 @@ pub struct TradeEnded {
     pub is_done: bool,
 }
 
-#[derive(Message, Default)]
-#[message(name = "EconomyTrade")]
-struct Table {
-    revision: u64,
-    /// The characters that have joined, and whether each has confirmed.
-    sides: BTreeMap<CharacterId, bool>,
-    unanswered: Option<Request>,
+/// The rules have cancelled the character's trade, and its offer is on its way back.
+#[derive(Component, Clone, Default)]
+#[component(name = "EconomyTradeEnding")]
+struct Ending {
+    then: Vec<Postponed>,
 }
 
 #[derive(Message)]
-#[message(name = "EconomyTradeRequest")]
-struct Request {
-    by: Entity,
-    to: CharacterId,
-}
-
-#[derive(Message)]
-#[message(name = "EconomyTradeStep")]
-enum Step {
-    Cancel,
-    Expire,
-    Join { partner: CharacterId },
-    Offer,
-    Retract { goods: Goods },
-    Confirm { revision: u64 },
-    Decline,
-}
-
-#[derive(Message)]
-#[message(name = "EconomyTradeUpdate")]
-struct Update {
-    revision: u64,
-    mine: TradeSide,
-    theirs: TradeSide,
-}
+#[message(name = "EconomyTradeInsist")]
+struct Insist;
 
 impl Plugin for Trade {
     fn build(self, app: &mut App) {
@@ -136,18 +114,31 @@ impl Plugin for Trade {
             step_with(ctx, who, ctx.character_id(partner).or_refuse("that player has gone")?, Step::Decline)
         });
         app.route("trade.offer", |ctx, who, goods: Goods| {
-            Ok(check_some(&goods).and(step(ctx, who, Step::Offer))?.enclose(who, tradable(ctx, who, goods)?))
+            let call = check_some(&goods).and(step(ctx, who, Step::Offer))?;
+            let goods = tradable(ctx, who, goods)?;
+            check_exchange(ctx, who, &goods).map(|()| call.enclose(who, goods))
         });
-        app.route("trade.retract", |ctx, who, goods| check_some(&goods).and(step(ctx, who, Step::Retract { goods })));
+        app.route("trade.retract", |ctx, who, goods: Goods| {
+            let call = check_some(&goods).and(step(ctx, who, Step::Retract { goods: goods.clone() }))?;
+            if is_fair(ctx) {
+                ctx.check_room(who, goods)?;
+            }
+            Ok(call)
+        });
         app.route("trade.cancel", |ctx, who, (): ()| step(ctx, who, Step::Cancel));
         app.route("trade.confirm", |ctx, who, TradeConfirm { revision }| {
             let call = step(ctx, who, Step::Confirm { revision })?;
+            // The hooks and the check for room must see the offers that are confirmed.
+            (!is_fair(ctx) || ctx.get::<Trading>(who)?.revision >= revision).or_refuse("the offers have changed")?;
+            check_exchange(ctx, who, &Goods::default())?;
             ctx.check_room(who, Goods { lots: ctx.get::<Trading>(who)?.theirs.lots.clone() }).map(|()| call)
         });
         app.on(|ctx, who, Update { revision, mine, theirs }| {
             ctx.get_mut::<Trading>(who).map(|it| (it.revision, it.mine, it.theirs) = (revision, mine, theirs))
         });
-        app.on(|ctx, who, ended: TradeEnded| ctx.remove::<Trading>(who).and_then(|_| ctx.tell(who, ended)));
+        crate::extend(app.on(end).custody::<Table>(), |app| {
+            app.component::<Ending>().on(|ctx, who, Insist| ctx.dispatch(step(ctx, who, Step::Expire)?));
+        });
         app.event::<TradeAsked>().event::<TradeEnded>().on_left(|ctx, who| {
             let Ok(cancel) = step(ctx, who, Step::Cancel) else { return Ok(()) };
             // The partner may be erased before this character returns.
@@ -171,8 +162,10 @@ fn open(ctx: &mut Ctx<'_>, who: Entity, TradeOpen { partner: other }: TradeOpen)
     (other != who).or_refuse("you cannot trade with yourself")?;
     (!ctx.has::<Trading>(who)).or_refuse("you are trading already")?;
     let reach_m = ctx.setting::<Trade>()?.reach_m;
-    let partner = ctx.character_id(other).filter(|_| ctx.distance(who, other).is_ok_and(|it| it <= reach_m));
-    let partner = partner.filter(|_| ctx.notices(who, other)).or_refuse("there is no such player within reach")?;
+    let partner = ctx.character_id(other).filter(|_| can_reach(ctx, who, other, reach_m));
+    let partner = partner.or_refuse("there is no such player within reach")?;
+    let empty = Exchange::new(Way::Trade, Goods::default(), Goods::default());
+    Exchange { entity: Some(other), ..empty.with(partner) }.check(ctx, who)?;
     ctx.insert(who, Trading { partner, name: ctx.name(other)?.to_owned(), ..Trading::default() })?;
     Ok(step(ctx, who, Step::Join { partner })?.or_undo(TradeEnded { is_done: false }))
 }
@@ -186,69 +179,59 @@ fn step_with(ctx: &Ctx<'_>, who: Entity, partner: CharacterId, step: Step) -> Re
     Ok(forward(take_step, format!("{} {}", me.min(partner), me.max(partner)), step))
 }
 
-fn take_step(cx: &mut ServiceCtx<'_>, table: &mut Table, step: Step) -> Result {
-    let me = cx.caller().map(|caller| caller.id).unwrap_or_default();
-    let (slot, has_joined) = (me.to_string(), table.sides.contains_key(&me));
-    match step {
-        Step::Cancel if !has_joined => return Ok(()),
-        Step::Cancel | Step::Decline | Step::Expire => return table.end(cx, false),
-        Step::Join { partner } => {
-            table.sides.insert(me, false);
-            table.unanswered = None;
-            if !table.sides.contains_key(&partner) {
-                table.unanswered = Some(Request { by: cx.caller_entity()?, to: partner });
-                cx.speak_for(me);
-                cx.tell(
-                    To::online([partner]),
-                    TradeAsked { partner: cx.caller_entity()?, name: cx.caller()?.name.clone() },
-                )?;
-            }
-        }
-        _ if !has_joined => return refuse("the trade has ended"),
-        Step::Offer => {
-            cx.transfer(Enclosed, &slot, cx.goods(Enclosed)?, "offered")?;
-            (cx.goods(slot)?.lots.len() <= OFFER_MAX).or_refuse(format!("an offer has at most {OFFER_MAX} things"))?;
-        }
-        Step::Retract { goods } => cx.give(slot, me, goods, "retracted")?,
-        Step::Confirm { revision } => {
-            (table.sides.len() == 2).or_refuse("the other player has not joined yet")?;
-            (revision == table.revision).or_refuse("the offers have changed")?;
-            table.sides.insert(me, true);
-            return if table.sides.values().all(|it| *it) { table.end(cx, true) } else { table.show(cx) };
-        }
+/// Refuses if the partner has gone away, or if a hook does.
+fn check_exchange(ctx: &Ctx<'_>, who: Entity, more: &Goods) -> Result {
+    if !is_fair(ctx) {
+        return Ok(());
     }
-    table.sides.values_mut().for_each(|has_confirmed| *has_confirmed = false);
-    next_id(&mut table.revision, cx.now());
-    cx.at(cx.now() + cx.setting::<Trade>()?.timeout, take_step, Step::Expire)?;
-    table.show(cx)
+    check_not_ending(ctx, who)?;
+    let Trading { partner, mine, theirs, .. } = ctx.get(who)?;
+    let range_m = ctx.setting::<TradeRange>().map_or(ctx.setting::<Trade>()?.reach_m, |range| range.0);
+    let near = ctx.near_3d(ctx.position_3d(who)?, if range_m.is_finite() { range_m } else { 0.0 });
+    let entity = near.into_iter().find(|it| ctx.character_id(*it) == Some(*partner));
+    (!range_m.is_finite() || entity.is_some_and(|it| reach::is_in_sight(ctx, who, it)))
+        .or_refuse("the other player is not within reach")?;
+    let [gives, gets] = [mine, theirs].map(|side| Goods { lots: side.lots.clone() });
+    Exchange { entity, ..Exchange::new(Way::Trade, gives.and(more), gets).with(*partner) }.check(ctx, who)
 }
 
-impl Table {
-    fn partner_of(&self, id: CharacterId) -> Option<CharacterId> {
-        self.sides.keys().copied().find(|other| *other != id)
+/// Ends a character's trade, if it has one. Both offers return a few ticks later, unless both had been confirmed.
+pub fn cancel(ctx: &mut Ctx<'_>, who: Entity) -> Result {
+    if !ctx.has::<Trading>(who) || ctx.has::<Ending>(who) {
+        return Ok(());
     }
+    ctx.insert(who, Ending::default())?;
+    // It repeats, because the request to join may still wait in another region, or the channel may be full.
+    ctx.start_timer(who, "", Schedule::at(ctx.now()).then_every(INSIST_EVERY), Insist)
+}
 
-    fn side(&self, cx: &ServiceCtx<'_>, id: Option<CharacterId>) -> Result<TradeSide> {
-        let Some(id) = id else { return Ok(TradeSide::default()) };
-        Ok(TradeSide { has_joined: true, lots: cx.goods(id.to_string())?.lots, has_confirmed: self.sides[&id] })
+/// Like [`cancel`], and sends the character a message once it has its goods, even beyond the size of its bag. Until
+/// then, the plugins let it move none. Use it for a death penalty, so that an offer is no shelter.
+pub fn cancel_then(ctx: &mut Ctx<'_>, who: Entity, message: impl Message) -> Result {
+    let message = ctx.postpone(&message)?;
+    cancel(ctx, who)?;
+    if !ctx.has::<Ending>(who) {
+        return ctx.send_postponed(who, message);
     }
+    ctx.get_mut::<Ending>(who).map(|ending| ending.then.push(message))
+}
 
-    fn show(&self, cx: &mut ServiceCtx<'_>) -> Result {
-        self.sides.keys().try_for_each(|&id| {
-            let (mine, theirs) = (self.side(cx, Some(id))?, self.side(cx, self.partner_of(id))?);
-            cx.send(To::if_online(id), Update { revision: self.revision, mine, theirs }.or_drop())
-        })
-    }
+pub(crate) fn check_not_ending(ctx: &Ctx<'_>, who: Entity) -> Result {
+    (!ctx.has::<Ending>(who)).or_refuse("wait until your trade has ended")
+}
 
-    fn end(&mut self, cx: &mut ServiceCtx<'_>, is_done: bool) -> Result {
-        for &id in self.sides.keys() {
-            let (from, cause) = self.partner_of(id).filter(|_| is_done).map_or((id, "retracted"), |it| (it, "trade"));
-            cx.give(from.to_string(), id, cx.goods(from.to_string())?, cause)?;
-            cx.send(id, TradeEnded { is_done }.or_drop())?;
-        }
-        if let Some(Request { by, to }) = std::mem::take(self).unanswered {
-            cx.tell(To::online([to]), TradeWithdrawn { partner: by })?;
-        }
-        cx.cancel::<Step>()
+/// Whether goods may overflow the bag. If they waited for room, they would escape a penalty.
+pub(crate) fn is_forced_back(ctx: &Ctx<'_>, who: Entity, goods: &Goods) -> bool {
+    ctx.get::<Ending>(who).is_ok_and(|ending| !ending.then.is_empty())
+        && ctx.get::<Trading>(who).is_ok_and(|it| Goods { lots: it.mine.lots.clone() }.select(goods).is_ok())
+}
+
+fn end(ctx: &mut Ctx<'_>, who: Entity, ended: TradeEnded) -> Result {
+    ctx.remove::<Trading>(who)?;
+    if ctx.has::<Ending>(who) {
+        ctx.cancel::<Insist>(who)?;
+        let Ending { then } = ctx.remove(who)?.unwrap_or_default();
+        then.into_iter().try_for_each(|message| ctx.send_postponed(who, message))?;
     }
+    ctx.tell(who, ended)
 }

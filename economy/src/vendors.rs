@@ -1,16 +1,19 @@
 //! Buying, selling and crafting. Each is a deal from a table, which burns some goods and mints others.
 
-use marchland::goods::{AssetForm, Assets, Goods, Lot};
+use marchland::Content;
+use marchland::goods::{AssetForm, Goods, Lot};
 use marchland::prelude::*;
-use marchland::references::{nearest, suggest};
-use marchland::{Content, Rules};
 
-use crate::{catalogue, product, unworn};
+pub use crate::buy_back::{VendorSale, VendorSales};
+pub use crate::deals::SpawnedVendors;
+use crate::deals::{self, Deal};
+use crate::hooks::AdjustDeal;
+use crate::quotes::{self, Quote};
+use crate::selection::{check_unambiguous, unworn};
+use crate::{Exchange, Way, buy_back, catalogue, reach};
 
-const LOTS_MAX: usize = 16;
-const ID_MAX_BYTES: usize = 64;
-
-/// Adds the component [`Vendor`], and the routes `vendor.offers` and `vendor.deal`.
+/// Adds the component [`Vendor`], and the routes `vendor.offers`, `vendor.quote`, `vendor.accept`, `vendor.deal`,
+/// `vendor.sold` and `vendor.buy_back`.
 #[derive(Clone, Debug)]
 pub struct Vendors {
     /// It has the columns `id`, `vendor`, `takes` and `gives`.
@@ -25,17 +28,6 @@ impl Vendors {
     pub fn new(table: Content) -> Self {
         Self { table, reach_m: 5.0 }
     }
-}
-
-#[derive(Message)]
-#[message(name = "EconomyDeal")]
-struct Deal {
-    id: String,
-    /// Without one, the deal is open everywhere.
-    vendor: Option<String>,
-    /// Such as `3 wood + 1 iron`.
-    takes: String,
-    gives: String,
 }
 
 /// Makes an entity a merchant, or a place for crafting.
@@ -75,132 +67,194 @@ pub struct VendorOffer {
     pub gives: Vec<Lot>,
 }
 
-/// The request of `vendor.deal`.
+/// The request of `vendor.quote`, and of `vendor.deal`, which expects the price that the player was last shown.
 #[derive(Message, Clone, Debug)]
 pub struct VendorDeal {
     /// The offer's id.
     pub offer: String,
     /// At least 1.
     pub times: u64,
-    /// The unique items to give up. By default the oldest that are not equipped.
+    /// The unique items to give up. They can be left out if all candidates are alike.
     pub items: Vec<ItemId>,
+}
+
+/// The reply of `vendor.quote`, and the request of `vendor.accept`.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+#[message(name = "EconomyVendorQuote")]
+pub struct VendorQuote {
+    /// The offer's id.
+    pub offer: String,
+    /// At least 1.
+    pub times: u64,
+    /// The total from the character, with the ids of its items.
+    pub takes: Vec<Lot>,
+    /// The total to the character.
+    pub gives: Vec<Lot>,
+    /// How many times the vendor can still make the deal, if there is a limit.
+    pub stock: Option<u64>,
+}
+
+/// A deal as [`adjust_deals`](crate::EconomyHooks::adjust_deals) gets it. Changes to the first three fields are ignored.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Terms {
+    /// The row's id.
+    pub offer: String,
+    /// The nearest one with the row's name. It can be a ghost.
+    pub vendor: Option<Entity>,
+    /// It is 1 in a list.
+    pub times: u64,
+    /// The total from the character. Items have their ids and data, except in a list if there is no clear choice.
+    pub takes: Goods,
+    /// The total to the character.
+    pub gives: Goods,
+    /// The most that `times` can be.
+    pub stock: Option<u64>,
+    /// The price at which the character can get back what the deal takes.
+    pub buy_back: Option<Goods>,
 }
 
 impl Plugin for Vendors {
     fn build(self, app: &mut App) {
         app.track_setting("Vendors.reach_m", self.reach_m);
         app.table::<Deal>(self.table).setting(self).plugin(catalogue::plugin).component::<Vendor>();
-        app.route("vendor.offers", offers).route("vendor.deal", deal).check(|rules| {
-            let assets = rules.assets()?;
-            check_deals(rules, |deal| {
-                deal.offer(assets, 1)?.gives.iter().try_for_each(|it| assets.check_mintable(&it.asset))
-            })
+        app.route("vendor.offers", offers).route("vendor.deal", deal);
+        deals::add_checks(app);
+        crate::extend(app, |app| {
+            app.route("vendor.quote", quote).route_variant("vendor.accept", "vendor.deal", accept);
+            buy_back::register(app);
         });
-        app.check(check_merged).check(|rules| check_vendors(rules, rules.setting::<SpawnedVendors>().is_ok()));
-        app.warn(|rules| if rules.placed::<Vendor>().is_empty() { Ok(()) } else { check_vendors(rules, true) });
     }
 }
 
-/// A [setting](App::setting) with the names of all vendors that the rules spawn themselves. With it, any other name
-/// that no map object has stops the start. Without it, only a name that resembles one on a map does.
-pub struct SpawnedVendors(pub &'static [&'static str]);
-
-fn check_deals(rules: &Rules, check: impl Fn(&Deal) -> Result) -> Result {
-    rules.table::<Deal>()?.check(|deal| check(deal).or_else(|error| refuse(format!("deal {:?}: {error}", deal.id))))
-}
-
-/// After a merge, players could buy an asset at the price of one former id, and sell it at that of another.
-fn check_merged(rules: &Rules) -> Result {
-    fn ids(deal: &Deal) -> impl Iterator<Item = &str> {
-        deal.takes.split('+').chain(deal.gives.split('+')).filter_map(|lot| lot.split_whitespace().last())
-    }
-    let assets = rules.assets()?;
-    let used = BTreeMap::from_iter(rules.table::<Deal>()?.iter().flat_map(ids).map(|id| (assets.current_id(id), id)));
-    check_deals(rules, |deal| {
-        ids(deal).try_for_each(|id| match used[assets.current_id(id)] {
-            other if other == id => Ok(()),
-            other => refuse(format!(
-                "`{id}` and `{other}` are now one asset. Check that its deals give nothing for free, and call it `{}` \
-                 in all of them",
-                assets.current_id(id)
-            )),
-        })
-    })
-}
-
-fn check_vendors(rules: &Rules, knows_all: bool) -> Result {
-    let placed = rules.placed::<Vendor>();
-    let spawned = rules.setting::<SpawnedVendors>().map_or(&[][..], |spawned| spawned.0);
-    let known = BTreeSet::from_iter(placed.iter().map(|vendor| vendor.name.as_str()).chain(spawned.iter().copied()));
-    check_deals(rules, |deal| {
-        let Some(name) = deal.vendor.as_deref().filter(|name| !known.contains(name)) else { return Ok(()) };
-        // `smith2` next to `smith1` is probably no mistake.
-        let digits = |name: &str| String::from_iter(name.matches(char::is_numeric));
-        let is_misspelt = |(other, edits): (&str, usize)| edits <= name.len() / 4 && digits(other) == digits(name);
-        (!knows_all && !nearest(name, known.iter().copied()).is_some_and(is_misspelt)).or_refuse(format!(
-            "no map has a vendor `{name}`{}. If the rules spawn it, list it in `app.setting(SpawnedVendors(…))`",
-            suggest(name, known.iter().copied())
-        ))
-    })
-}
-
-fn parse(assets: &Assets, text: &str, times: u64) -> Result<Vec<Lot>> {
-    let lot = |part: &str| {
-        let (count, asset) = part.trim().split_once(char::is_whitespace).unwrap_or(("1", part));
-        let count = count.parse().or_refuse(format!("expected goods such as `3 wood + 1 iron`, found {text:?}"))?;
-        let lot = Lot::new(&assets.need(asset.trim())?.id, product(count, times)?);
-        lot.check_count().map(|()| lot)
-    };
-    (text.split('+').count() <= LOTS_MAX).or_refuse(format!("one side has at most {LOTS_MAX} assets"))?;
-    text.split('+').map(lot).collect()
-}
-
-impl Deal {
-    fn offer(&self, assets: &Assets, times: u64) -> Result<VendorOffer> {
-        let (id, vendor) = (self.id.clone(), self.vendor.clone().unwrap_or_default());
-        (id.len().max(vendor.len()) <= ID_MAX_BYTES).or_refuse(format!("a name has at most {ID_MAX_BYTES} bytes"))?;
-        Ok(VendorOffer {
-            id,
-            vendor,
-            takes: parse(assets, &self.takes, times)?,
-            gives: parse(assets, &self.gives, times)?,
-        })
-    }
-}
-
-/// The values of the column `vendor` that a character can reach.
-fn within_reach(ctx: &Ctx<'_>, who: Entity) -> Result<BTreeSet<Option<String>>> {
+/// The nearest vendor of each name that a character can reach.
+pub(crate) fn within_reach(ctx: &Ctx<'_>, who: Entity) -> Result<BTreeMap<String, Entity>> {
     let near = ctx.near_3d(ctx.position_3d(who)?, ctx.setting::<Vendors>()?.reach_m);
-    Ok(near
-        .into_iter()
-        .filter(|it| ctx.notices(who, *it))
-        .map(|it| Some(ctx.get::<Vendor>(it).ok()?.name.clone()))
-        .chain([None])
-        .collect())
+    let noticed = near.into_iter().rev().filter(|it| ctx.notices(who, *it));
+    let vendors = noticed.filter_map(|it| Some((ctx.get::<Vendor>(it).ok()?.name.clone(), it)));
+    Ok(vendors.filter(|(_, it)| reach::is_in_sight(ctx, who, *it)).collect())
 }
 
-fn offers(ctx: &mut Ctx<'_>, who: Entity, VendorBrowse { from }: VendorBrowse) -> Result<VendorOffers> {
-    let (assets, vendors) = (ctx.assets()?, within_reach(ctx, who)?);
-    let deals = ctx.table::<Deal>()?.iter().skip_while(|deal| !from.is_empty() && deal.id != from);
-    let open = deals.filter(|deal| vendors.contains(&deal.vendor)).flat_map(|deal| deal.offer(assets, 1));
-    let (offers, next) = crate::page(open, usize::MAX);
-    Ok(VendorOffers { offers, next: next.map(|offer| offer.id).unwrap_or_default() })
+impl Terms {
+    /// As the table has them.
+    fn new(ctx: &Ctx<'_>, near: &BTreeMap<String, Entity>, deal: &Deal, times: u64) -> Result<Self> {
+        let vendor =
+            deal.vendor.as_ref().map(|name| near.get(name).copied().or_refuse("the vendor is not within reach"));
+        let vendor = vendor.transpose()?;
+        (times > 0).or_refuse("`times` must be at least 1")?;
+        let VendorOffer { id: offer, takes, gives, .. } = deal.offer(ctx.assets()?, times)?;
+        let [takes, gives] = [takes, gives].map(|lots| Goods { lots });
+        Ok(Self { offer, vendor, times, takes, gives, stock: None, buy_back: None })
+    }
+
+    /// Replaces the counts of unique assets by the character's items.
+    fn choose_items(&mut self, ctx: &Ctx<'_>, who: Entity, items: &[ItemId]) -> Result {
+        let assets = ctx.assets()?;
+        let is_unique = |lot: &Lot| assets.get(&lot.asset).is_ok_and(|asset| asset.form == AssetForm::Unique);
+        let (unique, amounts) = self.takes.lots.iter().cloned().partition(is_unique);
+        self.takes = taken(ctx, who, Goods { lots: unique }, items)?.and(Goods { lots: amounts });
+        Ok(())
+    }
+
+    fn adjusted(self, ctx: &Ctx<'_>, who: Entity) -> Result<Self> {
+        let mut new = self.clone();
+        ctx.settings::<AdjustDeal>().rev().try_for_each(|hook| hook.0(ctx, who, &mut new))?;
+        // A discount can round down to nothing.
+        for goods in [&mut new.takes, &mut new.gives].into_iter().chain(&mut new.buy_back) {
+            goods.lots.retain(|lot| lot.count > 0);
+        }
+        Ok(Self { offer: self.offer, vendor: self.vendor, times: self.times, ..new })
+    }
+
+    fn of_request(ctx: &Ctx<'_>, who: Entity, VendorDeal { offer, times, items }: &VendorDeal) -> Result<Self> {
+        let deal = ctx.table::<Deal>()?.by_id(offer).or_refuse("there is no such offer")?;
+        let mut terms = Self::new(ctx, &within_reach(ctx, who)?, deal, *times)?;
+        if crate::is_fair(ctx) {
+            terms.choose_items(ctx, who, items)?;
+        }
+        terms.adjusted(ctx, who)
+    }
 }
 
-fn deal(ctx: &mut Ctx<'_>, who: Entity, VendorDeal { offer, times, items }: VendorDeal) -> Result {
-    let (assets, deal) = (ctx.assets()?, ctx.table::<Deal>()?.by_id(offer).or_refuse("there is no such offer")?);
-    within_reach(ctx, who)?.contains(&deal.vendor).or_refuse("the vendor is not within reach")?;
-    (times > 0).or_refuse("`times` must be at least 1")?;
-    let VendorOffer { takes, gives, .. } = deal.offer(assets, times)?;
-    let is_money = |lot: &Lot| assets.get(&lot.asset).is_ok_and(|asset| asset.form == AssetForm::Currency);
-    let cause = if takes.iter().chain(&gives).any(is_money) { "vendor" } else { "recipe" };
-
-    let takes = Goods { lots: takes };
+/// The character's goods for `takes`, which must include `items`.
+fn taken(ctx: &Ctx<'_>, who: Entity, takes: Goods, items: &[ItemId]) -> Result<Goods> {
     let mut free = unworn(ctx, who, &takes)?;
     free.lots.sort_by_key(|lot| lot.item.is_none_or(|item| !items.contains(&item)));
     let taken = free.select(takes)?;
     // A double click must not sell a second sword.
-    items.into_iter().try_for_each(|item| taken.select(item).map(drop))?;
-    ctx.burn(who, taken, cause)?;
-    ctx.mint(who, Goods { lots: gives }, cause)
+    items.iter().try_for_each(|item| taken.select(*item).map(drop))?;
+    check_unambiguous(ctx, free, &taken, items).map(|()| taken)
+}
+
+/// Without the ids and data of items.
+fn counts(goods: &Goods) -> Vec<Lot> {
+    let runs = goods.lots.chunk_by(|a, b| a.item.is_some() && a.asset == b.asset);
+    runs.map(|run| Lot::new(&run[0].asset, run.iter().map(|lot| lot.count).sum())).collect()
+}
+
+fn offers(ctx: &mut Ctx<'_>, who: Entity, VendorBrowse { from }: VendorBrowse) -> Result<VendorOffers> {
+    let near = within_reach(ctx, who)?;
+    let show = |deal: &Deal| {
+        let mut terms = Terms::new(ctx, &near, deal, 1).ok()?;
+        if ctx.setting::<AdjustDeal>().is_ok() {
+            // A deal is listed even if the character lacks its items.
+            let _ = terms.choose_items(ctx, who, &[]);
+        }
+        let Terms { offer: id, takes, gives, .. } = terms.adjusted(ctx, who).ok()?;
+        Some(VendorOffer {
+            id,
+            vendor: deal.vendor.clone().unwrap_or_default(),
+            takes: counts(&takes),
+            gives: gives.lots,
+        })
+    };
+    let deals = ctx.table::<Deal>()?.iter().skip_while(|deal| !from.is_empty() && deal.id != from);
+    let (offers, next) = crate::page(deals.filter_map(show), usize::MAX);
+    quotes::remember(ctx, who, offers.iter().map(|it| Quote::of_deal(&it.id, 1, [&it.takes, &it.gives])))?;
+    Ok(VendorOffers { offers, next: next.map(|offer| offer.id).unwrap_or_default() })
+}
+
+fn quote(ctx: &mut Ctx<'_>, who: Entity, request: VendorDeal) -> Result<VendorQuote> {
+    let Terms { offer, times, takes, gives, stock, .. } = Terms::of_request(ctx, who, &request)?;
+    // The quote must fit a request, so it has only the ids that the player has chosen.
+    let is_named = |lot: &Lot| lot.item.is_some_and(|item| request.items.contains(&item));
+    let (mut named, lots): (Vec<_>, _) = takes.lots.iter().map(Lot::brief).partition(is_named);
+    named.extend(counts(&Goods { lots }));
+    Ok(VendorQuote { offer, times, takes: named, gives: gives.lots, stock })
+}
+
+fn accept(
+    ctx: &mut Ctx<'_>,
+    who: Entity,
+    VendorQuote { offer, times, takes, gives, .. }: VendorQuote,
+) -> Result<VendorDeal> {
+    let request = VendorDeal { offer, times, items: takes.iter().filter_map(|lot| lot.item).collect() };
+    let takes = ctx.assets()?.current(Goods { lots: takes });
+    let gives = ctx.assets()?.current(Goods { lots: gives });
+    quotes::remember(ctx, who, [Quote::of_deal(&request.offer, times, [&takes.lots, &gives.lots])]).map(|()| request)
+}
+
+fn deal(ctx: &mut Ctx<'_>, who: Entity, request: VendorDeal) -> Result {
+    let assets = ctx.assets()?;
+    let Terms { offer, vendor, times, takes, gives, stock, buy_back } = Terms::of_request(ctx, who, &request)?;
+    quotes::check(ctx, who, Quote::of_deal(&offer, times, [&takes.lots, &gives.lots]))?;
+    match stock {
+        Some(0) => return refuse("it is sold out"),
+        Some(left) if left < times => return refuse(format!("the vendor has only {left} left")),
+        Some(_) | None => {}
+    }
+    let is_money = |lot: &Lot| assets.get(&lot.asset).is_ok_and(|asset| asset.form == AssetForm::Currency);
+    let cause = if takes.lots.iter().chain(&gives.lots).any(is_money) { "vendor" } else { "recipe" };
+    let takes = taken(ctx, who, takes, &request.items)?;
+    let mut exchange = Exchange { entity: vendor, ..Exchange::new(Way::Vendor, &takes, &gives).about(offer) };
+    exchange.check(ctx, who)?;
+    match buy_back.filter(|_| !takes.is_empty()) {
+        Some(price) => buy_back::keep(ctx, who, vendor, takes, price)?,
+        None => ctx.burn(who, takes, cause)?,
+    }
+    let before = ctx.goods(who)?;
+    ctx.mint(who, gives, cause)?;
+    // Only now do the new items have ids.
+    exchange.gets = ctx.goods(who)?.without(before).unwrap_or(exchange.gets);
+    Exchange::finish(ctx, who, exchange)
 }

@@ -54,6 +54,7 @@ struct Manual;
 #[doc = include_str!("../../docs/social.md")]
 #[doc = include_str!("../../docs/economy.md")]
 #[doc = include_str!("../../docs/economy-plugins.md")]
+#[doc = include_str!("../../docs/economy-hooks.md")]
 #[doc = include_str!("../../docs/website.md")]
 #[doc = include_str!("../../docs/accounts.md")]
 #[doc = include_str!("../../docs/instances.md")]
@@ -69,6 +70,7 @@ struct ServicesManual;
 pub mod prelude {
     pub use std::process::ExitCode;
 
+    pub use marchland_economy::EconomyHooks as _;
     pub use marchland_rules::prelude::*;
 
     pub use crate::Run;

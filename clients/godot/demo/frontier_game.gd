@@ -47,6 +47,8 @@ signal trade_withdrawn(event: _TradeWithdrawn)
 ## The player's component was added or changed. [code]null[/code] if it was removed.
 signal bag_changed(component: _Bag)
 ## The player's component was added or changed. [code]null[/code] if it was removed.
+signal economy_bag_details_changed(component: _EconomyBagDetails)
+## The player's component was added or changed. [code]null[/code] if it was removed.
 signal pile_changed(component: _Pile)
 ## The player's component was added or changed. [code]null[/code] if it was removed.
 signal trading_changed(component: _Trading)
@@ -62,6 +64,11 @@ enum EntityKind {
 	CHARACTER = 1,
 	BAG = 160194513,
 	BOSS = 145337644,
+	ECONOMY_BAG_DETAILS = 183091839,
+	ECONOMY_BUY_BACK_COURIER = 237003753,
+	ECONOMY_CHOSEN_PLACE = 43693092,
+	ECONOMY_QUOTES = 164587862,
+	ECONOMY_TRADE_ENDING = 264587104,
 	FIGHTER = 179956514,
 	KIT_CLAIMED = 90826976,
 	PILE = 39619117,
@@ -70,6 +77,7 @@ enum EntityKind {
 	RATING = 148671088,
 	SOCIAL_MEMBERSHIPS = 229297535,
 	SOCIAL_MUTED = 47958949,
+	SOCIAL_PARTY = 258757854,
 	TRADING = 3911402,
 	VENDOR = 245644915,
 	WALL = 167567925,
@@ -190,6 +198,16 @@ const ChatRecall := _ChatRecall
 const ChatSay := _ChatSay
 const Contact := _Contact
 const ContactList := _ContactList
+const EconomyBagDetails := _EconomyBagDetails
+const EconomyBagWear := _EconomyBagWear
+const EconomyCategories := _EconomyCategories
+const EconomyItemDetails := _EconomyItemDetails
+const EconomyMarketBrowse := _EconomyMarketBrowse
+const EconomyMarketWare := _EconomyMarketWare
+const EconomyMarketWares := _EconomyMarketWares
+const EconomyVendorQuote := _EconomyVendorQuote
+const EconomyVendorSale := _EconomyVendorSale
+const EconomyVendorSales := _EconomyVendorSales
 const Empty := _Empty
 const EntryRefused := _EntryRefused
 const FightState := _FightState
@@ -260,6 +278,10 @@ const BankContentsReply := _BankContentsReply
 const BankLogReply := _BankLogReply
 const ChatHistoryReply := _ChatHistoryReply
 const ContactListReply := _ContactListReply
+const EconomyCategoriesReply := _EconomyCategoriesReply
+const EconomyMarketWaresReply := _EconomyMarketWaresReply
+const EconomyVendorQuoteReply := _EconomyVendorQuoteReply
+const EconomyVendorSalesReply := _EconomyVendorSalesReply
 const FightStateReply := _FightStateReply
 const GroupInfoReply := _GroupInfoReply
 const ItemDataReply := _ItemDataReply
@@ -367,6 +389,8 @@ func _on_own_changed(codes: Array[int]) -> void:
 	own = _decode(_client.own.encode())
 	if 160194513 in codes:
 		bag_changed.emit(own.bag)
+	if 183091839 in codes:
+		economy_bag_details_changed.emit(own.economy_bag_details)
 	if 39619117 in codes:
 		pile_changed.emit(own.pile)
 	if 3911402 in codes:
@@ -389,6 +413,15 @@ static func components_of(entity: MarchlandEntity) -> _Components:
 	if entity.decoded_look == null:
 		entity.decoded_look = _decode(entity.look)
 	return entity.decoded_look as _Components
+
+
+## Calls [code]assets.categories[/code].
+static func assets_categories(client: MarchlandClient) -> _EconomyCategoriesReply:
+	var message := _Empty.new()
+	var reply := _EconomyCategoriesReply.new()
+	await client.act(146538922, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
 
 
 ## Calls [code]assets.describe[/code]. An amount of one asset, or one unique item.
@@ -443,6 +476,14 @@ static func bag_unequip(client: MarchlandClient, item: int) -> MarchlandReply:
 	var message := _BagItem.new()
 	message.item = item
 	return await client.act(232843794, message.encode())
+
+
+## Calls [code]bag.wear[/code]. The request of `bag.wear`, which is `bag.equip` with a choice.
+static func bag_wear(client: MarchlandClient, item: int, place: String) -> MarchlandReply:
+	var message := _EconomyBagWear.new()
+	message.item = item
+	message.place = place
+	return await client.act(130089382, message.encode())
 
 
 ## Calls [code]cave.enter[/code]. The request of `cave.enter`.
@@ -809,6 +850,20 @@ static func mail_terms(client: MarchlandClient) -> _MailTermsReply:
 	return reply
 
 
+## Calls [code]market.browse[/code]. The request of `market.browse`.
+static func market_browse(
+	client: MarchlandClient, text: String, category: String, from: String
+) -> _EconomyMarketWaresReply:
+	var message := _EconomyMarketBrowse.new()
+	message.text = text
+	message.category = category
+	message.from = from
+	var reply := _EconomyMarketWaresReply.new()
+	await client.act(207797855, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
 ## Calls [code]market.buy[/code]. The request of `market.buy`.
 static func market_buy(client: MarchlandClient, listing: String, count: int) -> MarchlandReply:
 	var message := _MarketBuy.new()
@@ -833,8 +888,8 @@ static func market_mine(client: MarchlandClient) -> _MarketPageReply:
 	return reply
 
 
-## Calls [code]market.search[/code]. The request of `market.search`. `assets.list` finds assets by
-## their names.
+## Calls [code]market.search[/code]. The request of `market.search`. `market.browse` finds the
+## assets that are for sale.
 static func market_search(client: MarchlandClient, message: _MarketSearch) -> _MarketPageReply:
 	var reply := _MarketPageReply.new()
 	await client.act(177432609, message.encode(), reply)
@@ -988,7 +1043,32 @@ static func trade_retract(client: MarchlandClient, lots: Array[_Lot]) -> Marchla
 	return await client.act(218979238, message.encode())
 
 
-## Calls [code]vendor.deal[/code]. The request of `vendor.deal`.
+## Calls [code]vendor.accept[/code]. The reply of `vendor.quote`, and the request of
+## `vendor.accept`.
+static func vendor_accept(client: MarchlandClient, message: _EconomyVendorQuote) -> MarchlandReply:
+	return await client.act(259976203, message.encode())
+
+
+## Calls [code]vendor.buy_back[/code]. The request of `vendor.buy_back`.
+static func vendor_buy_back(
+	client: MarchlandClient,
+	id: int,
+	vendor: String,
+	lots: Array[_Lot],
+	price: Array[_Lot],
+	expires: int
+) -> MarchlandReply:
+	var message := _EconomyVendorSale.new()
+	message.id = id
+	message.vendor = vendor
+	message.lots = lots
+	message.price = price
+	message.expires = expires
+	return await client.act(233073293, message.encode())
+
+
+## Calls [code]vendor.deal[/code]. The request of `vendor.quote`, and of `vendor.deal`, which
+## expects the price that the player was last shown.
 static func vendor_deal(
 	client: MarchlandClient, offer: String, times: int, items: Array[int]
 ) -> MarchlandReply:
@@ -1005,6 +1085,30 @@ static func vendor_offers(client: MarchlandClient, from: String) -> _VendorOffer
 	message.from = from
 	var reply := _VendorOffersReply.new()
 	await client.act(198105168, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]vendor.quote[/code]. The request of `vendor.quote`, and of `vendor.deal`, which
+## expects the price that the player was last shown.
+static func vendor_quote(
+	client: MarchlandClient, offer: String, times: int, items: Array[int]
+) -> _EconomyVendorQuoteReply:
+	var message := _VendorDeal.new()
+	message.offer = offer
+	message.times = times
+	message.items = items
+	var reply := _EconomyVendorQuoteReply.new()
+	await client.act(138090289, message.encode(), reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]vendor.sold[/code].
+static func vendor_sold(client: MarchlandClient) -> _EconomyVendorSalesReply:
+	var message := _Empty.new()
+	var reply := _EconomyVendorSalesReply.new()
+	await client.act(197846593, message.encode(), reply)
 	reply.read_into(reply.message.merge_from)
 	return reply
 
@@ -1061,6 +1165,60 @@ class _ContactListReply:
 	var contacts: Array[_Contact]:
 		get:
 			return message.contacts
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _EconomyCategoriesReply:
+	extends MarchlandReply
+	var message := _EconomyCategories.new()
+	var names: Array[String]:
+		get:
+			return message.names
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _EconomyMarketWaresReply:
+	extends MarchlandReply
+	var message := _EconomyMarketWares.new()
+	var wares: Array[_EconomyMarketWare]:
+		get:
+			return message.wares
+	var next: String:
+		get:
+			return message.next
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _EconomyVendorQuoteReply:
+	extends MarchlandReply
+	var message := _EconomyVendorQuote.new()
+	var offer: String:
+		get:
+			return message.offer
+	var times: int:
+		get:
+			return message.times
+	var takes: Array[_Lot]:
+		get:
+			return message.takes
+	var gives: Array[_Lot]:
+		get:
+			return message.gives
+	var stock: int:
+		get:
+			return message.stock
+	var has_stock: bool:
+		get:
+			return message.has_stock
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _EconomyVendorSalesReply:
+	extends MarchlandReply
+	var message := _EconomyVendorSales.new()
+	var sales: Array[_EconomyVendorSale]:
+		get:
+			return message.sales
 
 
 ## A reply. Its fields are zero unless [method is_ok] is true.
@@ -1255,7 +1413,8 @@ class _Asset:
 	var kind := 0
 	## Whether [member kind] is set.
 	var has_kind := false
-	## Where a character wears a unique item, such as `head`.
+	## Where a character wears a unique item, such as `head`. `left|right` is either place, and
+	## `left+right` both.
 	var equip := ""
 	## Whether [member equip] is set.
 	var has_equip := false
@@ -1417,10 +1576,9 @@ class _Bag:
 	var size := 0
 	## The slots that are in use, numbered from 0.
 	var slots: Dictionary[int, _Lot] = {}
-	## Equipped items by their place. They take no slot.
+	## Equipped items by their place, or the first of several. They take no slot.
 	var worn: Dictionary[String, _Lot] = {}
-	## The items that were bound by equipping them. As far as there is room, it also has those that
-	## have left, because they may return, for example from a repair.
+	## The character's bound items.
 	var bound: Array[int] = []
 	## How many things have no slot yet, for example because an upgrade has made the bag smaller.
 	var overflow := 0
@@ -2127,6 +2285,8 @@ class _Components:
 	extends RefCounted
 	## A character's stacks and unique items, without their data. Currencies are only in its wallet.
 	var bag: _Bag
+	## What [`Bag`] leaves out. A character has it while any of its items has data or is bound.
+	var economy_bag_details: _EconomyBagDetails
 	## Goods on the ground. For loot, spawn an empty one and mint into it.
 	var pile: _Pile
 	## A character has it while it trades.
@@ -2151,6 +2311,9 @@ class _Components:
 		if bag != null:
 			writer.write_uint64(1281556106)
 			writer.write_bytes(bag.encode())
+		if economy_bag_details != null:
+			writer.write_uint64(1464734714)
+			writer.write_bytes(economy_bag_details.encode())
 		if pile != null:
 			writer.write_uint64(316952938)
 			writer.write_bytes(pile.encode())
@@ -2177,6 +2340,12 @@ class _Components:
 				if bag == null:
 					bag = _Bag.new()
 				bag.merge_from(reader)
+				reader.leave(outer)
+			elif key == 1464734714:
+				var outer := reader.enter()
+				if economy_bag_details == null:
+					economy_bag_details = _EconomyBagDetails.new()
+				economy_bag_details.merge_from(reader)
 				reader.leave(outer)
 			elif key == 316952938:
 				var outer := reader.enter()
@@ -2211,6 +2380,7 @@ class _Components:
 			else:
 				var known: Array[int] = [
 					160194513,
+					183091839,
 					39619117,
 					3911402,
 					245644915,
@@ -2302,6 +2472,459 @@ class _ContactList:
 				var element := _Contact.new()
 				element.merge_from(reader)
 				contacts.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## What [`Bag`] leaves out. A character has it while any of its items has data or is bound.
+class _EconomyBagDetails:
+	extends RefCounted
+	## The equipped ones come first.
+	var items: Array[_EconomyItemDetails] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyBagDetails:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyBagDetails.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in items:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _EconomyItemDetails.new()
+				element.merge_from(reader)
+				items.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The request of `bag.wear`, which is `bag.equip` with a choice.
+class _EconomyBagWear:
+	extends RefCounted
+	## One in the bag.
+	var item := 0
+	## One of the places in its asset's `equip`.
+	var place := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyBagWear:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyBagWear.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if item != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(item)
+		if not place.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(place)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				item = reader.read_uint64()
+			elif key == 18:
+				place = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The reply of `assets.categories`.
+class _EconomyCategories:
+	extends RefCounted
+	## The first 100 values of the column `category`, in alphabetical order.
+	var names: Array[String] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyCategories:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyCategories.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in names:
+			writer.write_uint64(10)
+			writer.write_string(element)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				names.append(reader.read_string())
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## One of those items.
+class _EconomyItemDetails:
+	extends RefCounted
+	## As in the bag.
+	var item := 0
+	## It changes with the data.
+	var revision := 0
+	## The data. If it is empty, it did not fit, and `assets.describe` returns it.
+	var json := ""
+	## Whether the item itself is bound. Its asset may also bind on pickup.
+	var is_bound := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyItemDetails:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyItemDetails.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if item != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(item)
+		if revision != 0:
+			writer.write_uint64(16)
+			writer.write_uint32(revision)
+		if not json.is_empty():
+			writer.write_uint64(26)
+			writer.write_string(json)
+		if is_bound:
+			writer.write_uint64(32)
+			writer.write_bool(is_bound)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				item = reader.read_uint64()
+			elif key == 16:
+				revision = reader.read_uint32()
+			elif key == 26:
+				json = reader.read_string()
+			elif key == 32:
+				is_bound = reader.read_bool()
+			else:
+				reader.skip(key, key >> 3 <= 4)
+
+
+## The request of `market.browse`.
+class _EconomyMarketBrowse:
+	extends RefCounted
+	## A part of an asset's id or name, in any case.
+	var text := ""
+	## From `assets.categories`, or empty for all. `weapon` also covers `weapon/sword`.
+	var category := ""
+	## `next` of the previous page.
+	var from := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyMarketBrowse:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyMarketBrowse.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not text.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(text)
+		if not category.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(category)
+		if not from.is_empty():
+			writer.write_uint64(26)
+			writer.write_string(from)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				text = reader.read_string()
+			elif key == 18:
+				category = reader.read_string()
+			elif key == 26:
+				from = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 3)
+
+
+## An asset with listings.
+class _EconomyMarketWare:
+	extends RefCounted
+	## For `market.search`.
+	var asset := ""
+	## The lowest for one unit.
+	var price := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyMarketWare:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyMarketWare.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not asset.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(asset)
+		if price != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(price)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				asset = reader.read_string()
+			elif key == 16:
+				price = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## Its reply.
+class _EconomyMarketWares:
+	extends RefCounted
+	## Ordered by the asset's id.
+	var wares: Array[_EconomyMarketWare] = []
+	## Empty on the last page.
+	var next := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyMarketWares:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyMarketWares.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in wares:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		if not next.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(next)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _EconomyMarketWare.new()
+				element.merge_from(reader)
+				wares.append(element)
+				reader.leave(outer)
+			elif key == 18:
+				next = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
+## The reply of `vendor.quote`, and the request of `vendor.accept`.
+class _EconomyVendorQuote:
+	extends RefCounted
+	## The offer's id.
+	var offer := ""
+	## At least 1.
+	var times := 0
+	## The total from the character, with the ids of its items.
+	var takes: Array[_Lot] = []
+	## The total to the character.
+	var gives: Array[_Lot] = []
+	## How many times the vendor can still make the deal, if there is a limit.
+	var stock := 0
+	## Whether [member stock] is set.
+	var has_stock := false
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyVendorQuote:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyVendorQuote.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not offer.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(offer)
+		if times != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(times)
+		for element in takes:
+			writer.write_uint64(26)
+			writer.write_bytes(element.encode())
+		for element in gives:
+			writer.write_uint64(34)
+			writer.write_bytes(element.encode())
+		if has_stock:
+			writer.write_uint64(40)
+			writer.write_uint64(stock)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				offer = reader.read_string()
+			elif key == 16:
+				times = reader.read_uint64()
+			elif key == 26:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				takes.append(element)
+				reader.leave(outer)
+			elif key == 34:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				gives.append(element)
+				reader.leave(outer)
+			elif key == 40:
+				stock = reader.read_uint64()
+				has_stock = true
+			else:
+				reader.skip(key, key >> 3 <= 5)
+
+
+## The request of `vendor.buy_back`.
+class _EconomyVendorSale:
+	extends RefCounted
+	## Unique for its character.
+	var id := 0
+	## The name of the vendor that must be within reach, if any.
+	var vendor := ""
+	## What was sold. A request can leave out the items' data.
+	var lots: Array[_Lot] = []
+	## To get all of it back.
+	var price: Array[_Lot] = []
+	## When it is burned.
+	var expires := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyVendorSale:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyVendorSale.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if id != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(id)
+		if not vendor.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(vendor)
+		for element in lots:
+			writer.write_uint64(26)
+			writer.write_bytes(element.encode())
+		for element in price:
+			writer.write_uint64(34)
+			writer.write_bytes(element.encode())
+		if expires != 0:
+			writer.write_uint64(40)
+			writer.write_uint64(expires)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				id = reader.read_uint64()
+			elif key == 18:
+				vendor = reader.read_string()
+			elif key == 26:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				lots.append(element)
+				reader.leave(outer)
+			elif key == 34:
+				var outer := reader.enter()
+				var element := _Lot.new()
+				element.merge_from(reader)
+				price.append(element)
+				reader.leave(outer)
+			elif key == 40:
+				expires = reader.read_uint64()
+			else:
+				reader.skip(key, key >> 3 <= 5)
+
+
+## The reply of `vendor.sold`.
+class _EconomyVendorSales:
+	extends RefCounted
+	## Newest first.
+	var sales: Array[_EconomyVendorSale] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyVendorSales:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyVendorSales.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in sales:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _EconomyVendorSale.new()
+				element.merge_from(reader)
+				sales.append(element)
 				reader.leave(outer)
 			else:
 				reader.skip(key, key >> 3 == 1)
@@ -3653,7 +4276,7 @@ class _MarketPage:
 				reader.skip(key, key >> 3 <= 2)
 
 
-## The request of `market.search`. `assets.list` finds assets by their names.
+## The request of `market.search`. `market.browse` finds the assets that are for sale.
 class _MarketSearch:
 	extends RefCounted
 	## Its id.
@@ -4799,14 +5422,15 @@ class _VendorBrowse:
 				reader.skip(key, key >> 3 == 1)
 
 
-## The request of `vendor.deal`.
+## The request of `vendor.quote`, and of `vendor.deal`, which expects the price that the player
+## was last shown.
 class _VendorDeal:
 	extends RefCounted
 	## The offer's id.
 	var offer := ""
 	## At least 1.
 	var times := 0
-	## The unique items to give up. By default the oldest that are not equipped.
+	## The unique items to give up. They can be left out if all candidates are alike.
 	var items: Array[int] = []
 
 	## Reads a message; [code]null[/code] if the bytes are none.

@@ -4,7 +4,12 @@
 extern crate marchland_rules as marchland;
 
 mod bag;
+mod custody;
+mod fairness;
+mod game_mail;
 mod guild_bank;
+mod hooks;
+mod items;
 mod ledger;
 mod mail;
 mod market;
@@ -18,7 +23,7 @@ use marchland::goods::{Goods, Lot, Wallet};
 use marchland::prelude::*;
 use marchland::testing::Refused;
 use marchland::{Content, json};
-use marchland_economy::{GuildBank, Inventory, Mail, Market, Trade, Vendors};
+use marchland_economy::{EconomyHooks, GuildBank, Inventory, Mail, Market, Trade, Vendors};
 use marchland_social::ByName;
 
 const ASSETS: &str = "id,form,limit,stack,kind,equip,binds
@@ -47,6 +52,32 @@ fn game(app: &mut App) {
     app.plugin(Mail { postage: 1, kept_for: EXPIRY, ..Mail::new("gold") });
     app.plugin(Market { listing_fee: 2, fee_percent: 10, listed_for: EXPIRY, ..Market::new("gold") });
     app.plugin(marchland_social::friends).plugin(marchland_social::guilds).plugin(GuildBank::default());
+}
+
+#[derive(Message, Clone, Debug, Default, PartialEq)]
+struct Runes {
+    level: u32,
+    maker: String,
+}
+
+fn with_runes(app: &mut App) {
+    app.item_data::<Runes>(&["sword"]);
+}
+
+fn rune_sword(world: &mut TestWorld, who: Entity, level: u32) -> ItemId {
+    world.run(who, move |ctx| ctx.grant_item(who, "sword", &Runes { level, maker: String::new() }, "test")).unwrap()
+}
+
+fn lot_of(item: ItemId) -> Lot {
+    Lot { item: Some(item), ..Lot::new("sword", 1) }
+}
+
+fn smith(world: &mut TestWorld) -> Entity {
+    world.spawn(Vec2::new(98.0, 100.0), marchland_economy::vendors::Vendor { name: "smith".into() })
+}
+
+fn deal(offer: &str, items: &[ItemId]) -> marchland_economy::vendors::VendorDeal {
+    marchland_economy::vendors::VendorDeal { offer: offer.into(), times: 1, items: items.to_vec() }
 }
 
 fn start() -> (TestWorld, Entity, Entity) {

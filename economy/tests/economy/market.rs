@@ -166,3 +166,27 @@ fn the_id_of_a_listing_that_a_restore_has_undone_is_not_used_again() {
     world.act(ada, "market.sell", MarketSell { lot: wood(8), price: 5 }).unwrap();
     refused(world.act(bob, "market.buy", buy(1)), "gone");
 }
+
+#[test]
+fn browsing_finds_the_lowest_prices_by_category_and_name() {
+    use marchland_economy::market::{MarketBrowse, MarketWares};
+    let filler = String::from_iter((0..1500).map(|it| format!("b{it},stack,,\n")));
+    let rows = "gold,currency,,\naxe,stack,Große Axt,Weapon/Axe\nmace,stack,,Weapon\noil,stack,Großes Öl,Weaponry";
+    let assets = csv(&format!("id,form,name,category\n{filler}{rows}"));
+    let mut world = TestWorld::new(|app: &mut App| _ = app.assets(assets).plugin(Market::new("gold")));
+    let ada = world.join("Ada");
+    let [cheap, ..] = [("axe", 3), ("axe", 5), ("mace", 7), ("oil", 9)].map(|(asset, price)| {
+        world.mint(ada, (asset, 1));
+        world.call::<MarketListing>(ada, "market.sell", MarketSell { lot: Lot::new(asset, 1), price }).unwrap()
+    });
+    let prices = |world: &mut TestWorld, text: &str, category: &str| {
+        let request = MarketBrowse { text: text.into(), category: category.into(), from: String::new() };
+        Vec::from_iter(
+            world.call::<MarketWares>(ada, "market.browse", request).unwrap().wares.iter().map(|it| it.price),
+        )
+    };
+    assert_eq!(prices(&mut world, "", "weapon"), [3, 7]);
+    assert_eq!(prices(&mut world, " groß", ""), [3, 9]);
+    world.act(ada, "market.cancel", MarketCancel { listing: cheap.id }).unwrap();
+    assert_eq!(prices(&mut world, "", ""), [5, 7, 9]);
+}

@@ -39,7 +39,9 @@ fn it_continues_when_a_party_crosses_or_is_taken_over() {
     let (mut world, ada, bob) = offered();
     world.act(ada, "trade.confirm", seen(&world, ada)).unwrap();
     world.join("Bob");
-    world.run(ada, move |ctx| ctx.teleport(ada, Vec2::new(150.0, 100.0))).unwrap();
+    world.run(ada, move |ctx| ctx.teleport(ada, Vec2::new(110.0, 100.0))).unwrap();
+    settle(&mut world);
+    assert_eq!(world.region_of(ada), Some(2));
     world.act(bob, "trade.confirm", seen(&world, bob)).unwrap();
     assert_eq!([ada, bob].map(|who| has(&mut world, who)), [[130, 6], [70, 14]]);
 }
@@ -98,7 +100,7 @@ fn both_players_learn_that_a_request_was_declined_cancelled_or_has_expired() {
     for way in 0..3 {
         let (mut world, ada, bob) = start();
         world.act(ada, "trade.open", TradeOpen { partner: bob }).unwrap();
-        world.act(ada, "trade.offer", Goods::from(wood(4))).unwrap();
+        refused(world.act(ada, "trade.offer", Goods::from(wood(4))), "not joined");
         match way {
             0 => world.act(bob, "trade.decline", TradeOpen { partner: ada }).unwrap(),
             1 => world.act(ada, "trade.cancel", ()).unwrap(),

@@ -2,12 +2,16 @@
 
 mod admin;
 mod boss;
+mod gear;
 mod guard;
+mod loot;
+mod pouch;
 mod projectile;
 mod quest;
 mod rest;
 mod vendor;
 
+use marchland::economy::{GuildBank, Mail, Market, Trade};
 use marchland::prelude::*;
 
 /// Marks the characters of players.
@@ -34,6 +38,7 @@ struct Hit {
 }
 
 fn hit(ctx: &mut Ctx, target: Entity, Hit { damage }: Hit) -> Result {
+    let damage = damage.saturating_sub(gear::absorb(ctx, target)?);
     let health = ctx.get_mut::<Health>(target)?;
     health.left = health.left.saturating_sub(damage);
     match (health.left, ctx.character_id(target)) {
@@ -42,7 +47,7 @@ fn hit(ctx: &mut Ctx, target: Entity, Hit { damage }: Hit) -> Result {
             ctx.insert(target, Health::default())?;
             ctx.teleport(target, home)
         }
-        (0, None) => ctx.despawn(target),
+        (0, None) => loot::share(ctx, target).and_then(|()| ctx.despawn(target)),
         _ => Ok(()),
     }
 }
@@ -52,6 +57,9 @@ fn game(app: &mut App) {
     app.every_character::<Hero>().every_character::<Health>().on(hit);
     app.plugin(vendor::plugin).plugin(quest::plugin).plugin(projectile::plugin).plugin(guard::plugin);
     app.plugin(boss::plugin).plugin(rest::plugin).plugin(admin::plugin);
+    app.plugin(pouch::plugin).plugin(gear::plugin).plugin(loot::plugin);
+    app.plugin(Trade::default()).plugin(Mail::new("gold")).plugin(Market::new("gold"));
+    app.plugin(marchland::social::guilds).plugin(GuildBank::default());
 }
 
 fn main() -> ExitCode {

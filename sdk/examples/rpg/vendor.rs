@@ -11,7 +11,7 @@ struct Ware {
 }
 
 #[derive(Component)]
-struct Vendor;
+struct Shop;
 
 #[derive(Message)]
 struct Buy {
@@ -20,11 +20,11 @@ struct Buy {
 
 pub fn plugin(app: &mut App) {
     app.table::<Ware>(content!("examples/rpg/content/wares.csv"));
-    app.map_object("vendor", |_| Ok(Vendor)).route("shop.buy", buy);
+    app.map_object("vendor", |_| Ok(Shop)).route("shop.buy", buy);
 }
 
 fn buy(ctx: &mut Ctx, who: Entity, buy: Buy) -> Result {
-    ctx.nearest_with::<Vendor>(who, 3.0).or_refuse("no vendor is near")?;
+    ctx.nearest_with::<Shop>(who, 3.0).or_refuse("no vendor is near")?;
     let ware = ctx.table::<Ware>()?.by_id(buy.ware).or_refuse("that is not for sale")?;
     ctx.burn(who, ("gold", ware.price), "vendor")?;
     // If the ware does not fit, the payment is rolled back.

@@ -26,6 +26,12 @@ impl TradeReport {
         match Code::from_u32(code).zip(self.routes.get(&action)) {
             Some((Code::Ok, route)) => *self.succeeded.entry(route.clone()).or_default() += 1,
             Some((Code::Refused | Code::Unavailable | Code::TooMany, _)) => self.refused += 1,
+            // A world has these only from behaviour 6 on.
+            Some((Code::UnknownAction, route))
+                if ["vendor.quote", "vendor.sold", "market.browse"].contains(&route.as_str()) =>
+            {
+                self.refused += 1
+            }
             _ => self.failed += 1,
         }
     }

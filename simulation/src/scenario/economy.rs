@@ -7,11 +7,14 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 
 use frontier::economy::{self, TRADER_ROUTES};
 use frontier::{Features, Frontier, open_parameters};
+use marchland_economy::mail::GameLetter;
+use marchland_economy::{EconomyHooks, Way};
 use marchland_region_core::{BotPlayer, EntityId, Game, Pcg, Turn};
 use marchland_rules::{Rules, code_of};
 use marchland_types::ItemId;
 
 use super::borders::{self, Corner, SIDE_M, Wayfarer};
+use super::stack::game_master::CONFISCATED;
 use super::stack::{AsApp, Variation, run_game};
 use super::{Outcome, Scenario, expected, services};
 use crate::oracle::Violation;
@@ -24,11 +27,13 @@ pub(super) const SCENARIO: Scenario = Scenario {
     name: "economy",
     purpose: "full stack: players trade, mail and sell goods across four regions; standard faults",
     draw: services::SCENARIO.draw,
-    run: |seed, plan, outcome| run_game::<Economy>(seed, plan, outcome, &borders::with_moves(seed, 4)),
+    run: |seed, plan, outcome| {
+        run_game::<Economy>(seed, plan, outcome, &Variation { is_policed: true, ..borders::with_moves(seed, 4) })
+    },
     expects: || {
         TRADER_ROUTES
             .iter()
-            .chain(&["borders crossed", "goodbyes", "goods counted"])
+            .chain(&["borders crossed", "goodbyes", "goods counted", CONFISCATED])
             .map(|it| expected(it, 30))
             .collect()
     },
@@ -49,6 +54,16 @@ impl Studio for Economy {
     fn served() -> anyhow::Result<Served<Rules>> {
         let parameters = open_parameters(SIDE_M, 24);
         let mut app = Features::default().app(Frontier::new()?, parameters.clone());
+        // The demo has no hooks.
+        app.adjust_deals(|_, _, terms| {
+            terms.buy_back = terms.offer.starts_with("sell").then(|| terms.gives.clone());
+            Ok(())
+        });
+        app.on_exchanged(|ctx, who, exchange| match exchange.way == Way::Market {
+            true => ctx
+                .dispatch(GameLetter::new("Market", "A receipt").with(("coin", 1), "bonus").to(ctx.character(who)?.id)),
+            false => Ok(()),
+        });
         Ok(Served::new(app.keep_ledger(64).bot(economy::trader).build()?, parameters))
     }
 

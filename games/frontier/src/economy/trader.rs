@@ -5,9 +5,11 @@ use marchland::prelude::*;
 use marchland_economy::guild_bank::BankContents;
 use marchland_economy::inventory::{Bag, BagMove, BagPickUp, BagRemove};
 use marchland_economy::mail::{MailBrowse, MailId, MailPage, MailSend, MailTake};
-use marchland_economy::market::{MarketBuy, MarketCancel, MarketPage, MarketSearch, MarketSell};
+use marchland_economy::market::{
+    MarketBrowse, MarketBuy, MarketCancel, MarketPage, MarketSearch, MarketSell, MarketWares,
+};
 use marchland_economy::trade::{TradeAsked, TradeConfirm, TradeOpen, Trading};
-use marchland_economy::vendors::VendorDeal;
+use marchland_economy::vendors::{VendorDeal, VendorQuote, VendorSales};
 use marchland_social::ByName;
 
 use super::COIN;
@@ -52,6 +54,9 @@ pub fn trader(bot: &mut Bot<'_>) {
         32 => bot.call("market.mine", ()),
         33 => bot.call("guild_bank.deposit", Goods::from(lot)),
         34 | 35 => bot.call("guild_bank.show", ()),
+        36 => bot.call("vendor.quote", VendorDeal { offer: "sell_plank".into(), times: 1 + price, items: Vec::new() }),
+        37 => bot.call("vendor.sold", ()),
+        38 => bot.call("market.browse", MarketBrowse::default()),
         _ => {}
     }
 }
@@ -78,6 +83,16 @@ fn follow_up(bot: &mut Bot<'_>) {
     }
     for page in bot.replies::<MarketPage>("market.mine").into_iter().flatten() {
         pick(bot, &page.listings).into_iter().for_each(|it| bot.call("market.cancel", MarketCancel { listing: it.id }));
+    }
+    for quote in bot.replies::<VendorQuote>("vendor.quote").into_iter().flatten() {
+        bot.call("vendor.accept", quote);
+    }
+    for sold in bot.replies::<VendorSales>("vendor.sold").into_iter().flatten() {
+        pick(bot, &sold.sales).into_iter().for_each(|sale| bot.call("vendor.buy_back", sale));
+    }
+    for page in bot.replies::<MarketWares>("market.browse").into_iter().flatten() {
+        let Some(ware) = pick(bot, &page.wares) else { continue };
+        bot.call("market.search", MarketSearch { asset: ware.asset, ..MarketSearch::default() });
     }
     for shown in bot.replies::<BankContents>("guild_bank.show") {
         match shown {

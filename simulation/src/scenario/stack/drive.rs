@@ -127,6 +127,9 @@ pub(super) fn drive(
     })?;
     let waiting = || Violation::new("commands-answered", "a patron waits although it has long been quiet".to_owned());
     until(world, CONCLUDE_WITHIN_MS, || !stage.has_patrons.get(), waiting)?;
+    let waiting =
+        || Violation::new("commands-answered", "the game master waits although it has long been quiet".to_owned());
+    until(world, CONCLUDE_WITHIN_MS, || !stage.is_policing.get(), waiting)?;
     if let Some(name) = &gone {
         for_good::bring_back(world, name)?;
     }

@@ -9,6 +9,7 @@ mod demo;
 mod doors;
 mod drive;
 mod for_good;
+pub(super) mod game_master;
 mod health;
 mod leaders;
 mod node;
@@ -68,6 +69,8 @@ pub(super) struct Variation {
     pub(super) strangers: u32,
     /// People with built-in accounts: machine `patrons`.
     pub(super) patrons: u64,
+    /// A game master confiscates and mails goods: machine `gm`.
+    pub(super) is_policed: bool,
     /// Players also leave the world, and sign in again.
     pub(super) players_leave: bool,
     /// In this share of the seeds, players go from edge to edge without need, and in haste.
@@ -139,6 +142,7 @@ impl Variation {
         players: 4,
         strangers: 0,
         patrons: 0,
+        is_policed: false,
         players_leave: false,
         players_wander: 0.0,
         players_rush: 0.0,
@@ -280,6 +284,11 @@ pub(super) fn run_game<S: Studio>(
     for number in 1..=variation.strangers {
         let (notes, random) = (notes.clone(), seed.stream(&format!("stranger {number}")));
         world.add(&format!("s{number}"), move |boot| stranger::guess(boot, notes.clone(), doors, random.clone()));
+    }
+    if variation.is_policed {
+        let stage = stage.clone();
+        let players = variation.players;
+        world.add("gm", move |boot| game_master::police(boot, stage.clone(), players, seed.stream("game master")));
     }
     if variation.patrons > 0 {
         let (stage, count, random) = (stage.clone(), variation.patrons, seed.stream("patrons"));

@@ -104,6 +104,8 @@ pub(super) struct Stage {
     pub(super) has_trade: Cell<bool>,
     /// Patrons have not made their last checks yet.
     pub(super) has_patrons: Cell<bool>,
+    /// The game master's last call has not ended yet.
+    pub(super) is_policing: Cell<bool>,
     /// Answers that the operator got.
     pub(super) verified: Cell<u64>,
     /// Attempts without an answer.

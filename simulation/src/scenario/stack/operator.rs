@@ -16,6 +16,7 @@ use rand_pcg::Pcg64Mcg;
 use tokio::time::sleep;
 
 use super::SHARDS;
+use super::game_master::CONFISCATED;
 use super::node::{ADMIN_TOKEN, OPERATOR, Stage, security};
 use crate::oracle::{self, Violation};
 use crate::trace_line;
@@ -72,7 +73,14 @@ pub(super) async fn verify_now_and_then(boot: Boot, stage: Rc<Stage>, mut random
 pub(super) async fn count_goods(boot: Boot, stage: Rc<Stage>) -> anyhow::Result<()> {
     match verify(&connect(&boot)?.current().await, VERIFY_WITHIN).await {
         Ok(report) if report.sound() && !report.assets.is_empty() => {
-            _ = stage.happened.borrow_mut().insert("goods counted", 1)
+            let mut happened = stage.happened.borrow_mut();
+            let coins = report.assets.iter().find(|it| it.asset == "coin");
+            let burned = serde_json::json!(coins)["burned_by_cause"]["confiscated"].as_u64().unwrap_or(0);
+            if let Some(reported) = happened.get(CONFISCATED).filter(|reported| **reported != burned) {
+                let what = format!("{burned} coins were confiscated, but the game master was told of {reported}");
+                oracle::report(Violation::new("verify-sound", what));
+            }
+            happened.insert("goods counted", 1);
         }
         other => oracle::report(Violation::new("verify-sound", format!("{other:?}"))),
     }

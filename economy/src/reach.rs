@@ -1,0 +1,26 @@
+//! Whether a character can reach a pile, a vendor or a trading partner.
+
+use marchland::Wall;
+use marchland::prelude::*;
+
+use crate::hooks::IgnoresWalls;
+
+/// A target that is inside a solid tile, such as an anvil, is reached from any side that is this near.
+const EMBEDDED_MAX_M: f32 = 1.5;
+
+/// Whether a character notices a target within a distance, with no wall or closed door between them.
+#[must_use]
+pub fn can_reach(ctx: &Ctx<'_>, who: Entity, target: Entity, reach_m: f32) -> bool {
+    ctx.distance(who, target).is_ok_and(|it| it <= reach_m) && ctx.notices(who, target) && is_in_sight(ctx, who, target)
+}
+
+pub(crate) fn is_in_sight(ctx: &Ctx<'_>, who: Entity, target: Entity) -> bool {
+    let (Ok(from), Ok(to)) = (ctx.chest(who), ctx.chest(target)) else { return false };
+    let Some(hit) = ctx.first_hit(from, to).filter(|_| crate::is_fair(ctx)) else { return true };
+    let offset = Vec2::new(to.x - hit.x, to.z - hit.z).abs();
+    let is_own_surface = match ctx.get::<Wall>(target) {
+        Ok(wall) => offset.cmple(wall.size / 2.0 + 0.1).all(),
+        Err(_) => offset.length() <= EMBEDDED_MAX_M && !ctx.line_of_sight_3d(to, to.move_towards(from, 0.001)),
+    };
+    is_own_surface || ctx.settings::<IgnoresWalls>().any(|hook| hook.0(ctx, who, target))
+}

@@ -1,0 +1,199 @@
+//! Game masters find, follow and confiscate goods.
+
+use marchland::goods::{Custody, Enclosed};
+use marchland_economy::market::{MarketBrowse, MarketPage, MarketSell, MarketWares};
+use serde_json::Value;
+
+use crate::*;
+
+fn owned(world: &mut TestWorld, name: &str) -> Vec<Value> {
+    settle(world);
+    let mut page = json!({ "next": "" });
+    let mut all = Vec::new();
+    while page["next"].is_string() {
+        page = world.service_command("goods.owned", name, json!({ "from": page["next"] })).unwrap();
+        all.extend(page["goods"].as_array().unwrap().clone());
+    }
+    all
+}
+
+fn summary(rows: &[Value], asset: &str, name: &str) -> BTreeSet<String> {
+    let rows = rows.iter().filter(|it| it["asset"] == asset);
+    rows.map(|it| format!("{} {}", it["count"], it[name].as_str().unwrap())).collect()
+}
+
+#[track_caller]
+fn assert_places(world: &mut TestWorld, name: &str, asset: &str, expected: &[&str]) {
+    assert_eq!(Vec::from_iter(summary(&owned(world, name), asset, "place_name")), expected);
+}
+
+fn confiscate(world: &mut TestWorld, name: &str, asset: &str, count: Option<u64>) -> Result<Value, Refused> {
+    let order = json!({ "asset": asset, "count": count, "reason": "cheating" });
+    let key = format!("{name} {order} {}", world.now().unix_ms());
+    world.website_command("goods.confiscate", name, order, &key).map(|result| result.expect("it was queued"))
+}
+
+#[test]
+fn an_offline_character_loses_its_goods_everywhere_but_in_a_shared_bank() {
+    let (mut world, ada, bob) = guild_bank::stocked();
+    world.act(ada, "mail.send", mail::letter(wood(1), 0)).unwrap();
+    world.act(ada, "market.sell", MarketSell { lot: wood(2), price: 5 }).unwrap();
+    world.act(ada, "guild_bank.deposit", Goods::from(wood(3))).unwrap();
+    world.run(ada, move |ctx| ctx.grant(ada, wood(41), "test")).unwrap();
+    world.leave(ada);
+    let id = world.character_id(ada);
+    world.run(bob, move |ctx| ctx.give(bob, id, wood(6), "gift")).unwrap();
+    let places = [
+        "1 mailbox of Bob",
+        "2 the market",
+        "3 bank of guild miners",
+        "40 carried",
+        "5 waiting for Ada",
+        "6 arrives at the next sign-in",
+    ];
+    assert_places(&mut world, "Ada", "wood", &places);
+
+    let taken = confiscate(&mut world, "Ada", "wood", None).unwrap();
+    assert_eq!([&taken["total"], &taken["count"]], [54, 40]);
+    refused(confiscate(&mut world, "Ada", "wood", None), "owns none");
+    let bank = owned(&mut world, "Ada").into_iter().find(|it| it["asset"] == "wood").unwrap();
+    let order = json!({ "place": bank["place"], "asset": "wood", "reason": "cheating" });
+    assert_eq!(world.service_command("goods.seize", "", order).unwrap()["total"], 3);
+
+    world.join("Ada");
+    assert_eq!(has(&mut world, ada)[1], 0);
+    assert_eq!(world.supply("wood").burned["confiscated"], 57);
+    assert_eq!(world.call::<MarketPage>(ada, "market.mine", ()).unwrap().listings, []);
+    assert_eq!(world.call::<MarketWares>(ada, "market.browse", MarketBrowse::default()).unwrap().wares, []);
+    assert_eq!((waiting(&mut world, ada), world.kept()), (vec![], vec![]));
+}
+
+#[test]
+fn an_errand_that_is_repeated_burns_once() {
+    let (mut world, ada, _) = start();
+    let region = world.region_of(ada).unwrap();
+    sword(&mut world, ada);
+    world.leave(ada);
+    assert_eq!(confiscate(&mut world, "Ada", "sword", None).unwrap()["total"], 1);
+    world.hold_messages(region, true);
+    let order = |world: &mut TestWorld| {
+        world.website_command("goods.confiscate", "Ada", json!({ "asset": "gold", "count": 7, "reason": "x" }), "once")
+    };
+    world.restart_after_each_tick(false);
+    // Without a reply, the test world gives up after several repeats.
+    std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| order(&mut world))).unwrap_err();
+    world.hold_messages(region, false);
+    assert_eq!(order(&mut world).unwrap().unwrap()["total"], 7);
+    assert_eq!(world.balance(ada, "gold"), 93);
+}
+
+#[test]
+fn honest_players_never_pay_for_what_was_confiscated() {
+    let (mut world, ada, bob) = trade::offered();
+    let old = trade::seen(&world, bob);
+    world.act(ada, "trade.confirm", old.clone()).unwrap();
+    confiscate(&mut world, "Ada", "wood", Some(8)).unwrap();
+    refused(world.act(bob, "trade.confirm", old), "the offers have changed");
+
+    let (mut world, _, bob, buy) = market::listed();
+    confiscate(&mut world, "Ada", "wood", Some(7)).unwrap();
+    refused(world.act(bob, "market.buy", buy(4)), "only 3 left");
+    world.act(bob, "market.buy", buy(3)).unwrap();
+
+    let (mut world, ada, bob, take) = mail::sent(wood(4), 50);
+    assert_eq!(confiscate(&mut world, "Bob", "wood", None).unwrap()["total"], 10);
+    confiscate(&mut world, "Ada", "wood", Some(7)).unwrap();
+    refused(world.act(bob, "mail.take", take), "no such letter");
+    assert_eq!([ada, bob].map(|who| has(&mut world, who)), [[99, 3], [100, 0]]);
+}
+
+#[test]
+fn the_trail_names_a_seller_once_before_and_after_its_sign_in() {
+    let (mut world, ada, bob, buy) = market::listed();
+    world.leave(ada);
+    world.act(bob, "market.buy", buy(8)).unwrap();
+    for _ in 0..2 {
+        settle(&mut world);
+        let page = world.service_command("ledger.trail", "Bob", json!({})).unwrap();
+        assert!(
+            summary(page["receivers"].as_array().unwrap(), "gold", "name").iter().eq(["36 Ada", "4 burned"]),
+            "{page}"
+        );
+        world.join("Ada");
+    }
+}
+
+#[test]
+fn long_lists_have_every_item_once() {
+    let mut world = TestWorld::new(|app: &mut App| _ = app.assets(csv(ASSETS)).plugin(with_runes));
+    let ada = world.join("Ada");
+    let runes = Runes { level: 1, maker: "ж".repeat(120) };
+    world
+        .run(ada, move |ctx| (0..110).try_for_each(|_| ctx.grant_item(ada, "sword", &runes, "test").map(drop)))
+        .unwrap();
+    assert_eq!(world.balance(ada, "sword"), 66, "no more data fits a character");
+    let all = owned(&mut world, "Ada");
+    assert_eq!([all.len(), summary(&all, "sword", "item").len()], [110, 110]);
+    assert_eq!(confiscate(&mut world, "Ada", "sword", None).unwrap()["total"], 110);
+}
+
+#[test]
+fn an_upgrade_indexes_older_listings_and_letters() {
+    let mut world = TestWorld::with_behaviour(game, 1, 1, 5);
+    let [ada, _] = ["Ada", "Bob"].map(|name| world.join(name));
+    world.mint(ada, Goods::of("gold", 9).and(wood(3)));
+    world.act(ada, "mail.send", mail::letter(wood(1), 0)).unwrap();
+    world.act(ada, "market.sell", MarketSell { lot: wood(2), price: 5 }).unwrap();
+    refused(world.service_command("goods.owned", "Ada", json!({})), "needs behaviour 6");
+    world.act(ada, "market.browse", MarketBrowse::default()).unwrap_err();
+    world.upgrade(game).unwrap();
+    assert_places(&mut world, "Ada", "wood", &["1 mailbox of Bob", "2 the market"]);
+    assert_eq!(world.call::<MarketWares>(ada, "market.browse", MarketBrowse::default()).unwrap().wares[0].price, 5);
+}
+
+#[test]
+fn a_service_that_objects_is_reported_and_the_search_goes_on() {
+    #[derive(Message, Default)]
+    struct Safe;
+    impl Custody for Safe {
+        fn key_name(_: &ServiceCtx<'_>, _: &str) -> Result<String> {
+            Ok("safe".into())
+        }
+        fn confiscated(&mut self, cx: &mut ServiceCtx<'_>, _: &str) -> Result {
+            (cx.key() != "locked").or_refuse("it is locked")
+        }
+    }
+    fn store(cx: &mut ServiceCtx<'_>, _: &mut Safe, (): ()) -> Result {
+        cx.transfer(Enclosed, "box", wood(1), "safe")
+    }
+    let (mut world, ada, _) = start_with(|app| _ = app.serve(store).custody::<Safe>());
+    for key in ["a/b", "locked", "unlocked"] {
+        world.run(ada, move |ctx| ctx.send(To::key(store, key), ().enclose(ada, wood(1)))).unwrap();
+    }
+    let taken = confiscate(&mut world, "Ada", "wood", None).unwrap();
+    assert!(taken["total"] == 9 && taken["warning"].as_str().unwrap().contains("it is locked"), "{taken}");
+    assert_places(&mut world, "Ada", "wood", &["1 safe"]);
+}
+
+#[test]
+fn a_waiting_grant_is_cancelled_and_a_deleted_character_gets_none() {
+    let (mut world, ada, _) = start();
+    let grant = |world: &mut TestWorld, count: u64| {
+        let order = json!({ "asset": "gold", "count": count, "reason": "shop" });
+        world.website_command("goods.grant", "Ada", order, &count.to_string())
+    };
+    world.leave(ada);
+    assert_eq!([1, 20].map(|count| grant(&mut world, count)), [Ok(None), Ok(None)]);
+    let first = json!({ "id": world.service_command("goods.queued", "Ada", json!({})).unwrap()["commands"][0]["id"] });
+    world.service_command("goods.cancel", "Ada", first.clone()).unwrap();
+    refused(world.service_command("goods.cancel", "Ada", first), "is waiting");
+    refused(grant(&mut world, 1), "cancelled");
+
+    world.set_deleted(ada, true);
+    refused(grant(&mut world, 300), "deleted");
+    confiscate(&mut world, "Ada", "wood", None).unwrap();
+    world.set_deleted(ada, false);
+    grant(&mut world, 300).unwrap();
+    world.join("Ada");
+    assert_eq!((has(&mut world, ada), world.kept()), ([420, 0], vec![]));
+}
