@@ -3,27 +3,26 @@
 
 import { h } from './dom.js';
 import { capital, number, time } from './format.js';
-import { confiscateItem, grantAndConfiscate } from './goods.js';
+import { confiscateItem, grantAndConfiscate, ledgerLink, seize } from './goods.js';
 import { refresh } from './live.js';
 import { go } from './location.js';
+import { owned } from './owned.js';
 import { lookUp, playerLink } from './players.js';
 import { calls, offers, read } from './services.js';
 import { supply } from './supply.js';
 import {
-  badge, button, card, empty, facts, form, heading, hint, input, link, pager, shown, table, tabs, written,
+  badge, button, card, empty, facts, form, heading, hint, input, pager, shown, table, tabs, written,
 } from './widgets.js';
 
 /** @import { Live } from './live.js' */
 
-/** @type {(tab: string, query: Values, text: Child) => Child} */
-const open = (tab, query, text) => link(`#/ledger/${tab}?${new URLSearchParams(query)}`, text);
-
-/** @type {(text: string) => Child} the pattern is anchored, because players choose some keys */
-function party(text) {
+/** @type {(text: string, name?: string) => Child} the pattern is anchored, because players choose some keys */
+function party(text, name) {
   const [, state, find, holder] = /^((?:on its way to |waiting for )*)(?:character (id:\d+)|((?:key|entity) .*))$/
     .exec(text) ?? [];
-  if (find) return [state, open('statement', { find }, `character\u00a0${find}`)];
-  return holder ? [state, open('statement', { holder }, written(holder))] : text;
+  if (name && (find || holder)) return ledgerLink('statement', find ? { find } : { holder }, written(name));
+  if (find) return [state, ledgerLink('statement', { find }, `character\u00a0${find}`)];
+  return holder ? [state, ledgerLink('statement', { holder }, written(holder))] : text;
 }
 
 /** @type {(page: LedgerPage, query: URLSearchParams, isStatement: boolean) => Child} */
@@ -32,9 +31,10 @@ const lines = (page, query, isStatement) => [
     Time: (it) => h('time', {}, time(it.time)),
     Change: isStatement && (({ change, count }) => (change
       ? badge(`${change > 0 ? '+' : ''}${number(change)}`, change > 0 ? 'good' : 'warn') : `(${number(count)})`)),
-    Asset: ({ asset, item }) => (isStatement && item ? open('item', { find: item }, asset) : asset),
-    From: (it) => (isStatement && it.from === page.holder ? 'here' : party(it.from)),
-    To: (it) => (isStatement && it.to === page.holder ? 'here' : party(it.to)),
+    Asset: ({ asset, item, data }) => [isStatement && item ? ledgerLink('item', { find: item }, asset) : asset,
+      data && hint(written(data))],
+    From: (it) => (isStatement && it.from === page.holder ? 'here' : party(it.from, it.from_name)),
+    To: (it) => (isStatement && it.to === page.holder ? 'here' : party(it.to, it.to_name)),
     Stage: (it) => it.stage,
     Cause: (it) => [written(it.cause), it.note && hint(written(it.note))],
   }, empty('No lines', 'A movement appears here within a second.')),
@@ -66,23 +66,26 @@ function item({ query, operator }) {
   /** @type {Live<LedgerPage>} */
   const live = read({ name: 'ledger.item', target, arguments: { before } });
   const who = characterOf(operator, live.data?.holder.replace(/^waiting for /, ''));
+  const { place, holder: place_name = '' } = live.data ?? {};
+  const inSlot = place && seize(operator, 'all', { place, place_name, asset: 'item', count: 1, item: target });
   return card(`Item ${target}`, shown(live, (page) => [
     facts({ Holder: party(page.holder), Name: who && playerLink(operator, who) }), lines(page, query, false),
-  ]), who && confiscateItem(operator, who, target));
+  ]), who ? confiscateItem(operator, who, target) : inSlot);
 }
 
 /** @type {(label: string, advice: string, draw: (view: View) => Child) => (view: View) => Child} */
 const search = (label, advice, draw) => (view) => {
-  const { find: value = '', holder } = Object.fromEntries(view.query);
+  const { find: value = '', holder, place } = Object.fromEntries(view.query);
   return [
-    form(({ find }) => (find === value ? refresh() : go({ find: find.trim(), holder: '', before: '' })),
+    form(({ find }) => (find === value ? refresh() : go({ find: find.trim(), holder: '', place: '', before: '' })),
       input(label, 'find', { type: 'search', value, required: true }), h('button.primary', {}, 'Show')),
-    value || holder ? draw(view) : empty(advice),
+    value || holder || place ? draw(view) : empty(advice),
   ];
 };
 
 const TABS = new Map(Object.entries({
   supply,
+  owned: search('Character', 'Type a full name, or an id such as id:7', owned),
   statement: search('Character', 'Type a full name, or an id such as id:7', statement),
   item: search('Item id', 'Type the id of a unique item', item),
 }));

@@ -118,7 +118,8 @@ function character({ id, name, online, region, map, position, components, items 
       'Place': position && (map ? place : link(`#/map?region=${region ?? ''}&at=${x},${z},120`, place)),
       'Will move to': [rest.moves_to_map ?? [], rest.moves_to ?? []].flat().join(', ') || undefined,
       'Guild': components && (guild ? guildLink(guild) : 'None'),
-      'Goods': hasLedger ? link(`#/ledger/statement?find=id:${id}`, 'Statement') : undefined,
+      'Goods': hasLedger ? [link(`#/ledger/owned?find=id:${id}`, 'All that it owns'), ', ',
+        link(`#/ledger/statement?find=id:${id}`, 'Statement')] : undefined,
     }),
     h('details', {}, h('summary', {}, count(items.length, 'item')), table(items, {
       Item: (it) => (hasLedger ? link(`#/ledger/item?find=${it.id}`, it.id) : it.id),

@@ -131,9 +131,20 @@ interface ReportSummary { id: number; time: number; reporter: Named; accused: Na
 interface PlayerReport { summary: ReportSummary; channel: string; lines: ChatLine[]; reported?: number | null }
 interface LedgerLine {
   time: number; asset: string; count: number; change: number; item?: string | null; from: string; to: string;
-  stage: string; cause: string; note: string;
+  stage: string; cause: string; note: string; from_name?: string; to_name?: string; data?: string;
 }
-interface LedgerPage { holder: string; lines: LedgerLine[]; next?: string | null; is_trimmed: boolean }
+interface LedgerPage { holder: string; lines: LedgerLine[]; next?: string | null; is_trimmed: boolean; place?: string }
 
 /** What a page is drawn from. */
 interface View { id: string | undefined; query: URLSearchParams; operator: Operator }
+
+interface Holding {
+  place: string; place_name: string; is_own: boolean; asset: string; count: number; item?: string; data?: string;
+  is_bound: boolean;
+}
+interface OwnedPage { holder: string; name: string; goods: Holding[]; next?: string }
+interface QueuedCommand { id: number; name: string; arguments: string; by: string }
+interface Receiver {
+  holder: string; name: string; place?: string; asset: string; count: number; cause: string; time: number;
+}
+interface GoodsResult { count?: number; waiting?: number; also_waiting?: boolean; total?: number; warning?: string }

@@ -22,7 +22,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::AdminBackend;
 use crate::map::{RegionGround, WorldMap};
-use crate::operations::describe;
+use crate::operations::{State, describe};
 use crate::operator::Operator;
 use crate::seed::PART;
 
@@ -37,6 +37,19 @@ const AGAIN: Duration = Duration::from_secs(5);
 const WAITING_MAX: usize = 1024;
 /// How many of the newest operations are searched for a record of the same change.
 const RECENT: u32 = 32;
+const UNFINISHED: [(State, &str); 2] = [(State::Queued, " queued"), (State::Unconfirmed, " unconfirmed")];
+
+/// The key of a call's record, which also holds its state. The directory stores every direct change as done, and nodes
+/// of earlier releases would drop a new field. A call that ends later gets a second record if its caller asks again.
+pub(crate) fn call_key(kind: &str, id: u64, state: State) -> String {
+    let suffix = UNFINISHED.iter().find(|(known, _)| *known == state).map_or("", |(_, suffix)| suffix);
+    format!("{kind} {id:016x}{suffix}")
+}
+
+pub(crate) fn state_in(key: &str) -> State {
+    let found = UNFINISHED.iter().find(|(_, suffix)| key.starts_with(NODE_KEY) && key.ends_with(suffix));
+    found.map_or(State::Done, |(state, _)| *state)
+}
 
 /// As much of a text as a record may hold.
 pub(crate) fn recordable(text: &str) -> String {

@@ -10,7 +10,8 @@ use marchland_proto::storage::direct_change::What;
 use serde_json::Value;
 
 use crate::AdminBackend;
-use crate::audit::{Audit, record_of, recordable};
+use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::operations::State;
 use crate::operator::Operator;
 
 /// Runs on a task of its own: a caller that hangs up must not separate an action from its record.
@@ -42,7 +43,8 @@ pub(crate) async fn moderate(
         // What is unavailable may still take effect.
         if refusal.is_none_or(|refusal| refusal.code == ProblemCode::Unavailable) {
             let record = OperationOrder { command, ..record_of(What::Call(id), &why) };
-            audit.record(&backend, &operator, 0, format!("player {id:016x}"), record).await;
+            let state = if refusal.is_none() { State::Done } else { State::Unconfirmed };
+            audit.record(&backend, &operator, 0, call_key("player", id, state), record).await;
         }
         result
     });

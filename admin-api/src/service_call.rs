@@ -17,8 +17,8 @@ use marchland_proto::trace::Span;
 use serde::Deserialize;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::audit::{Audit, record_of, recordable};
-use crate::operations::random_key;
+use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::operations::{State, random_key};
 use crate::operator::{Operator, refuse};
 use crate::{AdminBackend, kept};
 
@@ -97,7 +97,7 @@ impl ServiceCaller {
         let outcome = outcome(&reply);
         tracing::warn!(operator = %self.operator, command, why = self.reason, ?outcome, "audit: webhook");
         if outcome == Some(ServiceOutcome::Done) {
-            self.record(&random_key().unwrap_or_default(), &command).await;
+            self.record(&random_key().unwrap_or_default(), &command, State::Done).await;
         }
         reply
     }
@@ -130,14 +130,18 @@ impl ServiceCaller {
         if let Some(outcome) = outcome(&reply).filter(|it| *it != ServiceOutcome::Running && role != Role::Viewer) {
             tracing::warn!(%operator, name, ?target, arguments, key, ?outcome, "audit: service call");
         }
-        let may_take_effect = reply.code == Code::Unavailable as u32
-            || matches!(outcome(&reply), Some(ServiceOutcome::Done | ServiceOutcome::Queued | ServiceOutcome::Running));
-        if is_recorded && may_take_effect {
+        let state = match outcome(&reply) {
+            Some(ServiceOutcome::Done) => Some(State::Done),
+            Some(ServiceOutcome::Queued) => Some(State::Queued),
+            Some(ServiceOutcome::Running) => Some(State::Unconfirmed),
+            Some(_) | None => (reply.code == Code::Unavailable as u32).then_some(State::Unconfirmed),
+        };
+        if let Some(state) = state.filter(|_| is_recorded) {
             let on = match target {
                 Some(Target::Key(target) | Target::Character(target)) if !target.is_empty() => format!(" on {target}"),
                 Some(_) | None => String::new(),
             };
-            self.record(key, &format!("{name}{on} {arguments}")).await;
+            self.record(key, &format!("{name}{on} {arguments}"), state).await;
         }
         reply
     }
@@ -153,11 +157,11 @@ impl ServiceCaller {
         Some(refuse(Code::Forbidden, why))
     }
 
-    async fn record(&self, key: &str, command: &str) {
+    async fn record(&self, key: &str, command: &str, state: State) {
         // The services forget a key sooner than the audit log, so the key alone could hide a second command.
         let (id, command) = (self.operator.call_id(&format!("{key} {command}")), recordable(command.trim_end()));
         let record = OperationOrder { command, ..record_of(direct_change::What::Call(id), &self.reason) };
-        self.audit.record(&self.backend, &self.operator, 0, format!("call {id:016x}"), record).await;
+        self.audit.record(&self.backend, &self.operator, 0, call_key("call", id, state), record).await;
     }
 }
 

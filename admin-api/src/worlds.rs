@@ -11,8 +11,9 @@ use marchland_proto::storage::direct_change::What;
 use marchland_types::WorldId;
 
 use crate::AdminBackend;
-use crate::audit::{Audit, record_of, recordable};
+use crate::audit::{Audit, call_key, record_of, recordable};
 use crate::client::AdminCluster;
+use crate::operations::State;
 use crate::operations::{self, OperateError};
 use crate::operator::Operator;
 
@@ -68,7 +69,8 @@ async fn serve(
     // What is unavailable may still take effect.
     if refusal.is_none_or(|refusal| refusal.code == ProblemCode::Unavailable) {
         let record = OperationOrder { command, ..record_of(What::Call(id), &reason) };
-        audit.record(backend, operator, 0, format!("world {id:016x}"), record).await;
+        let state = if refusal.is_none() { State::Done } else { State::Unconfirmed };
+        audit.record(backend, operator, 0, call_key("world", id, state), record).await;
     }
     result.map(|()| Vec::new())
 }

@@ -12,7 +12,8 @@ use serde_json::Value;
 
 use super::{BODY_MAX_BYTES, CallGameError, LIST, NAMED};
 use crate::AdminBackend;
-use crate::audit::{Audit, record_of, recordable};
+use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::operations::State;
 use crate::operator::Operator;
 
 /// Runs on a task of its own: a caller that hangs up must not separate a command from its record.
@@ -43,7 +44,8 @@ pub(crate) async fn call(
             tracing::warn!(%operator, region, id, command, why, outcome = ?state, said = reply.reason, "audit: call");
             if matches!(state, CallState::Done | CallState::Unknown) {
                 let record = OperationOrder { command, ..record_of(What::Call(id), &why) };
-                audit.record(&backend, &operator, 0, format!("call {id:016x}"), record).await;
+                let state = if state == CallState::Done { State::Done } else { State::Unconfirmed };
+                audit.record(&backend, &operator, 0, call_key("call", id, state), record).await;
             }
         }
         reply

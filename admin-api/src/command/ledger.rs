@@ -18,10 +18,33 @@ use super::services::ServiceCommand;
 use crate::operations::OperateError;
 use crate::status::timestamp;
 
-const COLUMNS: [&str; 10] = ["time", "asset", "count", "change", "item", "from", "to", "stage", "cause", "note"];
+const COLUMNS: [&str; 13] = [
+    "time",
+    "asset",
+    "count",
+    "change",
+    "item",
+    "from",
+    "to",
+    "stage",
+    "cause",
+    "note",
+    "data",
+    "from_name",
+    "to_name",
+];
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum LedgerCommand {
+    /// Show all that a character owns, wherever it is, the commands that wait for it, and to whom its goods went.
+    Owned {
+        /// The character's name, or its id in the form id:42.
+        #[arg(required_unless_present = "place")]
+        name: Option<String>,
+        /// Show the holder of this place instead, such as a guild's bank.
+        #[arg(long, conflicts_with = "name")]
+        place: Option<String>,
+    },
     /// List a character's movements, newest first.
     Statement {
         /// The character's name, or its id in the form id:42.
@@ -52,6 +75,16 @@ pub(super) enum LedgerCommand {
         asset: String,
         /// How much of it.
         count: u64,
+        /// The data of one unique item, as the ledger shows it. [default: that of a new item]
+        #[arg(long, value_name = "JSON")]
+        data: Option<String>,
+    },
+    /// Cancel a grant or another command that waits for a sign-in. Requires the game-master or admin role.
+    Cancel {
+        #[command(flatten)]
+        order: Order,
+        /// The command's id, from `ledger owned`.
+        id: u64,
     },
     /// List the goods that a patch has left without an owner.
     Unclaimed,
@@ -62,7 +95,7 @@ pub(super) enum LedgerCommand {
         /// The parcel's id.
         parcel: u64,
     },
-    /// Destroy a character's goods. Requires the game-master or admin role.
+    /// Destroy a character's goods, wherever they are. Requires the game-master or admin role.
     Confiscate {
         #[command(flatten)]
         order: Order,
@@ -74,6 +107,9 @@ pub(super) enum LedgerCommand {
         /// The id of a unique item, instead of an asset.
         #[arg(long, value_name = "ID", conflicts_with = "asset")]
         item: Option<u64>,
+        /// Take them only from this place of `ledger owned`. A shared one, such as a guild's bank, must be named.
+        #[arg(long)]
+        place: Option<String>,
     },
 }
 
@@ -89,7 +125,7 @@ pub(super) struct Listing {
 
 #[derive(Args, Clone, Debug)]
 pub(super) struct Order {
-    /// The character's name, or its id in the form id:42. If it is offline, the command runs when it signs in.
+    /// The character's name, or its id in the form id:42.
     name: String,
     /// Reason to record in the ledger and the audit log.
     #[arg(long, value_parser = super::direct::reason)]
@@ -97,6 +133,20 @@ pub(super) struct Order {
     /// Repeating the command with this idempotency key shows its result, and runs nothing. [default: a random one]
     #[arg(long, value_name = "KEY")]
     once: Option<String>,
+}
+
+impl Order {
+    /// A service command on `key`, or else a character command.
+    fn call(&self, name: &str, key: Option<&str>, arguments: &Value) -> ServiceCommand {
+        ServiceCommand::Call {
+            name: name.to_owned(),
+            arguments: Some(arguments.to_string()),
+            on: key.map(str::to_owned),
+            character: key.is_none().then(|| self.name.clone()),
+            once: self.once.clone(),
+            reason: self.reason.clone(),
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, Serialize, ValueEnum)]
@@ -168,39 +218,43 @@ struct Series {
 
 impl<W: Write> Terminal<'_, W> {
     pub(super) async fn ledger(&mut self, command: &LedgerCommand) -> Ended {
-        let (name, order, mut arguments) = match command {
-            LedgerCommand::Statement { name, listing } => {
-                return self.list_lines("ledger.statement", name, listing).await;
+        match command {
+            LedgerCommand::Owned { name, place } => {
+                self.owned(name.as_deref().unwrap_or_default(), place.as_deref()).await
             }
-            LedgerCommand::Item { id, listing } => {
-                return self.list_lines("ledger.item", &id.to_string(), listing).await;
-            }
-            LedgerCommand::Supply { asset, period } => return self.supply(asset.as_deref(), *period).await,
-            LedgerCommand::Unclaimed => return self.unclaimed().await,
+            LedgerCommand::Statement { name, listing } => self.list_lines("ledger.statement", name, listing).await,
+            LedgerCommand::Item { id, listing } => self.list_lines("ledger.item", &id.to_string(), listing).await,
+            LedgerCommand::Supply { asset, period } => self.supply(asset.as_deref(), *period).await,
+            LedgerCommand::Unclaimed => self.unclaimed().await,
             LedgerCommand::HandOut { order, parcel } => {
-                let Order { name: to, reason, once } = order.clone();
-                let arguments = Some(json!({ "id": parcel, "to": to }).to_string());
-                let name = "goods.hand_out".into();
-                let on = Some(parcel.to_string());
-                return self
-                    .service(&ServiceCommand::Call { name, arguments, on, character: None, once, reason })
-                    .await;
+                let arguments = json!({ "id": parcel, "to": order.name });
+                self.service(&order.call("goods.hand_out", Some(&parcel.to_string()), &arguments)).await
             }
-            LedgerCommand::Grant { order, asset, count } => {
-                ("goods.grant", order, json!({ "asset": asset, "count": count }))
+            LedgerCommand::Cancel { order, id } => {
+                self.service(&order.call("goods.cancel", Some(&order.name), &json!({ "id": id }))).await
             }
-            LedgerCommand::Confiscate { order, asset, count, item } => {
+            LedgerCommand::Grant { order, asset, count, data: None } => {
+                let arguments = json!({ "asset": asset, "count": count, "reason": order.reason });
+                self.service(&order.call("goods.grant", None, &arguments)).await
+            }
+            LedgerCommand::Grant { order, asset, count: 1, data } => {
+                let arguments = json!({ "asset": asset, "data": data, "reason": order.reason });
+                self.service(&order.call("goods.grant_item", None, &arguments)).await
+            }
+            LedgerCommand::Grant { .. } => Err(OperateError::Refused("with --data, the count must be 1".into()).into()),
+            LedgerCommand::Confiscate { order, asset, count, item, place } => {
                 let item = item.map(|id| id.to_string());
-                ("goods.confiscate", order, json!({ "asset": asset, "count": count, "item": item }))
+                let mut arguments = json!({ "asset": asset, "count": count, "item": item, "reason": order.reason });
+                let Some(place) = place else {
+                    return self.service(&order.call("goods.confiscate", None, &arguments)).await;
+                };
+                arguments["place"] = json!(place);
+                self.service(&order.call("goods.seize", Some(&order.name), &arguments)).await
             }
-        };
-        let Order { name: character, reason, once } = order.clone();
-        arguments["reason"] = reason.as_str().into();
-        let (name, arguments, character) = (name.to_owned(), Some(arguments.to_string()), Some(character));
-        self.service(&ServiceCommand::Call { name, arguments, on: None, character, once, reason }).await
+        }
     }
 
-    async fn ask_ledger<T: DeserializeOwned>(
+    pub(super) async fn ask_ledger<T: DeserializeOwned>(
         &self,
         name: &str,
         key: &str,
@@ -210,7 +264,9 @@ impl<W: Write> Terminal<'_, W> {
         let call = OutsideCall { idempotency_key: random()?, name, target, arguments, ..OutsideCall::default() };
         let reply = self.ask_service(&What::Call(call)).await?;
         let why = match reply.outcome() {
-            ServiceOutcome::NotFound => "the game has no ledger, because it declares no assets",
+            ServiceOutcome::NotFound if !reply.body.contains("needs behaviour") => {
+                "the game has no ledger, because it declares no assets"
+            }
             ServiceOutcome::Running => "the ledger does not respond",
             _ => &reply.body,
         };
@@ -273,8 +329,15 @@ fn cells(line: &Value, text: fn(&str) -> String) -> [String; COLUMNS.len()] {
 }
 
 fn as_table(page: &Page) -> String {
-    let mut rows = table(&COLUMNS);
-    rows.add_rows(page.lines.iter().map(|line| cells(line, printable)));
+    let mut rows = table(&COLUMNS[..COLUMNS.len() - 2]);
+    for mut line in page.lines.iter().cloned() {
+        for (end, name) in [("from", "from_name"), ("to", "to_name")] {
+            if line[name].is_string() {
+                line[end] = line[name].take();
+            }
+        }
+        rows.add_row(&cells(&line, printable)[..COLUMNS.len() - 2]);
+    }
     let trimmed = if page.is_trimmed && !page.has_more { "older lines are no longer kept\n" } else { "" };
     format!("holder: {}\n{rows}\n{trimmed}", printable(&page.holder))
 }

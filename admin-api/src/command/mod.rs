@@ -19,6 +19,7 @@ mod messages;
 mod nodes;
 mod operations;
 mod output;
+mod owned;
 mod players;
 mod services;
 mod webhooks;

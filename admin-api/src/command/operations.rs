@@ -249,6 +249,8 @@ fn progress(operation: &OperationView) -> String {
         State::Done => "done",
         State::Cancelled => "cancelled",
         State::Failed => "FAILED",
+        State::Queued => "queued",
+        State::Unconfirmed => "unconfirmed",
     };
     if operation.note.is_empty() { state.to_owned() } else { format!("{state} ({})", operation.note) }
 }

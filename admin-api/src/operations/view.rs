@@ -109,6 +109,10 @@ pub enum State {
     Done,
     Cancelled,
     Failed,
+    /// A call had to wait for its character to sign in.
+    Queued,
+    /// A call had no result in time. It may have taken effect.
+    Unconfirmed,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
@@ -151,7 +155,7 @@ impl From<Operation> for OperationView {
             OperationState::Preparing if operation.id == 0 => State::DryRun,
             OperationState::Preparing => State::Preparing,
             OperationState::HandingOff => State::HandingOff,
-            OperationState::Done => State::Done,
+            OperationState::Done => crate::audit::state_in(operation.order.as_ref().map_or("", |order| &order.key)),
             OperationState::Cancelled => State::Cancelled,
             OperationState::Failed => State::Failed,
         };

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { schema } from '../../../clients/web/demo-schema.js';
 import { Accounts, Client } from '../../../clients/web/index.js';
 import { launch } from '../../../clients/web/test/browser.mjs';
+import { spreadCoins } from './cheat.mjs';
 import { binary, up } from './cluster.mjs';
 
 const pictures = process.env.MARCHLAND_PICTURES;
@@ -325,6 +326,37 @@ const steps = {
     await accounts.createCharacter('Sleeper');
     await open('ledger/statement?find=Sleeper');
     await submit('Grant', 'torch', '1', 'Queued');
+    await open('operations');
+    await shows('tr', /goods\.grant.*"count":1,.*Queued/);
+    await open('ledger/owned?find=Sleeper');
+    await press('Cancel goods.grant');
+    await confirm('Cancel', 'a mistake');
+    await shows('main', 'No grant or other command is waiting');
+  },
+
+  async 'a game master starts from a banned cheat, and recovers all that the cheat has spread'() {
+    const fees = await spreadCoins(nodes[0].ws, admin, 100_000);
+    await open('players?find=Cheat');
+    for (const name of ['Cheat', 'All that it owns']) await page.getByRole('link', { name, exact: true }).click();
+    await shows('.card', /Where its goods went.*Fence/);
+    await inspect('owned');
+    const links = await page.locator('td[data-name=To] a').evaluateAll((all) => all.map((it) => [it.hash, it.text]));
+    let recovered = 0;
+    for (const [hash, name] of new Map([[new URL(page.url()).hash, 'Cheat'], ...links])) {
+      await open(hash.slice('#/'.length));
+      await shows('h2', name);
+      const coins = page.getByRole('button', { name: /^Confiscate coin: / });
+      for (let left = await coins.count(); left > 0; left -= 1) {
+        await coins.first().click();
+        recovered += Number(await page.getByLabel('Count').inputValue());
+        await confirm('Confiscate', 'duplicated');
+        await coins.nth(left - 1).waitFor({ state: 'detached' });
+      }
+    }
+    const { assets } = JSON.parse(await run('verify --ready-file ready.json --world aurora --json'));
+    const { burned_by_cause: burned, held } = assets.find((it) => it.asset === 'coin');
+    assert.deepEqual([recovered, burned.confiscated, burned['market fee'], held], [100_000 - fees, recovered, fees, 0]);
+    console.log(`recovered ${recovered} coins; ${fees} were burned as fees`);
   },
 
   async 'a game master finds a player and bans them'() {

@@ -34,10 +34,12 @@ pub async fn kills(scene: &Scene) -> anyhow::Result<Outcome> {
     let (desk, mut bots) = (Desk::of(scene, &cluster), start_bots(scene, &cluster, "trade", players)?);
     all_here(&cluster, players).await?;
     let began = Instant::now();
+    let mut confiscated = 0;
     for round in 1..=kills {
         sleep_until(began + KILL_EVERY * round).await;
         let node = round % 3 + 1;
-        cluster.kill_node(node).await?;
+        let (killed, taken) = tokio::join!(cluster.kill_node(node), police(&desk, round));
+        confiscated += killed.and(taken)?;
         if round == kills.div_ceil(2) {
             let backup = desk.admin("backup --out ~/backups").await?;
             ensure!(backup["sound"] == true, "{backup}");
@@ -51,6 +53,7 @@ pub async fn kills(scene: &Scene) -> anyhow::Result<Outcome> {
     let (trade, before) = (&report["trade"], coins(&cluster).await?);
     let has_used_all = trade["succeeded"].as_object().is_some_and(|all| all.values().all(|count| count != 0));
     ensure!(has_used_all && trade["failed"] == 0, "{trade}");
+    ensure!(before["burned_by_cause"]["confiscated"] == confiscated, "{confiscated} were reported: {before}");
     desk.until_well(&cluster, 3).await?;
     cluster.stop_all().await?;
     let (restored, handoffs) = (restore(scene, &mut cluster).await?, &report["handoffs"]);
@@ -58,6 +61,14 @@ pub async fn kills(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown(format!(
         "{kills} kills in {took:.0?}, {handoffs} handoffs; {trade}; {before}; restored: {restored}"
     )))
+}
+
+/// Mails coins to everyone, and confiscates some from one bot. Returns how many that has taken.
+async fn police(desk: &Desk<'_>, round: u32) -> anyhow::Result<u64> {
+    let letter = json!({ "text": "Sorry", "goods": "coin" });
+    desk.admin(&format!("service call mail.post_to_all {letter} --on outage-{round}")).await?;
+    let taken = desk.admin(&format!("ledger confiscate id:{} coin 7 --reason cheating", round % 4 + 1)).await?;
+    taken["result"]["total"].as_u64().with_context(|| format!("no total in {taken}"))
 }
 
 async fn restore(scene: &Scene, cluster: &mut Cluster) -> anyhow::Result<Value> {
@@ -108,12 +119,19 @@ pub async fn ledger(scene: &Scene) -> anyhow::Result<Outcome> {
 
     desk.admin("player ban Ida --for 1h --reason cheating").await?;
     ensure!(coins(&cluster).await?["burned"] == 0);
+    let is_offline = async || Ok(desk.admin("player show Ida").await?["characters"][0]["online"] == false);
+    cluster.until("Ida has left", is_offline).await?;
+    for command in ["coin 2", "coin 2", "hat 1"] {
+        desk.admin(&format!("ledger confiscate Ida {command} --reason cheating --once {}", &command[..3])).await?;
+    }
+    let owned = desk.admin("ledger owned Ida").await?;
+    ensure!(owned["goods"][0]["count"] == 5 && owned["goods"].as_array().map(Vec::len) == Some(7), "{owned}");
     let export = desk.admin("player export --user ida").await?;
     desk.admin(&format!("player erase --user ida --confirm {}", export["account"].as_str().context("no account")?))
         .await?;
-    let history = format!("ledger item {}", hats.first().context("no hat")?);
+    let history = format!("ledger item {}", hats.last().context("no hat")?);
     cluster.until("the hat is burned", async || Ok(desk.admin(&history).await?["holder"] == "burned")).await?;
-    ensure!(coins(&cluster).await?["burned_by_cause"]["character erased"] == 7);
+    ensure!(coins(&cluster).await?["burned_by_cause"]["character erased"] == 5);
     cluster.stop().await?;
     Ok(Outcome::Shown("grants apply once around a restore, and an erasure in a vault burns".into()))
 }
