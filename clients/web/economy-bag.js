@@ -33,7 +33,7 @@ export function bagPanel(goods) {
       choose(lot && { slot, key: keyOf(lot) });
     }, slot);
     if (lot) fill(element, iconOf(lot), lot.item === undefined && make('span', {}, String(lot.count)));
-    element.title = element.ariaLabel = `Slot ${slot + 1}: ${lot ? goods.text([lot]) : 'empty'}`;
+    element.title = element.ariaLabel = `Slot ${slot + 1}: ${lot ? goods.fullText([lot]) : 'empty'}`;
     element.ariaPressed = String(chosen?.slot === slot);
     element.disabled = !lot && chosen?.step !== 'move';
     return element;
@@ -46,7 +46,7 @@ export function bagPanel(goods) {
       choose(undefined);
     };
     const help = { move: 'Choose a slot. A smaller count splits the stack.', destroy: 'Press again to destroy it.' };
-    fill(title, heading(goods.text([lot])));
+    fill(title, heading(goods.text([lot])), hint(goods.data.text(lot)));
     fill(
       buttons,
       button('Move', () => choose({ slot, key, step: 'move' })),
@@ -66,7 +66,7 @@ export function bagPanel(goods) {
     fill(
       rest,
       bag.overflow > 0n && heading(`Without a slot: ${bag.overflow}. Make room to see them.`),
-      ...Array.from(bag.worn, ([place, lot]) => row(iconOf(lot), goods.text([lot]), `Equipped: ${place}`,
+      ...Array.from(bag.worn, ([place, lot]) => row(iconOf(lot), goods.fullText([lot]), `Equipped: ${place}`,
         button('Unequip', () => goods.act('bag.unequip', { item: lot.item ?? 0n }), place))),
       ...(wallet?.waiting ?? []).map((lot) => row(iconOf(lot), goods.text([lot]), 'Waiting for room')),
       ...goods.piles().map(({ id, components: { Pile: { lots } = { lots: [] } } }) =>

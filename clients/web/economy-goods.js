@@ -1,8 +1,9 @@
 // @ts-check
 // What the economy's panels share: the assets, the character's goods, and calls that report their refusals.
 
-import { frontier } from './codec.js';
+import { Code, frontier } from './codec.js';
 import { KIND } from './draw.js';
+import { ItemData } from './economy-data.js';
 import { icon } from './sprites.js';
 
 /** @import { Asset, Components, GameTypes, Lot } from './demo-types.js' */
@@ -12,6 +13,8 @@ import { icon } from './sprites.js';
 export const CURRENCY = 'coin';
 const PICK_UP_REACH_M = 3;
 const TRADE_REACH_M = 20;
+/** An older world lacks these. The panels work without them, so that is not reported. */
+const OPTIONAL_ROUTES = ['assets.categories', 'market.browse', 'vendor.accept', 'vendor.quote'];
 /** By frame of the sprite `goods`. Its last frame stands for any other asset. */
 const PICTURED = 'copper silver gold crystal berries mushrooms firewood pickaxe hat coin plank bread torch'.split(' ');
 
@@ -21,12 +24,16 @@ export const frameOf = (asset = '') => (PICTURED.includes(asset) ? PICTURED.inde
 export const iconOf = (/** @type {Lot} */ { asset }) => icon('goods', frameOf(asset));
 /** @type {(asset: string, count: bigint, item?: bigint) => Lot} */
 export const lotOf = (asset, count, item) => ({ asset, count, item, kind: 0, data: new Uint8Array() });
+/** Without an item's data, which could make a request too large. */
+export const brief = (/** @type {Lot} */ { asset, count, item }) => lotOf(asset, count, item);
 
 export class Goods {
   /** @type {Map<string, Asset>} */
   assets = new Map();
   /** @type {Set<string>} */
   #pending = new Set();
+  /** @type {Set<string>} */
+  #unknownRoutes = new Set();
 
   /**
    * @param {Client<GameTypes>} client
@@ -39,14 +46,24 @@ export class Goods {
     this.changed = changed;
     this.report = report;
     this.news = news;
+    this.data = new ItemData(client, changed);
   }
 
   /**
    * Returns undefined after a refusal.
    * @type {<R extends keyof Routes>(route: R, request?: Routes[R]['request']) => Promise<Routes[R]['reply']|undefined>}
    */
-  ask = (route, request) => this.client.call(route, request)
-    .catch(({ message }) => void this.report(`${message.charAt(0).toUpperCase()}${message.slice(1)}.`, true));
+  ask = (route, request) => {
+    this.#unknownRoutes.delete(route);
+    return this.client.call(route, request).catch(({ code, message }) => {
+      if (code === Code.UnknownAction && OPTIONAL_ROUTES.includes(route)) this.#unknownRoutes.add(route);
+      else this.report(`${message.charAt(0).toUpperCase()}${message.slice(1)}.`, true);
+      return undefined;
+    });
+  };
+
+  /** False if the world did not know the route at its last call. */
+  hasRoute = (/** @type {keyof Routes} */ route) => !this.#unknownRoutes.has(route);
 
   /**
    * Returns whether the action was applied. A route is ignored until its reply, so impatience does not pay twice.
@@ -73,6 +90,10 @@ export class Goods {
   money = (/** @type {bigint} */ count) => this.text([lotOf(CURRENCY, count)]);
   text = (/** @type {Lot[]} */ lots) =>
     lots.map(({ asset, count, item }) => this.name(asset) + (item === undefined ? ` ×${count}` : '')).join(', ');
+  /** Like `text`, with the items' data. */
+  fullText = (/** @type {Lot[]} */ lots) =>
+    lots.map((lot) => [this.text([lot]), this.data.text(lot)].filter(Boolean).join(' · ')).join(', ');
+  isUnique = (/** @type {Lot} */ { asset }) => this.assets.get(asset)?.form === 'Unique';
 
   /** All amounts, and the unique items that are in a slot. */
   held() {

@@ -1,7 +1,7 @@
 // @ts-check
 // The mailbox, and the form for a new letter.
 
-import { iconOf, lotOf } from './economy-goods.js';
+import { brief, iconOf } from './economy-goods.js';
 import {
   button, column, fill, heading, hint, keyOf, labelled, line, make, number, pager, picker, row, tabs,
 } from './economy-ui.js';
@@ -29,10 +29,16 @@ export function mailPanel(goods) {
     if (inbox.checkVisibility()) pages.load();
   });
 
+  /** The server refuses a letter if the postage is not the one that it last showed. */
+  async function loadPostage() {
+    const terms = await goods.ask('mail.terms');
+    if (terms) fill(postage, `Postage: ${goods.text([terms.postage])}`);
+  }
+
   async function send() {
     const lots = [...attached.values()];
     const letter = { to: to.value.trim(), text: message.value, lots, price: BigInt(price.value) };
-    if (!(await goods.act('mail.send', letter, `Sent to ${letter.to}.`))) return;
+    if (!(await goods.act('mail.send', letter, `Sent to ${letter.to}.`))) return loadPostage();
     [message.value, price.value] = ['', '0'];
     attached.clear();
     goods.changed();
@@ -40,16 +46,18 @@ export function mailPanel(goods) {
 
   /** @param {import('./demo-types.js').MailLetter} letter */
   function letterCard({ id, from, text, lots, price }) {
-    // With the items' data, the request could be too large.
-    const request = { id, price, lots: lots.map(({ asset, count, item }) => lotOf(asset, count, item)) };
+    const request = { id, price, lots: lots.map(brief) };
+    // An item in a letter from the game has no id until it is taken.
+    const isFromGame = lots.some((lot) => goods.isUnique(lot) && lot.item === undefined);
     /** @type {(label: string, route: 'mail.take'|'mail.send_back'|'mail.delete') => HTMLElement} */
     const action = (label, route) =>
       button(label, () => goods.act(route, route === 'mail.take' ? request : { id }).then(() => pages.load()), id);
     const words = make('p', {}, heading(from || 'Unknown sender'), text);
     if (lots.length === 0) return make('div', { className: 'line card' }, words, action('Delete', 'mail.delete'));
     return make('div', { className: 'column card' }, words,
-      row(iconOf(lots[0]), goods.text(lots), price > 0n ? `Costs ${goods.money(price)}` : '',
-        action(price > 0n ? 'Pay and take' : 'Take', 'mail.take'), action('Send back', 'mail.send_back')));
+      row(iconOf(lots[0]), goods.fullText(lots), price > 0n ? `Costs ${goods.money(price)}` : '',
+        action(price > 0n ? 'Pay and take' : 'Take', 'mail.take'),
+        !isFromGame && action('Send back', 'mail.send_back')));
   }
 
   function draw() {
@@ -57,14 +65,16 @@ export function mailPanel(goods) {
       [form.hidden, inbox.hidden] = [view === 'Inbox', view === 'Write'];
       goods.changed();
       if (form.hidden) pages.load();
-      else goods.ask('mail.terms').then((terms) => terms && fill(postage, `Postage: ${goods.text([terms.postage])}`));
+      else loadPostage();
     }));
     const letters = pages.entries?.map(letterCard);
     fill(inbox, pages.buttons(), letters?.length === 0 && hint('No letters.'), ...(letters ?? []));
     fill(attachments, ...Array.from(attached, ([key, lot]) =>
-      row(iconOf(lot), goods.text([lot]), '', button('Remove', () => attached.delete(key) && goods.changed(), key))));
+      row(iconOf(lot), goods.text([lot]), goods.data.text(lot),
+        button('Remove', () => attached.delete(key) && goods.changed(), key))));
     pick.draw();
   }
 
-  return { root: column(views, inbox, form), draw, load: () => pages.load([undefined]) };
+  const load = () => (form.hidden ? pages.load([undefined]) : loadPostage());
+  return { root: column(views, inbox, form), draw, load };
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // Trade with a nearby player.
 
-import { iconOf } from './economy-goods.js';
+import { brief, iconOf } from './economy-goods.js';
 import { button, column, fill, heading, hint, keyOf, line, picker, row } from './economy-ui.js';
 
 /** @type {(goods: import('./economy-goods.js').Goods) => import('./economy-ui.js').Panel} */
@@ -30,13 +30,14 @@ export function tradePanel(goods) {
   const side = (title, { has_joined, has_confirmed, lots }, isMine) => column(
     heading(`${title} · ${has_confirmed ? 'confirmed' : has_joined ? 'not confirmed' : 'not joined yet'}`),
     lots.length === 0 && hint('Nothing offered.'),
-    ...lots.map((lot) => row(iconOf(lot), goods.text([lot]), '',
-      isMine && button('Retract', () => goods.act('trade.retract', { lots: [lot] }), keyOf(lot)))),
+    ...lots.map((lot) => row(iconOf(lot), goods.text([lot]), goods.data.text(lot),
+      isMine && button('Retract', () => goods.act('trade.retract', { lots: [brief(lot)] }), keyOf(lot)))),
   );
 
   function draw() {
     const trade = goods.client.own.Trading;
-    form.hidden = buttons.hidden = !trade;
+    form.hidden = !trade?.theirs.has_joined;
+    buttons.hidden = !trade;
     if (!trade) {
       const players = goods.players().sort((a, b) => Number(askers.has(b.id)) - Number(askers.has(a.id)));
       return fill(list, hint(players.length > 0 ? 'Players nearby' : 'Nobody is nearby.'), ...players.map(playerRow));

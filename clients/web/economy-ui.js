@@ -56,9 +56,9 @@ export function number(value = '1') {
  * @param {HTMLSelectElement} select
  * @param {string[][]} options - text and value
  */
-export function setOptions(select, options) {
+export function setOptions(select, options, ifNone = 'Choose…') {
   const chosen = select.value;
-  fill(select, new Option('Choose…', ''), ...options.map(([text, id]) => new Option(text, id, false, id === chosen)));
+  fill(select, new Option(ifNone, ''), ...options.map(([text, id]) => new Option(text, id, false, id === chosen)));
 }
 
 /** @type {(lot: Lot) => string} */
@@ -72,7 +72,7 @@ export function picker(goods) {
   const [select, count] = [make('select'), number()];
   return {
     fields: [labelled('Goods', select), labelled('Count', count)],
-    draw: (lots = goods.held()) => setOptions(select, lots.map((lot) => [goods.text([lot]), keyOf(lot)])),
+    draw: (lots = goods.held()) => setOptions(select, lots.map((lot) => [goods.fullText([lot]), keyOf(lot)])),
     /** @type {(text: string, use: (lot: Lot) => unknown) => HTMLElement} */
     button: (text, use) => button(text, () => {
       const lot = goods.held().find((held) => keyOf(held) === select.value);
@@ -100,6 +100,13 @@ export function pager(goods, first, fetch) {
       if (!page || serial !== loads) return;
       [cursors, pages.entries, next] = [wanted, ...page];
       goods.changed();
+    },
+    /** Forgets the page, and ignores any reply that is under way. */
+    clear() {
+      loads++;
+      cursors = [first];
+      next = first;
+      pages.entries = undefined;
     },
     buttons: () => line(
       cursors.length > 1 && button('Previous page', () => pages.load(cursors.slice(0, -1))),

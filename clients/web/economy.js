@@ -70,6 +70,7 @@ export class Economy {
     // It is refused if the character got its kit in an earlier session.
     if (!this.#hasClaimed) this.#goods.client.call('kit.claim').catch(() => {});
     this.#hasClaimed = true;
+    this.#goods.data.forget();
     this.#open(this.#tab);
     this.#focus('');
   }

@@ -1,11 +1,10 @@
-extends SceneTree
-## Two players use the bag, vendor, trade, mail and market: [code]godot --path . -s test/economy.gd
+extends "economy_suite.gd"
+## Two players use every tab of the economy's window: [code]godot --path . -s test/economy.gd
 ## -- ready.json [FOLDER][/code]. With a folder and a display, it takes pictures.
 ## [code]MARCHLAND_BIN[/code] names the server.
 ##
 ## One plays the demo. The other has the addon's window alone, as a studio's game would.
 
-const STEP_MAX_MS := 20000
 const MARKUP := "Fresh [b]bread[/b] & <i>more</i>"
 
 var _ada: MarchlandEconomy
@@ -21,11 +20,7 @@ func _initialize() -> void:
 	var other := MarchlandClient.new()
 	_bo = MarchlandEconomy.new(MarchlandGoods.new(other, FrontierGame.new(other), "coin"))
 	_bo.goods.trade_reach_m = 20.0
-	var screen := SubViewport.new()
-	screen.size = MarchlandEconomy.SIZE
-	screen.render_target_update_mode = SubViewport.UPDATE_ALWAYS
-	screen.add_child(_bo)
-	for node: Node in [cluster, demo, other, screen]:
+	for node: Node in [cluster, demo, other, _screen_with(_bo)]:
 		root.add_child(node)
 	await process_frame
 	root.size = Vector2i(1280, 720)
@@ -36,20 +31,20 @@ func _initialize() -> void:
 	await FrontierGame.kit_claim(other)
 	# The players may have started in different regions.
 	var place := _ada.goods.client.self_state
-	var words := ["admin", "--ready-file", OS.get_cmdline_user_args()[0], "player", "move"]
-	words += [_bos_name, "--x", str(place.x - 3), "--z", str(place.z)]
-	OS.create_process(OS.get_environment("MARCHLAND_BIN"), words)
+	_admin(["player", "move", _bos_name, "--x", str(place.x - 3), "--z", str(place.z)])
 	await _find(demo, "Button", "Goods*")
 	_key(root, KEY_I)
 	_bo.open()
-	for part: Callable in [_vendor_and_bag, _trade, _mail, _market]:
+	for part: Callable in [
+		_vendor_and_bag, _trade, _mail, _market, _dragging, _bank, _selling_an_item
+	]:
 		await part.call()
 	_key(root, KEY_ESCAPE)
 	print("economy: %s" % ("Escape does not close the window" if _ada.visible else "ok"))
 	other.leave()
 	_ada.goods.client.leave()
 	await process_frame
-	quit()
+	quit(_exit_code)
 
 
 func _vendor_and_bag() -> void:
@@ -59,10 +54,11 @@ func _vendor_and_bag() -> void:
 	await _press(_ada, ["Buy buy_hat"])
 	await _sees(_ada, "Coins ×485")
 	await _take("vendor")
-	await _press(_ada, ["Bag", "*Pickaxe", "Equip", "*Planks ×50"])
+	await _press(_ada, ["Bag", "*Pickaxe", "Equip", "Hand: Pickaxe"])
+	await _sees(_ada, "Equipped: hand")
+	await _press(_ada, ["*Planks ×50"])
 	await _fill(_ada, {"Count": "7"})
 	await _press(_ada, ["Move", "Slot 12: empty", "Slot 12: Planks ×7", "Drop", "*Bread ×5"])
-	await _sees(_ada, "Equipped: hand")
 	await _sees(_ada, "On the ground")
 	await _take("bag")
 	await _fill(_ada, {"Count": "1"})
@@ -75,6 +71,9 @@ func _trade() -> void:
 	await _fill(_ada, {"Goods": "Straw hat"})
 	await _press(_ada, ["Offer"])
 	await _sees(_bo, "Straw hat")
+	await _drag(_bo, "Slot *: Bread ×5", "Drop to offer")
+	await _drag(_bo, "Bread ×5", "Drop to take")
+	await _sees(_bo, "Nothing offered.")
 	await _fill(_bo, {"Goods": "Coins ×500", "Count": "20"})
 	await _press(_bo, ["Offer", "Retract"])
 	await _sees(_bo, "Nothing offered.")
@@ -112,7 +111,13 @@ func _market() -> void:
 	await _press(_ada, ["Sell"])
 	await _sees(_ada, "You listed*")
 	await _press(_bo, ["Market"])
-	await _fill(_bo, {"Asset": "Planks", "Count": "10"})
+	await _sees(_bo, "from Coins ×2")
+	await _fill(_bo, {"Name": "no such name"})
+	await _press(_bo, ["Search"])
+	await _sees(_bo, "Nothing found.")
+	await _fill(_bo, {"Name": "LANK"})
+	await _press(_bo, ["Search", "Show plank"])
+	await _fill(_bo, {"Count": "10"})
 	await _press(_bo, ["Buy 10 for 20"])
 	await _sees(_ada, "Coins ×518")
 	await _take("market")
@@ -120,52 +125,65 @@ func _market() -> void:
 	await _sees(_ada, "No listings.")
 
 
-# Waits for a usable control whose text, tooltip, name or key matches.
-func _find(within: Node, type: String, pattern: String) -> Control:
-	var end_ms := Time.get_ticks_msec() + STEP_MAX_MS
-	while true:
-		await process_frame
-		for node: Control in within.find_children("*", type, true, false):
-			var names := [node.get("text"), node.tooltip_text, node.name, node.get_meta(&"key", "")]
-			var matches := names.any(func(name: Variant) -> bool: return str(name).match(pattern))
-			if matches and node.is_visible_in_tree() and not node.get("disabled"):
-				return node
-		if Time.get_ticks_msec() > end_ms:
-			printerr("FAILED: the window does not show ", pattern)
-			quit(1)
-	return null
+func _dragging() -> void:
+	await _press(_bo, ["Bag"])
+	await _drag(_bo, "Slot *: Straw hat", "Slot 11: empty")
+	await _drag(_bo, "Slot 11: Straw hat", "Head: empty")
+	await _drag(_bo, "Head: Straw hat", "Slot 12: empty")
+	await _drag(_bo, "Slot 12: Straw hat", "Mail tab")
+	await _find(_bo, "Button", "Remove")
+	await _press(_bo, ["Market", "My listings"])
+	await _drag(_bo, "Slot *: Bread ×4", "Drop to set a price")
+	await _fill(_bo, {"Price each": "9"})
+	await _press(_bo, ["Sell"])
+	await _drag(_bo, "Coins ×9 each", "Drop to take")
+	await _sees(_bo, "No listings.")
 
 
-func _sees(window: Node, text: String) -> void:
-	await _find(window, "Label", text)
+func _bank() -> void:
+	await _press(_ada, ["Bank"])
+	await _sees(_ada, "*guild*")
+	await FrontierGame.guild_create(_bo.goods.client, _bos_name)
+	FrontierGame.guild_invite(_bo.goods.client, _adas_name)
+	var invitation: Object = await _ada.goods.game.group_invitation
+	await FrontierGame.guild_accept(_ada.goods.client, invitation.key)
+	await _sees(_ada, "The bank is empty.")
+	await _press(_bo, ["Bank"])
+	await _sees(_bo, "The bank is empty.")
+	await _drag(_bo, "Slot *: Bread ×4", "Drop to deposit")
+	await _press(_ada, ["Withdraw 1"])
+	await _sees(_ada, "Your rank does not allow this")
+	await _press(_bo, ["Access", "All members", "Log"])
+	await _sees(_bo, "Deposited by %s*" % _bos_name)
+	await _press(_ada, ["Withdraw 1"])
+	await _sees(_bo, "Withdrawn by %s*" % _adas_name)
+	await _take("bank")
+	await _press(_bo, ["Goods tab"])
+	await _drag(_bo, "Bread ×3", "Drop to take")
+	await _sees(_ada, "The bank is empty.")
 
 
-func _press(window: Node, labels: Array[String]) -> void:
-	for label in labels:
-		(await _find(window, "Button", label)).grab_focus()
-		_key(window.get_viewport(), KEY_ENTER)
+func _selling_an_item() -> void:
+	_admin(["ledger", "grant", _bos_name, "crystal", "2", "--reason", "test"])
+	await _press(_bo, ["Bag"])
+	await _sees(_bo, "Crystal")
+	var crystals := _crystals()
+	# By count, the server would take the oldest.
+	await _press(_bo, ["Vendor", "Sell sell_crystal", "Choose %d" % crystals.max()])
+	await _sees(_bo, "Coins ×20 for Crystal*")
+	await _press(_bo, ["Confirm"])
+	await _sees(_bo, "Coins ×486")
+	_expect(_crystals(), [crystals.min()])
 
 
-func _fill(window: Node, values: Dictionary[String, String]) -> void:
-	for label in values:
-		if label in ["Goods", "Asset"]:
-			var list: OptionButton = await _find(window, "OptionButton", label)
-			var index := range(list.item_count).map(list.get_item_text).find(values[label])
-			assert(index > 0, "%s is not offered" % values[label])
-			list.get_popup().index_pressed.emit(index)
-		else:
-			var field: LineEdit = await _find(window, "LineEdit", label)
-			field.text = values[label]
-			field.text_changed.emit(field.text)
+func _crystals() -> Array:
+	var lots := _bo.goods.held().filter(func(lot: Object) -> bool: return lot.asset == "crystal")
+	return lots.map(func(lot: Object) -> int: return lot.item)
 
 
-func _key(screen: Viewport, key: Key) -> void:
-	for is_down: bool in [true, false]:
-		var event := InputEventKey.new()
-		event.keycode = key
-		event.physical_keycode = key
-		event.pressed = is_down
-		screen.push_input(event)
+func _admin(words: Array) -> void:
+	var command := ["admin", "--ready-file", OS.get_cmdline_user_args()[0]]
+	OS.create_process(OS.get_environment("MARCHLAND_BIN"), command + words)
 
 
 func _take(name: String) -> void:

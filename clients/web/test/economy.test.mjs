@@ -1,14 +1,19 @@
 // Two players use the demo's bag, vendor, trade, mail and market in a real browser:
 // `MARCHLAND_PLAY_URL=http://127.0.0.1:7201/play node clients/web/test/economy.test.mjs`.
 //
-// `MARCHLAND_PICTURES` names a folder for screenshots.
+// `MARCHLAND_BIN` names the server, and `READY_FILE` its cluster. `MARCHLAND_PICTURES` names a folder for screenshots.
 
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { ItemData } from '../economy-data.js';
 import { launch } from './browser.mjs';
 
 const MARKUP = 'Fresh <b>bread</b> & <img src=x>';
 const browser = await launch();
 const problems = [];
+const admin = (...words) =>
+  promisify(execFile)(process.env.MARCHLAND_BIN, ['admin', '--ready-file', process.env.READY_FILE, ...words]);
 
 async function player(name, viewport) {
   const page = await browser.newPage({ viewport });
@@ -109,7 +114,15 @@ async function market(ada, bo) {
   await ada.type('Price each', '2');
   await ada.press('Sell');
   await ada.sees('You listed');
-  await bo.choose('Asset', 'Planks');
+  await bo.type('Name', 'LANK');
+  await bo.press('Search');
+  await bo.sees('from Coins ×2');
+  await bo.type('Name', 'no such name');
+  await bo.press('Search');
+  await bo.sees('Nothing found.');
+  await bo.type('Name', '');
+  await bo.press('Search');
+  await bo.press('Show', 'Planks');
   await bo.type('Count', '10');
   await bo.press('Buy 10 for 20', 'Planks ×30');
   await Promise.all([ada.sees('Coins ×530'), bo.sees('Planks ×20')]);
@@ -118,12 +131,43 @@ async function market(ada, bo) {
   await ada.sees('No listings.');
 }
 
+async function sellingAnItem(ada) {
+  await admin('ledger', 'grant', ada.name, 'crystal', '2', '--reason', 'test');
+  await ada.press('Bag');
+  await ada.press(/Crystal/);
+  await ada.press('Vendor');
+  await ada.press('Sell', 'Crystal');
+  await ada.sees('Still to choose: Crystal ×1');
+  const choices = ada.page.getByRole('button', { name: 'Choose', exact: true });
+  const oldest = await choices.first().getAttribute('name');
+  await choices.last().press('Enter');
+  await ada.sees('Coins ×20 for Crystal');
+  await ada.picture('sell');
+  await ada.press('Confirm');
+  await ada.sees('Coins ×550');
+  await ada.press('Sell', 'Crystal');
+  assert.equal(await choices.getAttribute('name'), oldest, 'the item that was not chosen stays');
+}
+
+/** The demo's items have no data, so a stub is the client. */
+async function itemData() {
+  const details = { item: 1n, revision: 0, json: '{"max_wear":40,"gem":null}', is_bound: true };
+  const client = { own: { EconomyBagDetails: { items: [details] } }, call: async () => ({ json: '{"max_wear":39}' }) };
+  const lot = { asset: 'ring', item: 1n, data: new Uint8Array() };
+  const data = new ItemData(client, () => {});
+  assert.equal(data.text(lot), 'max wear: 40 · bound to you');
+  Object.assign(details, { revision: 1, json: '' });
+  await new Promise((arrived) => Object.assign(data, { arrived }).text(lot));
+  assert.equal(data.text(lot), 'max wear: 39 · bound to you');
+}
+
 try {
+  await itemData();
   const [ada, bo] = await Promise.all([
     player(`Ada${process.pid}`, { width: 1280, height: 720 }),
     player(`Bo${process.pid}`, { width: 390, height: 844 }),
   ]);
-  for (const part of [vendorAndBag, trade, mail, market]) await part(ada, bo);
+  for (const part of [vendorAndBag, trade, mail, market, sellingAnItem]) await part(ada, bo);
   await ada.page.keyboard.press('Escape');
   await ada.page.getByLabel('Pickaxe: 1').waitFor();
   assert.ok(await ada.page.isHidden('#economy'));

@@ -14,6 +14,10 @@ signal reported(text: String, is_refusal: bool)
 signal announced(text: String)
 
 const _CHARACTER_KIND := 1
+## An older class or world lacks these. The panels work without them, so that is not reported.
+const _OPTIONAL_ROUTES: Array[String] = [
+	"assets_categories", "bag_wear", "market_browse", "vendor_accept", "vendor_quote", "vendor_sold"
+]
 
 var client: MarchlandClient
 ## An instance of the game's generated class.
@@ -22,6 +26,9 @@ var game: Object
 var currency: String
 ## Returns an asset's picture: [code]func(asset: String) -> Texture2D[/code].
 var icon_of := func(_asset: String) -> Texture2D: return null
+## Returns the lines for an item's data, which is parsed JSON. By default, each field is a line.
+var data_lines_of := func(_asset: String, data: Variant) -> PackedStringArray:
+	return MarchlandItemData.lines(data)
 ## Whether an entity is listed as a partner for trade.
 var is_player := func(entity: MarchlandEntity) -> bool: return entity.kind == _CHARACTER_KIND
 ## The server's [code]Inventory.reach_m[/code].
@@ -30,14 +37,17 @@ var pick_up_reach_m := 3.0
 var trade_reach_m := 10.0
 ## The rows of the game's table, by id.
 var assets: Dictionary[String, Object] = {}
+var item_data: MarchlandItemData
 
 var _pending: Array[String] = []
+var _unknown_routes: Dictionary[String, bool] = {}
 
 
 func _init(its_client: MarchlandClient, its_game: Object, its_currency: String) -> void:
 	client = its_client
 	game = its_game
 	currency = its_currency
+	item_data = MarchlandItemData.new(client, game)
 
 
 ## Tells lots apart, whatever their counts are.
@@ -74,12 +84,28 @@ func list_of(lots: Array) -> Array:
 	return Array(copies, TYPE_OBJECT, &"RefCounted", game.get("Lot"))
 
 
+## False if the generated class lacks the function, or the world has not known its route.
+func has_route(route: String) -> bool:
+	return game.has_method(route) and route not in _unknown_routes
+
+
+## Forgets item data and unknown routes. An upgrade of the world can change both.
+func clear_caches() -> void:
+	item_data.forget()
+	_unknown_routes.clear()
+
+
 ## Calls a generated function. It reports a refusal, and then returns [code]null[/code].
 func ask(route: String, arguments := []) -> MarchlandReply:
+	if route in _OPTIONAL_ROUTES and not has_route(route):
+		return null
 	var reply: MarchlandReply = await game.callv(route, [client] + arguments)
 	if reply.is_ok():
 		return reply
-	reported.emit(reply.reason().left(1).to_upper() + reply.reason().substr(1), true)
+	if route in _OPTIONAL_ROUTES and reply.code == MarchlandCode.UNKNOWN_ACTION:
+		_unknown_routes[route] = true
+	else:
+		reported.emit(MarchlandUi.sentence(reply.reason()), true)
 	return null
 
 
@@ -114,6 +140,40 @@ func load_assets(from := "") -> void:
 
 func name_of(asset: String) -> String:
 	return assets[asset]["name"] if asset in assets and assets[asset]["has_name"] else asset
+
+
+## [param form] is a key of the generated [code]AssetForm[/code], such as "UNIQUE".
+func has_form(asset: String, form: String) -> bool:
+	return asset in assets and assets[asset]["form"] == game.get("AssetForm")[form]
+
+
+## The alternative ways to wear an asset. Each has all the places that it takes.
+func places_of(asset: String) -> Array[PackedStringArray]:
+	var choices: Array[PackedStringArray] = []
+	var equip: String = assets[asset]["equip"] if asset in assets else ""
+	for choice in equip.split("|", false):
+		var places := PackedStringArray()
+		for place in choice.split("+"):
+			places.append(place.strip_edges())
+		choices.append(places)
+	return choices
+
+
+## A lot's data and binding, as lines of plain text.
+func details(lot: Object) -> PackedStringArray:
+	var lines := PackedStringArray()
+	var data: Variant = item_data.of(lot)
+	if data != null:
+		var written: PackedStringArray = data_lines_of.call(lot["asset"], data)
+		lines.append_array(written)
+	var binds: int = assets[lot["asset"]]["binds"] if lot["asset"] in assets else 0
+	if item_data.is_bound(lot):
+		lines.append("Bound to you")
+	elif binds == game.get("Binding")["PICKUP"]:
+		lines.append("Binds when picked up")
+	elif binds == game.get("Binding")["EQUIP"]:
+		lines.append("Binds when equipped")
+	return lines
 
 
 ## Such as "Wood ×3, Sword".
