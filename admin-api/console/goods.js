@@ -36,7 +36,7 @@ function command(operator, who, verb, fields, item) {
       setTimeout(refresh, LAG_MS);
       return [
         isDestructive ? 'Confiscated' : 'Granted',
-        ` ${number(result.total ?? result.count ?? +count)} ${asset ?? 'item'}.`,
+        ` ${number((result.total ?? result.count ?? +count) + (result.revoked ?? 0))} ${asset ?? 'item'}.`,
         result.waiting ? ` Waiting for room: ${number(result.waiting)}.` : '',
         result.also_waiting && !result.total && ' The rest is taken from any goods that wait for room.',
         result.warning && ` Warning: ${result.warning}.`,
@@ -77,7 +77,7 @@ export function seize(operator, target, { place, place_name, asset, count: max, 
         name: 'goods.seize', target, arguments: { ...goods, place, reason }, reason, key,
       });
       setTimeout(refresh, LAG_MS);
-      return `Confiscated ${number(result.total ?? 0)} ${asset}.`;
+      return `Confiscated ${number((result.total ?? 0) + (result.revoked ?? 0))} ${asset}.`;
     },
   }), 'danger', title);
 }

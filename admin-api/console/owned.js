@@ -2,7 +2,6 @@
 // The Ledger page's Owned tab: what a character or a key holds, what waits for it, and where its goods went.
 
 import { randomKey } from './api.js';
-import { h } from './dom.js';
 import { number, time } from './format.js';
 import { grantAndConfiscate, ledgerLink, seize } from './goods.js';
 import { watch } from './live.js';
@@ -79,7 +78,7 @@ function trail(holder, query) {
       Asset: (it) => it.asset,
       Count: (it) => number(it.count),
       Cause: (it) => written(it.cause),
-      Last: (it) => h('time', {}, time(it.time)),
+      Last: (it) => time(it.time),
     }, hint('Nothing has gone to others.')),
     is_trimmed && !next && hint('Older lines may have been deleted.'),
     pager(query, 'before', next ?? false),

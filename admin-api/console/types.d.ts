@@ -147,4 +147,6 @@ interface QueuedCommand { id: number; name: string; arguments: string; by: strin
 interface Receiver {
   holder: string; name: string; place?: string; asset: string; count: number; cause: string; time: number;
 }
-interface GoodsResult { count?: number; waiting?: number; also_waiting?: boolean; total?: number; warning?: string }
+interface GoodsResult {
+  count?: number; waiting?: number; also_waiting?: boolean; total?: number; warning?: string; revoked?: number;
+}

@@ -236,7 +236,7 @@ export interface EconomyBagDetails {
 
 /** The request of `bag.wear`, which is `bag.equip` with a choice. */
 export interface EconomyBagWear {
-  /** One in the bag. */
+  /** One in the bag, or at another place. */
   item: bigint;
   /** One of the places in its asset's `equip`. */
   place: string;

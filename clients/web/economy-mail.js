@@ -47,8 +47,7 @@ export function mailPanel(goods) {
   /** @param {import('./demo-types.js').MailLetter} letter */
   function letterCard({ id, from, text, lots, price }) {
     const request = { id, price, lots: lots.map(brief) };
-    // An item in a letter from the game has no id until it is taken.
-    const isFromGame = lots.some((lot) => goods.isUnique(lot) && lot.item === undefined);
+    const isFromGame = from.startsWith('Game: ');
     /** @type {(label: string, route: 'mail.take'|'mail.send_back'|'mail.delete') => HTMLElement} */
     const action = (label, route) =>
       button(label, () => goods.act(route, route === 'mail.take' ? request : { id }).then(() => pages.load()), id);

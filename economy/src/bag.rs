@@ -45,6 +45,9 @@ impl Bag {
     /// Equips an item at a place, or where it replaces the fewest others. Those go into the bag.
     pub(crate) fn wear(&mut self, assets: &Assets, item: ItemId, place: Option<&str>) -> Result {
         let found = self.slots.extract_if(.., |_, lot| lot.item == Some(item)).next();
+        // With a place, a worn item can move there.
+        let worn = self.worn.extract_if(.., |_, lot| place.is_some() && lot.item == Some(item)).next();
+        let found = found.map(|(slot, lot)| (Some(slot), lot)).or(worn.map(|(_, lot)| (None, lot)));
         let (slot, lot) = found.or_refuse("it is not in the bag")?;
         let asset = assets.get(&lot.asset)?;
         asset.equip.as_ref().or_refuse("it cannot be equipped")?;
@@ -55,7 +58,7 @@ impl Bag {
         let way = ways.min_by_key(|way| self.worn.iter().filter(|(first, worn)| blocks(way, first, worn)).count());
         let way = way.or_refuse("it cannot be worn there")?;
         for (_, replaced) in self.worn.extract_if(.., |first, worn| blocks(&way, first, worn)) {
-            let free = [slot].into_iter().chain(0..self.size).find(|slot| !self.slots.contains_key(slot));
+            let free = slot.into_iter().chain(0..self.size).find(|slot| !self.slots.contains_key(slot));
             self.slots.insert(free.or_refuse("the bag is full")?, replaced);
         }
         self.worn.insert(way[0].to_owned(), lot);

@@ -28,6 +28,8 @@ struct Bulletin {
 struct Notice {
     id: u64,
     letter: GameLetter,
+    /// It deletes the copies of this earlier notice instead.
+    recalls: Option<u64>,
 }
 
 /// A row by its name, for good.
@@ -36,6 +38,8 @@ struct Notice {
 struct Publish {
     name: String,
     notice: Notice,
+    /// Rules may repeat a recalled letter, but a person must learn that nothing was sent.
+    is_command: bool,
 }
 
 #[derive(Message)]
@@ -51,24 +55,32 @@ struct Seen {
     last: u64,
 }
 
-#[derive(Message)]
-#[message(name = "EconomyNoticeCheck")]
-struct Check;
+/// What a mailbox does once it has all notices.
+#[derive(Message, Clone, Copy, PartialEq, Eq)]
+#[message(name = "EconomyNoticeThen")]
+pub(crate) enum Then {
+    Nothing,
+    /// A player waits for the first page.
+    List,
+    /// This letter has expired, but may have been recalled before.
+    Close {
+        id: u64,
+    },
+}
 
 #[derive(Message)]
 #[message(name = "EconomyNoticeFetch")]
 struct Fetch {
     character: CharacterId,
     after: u64,
-    /// Whether a player waits for the first page of the mailbox.
-    lists: bool,
+    then: Then,
 }
 
 #[derive(Message)]
 #[message(name = "EconomyNoticeFetched")]
 struct Fetched {
     notices: Vec<Notice>,
-    lists: bool,
+    then: Then,
 }
 
 /// Has one stateless key for each name of a letter.
@@ -80,21 +92,23 @@ pub(crate) fn register(app: &mut App) {
     app.rows::<Notice>().rows::<Publish>().rows::<Seen>();
     app.serve(publish).serve(recall).serve(check).serve(read).serve(copy);
     app.on_entered(|ctx, who| match crate::is_fair(ctx) {
-        true => ctx.send(To::key(check, ctx.character(who)?.id), Check.or_drop()),
+        true => start_fetch(ctx, who, Then::Nothing),
         false => Ok(()),
     });
     app.staff_command(
         Staff::GameMaster,
         "mail.post_to_all",
-        |cx: &mut ServiceCtx<'_>, _: &mut NoticeDesk, it: Command| Ok(it.letter(cx.assets()?)?.to_everyone(cx.key())),
+        |cx: &mut ServiceCtx<'_>, _: &mut NoticeDesk, it: Command| {
+            Ok(publication(cx.key(), it.letter(cx.assets()?)?, true))
+        },
     );
     app.staff_command(Staff::GameMaster, "mail.recall", |cx: &mut ServiceCtx<'_>, _: &mut NoticeDesk, (): ()| {
         Ok(forward(recall, "", Recall { name: cx.key().to_owned() }))
     });
 }
 
-pub(crate) fn publication(name: &str, letter: GameLetter) -> Forward<()> {
-    forward(publish, "", Publish { name: name.to_owned(), notice: Notice { id: 0, letter } })
+pub(crate) fn publication(name: &str, letter: GameLetter, is_command: bool) -> Forward<()> {
+    forward(publish, "", Publish { name: name.to_owned(), notice: Notice { id: 0, letter, recalls: None }, is_command })
 }
 
 fn publish(cx: &mut ServiceCtx<'_>, bulletin: &mut Bulletin, mut new: Publish) -> Result {
@@ -102,6 +116,8 @@ fn publish(cx: &mut ServiceCtx<'_>, bulletin: &mut Bulletin, mut new: Publish) -
         .contains(&new.name.len())
         .or_refuse(format!("its name must have 1 to {KEY_MAX_BYTES} bytes"))?;
     if let Some(known) = cx.row::<Publish>(&new.name)? {
+        (!new.is_command || cx.row::<Notice>(known.notice.id)?.is_some())
+            .or_refuse(format!("{:?} was recalled: send it under another name", new.name))?;
         return (known.notice.letter == new.notice.letter)
             .or_refuse(format!("another letter was sent as {:?}", new.name));
     }
@@ -112,13 +128,19 @@ fn publish(cx: &mut ServiceCtx<'_>, bulletin: &mut Bulletin, mut new: Publish) -
     cx.tell(To::everyone(), new.notice.letter.arrival())
 }
 
-fn recall(cx: &mut ServiceCtx<'_>, _: &mut Bulletin, Recall { name }: Recall) -> Result {
+fn recall(cx: &mut ServiceCtx<'_>, bulletin: &mut Bulletin, Recall { name }: Recall) -> Result {
     let known = cx.row::<Publish>(&name)?.or_refuse(format!("no letter was sent to everyone as {name:?}"))?;
-    cx.remove_row::<Notice>(known.notice.id)
+    let id = next_id(&mut bulletin.last, cx.now());
+    cx.remove_row::<Notice>(known.notice.id)?;
+    cx.put_row(id, &Notice { id, recalls: Some(known.notice.id), ..known.notice })
 }
 
-fn check(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, _: Check) -> Result<Forward<MailPage>> {
-    fetch(cx, false)
+pub(crate) fn start_fetch(ctx: &mut Ctx<'_>, who: Entity, then: Then) -> Result {
+    ctx.send(To::key(check, ctx.character(who)?.id), then.or_drop())
+}
+
+fn check(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, then: Then) -> Result<Forward<MailPage>> {
+    fetch(cx, then)
 }
 
 /// Ids follow the clock, so a new character gets no earlier letter. Players could otherwise farm them.
@@ -130,8 +152,8 @@ fn last_seen(cx: &ServiceCtx<'_>) -> Result<u64> {
 }
 
 /// Runs in a mailbox.
-pub(crate) fn fetch(cx: &ServiceCtx<'_>, lists: bool) -> Result<Forward<MailPage>> {
-    Ok(forward(read, "", Fetch { character: cx.key_character()?, after: last_seen(cx)?, lists }))
+pub(crate) fn fetch(cx: &ServiceCtx<'_>, then: Then) -> Result<Forward<MailPage>> {
+    Ok(forward(read, "", Fetch { character: cx.key_character()?, after: last_seen(cx)?, then }))
 }
 
 fn no_page() -> Forward<MailPage> {
@@ -141,33 +163,42 @@ fn no_page() -> Forward<MailPage> {
 fn read(
     cx: &mut ServiceCtx<'_>,
     bulletin: &mut Bulletin,
-    Fetch { character, after, lists }: Fetch,
+    Fetch { character, after, then }: Fetch,
 ) -> Result<Forward<MailPage>> {
     let notices = if after < bulletin.last { cx.rows(after + 1, NOTICES_AT_ONCE)? } else { Vec::new() };
-    Ok(if lists || !notices.is_empty() { forward(copy, character, Fetched { notices, lists }) } else { no_page() })
+    Ok(if then != Then::Nothing || !notices.is_empty() {
+        forward(copy, character, Fetched { notices, then })
+    } else {
+        no_page()
+    })
 }
 
 fn copy(
     cx: &mut ServiceCtx<'_>,
     mailbox: &mut Mailbox,
-    Fetched { notices, lists }: Fetched,
+    Fetched { notices, then }: Fetched,
 ) -> Result<Forward<MailPage>> {
     let has_more = notices.len() == NOTICES_AT_ONCE;
-    for Notice { id, letter } in notices {
+    for Notice { id, letter, recalls } in notices {
         // Another fetch may have overtaken this one.
         if id > last_seen(cx)? {
             cx.put_row((), &Seen { last: id })?;
-            if !lists {
+            if let Some(notice) = recalls {
+                game_mail::remove_copy(cx, notice)?;
+                continue;
+            }
+            if then != Then::List {
                 cx.tell(cx.key_character()?, letter.arrival())?;
             }
-            game_mail::store(cx, mailbox, letter)?;
+            game_mail::store(cx, mailbox, letter, Some(id))?;
         }
     }
     cx.reset_hops();
-    match (has_more, lists) {
-        (true, _) => fetch(cx, lists),
-        (false, true) => mailbox::page(cx, None).map(Forward::reply),
-        (false, false) => Ok(no_page()),
+    match (has_more, then) {
+        (true, _) => fetch(cx, then),
+        (false, Then::List) => mailbox::page(cx, None).map(Forward::reply),
+        (false, Then::Close { id }) => game_mail::close(cx, mailbox, id).map(|()| no_page()),
+        (false, Then::Nothing) => Ok(no_page()),
     }
 }
 

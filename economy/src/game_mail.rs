@@ -5,7 +5,7 @@
 
 use std::cmp::Reverse;
 
-use marchland::goods::{Assets, Goods};
+use marchland::goods::{Assets, Goods, Lot};
 use marchland::limits::{CAUSE_MAX_BYTES, ROWS_READ_MAX};
 use marchland::prelude::*;
 use marchland::{Staff, engine};
@@ -53,7 +53,7 @@ impl GameLetter {
 
     /// To every character that exists now. A letter is sent once for each `name`, so every region may send the same.
     pub fn to_everyone(self, name: &str) -> Forward<()> {
-        bulletin::publication(name, self)
+        bulletin::publication(name, self, false)
     }
 
     pub(crate) fn arrival(&self) -> MailArrived {
@@ -112,6 +112,8 @@ struct Received {
     id: u64,
     letter: GameLetter,
     expires: Time,
+    /// The letter to everyone of which it is a copy.
+    notice: Option<u64>,
 }
 
 #[derive(Message)]
@@ -134,7 +136,8 @@ struct Exported {
 
 pub(crate) fn register(app: &mut App) {
     app.rows::<Received>().serve(receive).serve(expire).plugin(bulletin::register);
-    app.on(|ctx, who, Reward { goods, cause }| ctx.grant(who, goods, &cause));
+    app.on(|ctx, who, Reward { goods, cause }| ctx.grant(who, available(ctx.assets()?, goods), &cause));
+    app.on(|ctx, who, Expire { id }| bulletin::start_fetch(ctx, who, bulletin::Then::Close { id }));
     app.staff_command(Staff::GameMaster, "mail.post", |cx: &mut ServiceCtx<'_>, _: &mut Desk, command: Command| {
         let to = cx.named_character()?;
         (!cx.is_deleted(to)?).or_refuse("the character is deleted")?;
@@ -150,22 +153,22 @@ fn receive(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, letter: GameLetter) -
     letter.check(cx.assets()?)?;
     let to = cx.character(cx.key_character()?)?.or_refuse("there is no such character")?;
     cx.tell(To::online([to.id]), letter.arrival())?;
-    store(cx, mailbox, letter)
+    store(cx, mailbox, letter, None)
 }
 
-pub(crate) fn store(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, letter: GameLetter) -> Result {
+pub(crate) fn store(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, letter: GameLetter, notice: Option<u64>) -> Result {
     if let Some(&Received { id, .. }) = cx.rows((), KEPT_MAX)?.get(KEPT_MAX - 1) {
-        expire(cx, mailbox, Expire { id })?;
+        close(cx, mailbox, id)?;
     }
     let id = mailbox.next_id(cx.now());
     let expires = cx.now() + cx.setting::<Mail>()?.kept_for;
     cx.start_timer(expire, id, Schedule::at(expires), Expire { id })?;
-    cx.put_row(Reverse(id), &Received { id, letter, expires })
+    cx.put_row(Reverse(id), &Received { id, letter, expires, notice })
 }
 
 pub(crate) fn letters(cx: &ServiceCtx<'_>, from: Reverse<u64>, limit: usize) -> Result<Vec<MailLetter>> {
     let assets = cx.assets()?;
-    let show = |Received { id, letter: GameLetter { from, text, goods, .. }, expires }| MailLetter {
+    let show = |Received { id, letter: GameLetter { from, text, goods, .. }, expires, .. }| MailLetter {
         id,
         from,
         text,
@@ -199,18 +202,60 @@ pub(crate) fn take(cx: &mut ServiceCtx<'_>, id: u64, wanted: Goods) -> Result {
 
 pub(crate) fn delete(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, id: u64) -> Result {
     find(cx, id)?.letter.goods.is_empty().or_refuse("take the letter's goods first")?;
-    expire(cx, mailbox, Expire { id })
+    close(cx, mailbox, id)
 }
 
+/// A letter with goods stays until its character is online, so that game masters can still see and revoke them.
 fn expire(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, Expire { id }: Expire) -> Result {
+    match cx.row::<Received>(Reverse(id))? {
+        Some(found) if !found.letter.goods.is_empty() => cx.send(cx.key_character()?, Expire { id }.or_drop()),
+        Some(_) | None => close(cx, mailbox, id),
+    }
+}
+
+/// Deletes a letter, and grants the rest of its goods.
+pub(crate) fn close(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, id: u64) -> Result {
     mailbox.shrink(cx.now());
     // An erasure leaves the timers.
     let Some(Received { letter: GameLetter { goods, cause, .. }, .. }) = cx.row(Reverse(id))? else { return Ok(()) };
-    let goods = available(cx.assets()?, goods);
     if !goods.is_empty() {
         cx.send(cx.key_character()?, Reward { goods, cause })?;
     }
+    remove(cx, id)
+}
+
+fn remove(cx: &mut ServiceCtx<'_>, id: u64) -> Result {
     cx.stop_timer::<Expire>(id).and_then(|()| cx.remove_row::<Received>(Reverse(id)))
+}
+
+pub(crate) fn remove_copy(cx: &mut ServiceCtx<'_>, notice: u64) -> Result {
+    let copy = cx.rows::<Received>((), KEPT_MAX)?.into_iter().find(|it| it.notice == Some(notice));
+    copy.map_or(Ok(()), |copy| remove(cx, copy.id))
+}
+
+/// The sum of what a mailbox's letters still promise.
+pub(crate) fn promised(cx: &ServiceCtx<'_>) -> Result<Goods> {
+    let mut totals = BTreeMap::<String, u64>::new();
+    for lot in letters(cx, Reverse(u64::MAX), KEPT_MAX)?.into_iter().flat_map(|letter| letter.lots) {
+        let total = totals.entry(lot.asset).or_default();
+        *total = total.saturating_add(lot.count);
+    }
+    Ok(totals.into_iter().map(|(asset, count)| Lot::new(asset, count)).collect())
+}
+
+/// The newest letters lose their goods first.
+pub(crate) fn revoke(cx: &mut ServiceCtx<'_>, mut wanted: Goods) -> Result {
+    for mut found in cx.rows::<Received>((), KEPT_MAX)? {
+        let goods = available(cx.assets()?, found.letter.goods);
+        let part = |lot: &Lot| Goods::of(&lot.asset, lot.count.min(goods.count(&lot.asset))).lots;
+        let taken = Goods::from_iter(wanted.lots.iter().flat_map(part));
+        if !taken.is_empty() {
+            wanted = wanted.without(&taken)?;
+            found.letter.goods = goods.without(taken)?;
+            cx.put_row(Reverse(found.id), &found)?;
+        }
+    }
+    Ok(())
 }
 
 pub(crate) fn erase(cx: &mut ServiceCtx<'_>) -> Result {

@@ -1,6 +1,6 @@
 //! A bag with slots, equipment, and piles on the ground.
 
-use marchland::goods::{Binding, BoundTo, Goods, Lot};
+use marchland::goods::{AssetForm, Binding, BoundTo, Goods, Lot};
 use marchland::prelude::*;
 
 pub use crate::bag::Bag;
@@ -63,7 +63,7 @@ pub struct BagItem {
 #[derive(Message, Clone, Debug)]
 #[message(name = "EconomyBagWear")]
 pub struct BagWear {
-    /// One in the bag.
+    /// One in the bag, or at another place.
     pub item: ItemId,
     /// One of the places in its asset's `equip`.
     pub place: String,
@@ -151,6 +151,11 @@ fn bag_with(ctx: &Ctx<'_>, who: Entity, more: &Goods) -> Result<Bag> {
 }
 
 fn check_room(ctx: &Ctx<'_>, who: Entity, goods: &Goods) -> Result {
+    // A request could call an item a currency, which needs no slot.
+    for lot in goods.lots.iter().filter(|lot| lot.item.is_some() && is_fair(ctx)) {
+        let is_currency = ctx.assets()?.get(&lot.asset).is_ok_and(|asset| asset.form == AssetForm::Currency);
+        (!is_currency).or_refuse("a currency has no item ids")?;
+    }
     let overflow = if ctx.character_id(who).is_some() && !trade::is_forced_back(ctx, who, goods) {
         bag_with(ctx, who, goods)?.overflow
     } else {

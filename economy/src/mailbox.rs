@@ -86,6 +86,14 @@ impl Custody for Mailbox {
         let Letter { id, price, .. } = find(cx, slot.parse().unwrap_or_default())?;
         if price.is_empty() { Ok(()) } else { remove(cx, self, Remove { id, returns_goods: true }) }
     }
+
+    fn promised(cx: &ServiceCtx<'_>) -> Result<Goods> {
+        game_mail::promised(cx)
+    }
+
+    fn revoke(cx: &mut ServiceCtx<'_>, goods: Goods) -> Result {
+        game_mail::revoke(cx, goods)
+    }
 }
 
 impl Mailbox {
@@ -144,7 +152,7 @@ pub(crate) fn list(
     MailBrowse { from }: MailBrowse,
 ) -> Result<Forward<MailPage>> {
     match from {
-        None if cx.in_force(Change::FairEconomy) => bulletin::fetch(cx, true),
+        None if cx.in_force(Change::FairEconomy) => bulletin::fetch(cx, bulletin::Then::List),
         from => page(cx, from).map(Forward::reply),
     }
 }

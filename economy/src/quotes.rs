@@ -4,6 +4,8 @@ use marchland::engine::hash;
 use marchland::goods::Lot;
 use marchland::prelude::*;
 
+use crate::hooks::AdjustDeal;
+
 /// Each takes 8 bytes of the character.
 const QUOTES_MAX: usize = 256;
 /// Stands for all prices that were forgotten.
@@ -70,8 +72,9 @@ pub(crate) fn remember(ctx: &mut Ctx<'_>, who: Entity, quotes: impl IntoIterator
 pub(crate) fn check(ctx: &Ctx<'_>, who: Entity, quote: Quote) -> Result {
     let Ok(Quotes { shown }) = ctx.get(who) else { return Ok(()) };
     let is_same = |quote: Quote| shown.iter().find(|it| quote.is_about(**it)).map(|it| *it == quote.0);
+    // A forgotten price is known to be the same only if neither a patch nor a hook can have changed it.
     is_same(quote)
-        .or_else(|| is_same(of_rules(ctx)))
+        .or_else(|| Some(is_same(of_rules(ctx))? && ctx.setting::<AdjustDeal>().is_err()))
         .unwrap_or(true)
         .or_refuse("the price has changed: look at it again")
 }

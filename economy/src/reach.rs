@@ -1,12 +1,13 @@
 //! Whether a character can reach a pile, a vendor or a trading partner.
 
-use marchland::Wall;
 use marchland::prelude::*;
+use marchland::{Vec3, Wall};
 
 use crate::hooks::IgnoresWalls;
 
 /// A target that is inside a solid tile, such as an anvil, is reached from any side that is this near.
 const EMBEDDED_MAX_M: f32 = 1.5;
+const SAMPLES: u8 = 10;
 
 /// Whether a character notices a target within a distance, with no wall or closed door between them.
 #[must_use]
@@ -20,7 +21,13 @@ pub(crate) fn is_in_sight(ctx: &Ctx<'_>, who: Entity, target: Entity) -> bool {
     let offset = Vec2::new(to.x - hit.x, to.z - hit.z).abs();
     let is_own_surface = match ctx.get::<Wall>(target) {
         Ok(wall) => offset.cmple(wall.size / 2.0 + 0.1).all(),
-        Err(_) => offset.length() <= EMBEDDED_MAX_M && !ctx.line_of_sight_3d(to, to.move_towards(from, 0.001)),
+        Err(_) => offset.length() <= EMBEDDED_MAX_M && is_solid_between(ctx, hit, to),
     };
     is_own_surface || ctx.settings::<IgnoresWalls>().any(|hook| hook.0(ctx, who, target))
+}
+
+/// A gap means that the hit was on another obstacle than the target's own.
+fn is_solid_between(ctx: &Ctx<'_>, hit: Vec3, target: Vec3) -> bool {
+    let mut points = (0..SAMPLES).map(|step| target.lerp(hit, f32::from(step) / f32::from(SAMPLES)));
+    points.all(|point| !ctx.line_of_sight_3d(point, point.move_towards(hit, 0.001)))
 }

@@ -16,8 +16,8 @@ pub fn tradable(ctx: &Ctx<'_>, who: Entity, wanted: impl Into<Goods>) -> Result<
 pub(crate) fn tradable_within(ctx: &Ctx<'_>, who: Entity, wanted: Goods, account: Option<BoundTo>) -> Result<Goods> {
     let assets = ctx.assets()?;
     let is_free = |lot: &Lot| {
-        !assets.get(&lot.asset).is_ok_and(|asset| asset.binds == Some(Binding::Pickup))
-            && (!details::is_bound(ctx, who, lot) || account.is_some() && lot.bound_to() == account)
+        let binds_on_pickup = assets.get(&lot.asset).is_ok_and(|asset| asset.binds == Some(Binding::Pickup));
+        !binds_on_pickup && !details::is_bound(ctx, who, lot) || account.is_some() && lot.bound_to() == account
     };
     let wanted = assets.current(wanted);
     let free = Goods::from_iter(unworn(ctx, who, &wanted)?.lots.into_iter().filter(is_free));

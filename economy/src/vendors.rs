@@ -94,7 +94,7 @@ pub struct VendorQuote {
     pub stock: Option<u64>,
 }
 
-/// A deal as [`adjust_deals`](crate::EconomyHooks::adjust_deals) gets it. Changes to the first three fields are ignored.
+/// A deal as [`adjust_deals`](crate::EconomyHooks::adjust_deals) gets it. The first three fields cannot be changed.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Terms {
@@ -193,6 +193,7 @@ fn counts(goods: &Goods) -> Vec<Lot> {
 }
 
 fn offers(ctx: &mut Ctx<'_>, who: Entity, VendorBrowse { from }: VendorBrowse) -> Result<VendorOffers> {
+    let assets = ctx.assets()?;
     let near = within_reach(ctx, who)?;
     let show = |deal: &Deal| {
         let mut terms = Terms::new(ctx, &near, deal, 1).ok()?;
@@ -205,7 +206,7 @@ fn offers(ctx: &mut Ctx<'_>, who: Entity, VendorBrowse { from }: VendorBrowse) -
             id,
             vendor: deal.vendor.clone().unwrap_or_default(),
             takes: counts(&takes),
-            gives: gives.lots,
+            gives: gives.lots.into_iter().map(|lot| Lot { data: assets.table_data(&lot.asset), ..lot }).collect(),
         })
     };
     let deals = ctx.table::<Deal>()?.iter().skip_while(|deal| !from.is_empty() && deal.id != from);
@@ -216,8 +217,10 @@ fn offers(ctx: &mut Ctx<'_>, who: Entity, VendorBrowse { from }: VendorBrowse) -
 
 fn quote(ctx: &mut Ctx<'_>, who: Entity, request: VendorDeal) -> Result<VendorQuote> {
     let Terms { offer, times, takes, gives, stock, .. } = Terms::of_request(ctx, who, &request)?;
-    // The quote must fit a request, so it has only the ids that the player has chosen.
-    let is_named = |lot: &Lot| lot.item.is_some_and(|item| request.items.contains(&item));
+    quotes::remember(ctx, who, [Quote::of_deal(&offer, times, [&takes.lots, &gives.lots])])?;
+    // The quote must fit a request, so a long one has only the ids that the player has chosen.
+    let is_short = takes.lots.len() + gives.lots.len() <= crate::mail::LOTS_MAX / 2;
+    let is_named = |lot: &Lot| lot.item.is_some_and(|item| is_short || request.items.contains(&item));
     let (mut named, lots): (Vec<_>, _) = takes.lots.iter().map(Lot::brief).partition(is_named);
     named.extend(counts(&Goods { lots }));
     Ok(VendorQuote { offer, times, takes: named, gives: gives.lots, stock })

@@ -357,6 +357,7 @@ const steps = {
     const { burned_by_cause: burned, held } = assets.find((it) => it.asset === 'coin');
     assert.deepEqual([recovered, burned.confiscated, burned['market fee'], held], [100_000 - fees, recovered, fees, 0]);
     console.log(`recovered ${recovered} coins; ${fees} were burned as fees`);
+    await admin('service call guild.disband --on Launderers');
   },
 
   async 'a game master finds a player and bans them'() {

@@ -2515,7 +2515,7 @@ class _EconomyBagDetails:
 ## The request of `bag.wear`, which is `bag.equip` with a choice.
 class _EconomyBagWear:
 	extends RefCounted
-	## One in the bag.
+	## One in the bag, or at another place.
 	var item := 0
 	## One of the places in its asset's `equip`.
 	var place := ""

@@ -197,3 +197,40 @@ fn a_waiting_grant_is_cancelled_and_a_deleted_character_gets_none() {
     world.join("Ada");
     assert_eq!((has(&mut world, ada), world.kept()), ([420, 0], vec![]));
 }
+
+#[test]
+fn a_failing_hook_does_not_block_later_searches() {
+    let (mut world, ..) = start_with(|app| {
+        app.on_goods_changed(|ctx, who| (ctx.balance(who, "gold")? != 13).or_refuse("unlucky"));
+    });
+    refused(confiscate(&mut world, "Ada", "gold", Some(87)), "unlucky");
+    assert_eq!(confiscate(&mut world, "Ada", "gold", None).unwrap()["total"], 100);
+}
+
+#[test]
+fn what_the_games_letters_promise_is_listed_and_revoked_even_after_they_expire() {
+    let (mut world, ada, _) = start();
+    world.leave(ada);
+    for goods in ["5 gem + 1 sword", "900 gem"] {
+        world.service_command("mail.post", "Ada", json!({ "text": "", "goods": goods })).unwrap();
+    }
+    world.restart(2 * EXPIRY);
+    assert_places(&mut world, "Ada", "gem", &["905 mailbox of Ada (promised)"]);
+    let taken = confiscate(&mut world, "Ada", "gem", Some(902)).unwrap();
+    assert_eq!([&taken["total"], &taken["revoked"]], [0, 902]);
+    world.join("Ada");
+    settle(&mut world);
+    assert_places(&mut world, "Ada", "gem", &["3 carried"]);
+    assert_eq!(world.balance(ada, "sword"), 1);
+}
+
+#[test]
+fn a_place_from_the_trail_can_be_seized_but_not_under_an_unknown_name() {
+    let (mut world, ada, _) = guild_bank::stocked();
+    world.act(ada, "guild_bank.deposit", Goods::from(wood(3))).unwrap();
+    settle(&mut world);
+    let trail = world.service_command("ledger.trail", "Ada", json!({})).unwrap();
+    let order = json!({ "place": trail["receivers"][0]["place"], "asset": "wood", "reason": "cheating" });
+    refused(world.service_command("goods.seize", "Nobody", order.clone()), "no character");
+    assert_eq!(world.service_command("goods.seize", "Ada", order).unwrap()["total"], 3);
+}

@@ -1,10 +1,10 @@
 //! A player gets what it saw, and gains nothing from walls, offers or a full bag.
 
 use marchland::Wall;
-use marchland_economy::inventory::{Bag, BagPickUp, BagRemove, Pile};
+use marchland_economy::inventory::{Bag, BagItem, BagPickUp, BagRemove, BagWear, Pile};
 use marchland_economy::market::MarketSell;
 use marchland_economy::trade::{TradeOpen, Trading, cancel_then};
-use marchland_economy::vendors::{Vendor, VendorBrowse, VendorQuote};
+use marchland_economy::vendors::{Vendor, VendorBrowse, VendorOffers, VendorQuote};
 
 use crate::*;
 
@@ -143,4 +143,74 @@ fn goods_that_never_fit_do_not_hold_up_the_others() {
     burn(&mut world, ada, ("stone", 1));
     settle(&mut world);
     assert!(world.get::<Bag>(ada).slots.values().map(|lot| &lot.asset).eq(["hat", "key"]));
+}
+
+#[test]
+fn an_item_that_is_called_gold_gets_no_room() {
+    let (mut world, ada, _) = trade::offered();
+    let item = sword(&mut world, ada);
+    world.act(ada, "trade.offer", Goods::from(item)).unwrap();
+    fill_bag(&mut world, ada);
+    for (asset, reason) in [("gold", "no item ids"), ("wood", "the bag is full"), ("", "the bag is full")] {
+        refused(world.act(ada, "trade.retract", Goods::from(Lot { asset: asset.into(), ..lot_of(item) })), reason);
+    }
+}
+
+#[test]
+fn a_quote_keeps_the_item_that_the_server_chose() {
+    let (mut world, ada, _) = start_with(with_runes);
+    smith(&mut world);
+    let [best, plain] = [9, 0].map(|level| rune_sword(&mut world, ada, level));
+    world.act(ada, "bag.equip", BagItem { item: best }).unwrap();
+    let quote: VendorQuote = world.call(ada, "vendor.quote", deal("sell", &[])).unwrap();
+    world.act(ada, "bag.equip", BagItem { item: plain }).unwrap();
+    refused(world.act(ada, "vendor.accept", quote), "is not there");
+}
+
+#[test]
+fn a_forgotten_price_that_a_hook_sets_needs_a_quote() {
+    let deals = String::from_iter((0..300).map(|id| format!("\nd{id},3 gold,1 wood")));
+    let mut world = TestWorld::new(|app: &mut App| {
+        app.assets(csv(ASSETS)).plugin(Vendors::new(csv(&format!("id,takes,gives{deals}"))));
+        app.adjust_deals(|ctx, who, terms| ctx.goods(who).map(|all| terms.takes = all));
+    });
+    let ada = world.join("Ada");
+    let mut next = Some(String::new());
+    while let Some(from) = next {
+        let page: VendorOffers = world.call(ada, "vendor.offers", VendorBrowse { from }).unwrap();
+        next = Some(page.next).filter(|it| !it.is_empty());
+    }
+    world.mint(ada, ("gold", 90));
+    refused(world.act(ada, "vendor.deal", deal("d0", &[])), "the price has changed");
+    world.act(ada, "vendor.quote", deal("d0", &[])).unwrap();
+    world.act(ada, "vendor.deal", deal("d0", &[])).unwrap();
+}
+
+#[test]
+fn a_vendor_in_a_solid_block_is_not_reached_through_another_wall() {
+    let (mut world, ada, _) = start_with(|app| _ = app.component::<Wall>());
+    world.spawn(Vec2::new(97.0, 100.0), Vendor { name: "smith".into() });
+    for (x, is_reached) in [(97.0, true), (98.0, false)] {
+        world.spawn(Vec2::new(x, 100.0), Wall::new(Vec2::splat(0.6)));
+        settle(&mut world);
+        assert_eq!(world.act(ada, "vendor.deal", deal("buy", &[])).is_ok(), is_reached);
+    }
+}
+
+#[test]
+fn an_heirloom_changes_hands_and_stays_in_its_account() {
+    let mut world = TestWorld::new(|app: &mut App| {
+        app.assets(csv("id,form,kind,equip,binds\ngold,currency,,,\nring,unique,7,left|right,pickup"));
+        app.plugin(Inventory::default()).plugin(Mail::new("gold"));
+    });
+    let [ada, _] = ["Ada", "Bob"].map(|name| world.join_as("family", name));
+    let item = sword(&mut world, ada);
+    for place in ["left", "right"] {
+        world.act(ada, "bag.wear", BagWear { item, place: place.into() }).unwrap();
+        assert!(world.get::<Bag>(ada).worn.keys().eq([place]));
+    }
+    world.act(ada, "bag.unequip", BagItem { item }).unwrap();
+    refused(world.act(ada, "mail.send", mail::letter(lot_of(item), 0)), "bound");
+    world.run(ada, move |ctx| ctx.bind(ada, item, Some(marchland::goods::BoundTo::account(ctx, ada)?))).unwrap();
+    world.act(ada, "mail.send", mail::letter(lot_of(item), 0)).unwrap();
 }

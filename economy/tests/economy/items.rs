@@ -1,11 +1,13 @@
 //! The data, the binding and the places of unique items.
 
 use marchland::goods::BoundTo;
+use marchland_economy::catalogue::ItemData;
 use marchland_economy::inventory::{Bag, BagDetails, BagItem, BagWear, Pile};
 use marchland_economy::mail::{MailSend, MailTake};
 use marchland_economy::market::{MarketPage, MarketSearch, MarketSell};
 use marchland_economy::tradable;
 use marchland_economy::trade::TradeOpen;
+use marchland_economy::vendors::{VendorBrowse, VendorOffers};
 
 use crate::*;
 
@@ -34,6 +36,9 @@ fn every_source_gives_an_item_its_initial_data() {
     let BagDetails { items } = world.seen_by(ada, ada).unwrap();
     let expected = json!({ "level": 3, "maker": "Ada".repeat(40) }).to_string();
     assert_eq!(Vec::from_iter(items.iter().map(|it| &it.json)), [&expected; 3]);
+    let mut open: VendorOffers = world.call(ada, "vendor.offers", VendorBrowse::default()).unwrap();
+    let shown: ItemData = world.call(ada, "assets.describe", open.offers[0].gives.remove(0)).unwrap();
+    assert_eq!(shown.json, r#"{"level":3,"maker":""}"#);
 
     let misspelt =
         App::new("test").plugin(game).item_table(csv("id,level\nswrod,3"), |_: &Row| Runes::default()).build();

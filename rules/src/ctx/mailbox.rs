@@ -210,7 +210,7 @@ impl Ctx<'_> {
         self.send_waiting_calls(who);
     }
 
-    /// Whether the home sent a letter before it had the character's newest report. It will send the letter again, unless
+    /// Whether the home sent a letter before it had the character's newest report. It will send it again, unless
     /// a game master has changed it meanwhile.
     pub(super) fn is_outdated(&mut self, who: Entity, known_report: u64, is_next: bool) -> bool {
         let Some((mailbox, &Session { character, .. })) = self.mailbox(who) else { return false };

@@ -133,6 +133,8 @@ pub struct Assets {
     pub(crate) renamed: BTreeMap<String, String>,
     pub(crate) retired: BTreeSet<String>,
     pub(super) data: BTreeMap<String, TypeInfo>,
+    /// From the tables of item data.
+    pub(super) initial: BTreeMap<String, crate::Bytes>,
     pub(super) data_types_hash: u64,
     pub(super) categories: BTreeMap<String, String>,
 }

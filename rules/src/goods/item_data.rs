@@ -17,8 +17,6 @@ type NewItemHook = Box<dyn Fn(&mut Ctx<'_>, Entity, &Asset, &[u8]) -> Result<Byt
 #[derive(Default)]
 pub(super) struct Setup {
     declared: Vec<Declared>,
-    /// By the asset's current id.
-    initial: BTreeMap<String, Bytes>,
     /// Each with the name of its type of data.
     hooks: Vec<(&'static str, NewItemHook)>,
 }
@@ -89,8 +87,8 @@ impl App {
             let other = self.goods.assets.data.insert(id.clone(), ty);
             let is_first = named.insert(asset.clone()) && other.is_none_or(|other| other.name == ty.name);
             let size = initial.as_ref().map_or(0, Bytes::len);
-            if id == asset || !self.goods.items.initial.contains_key(&id) {
-                self.goods.items.initial.extend(initial.map(|data| (id, data)));
+            if id == asset || !self.goods.assets.initial.contains_key(&id) {
+                self.goods.assets.initial.extend(initial.map(|data| (id, data)));
             }
             self.check(move |rules| {
                 let found = rules.assets()?.need(&asset).or_else(|error| refuse(format!("{source}: {error}")))?;
@@ -106,8 +104,9 @@ impl Rules {
     /// Whether an asset has a type of data, but neither a table nor a hook that fills it.
     #[must_use]
     pub fn mints_blank(&self, asset: &str) -> bool {
-        let Setup { initial, hooks, .. } = &self.app.goods.items;
-        let ty = self.app.goods.assets.data.get(asset).filter(|_| !initial.contains_key(asset));
+        let Assets { data, initial, .. } = &self.app.goods.assets;
+        let hooks = &self.app.goods.items.hooks;
+        let ty = data.get(asset).filter(|_| !initial.contains_key(asset));
         ty.is_some_and(|ty| hooks.iter().all(|(name, _)| *name != ty.name))
     }
 }
@@ -117,6 +116,12 @@ impl Assets {
     #[must_use]
     pub fn has_data(&self, id: &str) -> bool {
         self.data.contains_key(self.current_id(id))
+    }
+
+    /// The encoded data that [`App::item_table`] gives a new item, before any hook.
+    #[must_use]
+    pub fn table_data(&self, id: &str) -> Bytes {
+        self.initial.get(self.current_id(id)).cloned().unwrap_or_default()
     }
 
     /// A hash that changes with an item's data, and with the definition of its type.
@@ -201,11 +206,9 @@ impl Ctx<'_> {
     }
 
     pub(super) fn initial_data(&mut self, holder: Entity, asset: &Asset) -> Result<Bytes> {
-        let Setup { initial, hooks, .. } = &self.rules.app.goods.items;
+        let hooks = &self.rules.app.goods.items.hooks;
         let ty = self.assets()?.data.get(&asset.id).map(|ty| ty.name);
         let mut own = hooks.iter().filter(|(name, _)| Some(*name) == ty);
-        own.try_fold(initial.get(&asset.id).cloned().unwrap_or_default(), |data, (_, hook)| {
-            hook(self, holder, asset, &data)
-        })
+        own.try_fold(self.assets()?.table_data(&asset.id), |data, (_, hook)| hook(self, holder, asset, &data))
     }
 }

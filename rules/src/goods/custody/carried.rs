@@ -106,18 +106,24 @@ impl Ctx<'_> {
             holdings.last_errand = number;
             holdings.last_taken = total(&taken);
         }
+        let note = search.note.clone();
+        if let Some(who) = online.filter(|_| is_new && offline.is_none()) {
+            self.change_holdings(who, |old| old.clone_from(&holdings));
+            match self.noting(&note, |ctx| ctx.burn(who, &taken, CAUSE)) {
+                // A hook of the game has failed. A repeat would fail too, and block all later errands.
+                Err(error) if !error.is_temporary() => {
+                    search.seized.warning = Some(format!("what it carries was left out: {:.200}", error.to_string()));
+                    holdings.last_taken = 0;
+                    self.change_holdings(who, |old| old.last_taken = 0);
+                }
+                result => result?,
+            }
+        }
         search.list(assets, &Holding::at(CARRIED, CARRIED, true), &held);
         search.note_burned(CARRIED, holdings.last_taken);
-        let note = search.note.clone();
         self.post_mail(&Mail::new::<Home, _>(id, &Errand { number, search }), Room::Reply)?;
-        self.noting(&note, |ctx| match (offline, online) {
-            (Some(record), _) if is_new => ctx.burn_offline(record, Party::Character { id }, holdings, taken),
-            (None, Some(who)) if is_new => {
-                ctx.change_holdings(who, |old| *old = holdings);
-                ctx.burn(who, taken, CAUSE)
-            }
-            _ => Ok(()),
-        })
+        let Some(record) = offline.filter(|_| is_new) else { return Ok(()) };
+        self.noting(&note, |ctx| ctx.burn_offline(record, Party::Character { id }, holdings, taken))
     }
 
     /// The record cannot be rolled back, so it changes last. The hooks that show goods run at the next sign-in.

@@ -16,6 +16,8 @@ use crate::{Bytes, Error, Message, Result, ServiceCtx};
 
 /// Each takes a few reads.
 const SLOTS_AT_ONCE: usize = 16;
+/// Takes the place of a slot's name for the goods that a key has promised.
+const PROMISED: &str = "(promised)";
 
 /// Every service handles it.
 #[derive(Message)]
@@ -41,10 +43,14 @@ fn candidates(cx: &ServiceCtx<'_>, search: &Search) -> Result<BTreeMap<Bytes, (A
     let (mut slots, whole_keys) = if search.at.step == Step::Slots {
         let shared = cx.rules.app.goods.custodians.iter().filter(|(_, it)| it.is_shared).map(|(service, _)| *service);
         let group = cx.rules.group_of(cx.conditions.world, &cx.mail.to);
-        (
-            cx.indexed_slots(search.character, from, SLOTS_AT_ONCE + 1)?,
-            cx.keys_of(group, search.character, &shared.collect())?,
-        )
+        let mut slots = cx.indexed_slots(search.character, from, SLOTS_AT_ONCE + 1)?;
+        for &service in cx.rules.app.goods.custodians.keys() {
+            let key = Address { service, key: search.character.to_string() };
+            if cx.rules.group_of(cx.conditions.world, &key) == group {
+                slots.push((key, PROMISED.to_owned()));
+            }
+        }
+        (slots, cx.keys_of(group, search.character, &shared.collect())?)
     } else {
         (Vec::new(), vec![search.first_key()])
     };
@@ -58,9 +64,16 @@ fn candidates(cx: &ServiceCtx<'_>, search: &Search) -> Result<BTreeMap<Bytes, (A
 
 /// Describes a slot of the current key. It has no goods if it does not concern the search.
 fn inspect(cx: &ServiceCtx<'_>, search: &Search, slot: &str) -> Result<(Holding, Goods)> {
-    let Slot { goods, source, .. } = cx.slot(slot)?;
     let key = &cx.mail.to;
     let custodian = cx.rules.app.goods.custodians.get(&key.service);
+    let party = Party::slot(key, slot);
+    let place = place_of(cx.rules, &party).unwrap_or_default();
+    if let Some(custodian) = custodian.filter(|_| slot == PROMISED) {
+        let goods = (custodian.promised)(cx)?;
+        let name = if goods.is_empty() { String::new() } else { format!("{} {PROMISED}", party.name(cx)?) };
+        return Ok((Holding::at(&place, &name, true), goods));
+    }
+    let Slot { goods, source, .. } = cx.slot(slot)?;
     let is_source = source == Some(search.character);
     let is_own = match custodian {
         _ if goods.is_empty() => false,
@@ -69,9 +82,7 @@ fn inspect(cx: &ServiceCtx<'_>, search: &Search, slot: &str) -> Result<(Holding,
     };
     let is_visited = key.service == Depot::CODE && search.at.step == Step::Slots;
     let is_listed = search.is_one_place || !is_visited && (is_source || custodian.is_some());
-    let party = Party::slot(key, slot);
-    let place = Holding::at(&place_of(cx.rules, &party).unwrap_or_default(), &party.name(cx)?, is_own);
-    Ok((place, if is_listed { goods } else { Goods::default() }))
+    Ok((Holding::at(&place, &party.name(cx)?, is_own), if is_listed { goods } else { Goods::default() }))
 }
 
 pub(super) fn visit(cx: &mut ServiceCtx<'_>, _: &mut Desk, mut search: Search) -> Result {
@@ -112,14 +123,25 @@ impl Search {
 
 impl ServiceCtx<'_> {
     pub(crate) fn take_from_slot(&mut self) -> Result {
-        let Take { slot, mut search } = decode(&self.mail.body)?;
+        let Take { mut slot, mut search } = decode(&self.mail.body)?;
+        // A trail names only the key. That is enough if it has one slot, as a guild does.
+        if slot.is_empty() && search.is_one_place {
+            match &self.slots("", 2)?[..] {
+                [(only, _)] => slot.clone_from(only),
+                [(first, _), _] if !first.is_empty() => return crate::refuse("it has several slots, so name one"),
+                _ => {}
+            }
+        }
         // The slot may have changed since the visit.
         let (place, goods) = inspect(self, &search, &slot)?;
         let taken = search.matching(self.assets()?, &goods);
-        if !taken.is_empty() && (place.is_own || search.is_one_place) {
+        let custodian = self.rules.app.goods.custodians.get(&self.mail.to.service);
+        if let Some(custodian) = custodian.filter(|_| slot == PROMISED && !taken.is_empty()) {
+            search.note_revoked(total(&taken));
+            (custodian.revoke)(self, taken)?;
+        } else if !taken.is_empty() && (place.is_own || search.is_one_place) {
             self.burn(slot.as_str(), &taken, CAUSE)?;
             self.moves.lines.iter_mut().for_each(|line| line.note.clone_from(&search.note));
-            let custodian = self.rules.app.goods.custodians.get(&self.mail.to.service);
             custodian.map_or(Ok(()), |it| (it.confiscated)(self, &slot))?;
             search.note_burned(&place.place_name, total(&taken));
         }

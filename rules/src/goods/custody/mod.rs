@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 
 pub(crate) use self::in_slots::Take;
 pub(crate) use self::search::{Seized, confiscation, register};
+use super::Goods;
 use super::line::Party;
 use crate::service::mail::Address;
 use crate::{App, CharacterId, Message, OrRefuse, Result, Rules, ServiceCtx, code_of};
@@ -40,6 +41,16 @@ pub trait Custody: Message + Default {
     fn confiscated(&mut self, _cx: &mut ServiceCtx<'_>, _slot: &str) -> Result {
         Ok(())
     }
+
+    /// Goods that a character can claim from the key that is its id, but that are not minted yet.
+    fn promised(_cx: &ServiceCtx<'_>) -> Result<Goods> {
+        Ok(Goods::default())
+    }
+
+    /// Withdraws some of the [promised](Self::promised) goods, which a game master has confiscated.
+    fn revoke(_cx: &mut ServiceCtx<'_>, _goods: Goods) -> Result {
+        crate::refuse("its promises cannot be revoked")
+    }
 }
 
 /// By service.
@@ -51,6 +62,8 @@ pub(super) struct Custodian {
     key_name: fn(&ServiceCtx<'_>, &str) -> Result<String>,
     owners: fn(&ServiceCtx<'_>, &str, Option<CharacterId>) -> Result<Vec<CharacterId>>,
     confiscated: fn(&mut ServiceCtx<'_>, &str) -> Result,
+    promised: fn(&ServiceCtx<'_>) -> Result<Goods>,
+    revoke: fn(&mut ServiceCtx<'_>, Goods) -> Result,
 }
 
 impl App {
@@ -60,6 +73,8 @@ impl App {
             is_shared: S::IS_SHARED,
             key_name: S::key_name,
             owners: S::owners,
+            promised: S::promised,
+            revoke: S::revoke,
             confiscated: |cx, slot| cx.with_state(|cx, state: &mut S| state.confiscated(cx, slot)),
         };
         self.goods.custodians.insert(S::CODE, custodian);

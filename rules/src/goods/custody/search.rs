@@ -13,7 +13,7 @@ use crate::goods::depot::Depot;
 use crate::goods::ledger::Desk;
 use crate::goods::line::Party;
 use crate::goods::orders::GoodsConfiscate;
-use crate::goods::{Assets, Goods, Lot};
+use crate::goods::{Assets, Binding, Goods, Lot};
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::service::decode;
 use crate::service::home::Home;
@@ -88,6 +88,8 @@ pub(crate) struct Seized {
     places: Vec<SeizedFrom>,
     /// Why a place was left out.
     pub(super) warning: Option<String>,
+    /// Of goods that were only promised. They are not in `total`, because nothing was burned.
+    revoked: u64,
 }
 
 #[derive(Message, Clone)]
@@ -196,6 +198,10 @@ fn seize(cx: &mut ServiceCtx<'_>, _: &mut Desk, order: GoodsSeize) -> Result<Sei
         search.go_on(cx);
     } else {
         let (address, slot) = parse_place(&place)?;
+        // The audit log files it under this name.
+        if !["", "all"].contains(&cx.key()) {
+            cx.named_character()?;
+        }
         search.at.step = Step::End;
         Take { slot, search }.post(cx, address);
     }
@@ -224,6 +230,12 @@ impl Search {
         goods.clone().take_available(&mut wanted).unwrap_or_default()
     }
 
+    pub(super) fn note_revoked(&mut self, count: u64) {
+        self.wanted.iter_mut().for_each(|wanted| wanted.count = wanted.count.saturating_sub(count));
+        self.seized.total.get_or_insert(0);
+        self.seized.revoked += count;
+    }
+
     pub(super) fn note_burned(&mut self, place_name: &str, count: u64) {
         let Some(wanted) = self.wanted.as_mut().filter(|_| count > 0) else { return };
         wanted.count = wanted.count.saturating_sub(count);
@@ -247,7 +259,8 @@ impl Search {
                 count: lot.count,
                 item: lot.item.map(|item| item.to_string()),
                 data: assets.data_text(lot),
-                is_bound: lot.bound_to().is_some(),
+                is_bound: lot.bound_to().is_some()
+                    || assets.get(&lot.asset).is_ok_and(|it| it.binds == Some(Binding::Pickup)),
                 ..place.clone()
             };
             size += holding.encode().len() + 4;

@@ -93,7 +93,7 @@ pub(super) fn admit(
     post(txn, place, limit, body)
 }
 
-/// Sends an errand the way of a sign-in. The directory stores nothing, because the sender repeats an errand that misses.
+/// Sends an errand the way of a sign-in. The directory stores nothing, because the sender repeats one that misses.
 pub(super) fn send_errand(txn: &mut Txn<'_>, map: &RegionMap, id: CharacterId, errand: Bytes) -> Result<(), Abort> {
     let found = txn.character(id)?.filter(|character| character.erased_index == 0 && !errand.is_empty());
     let Some(mut character) = found else { return Ok(()) };
