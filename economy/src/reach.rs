@@ -28,6 +28,8 @@ pub(crate) fn is_in_sight(ctx: &Ctx<'_>, who: Entity, target: Entity) -> bool {
 
 /// A gap means that the hit was on another obstacle than the target's own.
 fn is_solid_between(ctx: &Ctx<'_>, hit: Vec3, target: Vec3) -> bool {
-    let mut points = (0..SAMPLES).map(|step| target.lerp(hit, f32::from(step) / f32::from(SAMPLES)));
+    // A hit lies just in front of its surface.
+    let inside = hit.move_towards(target, 0.1);
+    let mut points = (0..SAMPLES).map(|step| target.lerp(inside, f32::from(step) / f32::from(SAMPLES)));
     points.all(|point| !ctx.line_of_sight_3d(point, point.move_towards(hit, 0.001)))
 }
