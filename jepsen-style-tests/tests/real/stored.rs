@@ -214,6 +214,8 @@ pub async fn mutes(scene: &Scene) -> anyhow::Result<Outcome> {
     MUTES.is_in(scene, &cluster).await?;
     let muted = desk.admin("player list muted").await?;
     ensure!(muted["players"][0]["name"] == "bot-0" && muted["players"][0]["mute"]["reason"] == "chat.mute", "{muted}");
+    let taken = desk.admin("ledger confiscate bot-0 coin --reason test").await?;
+    ensure!(taken["result"]["total"] == 1, "{taken}");
     cluster.stop().await?;
     Ok(Outcome::Shown("a character with a mute from chat.mute".into()))
 }
@@ -506,12 +508,12 @@ const ANCESTRY: Stored = Stored {
 
 const MUTES: Stored = Stored {
     file: "cluster-mutes.tar.zst",
-    cluster: "dev-9bedc7b8",
+    cluster: "dev-85869d50",
     nodes: 1,
     regions: 1,
     characters: 1,
     items: 1,
-    operations: 3,
+    operations: 6,
 };
 
 /// The demo with its door and inn, at behaviour 4.
