@@ -19,6 +19,11 @@ use crate::service::mail::{Content, Letter, Mail};
 use crate::{App, Bytes, Change, Ctx, Message, Result, ServiceCtx};
 
 const REPEAT_EVERY: Duration = Duration::from_secs(1);
+/// Later repeats would fill the channel to a region that is down.
+const DIRECT_FOR: Duration = Duration::from_secs(60);
+/// The home may be wrong about the region. The directory is the second choice, because its first errand can need all
+/// nodes, and a character that has only crossed a border must be reached during an outage too.
+const DIRECTORY_AFTER: Duration = Duration::from_secs(3);
 /// The errands that wait for one character.
 const QUEUED_MAX: usize = 32;
 
@@ -62,15 +67,16 @@ fn send_first(cx: &mut ServiceCtx<'_>, home: &mut Home, _: Repeat) -> Result {
         return finish(cx, home, errand);
     }
     let body = Bytes::from(errand.encode());
-    // Repeats must not fill the channel to a region that is down, and the home may be wrong about the region.
-    match home.region.filter(|_| cx.mail.code != Repeat::CODE) {
-        Some(region) => {
-            let letter = Numbered { character, number: 0, letter: Letter::new(Content::Message, 0, body), report: 0 };
-            cx.out.posts.push((GroupId::region(cx.conditions.world, RegionId(region)), letter.encode().into()));
-        }
-        None => cx.out.errands.push((character, body)),
-    }
     let waited = Duration::from_millis(cx.now().unix_ms().saturating_sub(errand.number));
+    let is_repeat = cx.mail.code == Repeat::CODE;
+    if let Some(region) = home.region.filter(|_| !is_repeat || waited < DIRECT_FOR) {
+        let letter = Letter::new(Content::Message, 0, body.clone());
+        let numbered = Numbered { character, number: 0, letter, report: 0 };
+        cx.out.posts.push((GroupId::region(cx.conditions.world, RegionId(region)), numbered.encode().into()));
+    }
+    if home.region.is_none() || is_repeat && waited >= DIRECTORY_AFTER {
+        cx.out.errands.push((character, body));
+    }
     cx.at(cx.now() + (waited / 4).clamp(REPEAT_EVERY, 60 * REPEAT_EVERY), send_first, Repeat)
 }
 
