@@ -214,7 +214,8 @@ impl Player {
                 return Ok(());
             }
             let actions = std::mem::take(&mut script.turn.actions);
-            if self.behaviour == Behaviour::Trade {
+            // The script decides whether a trader walks, but does not know where the borders are.
+            if self.behaviour == Behaviour::Trade && script.turn.heading.iter().any(|part| *part != 0.0) {
                 cross(walk, &self.ways, client, rng);
                 script.turn.heading = walk.direction();
             }

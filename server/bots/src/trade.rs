@@ -48,10 +48,10 @@ impl fmt::Display for TradeReport {
 /// The game whose bots trade, and an empty report.
 #[cfg(feature = "demo")]
 pub(super) fn game() -> anyhow::Result<(Box<dyn Drilled>, TradeReport)> {
-    use frontier::economy::{TRADER_ROUTES, trader};
+    use frontier::economy::{TRADER_ROUTES, walking_trader};
 
     let mut app = frontier::Features::default().app(frontier::Frontier::new()?, frontier::open_parameters(64.0, 0));
-    let game = std::sync::Arc::new(app.bot(trader).build()?);
+    let game = std::sync::Arc::new(app.bot(walking_trader).build()?);
     let (succeeded, routes) = (TRADER_ROUTES.map(|route| (route.to_owned(), 0)).into(), game.action_names());
     Ok((Box::new(game), TradeReport { succeeded, routes, ..TradeReport::default() }))
 }

@@ -7,7 +7,7 @@ use marchland::goods::{Goods, Lot};
 use marchland::prelude::*;
 use marchland_economy::{GuildBank, Inventory, Mail, Market, Trade, Vendors, market};
 
-pub use self::trader::{TRADER_ROUTES, trader};
+pub use self::trader::{TRADER_ROUTES, trader, walking_trader};
 
 /// The currency.
 pub const COIN: &str = "coin";

@@ -61,6 +61,15 @@ pub fn trader(bot: &mut Bot<'_>) {
     }
 }
 
+/// A [`trader`] that walks, except during a trade, which needs its partner within reach.
+pub fn walking_trader(bot: &mut Bot<'_>) {
+    trader(bot);
+    match bot.get::<Trading>() {
+        Some(_) => bot.stop(),
+        None => bot.walk_to(bot.position() + Vec2::X),
+    }
+}
+
 fn pick<T: Clone>(bot: &mut Bot<'_>, all: &[T]) -> Option<T> {
     all.get(bot.random().below(all.len().max(1) as u32) as usize).cloned()
 }
