@@ -322,7 +322,7 @@ fn add_common<'a>(app: &'a mut App, kind: GroupKind, routes: [&'static str; 5]) 
     });
     if !app.has_setting::<Registered>() {
         app.setting(Registered).every_character::<Memberships>().plugin(rosters::register).on(seated);
-        app.gained_on_ghosts::<Memberships>().extend(party::register);
+        app.gained_on_ghosts::<Memberships>(marchland::Change::PartyMembers).extend(party::register);
         app.on_returned(|ctx, who, join: Join| Memberships::give_up(ctx, who, &join.seat));
     }
     app.requires(friends)

@@ -57,7 +57,13 @@ impl Component for Behaviour {
 
 impl State {
     pub(crate) fn behaviour(&self) -> u32 {
-        self.components.resource::<Behaviour>().map_or(1, |version| version.0)
+        self.components.behaviour()
+    }
+}
+
+impl crate::Registry {
+    pub(crate) fn behaviour(&self) -> u32 {
+        self.resource::<Behaviour>().map_or(1, |version| version.0)
     }
 }
 

@@ -269,6 +269,8 @@ pub struct Registry {
     pub(crate) columns: BTreeMap<u32, Box<dyn Column>>,
     pub(crate) resources: BTreeMap<u32, Box<dyn Column>>,
     pub(crate) on_ghosts: BTreeMap<u32, OnGhosts>,
+    /// See [`Registry::show_value_from`].
+    pub(crate) values_from: BTreeMap<u32, u32>,
     /// See [`Registry::add_lasting_resource`].
     pub(crate) lasting: Vec<u32>,
     /// See [`Registry::add_goods`].
@@ -288,6 +290,11 @@ impl Registry {
     pub fn add_on_ghosts<C: Component>(&mut self, shown: OnGhosts) {
         self.add::<C>();
         self.on_ghosts.insert(C::TAG, shown);
+    }
+
+    /// In a world with an older behaviour, ghosts show only the presence of this component.
+    pub fn show_value_from(&mut self, tag: u32, behaviour: u32) {
+        self.values_from.insert(tag, behaviour);
     }
 
     /// Registers a resource: a value that belongs to the region, not to an entity. Panics when its tag is taken.
@@ -353,6 +360,7 @@ impl Registry {
             columns: share(&self.columns),
             resources: share(&self.resources),
             on_ghosts,
+            values_from: self.values_from.clone(),
             lasting,
             goods: self.goods,
         }

@@ -19,6 +19,8 @@ pub(crate) struct Extensions {
     pub(super) has_begun: bool,
     /// The codes of the routes, events, components and commands that were added, each with the change that it needs.
     pub(crate) codes: BTreeMap<u32, Change>,
+    /// See [`App::gained_on_ghosts`].
+    pub(crate) on_ghosts: BTreeMap<u32, Change>,
 }
 
 impl Extensions {
@@ -49,9 +51,10 @@ impl App {
         self
     }
 
-    /// For Marchland's own plugins: a released component has gained `on_ghosts`. Ghosts are logged, so replays agree.
+    /// For Marchland's own plugins: a released component has gained `on_ghosts` with this change.
     #[doc(hidden)]
-    pub fn gained_on_ghosts<C: Component>(&mut self) -> &mut Self {
+    pub fn gained_on_ghosts<C: Component>(&mut self, change: Change) -> &mut Self {
+        self.extensions.on_ghosts.insert(C::CODE, change);
         self.components.entry(C::CODE).and_modify(|component| component.on_ghosts = false);
         self
     }

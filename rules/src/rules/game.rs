@@ -80,6 +80,7 @@ impl Game for Rules {
     fn components(&self, registry: &mut Registry) {
         self.wrapped().inspect(|game| game.components(registry));
         self.app.components.values().for_each(|component| (component.register)(registry));
+        self.app.extensions.on_ghosts.iter().for_each(|(tag, change)| registry.show_value_from(*tag, change.since()));
         self.app.resources.values().for_each(|resource| (resource.register)(registry));
         registry.add::<Stored<Account>>();
         registry.add::<Stored<Backlog>>();

@@ -38,7 +38,9 @@ impl Details {
         }
         for (tag, shown) in &components.on_ghosts {
             let Some(column) = components.columns.get(tag).filter(|column| column.has_row(slot)) else { continue };
-            let with_value = with_values && *shown == OnGhosts::Value;
+            let with_value = with_values
+                && *shown == OnGhosts::Value
+                && components.values_from.get(tag).is_none_or(|from| components.behaviour() >= *from);
             out.u32(*tag);
             out.bool(with_value);
             if with_value {
