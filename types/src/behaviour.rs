@@ -70,6 +70,8 @@ pub enum Change {
     PartyMembers,
     /// Any entity can have speed factors.
     EntitySpeeds,
+    /// Every sender announces a new behaviour to the service groups before it sends anything else.
+    OrderedAnnouncements,
 }
 
 impl Change {
@@ -102,7 +104,8 @@ impl Change {
             | Self::FairEconomy
             | Self::Custody
             | Self::PartyMembers
-            | Self::EntitySpeeds => 6,
+            | Self::EntitySpeeds
+            | Self::OrderedAnnouncements => 6,
         }
     }
 

@@ -95,7 +95,8 @@ pub(super) trait Operate: Send + Sync {
     fn answer_here(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
 
     /// Waits briefly until this node's copy of the directory has all that was committed before the call.
-    fn catch_up(&self) -> Answer<'_, ()>;
+    /// Returns whether it has.
+    fn catch_up(&self) -> Answer<'_, bool>;
 }
 
 type Directory<S> = DirectoryService<Group, <S as Seams>::Keyed, NodeClock<<S as Seams>::Clock>>;
@@ -154,7 +155,7 @@ impl<S: Seams> Operate for Operations<S> {
         Box::pin(async move { self.reply(request).await.unwrap_or_else(Into::into) })
     }
 
-    fn catch_up(&self) -> Answer<'_, ()> {
+    fn catch_up(&self) -> Answer<'_, bool> {
         Box::pin(self.catch_up_with_leader())
     }
 }

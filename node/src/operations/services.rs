@@ -81,15 +81,15 @@ impl<S: Seams> Operations<S> {
         self.commit(Body::Services(ServiceOrder { setup: Some(setup), plans })).await.map(drop)
     }
 
-    pub(super) async fn catch_up_with_leader(&self) {
+    pub(super) async fn catch_up_with_leader(&self) -> bool {
         let caught_up = async {
             let index = self.answer(OperateRequest { what: Some(What::Placement(true)) }).await.directory_index;
-            while self.directory.group().applied().is_some_and(|applied| applied.index.0 < index) {
+            while self.directory.group().applied().map_or(0, |applied| applied.index.0) < index {
                 sleep(CATCH_UP_PAUSE).await;
             }
+            index > 0
         };
-        // Without a leader, the local copy is the best that there is.
-        let _ = timeout(CATCH_UP_WITHIN, caught_up).await;
+        timeout(CATCH_UP_WITHIN, caught_up).await.unwrap_or(false)
     }
 
     /// The id of this build's rules for other nodes. It is the former one while the world has that, because nodes of

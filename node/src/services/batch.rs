@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, Notice, ServiceReply};
@@ -24,6 +25,9 @@ use crate::seams::Seams;
 /// A batch takes no further job beyond these. One job adds at most a few megabytes, so the entry fits the log.
 const BATCH_JOBS_MAX: usize = 512;
 const BATCH_MAX_BYTES: usize = 1024 * 1024;
+/// After a restart, the directory can lack characters until it has a leader, so messages wait. Later they use the local
+/// copy, or a mistyped name would block its channel for as long as the directory is down.
+const REPLAY_WITHIN: Duration = Duration::from_secs(30);
 
 pub(super) struct Batch<'a, S: Seams> {
     leader: &'a Leader<S>,
@@ -130,7 +134,7 @@ impl<'a, S: Seams> Batch<'a, S> {
         let (mut wanted, mut handler) = (plan.reads, plan.handler);
         loop {
             for query in std::mem::take(&mut wanted) {
-                let answer = self.read(&query).await?;
+                let answer = self.read(&query, &job).await?;
                 reads.insert(query, answer);
             }
             let result = match handler {
@@ -149,7 +153,7 @@ impl<'a, S: Seams> Batch<'a, S> {
         }
     }
 
-    async fn read(&mut self, query: &Query) -> Result<Pairs, Interrupted> {
+    async fn read(&mut self, query: &Query, job: &Job) -> Result<Pairs, Interrupted> {
         let Leader { group, directory, catch_up, .. } = self.leader;
         let found = match query {
             Query::Get(key) => {
@@ -172,8 +176,10 @@ impl<'a, S: Seams> Batch<'a, S> {
             Query::Character(id) | Query::Standing(id) => directory.character(*id).await?,
         };
         if found.is_none() && !std::mem::replace(&mut self.knows_characters, true) {
-            catch_up().await;
-            return Box::pin(self.read(query)).await;
+            if !catch_up().await && (matches!(job, Job::Request(_)) || self.leader.opened.elapsed() < REPLAY_WITHIN) {
+                return Err(Interrupted::StaleDirectory);
+            }
+            return Box::pin(self.read(query, job)).await;
         }
         Ok(match (found, query) {
             (Some(found), Query::Standing(_)) => {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use marchland_admin::health::MAJORITY_WITHIN;
-use marchland_proto::cluster::{DeliverAnswer, KeptStatus, ListenRequest};
+use marchland_proto::cluster::{DeliverAnswer, KeptStatus, ListenRequest, ServiceOutcome, ServiceReply};
 use marchland_proto::storage::{ServiceProgress, ServiceSetup, Subscriptions};
 use marchland_raft::{ProposeError, Role};
 use marchland_region::ExecutorError;
@@ -41,6 +41,9 @@ const TIMERS_AT_ONCE: usize = 128;
 const CONGESTED_AT: u64 = 8192;
 const CONGESTION_VALID_FOR: Duration = Duration::from_millis(100);
 
+/// How long a new group keeps calls waiting for the world's behaviour. A world of behaviour 1 never announces it.
+const BEHAVIOUR_WITHIN: Duration = Duration::from_secs(5);
+
 /// Why the loop starts again.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Interrupted {
@@ -48,6 +51,8 @@ pub(super) enum Interrupted {
     OtherRules,
     #[error("no majority answers")]
     NoMajority,
+    #[error("this node's copy of the directory is not up to date")]
+    StaleDirectory,
     #[error(transparent)]
     Barrier(#[from] ProposeError),
     #[error(transparent)]
@@ -74,8 +79,9 @@ pub(crate) struct Leader<S: Seams> {
     pub(crate) entropy: S::Entropy,
     pub(crate) clock: NodeClock<S::Clock>,
     pub(crate) directory: DirectoryView<S::Keyed>,
-    /// Waits until `directory` is up to date, for as long as that is quick.
-    pub(crate) catch_up: Box<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>,
+    /// Waits until `directory` is up to date, for as long as that is quick. Returns whether it is.
+    pub(crate) catch_up: Box<dyn Fn() -> BoxFuture<'static, bool> + Send + Sync>,
+    pub(crate) opened: Instant,
 }
 
 /// What a leader keeps from one batch to the next.
@@ -129,6 +135,10 @@ impl Term {
         let late = Duration::from_millis(self.conditions.now_ms.checked_sub(self.due_ms)?);
         Some(none_due_at + none_due_at.elapsed().saturating_sub(late))
     }
+}
+
+fn busy(why: impl ToString) -> ServiceReply {
+    ServiceReply { outcome: ServiceOutcome::Busy.into(), body: why.to_string() }
 }
 
 impl<S: Seams> Leader<S> {
@@ -230,7 +240,13 @@ impl<S: Seams> Leader<S> {
         for next in work {
             match next {
                 Work::Deliver(request, done) => delivered.push((batch.deliver(request).await?, done)),
-                Work::Request(request, done) => replies.push((batch.run(Job::Request(request)).await?, done)),
+                Work::Request(_, done) if term.progress.batch == 0 && self.opened.elapsed() < BEHAVIOUR_WITHIN => {
+                    replies.push((Some(busy("the services are starting")), done));
+                }
+                Work::Request(request, done) => match batch.run(Job::Request(request)).await {
+                    Err(why @ Interrupted::StaleDirectory) => replies.push((Some(busy(why)), done)),
+                    reply => replies.push((reply?, done)),
+                },
                 Work::Listen(stream, out, request) => listens.push((stream, out, request)),
             }
             if batch.is_full() || delivered.len() + listens.len() >= super::INBOX_MAX {

@@ -26,10 +26,16 @@ impl Rules {
         if record(ctx).is_redrawn_at_once {
             return;
         }
+        let announces_first = ctx.in_force(Change::OrderedAnnouncements);
+        if announces_first && !ctx.raw.is_pooled() {
+            ctx.announce_behaviour();
+        }
         ctx.greet_registry();
         ctx.spawn_map_objects(area, |ctx, _, error| ctx.log_failure("spawning a map object", &error));
         if ctx.owns(area, self.land.spawn_points[0].xz()) {
-            ctx.announce_behaviour();
+            if !announces_first {
+                ctx.announce_behaviour();
+            }
             run_systems(ctx, &self.app.hooks.world_created);
         }
     }

@@ -1,6 +1,7 @@
 //! The version of the framework's behaviour in service groups.
 //!
-//! Regions get it from their logs, and announce it to every group. Each group stores it in a record of its own.
+//! Regions get it from their logs, and announce it to every group. Each group stores it in a record of its own,
+//! and passes it on. Channels keep their order, so no message reaches a group before its sender's behaviour.
 
 use marchland_proto::storage::GameMessage;
 use marchland_region_core::service::{MESSAGE_CODE, Query, Space};
@@ -56,12 +57,21 @@ pub(crate) fn record_key() -> Bytes {
     Address::of::<Behaviour>("").state_key()
 }
 
+fn announcement(version: u32) -> Bytes {
+    Mail::new::<Behaviour, _>("", &Behaviour { version }).encode().into()
+}
+
 pub(super) fn register(catalogue: &mut Catalogue) {
     catalogue.rows.insert(Emptied::CODE);
     catalogue.built_in(index_slots).built_in(empty).built_in(reindex).built_in(
         |cx: &mut ServiceCtx<'_>, known: &mut Behaviour, Behaviour { version }| {
             let before = known.version;
             known.version = before.max(version);
+            if version > before && Change::OrderedAnnouncements.is_in(version) {
+                let groups =
+                    (1..=cx.rules.app.services.groups).map(|number| GroupId::service(cx.conditions.world, number));
+                cx.out.posts.extend(groups.map(|group| (group, announcement(version))));
+            }
             if Change::Patches.is_in(version) && cx.rules.app.goods.is_on {
                 begin_emptying(cx, known)?;
             }
@@ -114,7 +124,7 @@ fn reindex(cx: &mut ServiceCtx<'_>, _: &mut Behaviour, Sweep { from }: Sweep) ->
 impl ServiceCtx<'_> {
     pub(super) fn read_behaviour(&self) -> u32 {
         let stored = self.record(&record_key()).ok().flatten().and_then(|record| decode::<Behaviour>(&record).ok());
-        // A message from an upgraded group can overtake the announcement.
+        // Before behaviour 6, a message from an upgraded group can overtake the announcement.
         let implied = if self.mail.fallback.is_some() { Change::KeptMessages.since() } else { 1 };
         stored.map_or(implied, |stored| stored.version)
     }
@@ -123,7 +133,7 @@ impl ServiceCtx<'_> {
 impl Ctx<'_> {
     pub(crate) fn announce_behaviour(&mut self) {
         let version = self.behaviour();
-        let body = Bytes::from(Mail::new::<Behaviour, _>("", &Behaviour { version }).encode());
+        let body = announcement(version);
         for number in (1..=self.rules.app.services.groups).filter(|_| Change::KeptMessages.is_in(version)) {
             let message = GameMessage { code: MESSAGE_CODE, body: body.clone(), ..GameMessage::default() };
             // All other messages leave an eighth of the channel free.

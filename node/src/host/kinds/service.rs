@@ -60,11 +60,13 @@ impl<S: Seams> Kind for Services<S> {
             entropy: seams.entropy(),
             clock: clock.clone(),
             directory: DirectoryView::new(keyed.namespace(directory)),
+            opened: tokio::time::Instant::now(),
             catch_up: Box::new(move || {
                 let operations = operations.clone();
                 Box::pin(async move {
-                    if let Some(operations) = operations {
-                        operations.catch_up().await;
+                    match operations {
+                        Some(operations) => operations.catch_up().await,
+                        None => false,
                     }
                 })
             }),
