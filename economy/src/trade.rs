@@ -5,6 +5,7 @@ use marchland::goods::{Goods, Lot};
 use marchland::prelude::*;
 
 use crate::hooks::TradeRange;
+use crate::inventory::Bag;
 use crate::trade_table::{Step, Table, Update, take_step};
 use crate::{Exchange, Way, can_reach, catalogue, check_some, is_fair, reach, tradable};
 
@@ -92,11 +93,19 @@ pub struct TradeEnded {
     pub is_done: bool,
 }
 
-/// The rules have cancelled the character's trade, and its offer is on its way back.
+/// The character's trade is cancelled, and its offer is on its way back.
 #[derive(Component, Clone, Default)]
 #[component(name = "EconomyTradeEnding")]
 struct Ending {
     then: Vec<Postponed>,
+    returning: Goods,
+}
+
+/// Comes right before the offer of a cancelled trade.
+#[derive(Message)]
+#[message(name = "EconomyTradeReturning")]
+pub(crate) struct Returning {
+    pub(crate) goods: Goods,
 }
 
 #[derive(Message)]
@@ -115,6 +124,9 @@ impl Plugin for Trade {
         });
         app.route("trade.offer", |ctx, who, goods: Goods| {
             let call = check_some(&goods).and(step(ctx, who, Step::Offer))?;
+            // Otherwise each cancelled offer could make the bag larger.
+            (!is_fair(ctx) || !ctx.get::<Bag>(who).is_ok_and(|bag| bag.overflow > 0))
+                .or_refuse("the bag is overfull")?;
             let goods = tradable(ctx, who, goods)?;
             check_exchange(ctx, who, &goods).map(|()| call.enclose(who, goods))
         });
@@ -138,6 +150,10 @@ impl Plugin for Trade {
         });
         crate::extend(app.on(end).custody::<Table>(), |app| {
             app.component::<Ending>().on(|ctx, who, Insist| ctx.dispatch(step(ctx, who, Step::Expire)?));
+            app.on(|ctx, who, Returning { goods }| {
+                let ending = ctx.get::<Ending>(who).cloned().unwrap_or_default();
+                ctx.insert(who, Ending { returning: goods, ..ending })
+            });
         });
         app.event::<TradeAsked>().event::<TradeEnded>().on_left(|ctx, who| {
             let Ok(cancel) = step(ctx, who, Step::Cancel) else { return Ok(()) };
@@ -222,15 +238,19 @@ pub(crate) fn check_not_ending(ctx: &Ctx<'_>, who: Entity) -> Result {
 
 /// Whether goods may overflow the bag. If they waited for room, they would escape a penalty.
 pub(crate) fn is_forced_back(ctx: &Ctx<'_>, who: Entity, goods: &Goods) -> bool {
-    ctx.get::<Ending>(who).is_ok_and(|ending| !ending.then.is_empty())
-        && ctx.get::<Trading>(who).is_ok_and(|it| Goods { lots: it.mine.lots.clone() }.select(goods).is_ok())
+    let is_offered = |offer: &Goods| offer.select(goods).is_ok();
+    ctx.get::<Ending>(who).is_ok_and(|ending| {
+        is_offered(&ending.returning)
+            || !ending.then.is_empty()
+                && ctx.get::<Trading>(who).is_ok_and(|it| is_offered(&Goods { lots: it.mine.lots.clone() }))
+    })
 }
 
 fn end(ctx: &mut Ctx<'_>, who: Entity, ended: TradeEnded) -> Result {
     ctx.remove::<Trading>(who)?;
     if ctx.has::<Ending>(who) {
         ctx.cancel::<Insist>(who)?;
-        let Ending { then } = ctx.remove(who)?.unwrap_or_default();
+        let Ending { then, .. } = ctx.remove(who)?.unwrap_or_default();
         then.into_iter().try_for_each(|message| ctx.send_postponed(who, message))?;
     }
     ctx.tell(who, ended)

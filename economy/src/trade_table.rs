@@ -5,7 +5,7 @@ use marchland::Change;
 use marchland::goods::{Custody, Enclosed, Goods};
 use marchland::prelude::*;
 
-use crate::trade::{OFFER_MAX, Trade, TradeAsked, TradeEnded, TradeSide, TradeWithdrawn};
+use crate::trade::{OFFER_MAX, Returning, Trade, TradeAsked, TradeEnded, TradeSide, TradeWithdrawn};
 use crate::{Exchange, Way, key_owner, next_id};
 
 /// Two offers must fit the component that shows them.
@@ -117,7 +117,11 @@ impl Table {
         }
         for &id in self.sides.keys() {
             let (from, cause) = self.partner_of(id).filter(|_| is_done).map_or((id, "retracted"), |it| (it, "trade"));
-            cx.give(from.to_string(), id, cx.goods(from.to_string())?, cause)?;
+            let goods = cx.goods(from.to_string())?;
+            if !is_done && !goods.is_empty() && cx.in_force(Change::FairEconomy) {
+                cx.send(id, Returning { goods: goods.clone() }.or_drop())?;
+            }
+            cx.give(from.to_string(), id, goods, cause)?;
             cx.send(id, TradeEnded { is_done }.or_drop())?;
         }
         finished.into_iter().try_for_each(|(id, exchange)| exchange.report(cx, id))?;

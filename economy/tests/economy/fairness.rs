@@ -112,6 +112,22 @@ fn an_offer_does_not_escape_a_penalty_even_with_a_full_bag() {
 }
 
 #[test]
+fn a_cancelled_offer_returns_to_a_full_bag_only_once() {
+    let (mut world, ada, bob) = start_with(|_| {});
+    let offer = |world: &mut TestWorld| {
+        world.act(ada, "trade.open", TradeOpen { partner: bob }).unwrap();
+        world.act(bob, "trade.open", TradeOpen { partner: ada }).unwrap();
+        world.act(ada, "trade.offer", Goods::from(wood(10)))
+    };
+    offer(&mut world).unwrap();
+    fill_bag(&mut world, ada);
+    let before = world.balance(ada, "wood");
+    world.act(ada, "trade.cancel", ()).unwrap();
+    assert_eq!(world.balance(ada, "wood"), before + 10);
+    refused(offer(&mut world), "overfull");
+}
+
+#[test]
 fn waiting_goods_get_a_free_slot_first() {
     let (mut world, ada, bob, take) = mail::sent(Lot::new("gold", 1), 1);
     fill_bag(&mut world, bob);
