@@ -29,9 +29,14 @@ pub fn trader(bot: &mut Bot<'_>) {
     let (roll, price) = (bot.random().below(40), u64::from(bot.random().below(4)));
     match bot.get::<Trading>() {
         Some(_) if roll == 0 => bot.call("trade.cancel", ()),
-        Some(trading) if !trading.theirs.has_joined && roll < 4 => bot.call("trade.cancel", ()),
-        Some(trading) if !trading.theirs.has_joined || trading.mine.has_confirmed || roll >= 20 => {}
-        Some(trading) if trading.mine.lots.is_empty() => bot.call("trade.offer", Goods::from(lot.clone())),
+        Some(trading) if !trading.theirs.has_joined && trading.mine.has_joined && roll < 4 => {
+            bot.call("trade.cancel", ())
+        }
+        Some(trading) if !trading.theirs.has_joined || trading.mine.has_confirmed => {}
+        // Each offer voids the confirmations, so frequent ones would prevent a deal on a slow server.
+        Some(trading) if trading.mine.lots.is_empty() && roll < 8 => bot.call("trade.offer", Goods::from(lot.clone())),
+        Some(trading) if trading.mine.lots.is_empty() && trading.theirs.lots.is_empty() && roll >= 12 || roll >= 30 => {
+        }
         Some(trading) => bot.call("trade.confirm", TradeConfirm { revision: trading.revision }),
         None if roll < 8 => bot.call("trade.open", TradeOpen { partner }),
         None => {}
