@@ -152,7 +152,10 @@ impl GroupInner {
         let behind = self.state.behind();
         self.check_lag(behind.now())?;
         let held = self.store.memory_bytes();
-        if behind.is_led() && held > self.limits.log_memory_bytes.saturating_mul(2) {
+        if behind.is_led()
+            && held
+                > self.limits.log_memory_bytes.saturating_mul(2).saturating_add(self.standby.log_hold.allowance_bytes())
+        {
             return Err(format!("{held} bytes of log are waiting for a checkpoint"));
         }
         Ok(())
@@ -214,8 +217,7 @@ impl GroupInner {
                 Err(error @ WaitError::ShuttingDown) => return Err(self.fault().unwrap_or_else(|| error.to_string())),
             }
         }
-        // A full log would stop the group, which is worse than sending a snapshot again.
-        let is_held = self.standby.log_hold.is_held() && self.store.memory_bytes() < self.limits.log_memory_bytes / 2;
+        let is_held = self.standby.log_hold.holds(self.store.memory_bytes(), self.limits.log_memory_bytes);
         if self.state.is_ahead() || is_held {
             return Ok(());
         }
@@ -419,7 +421,9 @@ impl Group {
             inner.await_lease().await;
             inner.standby.is_cheap.store(inner.state.machine().is_cheap(), Ordering::Relaxed);
             let held = inner.store.memory_bytes();
-            if held + command.len() as u64 > inner.limits.log_memory_bytes {
+            if held + command.len() as u64
+                > inner.limits.log_memory_bytes.saturating_add(inner.standby.log_hold.allowance_bytes())
+            {
                 return Err(self.refused(format!("{held} bytes of log are waiting for a checkpoint")));
             }
             let write = inner.raft.client_write(record::command(&command));

@@ -14,6 +14,7 @@ mod open;
 mod redb_map;
 mod sim;
 mod sled_map;
+mod spill;
 
 use std::future::Future;
 use std::pin::Pin;
@@ -26,6 +27,7 @@ use crate::shortage::Shortage;
 pub use disk_store::{DiskKeyed, DiskKeyedNode, KeyedThreads, Opened};
 pub use open::{KeyedEngine, KeyedOptions};
 pub use sim::{Pause, SimKeyed, SimKeyedNode};
+pub use spill::Spill;
 
 /// Longest key.
 pub const KEY_MAX_BYTES: usize = 1024;
@@ -51,7 +53,7 @@ pub enum KeyedError {
     /// A snapshot of this namespace is being read already.
     #[error("keyed store already has an open snapshot of {0}")]
     SnapshotOpen(GroupId),
-    /// The snapshot cannot be continued: too much changed while it was read, or the content was replaced.
+    /// The snapshot cannot be continued, because the content was replaced.
     #[error("snapshot of {group} cannot be continued: {reason}")]
     SnapshotLost {
         /// The group.
@@ -106,6 +108,13 @@ pub trait KeyedNode: Clone + Send + Sync + 'static {
 
 /// One namespace (a group) of the keyed store of a node.
 pub trait KeyedStore: Clone + Send + Sync + 'static {
+    /// How much a [`Spill`] keeps in memory.
+    const SPILL_BYTES: usize;
+
+    /// A new, empty namespace that belongs to no group. It is deleted after its last clone, or at the next start.
+    #[must_use]
+    fn scratch(&self) -> Self;
+
     /// The value of a key. Values larger than the engine likes are split and joined inside.
     fn get(&self, key: &[u8]) -> impl Future<Output = Result<Option<Bytes>, KeyedError>> + Send;
 

@@ -68,8 +68,8 @@ pub struct KeyedMachine<K> {
     maps: MapCache,
     operations: watch::Sender<()>,
     /// One for each backup or count of goods that is reading, oldest first.
-    undo: Mutex<Vec<Weak<Mutex<Undo>>>>,
-    baselines: Mutex<Vec<changes::Baseline>>,
+    undo: Mutex<Vec<Weak<Mutex<Undo<K>>>>>,
+    baselines: Mutex<Vec<changes::Baseline<K>>>,
 }
 
 /// What a batch has read and written.
@@ -285,8 +285,9 @@ impl<K: KeyedStore> KeyedMachine<K> {
         loop {
             let mut keys = match self.run(known, index, command) {
                 Ok(done) => {
-                    self.with_undo(|undo| undo.note(&done, known.records.get_mut()));
-                    self.baselines().retain_mut(|baseline| baseline.note(&done, known.records.get_mut()));
+                    let mut is_read = false;
+                    self.with_undo(|undo| is_read |= undo.note(&done, known.records.get_mut(), &self.store));
+                    self.baselines().retain_mut(|baseline| baseline.note(&done, known.records.get_mut(), is_read));
                     known.changed.extend(done.writes.iter().map(|(key, _)| key.clone()));
                     known.records.get_mut().extend(done.writes);
                     return Ok((done.answer, !done.posted.is_empty()));
@@ -357,6 +358,11 @@ impl<K: KeyedStore> KeyedMachine<K> {
         self.kind.learn(nodes).map_err(|e| self.fault(e))?;
         *self.applied.lock().unwrap_or_else(PoisonError::into_inner) = applied.clone();
         self.operations.send_if_modified(|()| operates);
+        let mut lists = Vec::from_iter(self.baselines().iter().map(|baseline| baseline.changed.clone()));
+        self.with_undo(|undo| lists.extend(undo.old_values().ok()));
+        for list in lists {
+            list.settle().await.map_err(|e| self.fault(e))?;
+        }
         Ok(())
     }
 

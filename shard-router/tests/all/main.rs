@@ -1,6 +1,7 @@
 //! Tests of directory, vaults and realm.
 //! One program for all of them: each further one links the whole crate again.
 
+mod busy;
 mod cluster;
 mod costs;
 mod delivery;

@@ -20,6 +20,7 @@ use super::engine::Engine;
 use super::layout::Space;
 use super::map::{DAMAGED, Durable};
 use super::open::{KeyedOptions, Mark, OpenStore, open};
+use super::spill::Scratches;
 use super::{Batch, FoundKeys, KeyedError, KeyedNode, KeyedSnapshot, KeyedStore, Pairs, SnapshotNext};
 use crate::patience::Patience;
 use crate::shortage::Shortage;
@@ -50,6 +51,7 @@ fn lock(cache: &Mutex<Cache>) -> MutexGuard<'_, Cache> {
 struct Worker {
     engine: Engine,
     cache: Arc<Mutex<Cache>>,
+    scratches: Scratches,
 }
 
 impl Worker {
@@ -74,6 +76,10 @@ impl Worker {
     }
 
     fn flush_all(&mut self) -> Result<(), KeyedError> {
+        for group in self.scratches.take_unused() {
+            lock(&self.cache).forget(group);
+            self.engine.clear(Space::temporary(group))?;
+        }
         let groups = lock(&self.cache).written_groups();
         groups.into_iter().try_for_each(|group| self.flush(group).map(drop))
     }
@@ -118,6 +124,7 @@ pub struct DiskKeyedNode {
     cache: Arc<Mutex<Cache>>,
     health: Health,
     trips: Arc<AtomicU64>,
+    scratches: Scratches,
 }
 
 /// While somebody uses the store, its threads wait for the disk.
@@ -168,13 +175,22 @@ impl DiskKeyedNode {
             started.map_err(|error| KeyedError::Fault(format!("cannot start a thread: {error}")))
         };
         let (at, of_engine) = (dir.to_owned(), health.clone());
-        let worker = Worker { engine, cache: cache.clone() };
+        let scratches = Scratches::default();
+        let worker = Worker { scratches: scratches.clone(), engine, cache: cache.clone() };
         let engine_thread = start("keyed", Box::new(move || serve(worker, request_queue, &of_engine, &at)))?;
         let (at, commits, of_sync) = (dir.to_owned(), requests.clone(), health.clone());
         let sync_thread =
             start("keyed-sync", Box::new(move || persist(durable, persist_queue, &commits, &of_sync, &at)))?;
         let threads = KeyedThreads(vec![engine_thread, sync_thread]);
-        let node = Self { requests, persists, used: Arc::new(Used(patience)), cache, health, trips: Arc::default() };
+        let node = Self {
+            requests,
+            persists,
+            used: Arc::new(Used(patience)),
+            cache,
+            health,
+            scratches,
+            trips: Arc::default(),
+        };
         Ok(Opened { node, threads, set_aside })
     }
 
@@ -254,7 +270,7 @@ impl KeyedNode for DiskKeyedNode {
     type Store = DiskKeyed;
 
     fn namespace(&self, group: GroupId) -> DiskKeyed {
-        DiskKeyed { node: self.clone(), group }
+        DiskKeyed { node: self.clone(), group, _scratch: None }
     }
 
     fn shortage(&self) -> Shortage {
@@ -277,9 +293,18 @@ impl KeyedNode for DiskKeyedNode {
 pub struct DiskKeyed {
     node: DiskKeyedNode,
     group: GroupId,
+    _scratch: Option<Arc<GroupId>>,
 }
 
 impl KeyedStore for DiskKeyed {
+    /// About 6,000 keys, which the engine stores in tens of milliseconds.
+    const SPILL_BYTES: usize = 1024 * 1024;
+
+    fn scratch(&self) -> Self {
+        let group = self.node.scratches.create();
+        Self { node: self.node.clone(), group: *group, _scratch: Some(group) }
+    }
+
     async fn get(&self, key: &[u8]) -> Result<Option<Bytes>, KeyedError> {
         Ok(self.get_many(&[Bytes::copy_from_slice(key)]).await?.pop().flatten())
     }

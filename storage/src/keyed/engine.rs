@@ -1,7 +1,8 @@
 //! [`Engine`]: what the keyed store does, synchronously, over the map of any engine.
 //!
 //! Exact snapshots: while one is read, every write first keeps what it replaces (the before-image), if the snapshot has
-//! not passed that key yet. The snapshot then reads the present and prefers the before-images.
+//! not passed that key yet. The snapshot then reads the present and prefers the before-images. They are in the map too, so
+//! only the disk limits how much may change meanwhile.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -10,14 +11,12 @@ use bytes::Bytes;
 use marchland_types::{GroupId, point};
 
 use super::layout::{
-    FORMAT_KEY, FORMAT_VERSION, GENERATION_PREFIX, Space, Stored, after_prefix, decode_value, encode_value,
-    generation_key, kinds, parse_generation_key, value_bytes_max,
+    FIRST_SCRATCH, FORMAT_KEY, FORMAT_VERSION, GENERATION_PREFIX, Space, Stored, after_prefix, decode_image,
+    decode_value, encode_image, encode_value, generation_key, kinds, parse_generation_key, value_bytes_max,
 };
 use super::map::{Changes, Map, damaged};
 use super::{Batch, KeyedError, Pairs, VALUE_MAX_BYTES};
 
-/// Before-images that one snapshot may keep. A snapshot that is read so slowly is given up, not the writes.
-const BEFORE_IMAGES_MAX_BYTES: usize = 64 * 1024 * 1024;
 /// Pairs that a snapshot reads at a time.
 const SNAPSHOT_PAIRS: usize = 256;
 
@@ -28,8 +27,6 @@ struct Snapshot {
     space: Space,
     /// Everything up to this key, inclusive, has been read.
     read_up_to: Option<Bytes>,
-    before: BTreeMap<Bytes, Option<Bytes>>,
-    before_bytes: usize,
     lost: Option<&'static str>,
 }
 
@@ -100,7 +97,7 @@ impl Engine {
     fn clear_other_generations(&mut self) -> Result<(), KeyedError> {
         for kind in kinds() {
             for space in self.spaces(kind)? {
-                if space != self.space(space.group) {
+                if !self.is_lasting(space) {
                     self.clear(space)?;
                 }
             }
@@ -108,14 +105,21 @@ impl Engine {
         Ok(())
     }
 
+    fn is_lasting(&self, space: Space) -> bool {
+        space.group < FIRST_SCRATCH && space == self.space(space.group)
+    }
+
     fn space(&self, group: GroupId) -> Space {
+        if group >= FIRST_SCRATCH {
+            return Space::temporary(group);
+        }
         Space { group, generation: self.generations.get(&group).copied().unwrap_or(0) }
     }
 
     /// Groups that hold anything.
     pub fn groups(&mut self) -> Result<Vec<GroupId>, KeyedError> {
         let spaces = self.spaces(kinds()[0])?;
-        Ok(spaces.into_iter().filter(|space| self.space(space.group) == *space).map(|space| space.group).collect())
+        Ok(spaces.into_iter().filter(|space| self.is_lasting(*space)).map(|space| space.group).collect())
     }
 
     pub fn get(&mut self, group: GroupId, key: &[u8]) -> Result<Option<Bytes>, KeyedError> {
@@ -174,9 +178,10 @@ impl Engine {
         let space = self.space(group);
         if self.snapshots.get(&group).is_some_and(|snapshot| snapshot.reader.strong_count() == 0) {
             self.snapshots.remove(&group);
+            self.clear(Space::temporary(group))?;
         }
-        if let Some(mut snapshot) = self.snapshots.remove(&group) {
-            let kept = batch.writes.iter().try_for_each(|(key, _)| self.keep_before(&mut snapshot, key));
+        if let Some(snapshot) = self.snapshots.remove(&group) {
+            let kept = self.keep_before(&snapshot, batch);
             self.snapshots.insert(group, snapshot);
             kept?;
         }
@@ -186,19 +191,16 @@ impl Engine {
         Ok(())
     }
 
-    fn keep_before(&mut self, snapshot: &mut Snapshot, key: &Bytes) -> Result<(), KeyedError> {
-        let is_read = snapshot.read_up_to.as_ref().is_some_and(|read| key <= read);
-        if is_read || snapshot.lost.is_some() || snapshot.before.contains_key(key) {
-            return Ok(());
+    fn keep_before(&mut self, snapshot: &Snapshot, batch: &Batch) -> Result<(), KeyedError> {
+        let images = Space::temporary(snapshot.space.group);
+        let mut writes = Vec::new();
+        for (key, _) in &batch.writes {
+            let is_wanted = snapshot.lost.is_none() && Some(key) > snapshot.read_up_to.as_ref();
+            if is_wanted && self.map.get(&images.pair(key))?.is_none() {
+                writes.push((key.clone(), Some(encode_image(self.get_in(snapshot.space, key)?))));
+            }
         }
-        let before = self.get_in(snapshot.space, key)?;
-        snapshot.before_bytes += key.len() + before.as_ref().map_or(0, Bytes::len) + 64;
-        snapshot.before.insert(key.clone(), before);
-        if snapshot.before_bytes > BEFORE_IMAGES_MAX_BYTES {
-            snapshot.lost = Some("too much changed while it was read");
-            snapshot.before.clear();
-        }
-        Ok(())
+        self.write(images, &Batch { writes })
     }
 
     /// Writes pairs to a space in one atomic step, removing the pieces of what they replace.
@@ -242,15 +244,10 @@ impl Engine {
         if self.snapshots.get(&group).is_some_and(|snapshot| snapshot.reader.strong_count() > 0) {
             return Err(KeyedError::SnapshotOpen(group));
         }
+        self.clear(Space::temporary(group))?;
         let token = Arc::new(());
-        let snapshot = Snapshot {
-            reader: Arc::downgrade(&token),
-            space: self.space(group),
-            read_up_to: None,
-            before: BTreeMap::new(),
-            before_bytes: 0,
-            lost: None,
-        };
+        let snapshot =
+            Snapshot { reader: Arc::downgrade(&token), space: self.space(group), read_up_to: None, lost: None };
         self.snapshots.insert(group, snapshot);
         Ok(token)
     }
@@ -271,47 +268,48 @@ impl Engine {
         pairs
     }
 
-    fn read_snapshot(&mut self, snapshot: &mut Snapshot, max_bytes: usize) -> Result<Pairs, KeyedError> {
-        let space = snapshot.space;
-        let end = after_prefix(&space.pair_prefix());
-        let mut pairs = Vec::new();
-        let mut bytes = 0;
-        loop {
-            // Strictly after what was read: the smallest key that is larger.
-            let start = snapshot
-                .read_up_to
-                .as_ref()
-                .map_or_else(|| space.pair_prefix(), |read| [&space.pair(read)[..], &[0]].concat());
-            // What is there now, and whether that is all.
-            let (mut read_bytes, mut is_all) = (0, true);
-            let present = self.pairs(space, &start, end.as_deref(), &mut |pair_bytes, count| {
+    /// The next pairs of a space, and the key of the last one unless the space ends there.
+    fn page_after(
+        &mut self,
+        space: Space,
+        key: Option<&Bytes>,
+        max_bytes: usize,
+    ) -> Result<(Pairs, Option<Bytes>), KeyedError> {
+        let start = key.map_or_else(|| space.pair_prefix(), |key| [&space.pair(key)[..], &[0]].concat());
+        let mut read_bytes = 0;
+        let mut is_all = true;
+        let pairs =
+            self.pairs(space, &start, after_prefix(&space.pair_prefix()).as_deref(), &mut |pair_bytes, count| {
                 is_all = count == 0 || (read_bytes < max_bytes && count < SNAPSHOT_PAIRS);
                 read_bytes += pair_bytes;
                 is_all
             })?;
-            let last = present.last().map(|(key, _)| key.clone());
-            let mut present = present.into_iter().peekable();
-            while bytes < max_bytes.max(1) {
-                let present_key = present.peek().map(|(key, _)| key);
-                let before_key = snapshot.before.first_key_value().map(|(key, _)| key);
-                let Some(key) = present_key.into_iter().chain(before_key).min().cloned() else { break };
-                // Beyond what was looked at there may be pairs that come first.
-                if !is_all && last.as_ref().is_some_and(|last| key > *last) {
+        let last = pairs.last().filter(|_| !is_all).map(|(key, _)| key.clone());
+        Ok((pairs, last))
+    }
+
+    fn read_snapshot(&mut self, snapshot: &mut Snapshot, max_bytes: usize) -> Result<Pairs, KeyedError> {
+        let mut pairs = Vec::new();
+        let mut bytes = 0;
+        loop {
+            let after = snapshot.read_up_to.as_ref();
+            let (present, last_present) = self.page_after(snapshot.space, after, max_bytes)?;
+            let (images, last_image) = self.page_after(Space::temporary(snapshot.space.group), after, max_bytes)?;
+            let known_up_to = last_present.into_iter().chain(last_image).min();
+            let mut merged = BTreeMap::from_iter(present.into_iter().map(|(key, value)| (key, Some(value))));
+            merged.extend(images.into_iter().map(|(key, image)| (key, decode_image(&image))));
+            for (key, value) in merged {
+                if bytes >= max_bytes.max(1) || known_up_to.as_ref().is_some_and(|last| key > *last) {
                     break;
                 }
-                let now = present.next_if(|(present, _)| *present == key).map(|(_, value)| value);
-                let value = match snapshot.before.remove(&key) {
-                    Some(before) => before,
-                    None => now,
-                };
                 snapshot.read_up_to = Some(key.clone());
                 if let Some(value) = value {
                     bytes += key.len() + value.len();
                     pairs.push((key, value));
                 }
             }
-            // An empty answer would be the end. All that was looked at may have come after the snapshot.
-            if is_all || !pairs.is_empty() {
+            // An empty answer would mean the end, but a whole page can be newer than the snapshot.
+            if known_up_to.is_none() || !pairs.is_empty() {
                 return Ok(pairs);
             }
         }
@@ -338,7 +336,7 @@ impl Engine {
         self.generations.insert(space.group, space.generation);
         if let Some(snapshot) = self.snapshots.get_mut(&space.group) {
             snapshot.lost = Some("the content was replaced");
-            snapshot.before.clear();
+            self.clear(Space::temporary(space.group))?;
         }
         Ok(old)
     }

@@ -11,7 +11,8 @@
 //! 4                                                         how often sled opened the store, u64
 //! ```
 //! Big endian, so that order is the order of the numbers. A generation that is not the current one is the rest of an
-//! install that was not finished, or that replaced it; it is removed at the next start.
+//! install that was not finished, or that replaced it; it is removed at the next start. So is the highest generation,
+//! which holds a snapshot's before-images, or a scratch namespace.
 
 use bytes::Bytes;
 use marchland_types::GroupId;
@@ -70,7 +71,23 @@ pub(super) fn parse_generation_key(key: &[u8]) -> Option<GroupId> {
     Some(GroupId(u64::from_be_bytes(group.try_into().ok()?)))
 }
 
+/// No kind of group has this first byte.
+pub(super) const FIRST_SCRATCH: GroupId = GroupId(0xff << 56);
+
+/// A record's earlier value, or the fact that it had none.
+pub(super) fn encode_image(value: Option<Bytes>) -> Bytes {
+    value.map(|value| [&[0], &value[..]].concat().into()).unwrap_or_default()
+}
+
+pub(super) fn decode_image(image: &Bytes) -> Option<Bytes> {
+    (!image.is_empty()).then(|| image.slice(1..))
+}
+
 impl Space {
+    pub fn temporary(group: GroupId) -> Self {
+        Self { group, generation: u64::MAX }
+    }
+
     fn prefix(self, kind: u8) -> Vec<u8> {
         let mut key = Vec::with_capacity(64);
         key.push(kind);

@@ -14,6 +14,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_types::{GroupId, planted, point};
 
+use super::layout::FIRST_SCRATCH;
+use super::spill::Scratches;
 use super::{Batch, KeyedError, KeyedNode, KeyedSnapshot, KeyedStore, Pairs, SnapshotNext};
 use crate::disk::{Disk, DiskFile, create_dir_synced, is_full, is_refusal};
 use crate::shortage::{Shortage, WaitsForRoom};
@@ -40,6 +42,7 @@ struct State<D: Disk> {
     groups: BTreeMap<GroupId, Map>,
     live_bytes: u64,
     snapshots: BTreeMap<GroupId, Weak<()>>,
+    scratches: Scratches,
     failed: Option<String>,
     /// A sync was refused, and may have dropped what was written: the file is to be written anew.
     dropped: bool,
@@ -226,6 +229,7 @@ impl<D: Disk> SimKeyedNode<D> {
             groups: BTreeMap::new(),
             live_bytes: 0,
             snapshots: BTreeMap::new(),
+            scratches: Scratches::default(),
             failed: None,
             dropped: false,
             was_full: false,
@@ -233,7 +237,9 @@ impl<D: Disk> SimKeyedNode<D> {
         };
         let mut rest = &bytes[..];
         while let Some(((group, clear, writes), size)) = decode(rest) {
-            state.put(group, clear, writes);
+            if group < FIRST_SCRATCH {
+                state.put(group, clear, writes);
+            }
             rest = &rest[size..];
         }
         state.rewrite().map_err(fault)?;
@@ -276,7 +282,7 @@ impl<D: Disk> KeyedNode for SimKeyedNode<D> {
     type Store = SimKeyed<D>;
 
     fn namespace(&self, group: GroupId) -> SimKeyed<D> {
-        SimKeyed { node: self.clone(), group }
+        SimKeyed { node: self.clone(), group, scratch: None }
     }
 
     fn shortage(&self) -> Shortage {
@@ -286,7 +292,7 @@ impl<D: Disk> KeyedNode for SimKeyedNode<D> {
     async fn groups(&self) -> Result<Vec<GroupId>, KeyedError> {
         let state = self.lock();
         state.check()?;
-        Ok(state.groups.iter().filter(|(_, map)| !map.is_empty()).map(|(group, _)| *group).collect())
+        Ok(state.groups.range(..FIRST_SCRATCH).filter(|(_, map)| !map.is_empty()).map(|(group, _)| *group).collect())
     }
 
     async fn remove(&self, group: GroupId) -> Result<(), KeyedError> {
@@ -299,15 +305,26 @@ impl<D: Disk> KeyedNode for SimKeyedNode<D> {
 pub struct SimKeyed<D: Disk> {
     node: SimKeyedNode<D>,
     group: GroupId,
+    scratch: Option<Arc<GroupId>>,
 }
 
 impl<D: Disk> Clone for SimKeyed<D> {
     fn clone(&self) -> Self {
-        Self { node: self.node.clone(), group: self.group }
+        Self { node: self.node.clone(), group: self.group, scratch: self.scratch.clone() }
     }
 }
 
 impl<D: Disk> KeyedStore for SimKeyed<D> {
+    /// A few keys, so that small tests spill too.
+    const SPILL_BYTES: usize = 2048;
+
+    fn scratch(&self) -> Self {
+        let mut state = self.node.lock();
+        state.scratches.take_unused().into_iter().for_each(|group| state.put(group, true, Vec::new()));
+        let group = state.scratches.create();
+        Self { node: self.node.clone(), group: *group, scratch: Some(group) }
+    }
+
     async fn get(&self, key: &[u8]) -> Result<Option<Bytes>, KeyedError> {
         let state = self.node.lock();
         state.check()?;

@@ -14,16 +14,16 @@ use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::storage::RecordPage;
 use marchland_raft::{Applied, MachineFault};
 use marchland_router_core::{Key, Transition, Writes, record_hash};
-use marchland_storage::keyed::{Batch, KeyedError, KeyedStore};
+use marchland_storage::keyed::{Batch, KeyedError, KeyedStore, Spill};
 use marchland_types::CutNumber;
 use prost::Message;
 use tokio::time::{Instant, sleep};
 
-use super::changes::Changed;
+use super::changes::old_hash;
 use super::{KeyedMachine, encode_applied};
 
-/// Old values that are kept for a slow reader.
-const UNDO_MAX_BYTES: usize = 64 << 20;
+/// Old values take disk space, so a reader that hangs must not keep them for ever.
+const READ_WITHIN: Duration = Duration::from_hours(24);
 /// A backup takes two, and `verify` one.
 const READERS_MAX: usize = 4;
 /// Records that are read while no entry is applied.
@@ -35,33 +35,43 @@ const CUT_WITHIN: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// The way back to a cut.
-pub(super) enum Undo {
+pub(super) enum Undo<K> {
     Awaits(CutNumber),
-    /// What was under the keys that have changed since, and its bytes.
-    Keeps(Writes, usize),
+    /// The old values of the keys that have changed since, and the time of the cut.
+    Keeps(Arc<Spill<K>>, Instant),
     Lost(&'static str),
 }
 
-impl Undo {
-    /// `before` has the old value of all that a transition writes, because the state hash needs it.
-    pub(super) fn note(&mut self, done: &Transition<Bytes>, before: &Writes) {
+impl<K: KeyedStore> Undo<K> {
+    /// Returns whether its cut is being read. `before` has the old value of all that a transition writes.
+    pub(super) fn note(&mut self, done: &Transition<Bytes>, before: &Writes, store: &K) -> bool {
         if let Self::Awaits(wanted) = self
             && let Some((_, writes)) = done.cuts.iter().find(|(number, _)| number == wanted)
         {
-            *self = Self::Keeps(writes.clone(), 0);
+            let old = Spill::new(store.clone());
+            writes.iter().for_each(|(key, value)| old.note(key, || value.clone()));
+            *self = Self::Keeps(Arc::new(old), Instant::now());
         }
-        let Self::Keeps(old, bytes) = self else { return };
-        for (key, _) in &done.writes {
-            old.entry(key.clone()).or_insert_with(|| {
-                let value = before.get(key).cloned().flatten();
-                *bytes += key.len() + value.as_ref().map_or(0, Bytes::len);
-                value
-            });
+        let Self::Keeps(old, since) = self else { return false };
+        done.writes.iter().for_each(|(key, _)| old.note(key, || before.get(key).cloned().flatten()));
+        if since.elapsed() > READ_WITHIN {
+            *self = Self::Lost("the cut was not read within a day");
         }
-        if *bytes > UNDO_MAX_BYTES {
-            *self = Self::Lost("too much has changed since the cut");
+        true
+    }
+
+    pub(super) fn old_values(&self) -> Result<Arc<Spill<K>>, &'static str> {
+        match self {
+            Self::Keeps(old, _) => Ok(old.clone()),
+            Self::Awaits(_) => Err("the cut was not taken on this node"),
+            Self::Lost(why) => Err(why),
         }
     }
+}
+
+/// Where the next page starts, unless this one is the last.
+fn after(page: &Writes) -> Option<Bytes> {
+    page.keys().nth(READ_AT_ONCE - 1).map(|last| [&last[..], &[0]].concat().into())
 }
 
 /// What a record adds to its group's state hash.
@@ -71,14 +81,14 @@ pub(super) fn hash_of(key: &Bytes, value: &Bytes) -> u64 {
 
 struct Reader<K> {
     machine: Arc<KeyedMachine<K>>,
-    undo: Arc<Mutex<Undo>>,
+    undo: Arc<Mutex<Undo<K>>>,
     awaits: Option<CutNumber>,
     /// `None` when the store was read to its end.
     from: Option<Bytes>,
     /// `None` for a record that was removed.
     read: Writes,
-    /// For a delta: its baseline, and the keys that are still to be read.
-    delta: Option<(u64, Changed)>,
+    /// For a delta, its baseline.
+    delta: Option<u64>,
     state_hash: u64,
 }
 
@@ -98,49 +108,47 @@ impl<K: KeyedStore> Reader<K> {
             }
             sleep(PAUSE).await;
         }
-        if let Some((since, changed)) = &mut self.delta {
-            let _gate = machine.gate.lock().await;
-            *changed =
-                machine.changed_since(*since).ok_or_else(|| machine.fault("too much has changed for a delta"))?;
-        }
         Ok(())
-    }
-
-    fn old_values<T>(&self, read: impl FnOnce(&Writes) -> T) -> Result<T, MachineFault> {
-        match &*self.undo.lock().unwrap_or_else(PoisonError::into_inner) {
-            Undo::Keeps(old, _) => Ok(read(old)),
-            Undo::Awaits(_) => Err(self.machine.fault("the cut was not taken on this node")),
-            Undo::Lost(why) => Err(self.machine.fault(why)),
-        }
     }
 
     /// Reads some more records, as they were at the cut.
     async fn read_on(&mut self, from: Bytes) -> Result<(), MachineFault> {
         let machine = self.machine.clone();
         let _gate = machine.gate.lock().await;
-        if let Some((_, changed)) = &mut self.delta {
-            let (keys, hashes): (Vec<_>, Vec<_>) =
-                std::iter::from_fn(|| changed.pop_first()).take(READ_AT_ONCE).unzip();
-            self.from = changed.keys().next().cloned();
-            let values = machine.store.get_many(&keys).await.map_err(|e| machine.fault(e))?;
-            for ((key, before), now) in keys.into_iter().zip(hashes).zip(values) {
-                let value = self.old_values(|old| old.get(&key).cloned().unwrap_or(now))?;
-                // Most messages come and go between two backups. The counters have no hash, and always count.
-                if value.as_ref().map_or(before != 0, |value| before == 0 || hash_of(&key, value) != before) {
-                    self.state_hash = self.state_hash.wrapping_sub(before);
-                    self.read.insert(key, value);
-                }
+        let old =
+            self.undo.lock().unwrap_or_else(PoisonError::into_inner).old_values().map_err(|why| machine.fault(why))?;
+        let read = match self.delta.map(|since| machine.changed_since(since)) {
+            Some(Some(changed)) => self.read_changes(&from, &changed, &old).await,
+            Some(None) => return Err(machine.fault("the changes since the last backup are no longer known")),
+            None => self.read_all(&from, &old).await,
+        };
+        read.map_err(|error| machine.fault(error))
+    }
+
+    async fn read_changes(&mut self, from: &Bytes, changed: &Spill<K>, old: &Spill<K>) -> Result<(), KeyedError> {
+        let page = changed.range(from, b"", READ_AT_ONCE).await?;
+        self.from = after(&page);
+        let keys = Vec::from_iter(page.keys().cloned());
+        let mut old = old.get_many(&keys).await?;
+        let values = self.machine.store.get_many(&keys).await?;
+        for ((key, noted), now) in page.into_iter().zip(values) {
+            let before = old_hash(noted);
+            let value = old.remove(&key).unwrap_or(now);
+            // Most messages come and go between two backups. The counters have no hash, and always count.
+            if value.as_ref().map_or(before != 0, |value| before == 0 || hash_of(&key, value) != before) {
+                self.state_hash = self.state_hash.wrapping_sub(before);
+                self.read.insert(key, value);
             }
-            return Ok(());
         }
-        let page = machine.store.range(&from, b"", READ_AT_ONCE).await.map_err(|e| machine.fault(e))?;
-        self.from = page.last().map(|(last, _)| [&last[..], &[0]].concat().into());
-        let old = self.old_values(|old| {
-            let of_page = old.range(from..).take_while(|(key, _)| self.from.as_ref().is_none_or(|next| *key < next));
-            of_page.map(|(key, value)| (key.clone(), value.clone())).collect::<Vec<_>>()
-        })?;
-        self.read.extend(page.into_iter().map(|(key, value)| (key, Some(value))).chain(old));
-        self.read.retain(|_, value| value.is_some());
+        Ok(())
+    }
+
+    async fn read_all(&mut self, from: &Bytes, old: &Spill<K>) -> Result<(), KeyedError> {
+        let present = self.machine.store.range(from, b"", READ_AT_ONCE).await?;
+        let mut page = Writes::from_iter(present.into_iter().map(|(key, value)| (key, Some(value))));
+        page.extend(old.range(from, &after(&page).unwrap_or_default(), READ_AT_ONCE).await?);
+        self.from = after(&page);
+        self.read.extend(page.into_iter().take(READ_AT_ONCE).filter(|(_, value)| value.is_some()));
         Ok(())
     }
 
@@ -197,7 +205,7 @@ impl<K: KeyedStore> AtCut for KeyedMachine<K> {
         }
         drop(readers);
         let changes = since.map(|since| Changes { is_delta: self.track_from(cut, since), baseline: cut.0 });
-        let delta = since.filter(|_| changes.is_some_and(|it| it.is_delta)).map(|since| (since, Changed::new()));
+        let delta = since.filter(|_| changes.is_some_and(|it| it.is_delta));
         // Only the applied position comes before the counters, and that is raft's.
         let from = Some(Key::Counters.encode());
         let reader =
@@ -213,7 +221,7 @@ impl<K: KeyedStore> AtCut for KeyedMachine<K> {
 }
 
 impl<K> KeyedMachine<K> {
-    pub(super) fn with_undo(&self, mut change: impl FnMut(&mut Undo)) {
+    pub(super) fn with_undo(&self, mut change: impl FnMut(&mut Undo<K>)) {
         for undo in self.undo.lock().unwrap_or_else(PoisonError::into_inner).iter().filter_map(Weak::upgrade) {
             change(&mut undo.lock().unwrap_or_else(PoisonError::into_inner));
         }
