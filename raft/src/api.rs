@@ -143,6 +143,11 @@ pub trait Machine: Send + Sync + 'static {
     /// from a copy-on-write view: entries are applied meanwhile. The log is purged up to it, never further.
     fn persist(&self) -> BoxFuture<'_, Result<Applied, PersistError>>;
 
+    /// Whether the entries since the last [`Machine::persist`] are so cheap to replay that a few of them can wait.
+    fn is_idle(&self) -> bool {
+        false
+    }
+
     /// The state for another replica. May be newer than what was persisted last.
     fn snapshot(&self) -> BoxFuture<'_, Result<Snapshot, MachineFault>>;
 

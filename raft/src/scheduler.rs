@@ -24,6 +24,8 @@ struct Candidate {
 
 /// Longest pause after checkpoints that failed: as long as the disk may have had room again before it is noticed.
 const PAUSE_MAX: Duration = Duration::from_secs(4);
+/// What an idle group may leave unpersisted: about a day of backups' cuts.
+const IDLE_BYTES: u64 = 16 * 1024;
 /// Groups that are chosen before all are looked at again.
 const AT_ONCE: usize = 16;
 
@@ -62,7 +64,9 @@ pub(crate) async fn run(node: Weak<NodeInner>) {
             let candidates: Vec<Candidate> = groups
                 .iter()
                 .map(|group| &group.0)
-                .filter(|group| group.state.unpersisted_bytes() > 0)
+                .filter(|group| {
+                    group.state.unpersisted_bytes() > if group.state.machine().is_idle() { IDLE_BYTES } else { 0 }
+                })
                 .filter(|group| group.fault().is_none() && group.state.halts().stuck().is_none())
                 .map(|group| Candidate {
                     group: group.id(),

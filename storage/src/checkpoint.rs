@@ -15,28 +15,30 @@
 //! ```
 
 mod format;
+mod index;
 mod reader;
 mod writer;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use marchland_types::{GroupId, LogIndex, Position, Term};
 
 pub use self::format::{CHECKPOINT_FORMAT_VERSION, CheckpointHeader};
+use self::index::Index;
 pub use self::reader::CheckpointReader;
 pub use self::writer::CheckpointWriter;
-use crate::disk::{Disk, create_dir_synced, is_full, is_refusal};
+use crate::disk::{Disk, DiskFile, create_dir_synced, is_full, is_refusal};
 
 /// What is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CheckpointOptions {
     /// Checkpoints that every group keeps, at least 1. With two, a damaged one costs nothing.
     pub keep_min: usize,
-    /// Beyond those, the oldest go when all files together exceed this. That may be noticed 1% late.
+    /// While all files together exceed this, the group that has the most loses its oldest.
     pub retain_bytes: u64,
 }
 
@@ -126,8 +128,8 @@ pub struct Checkpoints<D: Disk> {
     disk: D,
     dir: PathBuf,
     options: CheckpointOptions,
-    /// What may still be written before the folder is measured again, which opens every file in it.
-    allowance_bytes: Arc<AtomicU64>,
+    /// `None` for a folder that another process may change.
+    index: Option<Arc<Mutex<Index>>>,
 }
 
 impl<D: Disk> Checkpoints<D> {
@@ -135,18 +137,24 @@ impl<D: Disk> Checkpoints<D> {
     pub fn open(disk: D, dir: &Path, options: CheckpointOptions) -> Result<Self, CheckpointError> {
         let at_dir = || CheckpointError::io(dir);
         create_dir_synced(&disk, dir).map_err(at_dir())?;
-        for path in disk.list(dir).map_err(at_dir())? {
+        let mut index = Index::default();
+        let mut paths = disk.list(dir).map_err(at_dir())?;
+        paths.sort_unstable_by(|a, b| a.as_os_str().cmp(b.as_os_str()));
+        for path in paths {
             if path.extension().is_some_and(|extension| extension == "part") {
                 disk.remove(&path).map_err(CheckpointError::io(&path))?;
+            } else if let Some(info) = parse_name(path) {
+                index.insert((info.group, info.position), None);
             }
         }
         disk.sync_dir(dir).map_err(at_dir())?;
-        Ok(Self { disk, dir: dir.to_owned(), options, allowance_bytes: Arc::default() })
+        let checkpoints = Self { disk, dir: dir.to_owned(), options, index: Some(Arc::new(Mutex::new(index))) };
+        checkpoints.remove_surplus(&BTreeMap::new()).map(|()| checkpoints)
     }
 
     /// The checkpoints in a folder, to be read: nothing is created, removed or synced. Those of a node that runs may go meanwhile.
     pub fn looked_at(disk: D, dir: &Path) -> Self {
-        Self { disk, dir: dir.to_owned(), options: CheckpointOptions::default(), allowance_bytes: Arc::default() }
+        Self { disk, dir: dir.to_owned(), options: CheckpointOptions::default(), index: None }
     }
 
     /// Writes a checkpoint and returns once it is on disk in truth; then lets go of those that need not be kept.
@@ -177,6 +185,10 @@ impl<D: Disk> Checkpoints<D> {
 
     /// The checkpoints of a group, the newest first.
     pub fn candidates(&self, group: GroupId) -> Result<Vec<CheckpointInfo>, CheckpointError> {
+        if let Some(index) = self.index() {
+            let info = |position| CheckpointInfo { group, position, path: self.path(group, position) };
+            return Ok(index.newest_first(group).into_iter().map(info).collect());
+        }
         let mut infos = self.list()?;
         infos.retain(|info| info.group == group);
         infos.reverse();
@@ -217,7 +229,8 @@ impl<D: Disk> Checkpoints<D> {
             to = PathBuf::from(format!("{}.{why}-{number}", info.path.display()));
             number += 1;
         }
-        self.disk.rename(&info.path, &to).map_err(at())?;
+        unless_gone(self.disk.rename(&info.path, &to)).map_err(at())?;
+        self.change_index(|index| index.remove((info.group, info.position)));
         self.disk.sync_dir(&self.dir).map_err(at())?;
         Ok(to)
     }
@@ -225,44 +238,56 @@ impl<D: Disk> Checkpoints<D> {
     /// Removes every checkpoint of a group that was retired.
     pub fn remove_group(&self, group: GroupId) -> Result<(), CheckpointError> {
         for info in self.candidates(group)? {
-            self.disk.remove(&info.path).map_err(CheckpointError::io(&info.path))?;
+            unless_gone(self.disk.remove(&info.path)).map_err(CheckpointError::io(&info.path))?;
+            self.change_index(|index| index.remove((group, info.position)));
         }
         self.disk.sync_dir(&self.dir).map_err(CheckpointError::io(&self.dir))
     }
 
-    /// Lets go of the oldest checkpoints beyond what is to be kept.
-    fn retire(&self, written_bytes: u64) -> Result<(), CheckpointError> {
-        let spend = |left: u64| left.saturating_sub(written_bytes);
-        if self.allowance_bytes.update(Ordering::Relaxed, Ordering::Relaxed, spend) >= written_bytes {
-            return Ok(());
+    /// Deletes the checkpoints that are not worth keeping. `purged` is from [`crate::log::no_longer_retained`].
+    pub fn retire(&self, purged: &BTreeMap<GroupId, LogIndex>) -> Result<(), CheckpointError> {
+        let unmeasured = self.index().map(|index| index.unmeasured());
+        for (group, position) in unmeasured.unwrap_or_default() {
+            let path = self.path(group, position);
+            let size_bytes =
+                unless_gone(self.disk.open(&path).and_then(|file| file.len())).map_err(CheckpointError::io(&path))?;
+            self.change_index(|index| index.set_size((group, position), size_bytes));
         }
-        let infos = self.list()?;
-        let mut sized = Vec::new();
-        for info in infos {
-            let size_bytes = self.disk.open(&info.path).and_then(|file| crate::disk::DiskFile::len(&file));
-            sized.push((size_bytes.map_err(CheckpointError::io(&info.path))?, info));
-        }
-        let mut total_bytes: u64 = sized.iter().map(|(size_bytes, _)| size_bytes).sum();
-        let mut removed = false;
-        for (at, (size_bytes, info)) in sized.iter().enumerate() {
-            let newer = sized[at + 1..].iter().take_while(|(_, other)| other.group == info.group).count();
-            if total_bytes > self.options.retain_bytes && newer >= self.options.keep_min.max(1) {
-                self.disk.remove(&info.path).map_err(CheckpointError::io(&info.path))?;
-                total_bytes -= size_bytes;
-                removed = true;
+        self.remove_surplus(purged)
+    }
+
+    /// The folder is not synced, because a file that returns after a crash is only deleted again.
+    fn remove_surplus(&self, purged: &BTreeMap<GroupId, LogIndex>) -> Result<(), CheckpointError> {
+        let surplus = self.index().map(|mut index| index.take_surplus(self.options, purged));
+        let mut result = Ok(());
+        for (group, position) in surplus.unwrap_or_default() {
+            let path = self.path(group, position);
+            if let Err(error) = unless_gone(self.disk.remove(&path)) {
+                self.change_index(|index| index.insert((group, position), None));
+                result = Err(CheckpointError::io(&path)(error));
             }
         }
-        if removed {
-            self.disk.sync_dir(&self.dir).map_err(CheckpointError::io(&self.dir))?;
+        result
+    }
+
+    fn index(&self) -> Option<MutexGuard<'_, Index>> {
+        self.index.as_ref().map(|index| index.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn change_index(&self, change: impl FnOnce(&mut Index)) {
+        if let Some(mut index) = self.index() {
+            change(&mut index);
         }
-        let allowance_bytes = self.options.retain_bytes.saturating_sub(total_bytes).max(total_bytes / 100);
-        self.allowance_bytes.store(allowance_bytes, Ordering::Relaxed);
-        Ok(())
     }
 
     fn path(&self, group: GroupId, position: Position) -> PathBuf {
         self.dir.join(format!("{:016x}-{:020}-{:020}.checkpoint", group.0, position.index.0, position.term.0))
     }
+}
+
+/// An operator may have deleted a file that the index still has.
+fn unless_gone<T: Default>(result: io::Result<T>) -> io::Result<T> {
+    result.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(T::default()) } else { Err(error) })
 }
 
 fn parse_name(path: PathBuf) -> Option<CheckpointInfo> {

@@ -18,7 +18,7 @@ use marchland_raft::RaftNode;
 use marchland_region::Executor;
 use marchland_storage::checkpoint::{CheckpointError, CheckpointInfo, CheckpointReader, Checkpoints};
 use marchland_storage::disk::Disk;
-use marchland_storage::log::{OpenError, SegmentFile, SegmentScrub, SharedLog, finished_segments};
+use marchland_storage::log::{OpenError, SegmentFile, SegmentScrub, SharedLog, finished_segments, no_longer_retained};
 use marchland_types::GroupId;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
@@ -71,6 +71,7 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
         let mut told = BTreeSet::new();
         loop {
             sleep(ROUND_PAUSE).await;
+            self.retire_checkpoints().await;
             match self.checkpoints.list() {
                 Ok(infos) => {
                     for info in infos {
@@ -90,6 +91,17 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
                 }
                 Err(error) => tracing::warn!(%error, "cannot scrub the log"),
             }
+        }
+    }
+
+    /// Deletes those from which the log no longer continues. Damage to the log is reported later in the round.
+    async fn retire_checkpoints(&self) {
+        let disk = self.disk.clone();
+        let log_dir = self.log_dir.clone();
+        let checkpoints = self.checkpoints.clone();
+        let retire = move || (0, checkpoints.retire(&no_longer_retained(&disk, &log_dir).unwrap_or_default()));
+        if let Some(Err(error)) = self.step(retire).await {
+            tracing::warn!(%error, "cannot remove old checkpoints");
         }
     }
 

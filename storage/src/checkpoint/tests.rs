@@ -31,17 +31,39 @@ fn indices(checkpoints: &Checkpoints<SimDisk>, group: GroupId) -> Vec<u64> {
 }
 
 #[test]
-fn many_checkpoints_are_retired_in_batches_within_one_percent_of_the_limit() {
+fn groups_share_the_limit_evenly() {
     let disk = SimDisk::new(1);
     let first = open(&disk, 0).write(&header(GROUP, 1000), body(0)).unwrap();
-    let size_bytes = crate::disk::DiskFile::len(&disk.open(&first.path).unwrap()).unwrap();
-    let checkpoints = open(&disk, 200 * size_bytes);
-    let mut counts = Vec::new();
-    for index in 1001..1207 {
-        checkpoints.write(&header(GROUP, index), body(0)).unwrap();
-        counts.push(indices(&checkpoints, GROUP).len());
+    let checkpoints = open(&disk, 20 * disk.open(&first.path).unwrap().len().unwrap());
+    let groups = [0, 1, 2, 3].map(|at| GroupId(GROUP.0 + at));
+    for index in 1001..1020 {
+        groups.iter().for_each(|group| drop(checkpoints.write(&header(*group, index), body(0)).unwrap()));
     }
-    assert_eq!(counts[197..], [199, 200, 200, 201, 202, 200, 201, 202, 200]);
+    assert_eq!(groups.map(|group| indices(&checkpoints, group)), [[1019, 1018, 1017, 1016, 1015]; 4]);
+    assert_eq!(checkpoints.list().unwrap().len(), 20);
+}
+
+#[test]
+fn checkpoints_are_spread_over_the_retained_log() {
+    let checkpoints = open(&SimDisk::new(1), u64::MAX);
+    (1..=500).for_each(|index| drop(checkpoints.write(&header(GROUP, index), []).unwrap()));
+    let kept = indices(&checkpoints, GROUP);
+    assert_eq!((kept.len(), kept[1], kept[31]), (index::KEPT_MAX, 499, 1));
+    assert!(kept.windows(2).all(|pair| pair[0] - pair[1] <= 32), "{kept:?}");
+    for (purged, left) in [(kept[9], 10), (500, 2)] {
+        checkpoints.retire(&[(GROUP, LogIndex(purged))].into()).unwrap();
+        assert_eq!(indices(&checkpoints, GROUP), kept[..left]);
+    }
+}
+
+#[test]
+fn a_crowded_folder_is_thinned_when_it_is_opened() {
+    let disk = SimDisk::new(1);
+    let old = open(&disk, u64::MAX);
+    (1..=2000).for_each(|index| drop(disk.create(&old.path(GROUP, header(GROUP, index).position)).unwrap()));
+    let checkpoints = open(&disk, u64::MAX);
+    assert_eq!(checkpoints.list().unwrap().len(), index::KEPT_MAX);
+    assert_eq!(indices(&checkpoints, GROUP)[..2], [2000, 1999]);
 }
 
 #[test]

@@ -91,10 +91,11 @@ impl<D: Disk> CheckpointWriter<D> {
         point!("checkpoint.synced");
         disk.rename(&self.temporary, &self.info.path).map_err(CheckpointError::io(&self.info.path))?;
         self.file = None;
+        self.checkpoints.change_index(|index| index.insert((self.info.group, self.info.position), Some(self.offset)));
         point!("checkpoint.renamed");
         disk.sync_dir(&self.checkpoints.dir).map_err(CheckpointError::io(&self.checkpoints.dir))?;
         point!("checkpoint.durable");
-        if let Err(error) = self.checkpoints.retire(self.offset) {
+        if let Err(error) = self.checkpoints.retire(&Default::default()) {
             // The checkpoint is there; what should have gone is tried again with the next one.
             tracing::warn!(%error, "cannot remove old checkpoints");
         }

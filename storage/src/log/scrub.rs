@@ -3,8 +3,11 @@
 //! A finished segment never changes, and the next segment records where it ends. Up to there, every batch must be
 //! intact and in sequence. A segment that disappears meanwhile was retired. Scrubbing changes nothing.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
+
+use marchland_types::{GroupId, LogIndex};
 
 use super::error::OpenError;
 use super::format::{BATCH_HEADER_BYTES, BatchHeader, HeaderFault, Place, SegmentHeader};
@@ -40,6 +43,13 @@ pub fn finished_segments<D: Disk>(disk: &D, dir: &Path) -> Result<Vec<SegmentFil
     segments.sort_by_key(|segment| segment.number);
     segments.pop();
     Ok(segments)
+}
+
+/// For each group, the last entry that had been purged when the oldest retained segment began.
+pub fn no_longer_retained<D: Disk>(disk: &D, dir: &Path) -> Result<BTreeMap<GroupId, LogIndex>, OpenError> {
+    let oldest = finished_segments(disk, dir)?.first().map(|oldest| open(disk, &oldest.path)).transpose()?.flatten();
+    let marks = oldest.into_iter().flat_map(|(_, header, _)| header.marks);
+    Ok(marks.filter_map(|(group, marks)| Some((group, marks.purged?.index))).collect())
 }
 
 /// A segment that is being read.
