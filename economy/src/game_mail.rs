@@ -136,7 +136,11 @@ struct Exported {
 
 pub(crate) fn register(app: &mut App) {
     app.rows::<Received>().serve(receive).serve(expire).plugin(bulletin::register);
-    app.on(|ctx, who, Reward { goods, cause }| ctx.grant(who, available(ctx.assets()?, goods), &cause));
+    app.on(|ctx, who, Reward { goods, cause }| {
+        ctx.with_ledger_class(marchland::goods::LineClass::Grant, |ctx| {
+            ctx.grant(who, available(ctx.assets()?, goods), &cause)
+        })
+    });
     app.on(|ctx, who, Expire { id }| bulletin::start_fetch(ctx, who, bulletin::Then::Close { id }));
     app.staff_command(Staff::GameMaster, "mail.post", |cx: &mut ServiceCtx<'_>, _: &mut Desk, command: Command| {
         let to = cx.named_character()?;

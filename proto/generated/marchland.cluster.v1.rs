@@ -3161,6 +3161,8 @@ pub enum TroubleKind {
     Starved = 8,
     /// a scheduled backup has failed, or is overdue
     Backup = 9,
+    /// three quarters of a limit are used
+    NearLimit = 10,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3179,6 +3181,7 @@ impl TroubleKind {
             Self::Overloaded => "TROUBLE_KIND_OVERLOADED",
             Self::Starved => "TROUBLE_KIND_STARVED",
             Self::Backup => "TROUBLE_KIND_BACKUP",
+            Self::NearLimit => "TROUBLE_KIND_NEAR_LIMIT",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3194,6 +3197,7 @@ impl TroubleKind {
             "TROUBLE_KIND_OVERLOADED" => Some(Self::Overloaded),
             "TROUBLE_KIND_STARVED" => Some(Self::Starved),
             "TROUBLE_KIND_BACKUP" => Some(Self::Backup),
+            "TROUBLE_KIND_NEAR_LIMIT" => Some(Self::NearLimit),
             _ => None,
         }
     }

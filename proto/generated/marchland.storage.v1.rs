@@ -1565,6 +1565,9 @@ pub struct DirectoryOperations {
     /// the regions that host instances, ascending
     #[prost(uint32, repeated, tag = "15")]
     pub pool: ::prost::alloc::vec::Vec<u32>,
+    /// from version 10 on: the operations up to this one are deleted
+    #[prost(uint64, tag = "16")]
+    pub expired_id: u64,
 }
 /// A world's service groups, and the rules that run their handlers.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

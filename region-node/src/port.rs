@@ -45,6 +45,8 @@ pub struct RegionFacts {
     pub ticks: Option<marchland_proto::cluster::TickCount>,
     /// How long its oldest unsent line has waited for the ledger; of an owner.
     pub ledger_wait: Option<Duration>,
+    /// The limits that it is close to.
+    pub low_headroom: Vec<marchland_types::headroom::Headroom>,
     /// The newest cut that was taken.
     pub cut: CutNumber,
     /// Sessions in it.

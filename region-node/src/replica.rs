@@ -303,6 +303,7 @@ impl<G: Game> Replica<G> {
             ticked_at: self.ticked_at,
             ticks: self.results.ticks.count(),
             ledger_wait: self.results.ledger_wait,
+            low_headroom: world.low_headroom(),
             cut: world.cut_number(),
             sessions: world.attached_count() as u32,
             entities: world.entity_count() as u32,

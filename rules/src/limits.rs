@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use marchland_region_core::INVENTORY_MAX_ITEMS;
 pub use marchland_region_core::{WALL_SIDE_MAX_M, WALLS_MAX};
+#[doc(hidden)]
+pub use marchland_types::headroom::{Headroom, Limited};
 use marchland_types::limits::{CARRIED_MAX_BYTES, CHANNEL_MESSAGE_MAX_BYTES, KEPT_REPLIES_MAX_BYTES};
 
 /// A route's request.
@@ -87,6 +89,10 @@ pub const IDEMPOTENCY_KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// See [`App::instance_limits`](crate::App::instance_limits). A world also has at most 4,096 regions of all kinds.
 pub const INSTANCES_DEFAULT: u32 = 2048;
+/// While a world has no more instances than this, idle ones keep their regions.
+pub const INSTANCES_UNPARKED: u32 = 64;
+/// The entities and resources of a parked instance. They travel in one message.
+pub const PARKED_MAX_BYTES: usize = CHANNEL_MESSAGE_MAX_BYTES - 16 * 1024;
 /// The same for each character.
 pub const INSTANCES_PER_CHARACTER_DEFAULT: u32 = 16;
 /// See [`App::standbys`](crate::App::standbys).
@@ -129,8 +135,16 @@ pub const HELD_DATA_MAX_BYTES: usize = INVENTORY_MAX_ITEMS * marchland_region_co
 pub const ENCLOSED_LOTS_MAX: usize = 32;
 /// The lots in one slot of a service.
 pub const SLOT_LOTS_MAX: usize = 128;
-/// See [`App::keep_ledger`](crate::App::keep_ledger).
+/// The lines that the ledger keeps by default before behaviour 6.
 pub const LEDGER_KEPT_DEFAULT: u64 = 1_000_000;
+/// The routine lines that each part of the ledger keeps by default. They take a few hundred megabytes.
+pub const LEDGER_ROUTINE_LINES_KEPT: u64 = 10_000_000;
+/// How long the ledger keeps routine lines by default.
+pub const LEDGER_ROUTINE_KEPT: Duration = Duration::from_hours(30 * 24);
+/// The same for purchases and trades.
+pub const LEDGER_KEPT: Duration = Duration::from_hours(400 * 24);
+/// The same for grants, and for the lines from before behaviour 6.
+pub const LEDGER_GRANTS_KEPT: Duration = Duration::from_hours(3653 * 24);
 
 // A character that reaches every limit must still fit into a vault, and so into the larger handoff.
 const _: () = assert!(

@@ -58,6 +58,7 @@ struct Manual;
 #[doc = include_str!("../../docs/website.md")]
 #[doc = include_str!("../../docs/accounts.md")]
 #[doc = include_str!("../../docs/instances.md")]
+#[doc = include_str!("../../docs/ledger.md")]
 #[doc = include_str!("../../docs/drill.md")]
 #[doc = include_str!("../../docs/movement.md")]
 #[doc = include_str!("../../docs/many-maps.md")]

@@ -7,7 +7,7 @@ use marchland::{Change, CharacterChanged, Staff};
 use crate::ranking::{Position, Ranked, Ranking};
 use crate::seasons;
 
-/// The characters in one season of one board.
+/// The entries of a season that have a rank. Others keep their scores, and get a rank when they rise.
 pub const ENTRIES_MAX: u32 = 50_000;
 /// The entries in one reply.
 pub const PAGE_MAX: u32 = 50;
@@ -260,7 +260,10 @@ fn read(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, Read { query, around, en
     let skipped = match around.map(|id| cx.row::<Position>(id)).transpose()? {
         None => query.skip,
         Some(None) => total,
-        Some(Some(own)) => ranking.index_of(cx, own)?.saturating_sub(count / 2).min(total.saturating_sub(count)),
+        Some(Some(own)) => match ranking.index_of(cx, own)? {
+            ENTRIES_MAX.. => total,
+            index => index.saturating_sub(count / 2).min(total.saturating_sub(count)),
+        },
     };
     let entry = |(Ranked { character, position }, rank): (Ranked, u32)| LeaderboardEntry {
         rank: rank + 1,

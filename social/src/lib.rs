@@ -34,6 +34,7 @@ mod roster_notes;
 mod rosters;
 mod seasons;
 mod switching;
+mod tickets;
 
 use marchland::Change;
 use marchland::prelude::*;

@@ -6,11 +6,11 @@
 use marchland::Change;
 use marchland::prelude::*;
 
-use crate::absence;
 use crate::groups::{GroupKind, Memberships};
 use crate::rosters::Roster;
+use crate::{absence, tickets};
 
-/// The players and parties that wait in all queues together. They must fit into the state of one key.
+/// Before behaviour 6, the players and parties that wait in all queues together. They must fit into one state.
 pub const TICKETS_MAX: usize = 400;
 /// The players of a match.
 pub const MATCH_MAX: usize = 64;
@@ -29,7 +29,7 @@ pub struct Ticket {
     /// When it joined.
     pub since: Time,
     /// The name of its queue, as [`code_of`](marchland::code_of) encodes it.
-    queue: u32,
+    pub(crate) queue: u32,
 }
 
 /// The request of `match.join`.
@@ -131,6 +131,9 @@ impl Queue {
                     choices[total] = choices[total - count].as_ref().map(|chosen| [&chosen[..], &[at]].concat());
                 }
             }
+            if choices[self.size].is_some() {
+                break;
+            }
         }
         choices.pop()?
     }
@@ -158,8 +161,22 @@ impl Matchmaking {
 #[derive(Message, Default)]
 #[message(name = "SocialQueues")]
 struct Queues {
-    /// Oldest first.
+    /// Oldest first. From behaviour 6 on, new tickets are rows instead.
     tickets: Vec<Ticket>,
+}
+
+impl Queues {
+    fn ticket_of(&self, cx: &ServiceCtx<'_>, member: CharacterId) -> Result<Option<Ticket>> {
+        let old = self.tickets.iter().find(|ticket| ticket.members.contains(&member));
+        if old.is_none() && cx.in_force(Change::UncappedLists) { tickets::of(cx, member) } else { Ok(old.cloned()) }
+    }
+
+    fn end(&mut self, cx: &mut ServiceCtx<'_>, ticket: &Ticket, state: MatchState) -> Result {
+        if self.tickets.extract_if(.., |other| other == ticket).count() == 0 {
+            tickets::remove(cx, ticket)?;
+        }
+        tell(cx, ticket, state)
+    }
 }
 
 #[derive(Message)]
@@ -184,7 +201,7 @@ impl Plugin for Matchmaking {
             app.track_setting(&format!("queue {name}"), format!("{size} players within {range} + {widens_per_s}/s"));
         }
         app.setting(self).event::<MatchChanged>().serve(add_party).serve(enqueue).serve(cancel).serve(retry);
-        app.serve(withdraw).since_behaviour_2::<Withdraw>();
+        app.serve(withdraw).since_behaviour_2::<Withdraw>().extend(tickets::register);
         app.route("match.join", |ctx, who, MatchJoin { queue }| {
             let queue = marchland::code_of(&queue);
             let rating = (ctx.setting::<Self>()?.find(queue)?.rate)(ctx, who)?;
@@ -215,8 +232,8 @@ pub(crate) fn withdraw_party_of(cx: &mut ServiceCtx<'_>, member: CharacterId) ->
 }
 
 fn withdraw(cx: &mut ServiceCtx<'_>, queues: &mut Queues, Withdraw { member }: Withdraw) -> Result {
-    let shared = queues.tickets.iter().position(|ticket| ticket.members.len() > 1 && ticket.members.contains(&member));
-    shared.map_or(Ok(()), |at| tell(cx, &queues.tickets.remove(at), MatchState::Cancelled))
+    let shared = queues.ticket_of(cx, member)?.filter(|ticket| ticket.members.len() > 1);
+    shared.map_or(Ok(()), |ticket| queues.end(cx, &ticket, MatchState::Cancelled))
 }
 
 fn tell(cx: &mut ServiceCtx<'_>, ticket: &Ticket, state: MatchState) -> Result {
@@ -226,44 +243,68 @@ fn tell(cx: &mut ServiceCtx<'_>, ticket: &Ticket, state: MatchState) -> Result {
 }
 
 fn enqueue(cx: &mut ServiceCtx<'_>, queues: &mut Queues, ticket: Ticket) -> Result {
-    let size = cx.setting::<Matchmaking>()?.find(ticket.queue)?.size;
+    let &Queue { size, range, .. } = cx.setting::<Matchmaking>()?.find(ticket.queue)?;
     (ticket.members.len() <= size).or_refuse(format!("a match of this queue has only {size} players"))?;
-    let mut waiting = queues.tickets.iter().flat_map(|other| &other.members);
-    (!waiting.any(|other| ticket.members.contains(other)))
-        .or_refuse("you or a member of your party are in a queue already")?;
-    (queues.tickets.len() < TICKETS_MAX).or_refuse("too many players are waiting; try again later")?;
+    for member in &ticket.members {
+        queues.ticket_of(cx, *member)?.is_none().or_refuse("you or a member of your party are in a queue already")?;
+    }
+    let ticket = Ticket { since: cx.now(), ..ticket };
     tell(cx, &ticket, MatchState::Queued)?;
-    queues.tickets.push(Ticket { since: cx.now(), ..ticket });
-    retry(cx, queues, Retry)
+    if !cx.in_force(Change::UncappedLists) {
+        (queues.tickets.len() < TICKETS_MAX).or_refuse("too many players are waiting; try again later")?;
+        queues.tickets.push(ticket);
+        return retry(cx, queues, Retry);
+    }
+    if cx.timer::<Retry>("")?.is_none() {
+        cx.at(cx.now() + RETRY_EVERY, retry, Retry)?;
+    }
+    let near = tickets::near(cx, &ticket, range)?;
+    tickets::add(cx, &ticket)?;
+    start_matches(cx, queues, near).map(drop)
 }
 
 fn cancel(cx: &mut ServiceCtx<'_>, queues: &mut Queues, Cancel { is_sign_out }: Cancel) -> Result {
     let caller = cx.caller()?.id;
-    match queues.tickets.iter().position(|ticket| ticket.members.contains(&caller)) {
-        Some(at) => tell(cx, &queues.tickets.remove(at), MatchState::Cancelled),
+    match queues.ticket_of(cx, caller)? {
+        Some(ticket) => queues.end(cx, &ticket, MatchState::Cancelled),
         None => is_sign_out.or_refuse("you are not in a queue"),
     }
 }
 
 fn retry(cx: &mut ServiceCtx<'_>, queues: &mut Queues, _: Retry) -> Result {
-    let (all, tickets) = (cx.setting::<Matchmaking>()?, &mut queues.tickets);
-    let (mut first, mut matched) = (0, 0);
+    let has_rows = cx.in_force(Change::UncappedLists);
+    let is_empty = !has_rows || tickets::is_empty(cx)?;
+    let (window, is_last) = if has_rows { tickets::next_window(cx)? } else { (Vec::new(), true) };
+    let has_more = start_matches(cx, queues, window)? || !is_last;
+    if is_empty && queues.tickets.is_empty() {
+        return cx.cancel::<Retry>();
+    }
+    cx.at(if has_more && has_rows { cx.now() } else { cx.now() + RETRY_EVERY }, retry, Retry)
+}
+
+/// Returns whether it has stopped early.
+fn start_matches(cx: &mut ServiceCtx<'_>, queues: &mut Queues, mut rows: Vec<Ticket>) -> Result<bool> {
+    let all = cx.setting::<Matchmaking>()?;
+    rows.sort_by_key(|ticket| ticket.since);
+    let mut tickets = Vec::from_iter(queues.tickets.iter().cloned().chain(rows));
+    let mut first = 0;
+    let mut matched = 0;
     while first < tickets.len() && matched < MATCHED_AT_ONCE {
         let Ok(queue) = all.find(tickets[first].queue) else {
             // An upgrade has removed its queue.
             matched += tickets[first].members.len();
-            tell(cx, &tickets.remove(first), MatchState::Cancelled)?;
+            queues.end(cx, &tickets.remove(first), MatchState::Cancelled)?;
             continue;
         };
-        let Some(mut chosen) = queue.fill(tickets, first, cx.now()) else {
+        let Some(mut chosen) = queue.fill(&tickets, first, cx.now()) else {
             first += 1;
             continue;
         };
         chosen.sort_unstable();
         let found: Vec<_> = chosen.iter().enumerate().map(|(removed, at)| tickets.remove(at - removed)).collect();
-        found.iter().try_for_each(|ticket| tell(cx, ticket, MatchState::Found))?;
+        found.iter().try_for_each(|ticket| queues.end(cx, ticket, MatchState::Found))?;
         cx.dispatch((queue.start)(&found))?;
         matched += queue.size;
     }
-    if tickets.is_empty() { cx.cancel::<Retry>() } else { cx.at(cx.now() + RETRY_EVERY, retry, Retry) }
+    Ok(matched >= MATCHED_AT_ONCE)
 }

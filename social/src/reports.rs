@@ -129,6 +129,9 @@ struct Exported {
 }
 
 pub(crate) fn register(app: &mut App) {
+    app.watch_limit(QUEUE, |_, queue: Queue| {
+        marchland::limits::Limited::Reports.at(queue.open.into(), OPEN_MAX.into())
+    });
     app.route("chat.report", begin).plugin(rate_limit("chat.report", 10, Duration::from_secs(60)));
     app.serve(add_own).serve(add_channel::<Channel>).serve(add_channel::<Roster>).serve(file);
     app.serve(list).serve(show).serve(close).rows::<Report>().rows::<Link>().rows::<Links>();

@@ -72,6 +72,14 @@ pub enum Change {
     EntitySpeeds,
     /// Every sender announces a new behaviour to the service groups before it sends anything else.
     OrderedAnnouncements,
+    /// The ledger has a part in each service group, and keeps lines by age and class.
+    LedgerParts,
+    /// An empty, persistent instance can give up its region.
+    ParkedInstances,
+    /// Leaderboards and matchmaking take any number of characters.
+    UncappedLists,
+    /// A region's ids continue beyond 32 bits.
+    WideIds,
 }
 
 impl Change {
@@ -105,7 +113,11 @@ impl Change {
             | Self::Custody
             | Self::PartyMembers
             | Self::EntitySpeeds
-            | Self::OrderedAnnouncements => 6,
+            | Self::OrderedAnnouncements
+            | Self::LedgerParts
+            | Self::ParkedInstances
+            | Self::UncappedLists
+            | Self::WideIds => 6,
         }
     }
 

@@ -36,7 +36,7 @@ impl Era {
         self.0.min(ERA_MAX) * SERIALS_PER_MS
     }
 
-    /// The same for the entities and items of each region. A world without an era stays below 2^32.
+    /// The same for the entities and items of each region. It grows by 500 a second.
     #[must_use]
     pub fn minted_floor(self) -> u64 {
         if self.0 == 0 { 0 } else { (1 << 32) + self.0.min(ERA_MAX) / MS_PER_MINTED }

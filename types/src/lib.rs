@@ -9,6 +9,7 @@ pub mod areas;
 pub mod behaviour;
 pub mod era;
 pub mod exact;
+pub mod headroom;
 pub mod ids;
 pub mod limits;
 pub mod names;

@@ -232,6 +232,13 @@ pub enum Finding {
         /// The time that is left.
         in_ms: u64,
     },
+    /// At least three quarters of a limit are used.
+    NearLimit {
+        /// What is limited, such as `instances`.
+        limit: String,
+        /// How much is used, and in which group.
+        detail: String,
+    },
     /// A webhook or a background task does not run, because the world is a copy.
     Muted {
         /// Its kind and name.
@@ -456,6 +463,7 @@ impl Finding {
             | Self::EdgeGone { .. }
             | Self::OperatorCertificateEnds { .. }
             | Self::Muted { .. }
+            | Self::NearLimit { .. }
             | Self::Degraded { .. }
             | Self::Stranger(_)
             | Self::AwaitsRules { .. }

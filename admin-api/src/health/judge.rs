@@ -125,7 +125,7 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::QueueStuck => Some(Finding::QueueStuck { from: trouble.detail, to: trouble.name }),
         TroubleKind::Overloaded => Some(Finding::Overloaded { detail: trouble.detail }),
         // These are only notices.
-        TroubleKind::Muted | TroubleKind::Starved | TroubleKind::Unspecified => None,
+        TroubleKind::Muted | TroubleKind::NearLimit | TroubleKind::Starved | TroubleKind::Unspecified => None,
     }
 }
 

@@ -128,6 +128,9 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         for starved in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::Starved) {
             tell(&mut notices, Some(node.node), Finding::Overloaded { detail: starved.detail.clone() });
         }
+        for near in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::NearLimit) {
+            tell(&mut notices, None, Finding::NearLimit { limit: near.name.clone(), detail: near.detail.clone() });
+        }
         for muted in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::Muted) {
             tell(&mut notices, None, Finding::Muted { task: muted.name.clone(), setting: muted.detail.clone() });
         }

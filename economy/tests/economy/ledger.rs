@@ -41,8 +41,9 @@ fn an_items_history_is_in_order_and_its_holder_outlasts_the_retention() {
     );
 
     world.run(ada, move |ctx| (0..1000).try_for_each(|_| ctx.mint(ada, ("gem", 1), "quest"))).unwrap();
-    assert_eq!(read(&mut world, "ledger.item", item), (json!("character id:2"), vec![]));
     assert!((100..228).contains(&read(&mut world, "ledger.statement", "Ada").1.len()) && world.service_records() < 260);
+    world.restart(marchland::limits::LEDGER_KEPT);
+    assert_eq!(read(&mut world, "ledger.item", item), (json!("character id:2"), vec![]));
     assert_eq!(world.supply("gem").minted["quest"], 1000);
     world.run(bob, move |ctx| ctx.destroy_item(item, bob)).unwrap();
     assert_eq!(read(&mut world, "ledger.item", item).0, "burned");

@@ -9,6 +9,7 @@ mod fairness;
 mod game_mail;
 mod guild_bank;
 mod hooks;
+mod houses;
 mod items;
 mod ledger;
 mod mail;
@@ -16,6 +17,7 @@ mod market;
 mod movements;
 mod patches;
 mod random;
+mod retention;
 mod trade;
 mod upgrades;
 

@@ -6,6 +6,7 @@ use marchland_admin::health;
 use marchland_admin::health::facts::{DiskFacts, EdgeFacts, NodeFacts, ReplicaFacts, ReplicaState, Seen};
 use marchland_proto::cluster::{Trouble, TroubleKind};
 use marchland_raft::{Group, Role, Standing};
+use marchland_types::headroom::Headroom;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, LogIndex};
 
@@ -22,7 +23,8 @@ impl<C: Clock> NodeAdmin<C> {
         let is_short = groups.is_some_and(|groups| groups.raft.groups().first().is_some_and(Group::is_short_of_room));
         let disk = |free_bytes| DiskFacts { free_bytes, reserve_bytes: self.reserve_bytes, is_short };
         let troubles = self.services.troubles().into_iter().chain(groups.and_then(stuck_queues));
-        let troubles = troubles.chain(self.backup_trouble());
+        let troubles =
+            troubles.chain(self.backup_trouble()).chain(groups.map(|it| self.near_limits(it)).unwrap_or_default());
         NodeFacts {
             node: self.node,
             is_outside,
@@ -71,6 +73,20 @@ impl<C: Clock> NodeAdmin<C> {
             executable: self.executable,
             divergences: self.divergences.all(),
         }
+    }
+
+    /// Only a group's leader reports its limits, so that each is reported once.
+    fn near_limits(&self, groups: &Groups) -> Vec<Trouble> {
+        let regions =
+            self.replicas.all().into_iter().filter_map(|(id, it)| Some((id, it.region()?.facts().low_headroom)));
+        let all =
+            regions.chain(self.services.low_headroom()).flat_map(|(id, all)| all.into_iter().map(move |it| (id, it)));
+        let trouble = |(id, Headroom { what, used, limit })| Trouble {
+            kind: TroubleKind::NearLimit.into(),
+            name: what.name().into(),
+            detail: format!("{used} of {limit} in {id}"),
+        };
+        all.filter(|(id, _)| leads(groups, *id)).map(trouble).collect()
     }
 
     /// The players on this node's edge, or those in its replicas if they are more.
@@ -122,9 +138,12 @@ impl<C: Clock> NodeAdmin<C> {
     }
 }
 
+fn leads(groups: &Groups, id: GroupId) -> bool {
+    groups.raft.group(id).is_some_and(|group| matches!(group.status().role, Role::Leader(_)))
+}
+
 fn stuck_queues(groups: &Groups) -> Option<Trouble> {
-    let leads = |id| groups.raft.group(id).is_some_and(|group| matches!(group.status().role, Role::Leader(_)));
-    let stuck = groups.stalls.stuck().into_iter().filter(|(from, _)| leads(*from));
+    let stuck = groups.stalls.stuck().into_iter().filter(|(from, _)| leads(groups, *from));
     let (senders, receivers): (BTreeSet<_>, BTreeSet<_>) = stuck.unzip();
     let [from, to] = [senders, receivers].map(|all| health::Groups(Vec::from_iter(all)));
     let kind = TroubleKind::QueueStuck.into();

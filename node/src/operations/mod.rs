@@ -42,7 +42,7 @@ use marchland_raft::{Group, RaftNode, Role};
 use marchland_region::RegionsService;
 use marchland_router::{DirectoryService, OrderError, Peers, ReadError};
 use marchland_router_core::RegionMap;
-use marchland_router_core::operation::{Objection, check_size, preview, version_of};
+use marchland_router_core::operation::{AUDIT_VERSION, OPERATIONS_KEPT, Objection, check_size, preview, version_of};
 use marchland_types::{GroupId, NodeId, Tick, WorldId, point};
 
 pub(crate) use self::reports::RecentReports;
@@ -299,6 +299,11 @@ impl<S: Seams> Operations<S> {
             self.check_versions(version).await?;
             order.version = version;
         }
+        // Not with every order, because a node that is down delays it.
+        let is_audit_filling = all.last_id > OPERATIONS_KEPT / 2 && all.last_id.is_multiple_of(16);
+        if is_audit_filling && all.version < AUDIT_VERSION && self.check_versions(AUDIT_VERSION).await.is_ok() {
+            order.version = AUDIT_VERSION;
+        }
         let operation = self.commit(Body::Operation(order)).await?;
         point!("operation.ordered");
         Ok(operation)
@@ -339,8 +344,9 @@ impl<S: Seams> Operations<S> {
     async fn list(&self, page: OperationPage) -> Result<Vec<Operation>, Unanswered> {
         let all = self.directory.view().operations().await?;
         let mut found = Vec::new();
-        for id in (1..=page.up_to.unwrap_or(u64::MAX).min(all.last_id)).rev().take(page.count.min(PAGE_MAX) as usize) {
-            let Some(mut operation) = self.directory.view().operation(id).await? else { break };
+        let up_to = page.up_to.unwrap_or(u64::MAX).min(all.last_id);
+        for id in self.directory.view().operation_ids(up_to, page.count.min(PAGE_MAX) as usize).await? {
+            let Some(mut operation) = self.directory.view().operation(id).await? else { continue };
             if all.running.contains(&operation)
                 && let Next::Wait(note) = self.next(&operation, &all).await
             {

@@ -197,6 +197,7 @@ impl<S: Seams> Leader<S> {
             if Instant::now() >= heartbeat_at {
                 raft.majority_ago().filter(|ago| *ago <= MAJORITY_WITHIN).ok_or(Interrupted::NoMajority)?;
                 term.listeners.heartbeat();
+                self.read_headroom().await?;
                 let unacknowledged: u64 = self.outboxes(setup.groups).await?.iter().map(|(_, count)| count).sum();
                 backlog.set(inbox.len() as u64 + unacknowledged);
                 heartbeat_at = Instant::now() + HEARTBEAT_EVERY;
@@ -281,6 +282,14 @@ impl<S: Seams> Leader<S> {
             out.into_iter().for_each(|out| term.listeners.open(stream, out));
             term.listeners.change(stream, remove, self.subscriptions(add).await?);
         }
+        Ok(())
+    }
+
+    async fn read_headroom(&self) -> Result<(), ReadError> {
+        let Some(services) = self.game.as_ref().and_then(|game| game.services()) else { return Ok(()) };
+        let keys = services.headroom_keys();
+        let records = keys.iter().zip(self.group.get_many(keys.clone()).await?);
+        self.hub.set_headroom(self.group.group().id(), records.filter_map(|(key, it)| services.headroom(key, &it?)));
         Ok(())
     }
 

@@ -22,8 +22,11 @@ use marchland_proto::cluster::{
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerIdentity, Role};
-use marchland_proto::storage::ServiceSetup;
+use marchland_proto::storage::{DirectoryOperations, ServiceSetup};
 use marchland_raft::Group;
+use marchland_router_core::operation::REGIONS_MAX;
+use marchland_router_core::roster::{ROSTER_MAX, is_inside};
+use marchland_types::headroom::{Headroom, Limited};
 use marchland_types::{CharacterId, GroupId, GroupKind};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::Instant;
@@ -100,6 +103,7 @@ struct Tables {
     troubles: BTreeMap<(TroubleKind, String), String>,
     /// For each handler, the abandoned threads that still run it.
     hung: BTreeMap<&'static str, usize>,
+    headroom: BTreeMap<GroupId, Vec<Headroom>>,
     streams: u64,
     errands: VecDeque<(CharacterId, Bytes)>,
     /// Their names, from this node's configuration.
@@ -141,8 +145,14 @@ impl ServiceHub {
         }
     }
 
-    pub(crate) fn follow(&self, setup: Option<ServiceSetup>) {
-        let new = setup.unwrap_or_default();
+    pub(crate) fn follow(&self, directory: GroupId, operations: &DirectoryOperations) {
+        let nodes = operations
+            .roster
+            .as_ref()
+            .map_or(0, |roster| roster.nodes.iter().filter(|it| is_inside(it.state())).count());
+        let regions = Limited::Regions.at(operations.regions.into(), REGIONS_MAX.into());
+        self.set_headroom(directory, [regions, Limited::Nodes.at(nodes as u64, ROSTER_MAX as u64)]);
+        let new = operations.services.unwrap_or_default();
         self.setup.send_if_modified(|known| std::mem::replace(known, new) != new);
     }
 
@@ -180,6 +190,16 @@ impl ServiceHub {
             Some(detail) => troubles.insert(key, detail),
             None => troubles.remove(&key),
         });
+    }
+
+    pub(crate) fn set_headroom(&self, group: GroupId, all: impl IntoIterator<Item = Headroom>) {
+        let low = all.into_iter().filter(Headroom::is_low).collect();
+        self.tables().headroom.insert(group, low);
+    }
+
+    /// It is out of date for a group that this node does not lead.
+    pub(crate) fn low_headroom(&self) -> BTreeMap<GroupId, Vec<Headroom>> {
+        self.tables().headroom.clone()
     }
 
     pub(crate) fn troubles(&self) -> Vec<Trouble> {

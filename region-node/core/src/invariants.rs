@@ -208,6 +208,18 @@ mod tests {
     use crate::session::{Mover, Session};
     use crate::world::World;
 
+    #[test]
+    fn ids_that_run_out_are_reported_and_continue_after_an_upgrade() {
+        let mut registry = Registry::default();
+        registry.add_lasting_resource::<crate::behaviour::Behaviour>();
+        let mut world = World::new(State::new(registry));
+        world.state.core.next_entity = u64::from(u32::MAX) - 1;
+        assert_eq!(world.low_headroom()[0].what.name(), "ids");
+        assert_eq!([(); 2].map(|()| world.new_entity_id().is_some()), [true, false]);
+        world.raise_behaviour(6);
+        assert!(world.new_entity_id().is_some() && world.low_headroom().is_empty());
+    }
+
     /// Two characters, one of which holds an item.
     fn sound() -> World {
         let mut world = World::new(State::new(Registry::default()));

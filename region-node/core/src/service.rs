@@ -236,6 +236,16 @@ pub trait Services: Send + Sync + 'static {
         None
     }
 
+    /// The keys of the records that count something limited.
+    fn headroom_keys(&self) -> Vec<Bytes> {
+        Vec::new()
+    }
+
+    /// Decodes one of those records.
+    fn headroom(&self, _key: &Bytes, _record: &[u8]) -> Option<marchland_types::headroom::Headroom> {
+        None
+    }
+
     /// The key of the record that counts kept messages, if the game keeps any. At most one group has the record.
     fn kept_key(&self) -> Option<Bytes> {
         None

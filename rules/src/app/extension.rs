@@ -6,9 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::App;
-use crate::{Change, Component, Ctx, Entity, Result, code_of};
+use crate::limits::Headroom;
+use crate::service::decode;
+use crate::service::mail::Address;
+use crate::{Bytes, Change, Component, Ctx, Entity, Message, Result, Rules, code_of};
 
 pub(super) type Extension = Box<dyn FnOnce(&mut App) + Send + Sync>;
+type Gauge = Box<dyn Fn(&Rules, &[u8]) -> Option<Headroom> + Send + Sync>;
 pub(crate) type ActionFilter = fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>>;
 pub(crate) type MuteCheck = fn(&Ctx<'_>, Entity) -> Result;
 
@@ -19,6 +23,8 @@ pub(crate) struct Extensions {
     pub(super) has_begun: bool,
     /// The codes of the routes, events, components and commands that were added, each with the change that it needs.
     pub(crate) codes: BTreeMap<u32, Change>,
+    /// By the key of their record. See [`App::watch_limit`].
+    pub(crate) gauges: BTreeMap<Bytes, Gauge>,
     /// See [`App::gained_on_ghosts`].
     pub(crate) on_ghosts: BTreeMap<u32, Change>,
 }
@@ -56,6 +62,14 @@ impl App {
     pub fn gained_on_ghosts<C: Component>(&mut self, change: Change) -> &mut Self {
         self.extensions.on_ghosts.insert(C::CODE, change);
         self.components.entry(C::CODE).and_modify(|component| component.on_ghosts = false);
+        self
+    }
+
+    /// For Marchland's own plugins: lets `health` report when the state of a key is close to a limit.
+    #[doc(hidden)]
+    pub fn watch_limit<S: Message>(&mut self, key: &str, read: fn(&Rules, S) -> Headroom) -> &mut Self {
+        let gauge = move |rules: &Rules, record: &[u8]| decode(record).ok().map(|state| read(rules, state));
+        self.extensions.gauges.insert(Address::of::<S>(key).state_key(), Box::new(gauge));
         self
     }
 

@@ -140,7 +140,7 @@ impl Kept {
     }
 
     pub(super) fn discard(self, carrier: &mut impl Carrier) -> Result<KeptMessage> {
-        (self.code != crate::goods::line::Append::CODE).or_refuse("lines of the ledger can only be retried")?;
+        (!crate::goods::ledger::is_needed(self.code)).or_refuse("lines of the ledger can only be retried")?;
         self.parcel.write_off(carrier, "discarded");
         carrier.reply(&self.parcel.caller(), crate::refuse(format!("an operator discarded it: {}", self.reason)));
         Ok(self.describe(carrier.rules_and_time().0))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use marchland_proto::storage::GameMessage;
 use marchland_region_core::service::{MESSAGE_CODE, Space};
-use marchland_region_core::{GroupId, Record, WholeWorld, World};
+use marchland_region_core::{GroupId, Packed, Record, WholeWorld, World};
 use marchland_types::GroupKind;
 
 use crate::ctx::mail::{Envelope, Held};
@@ -16,6 +16,7 @@ use crate::delivery::kept::Kept;
 use crate::delivery::region::Store;
 use crate::goods::journal::Journal;
 use crate::instances::host::{Hosted, Order};
+use crate::instances::parking::{Berth, Luggage, Notice};
 use crate::instances::registry::{Entry, Relay, Request};
 use crate::service::home::{Numbered, Report};
 use crate::service::mail::{Address, Content, Letter, Mail};
@@ -37,10 +38,21 @@ pub(crate) trait Visitor {
     /// A character has handled at least the letters up to this one.
     fn applied(&mut self, character: CharacterId, number: u64);
 
+    fn parked(&mut self, instance: Packed);
+
+    fn luggage(&mut self, luggage: impl IntoIterator<Item = Luggage>) {
+        luggage.into_iter().filter_map(|it| Packed::take(&it.packed).ok()).for_each(|it| self.parked(it));
+    }
+
     fn waiting(&mut self, parcels: impl IntoIterator<Item = impl Into<Parcel>>) {
         for parcel in parcels {
             match parcel.into() {
                 Parcel::Mail(Mail { code: Kept::CODE, body, .. }) => self.kept(Kept::decode(&body)),
+                Parcel::Mail(Mail { code: Notice::CODE, body, .. }) => {
+                    if let Ok(Notice::Parked { luggage, .. }) = Notice::decode(&body) {
+                        self.luggage([luggage]);
+                    }
+                }
                 // It may be all that is left of an erased character.
                 Parcel::Mail(Mail { code: Report::CODE, body, to, .. }) => {
                     let applied = Report::decode(&body).ok().and_then(|report| report.applied);
@@ -94,19 +106,28 @@ pub(crate) trait Visitor {
         if let Content::Envelope = letter.content {
             return self.waiting(Envelope::decode(&letter.body));
         }
-        match Order::decode(&letter.body) {
-            Ok(Order::Open { requests, .. }) => self.requests(&requests),
-            Ok(Order::Enter { request, .. }) => self.requests(&[request]),
-            Ok(Order::Deliver { code, body, name, fallback, .. }) => {
+        Order::decode(&letter.body).into_iter().for_each(|order| self.visit_order(order));
+    }
+
+    fn visit_order(&mut self, order: Order) {
+        match order {
+            Order::Open { requests, .. } => self.requests(&requests),
+            Order::Enter { request, .. } => self.requests(&[request]),
+            Order::Deliver { code, body, name, fallback, .. } => {
                 self.waiting([Mail { fallback, ..Relay { name, code, body }.mail() }])
             }
-            Ok(Order::Close { .. } | Order::Lock { .. }) | Err(_) => {}
+            Order::Wake { luggage, .. } => self.luggage([luggage]),
+            Order::Close { .. } | Order::Lock { .. } | Order::Park { .. } => {}
         }
     }
 
     fn visit_record(&mut self, key: &[u8], value: &[u8]) {
         match Address::split_row(key) {
             None if key.starts_with(&[Space::Timer as u8]) => self.waiting(Mail::decode(value)),
+            Some((_, Luggage::CODE, _)) => self.luggage(Luggage::decode(value)),
+            Some((_, Berth::CODE, _)) => {
+                Berth::decode(value).into_iter().flat_map(|it| it.orders).for_each(|it| self.visit_order(it))
+            }
             Some((_, Kept::CODE, _)) => self.kept(Kept::decode(value)),
             Some((_, Entry::CODE, _)) => self.requests(&Entry::decode(value).map(|it| it.requests).unwrap_or_default()),
             Some((home, Letter::CODE, number)) if let Ok(letter) = Letter::decode(value) => {
@@ -124,6 +145,7 @@ pub(crate) trait Visitor {
 pub(super) struct Queues {
     pub(super) waiting: Vec<(u32, Bytes)>,
     pub(super) kept: Vec<(u32, Bytes)>,
+    pub(super) parked: Vec<Packed>,
 }
 
 struct Collector<'a> {
@@ -132,7 +154,20 @@ struct Collector<'a> {
     applied: BTreeMap<CharacterId, u64>,
 }
 
+impl Collector<'_> {
+    fn add_timers(&mut self, entity: &Record) {
+        let pending = entity.get::<Stored<Pending>>().map(|pending| pending.0);
+        let timers = entity.timers.iter().filter_map(|(_, it)| Some((it.code, Pending::body(pending.as_ref(), it)?)));
+        self.found.waiting.extend(timers);
+    }
+}
+
 impl Visitor for Collector<'_> {
+    fn parked(&mut self, instance: Packed) {
+        instance.entities.iter().for_each(|entity| self.add_timers(entity));
+        self.found.parked.push(instance);
+    }
+
     fn found(&mut self, parcel: Parcel, place: Found) {
         match place {
             Found::Home(character, number) if self.applied.get(&character) >= Some(&number) => {}
@@ -151,10 +186,7 @@ impl Queues {
         let mut collector = Collector { rules, found: Self::default(), applied: BTreeMap::new() };
         world.regions.iter().for_each(|region| collector.visit_region(region));
         for entity in &world.entities {
-            let pending = entity.get::<Stored<Pending>>().map(|pending| pending.0);
-            let timers =
-                entity.timers.iter().filter_map(|(_, it)| Some((it.code, Pending::body(pending.as_ref(), it)?)));
-            collector.found.waiting.extend(timers);
+            collector.add_timers(entity);
             collector.visit_entity(entity);
         }
         world.messages.iter().for_each(|(to, message)| collector.visit_message(*to, message));

@@ -38,15 +38,22 @@ fn of_type<M: Message>(messages: &[(u32, Bytes)]) -> impl Iterator<Item = M> {
 impl<'a> Snapshot<'a> {
     pub(super) fn new(rules: &'a Rules, world: &'a WholeWorld<'a>) -> Self {
         let values = world.regions.iter().filter_map(|region| Archive::of(region)).flat_map(|archive| &archive.values);
-        let archived = values.filter_map(|it| (rules.app.resources.get(&it.code)?.decode)(&it.body)).collect();
-        Self { rules, world, archived, queues: Queues::of(rules, world), incomplete: OnceLock::new() }
+        let queues = Queues::of(rules, world);
+        let parked = queues.parked.iter().flat_map(|instance| &instance.resources).map(|(code, body)| (code, body));
+        let values = values.map(|it| (&it.code, &it.body)).chain(parked);
+        let archived = values.filter_map(|(code, body)| (rules.app.resources.get(code)?.decode)(body)).collect();
+        Self { rules, world, archived, queues, incomplete: OnceLock::new() }
+    }
+
+    fn entities(&self) -> impl Iterator<Item = &marchland_region_core::Record> {
+        self.world.entities.iter().chain(self.queues.parked.iter().flat_map(|instance| &instance.entities))
     }
 }
 
 impl Snapshot<'_> {
     /// Every entity that has this component.
     pub fn all<C: Component>(&self) -> impl Iterator<Item = (Entity, C)> {
-        self.world.entities.iter().filter_map(|record| Some((record.entity(), record.get::<Stored<C>>()?.0)))
+        self.entities().filter_map(|record| Some((record.entity(), record.get::<Stored<C>>()?.0)))
     }
 
     /// This resource, of each region and instance that has changed it. Instances that have closed are included.
@@ -61,12 +68,12 @@ impl Snapshot<'_> {
 
     /// Every item, with its holder.
     pub fn items(&self) -> impl Iterator<Item = (Entity, &Item)> {
-        self.world.entities.iter().flat_map(|record| record.inventory.items.iter().map(|item| (record.entity(), item)))
+        self.entities().flat_map(|record| record.inventory.items.iter().map(|item| (record.entity(), item)))
     }
 
     /// The goods on each entity that has any. That all goods balance is checked without an invariant.
     pub fn goods(&self) -> impl Iterator<Item = (Entity, crate::goods::Goods)> {
-        let all = self.world.entities.iter().map(|it| (it.entity(), self.rules.app.goods.assets.in_record(it)));
+        let all = self.entities().map(|it| (it.entity(), self.rules.app.goods.assets.in_record(it)));
         all.filter(|(_, goods)| !goods.is_empty())
     }
 

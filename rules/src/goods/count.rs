@@ -10,7 +10,7 @@ use marchland_region_core::{GoodsCounter, GroupId, Record, World};
 use super::ledger::Ledger;
 use super::line::Append;
 use super::slots::Slot;
-use super::supply::Supply;
+use super::supply::{Supply, Total, Totals};
 use super::{Asset, Goods};
 use crate::delivery::Parcel;
 use crate::drill::queues::{Found, Visitor};
@@ -59,16 +59,28 @@ impl<'a> Counter<'a> {
 }
 
 impl Visitor for Counter<'_> {
+    fn parked(&mut self, instance: marchland_region_core::Packed) {
+        let column = if self.outbox.is_some() { Column::InFlight } else { Column::Held };
+        instance
+            .entities
+            .iter()
+            .for_each(|it| self.add_goods(&self.rules.app.goods.assets.in_record(it), column, None));
+    }
+
     fn found(&mut self, parcel: Parcel, place: Found) {
         let letter = if let Found::Home(character, number) = place { Some((character, number)) } else { None };
         parcel.shipments(self.rules).iter().for_each(|it| self.add_goods(&it.goods, Column::InFlight, letter));
-        let Parcel::Mail(Mail { code: Append::CODE, body, .. }) = parcel else { return };
-        for line in Append::decode(&body).into_iter().flat_map(|append| append.lines) {
-            if line.is_mint() || line.is_burn() {
-                let column = if line.is_mint() { Column::Minted } else { Column::Burned };
-                self.add_flow(&line.lot.account(), column, &line.cause, line.lot.count);
-                self.add_flow("", Column::BurnedOutside, "", line.is_burn_outside());
+        let totals = match parcel {
+            Parcel::Mail(Mail { code: Append::CODE, body, .. }) => {
+                Append::decode(&body).map(|it| Totals::of(&it.lines))
             }
+            Parcel::Mail(Mail { code: Totals::CODE, body, .. }) => Totals::decode(&body),
+            Parcel::Mail(_) | Parcel::Envelope(_) => return,
+        };
+        for Total { account, cause, flow, burned_outside } in totals.into_iter().flat_map(|it| it.totals) {
+            self.add_flow(&account, Column::Minted, &cause, flow.minted.get());
+            self.add_flow(&account, Column::Burned, &cause, flow.burned.get());
+            self.add_flow("", Column::BurnedOutside, "", burned_outside);
         }
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use marchland_region_core::{Destruction, GoodsChange, Record, World};
 
 use super::holdings::Holdings;
+use super::ledger::filing;
 use super::line::{Append, Line, Packed, Party, Shipment};
 use crate::ctx::mailbox::Mailbox;
 use crate::ctx::services::Room;
@@ -131,7 +132,11 @@ impl Ctx<'_> {
         if self.moves.lines.is_empty() {
             return;
         }
-        let (order, lines) = (self.last_order(), std::mem::take(&mut self.moves.lines));
+        let order = self.last_order();
+        let mut lines = std::mem::take(&mut self.moves.lines);
+        if self.in_force(Change::LedgerParts) {
+            self.mark_purchases(&mut lines);
+        }
         if self.in_force(Change::Patches) {
             lines.iter().filter(|line| line.is_mint()).for_each(|line| self.note_minted(&line.lot.asset));
         }
@@ -147,11 +152,24 @@ impl Ctx<'_> {
     }
 
     pub(crate) fn send_lines(&mut self) {
-        let mails = Vec::from_iter(Journal::unsent(&self.raw));
-        let sent = mails.iter().take_while(|mail| self.post_mail(mail, Room::Kept).is_ok()).count();
+        let waiting = Journal::of(&self.raw).map_or(0, |journal| journal.unsent.len());
+        let sent = (0..waiting).take_while(|at| self.send_packed(*at)).count();
         if sent > 0 {
             self.journal_mut().unsent.drain(..sent);
         }
-        self.set_alarm((sent < mails.len()).then(|| self.now() + SEND_WITHIN));
+        self.set_alarm((sent < waiting).then(|| self.now() + SEND_WITHIN));
+    }
+
+    /// Sends all messages for one batch of lines, or none.
+    fn send_packed(&mut self, at: usize) -> bool {
+        let Some(packed) = Journal::of(&self.raw).map(|journal| &journal.unsent[at]) else { return false };
+        let mails = if self.in_force(Change::LedgerParts) {
+            filing::mails(self.rules, packed.lines())
+        } else {
+            vec![packed.mail()]
+        };
+        // The second limit is far enough above the first for all of them.
+        mails.iter().all(|mail| self.has_room(&mail.to, Room::Kept))
+            && mails.iter().all(|mail| self.post_mail(mail, Room::Game).is_ok())
     }
 }

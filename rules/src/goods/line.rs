@@ -1,7 +1,7 @@
 //! The lines of the ledger, as regions and keys write them.
 
 use super::ledger::Ledger;
-use super::{Goods, Lot};
+use super::{Goods, LineClass, Lot};
 use crate::delivery::Sender;
 use crate::limits::CAUSE_MAX_BYTES;
 use crate::service::home::{Home, Names};
@@ -101,9 +101,48 @@ pub(super) struct Line {
     pub(super) has_data: bool,
     /// It moves nothing, but names the offline character for which goods that were sent now wait.
     pub(super) is_pending: bool,
+    /// `None` if its other fields decide that.
+    pub(super) class: Option<LineClass>,
 }
 
 impl Line {
+    /// The holder that has lost the goods, and the one that has gained them.
+    pub(super) fn ends(&self) -> [Option<&Party>; 2] {
+        if self.is_pending {
+            return [None; 2];
+        }
+        [(&self.from, Stage::Received), (&self.to, Stage::Sent)]
+            .map(|(party, absent_in)| Some(party).filter(|it| **it != Party::Nowhere && self.stage != absent_in))
+    }
+
+    /// The holders in whose statements it appears.
+    pub(super) fn holders(&self, rules: &Rules) -> Vec<String> {
+        let parties = match self.ends() {
+            [None, None] => vec![if self.is_mint() { &self.to } else { &self.from }],
+            // A change of an item's data would crowd out its holder's movements.
+            [Some(from), Some(to)] if from == to && self.lot.item.is_some() => Vec::new(),
+            // The sender's statement also says where its goods arrived.
+            [None, Some(to)] if matches!(self.from, Party::Character { .. }) => {
+                vec![&self.from, to]
+            }
+            ends => ends.into_iter().flatten().collect(),
+        };
+        let subject = |party: &Party| match party {
+            Party::Key { service: super::depot::Depot::CODE, key, .. } => format!("character id:{key}"),
+            other => other.holder(rules),
+        };
+        parties.into_iter().map(subject).collect()
+    }
+
+    /// The character that gets the goods, at once or when it has room.
+    pub(super) fn receiver(&self) -> Option<CharacterId> {
+        match &self.to {
+            Party::Character { id } => Some(*id),
+            Party::Key { service: super::depot::Depot::CODE, key, .. } => key.parse().ok().map(CharacterId),
+            Party::Key { .. } | Party::Nowhere | Party::Entity { .. } | Party::Named => None,
+        }
+    }
+
     pub(super) fn brief(self) -> Self {
         Self { lot: self.lot.brief(), has_data: false, ..self }
     }
@@ -155,6 +194,7 @@ impl Shipment {
             lot: lot.clone(),
             has_data: lot.item.is_some(),
             is_pending: false,
+            class: None,
             note: String::new(),
             by_engine: false,
         };
@@ -214,6 +254,10 @@ pub(super) struct Packed {
 }
 
 impl Packed {
+    pub(super) fn lines(&self) -> Vec<Line> {
+        Append::decode(&self.body).expect("the region has encoded it").lines
+    }
+
     pub(super) fn mail(&self) -> Mail {
         Mail::encoded(Address::of::<Ledger>(""), Append::CODE, self.body.clone())
     }

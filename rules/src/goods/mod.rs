@@ -13,7 +13,7 @@ pub(crate) mod history;
 pub(crate) mod holdings;
 mod item_data;
 pub(crate) mod journal;
-mod ledger;
+pub(crate) mod ledger;
 pub(crate) mod line;
 mod lot;
 pub(crate) mod orders;
@@ -30,6 +30,7 @@ pub use self::assets::{Asset, AssetForm, Assets, Binding};
 pub use self::binding::BoundTo;
 pub use self::custody::Custody;
 pub use self::holdings::Wallet;
+pub use self::ledger::class::LineClass;
 pub use self::lot::{Goods, Lot};
 pub use Place::Enclosed;
 

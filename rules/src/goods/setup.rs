@@ -23,7 +23,7 @@ pub(crate) struct Setup {
     pub(super) conversions: Vec<EntityHook>,
     /// The codes of the components that they replace.
     pub(crate) converted: Vec<u32>,
-    pub(super) lines_kept: Option<u64>,
+    pub(super) retention: ledger::class::Retention,
 }
 
 impl App {
@@ -106,12 +106,6 @@ impl App {
                 .assets()
                 .and(is_gone.or_refuse(format!("{} is converted to goods: remove its `every_character`", C::NAME)))
         })
-    }
-
-    /// Sets how many lines the ledger keeps, which is a million by default. Totals are kept for good.
-    pub fn keep_ledger(&mut self, lines: u64) -> &mut Self {
-        self.goods.lines_kept = Some(lines);
-        self
     }
 }
 

@@ -222,6 +222,12 @@ impl<'a> ServiceCtx<'a> {
         // A ledger of an earlier release could not read the flag for data.
         let has_data = self.in_force(Change::ItemDetails);
         let lines = self.moves.lines.drain(..).map(|line| if has_data { line } else { line.brief() });
-        Append::mails(lines.collect()).iter().for_each(|mail| self.post_always(mail));
+        let lines = lines.collect();
+        let mails = if self.in_force(Change::LedgerParts) {
+            super::ledger::filing::mails(self.rules, lines)
+        } else {
+            Append::mails(lines)
+        };
+        mails.iter().for_each(|mail| self.post_always(mail));
     }
 }

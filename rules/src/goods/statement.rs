@@ -1,6 +1,6 @@
 //! The commands that read the lines of a holder or an item.
 
-use super::ledger::{Desk, Latest, Ledger, pass_on};
+use super::ledger::{self, Desk, Holder, Inquiry, pass_on};
 use super::line::{Line, Party, Stage};
 use super::orders::parse_item;
 use super::{Lot, custody};
@@ -29,6 +29,23 @@ struct Read {
     subject: String,
     item: Option<ItemId>,
     before: Option<String>,
+    is_trimmed: bool,
+}
+
+impl Inquiry for Read {
+    type Reply = LedgerPage;
+
+    fn subject(&self) -> &str {
+        &self.subject
+    }
+
+    fn note_trimmed(&mut self) {
+        self.is_trimmed = true;
+    }
+
+    fn answer(self, cx: &mut ServiceCtx<'_>) -> Result<Forward<LedgerPage>> {
+        read(cx, self).map(Forward::reply)
+    }
 }
 
 #[derive(Message)]
@@ -66,11 +83,11 @@ struct LedgerLine {
 }
 
 pub(super) fn register(app: &mut App) {
-    app.services.built_in(read);
+    ledger::serve::<Read>(app);
     app.built_in_command("ledger.statement", true, statement);
     app.built_in_command("ledger.item", true, |cx: &mut ServiceCtx<'_>, _: &mut Desk, LedgerItem { before }| {
         let item = parse_item(cx.key())?;
-        pass_on::<LedgerPage>(&Read { subject: format!("item {item}"), item: Some(item), before })
+        pass_on::<LedgerPage>(&Read { subject: format!("item {item}"), item: Some(item), before, is_trimmed: false })
     });
     app.open_to(Staff::Viewer, "ledger.statement").open_to(Staff::Viewer, "ledger.item");
 }
@@ -83,7 +100,7 @@ pub(super) fn subject(cx: &ServiceCtx<'_>, holder: Option<String>) -> Result<Str
 }
 
 fn statement(cx: &mut ServiceCtx<'_>, _: &mut Desk, request: LedgerStatement) -> Result<Forward<LedgerPage>> {
-    pass_on(&Read { subject: subject(cx, request.holder)?, item: None, before: request.before })
+    pass_on(&Read { subject: subject(cx, request.holder)?, item: None, before: request.before, is_trimmed: false })
 }
 
 fn describe(cx: &ServiceCtx<'_>, line: &Line, subject: &str) -> Result<LedgerLine> {
@@ -107,12 +124,12 @@ fn describe(cx: &ServiceCtx<'_>, line: &Line, subject: &str) -> Result<LedgerLin
     })
 }
 
-fn read(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, Read { subject, item, before }: Read) -> Result<LedgerPage> {
+fn read(cx: &ServiceCtx<'_>, Read { subject, item, before, is_trimmed }: Read) -> Result<LedgerPage> {
     let lines = cx.lines_of(&subject, before.as_deref(), PAGE_MAX + 1)?;
     // All reads come before the first error, so that one more run is enough.
     let described = Vec::from_iter(lines.into_iter().map(|(cursor, line)| (cursor, describe(cx, &line, &subject))));
-    let (holder, place) = item.map_or(Ok((subject, None)), |item| holder_of(cx, item))?;
-    let mut page = LedgerPage { holder, lines: Vec::new(), next: None, is_trimmed: ledger.deleted > 0, place };
+    let (holder, place) = item.map_or(Ok((subject, None)), |item| holder_of(cx, item, !described.is_empty()))?;
+    let mut page = LedgerPage { holder, lines: Vec::new(), next: None, is_trimmed, place };
     let mut size = page.encode().len() + 64;
     for (cursor, line) in described {
         let line = line?;
@@ -125,11 +142,13 @@ fn read(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, Read { subject, item, befo
     Ok(page)
 }
 
-fn holder_of(cx: &ServiceCtx<'_>, item: ItemId) -> Result<(String, Option<String>)> {
-    let Latest { line } = cx.row(item.0)?.or_refuse(format!("the ledger has no line for item {item}"))?;
-    Ok(match line.stage {
-        _ if line.is_burn() => ("burned".into(), None),
-        Stage::Sent => (format!("on its way to {}", line.to.holder(cx.rules)), None),
-        Stage::Direct | Stage::Received => (line.to.holder(cx.rules), custody::place_of(cx.rules, &line.to)),
+fn holder_of(cx: &ServiceCtx<'_>, item: ItemId, has_lines: bool) -> Result<(String, Option<String>)> {
+    let holder = cx.holder_of(item)?;
+    (holder.is_some() || has_lines).or_refuse(format!("the ledger has no line for item {item}"))?;
+    Ok(match holder {
+        // The lines of a trade can outlast that of the burn.
+        None | Some(Holder { party: Party::Nowhere, .. }) => ("burned".into(), None),
+        Some(Holder { party, is_on_its_way: true, .. }) => (format!("on its way to {}", party.holder(cx.rules)), None),
+        Some(Holder { party, .. }) => (party.holder(cx.rules), custody::place_of(cx.rules, &party)),
     })
 }

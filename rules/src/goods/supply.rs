@@ -4,8 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::ledger::{Desk, Ledger, pass_on};
-use super::line::Line;
+use super::line::{LINES_PER_MESSAGE, Line};
 use crate::limits::MESSAGE_MAX_BYTES;
+use crate::service::mail::Mail;
 use crate::{App, Message, Result, ServiceCtx, Staff, Time};
 
 /// Further causes of an asset are added up under one name, so that its totals fit a reply.
@@ -143,7 +144,7 @@ struct Series {
 }
 
 pub(super) fn register(app: &mut App) {
-    app.services.built_in(list).built_in(chart).rows.extend([Supply::CODE, Sample::CODE]);
+    app.services.built_in(add).built_in(list).built_in(chart).rows.extend([Supply::CODE, Sample::CODE]);
     app.built_in_command("ledger.supply", true, |_: &mut ServiceCtx<'_>, _: &mut Desk, it: LedgerSupply| {
         pass_on::<SupplyPage>(&it)
     });
@@ -153,13 +154,51 @@ pub(super) fn register(app: &mut App) {
     app.open_to(Staff::Viewer, "ledger.supply").open_to(Staff::Viewer, "ledger.chart");
 }
 
-pub(super) fn add(cx: &mut ServiceCtx<'_>, lines: &[Line]) -> Result {
-    let (mut by_account, now) = (BTreeMap::<_, Vec<_>>::new(), cx.now());
-    for line in lines.iter().filter(|line| line.is_mint() || line.is_burn()) {
-        by_account.entry(line.lot.account()).or_default().push(line);
+/// The mints and burns of some lines.
+#[derive(Message)]
+#[message(name = "MarchlandLedgerTotals")]
+pub(super) struct Totals {
+    pub(super) totals: Vec<Total>,
+}
+
+#[derive(Message, Clone, Default)]
+pub(super) struct Total {
+    pub(super) account: String,
+    pub(super) cause: String,
+    pub(super) flow: Flow,
+    /// See [`Line::is_burn_outside`].
+    pub(super) burned_outside: u64,
+}
+
+impl Totals {
+    pub(super) fn of(lines: &[Line]) -> Self {
+        let mut sums = BTreeMap::<_, Total>::new();
+        for line in lines.iter().filter(|line| line.is_mint() || line.is_burn()) {
+            let total = sums.entry((line.lot.account(), &line.cause)).or_default();
+            if line.is_mint() { &mut total.flow.minted } else { &mut total.flow.burned }.add(line.lot.count);
+            total.burned_outside += u64::from(line.is_burn_outside());
+        }
+        Self {
+            totals: sums
+                .into_iter()
+                .map(|((account, cause), it)| Total { account, cause: cause.clone(), ..it })
+                .collect(),
+        }
     }
+
+    pub(super) fn mails(&self) -> impl Iterator<Item = Mail> {
+        self.totals
+            .chunks(LINES_PER_MESSAGE)
+            .map(|totals| Mail::new::<Ledger, _>("", &Self { totals: totals.to_vec() }))
+    }
+}
+
+pub(super) fn add(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, Totals { totals }: Totals) -> Result {
+    let now = cx.now();
+    let mut by_account = BTreeMap::<_, Vec<_>>::new();
+    totals.iter().for_each(|total| by_account.entry(total.account.clone()).or_default().push(total));
     let stored = Vec::from_iter(by_account.keys().map(|account| cx.row::<Supply>(account)));
-    for ((account, lines), stored) in by_account.into_iter().zip(stored) {
+    for ((account, totals), stored) in by_account.into_iter().zip(stored) {
         let mut supply = stored?.unwrap_or(Supply { account, changed: now, ..Supply::default() });
         for period in [Period::Minute, Period::Hour, Period::Day] {
             if supply.changed.unix_ms() / period.ms() < now.unix_ms() / period.ms() {
@@ -168,9 +207,11 @@ pub(super) fn add(cx: &mut ServiceCtx<'_>, lines: &[Line]) -> Result {
                 cx.put_row(at, &Sample { supply: supply.clone() })?;
             }
         }
-        for line in lines {
-            let flow = supply.flow_mut(&line.cause);
-            if line.is_mint() { &mut flow.minted } else { &mut flow.burned }.add(line.lot.count);
+        for total in totals {
+            let flow = supply.flow_mut(&total.cause);
+            flow.minted.add(total.flow.minted.get());
+            flow.burned.add(total.flow.burned.get());
+            ledger.burned_outside += total.burned_outside;
         }
         supply.changed = now;
         cx.put_row(&supply.account, &supply)?;

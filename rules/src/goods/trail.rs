@@ -1,7 +1,7 @@
 //! Adds up a holder's lines by the receiver of its goods, so that a game master can follow them.
 
 use super::depot::Depot;
-use super::ledger::{Desk, Ledger, pass_on};
+use super::ledger::{self, Desk, Inquiry, pass_on};
 use super::line::{Line, Party, Shipment, Stage};
 use super::waiting::CLAIMED;
 use super::{custody, statement};
@@ -51,7 +51,7 @@ struct Follow {
 }
 
 pub(super) fn register(app: &mut App) {
-    app.services.built_in(follow);
+    ledger::serve::<Follow>(app);
     app.added_command(Staff::Viewer, "ledger.trail", |cx: &mut ServiceCtx<'_>, _: &mut Desk, request: LedgerTrail| {
         let page = TrailPage { next: request.before, ..TrailPage::default() };
         pass_on::<TrailPage>(&Follow { subject: statement::subject(cx, request.holder)?, page, ..Follow::default() })
@@ -117,10 +117,25 @@ impl Follow {
     }
 }
 
-fn follow(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, mut search: Follow) -> Result<Forward<TrailPage>> {
+impl Inquiry for Follow {
+    type Reply = TrailPage;
+
+    fn subject(&self) -> &str {
+        &self.subject
+    }
+
+    fn note_trimmed(&mut self) {
+        self.page.is_trimmed = true;
+    }
+
+    fn answer(self, cx: &mut ServiceCtx<'_>) -> Result<Forward<TrailPage>> {
+        follow(cx, self)
+    }
+}
+
+fn follow(cx: &mut ServiceCtx<'_>, mut search: Follow) -> Result<Forward<TrailPage>> {
     let mut lines = cx.lines_of(&search.subject, search.page.next.as_deref(), ROWS_READ_MAX)?;
     search.page.next = (lines.len() == ROWS_READ_MAX).then(|| lines.pop()).flatten().map(|(cursor, _)| cursor);
-    search.page.is_trimmed = ledger.deleted > 0;
     search.lines += lines.len() as u32;
     for (cursor, line) in lines {
         let Some(to) = receiver(cx.rules, &line).filter(|_| line.from.holder(cx.rules) == search.subject) else {

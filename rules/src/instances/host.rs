@@ -9,6 +9,7 @@ use bytes::Bytes;
 use marchland_region_core::Timer;
 use marchland_types::planted;
 
+use super::parking::Luggage;
 use super::registry::{Name, News, Relay, Request};
 use super::template::{Plan, Receiver};
 use super::{InstanceChange, InstanceEvent, InstanceInfo, InstanceState};
@@ -21,7 +22,7 @@ use crate::limits::{PROPERTIES_MAX, PROPERTY_MAX_BYTES};
 use crate::rules::run_systems;
 use crate::service::mail::{Address, Mail, ReplyTo};
 use crate::service::{decode, encode};
-use crate::{CharacterId, Ctx, Error, Message, OrRefuse, Result, Time};
+use crate::{Change, CharacterId, Ctx, Error, Message, OrRefuse, Result, Time};
 
 /// From the registry to a region.
 #[derive(Message)]
@@ -32,6 +33,8 @@ pub(crate) enum Order {
     Deliver { serial: u64, code: u32, body: Bytes, reply_to: ReplyTo, name: Name, fallback: Option<Fallback> },
     Close { serial: u64 },
     Lock { serial: u64, is_locked: bool },
+    Park { serial: u64 },
+    Wake { info: InstanceInfo, luggage: Luggage, rules: u64 },
 }
 
 #[derive(Message, Clone, Copy, PartialEq, Eq)]
@@ -57,14 +60,16 @@ pub(crate) struct Hosted {
     /// Seats of characters that are on their way, and until when they are kept.
     pub(super) seats: BTreeMap<CharacterId, Time>,
     pub(super) invitations: u32,
-    opened_at: Time,
-    empty_since: Option<Time>,
+    pub(super) opened_at: Time,
+    pub(super) empty_since: Option<Time>,
     /// When the earliest timer wakes the region.
-    wakes_at: Option<Time>,
+    pub(super) wakes_at: Option<Time>,
     /// Those that wait for a character to arrive. See `seats.rs`.
     pub(crate) requests: Vec<Request>,
     /// An operator has closed this map. It keeps its entities, but has no characters.
     is_locked: bool,
+    /// See `packing.rs`.
+    pub(super) reported_idle: Option<Time>,
 }
 
 impl<'a> Ctx<'a> {
@@ -179,6 +184,17 @@ impl<'a> Ctx<'a> {
                     self.pass(News::Standby { region: self.raw.region().0 }.mail());
                 }
             }
+            Order::Park { serial } => self.park(serial),
+            // An instance must not meet rules that are older than its own.
+            Order::Wake { info, rules, .. }
+                if !self.is_skipping
+                    && rules == self.rules.identity()
+                    && self.in_force(Change::ParkedInstances)
+                    && self.rules.app.templates.named(&info.template).is_ok() =>
+            {
+                self.raw.open_instance(info.serial, &info.template, body);
+            }
+            Order::Wake { luggage, .. } => self.send_to_parking(luggage, true),
             Order::Enter { serial, request } if self.hosts(serial) => {
                 match self.is_open(serial) || request.members.is_none() {
                     true => self.invite(request),
@@ -190,6 +206,9 @@ impl<'a> Ctx<'a> {
                 self.pass(request.mail());
             }
             Order::Deliver { serial, code, body, reply_to, name, fallback } => {
+                if self.can_park() {
+                    self.hosted_mut().empty_since = None;
+                }
                 let handler = self.plan().and_then(|plan| plan.messages.get(&code));
                 let result = (self.is_open(serial).or_refuse("the instance has closed"))
                     .and(handler.ok_or(Error::NoHandler))
@@ -214,7 +233,11 @@ impl<'a> Ctx<'a> {
 
     /// The region is empty, and has the template's ground.
     pub(crate) fn begin_instance(&mut self, order: &[u8]) {
-        let (Ok(Order::Open { info, parameters, requests }), Some(plan)) = (decode(order), self.plan()) else { return };
+        let order = decode(order);
+        if let Ok(Order::Wake { info, luggage, .. }) = order {
+            return self.wake(&info, luggage);
+        }
+        let (Ok(Order::Open { info, parameters, requests }), Some(plan)) = (order, self.plan()) else { return };
         let (info, opened_at) = (InstanceInfo { state: InstanceState::Open, ..info }, self.now());
         *self.hosted_mut() = Hosted { info, parameters: parameters.clone(), opened_at, ..Hosted::zero() };
         self.spawn_map_objects(None, |ctx, _, error| ctx.log_failure("spawning a map object", &error));
@@ -265,6 +288,7 @@ impl<'a> Ctx<'a> {
         self.watch_deadlines();
         self.tend_visitors();
         self.report_info();
+        self.report_idle();
         self.report_closing();
         if self.hosted().is_some_and(|hosted| hosted.phase == Phase::Closed) {
             self.fail_requests(&Error::Undeliverable("the instance has closed"));
@@ -284,7 +308,8 @@ impl<'a> Ctx<'a> {
         let empty_since = (self.seats_taken() == 0).then(|| hosted.empty_since.unwrap_or(now));
         let ends = [(empty_since, plan.empty_for), (Some(hosted.opened_at), plan.lifetime)];
         let end = ends.into_iter().filter_map(|(since, duration)| Some(since? + duration?)).min();
-        let due = end.into_iter().chain(hosted.seats.values().copied()).min();
+        let idle_at = self.idle_at(empty_since).filter(|at| *at > now);
+        let due = end.into_iter().chain(idle_at).chain(hosted.seats.values().copied()).min();
         // A leap of the region's time postpones its timers.
         let known = hosted.wakes_at.filter(|at| *at > now && !self.raw.has_leapt());
         let wakes_at = known.into_iter().chain(due).min();
@@ -299,7 +324,7 @@ impl<'a> Ctx<'a> {
     }
 
     /// Whether clearing the region would lose nothing that is owed to a character.
-    fn is_drained(&self) -> bool {
+    pub(super) fn is_drained(&self) -> bool {
         self.raw.session_count() == 0
             && self.raw.resource::<Stored<Held>>().is_none_or(|held| held.0.is_empty())
             && self.raw.resource::<Stored<Departures>>().is_none_or(|departures| departures.0.is_empty())

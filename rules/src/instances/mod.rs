@@ -21,6 +21,8 @@ pub(crate) mod archive;
 pub(crate) mod host;
 pub(crate) mod journey;
 pub(crate) mod map_changes;
+mod packing;
+pub(crate) mod parking;
 mod queries;
 pub(crate) mod registry;
 mod seats;

@@ -15,6 +15,7 @@ use bytes::Bytes;
 use marchland_types::planted;
 
 use super::host::Order;
+use super::parking::{self, Parking};
 use super::{EntryRefused, InstanceInfo, InstanceState};
 use crate::delivery::{Carrier, Fallback};
 use crate::limits::{INSTANCE_WAIT, PARAMETERS_MAX_BYTES};
@@ -26,12 +27,14 @@ use crate::{CharacterId, Error, Message, OrRefuse, Result, ServiceCtx, Time, To}
 const TEND_EVERY: Duration = Duration::from_secs(1);
 /// Waiting instances that one handler gives up. Each takes a read.
 const EXPIRED_AT_ONCE: usize = 32;
+/// Regions that are requested at a time for parked instances. Regions are never removed, and a burst soon frees some.
+const WAKING_AT_ONCE: u32 = 16;
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandInstances")]
 pub(crate) struct Registry {
     last_serial: u64,
-    /// Instances, including the waiting ones.
+    /// Instances, including the waiting and the parked ones.
     open: u32,
     waiting: u32,
     /// Regions that have ever reported.
@@ -42,6 +45,14 @@ pub(crate) struct Registry {
     is_tending: bool,
     /// The maps that an operator has closed.
     pub(super) closed: BTreeSet<String>,
+    pub(super) parking: Parking,
+}
+
+impl Registry {
+    /// The instances that count towards the world's limit.
+    pub(super) fn hosted(&self) -> u32 {
+        self.open.saturating_sub(self.parking.stored)
+    }
 }
 
 #[derive(Message, Clone)]
@@ -190,6 +201,7 @@ impl Request {
 
 pub(super) fn register(catalogue: &mut Catalogue) {
     catalogue.built_in(request).built_in(despawn).built_in(relay).built_in(hear);
+    parking::register(catalogue);
     catalogue.rows.extend([Entry::CODE, Wait::CODE, Opened::CODE]);
 }
 
@@ -245,8 +257,7 @@ pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request:
             found => found?,
         };
     if entry.info.state != InstanceState::Waiting {
-        order(cx, entry.info.region, &Order::Enter { serial: entry.info.serial, request });
-        return Ok(());
+        return parking::order(cx, registry, &entry.info, Order::Enter { serial: entry.info.serial, request });
     }
     entry.requests.push(request);
     // The lowest numbers were placed one after the other, so they are spread evenly over the nodes.
@@ -273,7 +284,7 @@ fn create(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: &Request) -
     (plan.check)(parameters)?;
     let count = members.as_ref().map_or(0, |members| members.ids.len());
     (count <= plan.players_max as usize).or_refuse(format!("there is room for only {} players", plan.players_max))?;
-    (plan.is_map || registry.open < templates.per_world)
+    (plan.is_map || registry.hosted() < templates.per_world)
         .or_refuse(format!("the world has reached its limit of {} instances", templates.per_world))?;
     let first = members.as_ref().and_then(|members| members.ids.first().copied());
     let opened_by = cx.caller().ok().map(|caller| caller.id).or(first).filter(|_| !plan.is_map);
@@ -333,25 +344,33 @@ pub(super) fn despawn(
     let entry = need(cx, &name)?;
     remove(cx, registry, &entry, "the instance was despawned")?;
     if entry.info.state != InstanceState::Waiting {
-        order(cx, entry.info.region, &Order::Close { serial: entry.info.serial });
+        parking::order(cx, registry, &entry.info, Order::Close { serial: entry.info.serial })?;
     }
     Ok(entry.info)
 }
 
-fn relay(cx: &mut ServiceCtx<'_>, _: &mut Registry, Relay { name, code, body }: Relay) -> Result {
-    let InstanceInfo { serial, region, state, .. } = need(cx, &name)?.info;
-    (state != InstanceState::Waiting).or_refuse("the instance is not open yet")?;
+fn relay(cx: &mut ServiceCtx<'_>, registry: &mut Registry, Relay { name, code, body }: Relay) -> Result {
+    let info = need(cx, &name)?.info;
+    (info.state != InstanceState::Waiting).or_refuse("the instance is not open yet")?;
     let (reply_to, fallback) = cx.defer_reply();
-    order(cx, region, &Order::Deliver { serial, code, body, reply_to, name, fallback });
-    Ok(())
+    parking::order(cx, registry, &info, Order::Deliver { serial: info.serial, code, body, reply_to, name, fallback })
+}
+
+/// `None` if the instance has lost its name.
+pub(super) fn current(cx: &ServiceCtx<'_>, info: &InstanceInfo) -> Result<Option<Entry>> {
+    Ok(find_row(cx, &info.template, &info.id)?.filter(|it| it.info.serial == info.serial))
+}
+
+pub(super) fn set_region(cx: &mut ServiceCtx<'_>, info: &InstanceInfo, region: u32) -> Result {
+    let Some(mut entry) = current(cx, info)? else { return Ok(()) };
+    entry.info.region = region;
+    store(cx, &entry)
 }
 
 fn hear(cx: &mut ServiceCtx<'_>, registry: &mut Registry, news: News) -> Result {
-    let current = |cx: &ServiceCtx<'_>, info: &InstanceInfo| {
-        Ok::<_, Error>(find_row(cx, &info.template, &info.id)?.filter(|it| it.info.serial == info.serial))
-    };
     match news {
         News::Started => {
+            parking::begin_upgrade(cx, &mut registry.parking)?;
             let maps = cx.rules.app.templates.maps().map(|(_, plan)| plan);
             let closed = maps.filter(|plan| plan.names().any(|name| registry.closed.contains(name)));
             registry.closed = closed.map(|plan| plan.name.to_owned()).collect();
@@ -377,6 +396,7 @@ fn hear(cx: &mut ServiceCtx<'_>, registry: &mut Registry, news: News) -> Result 
                     // Planted: a region that is given to a waiting instance also stays a standby.
                     registry.standbys.extend(planted!("standby-given-twice").then_some(region));
                 }
+                None if parking::use_standby(cx, registry, region)? => {}
                 None => drop(registry.standbys.insert(region)),
             }
             if is_new { want_regions(cx, registry, false) } else { Ok(()) }
@@ -397,14 +417,16 @@ fn waiting(cx: &ServiceCtx<'_>, wait: &Wait) -> Result<Entry> {
 /// so they count as such unless `is_overdue`.
 pub(super) fn want_regions(cx: &mut ServiceCtx<'_>, registry: &mut Registry, is_overdue: bool) -> Result {
     let templates = &cx.rules.app.templates;
-    let room = templates.per_world.saturating_sub(registry.open);
+    let room = templates.per_world.saturating_sub(registry.hosted());
+    let waking = registry.parking.waking.min(WAKING_AT_ONCE).min(room);
+    let waiting = registry.waiting + waking;
     let standbys = registry.standbys_wanted.unwrap_or(templates.standbys).min(room);
-    let missing = (registry.waiting + standbys).saturating_sub(registry.standbys.len() as u32);
+    let missing = (waiting + standbys).saturating_sub(registry.standbys.len() as u32);
     if missing == 0 {
         return Ok(());
     }
     let regions = registry.regions.len() as u32;
-    let wanted = if is_overdue { regions + missing.min(registry.waiting) } else { 0 }.max(registry.open + standbys);
+    let wanted = if is_overdue { regions + missing.min(waiting) } else { 0 }.max(registry.hosted() + waking + standbys);
     cx.out.pool_wanted = if wanted > regions { wanted } else { 0 };
     if std::mem::replace(&mut registry.is_tending, true) {
         Ok(())

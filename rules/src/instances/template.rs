@@ -206,7 +206,8 @@ impl<P: Message> Template<P> {
         self
     }
 
-    /// Keeps an empty instance, with all that is in it, until it is despawned. It sleeps meanwhile.
+    /// Keeps an empty instance, with all that is in it, until it is despawned. It sleeps meanwhile, and in a world
+    /// with many instances it is parked: it gives up its region until it is needed.
     pub fn persistent(mut self) -> Self {
         self.plan.empty_for = None;
         self
@@ -339,6 +340,9 @@ impl App {
         if self.templates.plans.is_empty() {
             registry::register(&mut self.services().services);
             queries::register(self);
+            self.watch_limit("", |rules, it: registry::Registry| {
+                crate::limits::Limited::Instances.at(it.hosted().into(), rules.app.templates.per_world.into())
+            });
             self.event::<EntryRefused>()
                 .route("instance.ready", |ctx, who, InstanceReady { serial }| visit::ready(ctx, who, serial));
         }
@@ -361,7 +365,7 @@ impl App {
     }
 
     /// Sets how many instances can be open in the world, and how many of them one character can have opened. The
-    /// defaults are 2,048 and 16.
+    /// defaults are 2,048 and 16. Parked instances count only towards the second.
     pub fn instance_limits(&mut self, per_world: u32, per_character: u32) -> &mut Self {
         (self.templates.per_world, self.templates.per_character) = (per_world, per_character);
         self

@@ -13,6 +13,7 @@ use crate::app::{Call, Command, Route};
 use crate::ctx::restore;
 use crate::data::Stored;
 use crate::delivery::kept;
+use crate::goods::LineClass;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::schema::Origin;
 use crate::{Change, CharacterId, Ctx, Entity, Error, Message, Result};
@@ -140,7 +141,9 @@ impl Rules {
             (false, Some(_)) => return Err(refusal(Code::Malformed, format!("{name} does not take a character"))),
         };
         let reply = ctx.attempt_as(who, |ctx| {
-            let reply = checked_reply((command.handler)(ctx, who.unwrap_or_default(), &request)?)?;
+            let reply = checked_reply(ctx.with_ledger_class(LineClass::Grant, |ctx| {
+                (command.handler)(ctx, who.unwrap_or_default(), &request)
+            })?)?;
             let reply = command.reply.types().to_json(command.reply.name, &reply);
             reply.map_err(|error| Error::Malformed(error.to_string()))
         })?;
@@ -162,7 +165,9 @@ impl Rules {
             return Err(refusal(Code::UnknownAction, format!("the character's region has no command {name:?}")));
         };
         let request = encode_arguments(command, &serde_json::from_slice(json).unwrap_or_default(), ctx.stored_json())?;
-        let reply = ctx.attempt_guarded(who, |ctx| checked_reply((command.handler)(ctx, who, &request)?));
+        let reply = ctx.attempt_guarded(who, |ctx| {
+            checked_reply(ctx.with_ledger_class(LineClass::Grant, |ctx| (command.handler)(ctx, who, &request))?)
+        });
         Ok(reply.inspect_err(|error| self.log.route_failure(name, error, ctx.now())))
     }
 

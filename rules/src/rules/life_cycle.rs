@@ -66,10 +66,7 @@ impl Rules {
         }
         for entity in ctx.raw.entities().map(|view| view.identity.entity).collect::<Vec<_>>() {
             ctx.refresh_look(entity).unwrap_or_else(|error| panic!("{error}"));
-            if !self.app.has_walls() && ctx.raw.has_component(entity, Wall::CODE) {
-                // The component was retired, so no rule could ever open it.
-                let _ = ctx.raw.set_wall(entity, None);
-            }
+            self.drop_retired_wall(ctx, entity);
             self.equip(ctx, entity);
             if let Err(error) = ctx.catch_up_goods(entity) {
                 // No goods of this entity could move.
@@ -82,6 +79,38 @@ impl Rules {
         }
         for hook in self.app.hooks.upgraded.iter().filter(|_| has_new_rules && !is_standby) {
             ctx.attempt(|ctx| (hook.run)(ctx)).unwrap_or_else(|error| panic!("{} failed: {error}", hook.name));
+        }
+    }
+
+    /// An instance has slept through an upgrade. It is too late to refuse that, so a step that fails is only logged.
+    pub(crate) fn upgrade_parked(&self, ctx: &mut Ctx<'_>) {
+        let step = |ctx: &mut Ctx<'_>, name, work: &dyn Fn(&mut Ctx<'_>) -> crate::Result| {
+            if let Err(error) = ctx.attempt_guarded(None, work) {
+                ctx.log_failure(name, &error);
+            }
+        };
+        let entities = |ctx: &Ctx<'_>| Vec::from_iter(ctx.raw.entities().map(|view| view.identity.entity));
+        ctx.stamp_region(true);
+        entities(ctx).into_iter().for_each(|entity| step(ctx, "following a patch", &|ctx| ctx.follow_patch(entity)));
+        step(ctx, "spawning a map object", &|ctx| {
+            ctx.spawn_map_objects(None, |ctx, _, error| ctx.log_failure("spawning a map object", &error));
+            Ok(())
+        });
+        for entity in entities(ctx) {
+            step(ctx, "showing an entity", &|ctx| {
+                self.drop_retired_wall(ctx, entity);
+                ctx.leave_changed_areas(entity);
+                ctx.refresh_look(entity)
+            });
+            step(ctx, "showing goods", &|ctx| ctx.catch_up_goods(entity));
+        }
+        self.app.hooks.upgraded.iter().for_each(|hook| step(ctx, hook.name, &|ctx| (hook.run)(ctx)));
+    }
+
+    fn drop_retired_wall(&self, ctx: &mut Ctx<'_>, entity: Entity) {
+        if !self.app.has_walls() && ctx.raw.has_component(entity, Wall::CODE) {
+            // No rule could ever open it.
+            let _ = ctx.raw.set_wall(entity, None);
         }
     }
 

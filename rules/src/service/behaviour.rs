@@ -36,6 +36,13 @@ struct Emptied {
     content_hash: Option<u64>,
 }
 
+/// The same for the ledger.
+#[derive(Message, PartialEq)]
+#[message(name = "MarchlandLedgerReviewed")]
+struct Reviewed {
+    content_hash: u64,
+}
+
 #[derive(Message)]
 #[message(name = "MarchlandEmpty")]
 struct Empty {
@@ -62,7 +69,7 @@ fn announcement(version: u32) -> Bytes {
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.rows.insert(Emptied::CODE);
+    catalogue.rows.extend([Emptied::CODE, Reviewed::CODE]);
     catalogue.built_in(index_slots).built_in(empty).built_in(reindex).built_in(
         |cx: &mut ServiceCtx<'_>, known: &mut Behaviour, Behaviour { version }| {
             let before = known.version;
@@ -74,6 +81,13 @@ pub(super) fn register(catalogue: &mut Catalogue) {
             }
             if Change::Patches.is_in(version) && cx.rules.app.goods.is_on {
                 begin_emptying(cx, known)?;
+            }
+            if Change::LedgerParts.is_in(version) && cx.rules.app.goods.is_on {
+                let reviewed = Reviewed { content_hash: cx.rules.content_hash() };
+                if cx.row(())?.as_ref() != Some(&reviewed) {
+                    cx.put_row((), &reviewed)?;
+                    cx.review_ledger();
+                }
             }
             let is_gained = |change: &Change| !change.is_in(before) && change.is_in(version);
             if is_gained(&Change::Custody) && cx.rules.app.goods.is_on {

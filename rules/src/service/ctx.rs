@@ -250,7 +250,7 @@ impl<'a> ServiceCtx<'a> {
         }
         let mut missing = self.missing.borrow_mut();
         // The read of the group's behaviour is not the handler's, and stands for this one.
-        let found = self.reads.len() + missing.len();
+        let found = if self.is_ledger_part() { 0 } else { self.reads.len() + missing.len() };
         Error::check_limit(found, SERVICE_READS_MAX, || "the reads of one handler".into())?;
         missing.push(query);
         Err(Error::NotLoaded)
@@ -268,7 +268,7 @@ impl<'a> ServiceCtx<'a> {
         !self.missing.borrow().is_empty()
     }
 
-    pub(super) fn record(&self, key: &Bytes) -> Result<Option<Bytes>> {
+    pub(crate) fn record(&self, key: &Bytes) -> Result<Option<Bytes>> {
         match self.out.writes.0.get(key) {
             Some(written) => Ok(written.clone()),
             None => Ok(self.read(Query::Get(key.clone()))?.first().map(|(_, value)| value.clone())),
@@ -309,6 +309,9 @@ impl<'a> ServiceCtx<'a> {
     }
 
     pub(super) fn check_totals(&self) -> Result {
+        if self.is_ledger_part() {
+            return Ok(());
+        }
         let writes = &self.out.writes.0;
         let bytes = writes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Bytes::len)).sum();
         Error::check_limit(writes.len(), SERVICE_WRITES_MAX, || "the records that one handler writes".into())?;

@@ -358,6 +358,9 @@ impl<R: Message> Answer for Forward<R> {
 
 impl Rules {
     pub(crate) fn group_of(&self, world: WorldId, address: &Address) -> GroupId {
+        if address.service == crate::goods::ledger::Part::CODE {
+            return GroupId::service(world, address.key.parse().unwrap_or(1));
+        }
         group_of(world, self.app.services.groups, address.service, &address.key)
     }
 

@@ -81,7 +81,7 @@ fn bytes_of(key: impl RowKey) -> Vec<u8> {
 }
 
 impl ServiceCtx<'_> {
-    fn row_key<R: Message>(&self, at: impl RowKey) -> Result<Bytes> {
+    pub(crate) fn row_key<R: Message>(&self, at: impl RowKey) -> Result<Bytes> {
         if !self.rules.app.services.rows.contains(&R::CODE) {
             return Err(Error::NotRegistered { name: R::NAME, method: "rows" });
         }
@@ -118,7 +118,9 @@ impl ServiceCtx<'_> {
     /// Adds or replaces a row. Reads return only rows, so a row should contain the values that it is ordered by.
     pub fn put_row<R: Message>(&mut self, at: impl RowKey, row: &R) -> Result {
         let bytes = encode(row);
-        Error::check_limit(bytes.len(), STATE_MAX_BYTES, || format!("the bytes of a row of {}", R::NAME))?;
+        if !self.is_ledger_part() {
+            Error::check_limit(bytes.len(), STATE_MAX_BYTES, || format!("the bytes of a row of {}", R::NAME))?;
+        }
         self.write(self.row_key::<R>(at)?, Some(bytes.into()));
         Ok(())
     }

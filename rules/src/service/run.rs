@@ -52,7 +52,11 @@ impl Services for Rules {
             reads.push(Query::Get(key.clone()));
         }
         let is_export = matches!(job, Job::Request(ServiceRequest { what: Some(What::Export(_)) }));
-        Plan { handler: handler.map(|handler| handler.name).or(is_export.then_some("a character's export")), reads }
+        let is_search =
+            mail.to.service == crate::goods::ledger::Part::CODE && !matches!(mail.reply_to, ReplyTo::Nobody);
+        // These take too long for the thread that runs raft.
+        let slow = is_export.then_some("a character's export").or(is_search.then_some("a search of the ledger"));
+        Plan { handler: handler.map(|handler| handler.name).or(slow), reads }
     }
 
     fn run(&self, job: &Job, conditions: &Conditions, reads: &Reads) -> Result<Output, Vec<Query>> {
@@ -85,6 +89,14 @@ impl Services for Rules {
 
     fn goods_counter(&self) -> Option<Box<dyn GoodsCounter + '_>> {
         Some(Box::new(Counter::new(self)))
+    }
+
+    fn headroom_keys(&self) -> Vec<Bytes> {
+        self.app.extensions.gauges.keys().cloned().collect()
+    }
+
+    fn headroom(&self, key: &Bytes, record: &[u8]) -> Option<crate::limits::Headroom> {
+        self.app.extensions.gauges.get(key)?(self, record)
     }
 
     fn kept_key(&self) -> Option<Bytes> {

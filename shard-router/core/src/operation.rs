@@ -41,7 +41,11 @@ pub const ERRANDS_VERSION: u32 = 10;
 pub const SIDE_MIN_M: f32 = 64.0;
 /// Splits, merges and changes of owner that run at a time.
 pub const RUNNING_MAX: usize = 16;
-/// Operations that the directory remembers.
+/// The version in which automatic operations no longer displace those of people.
+pub const AUDIT_VERSION: u32 = 10;
+/// How long the directory then keeps an operation that a person has ordered: three years.
+pub const AUDIT_KEPT_MS: u64 = 1096 * 24 * 3_600_000;
+/// The newest operations, which the directory keeps whatever their age or kind.
 pub const OPERATIONS_KEPT: u64 = 10_000;
 /// Regions of a world, including spare ones and those for instances.
 pub const REGIONS_MAX: u32 = 4096;

@@ -76,6 +76,24 @@ impl<K: KeyedStore> DirectoryView<K> {
         self.records.read(Key::Operation(id)).await
     }
 
+    /// The ids of the last `count` operations up to one, newest first. Older ones have gaps between them.
+    pub async fn operation_ids(&self, mut up_to: u64, count: usize) -> Result<Vec<u64>, ReadError> {
+        const WINDOW_MAX: usize = 4096;
+        let mut ids = Vec::new();
+        let mut window = count;
+        while ids.len() < count && up_to > 0 {
+            let before = up_to.saturating_sub(window as u64);
+            let keys = self.records.keys(&Key::Operation(before + 1), &Key::Operation(up_to + 1), window).await?;
+            ids.extend(
+                keys.into_iter().rev().filter_map(|key| if let Key::Operation(id) = key { Some(id) } else { None }),
+            );
+            up_to = before;
+            window = WINDOW_MAX.min(window * 2);
+        }
+        ids.truncate(count);
+        Ok(ids)
+    }
+
     /// Whether an operation was ordered with this key.
     pub async fn knows_key(&self, key: &str) -> Result<bool, ReadError> {
         Ok(self.records.bytes(&Key::OperationKey(key.to_owned())).await?.is_some())

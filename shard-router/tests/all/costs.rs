@@ -129,3 +129,15 @@ async fn the_checks_before_a_sign_in_take_one_trip() {
     assert_eq!((view.has_name("name0").await.unwrap(), view.orders_version().await.unwrap()), (true, 7));
     assert_eq!(meter.node.trips() - before, 1);
 }
+
+#[tokio::test]
+async fn a_page_of_operations_crosses_gaps_in_few_trips() {
+    let meter = Meter::directory().await;
+    let writes = [3, 4, 20_000, 20_001].map(|id| (Key::Operation(id).encode(), Some(Bytes::new()))).into();
+    meter.machine.store().apply(Batch { writes }).await.unwrap();
+    let view = DirectoryView::new(meter.machine.store().clone());
+    let before = meter.node.trips();
+    assert_eq!(view.operation_ids(20_000, 2).await.unwrap(), [20_000, 4]);
+    assert!(meter.node.trips() - before < 20);
+    assert_eq!(view.operation_ids(20_001, 9).await.unwrap(), [20_001, 20_000, 4, 3]);
+}

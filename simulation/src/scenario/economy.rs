@@ -10,6 +10,7 @@ use frontier::{Features, Frontier, open_parameters};
 use marchland_economy::mail::GameLetter;
 use marchland_economy::{EconomyHooks, Way};
 use marchland_region_core::{BotPlayer, EntityId, Game, Pcg, Turn};
+use marchland_rules::prelude::*;
 use marchland_rules::{Rules, code_of};
 use marchland_types::ItemId;
 
@@ -33,7 +34,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
     expects: || {
         TRADER_ROUTES
             .iter()
-            .chain(&["borders crossed", "goodbyes", "goods counted", CONFISCATED])
+            .chain(&["borders crossed", "goodbyes", "goods counted", "sheds woken", CONFISCATED])
             .map(|it| expected(it, 30))
             .collect()
     },
@@ -42,6 +43,41 @@ pub(super) const SCENARIO: Scenario = Scenario {
 /// Each seed runs in its own process.
 static RULES: LazyLock<Served<Rules>> = LazyLock::new(|| Economy::served().expect("the demo builds"));
 static SUCCEEDED: Mutex<BTreeMap<&str, u64>> = Mutex::new(BTreeMap::new());
+
+#[derive(Message)]
+struct Shed;
+
+#[derive(Message)]
+struct Store;
+
+#[derive(Component)]
+struct Shelf;
+
+/// An instance with goods, which is used for one second in five, and is parked in between.
+fn shed(app: &mut App) {
+    let shed = Template::new("shed").persistent().on_opened(|ctx, Shed| ctx.spawn(Vec2::ONE, Shelf).map(drop));
+    let shed = shed.on(|ctx, Store| {
+        let moves = ctx.engine().entities().map(|view| view.identity.move_number.0).max();
+        SUCCEEDED.lock().unwrap_or_else(PoisonError::into_inner).insert("sheds woken", moves.unwrap_or(0));
+        ctx.mint(ctx.all::<Shelf>()[0], ("hat", 1), "stored")
+    });
+    app.template(shed).component::<Shelf>().instance_limits(1, 1);
+    app.route("shed.build", |ctx, _, (): ()| is_open(ctx).map(|()| instances::spawn("shed", Shed)));
+    app.route("shed.store", |ctx, _, (): ()| is_open(ctx).map(|()| instances::send::<Shed, _>("shed", Store)));
+}
+
+fn is_open(ctx: &Ctx<'_>) -> Result {
+    (ctx.now().unix_ms() / 1000 % 5 == 1).or_refuse("the shed is closed")
+}
+
+fn trade_and_store(bot: &mut Bot<'_>) {
+    economy::trader(bot);
+    match bot.random().below(16) {
+        0 => bot.call("shed.build", ()),
+        1 => bot.call("shed.store", ()),
+        _ => {}
+    }
+}
 
 pub(super) struct Economy;
 
@@ -64,11 +100,11 @@ impl Studio for Economy {
                 .dispatch(GameLetter::new("Market", "A receipt").with(("coin", 1), "bonus").to(ctx.character(who)?.id)),
             false => Ok(()),
         });
-        Ok(Served::new(app.keep_ledger(64).bot(economy::trader).build()?, parameters))
+        Ok(Served::new(app.keep_ledger(64).plugin(shed).bot(economy::trader).bot(trade_and_store).build()?, parameters))
     }
 
     fn player(number: u64) -> Self::Player {
-        Trader::new(Corner::player(number))
+        Trader { play: RULES.game.bot(1), ..Trader::new(Corner::player(number)) }
     }
 
     fn conclude() -> Result<Vec<(&'static str, u64)>, String> {

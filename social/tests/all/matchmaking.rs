@@ -124,3 +124,27 @@ fn a_leader_brings_the_party_along_and_its_chat_works_inside() {
     world.act(c, "cave", ()).unwrap();
     assert_eq!(serials(&mut world, [c]), [Some(1)]);
 }
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_crowded_queue_takes_more_players_and_blocks_no_other() {
+    let (mut world, players) = world::<424>();
+    let (crowd, four) = players.split_at(420);
+    let rated = crowd.to_vec();
+    // Only the last two are close enough, after two seconds.
+    let points = |at: i32| if at == 419 { 418_000_200 } else { at * 1_000_000 };
+    world
+        .run(crowd[0], move |ctx| {
+            (0..).zip(&rated).try_for_each(|(at, who)| ctx.insert(*who, Rating { points: points(at) }))
+        })
+        .unwrap();
+    for (some, queue) in crowd.chunks(105).map(|some| (some, "duel")).chain([(four, "four")]) {
+        let calls = Vec::from_iter(some.iter().map(|who| world.begin(*who, "match.join", join(queue))));
+        calls.into_iter().for_each(|call| world.outcome(call).unwrap());
+    }
+    world.advance(Duration::from_secs(4));
+    let sizes = [crowd[417], crowd[419], four[0]].map(|who| world.instance_of(who).map(|it| it.players));
+    assert_eq!(sizes, [None, Some(2), Some(4)]);
+    assert!(world.act(crowd[417], "match.join", join("four")).is_err());
+    world.act(crowd[417], "match.cancel", ()).unwrap();
+}

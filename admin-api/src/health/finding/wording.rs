@@ -43,6 +43,7 @@ impl Finding {
             Self::AccountsDiffer { .. } => "the nodes have different settings for accounts".into(),
             Self::EdgeGone { .. } => "an edge no longer reports".into(),
             Self::OperatorCertificateEnds { .. } => "an operator's certificate expires soon".into(),
+            Self::NearLimit { limit, .. } => format!("close to the limit on {limit}"),
             Self::Muted { .. } => "a webhook or background task is off in this copy".into(),
             Self::Silent { .. } => "a node is not responding".into(),
             Self::Refused { .. } => "a node cannot be checked with these credentials".into(),
@@ -136,6 +137,7 @@ impl Finding {
                 Some(holder) => format!("the certificate of operator {holder} expires in {}", time(*in_ms)),
                 None => format!("the certificate that this command uses expires in {}", time(*in_ms)),
             },
+            Self::NearLimit { limit, detail } => format!("close to the limit on {limit}: {detail}"),
             Self::Muted { task, .. } => format!("{task} does not run, because this world is a copy"),
             Self::Silent { address, reason } => format!("the node at {address} is not responding: {reason}"),
             Self::Refused { address, reason, .. } => format!("the node at {address} cannot be checked: {reason}"),
@@ -292,6 +294,7 @@ impl Finding {
                 "Give every node with replicas the same key in [built_in_accounts], and restart those that changed."
                     .into()
             }
+            Self::NearLimit { .. } => "See docs/growth.md for how to make room.".into(),
             Self::Muted { setting, .. } => {
                 format!("If it cannot reach the original's systems, add {setting:?} to copy_may_use on every node.")
             }

@@ -63,7 +63,7 @@ impl<S: Seams> Kind for Directories<S> {
             check_shape(&world, &map, settings.vaults, self.0.served.can_resize())?;
         }
         let recorded = directory.view().operations().await?;
-        self.0.services.follow(recorded.services);
+        self.0.services.follow(GroupId::directory(self.0.settings.world), &recorded);
         members.registry.follow(recorded);
         let operations = Arc::new(Operations::<S> {
             directory: directory.service(),
@@ -119,11 +119,12 @@ impl<S: Seams> Replica<S> {
         let (mut changed, wanted) = (directory.operations_changed(), context.wanted_changed.clone());
         let (view, registry, services) = (directory.view().clone(), members.registry.clone(), context.services.clone());
         changed.mark_changed();
+        let id = GroupId::directory(context.settings.world);
         tasks.spawn(context.until_stop(async move {
             while changed.changed().await.is_ok() {
                 match view.operations().await {
                     Ok(operations) => {
-                        services.follow(operations.services);
+                        services.follow(id, &operations);
                         registry.follow(operations);
                     }
                     Err(error) => tracing::error!(%error, "cannot read the placement"),

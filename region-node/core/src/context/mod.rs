@@ -2,6 +2,7 @@
 
 mod instance;
 mod inventory;
+pub(crate) mod packing;
 mod route;
 mod savepoint;
 

@@ -31,6 +31,7 @@ pub(crate) struct Journey {
 pub(crate) enum Reuse {
     Open(Instance, Bytes),
     End,
+    Park,
 }
 
 /// The ground of the region's instance if it hosts one, and otherwise the world's.
@@ -60,6 +61,10 @@ impl<G: Game> Region<G> {
         let (instance, opening) = match reuse {
             Reuse::Open(instance, body) => (Some(instance), Some(body)),
             Reuse::End => (None, None),
+            Reuse::Park => {
+                self.release_parked();
+                (None, None)
+            }
         };
         genesis.instance = instance;
         let Ok(ground) = ground_of(&*self.game, &genesis) else {
@@ -77,6 +82,17 @@ impl<G: Game> Region<G> {
                 game.instance_opened(ctx, &body);
                 Ok::<_, Infallible>(())
             });
+        }
+    }
+
+    /// The game has posted a copy of every entity except the characters.
+    fn release_parked(&mut self) {
+        let others = self.world.entities().filter(|view| view.identity.character.is_none());
+        for (slot, entity) in Vec::from_iter(others.map(|view| (view.slot, view.identity.entity))) {
+            self.note_sent(slot, entity);
+            self.world.state.core.ledger.left += self.world.items(entity).len() as u64;
+            self.world.put_inventory(slot, None);
+            self.world.despawn(slot);
         }
     }
 

@@ -2,6 +2,8 @@
 //! that a handler that panics is undone exactly, newest write first.
 
 use bytes::Bytes;
+use marchland_types::behaviour::Change;
+use marchland_types::headroom::{Headroom, Limited};
 use marchland_types::limits::NAME_MAX_BYTES;
 use marchland_types::{CellId, CharacterId, EntityId, Era, ItemId, MoveNumber, era};
 
@@ -275,15 +277,39 @@ impl World {
         [core.next_entity, core.next_item] = [core.next_entity, core.next_item].map(|it| it.max(era.minted_floor()));
     }
 
+    /// Before behaviour 6, only eras have numbers beyond 32 bits. The floor of any later era is billions above those.
+    fn last_number(&self, counter: u64) -> u64 {
+        if counter >= 1 << 32 || Change::WideIds.is_in(self.behaviour()) { era::MINTED_MAX } else { u32::MAX.into() }
+    }
+
+    fn next_number(&self, counter: u64) -> Option<u64> {
+        (counter < self.last_number(counter)).then(|| counter + 1)
+    }
+
+    /// The limits of this region that it is close to.
+    #[must_use]
+    pub fn low_headroom(&self) -> Vec<Headroom> {
+        let ids = self.state.core.next_entity.max(self.state.core.next_item);
+        let all = [
+            Limited::Ids.at(ids, self.last_number(ids)),
+            Limited::Entities.at(self.entity_count() as u64, crate::entity::ENTITIES_MAX as u64),
+            Limited::Timers.at(self.state.timers.len() as u64, crate::TIMERS_MAX as u64),
+            Limited::Sessions.at(self.session_count() as u64, marchland_types::limits::SESSIONS_PER_REGION_MAX as u64),
+        ];
+        all.into_iter().filter(Headroom::is_low).collect()
+    }
+
     /// An id that no entity of the world had before, or `None` when the region has given out all of its own.
     pub(crate) fn new_entity_id(&mut self) -> Option<EntityId> {
-        let number = minted_number(&mut self.state.core.next_entity)?;
+        let number = self.next_number(self.state.core.next_entity)?;
+        self.state.core.next_entity = number;
         Some(EntityId(era::minted_id(self.region(), number)))
     }
 
     /// An id that no item of the world had before, or `None` when the region has given out all of its own.
     pub(crate) fn new_item_id(&mut self) -> Option<ItemId> {
-        let number = minted_number(&mut self.state.core.next_item)?;
+        let number = self.next_number(self.state.core.next_item)?;
+        self.state.core.next_item = number;
         Some(ItemId(era::minted_id(self.region(), number)))
     }
 
@@ -379,13 +405,6 @@ impl World {
         let (channels, map) = (std::mem::take(&mut self.channels_changed), std::mem::take(&mut self.map_changed));
         self.state.settle(channels, map, &mut self.scratch);
     }
-}
-
-/// Counts up. Numbers beyond 32 bits belong to eras, so a world without one never reaches them.
-fn minted_number(counter: &mut u64) -> Option<u64> {
-    let number = counter.checked_add(1).filter(|number| *number != 1 << 32 && *number <= era::MINTED_MAX)?;
-    *counter = number;
-    Some(number)
 }
 
 /// A position of the state: what is no number becomes 0, what is too far away comes nearer.

@@ -1,51 +1,28 @@
-//! The ledger: a built-in service with one key. It files each line under its holders and its item, so that a page of a
-//! statement is one read.
-
-use std::cmp::Reverse;
+//! Before behaviour 6, the ledger's one key has a row for each line and subject. After the upgrade, it sends those rows
+//! to the parts, and deletes them in the same step.
 
 use marchland_region_core::hash;
 
-use super::depot::Depot;
-use super::line::{Append, Line, Party, Stage};
-use super::{statement, supply};
-use crate::limits::LEDGER_KEPT_DEFAULT;
-use crate::service::mail::{Draft, Mail};
-use crate::{App, Forward, ItemId, Message, OrRefuse, Result, Rules, ServiceCtx};
+use super::Ledger;
+use super::class::LineClass;
+use super::filing::{Filed, Filings, Subject};
+use super::holders::Holder;
+use super::run::Position;
+use crate::goods::line::Line;
+use crate::goods::supply::{self, Totals};
+use crate::limits::{LEDGER_KEPT_DEFAULT, ROWS_READ_MAX};
+use crate::service::mail::Mail;
+use crate::{App, Change, ItemId, Message, Result, ServiceCtx};
 
 /// Each line takes up to five writes to delete.
 const TRIMMED_AT_ONCE: u64 = 128;
 const TRIMS_MAX: u64 = 32;
-
-#[derive(Message, Default)]
-#[message(name = "MarchlandLedger")]
-pub(super) struct Ledger {
-    /// The number of lines that have arrived, and of those that are deleted.
-    last: u64,
-    pub(super) deleted: u64,
-    /// The messages on their way that delete old lines.
-    trims: u64,
-    /// See [`Line::is_burn_outside`].
-    pub(super) burned_outside: u64,
-}
-
-/// The commands take their subject as the key, and pass themselves on.
-#[derive(Message, Default)]
-#[message(name = "MarchlandLedgerDesk")]
-pub(super) struct Desk;
 
 #[derive(Message)]
 #[message(name = "MarchlandLedgerEntry")]
 struct Entry {
     at: Position,
     line: Line,
-}
-
-#[derive(Message, Clone, Copy)]
-struct Position {
-    /// The hash of a holder or an item.
-    subject: u64,
-    order: u64,
-    number: u64,
 }
 
 /// The rows of one message, for deleting them.
@@ -60,68 +37,39 @@ struct Batch {
 /// An item's last line, which is kept for as long as the item exists.
 #[derive(Message)]
 #[message(name = "MarchlandLedgerLatest")]
-pub(super) struct Latest {
-    pub(super) line: Line,
+struct Latest {
+    line: Line,
 }
 
 #[derive(Message)]
 #[message(name = "MarchlandLedgerTrim")]
 struct Trim;
 
-impl Position {
-    fn key(self) -> (u64, Reverse<u64>, Reverse<u64>) {
-        (self.subject, Reverse(self.order), Reverse(self.number))
-    }
-}
+#[derive(Message)]
+#[message(name = "MarchlandLedgerMigrate")]
+struct Migrate;
 
 pub(super) fn register(app: &mut App) {
-    app.services.built_in(append).built_in(trim).rows.extend([Entry::CODE, Batch::CODE, Latest::CODE]);
-    app.plugin(statement::register).plugin(supply::register);
+    app.services.built_in(trim).built_in(migrate).rows.extend([Entry::CODE, Batch::CODE, Latest::CODE]);
 }
 
-pub(super) fn pass_on<R: Message>(request: &impl Message) -> Result<Forward<R>> {
-    Ok(Forward::to(Draft::to_key::<Ledger, _>("", request)))
+pub(super) fn hash_of(subject: &str) -> u64 {
+    hash(0, subject.as_bytes())
 }
 
-impl Line {
-    /// The holder that has lost the goods, and the one that has gained them.
-    pub(super) fn ends(&self) -> [Option<&Party>; 2] {
-        if self.is_pending {
-            return [None; 2];
-        }
-        [(&self.from, Stage::Received), (&self.to, Stage::Sent)]
-            .map(|(party, absent_in)| Some(party).filter(|it| **it != Party::Nowhere && self.stage != absent_in))
-    }
-
-    fn subjects(&self, rules: &Rules) -> Vec<String> {
-        let parties = match self.ends() {
-            [None, None] => vec![if self.is_mint() { &self.to } else { &self.from }],
-            // A change of an item's data would crowd out its holder's movements.
-            [Some(from), Some(to)] if from == to && self.lot.item.is_some() => Vec::new(),
-            // The sender's statement also says where its goods arrived.
-            [None, Some(to)] if matches!(self.from, Party::Character { .. }) => {
-                vec![&self.from, to]
-            }
-            ends => ends.into_iter().flatten().collect(),
-        };
-        let subject = |party: &Party| match party {
-            Party::Key { service: Depot::CODE, key, .. } => format!("character id:{key}"),
-            other => other.holder(rules),
-        };
-        parties.into_iter().map(subject).chain(self.lot.item.map(|item| format!("item {item}"))).collect()
-    }
+fn name_of(item: ItemId) -> String {
+    format!("item {item}")
 }
 
-fn append(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, Append { lines }: Append) -> Result {
+pub(super) fn append(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, lines: Vec<Line>) -> Result {
     // All reads come before the first error, so that one more run is enough.
     let known = Vec::from_iter(lines.iter().filter_map(|line| Some(cx.row::<Latest>(line.lot.item?.0).map(drop))));
-    supply::add(cx, &lines).and(known.into_iter().collect::<Result>())?;
+    supply::add(cx, ledger, Totals::of(&lines)).and(known.into_iter().collect::<Result>())?;
     let mut batch = Batch::default();
     for line in lines {
         ledger.last += 1;
-        ledger.burned_outside += u64::from(line.is_burn_outside());
-        for subject in line.subjects(cx.rules) {
-            let at = Position { subject: hash(0, subject.as_bytes()), order: line.order, number: ledger.last };
+        for subject in line.holders(cx.rules).into_iter().chain(line.lot.item.map(name_of)) {
+            let at = Position { subject: hash_of(&subject), order: line.order, number: ledger.last };
             cx.put_row(at.key(), &Entry { at, line: line.clone() })?;
             batch.entries.push(at);
         }
@@ -138,8 +86,8 @@ fn append(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, Append { lines }: Append
 
 impl Ledger {
     fn trim_soon(&mut self, cx: &mut ServiceCtx<'_>) {
-        let excess =
-            (self.last - self.deleted).saturating_sub(cx.rules.app.goods.lines_kept.unwrap_or(LEDGER_KEPT_DEFAULT));
+        let excess = (self.last - self.deleted)
+            .saturating_sub(cx.rules.app.goods.retention.lines.unwrap_or(LEDGER_KEPT_DEFAULT));
         // Several can be on their way, or deleting could not keep up with a busy world.
         while excess / TRIMMED_AT_ONCE > self.trims && self.trims < TRIMS_MAX {
             self.trims += 1;
@@ -149,6 +97,9 @@ impl Ledger {
 }
 
 fn trim(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, _: Trim) -> Result {
+    if cx.in_force(Change::LedgerParts) {
+        return Ok(());
+    }
     let end = ledger.deleted + TRIMMED_AT_ONCE;
     for batch in
         cx.rows::<Batch>(ledger.deleted + 1, TRIMMED_AT_ONCE as usize)?.iter().take_while(|batch| batch.last <= end)
@@ -163,14 +114,59 @@ fn trim(cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, _: Trim) -> Result {
     Ok(())
 }
 
-impl ServiceCtx<'_> {
-    /// The ledger's lines of a holder or an item, newest first, each with the cursor at which it comes first.
-    pub(super) fn lines_of(&self, subject: &str, cursor: Option<&str>, limit: usize) -> Result<Vec<(String, Line)>> {
-        let parse = |text: &str| text.split_once('-').and_then(|(a, b)| a.parse().ok().zip(b.parse().ok()));
-        let (order, number) =
-            cursor.map_or(Some((u64::MAX, u64::MAX)), parse).or_refuse("`before` is not from a page")?;
-        let first = Position { subject: hash(0, subject.as_bytes()), order, number };
-        let entries = self.rows::<Entry>(first.key(), limit)?.into_iter().filter(|it| it.at.subject == first.subject);
-        Ok(entries.map(|Entry { at, line }| (format!("{}-{}", at.order, at.number), line)).collect())
+fn entries(cx: &ServiceCtx<'_>, from: Position, limit: usize) -> Result<Vec<Entry>> {
+    Ok(cx.rows::<Entry>(from.key(), limit)?.into_iter().filter(|it| it.at.subject == from.subject).collect())
+}
+
+pub(super) fn lines(cx: &ServiceCtx<'_>, from: Position, limit: usize) -> Result<Vec<(Position, Line)>> {
+    Ok(entries(cx, from, limit)?.into_iter().map(|Entry { at, line }| (at, line)).collect())
+}
+
+pub(super) fn holder(cx: &ServiceCtx<'_>, item: ItemId) -> Result<Option<Holder>> {
+    Ok(cx.row::<Latest>(item.0)?.and_then(|latest| Holder::after(&latest.line)))
+}
+
+/// Starts the migration, or continues one whose timer has failed.
+pub(super) fn migration() -> Mail {
+    Mail::new::<Ledger, _>("", &Migrate)
+}
+
+/// The timer paces it at about 5,000 rows of each type a second.
+fn migrate(cx: &mut ServiceCtx<'_>, _: &mut Ledger, _: Migrate) -> Result {
+    if !cx.conditions.congested.is_empty() {
+        return cx.at(cx.now(), migrate, Migrate);
     }
+    let entries = cx.rows::<Entry>((), ROWS_READ_MAX)?;
+    let latest = cx.rows::<Latest>((), ROWS_READ_MAX)?;
+    let batches = cx.rows::<Batch>((), ROWS_READ_MAX)?;
+    if [entries.len(), latest.len(), batches.len()].contains(&ROWS_READ_MAX) {
+        cx.at(cx.now(), migrate, Migrate)?;
+    }
+    batches.iter().try_for_each(|batch| cx.remove_row::<Batch>(batch.last))?;
+    send(cx, entries, latest.iter().filter_map(|latest| Holder::after(&latest.line)))
+}
+
+/// Sends some rows of a subject ahead of their turn. Returns whether more may be left.
+pub(super) fn migrate_subject(cx: &mut ServiceCtx<'_>, subject: &str) -> Result<bool> {
+    let entries =
+        entries(cx, Position { subject: hash_of(subject), order: u64::MAX, number: u64::MAX }, ROWS_READ_MAX)?;
+    let holder = Subject::named(subject).item().map_or(Ok(None), |item| holder(cx, item))?;
+    let has_more = entries.len() == ROWS_READ_MAX;
+    send(cx, entries, holder).map(|()| has_more)
+}
+
+fn send(cx: &mut ServiceCtx<'_>, entries: Vec<Entry>, holders: impl IntoIterator<Item = Holder>) -> Result {
+    let mut filings = Filings::default();
+    for holder in holders {
+        cx.remove_row::<Latest>(holder.item.0)?;
+        filings.add_holder(cx.rules, holder);
+    }
+    for Entry { at, line } in entries {
+        cx.remove_row::<Entry>(at.key())?;
+        let item = line.lot.item.filter(|item| hash_of(&name_of(*item)) == at.subject);
+        let filed = Filed { number: Some(at.number), ..Filed::new(&line, LineClass::Migrated) };
+        filings.add_line(cx.rules, &filed, vec![item.map_or(Subject::of_holder(at.subject), Subject::of_item)]);
+    }
+    filings.mails().for_each(|mail| cx.post_always(&mail));
+    Ok(())
 }

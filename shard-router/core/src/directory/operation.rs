@@ -29,7 +29,9 @@ use crate::group::post::post;
 use crate::group::{Abort, plan, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::operation::{OPERATIONS_KEPT, REALM_VERSION, REGIONS_MAX, change_of, grounds, holds, preview};
+use crate::operation::{
+    AUDIT_KEPT_MS, AUDIT_VERSION, OPERATIONS_KEPT, REALM_VERSION, REGIONS_MAX, change_of, grounds, holds, preview,
+};
 use crate::roster;
 use crate::txn::Txn;
 
@@ -85,7 +87,7 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
     if let Some(key) = &key {
         desk.txn.put(key, &operation.id);
     }
-    desk.forget(operation.id.saturating_sub(OPERATIONS_KEPT))?;
+    desk.expire(operation.id.saturating_sub(OPERATIONS_KEPT))?;
     let by_hand = operation.order.as_ref().is_some_and(|order| !order.by_balancer);
     match change_of(&operation) {
         Some(Change::Cancel(id)) => {
@@ -205,12 +207,34 @@ impl<'t, 'a> Desk<'t, 'a> {
         self.save();
     }
 
-    fn forget(&mut self, id: u64) -> Result<(), Abort> {
+    /// The operation with this id is no longer among the newest.
+    fn expire(&mut self, id: u64) -> Result<(), Abort> {
+        /// More than one, to catch up after an upgrade.
+        const EXPIRED_AT_ONCE: usize = 4;
+        if self.all.version < AUDIT_VERSION {
+            return self.forget_if(id, |_| true).map(drop);
+        }
+        self.forget_if(id, |old| old.order.as_ref().is_some_and(|order| order.by_balancer))?;
+        let now_ms = self.txn.counters.now_ms;
+        for oldest in (self.all.expired_id + 1..=id).take(EXPIRED_AT_ONCE) {
+            if !self.forget_if(oldest, |old| old.ordered_ms + AUDIT_KEPT_MS < now_ms)? {
+                break;
+            }
+            self.all.expired_id = oldest;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the operation is gone.
+    fn forget_if(&mut self, id: u64, is_due: impl Fn(&Operation) -> bool) -> Result<bool, Abort> {
         if let Some(old) = self.txn.message::<Operation>(&Key::Operation(id))? {
+            if !is_due(&old) {
+                return Ok(false);
+            }
             self.txn.remove(&Key::Operation(id));
             self.txn.remove(&Key::OperationKey(old.order.unwrap_or_default().key));
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Returns the settings as they were, for the audit.

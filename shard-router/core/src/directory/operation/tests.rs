@@ -242,3 +242,29 @@ fn growth_waits_for_a_split_and_moves_only_the_outer_edges_once() {
     edges.sort_unstable();
     assert_eq!((change.map_epoch, edges), (3, vec![[-100, 100, 0], [100, 512, 0], [512, 1200, 0]]));
 }
+
+#[test]
+fn automatic_operations_do_not_displace_those_of_people() {
+    use prost::Message;
+    for (version, is_kept) in [(AUDIT_VERSION - 1, false), (AUDIT_VERSION, true)] {
+        let mut directory = begun();
+        let change = Some(Change::Direct(DirectChange { what: Some(What::Characters(1)) }));
+        let order =
+            |by_balancer| Entry::Operation(OperationOrder { by_balancer, version, change, ..Default::default() });
+        let kept =
+            |directory: &Directory| [1, 2].map(|id| directory.records.contains_key(&Key::Operation(id).encode()));
+        [false, true].into_iter().for_each(|by_balancer| drop(directory.apply(order(by_balancer))));
+        let all = DirectoryOperations { last_id: OPERATIONS_KEPT, ..directory.read(Key::Operations) };
+        directory.records.insert(Key::Operations.encode(), all.encode_to_vec().into());
+        let mut apply = |now_ms| {
+            directory.index += 1;
+            let entry = crate::encode_entry(now_ms, order(true));
+            for (key, value) in crate::apply(&directory.records, directory.index.into(), &entry).unwrap().writes {
+                directory.records.remove(&key);
+                directory.records.extend(value.map(|value| (key, value)));
+            }
+            kept(&directory)
+        };
+        assert_eq!([0, 0, 2 * AUDIT_KEPT_MS].map(&mut apply), [[is_kept, true], [is_kept, false], [false; 2]]);
+    }
+}

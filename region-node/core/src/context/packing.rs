@@ -1,0 +1,125 @@
+//! Takes the whole content of an instance out of its region, and puts it into another.
+
+use bytes::Bytes;
+
+use super::Context;
+use crate::codec::{CodecError, Reader, Row as _, Writer};
+use crate::component::RESOURCE_SLOT;
+use crate::game::Game;
+use crate::record::Record;
+use crate::step::Reuse;
+use crate::timer::Timer;
+
+const FORMAT: u8 = 1;
+
+/// The content of an instance that has no region.
+#[derive(Clone, Debug, Default)]
+pub struct Packed {
+    /// Timers count from this time.
+    pub now_ms: u64,
+    /// None of them is a character.
+    pub entities: Vec<Record>,
+    /// By tag, without the lasting ones.
+    pub resources: Vec<(u32, Bytes)>,
+    /// Those that belong to no entity, each with the milliseconds that are left.
+    pub timers: Vec<(u64, Timer)>,
+}
+
+impl Packed {
+    /// When its earliest timer is due.
+    #[must_use]
+    pub fn next_due_ms(&self) -> Option<u64> {
+        let timers = self.entities.iter().flat_map(|record| &record.timers).chain(&self.timers);
+        timers.map(|(left_ms, _)| self.now_ms.saturating_add(*left_ms)).min()
+    }
+
+    /// The stored form.
+    #[must_use]
+    pub fn put(&self) -> Bytes {
+        let mut out = Writer::new();
+        out.u8(FORMAT);
+        out.u64(self.now_ms);
+        out.count(self.entities.len());
+        self.entities.iter().for_each(|record| out.bytes(&record.put()));
+        out.count(self.resources.len());
+        for (tag, bytes) in &self.resources {
+            out.u32(*tag);
+            out.bytes(bytes);
+        }
+        out.count(self.timers.len());
+        for (left_ms, timer) in &self.timers {
+            out.u64(*left_ms);
+            timer.put(&mut out);
+        }
+        out.into_vec().into()
+    }
+
+    /// Reads what [`Packed::put`] wrote.
+    pub fn take(bytes: &[u8]) -> Result<Self, CodecError> {
+        let mut input = Reader::new(bytes);
+        if input.u8()? != FORMAT {
+            return Err(CodecError::Invalid("an instance of unknown format"));
+        }
+        let mut packed = Self { now_ms: input.u64()?, ..Self::default() };
+        for _ in 0..input.count(4)? {
+            packed.entities.push(Record::take(input.bytes()?)?);
+        }
+        for _ in 0..input.count(8)? {
+            packed.resources.push((input.u32()?, input.owned()?));
+        }
+        for _ in 0..input.count(8)? {
+            packed.timers.push((input.u64()?, Timer::take(&mut input)?));
+        }
+        input.finish().map(|()| packed)
+    }
+}
+
+impl<G: Game> Context<'_, G> {
+    /// A copy of all that [`Context::end_instance`] would remove.
+    #[must_use]
+    pub fn pack_instance(&self) -> Packed {
+        let state = &self.world.state;
+        let now_ms = self.now_ms();
+        let others = self.entities().filter(|view| view.identity.character.is_none());
+        let resources = state.components.resources.iter().filter(|(tag, _)| !state.components.lasting.contains(tag));
+        let resources = resources.filter_map(|(tag, column)| {
+            let mut out = Writer::new();
+            column.put_row(RESOURCE_SLOT, &mut out).then(|| (*tag, out.into_vec().into()))
+        });
+        let timers = state.timers.iter().filter(|(_, timer)| timer.entity.is_none());
+        Packed {
+            now_ms,
+            entities: others.filter_map(|view| Record::of(self.world, view.slot, false)).collect(),
+            resources: resources.collect(),
+            timers: timers.map(|(id, timer)| (id.due_ms.saturating_sub(now_ms), *timer)).collect(),
+        }
+    }
+
+    /// Like [`Context::end_instance`], but the goods count as sent away instead of destroyed.
+    pub fn park_instance(&mut self) {
+        self.outputs.reuse = Some(Reuse::Park);
+    }
+
+    /// Fills an instance that has just been opened. Time has passed for its timers. After an error, the caller must
+    /// roll back and end the instance, because the resources are not rolled back.
+    pub fn unpack_instance(&mut self, packed: Packed) -> Result<(), CodecError> {
+        let passed_ms = self.now_ms().saturating_sub(packed.now_ms);
+        for (tag, bytes) in &packed.resources {
+            self.world.state.components.resource_column(*tag).take_row(RESOURCE_SLOT, bytes)?;
+        }
+        let mut timers = packed.timers;
+        for mut record in packed.entities {
+            timers.append(&mut record.timers);
+            record.identity.move_number = record.identity.move_number.next();
+            self.world.put_record(&record).ok_or(CodecError::Invalid("an entity that these rules cannot read"))?;
+            self.world.state.core.ledger.arrived += record.inventory.items.len() as u64;
+        }
+        // Overdue ones keep their order.
+        timers.sort_by_key(|(left_ms, _)| *left_ms);
+        for (left_ms, timer) in timers {
+            self.after(left_ms.saturating_sub(passed_ms), timer);
+        }
+        self.world.obstacles.take();
+        Ok(())
+    }
+}

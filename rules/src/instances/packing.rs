@@ -1,0 +1,126 @@
+//! A region's side of parking: it packs an idle instance into one message, and unpacks one that is needed again.
+
+use std::time::Duration;
+
+use marchland_region_core::{Game, Packed};
+
+use super::InstanceInfo;
+use super::parking::{Luggage, Notice};
+use super::registry::News;
+use crate::ctx::services::Room;
+use crate::data::FRAMEWORK_CODE;
+use crate::delivery::Carrier;
+use crate::delivery::region::Store;
+use crate::goods::journal::Journal;
+use crate::limits::PARKED_MAX_BYTES;
+use crate::patch::manifest::StoredManifest;
+use crate::rules::record::{Record, record};
+use crate::{Change, Ctx, Error, Message, Result, Time};
+
+/// Waking costs no more than opening, so an instance need not wait long for its next visitor.
+const IDLE_AFTER: Duration = Duration::from_secs(3);
+/// An instance whose next timer comes sooner keeps its region.
+const PARKED_MIN: Duration = Duration::from_secs(30);
+
+impl Ctx<'_> {
+    pub(super) fn can_park(&self) -> bool {
+        self.plan().is_some_and(|plan| plan.empty_for.is_none() && !plan.is_map)
+            && self.in_force(Change::ParkedInstances)
+    }
+
+    /// When the registry should hear that the instance is idle, unless it has.
+    pub(super) fn idle_at(&self, empty_since: Option<Time>) -> Option<Time> {
+        let at = empty_since.filter(|_| self.can_park())? + IDLE_AFTER;
+        Some(at).filter(|at| self.hosted().is_some_and(|hosted| hosted.reported_idle < Some(*at)))
+    }
+
+    /// Nothing in the region is about to need the instance.
+    fn is_settled(&self) -> bool {
+        self.is_drained()
+            && self.hosted().is_some_and(|hosted| hosted.requests.is_empty() && hosted.seats.is_empty())
+            && Store::of(&self.raw).is_none_or(|store| store.index.counts().retrying == 0)
+            && Journal::unsent(&self.raw).next().is_none()
+    }
+
+    pub(super) fn report_idle(&mut self) {
+        let Some(hosted) = self.hosted().filter(|hosted| self.is_open(hosted.info.serial)) else { return };
+        if self.idle_at(hosted.empty_since).is_some_and(|at| at <= self.now())
+            && self.is_settled()
+            && self.post_mail(&Notice::Idle { info: hosted.info.clone() }.mail(), Room::Game).is_ok()
+        {
+            self.hosted_mut().reported_idle = Some(self.now());
+        }
+    }
+
+    pub(super) fn park(&mut self, serial: u64) {
+        match self.pack(serial) {
+            Some(luggage) => {
+                self.send_to_parking(luggage, false);
+                self.raw.park_instance();
+            }
+            None => self.pass(Notice::Awake { serial }.mail()),
+        }
+    }
+
+    fn pack(&mut self, serial: u64) -> Option<Luggage> {
+        let hosted = self.hosted().filter(|_| self.is_open(serial) && self.is_settled() && !self.is_skipping)?;
+        hosted.empty_since.filter(|since| *since + IDLE_AFTER <= self.now())?;
+        let mut packed = self.raw.pack_instance();
+        // These are large, and the same in every instance.
+        packed.resources.retain(|(tag, _)| ![Record::CODE, StoredManifest::CODE].contains(tag));
+        packed.timers.retain(|(_, timer)| timer.code != FRAMEWORK_CODE);
+        let ends = self.plan()?.lifetime.map(|lifetime| hosted.opened_at + lifetime);
+        let due = packed.next_due_ms().map(Time::from_unix_ms).into_iter().chain(ends).min();
+        let luggage = Luggage {
+            serial,
+            due,
+            rules: self.rules.identity(),
+            map_objects: Record::of(&self.raw)?.map_objects.clone(),
+            packed: packed.put(),
+        };
+        if let Some(due) = due.filter(|due| *due < self.now() + PARKED_MIN) {
+            // It reports again after that timer.
+            self.hosted_mut().empty_since = Some(due.max(self.now()) + PARKED_MIN);
+            return None;
+        }
+        // Without assets, `verify` does not look for items in services.
+        let is_countable = self.rules.app.goods.is_on || packed.entities.iter().all(|it| it.inventory.items.is_empty());
+        let has_room = self.has_room(&News::Started.mail().to, Room::Game);
+        (is_countable && has_room && luggage.encode().len() <= PARKED_MAX_BYTES).then_some(luggage)
+    }
+
+    pub(super) fn send_to_parking(&mut self, luggage: Luggage, has_failed: bool) {
+        self.pass(Notice::Parked { luggage, has_failed }.mail());
+        self.pass(News::Standby { region: self.raw.region().0 }.mail());
+    }
+
+    /// The region is empty, and has the template's ground.
+    pub(super) fn wake(&mut self, info: &InstanceInfo, luggage: Luggage) {
+        if let Err(error) = self.attempt_guarded(None, |ctx| ctx.unpack(&luggage)) {
+            self.log_failure("waking a parked instance", &error);
+            self.send_to_parking(luggage, true);
+            return self.raw.end_instance();
+        }
+        let region = self.raw.region().0;
+        self.change_info(|own| own.region = region);
+        self.hosted_mut().wakes_at = None;
+        self.hosted_mut().empty_since = None;
+        self.pass(Notice::Awake { serial: info.serial }.mail());
+        if luggage.rules != self.rules.identity() {
+            self.rules.upgrade_parked(self);
+        }
+    }
+
+    fn unpack(&mut self, luggage: &Luggage) -> Result {
+        record(self).map_objects.clone_from(&luggage.map_objects);
+        let unpacked = Packed::take(&luggage.packed).and_then(|packed| self.raw.unpack_instance(packed));
+        unpacked.map_err(|error| Error::Malformed(error.to_string()))
+    }
+}
+
+impl crate::Rules {
+    /// It changes with every upgrade of the game.
+    pub(super) fn identity(&self) -> u64 {
+        marchland_region_core::mix(self.rules_version(), self.content_hash())
+    }
+}

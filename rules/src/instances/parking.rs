@@ -1,0 +1,278 @@
+//! The registry's side of parking. An idle, persistent instance becomes a record, and gives its region back.
+//!
+//! ```text
+//! region ─ Idle ─▶ registry ─ Park ─▶ region ─ Parked ─▶ registry ─ Wake ─▶ any standby ─ Awake ─▶ registry
+//! ```
+//!
+//! From `Park` until `Awake`, the instance has a berth, where its orders wait in sequence. Its content is always in
+//! exactly one region, message or record.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::InstanceInfo;
+use super::host::Order;
+use super::registry::{self, Registry};
+use crate::limits::{INSTANCES_UNPARKED, ROWS_READ_MAX};
+use crate::service::mail::Mail;
+use crate::service::{Catalogue, encode};
+use crate::{Bytes, Error, Message, OrRefuse, Result, ServiceCtx, Time};
+
+/// Further senders must try again.
+const WAITING_MAX_BYTES: usize = 256 * 1024;
+/// Timers and upgrades wake instances at this pace, so that they cannot use up the regions.
+const WOKEN_PER_SECOND: usize = 16;
+const SECOND: Duration = Duration::from_secs(1);
+/// The pause after a failure doubles this often, up to about an hour.
+const DOUBLINGS_MAX: u32 = 12;
+
+/// Part of the registry's state.
+#[derive(Message, Default)]
+#[message(name = "MarchlandParking")]
+pub(super) struct Parking {
+    /// Instances whose content is in a record.
+    pub(super) stored: u32,
+    /// Those of them that wait for a standby.
+    pub(super) waking: u32,
+    /// The rules that the parked instances are being given, and the serial that comes next.
+    rules: u64,
+    upgrading_from: Option<u64>,
+    timer_at: Option<Time>,
+}
+
+/// The content of an instance. As a row, it is keyed by the serial.
+#[derive(Message)]
+#[message(name = "MarchlandLuggage")]
+pub(crate) struct Luggage {
+    pub(super) serial: u64,
+    pub(super) due: Option<Time>,
+    pub(super) rules: u64,
+    pub(super) map_objects: BTreeSet<u64>,
+    pub(crate) packed: Bytes,
+}
+
+/// By serial, because a despawned instance has lost its name but must still wake to close.
+#[derive(Message)]
+#[message(name = "MarchlandBerth")]
+pub(crate) struct Berth {
+    info: InstanceInfo,
+    phase: Phase,
+    due: Option<Time>,
+    rules: u64,
+    failures: u32,
+    pub(crate) orders: Vec<Order>,
+}
+
+#[derive(Message, PartialEq)]
+#[message(name = "MarchlandBerthPhase")]
+enum Phase {
+    /// Its region has yet to answer `Park` or `Wake`.
+    Moving,
+    Stored,
+    Waking,
+}
+
+/// The instances that have a timer, by its time.
+#[derive(Message)]
+#[message(name = "MarchlandBerthDue")]
+struct Due {
+    at: Time,
+    serial: u64,
+}
+
+/// The queue for standbys, by the time of joining it.
+#[derive(Message)]
+#[message(name = "MarchlandBerthWaking")]
+struct Waking {
+    since: Time,
+    serial: u64,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandParkingNotice")]
+pub(crate) enum Notice {
+    /// The registry's own timer.
+    Tick,
+    Idle {
+        info: InstanceInfo,
+    },
+    /// If it `has_failed`, this answers `Wake`.
+    Parked {
+        luggage: Luggage,
+        has_failed: bool,
+    },
+    /// It also answers a `Park` that came too late.
+    Awake {
+        serial: u64,
+    },
+}
+
+impl Notice {
+    pub(super) fn mail(&self) -> Mail {
+        Mail::new::<Registry, _>("", self)
+    }
+}
+
+pub(super) fn register(catalogue: &mut Catalogue) {
+    catalogue.built_in(hear).rows.extend([Luggage::CODE, Berth::CODE, Due::CODE, Waking::CODE]);
+}
+
+/// These rows can be larger than a game's.
+fn put<R: Message>(cx: &mut ServiceCtx<'_>, serial: u64, row: &R) -> Result {
+    cx.write(cx.row_key::<R>(serial)?, Some(encode(row).into()));
+    Ok(())
+}
+
+fn need<R: Message>(cx: &ServiceCtx<'_>, serial: u64) -> Result<R> {
+    cx.row(serial)?.or_refuse("a parked instance has lost a row")
+}
+
+/// Sends an order to an instance, and wakes that first if it is parked.
+pub(super) fn order(cx: &mut ServiceCtx<'_>, registry: &mut Registry, info: &InstanceInfo, order: Order) -> Result {
+    let Some(mut berth) = cx.row::<Berth>(info.serial)? else {
+        registry::order(cx, info.region, &order);
+        return Ok(());
+    };
+    if berth.encode().len() > WAITING_MAX_BYTES && !matches!(order, Order::Close { .. }) {
+        return Err(Error::Congested);
+    }
+    let limit = cx.rules.app.templates.per_world;
+    if let Order::Enter { request, .. } = &order
+        && berth.phase != Phase::Moving
+        && registry.hosted() >= limit
+    {
+        request.refuse(cx, &Error::Refused(format!("the world has reached its limit of {limit} instances").into()));
+        return Ok(());
+    }
+    berth.orders.push(order);
+    wake(cx, registry, berth)
+}
+
+fn wake(cx: &mut ServiceCtx<'_>, registry: &mut Registry, mut berth: Berth) -> Result {
+    let serial = berth.info.serial;
+    if berth.phase != Phase::Stored {
+        return put(cx, serial, &berth);
+    }
+    berth.due.take().map_or(Ok(()), |at| cx.remove_row::<Due>((at, serial)))?;
+    if let Some(region) = registry.standbys.pop_first() {
+        send(cx, registry, berth, region)?;
+    } else {
+        registry.parking.waking += 1;
+        cx.put_row((cx.now(), serial), &Waking { since: cx.now(), serial })?;
+        put(cx, serial, &Berth { phase: Phase::Waking, ..berth })?;
+    }
+    registry::want_regions(cx, registry, false)
+}
+
+/// Gives a free region to the instance that has waited longest. Returns whether there was one.
+pub(super) fn use_standby(cx: &mut ServiceCtx<'_>, registry: &mut Registry, region: u32) -> Result<bool> {
+    if registry.parking.waking == 0 {
+        return Ok(false);
+    }
+    let Waking { since, serial } = cx.rows((), 1)?.pop().or_refuse("a waking instance has no row")?;
+    registry.parking.waking -= 1;
+    cx.remove_row::<Waking>((since, serial))?;
+    send(cx, registry, need(cx, serial)?, region).map(|()| true)
+}
+
+fn send(cx: &mut ServiceCtx<'_>, registry: &mut Registry, mut berth: Berth, region: u32) -> Result {
+    let serial = berth.info.serial;
+    let luggage = need(cx, serial)?;
+    cx.remove_row::<Luggage>(serial)?;
+    registry.parking.stored -= 1;
+    berth.info.region = region;
+    registry::set_region(cx, &berth.info, region)?;
+    registry::order(cx, region, &Order::Wake { info: berth.info.clone(), luggage, rules: cx.rules.identity() });
+    put(cx, serial, &Berth { phase: Phase::Moving, ..berth })
+}
+
+fn hear(cx: &mut ServiceCtx<'_>, registry: &mut Registry, notice: Notice) -> Result {
+    match notice {
+        Notice::Tick => wake_due(cx, registry),
+        Notice::Idle { info } => {
+            let serial = info.serial;
+            let is_crowded = registry.hosted() > INSTANCES_UNPARKED.min(cx.rules.app.templates.per_world / 2);
+            if !is_crowded || registry::current(cx, &info)?.is_none() || cx.row::<Berth>(serial)?.is_some() {
+                return Ok(());
+            }
+            registry::order(cx, info.region, &Order::Park { serial });
+            put(cx, serial, &Berth { info, phase: Phase::Moving, due: None, rules: 0, failures: 0, orders: Vec::new() })
+        }
+        Notice::Parked { luggage, has_failed } => store(cx, registry, &luggage, has_failed),
+        Notice::Awake { serial } => {
+            let Berth { info, orders, .. } = need(cx, serial)?;
+            orders.iter().for_each(|order| registry::order(cx, info.region, order));
+            cx.remove_row::<Berth>(serial)
+        }
+    }
+}
+
+fn store(cx: &mut ServiceCtx<'_>, registry: &mut Registry, luggage: &Luggage, has_failed: bool) -> Result {
+    let &Luggage { serial, due, rules, .. } = luggage;
+    let mut berth = Berth { phase: Phase::Stored, due, rules, ..need(cx, serial)? };
+    registry.parking.stored += 1;
+    registry::set_region(cx, &berth.info, 0)?;
+    put(cx, serial, luggage)?;
+    if has_failed {
+        berth.due = Some(cx.now() + SECOND * (1 << berth.failures));
+        berth.failures = DOUBLINGS_MAX.min(berth.failures + 1);
+        // Players should not wait for that, but messages can.
+        berth.orders.retain(|order| {
+            let Order::Enter { request, .. } = order else { return true };
+            request.refuse(cx, &Error::Refused("the instance cannot be opened right now; try again".into()));
+            false
+        });
+    } else if !berth.orders.is_empty() || needs_upgrade(cx, &berth) {
+        return wake(cx, registry, berth);
+    }
+    if let Some(at) = berth.due {
+        cx.put_row((at, serial), &Due { at, serial })?;
+        set_timer(cx, &mut registry.parking, at)?;
+    }
+    put(cx, serial, &berth)
+}
+
+/// Other changes can wait for the next visit, but the next version of the game may no longer have a hook.
+fn needs_upgrade(cx: &ServiceCtx<'_>, berth: &Berth) -> bool {
+    let app = &cx.rules.app;
+    let has_migration = !app.hooks.upgraded.is_empty() || !app.goods.converted.is_empty();
+    has_migration && berth.rules != cx.rules.identity() && app.templates.named(&berth.info.template).is_ok()
+}
+
+/// The world may have new rules.
+pub(super) fn begin_upgrade(cx: &mut ServiceCtx<'_>, parking: &mut Parking) -> Result {
+    if parking.stored == 0 || parking.rules == cx.rules.identity() {
+        return Ok(());
+    }
+    parking.rules = cx.rules.identity();
+    parking.upgrading_from = Some(0);
+    set_timer(cx, parking, cx.now() + SECOND)
+}
+
+fn set_timer(cx: &mut ServiceCtx<'_>, parking: &mut Parking, at: Time) -> Result {
+    if parking.timer_at.is_some_and(|set| set <= at) {
+        return Ok(());
+    }
+    parking.timer_at = Some(at);
+    cx.at(at, hear, Notice::Tick)
+}
+
+fn wake_due(cx: &mut ServiceCtx<'_>, registry: &mut Registry) -> Result {
+    let room = WOKEN_PER_SECOND.saturating_sub(registry.parking.waking as usize);
+    let timers = cx.rows::<Due>((), room + 1)?;
+    let mut serials = BTreeSet::from_iter(timers.iter().take(room).filter(|it| it.at <= cx.now()).map(|it| it.serial));
+    let next_due = timers.get(serials.len()).map(|it| it.at);
+    if let Some(from) = registry.parking.upgrading_from.take() {
+        for (at, berth) in (1..).zip(cx.rows::<Berth>(from, ROWS_READ_MAX)?) {
+            if at == ROWS_READ_MAX || serials.len() == room {
+                registry.parking.upgrading_from = Some(berth.info.serial);
+                break;
+            }
+            serials.extend(needs_upgrade(cx, &berth).then_some(berth.info.serial));
+        }
+    }
+    serials.into_iter().try_for_each(|serial| wake(cx, registry, need(cx, serial)?))?;
+    registry.parking.timer_at = None;
+    let next = registry.parking.upgrading_from.map(|_| cx.now()).or(next_due);
+    next.map_or(Ok(()), |at| set_timer(cx, &mut registry.parking, at.max(cx.now() + SECOND)))
+}
