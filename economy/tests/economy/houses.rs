@@ -115,6 +115,41 @@ fn messages_keep_their_order_at_every_moment_of_parking() {
 }
 
 #[test]
+fn a_refund_finds_its_house_wherever_that_is() {
+    #[derive(Message)]
+    struct Gift;
+    let game = |app: &mut App| _ = app.plugin(houses).instance_limits(3, 16).on(|_, _, Gift| refuse("no thanks"));
+    for (behaviour, is_awake) in [(6, false), (6, true), (5, false), (5, true)] {
+        let mut world = TestWorld::with_behaviour(game, 1, 1, behaviour);
+        let [ada, bob, cy, di] = ["Ada", "Bob", "Cy", "Di"].map(|name| world.join(name));
+        let to = world.character_id(bob);
+        world.leave(bob);
+        world.act(di, "enter", by("first")).unwrap();
+        world.act(ada, "enter", by("shop")).unwrap();
+        world.run(ada, |ctx| (0..3).try_for_each(|_| ctx.spawn(Vec2::ONE, Chest::default()).map(drop))).unwrap();
+        let chests = world.run(ada, |ctx| Ok(ctx.all::<Chest>())).unwrap();
+        let chest = chests[0];
+        world.run(chest, move |ctx| ctx.send(to, Gift.enclose(chest, Goods::of("gem", 2).and(("sword", 1))))).unwrap();
+        let region = world.region_of(chest);
+        world.act(ada, "leave", ()).unwrap();
+        if behaviour == 5 {
+            world.upgrade(game).unwrap();
+        }
+        world.advance(IDLE);
+        if is_awake {
+            world.act(cy, "enter", by("other")).unwrap();
+            world.act(ada, "enter", by("shop")).unwrap();
+        }
+        assert_ne!(world.region_of(chest), region);
+        world.restart_after_each_tick(true);
+        world.join("Bob");
+        world.advance(Duration::from_secs(1));
+        assert_eq!((world.balance(chest, "gem"), world.balance(chest, "sword"), world.kept()), (5, 1, vec![]));
+        assert_eq!(world.run(chest, |ctx| Ok(ctx.all::<Chest>())).unwrap(), chests);
+    }
+}
+
+#[test]
 fn timers_run_once_in_parked_houses() {
     let (mut world, ada) = street(8);
     world.leave(ada);

@@ -56,6 +56,19 @@ fn loot_pushes_out_no_other_class_and_each_expires_in_its_time() {
 }
 
 #[test]
+fn the_arrival_of_an_order_that_waited_outlasts_loot() {
+    let (mut world, ada, _) = start();
+    fill_bag(&mut world, ada);
+    world
+        .website_command("goods.grant", "Ada", json!({ "asset": "sword", "count": 1, "reason": "paid" }), "1")
+        .unwrap();
+    burn(&mut world, ada, ("stone", 1));
+    settle(&mut world);
+    world.restart(100 * DAY);
+    assert_eq!(causes(&mut world, "Ada"), ["granted", "had waited"]);
+}
+
+#[test]
 fn a_burned_item_does_not_return_to_the_holder_of_an_older_line() {
     let (mut world, ada, bob) = start();
     let item = sword(&mut world, ada);

@@ -20,6 +20,7 @@ use super::Ctx;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::target::Terms;
 use crate::delivery::{Carrier, Fallback, Sender};
+use crate::instances::parking::Notice;
 use crate::limits::{MESSAGE_MAX_BYTES, MESSAGES_MAX};
 use crate::service::mail::{Content, Letter, Mail};
 use crate::{CharacterId, Entity, Error, Message, Outgoing, Result, Sendable, Target, Time, wire};
@@ -48,6 +49,8 @@ pub(crate) struct Address {
     pub(crate) is_character: bool,
     /// `None` in behaviour 1.
     pub(crate) character: Option<CharacterId>,
+    /// For any other entity of an instance, from behaviour 6 on: the serial if it can be parked, and otherwise 0.
+    pub(crate) instance: Option<u64>,
 }
 
 #[derive(Message, Clone)]
@@ -174,7 +177,8 @@ impl Ctx<'_> {
     pub(crate) fn address(&self, entity: Entity) -> Option<Address> {
         let character = self.raw.entity(entity)?.identity.character;
         let is_character = character.is_some();
-        Some(Address { entity, is_character, character: character.filter(|_| self.keeps_messages()) })
+        let instance = self.parking_address().filter(|_| !is_character);
+        Some(Address { entity, instance, is_character, character: character.filter(|_| self.keeps_messages()) })
     }
 
     /// The fallback of a message from `from`. Behaviour 1 has none.
@@ -271,6 +275,9 @@ impl Ctx<'_> {
             if region != here && self.pass_to_region(region, &envelope) {
                 return;
             }
+        }
+        if self.may_be_parked(&envelope) {
+            return self.pass(Notice::Stray { envelope, region: self.raw.region().0 }.mail());
         }
         // An instance has no borders from which the entity could return.
         if self.raw.is_pooled() && self.keeps_messages() { self.expire(envelope) } else { self.hold(envelope) }

@@ -140,6 +140,8 @@ impl Kept {
     }
 
     pub(super) fn discard(self, carrier: &mut impl Carrier) -> Result<KeptMessage> {
+        (self.code != crate::instances::parking::Notice::CODE)
+            .or_refuse("a parked instance's message can only be retried")?;
         (!crate::goods::ledger::is_needed(self.code)).or_refuse("lines of the ledger can only be retried")?;
         self.parcel.write_off(carrier, "discarded");
         carrier.reply(&self.parcel.caller(), crate::refuse(format!("an operator discarded it: {}", self.reason)));

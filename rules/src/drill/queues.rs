@@ -48,23 +48,27 @@ pub(crate) trait Visitor {
         for parcel in parcels {
             match parcel.into() {
                 Parcel::Mail(Mail { code: Kept::CODE, body, .. }) => self.kept(Kept::decode(&body)),
-                Parcel::Mail(Mail { code: Notice::CODE, body, .. }) => {
-                    if let Ok(Notice::Parked { luggage, .. }) = Notice::decode(&body) {
-                        self.luggage([luggage]);
-                    }
-                }
                 // It may be all that is left of an erased character.
                 Parcel::Mail(Mail { code: Report::CODE, body, to, .. }) => {
                     let applied = Report::decode(&body).ok().and_then(|report| report.applied);
                     self.applied(CharacterId(to.key.parse().unwrap_or_default()), applied.unwrap_or(0));
                 }
-                parcel => self.found(parcel, Found::Waiting),
+                parcel => self.visit_parcel(parcel, Found::Waiting),
             }
         }
     }
 
     fn kept(&mut self, all: impl IntoIterator<Item = Kept>) {
-        all.into_iter().for_each(|kept| self.found(kept.parcel, Found::Kept));
+        all.into_iter().for_each(|kept| self.visit_parcel(kept.parcel, Found::Kept));
+    }
+
+    fn visit_parcel(&mut self, parcel: Parcel, place: Found) {
+        let Parcel::Mail(Mail { code: Notice::CODE, body, .. }) = parcel else { return self.found(parcel, place) };
+        match Notice::decode(&body) {
+            Ok(Notice::Parked { luggage, .. }) => self.luggage([luggage]),
+            Ok(Notice::Stray { envelope, .. }) => self.found(envelope.into(), place),
+            Ok(Notice::Tick | Notice::Idle { .. } | Notice::Awake { .. }) | Err(_) => {}
+        }
     }
 
     fn requests(&mut self, requests: &[Request]) {
@@ -116,6 +120,7 @@ pub(crate) trait Visitor {
             Order::Deliver { code, body, name, fallback, .. } => {
                 self.waiting([Mail { fallback, ..Relay { name, code, body }.mail() }])
             }
+            Order::Stray { envelope } => self.waiting([envelope]),
             Order::Wake { luggage, .. } => self.luggage([luggage]),
             Order::Close { .. } | Order::Lock { .. } | Order::Park { .. } => {}
         }

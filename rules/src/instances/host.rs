@@ -13,7 +13,7 @@ use super::parking::Luggage;
 use super::registry::{Name, News, Relay, Request};
 use super::template::{Plan, Receiver};
 use super::{InstanceChange, InstanceEvent, InstanceInfo, InstanceState};
-use crate::ctx::mail::Held;
+use crate::ctx::mail::{Envelope, Held};
 use crate::ctx::mailbox::Departures;
 use crate::ctx::services::Room;
 use crate::data::{FRAMEWORK_CODE, Stored};
@@ -35,6 +35,7 @@ pub(crate) enum Order {
     Lock { serial: u64, is_locked: bool },
     Park { serial: u64 },
     Wake { info: InstanceInfo, luggage: Luggage, rules: u64 },
+    Stray { envelope: Envelope },
 }
 
 #[derive(Message, Clone, Copy, PartialEq, Eq)]
@@ -90,7 +91,7 @@ impl<'a> Ctx<'a> {
         self.hosts(serial) && self.hosted().is_some_and(|hosted| !hosted.is_locked)
     }
 
-    fn hosts(&self, serial: u64) -> bool {
+    pub(super) fn hosts(&self, serial: u64) -> bool {
         self.hosted().is_some_and(|hosted| hosted.info.serial == serial && hosted.phase == Phase::Open)
     }
 
@@ -184,6 +185,7 @@ impl<'a> Ctx<'a> {
                     self.pass(News::Standby { region: self.raw.region().0 }.mail());
                 }
             }
+            Order::Stray { envelope } => self.take_stray(envelope),
             Order::Park { serial } => self.park(serial),
             // An instance must not meet rules that are older than its own.
             Order::Wake { info, rules, .. }

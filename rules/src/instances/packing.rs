@@ -7,6 +7,7 @@ use marchland_region_core::{Game, Packed};
 use super::InstanceInfo;
 use super::parking::{Luggage, Notice};
 use super::registry::News;
+use crate::ctx::mail::{Envelope, Kind};
 use crate::ctx::services::Room;
 use crate::data::FRAMEWORK_CODE;
 use crate::delivery::Carrier;
@@ -26,6 +27,24 @@ impl Ctx<'_> {
     pub(super) fn can_park(&self) -> bool {
         self.plan().is_some_and(|plan| plan.empty_for.is_none() && !plan.is_map)
             && self.in_force(Change::ParkedInstances)
+    }
+
+    /// See [`Address::instance`](crate::ctx::mail::Address::instance).
+    pub(crate) fn parking_address(&self) -> Option<u64> {
+        let instance = self.raw.instance().filter(|_| self.in_force(Change::ParkedInstances))?;
+        Some(if self.can_park() { instance.serial } else { 0 })
+    }
+
+    /// Whether a receiver that is not here may have left with its instance.
+    pub(crate) fn may_be_parked(&self, Envelope { to, kind, .. }: &Envelope) -> bool {
+        let is_known = to.instance.is_some_and(|serial| serial == 0 || self.hosts(serial));
+        self.raw.is_pooled() && self.in_force(Change::ParkedInstances) && !is_known && *kind != Kind::Event
+    }
+
+    /// If its instance is not here either, that has closed.
+    pub(super) fn take_stray(&mut self, mut envelope: Envelope) {
+        envelope.to.instance = envelope.to.instance.filter(|serial| self.hosts(*serial)).or(Some(0));
+        self.pass(envelope);
     }
 
     /// When the registry should hear that the instance is idle, unless it has.

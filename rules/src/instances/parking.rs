@@ -4,7 +4,7 @@
 //! region ─ Idle ─▶ registry ─ Park ─▶ region ─ Parked ─▶ registry ─ Wake ─▶ any standby ─ Awake ─▶ registry
 //! ```
 //!
-//! From `Park` until `Awake`, the instance has a berth, where its orders wait in sequence. Its content is always in
+//! From `Park` until `Awake`, the instance's orders wait in its berth, in sequence. Its content is always in
 //! exactly one region, message or record.
 
 use std::collections::BTreeSet;
@@ -13,6 +13,7 @@ use std::time::Duration;
 use super::InstanceInfo;
 use super::host::Order;
 use super::registry::{self, Registry};
+use crate::ctx::mail::Envelope;
 use crate::limits::{INSTANCES_UNPARKED, ROWS_READ_MAX};
 use crate::service::mail::Mail;
 use crate::service::{Catalogue, encode};
@@ -70,6 +71,15 @@ enum Phase {
     Moving,
     Stored,
     Waking,
+    /// The berth stays, so that messages to the instance's entities can find its new region.
+    Awake,
+}
+
+/// The first instance that was parked from a region. Messages from before behaviour 6 name only that region.
+#[derive(Message)]
+#[message(name = "MarchlandFirstParked")]
+struct FirstParked {
+    serial: u64,
 }
 
 /// The instances that have a timer, by its time.
@@ -101,6 +111,11 @@ pub(crate) enum Notice {
         luggage: Luggage,
         has_failed: bool,
     },
+    /// A region has a message for an entity that is not there.
+    Stray {
+        envelope: Envelope,
+        region: u32,
+    },
     /// It also answers a `Park` that came too late.
     Awake {
         serial: u64,
@@ -108,13 +123,13 @@ pub(crate) enum Notice {
 }
 
 impl Notice {
-    pub(super) fn mail(&self) -> Mail {
+    pub(crate) fn mail(&self) -> Mail {
         Mail::new::<Registry, _>("", self)
     }
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(hear).rows.extend([Luggage::CODE, Berth::CODE, Due::CODE, Waking::CODE]);
+    catalogue.built_in(hear).rows.extend([Luggage::CODE, Berth::CODE, Due::CODE, Waking::CODE, FirstParked::CODE]);
 }
 
 /// These rows can be larger than a game's.
@@ -127,9 +142,19 @@ fn need<R: Message>(cx: &ServiceCtx<'_>, serial: u64) -> Result<R> {
     cx.row(serial)?.or_refuse("a parked instance has lost a row")
 }
 
+fn berth_in_use(cx: &ServiceCtx<'_>, serial: u64) -> Result<Option<Berth>> {
+    Ok(cx.row::<Berth>(serial)?.filter(|berth| berth.phase != Phase::Awake))
+}
+
+/// An instance has lost its name.
+pub(super) fn forget(cx: &mut ServiceCtx<'_>, serial: u64) -> Result {
+    let is_awake = cx.row::<Berth>(serial)?.is_some_and(|berth| berth.phase == Phase::Awake);
+    if is_awake { cx.remove_row::<Berth>(serial) } else { Ok(()) }
+}
+
 /// Sends an order to an instance, and wakes that first if it is parked.
 pub(super) fn order(cx: &mut ServiceCtx<'_>, registry: &mut Registry, info: &InstanceInfo, order: Order) -> Result {
-    let Some(mut berth) = cx.row::<Berth>(info.serial)? else {
+    let Some(mut berth) = berth_in_use(cx, info.serial)? else {
         registry::order(cx, info.region, &order);
         return Ok(());
     };
@@ -192,17 +217,31 @@ fn hear(cx: &mut ServiceCtx<'_>, registry: &mut Registry, notice: Notice) -> Res
         Notice::Idle { info } => {
             let serial = info.serial;
             let is_crowded = registry.hosted() > INSTANCES_UNPARKED.min(cx.rules.app.templates.per_world / 2);
-            if !is_crowded || registry::current(cx, &info)?.is_none() || cx.row::<Berth>(serial)?.is_some() {
+            if !is_crowded || registry::current(cx, &info)?.is_none() || berth_in_use(cx, serial)?.is_some() {
                 return Ok(());
+            }
+            if cx.row::<FirstParked>(info.region)?.is_none() {
+                cx.put_row(info.region, &FirstParked { serial })?;
             }
             registry::order(cx, info.region, &Order::Park { serial });
             put(cx, serial, &Berth { info, phase: Phase::Moving, due: None, rules: 0, failures: 0, orders: Vec::new() })
         }
         Notice::Parked { luggage, has_failed } => store(cx, registry, &luggage, has_failed),
         Notice::Awake { serial } => {
-            let Berth { info, orders, .. } = need(cx, serial)?;
-            orders.iter().for_each(|order| registry::order(cx, info.region, order));
-            cx.remove_row::<Berth>(serial)
+            let mut berth = Berth { phase: Phase::Awake, ..need(cx, serial)? };
+            berth.orders.drain(..).for_each(|order| registry::order(cx, berth.info.region, &order));
+            match registry::current(cx, &berth.info)? {
+                Some(_) => put(cx, serial, &berth),
+                None => cx.remove_row::<Berth>(serial),
+            }
+        }
+        Notice::Stray { mut envelope, region } => {
+            let first = cx.row::<FirstParked>(region)?.map_or(0, |first| first.serial);
+            if let Some(Berth { info, .. }) = cx.row(*envelope.to.instance.get_or_insert(first))? {
+                return order(cx, registry, &info, Order::Stray { envelope });
+            }
+            registry::order(cx, region, &Order::Stray { envelope });
+            Ok(())
         }
     }
 }
@@ -232,11 +271,14 @@ fn store(cx: &mut ServiceCtx<'_>, registry: &mut Registry, luggage: &Luggage, ha
     put(cx, serial, &berth)
 }
 
-/// Other changes can wait for the next visit, but the next version of the game may no longer have a hook.
+/// Other changes can wait for the next visit, but the next version of the game may no longer have a hook, and
+/// the instance may now have to close.
 fn needs_upgrade(cx: &ServiceCtx<'_>, berth: &Berth) -> bool {
     let app = &cx.rules.app;
     let has_migration = !app.hooks.upgraded.is_empty() || !app.goods.converted.is_empty();
-    has_migration && berth.rules != cx.rules.identity() && app.templates.named(&berth.info.template).is_ok()
+    let plan = app.templates.named(&berth.info.template);
+    berth.rules != cx.rules.identity()
+        && plan.is_ok_and(|(_, plan)| has_migration || plan.empty_for.or(plan.lifetime).is_some())
 }
 
 /// The world may have new rules.

@@ -333,6 +333,7 @@ pub(super) fn remove(cx: &mut ServiceCtx<'_>, registry: &mut Registry, entry: &E
         }
     }
     registry.open -= 1;
+    parking::forget(cx, entry.info.serial)?;
     cx.remove_row::<Entry>((&entry.info.template, &entry.info.id))
 }
 

@@ -107,6 +107,7 @@ impl<G: Game> Context<'_, G> {
         for (tag, bytes) in &packed.resources {
             self.world.state.components.resource_column(*tag).take_row(RESOURCE_SLOT, bytes)?;
         }
+        self.world.state.slots.sort_free();
         let mut timers = packed.timers;
         for mut record in packed.entities {
             timers.append(&mut record.timers);

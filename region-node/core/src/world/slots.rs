@@ -46,6 +46,12 @@ impl Slots {
         Some(taken)
     }
 
+    /// Makes the next slots ascend, so that entities are listed in the order in which they come.
+    pub(crate) fn sort_free(&mut self) {
+        self.changed = true;
+        self.free.sort_unstable_by_key(|slot| std::cmp::Reverse(*slot));
+    }
+
     pub(crate) fn free(&mut self, slot: u32) -> SlotChange {
         self.changed = true;
         self.resting.push(slot);

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use marchland_region_core::service::{Query, Space};
 
 use crate::goods::depot::Depot;
-use crate::goods::ledger::Ledger;
+use crate::goods::ledger::{Ledger, Part};
 use crate::goods::slots::Slot;
 use crate::service::decode;
 use crate::service::events::Log;
@@ -57,7 +57,7 @@ impl ServiceCtx<'_> {
         let Some((next, _)) = page.get(ROWS_AT_ONCE) else { return Ok(None) };
         // It jumps over long runs of other rows.
         Ok(Some(match Address::split_row(next) {
-            Some((Address { service: service @ (Ledger::CODE | Home::CODE | Log::CODE), .. }, ..)) => {
+            Some((Address { service: service @ (Ledger::CODE | Part::CODE | Home::CODE | Log::CODE), .. }, ..)) => {
                 Space::Row.key(&[&(service + 1).to_be_bytes()])
             }
             Some((_, Slot::CODE, _)) | None => next.clone(),

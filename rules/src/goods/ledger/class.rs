@@ -23,6 +23,8 @@ pub enum LineClass {
     Grant,
     /// It was written before behaviour 6, when lines had no class.
     Migrated,
+    /// Goods that had waited for room have arrived, whatever they came from.
+    Delivery,
 }
 
 #[derive(Default)]
@@ -36,7 +38,7 @@ impl Retention {
     pub(super) fn age(&self, class: LineClass) -> Duration {
         self.ages.get(&class).copied().unwrap_or(match class {
             LineClass::Routine => LEDGER_ROUTINE_KEPT,
-            LineClass::Purchase | LineClass::Trade => LEDGER_KEPT,
+            LineClass::Purchase | LineClass::Trade | LineClass::Delivery => LEDGER_KEPT,
             LineClass::Grant | LineClass::Migrated => LEDGER_GRANTS_KEPT,
         })
     }
@@ -45,7 +47,9 @@ impl Retention {
     pub(super) fn lines(&self, class: LineClass) -> u64 {
         match class {
             LineClass::Routine => self.lines.unwrap_or(LEDGER_ROUTINE_LINES_KEPT),
-            LineClass::Purchase | LineClass::Trade | LineClass::Grant => self.lines.unwrap_or(u64::MAX),
+            LineClass::Purchase | LineClass::Trade | LineClass::Grant | LineClass::Delivery => {
+                self.lines.unwrap_or(u64::MAX)
+            }
             LineClass::Migrated => u64::MAX,
         }
     }
@@ -60,6 +64,7 @@ impl Retention {
             _ if !line.note.is_empty() => LineClass::Grant,
             Some(class) => class,
             None if is_gift || is_service(&line.from) || is_service(&line.to) => LineClass::Trade,
+            None if line.cause == crate::goods::waiting::CLAIMED => LineClass::Delivery,
             None => LineClass::Routine,
         }
     }
