@@ -2,6 +2,7 @@
 //!
 //! The same binary runs the other small games of the tests, because linking a server is slow.
 
+mod ageing;
 mod gifts;
 mod patched;
 mod seasons;
@@ -69,6 +70,7 @@ fn skills(app: &mut App) {
 
 fn main() -> ExitCode {
     match std::env::var(GAME_VARIABLE).as_deref() {
+        Ok("ageing") => ageing::app().run(),
         Ok("meadow") => App::new("meadow").plugin(released_app::game).run(),
         Ok("gifts") => App::new("gifts").plugin(gifts::by_mail).run(),
         Ok("gifts-without-services") => App::new("gifts").plugin(gifts::by_hand).run(),

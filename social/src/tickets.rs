@@ -60,7 +60,7 @@ pub(crate) fn near(cx: &ServiceCtx<'_>, new: &Ticket, range: u32) -> Result<Vec<
     Ok(tickets)
 }
 
-/// The timer's next window, and whether it is the last of a round. Windows overlap by half, so that all neighbours meet.
+/// The timer's next window, and whether it is the last of a round. Windows overlap by half, so all neighbours meet.
 pub(crate) fn next_window(cx: &mut ServiceCtx<'_>) -> Result<(Vec<Ticket>, bool)> {
     let next = cx.row::<NextWindow>(())?;
     let tickets = next.map_or_else(|| window(cx, ()), |next| window(cx, key(&next.ticket)))?;

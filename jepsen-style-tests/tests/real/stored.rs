@@ -220,6 +220,28 @@ pub async fn mutes(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("a character with a mute from chat.mute".into()))
 }
 
+pub async fn aged(demo: &Scene) -> anyhow::Result<Outcome> {
+    let scene = &demo.with_game("ageing")?;
+    let mut cluster = scene.cluster(&[])?;
+    AGED.unpack(&scene.binary, &cluster.data()).await?;
+    cluster.start().await?;
+    AGED.is_in(scene, &cluster).await?;
+    let desk = Desk::of(scene, &cluster);
+    let statement = desk.admin("ledger statement bot-0 -n 2000").await?;
+    ensure!(statement["lines"].as_array().map(Vec::len) == Some(1200), "{statement}");
+    ensure!(desk.admin("instance show 5").await?["region"] == 0);
+    ensure!(desk.admin("instance spawn home --id 5 --param number=5").await?["region"] != 0);
+    // Unlike a home, it keeps its region for a while.
+    desk.admin("instance spawn cave --param level=1").await?;
+    // A busy machine can add a finding, and with it an exit code.
+    let is_reported =
+        async || Ok(format!("{:?}", desk.admin("health").await).contains("close to the limit on instances"));
+    cluster.until("health reports the limit", is_reported).await?;
+    ensure!(cluster.verify().await?.sound());
+    cluster.stop().await?;
+    Ok(Outcome::Shown("five homes in three regions, and a ledger with a run".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn start_four_bots(
     scene: &Scene,
@@ -508,13 +530,16 @@ const ANCESTRY: Stored = Stored {
 
 const MUTES: Stored = Stored {
     file: "cluster-mutes.tar.zst",
-    cluster: "dev-85869d50",
+    cluster: "dev-c9cd71f6",
     nodes: 1,
     regions: 1,
     characters: 1,
     items: 1,
     operations: 6,
 };
+
+const AGED: Stored =
+    Stored { file: "cluster-aged.tar.zst", cluster: "dev-fa46c6dd", regions: 4, items: 5, operations: 0, ..MUTES };
 
 /// The demo with its door and inn, at behaviour 4.
 const MAPS: Stored = Stored {

@@ -1,8 +1,8 @@
 //! [`Engine`]: what the keyed store does, synchronously, over the map of any engine.
 //!
 //! Exact snapshots: while one is read, every write first keeps what it replaces (the before-image), if the snapshot has
-//! not passed that key yet. The snapshot then reads the present and prefers the before-images. They are in the map too, so
-//! only the disk limits how much may change meanwhile.
+//! not passed that key yet. The snapshot then reads the present and prefers the before-images. They are in the map too,
+//! so only the disk limits how much may change meanwhile.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
