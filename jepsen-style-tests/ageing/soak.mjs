@@ -29,7 +29,9 @@ let looted = 0;
 let isPlaying = true;
 
 async function call(player, route, request = {}) {
-  const reply = await player.call(route, request);
+  const reply = await player.call(route, request).catch((error) => {
+    throw new Error(`${route}: ${error.message}`);
+  });
   done[route] = (done[route] ?? 0) + 1;
   return reply;
 }
@@ -145,6 +147,7 @@ await world.startAll();
 assert.deepEqual(await checkGoods(), assets);
 await visit(await world.signUp('Latecomer'), 'home.enter', { number: 21 });
 console.log(`the restored world has all ${looted} looted items in its ledger`);
+assert.deepEqual(Object.keys(done).filter((it) => /no reply|timed out/.test(it)), [], 'every call is answered');
 assert.ok(!growing.length, `still growing: ${growing.join('; ')}`);
 console.log('the costs have levelled off');
 process.exit(0);

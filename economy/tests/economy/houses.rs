@@ -150,6 +150,21 @@ fn a_refund_finds_its_house_wherever_that_is() {
 }
 
 #[test]
+fn a_visitor_does_not_wait_long_for_a_region() {
+    let (mut world, ada) = street(4);
+    let bob = world.join("Bob");
+    world.limit_instance_regions(3);
+    world.act(bob, "enter", by("3")).unwrap();
+    let call = world.begin(ada, "enter", by("2"));
+    world.advance(marchland::limits::INSTANCE_WAIT);
+    refused(world.outcome(call), "no server had room");
+    world.act(bob, "leave", ()).unwrap();
+    world.advance(IDLE);
+    assert_eq!(world.instance_of(ada), None);
+    world.act(ada, "enter", by("2")).unwrap();
+}
+
+#[test]
 fn timers_run_once_in_parked_houses() {
     let (mut world, ada) = street(8);
     world.leave(ada);

@@ -14,10 +14,10 @@ use super::InstanceInfo;
 use super::host::Order;
 use super::registry::{self, Registry};
 use crate::ctx::mail::Envelope;
-use crate::limits::{INSTANCES_UNPARKED, ROWS_READ_MAX};
+use crate::limits::{INSTANCE_WAIT, INSTANCES_UNPARKED, ROWS_READ_MAX};
 use crate::service::mail::Mail;
 use crate::service::{Catalogue, encode};
-use crate::{Bytes, Error, Message, OrRefuse, Result, ServiceCtx, Time};
+use crate::{Bytes, Error, Message, OrRefuse, Result, Schedule, ServiceCtx, Time};
 
 /// Further senders must try again.
 const WAITING_MAX_BYTES: usize = 256 * 1024;
@@ -122,6 +122,23 @@ pub(crate) enum Notice {
     },
 }
 
+#[derive(Message)]
+#[message(name = "MarchlandBerthOverdue")]
+struct Overdue {
+    serial: u64,
+}
+
+impl Berth {
+    /// Players should not wait long, but messages can.
+    fn refuse_visitors(&mut self, cx: &mut ServiceCtx<'_>, reason: &'static str) {
+        self.orders.retain(|order| {
+            let Order::Enter { request, .. } = order else { return true };
+            request.refuse(cx, &Error::Refused(reason.into()));
+            false
+        });
+    }
+}
+
 impl Notice {
     pub(crate) fn mail(&self) -> Mail {
         Mail::new::<Registry, _>("", self)
@@ -129,7 +146,13 @@ impl Notice {
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(hear).rows.extend([Luggage::CODE, Berth::CODE, Due::CODE, Waking::CODE, FirstParked::CODE]);
+    catalogue.built_in(hear).built_in(give_up).rows.extend([
+        Luggage::CODE,
+        Berth::CODE,
+        Due::CODE,
+        Waking::CODE,
+        FirstParked::CODE,
+    ]);
 }
 
 /// These rows can be larger than a game's.
@@ -169,8 +192,19 @@ pub(super) fn order(cx: &mut ServiceCtx<'_>, registry: &mut Registry, info: &Ins
         request.refuse(cx, &Error::Refused(format!("the world has reached its limit of {limit} instances").into()));
         return Ok(());
     }
+    let is_visit = |order: &Order| matches!(order, Order::Enter { .. });
+    if is_visit(&order) && !berth.orders.iter().any(is_visit) {
+        let overdue = Overdue { serial: info.serial };
+        cx.start_timer(give_up, info.serial, Schedule::at(cx.now() + INSTANCE_WAIT), overdue)?;
+    }
     berth.orders.push(order);
     wake(cx, registry, berth)
+}
+
+fn give_up(cx: &mut ServiceCtx<'_>, _: &mut Registry, Overdue { serial }: Overdue) -> Result {
+    let Some(mut berth) = berth_in_use(cx, serial)? else { return Ok(()) };
+    berth.refuse_visitors(cx, "no server had room for another instance in time");
+    put(cx, serial, &berth)
 }
 
 fn wake(cx: &mut ServiceCtx<'_>, registry: &mut Registry, mut berth: Berth) -> Result {
@@ -255,12 +289,7 @@ fn store(cx: &mut ServiceCtx<'_>, registry: &mut Registry, luggage: &Luggage, ha
     if has_failed {
         berth.due = Some(cx.now() + SECOND * (1 << berth.failures));
         berth.failures = DOUBLINGS_MAX.min(berth.failures + 1);
-        // Players should not wait for that, but messages can.
-        berth.orders.retain(|order| {
-            let Order::Enter { request, .. } = order else { return true };
-            request.refuse(cx, &Error::Refused("the instance cannot be opened right now; try again".into()));
-            false
-        });
+        berth.refuse_visitors(cx, "the instance cannot be opened right now; try again");
     } else if !berth.orders.is_empty() || needs_upgrade(cx, &berth) {
         return wake(cx, registry, berth);
     }
