@@ -84,9 +84,15 @@ async function houses(count = 100_000) {
     await share(players, end - first, (it, at) => until('room', () => it.call('home.build', { number: first + at })));
     await sleep(70_000);
     console.log(`${end} houses, ${(await world.admin('instance', 'list', '--template', 'cave')).regions} regions`);
-    return world.memoryMiB(1);
+    const built = world.memoryMiB(1);
+    // That leaves out the buffers and caches that the building has filled.
+    await world.stopAll().then(world.startAll).then(() => sleep(20_000));
+    return { built, restarted: world.memoryMiB(1) };
   };
-  show(`MiB of memory with 1,000 and ${count} sleeping houses`, await build(0, 1000), await build(1000, count));
+  const few = await build(0, 1000);
+  const many = await build(1000, count);
+  show(`MiB of memory with 1,000 and ${count} sleeping houses`, few.built, many.built);
+  show('the same after a restart', few.restarted, many.restarted);
   assert.equal((await world.verify()).assets.find((it) => it.asset === 'hat').held, count);
   return world;
 }

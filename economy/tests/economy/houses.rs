@@ -209,3 +209,29 @@ fn a_migration_that_panics_in_a_parked_house_loses_nothing() {
     world.act(ada, "enter", by("2")).unwrap();
     assert_eq!(world.all::<Chest>().len(), 3);
 }
+
+#[test]
+fn a_template_stays_while_one_of_its_houses_is_parked() {
+    let (mut world, _) = street(4);
+    let without = |app: &mut App| {
+        app.assets(csv(ASSETS)).component::<Chest>().resource::<Log>().on(|_, _, Ring| Ok(()));
+        app.retire("House").retire("Note");
+    };
+    for id in ["0", "1", "2", "3"] {
+        let refusal = world.upgrade(without).unwrap_err().to_string();
+        assert!(refusal.contains("an instance of house is"), "{refusal}");
+        world.service_command("instance.despawn", "", json!({ "id": id })).unwrap();
+        world.advance(IDLE);
+    }
+    world.upgrade(without).unwrap();
+}
+
+#[test]
+fn a_burst_of_spawns_needs_few_regions() {
+    let mut world = TestWorld::new(houses);
+    for id in 0..3 * LIMIT {
+        world.service_command("instance.spawn", "", json!({ "template": "house", "id": id.to_string() })).unwrap();
+        world.advance(Duration::from_millis(500));
+    }
+    assert_eq!((world.instances().len(), world.supply("gem").held), (2, 60));
+}

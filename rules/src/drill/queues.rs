@@ -122,7 +122,7 @@ pub(crate) trait Visitor {
             }
             Order::Stray { envelope } => self.waiting([envelope]),
             Order::Wake { luggage, .. } => self.luggage([luggage]),
-            Order::Close { .. } | Order::Lock { .. } | Order::Park { .. } => {}
+            Order::Close { .. } | Order::Lock { .. } | Order::Park { .. } | Order::Record { .. } => {}
         }
     }
 

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use marchland_region_core::Timer;
 use marchland_types::planted;
 
+use super::packing::ParkedTemplates;
 use super::parking::Luggage;
 use super::registry::{Name, News, Relay, Request};
 use super::template::{Plan, Receiver};
@@ -36,6 +37,7 @@ pub(crate) enum Order {
     Park { serial: u64 },
     Wake { info: InstanceInfo, luggage: Luggage, rules: u64 },
     Stray { envelope: Envelope },
+    Record { parked: ParkedTemplates },
 }
 
 #[derive(Message, Clone, Copy, PartialEq, Eq)]
@@ -186,6 +188,7 @@ impl<'a> Ctx<'a> {
                 }
             }
             Order::Stray { envelope } => self.take_stray(envelope),
+            Order::Record { parked } if self.in_force(Change::ParkedInstances) => self.record_parked(parked),
             Order::Park { serial } => self.park(serial),
             // An instance must not meet rules that are older than its own.
             Order::Wake { info, rules, .. }
@@ -224,7 +227,7 @@ impl<'a> Ctx<'a> {
             }
             Order::Close { serial } if self.hosts(serial) => self.hosted_mut().phase = Phase::Closing,
             Order::Lock { serial, is_locked } if self.hosts(serial) => self.hosted_mut().is_locked = is_locked,
-            Order::Close { .. } | Order::Lock { .. } => {}
+            Order::Close { .. } | Order::Lock { .. } | Order::Record { .. } => {}
         }
     }
 

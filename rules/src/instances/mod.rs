@@ -21,7 +21,7 @@ pub(crate) mod archive;
 pub(crate) mod host;
 pub(crate) mod journey;
 pub(crate) mod map_changes;
-mod packing;
+pub(crate) mod packing;
 pub(crate) mod parking;
 mod queries;
 pub(crate) mod registry;
@@ -59,7 +59,7 @@ pub struct InstanceInfo {
     pub id: String,
     /// Unique in the world, and never reused.
     pub serial: u64,
-    /// The region that hosts it, or 0 while it waits for one.
+    /// The region that hosts it, or 0 while it is parked or waits for one.
     pub region: u32,
     /// How far it is.
     pub state: InstanceState,

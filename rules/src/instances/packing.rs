@@ -1,15 +1,17 @@
 //! A region's side of parking: it packs an idle instance into one message, and unpacks one that is needed again.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use marchland_region_core::{Game, Packed};
 
 use super::InstanceInfo;
+use super::host::Hosted;
 use super::parking::{Luggage, Notice};
 use super::registry::News;
 use crate::ctx::mail::{Envelope, Kind};
 use crate::ctx::services::Room;
-use crate::data::FRAMEWORK_CODE;
+use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::Carrier;
 use crate::delivery::region::Store;
 use crate::goods::journal::Journal;
@@ -20,10 +22,29 @@ use crate::{Change, Ctx, Error, Message, Result, Time};
 
 /// Waking costs no more than opening, so an instance need not wait long for its next visitor.
 const IDLE_AFTER: Duration = Duration::from_secs(3);
+/// A burst of spawns needs as many regions as it opens instances in this time.
+const UNUSED_IDLE_AFTER: Duration = Duration::from_millis(100);
 /// An instance whose next timer comes sooner keeps its region.
 const PARKED_MIN: Duration = Duration::from_secs(30);
 
+/// The templates that have parked instances. One region keeps the list, because only regions can refuse an upgrade.
+#[derive(Message, Default)]
+#[message(name = "MarchlandParkedTemplates")]
+pub(crate) struct ParkedTemplates {
+    pub(crate) names: BTreeSet<String>,
+}
+
+impl Hosted {
+    fn idle_at(&self, empty_since: Time) -> Time {
+        empty_since + if empty_since == self.opened_at { UNUSED_IDLE_AFTER } else { IDLE_AFTER }
+    }
+}
+
 impl Ctx<'_> {
+    pub(super) fn record_parked(&mut self, templates: ParkedTemplates) {
+        self.raw.resource_mut(|| Stored(ParkedTemplates::default())).expect("the framework registers it").0 = templates;
+    }
+
     pub(super) fn can_park(&self) -> bool {
         self.plan().is_some_and(|plan| plan.empty_for.is_none() && !plan.is_map)
             && self.in_force(Change::ParkedInstances)
@@ -49,8 +70,8 @@ impl Ctx<'_> {
 
     /// When the registry should hear that the instance is idle, unless it has.
     pub(super) fn idle_at(&self, empty_since: Option<Time>) -> Option<Time> {
-        let at = empty_since.filter(|_| self.can_park())? + IDLE_AFTER;
-        Some(at).filter(|at| self.hosted().is_some_and(|hosted| hosted.reported_idle < Some(*at)))
+        let hosted = self.hosted().filter(|_| self.can_park())?;
+        Some(hosted.idle_at(empty_since?)).filter(|at| hosted.reported_idle < Some(*at))
     }
 
     /// Nothing in the region is about to need the instance.
@@ -83,7 +104,7 @@ impl Ctx<'_> {
 
     fn pack(&mut self, serial: u64) -> Option<Luggage> {
         let hosted = self.hosted().filter(|_| self.is_open(serial) && self.is_settled() && !self.is_skipping)?;
-        hosted.empty_since.filter(|since| *since + IDLE_AFTER <= self.now())?;
+        hosted.empty_since.filter(|since| hosted.idle_at(*since) <= self.now())?;
         let mut packed = self.raw.pack_instance();
         // These are large, and the same in every instance.
         packed.resources.retain(|(tag, _)| ![Record::CODE, StoredManifest::CODE].contains(tag));

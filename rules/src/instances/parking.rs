@@ -7,14 +7,16 @@
 //! From `Park` until `Awake`, the instance's orders wait in its berth, in sequence. Its content is always in
 //! exactly one region, message or record.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::InstanceInfo;
 use super::host::Order;
+use super::packing::ParkedTemplates;
 use super::registry::{self, Registry};
 use crate::ctx::mail::Envelope;
 use crate::limits::{INSTANCE_WAIT, INSTANCES_UNPARKED, ROWS_READ_MAX};
+use crate::patch::manifest::KEEPER;
 use crate::service::mail::Mail;
 use crate::service::{Catalogue, encode};
 use crate::{Bytes, Error, Message, OrRefuse, Result, Schedule, ServiceCtx, Time};
@@ -39,6 +41,24 @@ pub(super) struct Parking {
     rules: u64,
     upgrading_from: Option<u64>,
     timer_at: Option<Time>,
+    /// By template, the instances between `Park` and `Awake`.
+    away: BTreeMap<String, u32>,
+}
+
+impl Parking {
+    fn count_away(&mut self, cx: &mut ServiceCtx<'_>, template: &str, change: i32) {
+        let templates = self.away.len();
+        let count = self.away.remove(template).unwrap_or(0).saturating_add_signed(change);
+        self.away.extend((count > 0).then(|| (template.to_owned(), count)));
+        if self.away.len() != templates {
+            self.report_away(cx);
+        }
+    }
+
+    fn report_away(&self, cx: &mut ServiceCtx<'_>) {
+        let parked = ParkedTemplates { names: self.away.keys().cloned().collect() };
+        registry::order(cx, KEEPER.0, &Order::Record { parked });
+    }
 }
 
 /// The content of an instance. As a row, it is keyed by the serial.
@@ -257,12 +277,14 @@ fn hear(cx: &mut ServiceCtx<'_>, registry: &mut Registry, notice: Notice) -> Res
             if cx.row::<FirstParked>(info.region)?.is_none() {
                 cx.put_row(info.region, &FirstParked { serial })?;
             }
+            registry.parking.count_away(cx, &info.template, 1);
             registry::order(cx, info.region, &Order::Park { serial });
             put(cx, serial, &Berth { info, phase: Phase::Moving, due: None, rules: 0, failures: 0, orders: Vec::new() })
         }
         Notice::Parked { luggage, has_failed } => store(cx, registry, &luggage, has_failed),
         Notice::Awake { serial } => {
             let mut berth = Berth { phase: Phase::Awake, ..need(cx, serial)? };
+            registry.parking.count_away(cx, &berth.info.template, -1);
             berth.orders.drain(..).for_each(|order| registry::order(cx, berth.info.region, &order));
             match registry::current(cx, &berth.info)? {
                 Some(_) => put(cx, serial, &berth),
@@ -312,6 +334,10 @@ fn needs_upgrade(cx: &ServiceCtx<'_>, berth: &Berth) -> bool {
 
 /// The world may have new rules.
 pub(super) fn begin_upgrade(cx: &mut ServiceCtx<'_>, parking: &mut Parking) -> Result {
+    // The region ignores the reports that arrive before its own upgrade.
+    if !parking.away.is_empty() {
+        parking.report_away(cx);
+    }
     if parking.stored == 0 || parking.rules == cx.rules.identity() {
         return Ok(());
     }

@@ -14,7 +14,7 @@ use crate::map::{Land, SPAWN_LAYER};
 use crate::{Bytes, Ctx, MapObject, Message, Rules, Vec2};
 
 /// Every world has this region for good.
-pub(super) const KEEPER: RegionId = RegionId(1);
+pub(crate) const KEEPER: RegionId = RegionId(1);
 /// Of all rows, and again of all objects. A table or map that no longer fits is compared only as a whole.
 const DETAIL_MAX_BYTES: usize = 512 * 1024;
 

@@ -10,6 +10,7 @@ use super::manifest::{KEEPER, Manifest, SavedMap};
 use super::objects::Link;
 use super::{PatchChange, PatchItem, PatchSubject as Subject};
 use crate::data::Stored;
+use crate::instances::packing::ParkedTemplates;
 use crate::instances::travel::{WORLD, WORLD_CODE};
 use crate::map::areas::{Entered, Inside};
 use crate::map::saved::SavedObject;
@@ -52,6 +53,7 @@ impl Rules {
         planner.refusals.extend(self.check_asset_history(world, record));
         planner.check_exits();
         if world.region() == KEEPER {
+            planner.check_parked();
             planner.compare();
         }
         planner.count();
@@ -61,6 +63,16 @@ impl Rules {
 }
 
 impl Planner<'_> {
+    fn check_parked(&mut self) {
+        let parked = self.world.resource::<Stored<ParkedTemplates>>().into_iter().flat_map(|it| &it.0.names);
+        self.refusals.extend(parked.filter(|name| self.rules.app.templates.named(name).is_err()).map(|name| {
+            format!(
+                "an instance of {name} is parked, but the game has no such template. Close it with \
+                 `admin instance despawn`"
+            )
+        }));
+    }
+
     fn compare(&mut self) {
         let Self { rules, record, .. } = *self;
         self.items.extend(rules.warnings().iter().flat_map(|warning| warning.lines()).map(note));

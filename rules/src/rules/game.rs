@@ -27,6 +27,7 @@ use crate::goods::journal::Journal;
 use crate::instances::archive::Archive;
 use crate::instances::host::Hosted;
 use crate::instances::journey::{Journey, MovesHeld};
+use crate::instances::packing::ParkedTemplates;
 use crate::instances::visit::Visit;
 use crate::map::areas::{Entered, Inside};
 use crate::patch::PatchItem;
@@ -105,8 +106,9 @@ impl Game for Rules {
         registry.add_resource::<Stored<Stamp>>();
         registry.add_resource::<Stored<StoredManifest>>();
         registry.add_lasting_resource::<Stored<Minted>>();
+        registry.add_resource::<Stored<ParkedTemplates>>();
         registry.omit_while_empty(&[Entered::NAME, Journey::NAME, Link::NAME, MovesHeld::NAME, Stamp::NAME]);
-        registry.omit_while_empty(&[StoredManifest::NAME, Minted::NAME]);
+        registry.omit_while_empty(&[StoredManifest::NAME, Minted::NAME, ParkedTemplates::NAME]);
         let added = self.app.extensions.codes.keys().filter_map(|code| self.app.components.get(code));
         added.for_each(|component| registry.omit_while_empty(&[component.ty.name]));
         if !self.app.has_areas {

@@ -76,6 +76,8 @@ impl<G: Game> Region<G> {
         self.set_ground(Arc::new(ground));
         self.world.state.genesis = Some(Arc::new(genesis));
         self.world.map_changed = true;
+        // It has grown to the size of the largest resource, which a standby does not have.
+        self.world.scratch = crate::Writer::new();
         self.report_destroyed(holders, Destruction::Cleared, effects);
         if let Some(body) = opening {
             let _ = self.handle(effects, Handler::Genesis, |game, ctx| {

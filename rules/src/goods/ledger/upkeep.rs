@@ -17,6 +17,8 @@ const MERGED_AT_ONCE: usize = 8;
 const FINAL_FRACTION: u32 = 32;
 /// About 1,600 entries.
 const BLOCKS_PER_STEP: usize = 8;
+/// Each step also decodes one unfinished block of each source, so small steps would waste most of their work.
+const MOVED_PER_STEP: usize = 3 * BLOCKS_PER_STEP;
 /// With more merges and deletions under way, the timer is too slow, and each new run pays for its own upkeep.
 const BACKLOG_MAX: usize = 4;
 /// Enough to merge the entries of a new run six times, and to delete them.
@@ -132,10 +134,13 @@ impl Runs {
 /// Moves the first blocks of a run's sources into it. Returns the sources once they are all empty.
 fn merge_some(cx: &mut ServiceCtx<'_>, run: &mut Run) -> Result<Vec<u64>> {
     let read = Vec::from_iter(run.sources.iter().map(|source| run::blocks(cx, *source, None, BLOCKS_PER_STEP)));
-    let mut blocks = Vec::from_iter(read.into_iter().collect::<Result<Vec<_>>>()?.into_iter().flatten());
+    let read = read.into_iter().collect::<Result<Vec<_>>>()?;
+    // A source that filled its read may have further entries from here on.
+    let unread = read.iter().filter_map(|blocks| blocks.get(BLOCKS_PER_STEP - 1)).map(|block| block.last.key()).min();
+    let mut blocks = Vec::from_iter(read.into_iter().flatten());
     blocks.sort_by_key(|block| block.last.key());
-    // A source that has unread blocks has given this many, so nothing unread comes before the end of these.
-    let moved = &blocks[..blocks.len().min(BLOCKS_PER_STEP)];
+    let movable = blocks.partition_point(|block| unread.is_none_or(|unread| block.last.key() <= unread));
+    let moved = &blocks[..movable.min(MOVED_PER_STEP)];
     if let Some(end) = moved.last().map(|block| block.last) {
         let start = run.merged_to.replace(end).map(|at| at.key());
         let mut entries = Vec::new();
@@ -147,7 +152,7 @@ fn merge_some(cx: &mut ServiceCtx<'_>, run: &mut Run) -> Result<Vec<u64>> {
         moved.iter().try_for_each(|block| block.remove(cx))?;
         run::append(cx, run.id, entries)?;
     }
-    if moved.len() == BLOCKS_PER_STEP {
+    if unread.is_some() || moved.len() < blocks.len() {
         return Ok(Vec::new());
     }
     run.merged_to = None;
