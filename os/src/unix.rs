@@ -215,3 +215,8 @@ impl Signal {
         }
     }
 }
+
+/// Creates a symbolic link to a file.
+pub fn symlink_file(original: &Path, link: &Path) -> io::Result<()> {
+    std::os::unix::fs::symlink(original, link)
+}

@@ -206,6 +206,10 @@ pub fn stop_with_parent(_: &mut Command, _: i32) {
 }
 
 /// An event stays set until its process waits for it.
+pub fn symlink_file(original: &Path, link: &Path) -> io::Result<()> {
+    std::os::windows::fs::symlink_file(original, link)
+}
+
 pub fn start_with_blocked_signals(_: &mut Command) {}
 
 pub fn block_signals(_: bool) -> io::Result<()> {

@@ -10,7 +10,7 @@ pub use marchland_embed::sources;
 use marchland_launcher as launcher;
 
 use crate::command::{self, block_on, report};
-use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, new};
+use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, new, workload};
 
 /// The server for online worlds that cannot be rolled back.
 #[derive(Parser)]
@@ -46,6 +46,17 @@ enum Command {
         #[arg(long, conflicts_with_all = ["release", "bin"])]
         demo: bool,
     },
+    /// Measure the game in the current folder with its own bots, and estimate the machines that it needs.
+    Size {
+        /// Binary to run, if the project has more than one.
+        #[arg(long, value_name = "NAME")]
+        bin: Option<String>,
+        /// Measure this server program, instead of building the game in release mode.
+        #[arg(long, value_name = "FILE", conflicts_with = "bin")]
+        program: Option<std::path::PathBuf>,
+        #[command(flatten)]
+        args: bench::SizeArgs,
+    },
     /// Write typed GDScript and TypeScript for the game in the current folder.
     Generate(generate::GenerateArgs),
     /// Publish a game's files for a static web server, from which launchers install and update it.
@@ -69,6 +80,9 @@ pub fn main() -> ExitCode {
 /// [`main`] for a binary that has embedded Marchland's [`sources!`].
 #[must_use]
 pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
+    if workload::is_invoked() {
+        return command::main_of_app(workload::serve);
+    }
     marchland_os::restrict_name_service();
     marchland_os::with_main_stack(|| run(embedded))
 }
@@ -82,6 +96,13 @@ fn run(embedded: new::Embedded<'_>) -> ExitCode {
         Command::Drill { args, demo: true, .. } => command::run_drill(args, &demo::Demo, " --demo"),
         Command::Drill { args, release, bin, .. } => block_on(async {
             args.exec(&dev::Project::here(release, bin)?.build().await?.context("the game does not compile")?)
+        }),
+        Command::Size { bin, program, args } => block_on(async {
+            let program = match program {
+                Some(program) => program.canonicalize().with_context(|| format!("--program {}", program.display()))?,
+                None => dev::Project::here(true, bin)?.build().await?.context("the game does not compile")?,
+            };
+            bench::run(args.of(program)).await
         }),
         Command::Generate(args) => block_on(generate::run(args)).map(|()| ExitCode::SUCCESS),
         Command::Manifest(args) => launcher::manifest::publish(args).map(|()| ExitCode::SUCCESS),

@@ -29,6 +29,8 @@ mod preview;
 pub mod replay;
 pub mod revive;
 mod schema;
+#[cfg(feature = "demo")]
+mod workload;
 
 #[cfg(feature = "demo")]
 pub use marchland_bench as bench;

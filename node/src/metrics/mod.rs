@@ -95,6 +95,7 @@ const COUNTERS: &[Counted] = &[
         Of::Node,
         "Times that the log was lost and the node rejoined as a new replica.",
     ),
+    counted("marchland_cluster_received_bytes_total", Of::Node, "Bytes received on connections within the cluster."),
     counted(
         "marchland_peers_refused_total",
         Of::Node,

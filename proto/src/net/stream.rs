@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use futures::stream::{FuturesUnordered, StreamExt};
+use metrics::Counter;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::transport::server::Connected;
 
@@ -21,6 +22,11 @@ pub struct ClusterStream<S> {
     trusted: Trusted,
     /// Whether both ends take part in [introductions](super::introduction).
     introduces: bool,
+    received: Counter,
+}
+
+fn received_bytes() -> Counter {
+    metrics::counter!("marchland_cluster_received_bytes_total")
 }
 
 enum Inner<S> {
@@ -36,7 +42,13 @@ enum Trusted {
 
 impl<S> ClusterStream<S> {
     pub(super) fn plain(stream: S, peer: PeerCertificate, introduces: bool) -> Self {
-        Self { inner: Inner::Plain(stream), peer, trusted: Trusted::Until(FuturesUnordered::new()), introduces }
+        Self {
+            inner: Inner::Plain(stream),
+            peer,
+            trusted: Trusted::Until(FuturesUnordered::new()),
+            introduces,
+            received: received_bytes(),
+        }
     }
 
     pub(super) fn tls(stream: tokio_rustls::TlsStream<S>, peer: PeerCertificate, until: Distrust) -> Self {
@@ -46,6 +58,7 @@ impl<S> ClusterStream<S> {
             peer,
             trusted: Trusted::Until(FuturesUnordered::from_iter([until])),
             introduces,
+            received: received_bytes(),
         }
     }
 
@@ -94,10 +107,13 @@ impl<S> Connected for ClusterStream<S> {
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for ClusterStream<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         self.poll_trusted(cx)?;
-        match &mut self.inner {
+        let before = buf.filled().len();
+        let read = match &mut self.inner {
             Inner::Plain(s) => Pin::new(s).poll_read(cx, buf),
             Inner::Tls(s) => Pin::new(s).poll_read(cx, buf),
-        }
+        };
+        self.received.increment((buf.filled().len() - before) as u64);
+        read
     }
 }
 

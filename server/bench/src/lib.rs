@@ -15,6 +15,7 @@ mod directory;
 mod disk;
 mod dormant;
 mod failover;
+mod game;
 mod handoff;
 mod idle;
 mod instances;
@@ -24,6 +25,7 @@ mod login;
 mod login_accounts;
 mod login_client;
 mod market;
+mod metrics;
 mod npc;
 mod overload;
 mod pools;
@@ -61,6 +63,10 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use self::site::{Site, WorldKind};
+pub use self::sizing::SizeArgs;
+
+/// Under this name, the `marchland` program is the server of the standard workload.
+pub const WORKLOAD_PROGRAM: &str = "marchland-workload";
 
 /// Arguments of `marchland bench`.
 #[derive(Args, Clone, Debug)]

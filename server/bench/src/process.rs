@@ -58,3 +58,14 @@ fn pin(cpus: &[usize]) -> io::Result<()> {
     }
     Ok(())
 }
+
+/// The bytes that a process has caused to be written to disks so far.
+pub(super) fn written_bytes(pid: u32) -> io::Result<u64> {
+    let counts = match std::fs::read_to_string(format!("/proc/{pid}/io")) {
+        // A kernel can be built without this accounting.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
+        counts => counts?,
+    };
+    let bytes = counts.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok());
+    bytes.ok_or_else(|| io::Error::other(format!("/proc/{pid}/io has no write_bytes field")))
+}

@@ -15,14 +15,15 @@ use marchland_node::config::NODES_MAX;
 use marchland_types::limits::TICK_MS;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
-use marchland_up::layout::Asked;
+use marchland_up::layout::{Asked, Layout};
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::idle::{READY_WITHIN, REGION_M, grid_of, plan_of};
+use super::metrics::Metrics;
 use super::pools::{Pool, Pools};
-use super::process::rss_bytes;
+use super::process::{rss_bytes, written_bytes};
 use super::{Outcome, SETTLED_WITHIN, dismiss, pass, print_table, settled_owners, spread, targets};
 use crate::site::Site;
 
@@ -40,19 +41,19 @@ const TICK_RATE_MIN: f64 = 0.5;
 pub(super) struct ScaleArgs {
     /// Cluster sizes to measure. The first one is the baseline.
     #[arg(long, value_delimiter = ',', default_values_t = [3, 6, 9, 12])]
-    nodes: Vec<u32>,
+    pub(super) nodes: Vec<u32>,
     /// Number of regions.
     #[arg(long, default_value_t = 36)]
-    regions: u32,
+    pub(super) regions: u32,
     /// Number of players, spread evenly across the regions.
     #[arg(long, default_value_t = 360)]
-    players: u32,
+    pub(super) players: u32,
     /// Measurement time in seconds, for each cluster size.
     #[arg(long, default_value_t = 15)]
-    seconds: u64,
+    pub(super) seconds: u64,
     /// Warm-up time in seconds.
     #[arg(long, default_value_t = 3)]
-    warm_up: u64,
+    pub(super) warm_up: u64,
     /// Leave players at the edge that they first connect to.
     #[arg(long)]
     no_steering: bool,
@@ -66,6 +67,12 @@ pub(super) struct Shape {
     pub(super) players: u32,
 }
 
+impl std::fmt::Display for Shape {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} players in {} regions on {} nodes", self.players, self.regions, self.nodes)
+    }
+}
+
 /// What one node uses, or several together.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub(super) struct Usage {
@@ -74,10 +81,28 @@ pub(super) struct Usage {
     pub(super) edge_cpu_percent: f64,
     pub(super) rss_bytes: f64,
     pub(super) log_bytes_per_s: f64,
+    /// All writes, including the log's and the backups'.
+    pub(super) disk_bytes_per_s: f64,
+    /// Between nodes. Like the next, it lacks the overhead of TLS and TCP.
+    pub(super) cluster_bytes_per_s: f64,
+    pub(super) player_bytes_per_s: f64,
+    /// The share of its time that one service group would need for these jobs, including the waits for their reads.
+    pub(super) service_load: f64,
     pub(super) pool_cpu_percent: Pools,
 }
 
+impl std::iter::Sum for Usage {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Self::default(), |sum, one| sum.with(one, |a, b| a + b))
+    }
+}
+
 impl Usage {
+    /// The rates between two of a node's [`totals`].
+    pub(super) fn since(self, before: Self, seconds: f64) -> Self {
+        Self { rss_bytes: self.rss_bytes, ..self.with(before, |after, before| (after - before) / seconds) }
+    }
+
     /// Combines each figure with the same figure of `other`.
     pub(super) fn with(self, other: Self, combine: impl Fn(f64, f64) -> f64) -> Self {
         Self {
@@ -85,6 +110,10 @@ impl Usage {
             edge_cpu_percent: combine(self.edge_cpu_percent, other.edge_cpu_percent),
             rss_bytes: combine(self.rss_bytes, other.rss_bytes),
             log_bytes_per_s: combine(self.log_bytes_per_s, other.log_bytes_per_s),
+            disk_bytes_per_s: combine(self.disk_bytes_per_s, other.disk_bytes_per_s),
+            cluster_bytes_per_s: combine(self.cluster_bytes_per_s, other.cluster_bytes_per_s),
+            player_bytes_per_s: combine(self.player_bytes_per_s, other.player_bytes_per_s),
+            service_load: combine(self.service_load, other.service_load),
             pool_cpu_percent: self.pool_cpu_percent.with(other.pool_cpu_percent, &combine),
         }
     }
@@ -98,6 +127,11 @@ impl Usage {
         self.with(self, |value, _| value * factor)
     }
 
+    /// The figures under [`TRAFFIC_HEADER`].
+    pub(super) fn traffic(self) -> [f64; 3] {
+        [self.disk_bytes_per_s, self.cluster_bytes_per_s, self.player_bytes_per_s]
+    }
+
     /// The cells under [`USAGE_HEADER`].
     pub(super) fn cells(self, decimals: usize) -> [String; 4] {
         [self.replica_cpu_percent, self.edge_cpu_percent, self.rss_bytes / 1e6, self.log_bytes_per_s / 1e3]
@@ -105,6 +139,7 @@ impl Usage {
     }
 }
 
+pub(super) const TRAFFIC_HEADER: [&str; 3] = ["Disk writes", "Between nodes", "To players"];
 pub(super) const USAGE_HEADER: [&str; 4] = ["Replica CPU, %", "Edge CPU, %", "Memory, MB", "Log, kB/s"];
 
 /// One cluster's measurement.
@@ -115,7 +150,28 @@ pub(super) struct Run {
     /// The highest value of each figure on any node.
     pub(super) busiest: Usage,
     pub(super) all: Usage,
-    ticks_per_region_s: f64,
+    pub(super) ticks_per_region_s: f64,
+    #[serde(skip)]
+    pub(super) service_groups: Option<u32>,
+}
+
+impl Run {
+    /// From two results of [`totals`].
+    pub(super) fn between(
+        shape: Shape,
+        [before, after]: [Vec<Usage>; 2],
+        elapsed_s: f64,
+        ticks_per_region_s: f64,
+    ) -> anyhow::Result<Self> {
+        let rate = (ticks_per_region_s * TICK_MS as f64 / 1000.0).min(1.0);
+        ensure!(
+            rate >= TICK_RATE_MIN,
+            "regions ticked only {ticks_per_region_s:.1} times a second: use a release build, or fewer --players"
+        );
+        let nodes = after.into_iter().zip(before).map(|(after, before)| after.since(before, elapsed_s * rate));
+        let busiest = nodes.clone().fold(Usage::default(), |most, node| most.with(node, f64::max));
+        Ok(Self { shape, busiest, all: nodes.sum(), ticks_per_region_s, service_groups: None })
+    }
 }
 
 pub(super) async fn run(args: &ScaleArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
@@ -156,11 +212,27 @@ impl ScaleArgs {
         })
     }
 
-    /// Measures every cluster size, and prints the results if `talk`.
-    pub(super) async fn measure_all(&self, dir: &Site, talk: bool) -> anyhow::Result<Vec<Run>> {
+    pub(super) fn validate(&self) -> anyhow::Result<()> {
         let fits = |nodes: &u32| (REPLICAS..=NODES_MAX as u32).contains(nodes);
         ensure!(!self.nodes.is_empty() && self.nodes.iter().all(fits), "--nodes must be between 3 and {NODES_MAX}");
         ensure!((self.regions..=10_000).contains(&self.players), "--players must be between --regions and 10000");
+        ensure!((1..=3600).contains(&self.seconds), "--seconds must be between 1 and 3600");
+        Ok(())
+    }
+
+    pub(super) fn start(&self, mut layout: Layout) -> anyhow::Result<LocalCluster> {
+        for (path, config) in &mut layout.nodes {
+            config.edge.steer_after_s = (!self.no_steering).then_some(STEER_AFTER_S);
+            // Elections on a saturated machine would be measured as work.
+            config.raft.election_ms = 2_000;
+            std::fs::write(path, config.to_toml()?)?;
+        }
+        LocalCluster::start(layout, None, None)
+    }
+
+    /// Measures every cluster size, and prints the results if `talk`.
+    pub(super) async fn measure_all(&self, dir: &Site, talk: bool) -> anyhow::Result<Vec<Run>> {
+        self.validate()?;
         let mut runs = Vec::new();
         for &nodes in &self.nodes {
             runs.push(self.measure(Shape { nodes, regions: self.regions, players: self.players }, dir, talk).await?);
@@ -178,53 +250,32 @@ impl ScaleArgs {
 
     /// Measures one cluster, and stops it whatever happens.
     pub(super) async fn measure(&self, shape: Shape, dir: &Site, talk: bool) -> anyhow::Result<Run> {
-        ensure!((1..=3600).contains(&self.seconds), "--seconds must be between 1 and 3600");
         let plan = plan_of(&dir.below("cluster"), "scale", grid_of(shape.regions)?)?;
         let asked = Asked { nodes: Some(shape.nodes), replicas: Some(REPLICAS), ..dir.asked(&plan) };
-        let mut layout = dir.layout(asked)?;
-        for (path, config) in &mut layout.nodes {
-            config.edge.steer_after_s = (!self.no_steering).then_some(STEER_AFTER_S);
-            // Elections on a saturated machine would be measured as work.
-            config.raft.election_ms = 2_000;
-            std::fs::write(path, config.to_toml()?)?;
-        }
-        let mut servers = LocalCluster::start(layout, None, None)?;
+        let mut servers = self.start(dir.layout(asked)?)?;
         let run = self.play(shape, &mut servers, talk).await;
         ensure!(servers.stop().await || run.is_err(), "a node did not stop cleanly");
         std::fs::remove_dir_all(&plan.data)?;
-        run.with_context(|| {
-            format!("with {} players in {} regions on {} nodes", shape.players, shape.regions, shape.nodes)
-        })
+        run.with_context(|| format!("with {shape}"))
     }
 
     async fn play(&self, shape: Shape, servers: &mut LocalCluster, talk: bool) -> anyhow::Result<Run> {
         servers.until_ready_within(READY_WITHIN).await?;
-        let (cluster, pids) = (Cluster::of(&servers.ready())?, servers.pids());
+        let cluster = Cluster::of(&servers.ready())?;
         let waves = join(servers, shape).await?;
         settled_owners(&cluster, shape.regions as usize).await?;
         let bar = if talk { ProgressBar::new(self.warm_up + self.seconds) } else { ProgressBar::hidden() };
         pass(&bar, self.warm_up).await;
         let (ticks_before, began) = (spread::ticks(&cluster, shape.regions).await?, Instant::now());
-        let before = totals(&cluster, &pids).await?;
+        let before = totals(servers).await?;
         pass(&bar, self.seconds).await;
         let (ticks, elapsed_s) = (spread::ticks(&cluster, shape.regions).await?, began.elapsed().as_secs_f64());
-        let after = totals(&cluster, &pids).await?;
+        let after = totals(servers).await?;
         bar.finish_and_clear();
         try_join_all(waves.into_iter().map(dismiss)).await?;
 
         let ticks_per_region_s = ticks.saturating_sub(ticks_before) as f64 / elapsed_s / f64::from(shape.regions);
-        let rate = (ticks_per_region_s * TICK_MS as f64 / 1000.0).min(1.0);
-        ensure!(
-            rate >= TICK_RATE_MIN,
-            "regions ticked only {ticks_per_region_s:.1} times a second: use a release build, or fewer --players"
-        );
-        let nodes = after.into_iter().zip(before).map(|(after, before)| Usage {
-            rss_bytes: after.rss_bytes,
-            ..after.with(before, |after, before| (after - before) / elapsed_s / rate)
-        });
-        let busiest = nodes.clone().fold(Usage::default(), |most, node| most.with(node, f64::max));
-        let all = nodes.fold(Usage::default(), |sum, node| sum.with(node, |a, b| a + b));
-        Ok(Run { shape, busiest, all, ticks_per_region_s })
+        Run::between(shape, [before, after], elapsed_s, ticks_per_region_s)
     }
 }
 
@@ -245,12 +296,21 @@ async fn join(servers: &LocalCluster, Shape { nodes, players, .. }: Shape) -> an
 }
 
 /// What each node has used since it started. Dividing a difference by its seconds gives the units of [`Usage`].
-async fn totals(cluster: &Cluster, pids: &[u32]) -> anyhow::Result<Vec<Usage>> {
+pub(super) async fn totals(servers: &LocalCluster) -> anyhow::Result<Vec<Usage>> {
+    let ready = servers.ready();
     let mut totals = Vec::new();
-    for (node, pid) in cluster.admin().nodes.iter().zip(pids) {
-        let (rss_bytes, log_bytes_per_s) = (rss_bytes(*pid)? as f64, node.status().await?.log_bytes as f64);
-        let usage = Usage { rss_bytes, log_bytes_per_s, ..Usage::default() };
-        totals.push(usage.with_cpu(Pools::used_us(*pid)?.times(1e-4)));
+    for (client, node) in Cluster::of(&ready)?.admin().nodes.iter().zip(&ready.nodes) {
+        let metrics = Metrics::of(std::slice::from_ref(node)).await?;
+        let usage = Usage {
+            rss_bytes: rss_bytes(node.pid)? as f64,
+            log_bytes_per_s: client.status().await?.log_bytes as f64,
+            disk_bytes_per_s: written_bytes(node.pid)? as f64,
+            cluster_bytes_per_s: metrics.sum("marchland_cluster_received_bytes_total"),
+            player_bytes_per_s: metrics.sum("marchland_edge_frame_bytes_total"),
+            service_load: metrics.sum("marchland_service_job_seconds_sum"),
+            ..Usage::default()
+        };
+        totals.push(usage.with_cpu(Pools::used_us(node.pid)?.times(1e-4)));
     }
     Ok(totals)
 }

@@ -37,7 +37,7 @@ pub use self::services::ServiceStates;
 pub use self::social::SocialReport;
 use self::social::{Chatter, Ledger};
 pub use self::tls::player_tls;
-pub use self::token::fetch as fetch_token;
+pub use self::token::{fetch as fetch_token, fetch_page};
 pub use self::trade::TradeReport;
 pub use self::truth::histogram;
 

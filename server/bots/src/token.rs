@@ -21,16 +21,17 @@ struct Minted {
 
 /// Asks the node at `http` (`http://host:port`) for a token of `account`.
 pub async fn fetch(http: &str, account: &str) -> anyhow::Result<String> {
-    let body = page(http, &format!("/play/token?name={account}")).await?;
+    let body = fetch_page(http, &format!("/play/token?name={account}")).await?;
     Ok(serde_json::from_str::<Minted>(&body).with_context(|| format!("{http} did not return a token"))?.token)
 }
 
 /// The map that the node at `http` gives out.
 pub(super) async fn fetch_map(http: &str) -> anyhow::Result<String> {
-    page(http, "/play/map.json").await
+    fetch_page(http, "/play/map.json").await
 }
 
-async fn page(http: &str, path: &str) -> anyhow::Result<String> {
+/// The body of a page of the node at `http`.
+pub async fn fetch_page(http: &str, path: &str) -> anyhow::Result<String> {
     let address = http.strip_prefix("http://").with_context(|| format!("{http:?} is not http://host:port"))?;
     let stream = TokioTransport.connect(address).await.with_context(|| format!("cannot reach {address}"))?;
     timeout(ANSWER_WITHIN, get(stream, address, path))

@@ -1,51 +1,29 @@
-//! Computes the machines that a number of players needs, from costs measured on this machine.
+//! Extrapolates from measured costs to worlds of any size.
 //!
-//! The model is linear: usage = nodes × node cost + regions × region cost + players × player cost. Three small worlds
-//! on three nodes give the three costs. The runs of `bench scale` take no part in the fit, so they can check it.
-//! `bench directory` gives the costs of sign-ins and crossings. Each thread pool has a budget of its own.
+//! The model is linear: usage = nodes × node cost + regions × region cost + players × player cost. `bench directory`
+//! gives the costs of sign-ins and crossings. Each thread pool has a budget of its own.
 
-use anyhow::ensure;
 use clap::Args;
 use marchland_admin::map::MAP_REGIONS_MAX;
 use marchland_node::config::NODES_MAX;
 use marchland_region::RegionsServiceOptions;
-use marchland_types::output::println;
 use serde::Serialize;
-use serde_json::json;
 
-use super::directory::{self, DirectoryArgs, DirectoryCosts, EventCost};
-use super::pools::{Pool, Pools};
-use super::scale::{REPLICAS, ScaleArgs, Shape, USAGE_HEADER, Usage};
-use super::{Outcome, print_table};
-use crate::site::Site;
+use crate::directory::DirectoryCosts;
+use crate::pools::{Pool, Pools};
+use crate::scale::{REPLICAS, Shape, Usage};
 
-const SIZES: [u32; 7] = [1_000, 3_000, 10_000, 30_000, 100_000, 300_000, 1_000_000];
-const SMALL: Shape = Shape { nodes: 3, regions: 4, players: 4 };
-const WIDE: Shape = Shape { regions: 36, players: 36, ..SMALL };
-const CROWDED: Shape = Shape { players: 400, ..SMALL };
+pub(super) const SMALL: Shape = Shape { nodes: 3, regions: 4, players: 4 };
+pub(super) const WIDE: Shape = Shape { regions: 36, players: 36, ..SMALL };
+pub(super) const CROWDED: Shape = Shape { players: 400, ..SMALL };
 /// The share of a node's free cores, and of each pool's, that is planned for. The rest absorbs peaks, and the regions
 /// of a failed node.
-const LOAD: f64 = 0.5;
+pub(super) const LOAD: f64 = 0.5;
 /// The precision of the largest size, in players.
 const STEP: u32 = 1_000;
 
-/// Arguments of `marchland bench sizing`.
-#[derive(Args, Clone, Debug)]
-#[command(after_help = "Example: marchland bench sizing --cores 32 --players-per-region 200")]
-pub(super) struct SizingArgs {
-    #[command(flatten)]
-    assumed: Assumed,
-    /// Skip the run of `bench scale` that checks the model.
-    #[arg(long)]
-    no_check: bool,
-    #[command(flatten, next_help_heading = "The run of `bench directory`")]
-    directory: DirectoryArgs,
-    #[command(flatten, next_help_heading = "The run of `bench scale` that checks the model")]
-    scale: ScaleArgs,
-}
-
 #[derive(Args, Clone, Copy, Debug, Serialize)]
-struct Assumed {
+pub(super) struct Assumed {
     /// Cores of each node.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1024))]
     cores: u32,
@@ -62,11 +40,11 @@ struct Assumed {
 
 /// A region and a player cost this much on all of their replicas together.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-struct Costs {
-    node: Usage,
-    region: Usage,
-    player: Usage,
-    directory: DirectoryCosts,
+pub(super) struct Costs {
+    pub(super) node: Usage,
+    pub(super) region: Usage,
+    pub(super) player: Usage,
+    pub(super) directory: DirectoryCosts,
     /// The rate at which sign-ins alone would reach [`Limit::Directory`].
     sign_ins_per_s: f64,
 }
@@ -74,12 +52,12 @@ struct Costs {
 /// A limit that adding nodes does not raise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-enum Limit {
+pub(super) enum Limit {
     /// A replica applies entries one after the other, so all of its work counts against one core.
     Directory,
     /// The leader also serves all calls and checks tokens, within the reserve of its node's pools.
     DirectoryLeader,
-    /// Each service group runs its handlers on one thread.
+    /// Each service group runs one job at a time.
     Services,
     Regions,
     Nodes,
@@ -87,7 +65,7 @@ enum Limit {
 }
 
 impl Limit {
-    fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Directory => "directory",
             Self::DirectoryLeader => "directory's leader",
@@ -100,21 +78,37 @@ impl Limit {
 }
 
 #[derive(Clone, Debug, Serialize)]
-struct Size {
+pub(super) struct Size {
     #[serde(flatten)]
-    shape: Shape,
-    per_node: Usage,
+    pub(super) shape: Shape,
+    pub(super) per_node: Usage,
     /// The pool whose threads are busiest, and their load.
-    busiest_pool: (Pool, f64),
+    pub(super) busiest_pool: (Pool, f64),
     /// The share of each limit that is used, highest first. Above 1, the size does not fit into one world.
-    limits: Vec<(Limit, f64)>,
+    pub(super) limits: Vec<(Limit, f64)>,
+}
+
+/// Noise must not make a cost negative.
+fn less(a: Usage, b: Usage) -> Usage {
+    a.with(b, |a, b| (a - b).max(0.0))
 }
 
 impl Costs {
+    /// Solves the model for the totals of idle nodes, of a shape with only one player for each region, and of the
+    /// shape itself. A game's map has a fixed size, so the number of regions cannot be varied.
+    pub(super) fn fit_game([idle, sparse, full]: [Usage; 3], shape: Shape, directory: DirectoryCosts) -> Self {
+        let player = less(full, sparse).times(1.0 / f64::from(shape.players - shape.regions));
+        Self {
+            node: idle.times(1.0 / f64::from(shape.nodes)),
+            region: less(less(sparse, idle).times(1.0 / f64::from(shape.regions)), player),
+            player,
+            directory,
+            sign_ins_per_s: 1e6 / directory.sign_in.follower_us.total(),
+        }
+    }
+
     /// Solves the model for the totals of [`SMALL`], [`WIDE`] and [`CROWDED`].
-    fn fit([small, wide, crowded]: [Usage; 3], directory: DirectoryCosts) -> Self {
-        // Noise must not make a cost negative.
-        let less = |a: Usage, b: Usage| a.with(b, |a, b| (a - b).max(0.0));
+    pub(super) fn fit([small, wide, crowded]: [Usage; 3], directory: DirectoryCosts) -> Self {
         let player = less(crowded, small).times(1.0 / f64::from(CROWDED.players - SMALL.players));
         let region = less(less(wide, small).times(1.0 / f64::from(WIDE.regions - SMALL.regions)), player);
         let sign_ins_per_s = 1e6 / directory.sign_in.follower_us.total();
@@ -122,14 +116,14 @@ impl Costs {
         Self { node: less(small, costs.total(SMALL)).times(1.0 / f64::from(SMALL.nodes)), ..costs }
     }
 
-    fn total(&self, shape: Shape) -> Usage {
+    pub(super) fn total(&self, shape: Shape) -> Usage {
         let parts = [(self.node, shape.nodes), (self.region, shape.regions), (self.player, shape.players)];
         parts
             .iter()
             .fold(Usage::default(), |sum, (cost, count)| sum.with(*cost, |sum, cost| sum + cost * f64::from(*count)))
     }
 
-    fn size(&self, players: u32, assumed: Assumed) -> Size {
+    pub(super) fn size(&self, players: u32, assumed: Assumed) -> Size {
         let DirectoryCosts { sign_in, crossing, rest_of_sign_in_us, service_groups, .. } = self.directory;
         let percent = |sign_in_us: Pools, crossing_us: Pools| {
             let per_s = |every_s: u32| f64::from(players) / f64::from(every_s);
@@ -158,10 +152,11 @@ impl Costs {
             loads.into_iter().fold(loads[0], |most, it| if it.1 > most.1 { it } else { most })
         };
         let edge_threads = f64::from(shape.nodes) * f64::from(Pool::Edge.threads(assumed.cores));
+        let service_load = self.total(world).service_load + rest[Pool::Services] / 100.0;
         let mut limits = vec![
             (Limit::Directory, follower.total() / 100.0),
             (Limit::DirectoryLeader, busiest(leader).1 / (1.0 - LOAD)),
-            (Limit::Services, rest[Pool::Services] / 100.0 / f64::from(service_groups.max(1))),
+            (Limit::Services, service_load / f64::from(service_groups.max(1))),
             (Limit::Regions, f64::from(shape.regions) / MAP_REGIONS_MAX as f64),
             (Limit::Nodes, f64::from(shape.nodes) / NODES_MAX as f64),
             (Limit::EdgeThreads, edge_threads / RegionsServiceOptions::default().edge_streams_max as f64),
@@ -171,7 +166,7 @@ impl Costs {
     }
 
     /// The most players that fit into one world, and the limit that more would exceed.
-    fn largest(&self, assumed: Assumed) -> (u32, Limit) {
+    pub(super) fn largest(&self, assumed: Assumed) -> (u32, Limit) {
         // The limit on regions ends the search.
         let mut players = 0;
         loop {
@@ -183,82 +178,10 @@ impl Costs {
     }
 }
 
-pub(super) async fn run(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
-    let runs = if args.no_check { Vec::new() } else { args.scale.measure_all(dir, talk).await? };
-    let mut totals = [Usage::default(); 3];
-    for (total, shape) in totals.iter_mut().zip([SMALL, WIDE, CROWDED]) {
-        *total = args.scale.measure(shape, dir, talk).await?.all;
-    }
-    let costs = Costs::fit(totals, directory::costs(&args.directory, dir).await?);
-    ensure!(costs.player.edge_cpu_percent > 0.0, "players cost nothing: nothing was measured");
-    let checks: Vec<_> =
-        runs.iter().map(|run| (run.shape.nodes, costs.total(run.shape).with(run.all, |a, b| a / b))).collect();
-    let sizes = SIZES.map(|players| costs.size(players, args.assumed));
-    let (players_max, first_limit) = costs.largest(args.assumed);
-    if talk {
-        print(&costs, &checks, &sizes);
-        println!("Extrapolated: {players_max} players fit into one world. First limit: {}.", first_limit.name());
-    }
-    let ratios = checks.iter().flat_map(|(nodes, ratios)| {
-        [("replica_cpu", ratios.replica_cpu_percent), ("edge_cpu", ratios.edge_cpu_percent)]
-            .map(|(name, ratio)| (format!("model_to_measured_{name}_{nodes}_nodes"), ratio))
-    });
-    Ok(Outcome {
-        name: "sizing",
-        params: json!({
-            "assumed": args.assumed, "load": LOAD, "scale": args.scale.params(), "directory": args.directory,
-        }),
-        results: json!({ "costs": costs, "sizes": sizes, "players_max": players_max, "first_limit": first_limit }),
-        baseline: json!({ "runs": runs }),
-        ratios: ratios.collect(),
-    })
-}
-
-fn print(costs: &Costs, checks: &[(u32, Usage)], sizes: &[Size]) {
-    let parts = [("a node", costs.node), ("a region", costs.region), ("100 players", costs.player.times(100.0))];
-    let rows = parts.map(|(name, cost)| [name.to_owned()].into_iter().chain(cost.cells(2)).collect());
-    print_table("Measured costs", &[&["Cost of"], &USAGE_HEADER[..]].concat(), rows);
-
-    let DirectoryCosts { sign_in, crossing, rest_of_sign_in_us, .. } = costs.directory;
-    let events =
-        [("sign-in", sign_in), ("crossing", crossing)].map(|(name, EventCost { leader_us, follower_us, .. })| {
-            [(format!("a {name}, leader, µs"), leader_us), (format!("a {name}, follower, µs"), follower_us)]
-        });
-    let rows = parts.map(|(name, cost)| (format!("{name}, %"), cost.pool_cpu_percent)).into_iter();
-    let rows = rows.chain(events.concat()).chain([("a sign-in, elsewhere, µs".to_owned(), rest_of_sign_in_us)]);
-    let rows = rows.map(|(name, cost)| [name].into_iter().chain(cost.0.map(|it| format!("{it:.2}"))).collect());
-    print_table("Measured CPU time by thread pool", &[&["Cost of"], &Pool::NAMES[..]].concat(), rows);
-
-    let rows = checks.iter().map(|(nodes, ratios)| {
-        let ratios = [ratios.replica_cpu_percent, ratios.edge_cpu_percent, ratios.rss_bytes, ratios.log_bytes_per_s];
-        [nodes.to_string()].into_iter().chain(ratios.map(|ratio| format!("{ratio:.2}"))).collect()
-    });
-    if !checks.is_empty() {
-        print_table(
-            "The model, divided by the measurement",
-            &["Nodes", "Replica CPU", "Edge CPU", "Memory", "Log"],
-            rows,
-        );
-    }
-
-    let rows = sizes.iter().map(|Size { shape, per_node, busiest_pool: (pool, load), limits }| {
-        let named = limits.iter().enumerate().filter(|(rank, (_, used))| *rank == 0 || *used > 1.0);
-        let named = named.map(|(_, (limit, used))| format!("{} {:.0}%", limit.name(), used * 100.0));
-        let pool = format!("{} {:.0}%", Pool::NAMES[*pool as usize], load * 100.0);
-        let cores = (per_node.replica_cpu_percent + per_node.edge_cpu_percent) / 100.0;
-        let figures =
-            [cores, per_node.rss_bytes / 1e9, per_node.log_bytes_per_s / 1e6].map(|value| format!("{value:.1}"));
-        let counts = [shape.players, shape.regions, shape.nodes].map(|count| count.to_string());
-        counts.into_iter().chain(figures).chain([pool, named.collect::<Vec<_>>().join(", ")]).collect()
-    });
-    let header =
-        ["Players", "Regions", "Nodes", "Busy cores", "Memory, GB", "Log, MB/s", "Busiest pool", "Tightest limits"];
-    print_table("Extrapolated sizes. Cores, memory and log are per node.", &header, rows);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::directory::EventCost;
 
     const ASSUMED: Assumed = Assumed { cores: 16, players_per_region: 100, crossing_every: 60, sign_in_every: 1_800 };
 
@@ -283,6 +206,22 @@ mod tests {
         {
             assert_eq!(found.cells(6), wanted.cells(6));
         }
+    }
+
+    #[test]
+    fn so_does_the_fit_of_a_game() {
+        let shapes = [Shape { regions: 0, players: 0, ..SMALL }, SMALL, CROWDED];
+        let fitted = Costs::fit_game(shapes.map(|shape| costs().total(shape)), CROWDED, costs().directory);
+        let cells = |it: Costs| [it.node, it.region, it.player].map(|cost| cost.cells(6));
+        assert_eq!(cells(fitted), cells(costs()));
+    }
+
+    #[test]
+    fn the_jobs_of_players_count_against_the_service_groups() {
+        let mut costs = costs();
+        costs.player.service_load = 0.000_3;
+        costs.directory.service_groups = 4;
+        assert_eq!(costs.largest(ASSUMED), (13_000, Limit::Services));
     }
 
     #[test]
