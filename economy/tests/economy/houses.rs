@@ -215,7 +215,7 @@ fn a_template_stays_while_one_of_its_houses_is_parked() {
     let (mut world, _) = street(4);
     let without = |app: &mut App| {
         app.assets(csv(ASSETS)).component::<Chest>().resource::<Log>().on(|_, _, Ring| Ok(()));
-        app.retire("House").retire("Note");
+        app.template(Template::<Ring>::new("tent")).retire("House").retire("Note");
     };
     for id in ["0", "1", "2", "3"] {
         let refusal = world.upgrade(without).unwrap_err().to_string();

@@ -539,7 +539,7 @@ const MUTES: Stored = Stored {
 };
 
 const AGED: Stored =
-    Stored { file: "cluster-aged.tar.zst", cluster: "dev-fa46c6dd", regions: 4, items: 5, operations: 0, ..MUTES };
+    Stored { file: "cluster-aged.tar.zst", cluster: "dev-bae3f660", regions: 4, items: 5, operations: 0, ..MUTES };
 
 /// The demo with its door and inn, at behaviour 4.
 const MAPS: Stored = Stored {
