@@ -36,6 +36,7 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
         tick: 4,
         ghosts: Bytes::from_static(&[1; 48]),
         lively: true,
+        changes: Bytes::new(),
     };
     let batch = RegionBatch { tick: 1, index: 1, cells: vec![Default::default()], ..RegionBatch::default() };
     let tagged = |kind: u8, message: Vec<u8>| [vec![kind], message].concat();

@@ -559,6 +559,9 @@ pub struct GhostAnswer {
     /// earlier versions ignore all but the first message of a call
     #[prost(bool, tag = "2")]
     pub takes_many: bool,
+    /// it has kept every batch of this call as a base for `GhostBatch.changes`
+    #[prost(bool, tag = "3")]
+    pub takes_changes: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GroupOwner {

@@ -174,6 +174,9 @@ pub struct GhostBatch {
     /// the sender's placed walls near the receiver, also packed by its region core
     #[prost(bytes = "bytes", tag = "5")]
     pub walls: ::prost::bytes::Bytes,
+    /// if present, it replaces `ghosts`: their changes against an earlier batch
+    #[prost(bytes = "bytes", tag = "6")]
+    pub changes: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SessionInputs {

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use bytes::Bytes;
 use marchland_proto::cluster::{EdgePlayers, GhostPost};
 use marchland_proto::storage::GhostBatch;
+use marchland_region_core::{shrink_ghosts, whole_ghosts};
 use marchland_types::{GroupId, level};
 use tokio::sync::Notify;
 
@@ -21,9 +23,23 @@ struct Told {
     ghosts: BTreeMap<u64, GhostBatch>,
     /// Who plays there, as was said with the newest ghosts.
     players: BTreeMap<u64, Vec<EdgePlayers>>,
+    /// The ghosts that arrived last, as the base of the next changes.
+    bases: BTreeMap<u64, Bytes>,
 }
 
 impl GhostsShown {
+    /// Undoes [`SentGhosts::shrink`]. `None` if this replica lacks the base.
+    pub(crate) fn restore(&self, batch: GhostBatch) -> Option<GhostBatch> {
+        let bases = &mut self.told().bases;
+        let ghosts = whole_ghosts(&batch, &bases.remove(&batch.from_group).unwrap_or_default())?;
+        if bases.len() == SHOWING_MAX {
+            // Most of them are from former neighbours.
+            bases.clear();
+        }
+        bases.insert(batch.from_group, ghosts.clone());
+        Some(GhostBatch { ghosts, changes: Bytes::new(), ..batch })
+    }
+
     /// Keeps a batch, and who plays at its sender's, unless a newer one of the same sender waits.
     pub(crate) fn put(&self, batch: GhostBatch, players: Vec<EdgePlayers>) {
         let told = &mut *self.told();
@@ -90,9 +106,56 @@ impl GhostPosts {
     }
 }
 
+/// The last ghosts that were sent to another node, by receiver and sender.
+#[derive(Default)]
+pub struct SentGhosts {
+    in_this_call: BTreeMap<(u64, u64), Bytes>,
+    /// `None` unless the node has confirmed that it takes changes.
+    in_last_call: Option<BTreeMap<(u64, u64), Bytes>>,
+}
+
+impl SentGhosts {
+    /// Replaces ghosts by their changes. The posts must then be sent, in order.
+    pub fn shrink(&mut self, posts: &mut [GhostPost]) {
+        for GhostPost { to_group, batch, .. } in posts {
+            let Some(batch) = batch else { continue };
+            let pair = (*to_group, batch.from_group);
+            let previous = self.in_this_call.insert(pair, batch.ghosts.clone());
+            if let Some(base) = self.in_last_call.as_mut().and_then(|last| previous.or(last.remove(&pair))) {
+                shrink_ghosts(batch, &base);
+            }
+        }
+    }
+
+    /// Unless the node has kept all batches of a call, the next call has whole ones.
+    pub fn end_call(&mut self, takes_changes: bool) {
+        let sent = std::mem::take(&mut self.in_this_call);
+        self.in_last_call = takes_changes.then_some(sent);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn changes_are_sent_only_while_the_receiver_confirms_its_bases() {
+        let whole = GhostBatch { ghosts: vec![1; 590].into(), ..GhostBatch::default() };
+        let send = |sent: &mut SentGhosts| {
+            let mut posts = [GhostPost { batch: Some(whole.clone()), ..GhostPost::default() }];
+            sent.shrink(&mut posts);
+            posts[0].batch.take().unwrap()
+        };
+        let mut sent = SentGhosts::default();
+        let receiver = GhostsShown::default();
+        for (has_changes, confirms) in [(false, false), (false, true), (true, true), (true, false), (false, true)] {
+            for batch in [send(&mut sent), send(&mut sent)] {
+                assert_eq!(GhostsShown::default().restore(batch.clone()).is_none(), has_changes);
+                assert_eq!(receiver.restore(batch).as_ref(), Some(&whole));
+            }
+            sent.end_call(confirms);
+        }
+    }
 
     #[test]
     fn of_each_sender_the_newest_waits() {

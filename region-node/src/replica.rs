@@ -20,7 +20,7 @@ use std::time::Duration;
 use marchland_proto::cluster::{InspectCode, InspectReply};
 use marchland_proto::storage::Genesis;
 use marchland_raft::{Applied, Halt, MachineFault, Role};
-use marchland_region_core::{Census, Doing, Effects, Game, Region, RegionView, RulesId, TakenCut};
+use marchland_region_core::{Census, Doing, Effects, Game, LoggedGhosts, Region, RegionView, RulesId, TakenCut};
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, RegionId, ReplicaId, Tick};
 use tokio::sync::oneshot;
 
@@ -131,6 +131,7 @@ pub(crate) struct Replica<G: Game> {
     step_time: Duration,
     /// Ticks since the neighbours were last sent ghosts.
     unshown_ticks: u64,
+    logged_ghosts: LoggedGhosts,
     usage: Usage,
 }
 
@@ -175,6 +176,7 @@ impl<G: Game> Replica<G> {
             slow_since: None,
             step_time: Duration::ZERO,
             unshown_ticks: 0,
+            logged_ghosts: LoggedGhosts::default(),
             usage: Usage::default(),
         }
     }

@@ -301,8 +301,8 @@ impl Regions for RegionsService {
 
     async fn show_ghosts(&self, request: Request<Streaming<GhostRequest>>) -> Result<Response<GhostAnswer>, Status> {
         let peer = peer_of(&request)?.clone();
-        let (mut requests, mut answer) =
-            (request.into_inner(), GhostAnswer { elsewhere: Vec::new(), takes_many: true });
+        let mut requests = request.into_inner();
+        let mut answer = GhostAnswer { takes_many: true, ..GhostAnswer::default() };
         while answer.elsewhere.is_empty()
             && let Some(GhostRequest { posts }) = requests.message().await?
         {
@@ -310,6 +310,7 @@ impl Regions for RegionsService {
                 answer.elsewhere.extend(self.show(&peer, post)?);
             }
         }
+        answer.takes_changes = answer.elsewhere.is_empty();
         Ok(Response::new(answer))
     }
 

@@ -80,6 +80,10 @@ pub enum Change {
     UncappedLists,
     /// A region's ids continue beyond 32 bits.
     WideIds,
+    /// A tick stores only the changes of its ghosts.
+    GhostChanges,
+    /// Entities store their paths on a map too, and the searches of a tick share a budget.
+    PathBudget,
 }
 
 impl Change {
@@ -117,7 +121,9 @@ impl Change {
             | Self::LedgerParts
             | Self::ParkedInstances
             | Self::UncappedLists
-            | Self::WideIds => 6,
+            | Self::WideIds
+            | Self::GhostChanges
+            | Self::PathBudget => 6,
         }
     }
 

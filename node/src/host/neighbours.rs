@@ -5,7 +5,7 @@
 //! node. Several messages share a call, because a call costs more than a message.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::{Stream, StreamExt};
@@ -13,7 +13,7 @@ use marchland_proto::cluster::regions_client::RegionsClient;
 use marchland_proto::cluster::{GhostAnswer, GhostPost, GhostRequest};
 use marchland_proto::net::{ClusterClient, Transport};
 use marchland_raft::{AddressBook, RaftNode};
-use marchland_region::{GhostPosts, RegionsService};
+use marchland_region::{GhostPosts, RegionsService, SentGhosts};
 use marchland_router::Peers;
 use marchland_types::{GroupId, NodeId, ReplicaId};
 use tokio::sync::mpsc;
@@ -48,6 +48,7 @@ impl<T: Transport> Neighbours<T> {
         let mut under_way: JoinSet<(NodeId, Option<GhostAnswer>)> = JoinSet::new();
         let mut calls: BTreeMap<NodeId, mpsc::Sender<GhostRequest>> = BTreeMap::new();
         let mut takes_many = BTreeSet::new();
+        let mut sent: BTreeMap<NodeId, Arc<Mutex<SentGhosts>>> = BTreeMap::new();
         loop {
             tokio::select! {
                 () = this.posts.some() => {}
@@ -55,6 +56,9 @@ impl<T: Transport> Neighbours<T> {
                     // One that panicked has said so; its node is shown no more until this one restarts.
                     let Ok((node, answer)) = ended else { continue };
                     calls.remove(&node);
+                    let takes_changes = answer.as_ref().is_some_and(|answer| answer.takes_changes);
+                    let sent = sent.entry(node).or_default();
+                    sent.lock().unwrap_or_else(PoisonError::into_inner).end_call(takes_changes);
                     takes_many.extend(answer.iter().filter(|answer| answer.takes_many).map(|_| node));
                     if answer.is_none() {
                         told.retain(|_, owner| *owner != node);
@@ -84,6 +88,12 @@ impl<T: Transport> Neighbours<T> {
                 }
                 let ((call, later), this) = (mpsc::channel(1), this.clone());
                 let requests = requests(GhostRequest { posts }, later, takes_many.remove(&node));
+                // Within the stream, because a request that still waits when the call ends is never sent.
+                let sent = sent.entry(node).or_default().clone();
+                let requests = requests.map(move |mut request| {
+                    sent.lock().unwrap_or_else(PoisonError::into_inner).shrink(&mut request.posts);
+                    request
+                });
                 calls.insert(node, call);
                 under_way.spawn(async move { (node, this.send(node, &address, requests).await) });
             }

@@ -3,14 +3,23 @@
 use crate::audience::Groups;
 use crate::behaviour::Behaviour;
 use crate::component::{Component, OnGhosts, Registry};
-use crate::context::{Route, Searches};
+use crate::context::{PathWork, Route, Searches};
 use crate::game::Game;
 use crate::muted::Muted;
 use crate::step::{Dash, Flight};
 use crate::wall::{ForeignWalls, Solid};
 
-const OPTIONAL: [&str; 8] =
-    [Muted::NAME, Dash::NAME, Solid::NAME, Groups::NAME, ForeignWalls::NAME, Flight::NAME, Route::NAME, Searches::NAME];
+const OPTIONAL: [&str; 9] = [
+    Muted::NAME,
+    Dash::NAME,
+    Solid::NAME,
+    Groups::NAME,
+    ForeignWalls::NAME,
+    Flight::NAME,
+    Route::NAME,
+    Searches::NAME,
+    PathWork::NAME,
+];
 
 impl Registry {
     /// The components of a game, and the engine's own. A game that already uses one of their tags keeps it.
@@ -36,6 +45,9 @@ impl Registry {
         }
         if !registry.resources.contains_key(&Searches::TAG) {
             registry.add_resource::<Searches>();
+        }
+        if !registry.resources.contains_key(&PathWork::TAG) {
+            registry.add_resource::<PathWork>();
         }
         registry
     }

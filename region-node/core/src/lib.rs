@@ -74,7 +74,9 @@ pub use crate::effects::{
 };
 pub use crate::entity::{AUDIENCE_MAX, Audience, Body, ENTITIES_MAX, Identity, LOOK_MAX_BYTES, POSITION_MAX_M, Spawn};
 pub use crate::game::{Action, ActionName, BadParameters, Entrance, Game, LINGER_DEFAULT_MS, Letter, Order, Refusal};
-pub use crate::ghost::{GHOST_BAND_M, GHOSTS_MAX, Ghost, NEIGHBOUR_SILENT_MS};
+pub use crate::ghost::{
+    GHOST_BAND_M, GHOSTS_MAX, Ghost, LoggedGhosts, NEIGHBOUR_SILENT_MS, shrink_ghosts, whole_ghosts,
+};
 pub use crate::goods::{Destruction, GoodsChange, GoodsCounter};
 pub use crate::ground::{Ground, Obstacles, OpenGround, TileGround, WALKER_RADIUS_M, boxes};
 pub use crate::guide::{ActionGuide, EventGuide, Field, Form, Guide, KindGuide, OwnGuide};

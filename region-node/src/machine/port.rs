@@ -103,6 +103,8 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
 
     fn shown(&self, ghosts: GhostBatch, players: Vec<EdgePlayers>) -> Result<(), Option<ReplicaId>> {
         if self.outlets.ownership.borrow().owner {
+            // The refusal ends the call, so the sender starts again with a whole batch.
+            let ghosts = self.outlets.ghosts.restore(ghosts).ok_or(None)?;
             let wakes = ghosts.lively;
             self.outlets.ghosts.put(ghosts, players);
             if wakes {

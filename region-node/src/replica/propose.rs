@@ -94,6 +94,7 @@ impl<G: Game> Replica<G> {
             (tick.now_ms, tick.leap_ms) = (clock_ms, 0);
         }
         tick.ghosts = self.outlets.ghosts.take();
+        self.logged_ghosts.shrink(self.region.world(), &mut tick);
         // The hash after that tick, not of now: a cut may have come since. None is remembered after a restart: then 0, unchecked.
         tick.build = self.provenance.build;
         tick.checked_tick = self.region.tick().0;

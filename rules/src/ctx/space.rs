@@ -198,10 +198,13 @@ impl<'a> Ctx<'a> {
 
     pub(super) fn walk_on_map(&mut self, entity: Entity, target: Vec2, reach: f32) -> Result<Walk> {
         let from = self.position(entity)?;
-        let next = self
-            .is_on_map(target)
-            .then(|| self.raw.obstacles().way(self.raw.ground(), from.into(), target.into(), PATH_WITHIN_M));
-        let Some(next) = next.flatten().map(Vec2::from) else { return Ok(Walk::NoPath) };
+        if !self.is_on_map(target) {
+            return Ok(Walk::NoPath);
+        }
+        let next = match self.raw.next_waypoint(entity, target.into(), PATH_WITHIN_M) {
+            Ok(next) => Vec2::from(next),
+            Err(walk) => return Ok(walk),
+        };
         self.walk(entity, (next - from).clamp_length_max(reach))?;
         self.face(entity, next - from)?;
         Ok(if next == target && from.distance(target) <= reach { Walk::Arrived } else { Walk::Walking })

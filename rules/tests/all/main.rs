@@ -16,6 +16,7 @@ mod limits;
 mod maps;
 mod movement;
 mod patches;
+mod paths;
 mod restore;
 mod schema_changes;
 mod services;

@@ -5,6 +5,7 @@ mod inventory;
 pub(crate) mod packing;
 mod route;
 mod savepoint;
+mod tile_route;
 
 use std::ops::Deref;
 
@@ -19,6 +20,7 @@ pub use self::inventory::InventoryError;
 pub use self::route::Walk;
 pub(crate) use self::route::{Route, Searches};
 pub use self::savepoint::Savepoint;
+pub(crate) use self::tile_route::PathWork;
 use crate::channel::{Body as MessageBody, PostError};
 use crate::component::Component;
 use crate::entity::{Audience, Body, Identity, Spawn};

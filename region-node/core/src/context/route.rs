@@ -14,7 +14,7 @@ use crate::level::{Pose, SEARCH_MAX, distance};
 const SHIFTS_PER_MS: u32 = 50;
 /// A search of this size is never postponed. It covers a straight chase.
 const QUICK_SHIFTS: u32 = 128;
-const SEARCH_EVERY_MS: u64 = 250;
+pub(super) const SEARCH_EVERY_MS: u64 = 250;
 const CORNERS_MAX: usize = 512;
 /// Doors farther than this from an entity, beyond the distance of its target, are ignored.
 const DETOUR_M: f32 = 50.0;
@@ -30,19 +30,20 @@ pub enum Walk {
     NoPath,
 }
 
-/// An entity gets one when it first walks or is launched. From then on it falls when it has no floor.
+/// In a level, an entity gets one when it first walks or is launched. From then on it falls when it has no floor. On a
+/// map, `tile_route.rs` uses it.
 #[derive(Clone, Default, PartialEq)]
 pub(crate) struct Route {
-    target: [f32; 3],
+    pub(super) target: [f32; 3],
     /// Where the last step ended. If anything else moves the entity, the path is void.
-    at: [f32; 3],
+    pub(super) at: [f32; 3],
     /// The end of the stride that it is taking.
-    stride: [f32; 3],
+    pub(super) stride: [f32; 3],
     /// The next one is last. It is empty while a search is postponed, or if there is no path.
-    corners: Vec<[f32; 3]>,
-    is_blocked: bool,
+    pub(super) corners: Vec<[f32; 3]>,
+    pub(super) is_blocked: bool,
     /// The earliest time for another search for much the same target.
-    due_ms: u64,
+    pub(super) due_ms: u64,
 }
 
 impl Component for Route {

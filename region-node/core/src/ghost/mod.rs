@@ -7,7 +7,9 @@
 //! A batch is a list of ghosts of a fixed size. If the game shows components on ghosts, the batch starts with
 //! [`DETAILED`], and each ghost is followed by its [`Details`].
 
+mod changes;
 mod details;
+mod logged;
 mod shown;
 
 use std::collections::BTreeMap;
@@ -15,7 +17,9 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use marchland_types::{CharacterId, EntityId, GroupId};
 
+pub use self::changes::{shrink_ghosts, whole_ghosts};
 use self::details::Details;
+pub use self::logged::LoggedGhosts;
 use self::shown::Shown;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
 use crate::component::Registry;
@@ -95,8 +99,20 @@ impl Ghosts {
         if !self.is_new(from, tick) {
             return Ok(());
         }
-        self.0.insert(from, Shown::read(tick, now_ms, bytes)?);
+        match self.0.get_mut(&from) {
+            // That keeps what rules have decoded.
+            Some(shown) if shown.bytes == bytes => {
+                shown.tick = tick;
+                shown.heard_ms = now_ms;
+            }
+            Some(_) | None => drop(self.0.insert(from, Shown::read(tick, now_ms, bytes)?)),
+        }
         Ok(())
+    }
+
+    /// The base of a neighbour's next changes.
+    pub(crate) fn bytes(&self, from: GroupId) -> &[u8] {
+        self.0.get(&from).map_or(&[], |shown| &shown.bytes)
     }
 
     /// Whoever was silent for too long shows nothing.
@@ -201,7 +217,7 @@ mod tests {
 
     use super::*;
 
-    fn packed(entities: &[(u64, f32, u64)]) -> Vec<u8> {
+    pub(super) fn packed(entities: &[(u64, f32, u64)]) -> Vec<u8> {
         let mut out = Writer::new();
         for &(entity, x, move_number) in entities {
             let identity = Identity {

@@ -6,7 +6,7 @@ pub mod boxes;
 mod obstacles;
 pub mod open;
 pub mod tiles;
-mod way;
+pub(crate) mod way;
 
 pub use obstacles::Obstacles;
 pub use open::OpenGround;

@@ -87,6 +87,11 @@ impl Obstacles {
         self.grown([from, to]).all(|rect| entry(rect, from, to).is_none())
     }
 
+    /// Whether [`Obstacles::way`] would look for a path over tiles.
+    pub(crate) fn needs_tiles(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> bool {
+        (ground.tiles().is_some() || !self.is_clear(from, to)) && self.way_out(ground, from).is_none()
+    }
+
     /// Like [`Ground::way`]. A path avoids every tile that an obstacle reaches into.
     #[must_use]
     pub fn way(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2], within_m: f32) -> Option<[f32; 2]> {

@@ -1,4 +1,4 @@
-//! Finds paths around obstacles by breadth-first search over tiles.
+//! Finds paths around obstacles by a search over tiles.
 //!
 //! The search begins at the goal, so that the first neighbour of the start that it meets is the next tile of a shortest
 //! way. Tiles are at least as wide as a walker, so a walk from centre to centre touches nothing.
@@ -17,8 +17,44 @@ const REACH_MAX: i32 = 48;
 const TRY_EVERY_M: f32 = 0.25;
 /// Longest straight line that is tried, in places.
 const TRIES_MAX: u32 = 256;
+/// The points of a path that a search returns, at most.
+const POINTS_MAX: usize = 32;
+/// A directed search that has visited this many tiles checks whether the start is in a pen of at most that size.
+const PEN_TILES: u32 = 512;
+/// In place of a tile's distance from the goal, whose own is 1.
+const COVERED: u16 = 0;
+const UNSEEN: u16 = u16::MAX;
 
-/// See [`Ground::way`]. A ground without tiles is searched in squares of one metre.
+type Tile = [i32; 2];
+
+/// Both find a shortest path, but not always the same one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Order {
+    BreadthFirst,
+    /// A*. A step leaves its estimate unchanged or adds two, so a deque is enough as its queue.
+    Directed,
+}
+
+pub(crate) enum Found {
+    /// Its first points. There are none if no path exists.
+    Path(Vec<[f32; 2]>),
+    Unfinished,
+}
+
+/// A walk to a free tile within reach. A ground without tiles is searched in squares of one metre.
+pub(crate) struct Way<'a, G> {
+    ground: &'a G,
+    tiles: Option<&'a TileGround>,
+    obstacles: &'a Obstacles,
+    from: [f32; 2],
+    to: [f32; 2],
+    tile_m: f32,
+    reach: i32,
+    start: Tile,
+    goal: Tile,
+}
+
+/// See [`Ground::way`].
 pub(super) fn next(
     ground: &impl Ground,
     obstacles: &Obstacles,
@@ -26,57 +62,154 @@ pub(super) fn next(
     to: [f32; 2],
     within_m: f32,
 ) -> Option<[f32; 2]> {
-    let tiles = ground.tiles();
-    let tile_m = tiles.map_or(1.0, TileGround::tile_m);
-    let tile_of = |at: [f32; 2]| at.map(|metres| (metres / tile_m).floor() as i32);
-    let middle = |tile: [i32; 2]| tile.map(|at| (at as f32 + 0.5) * tile_m);
-    let is_solid = |[x, z]: [i32; 2]| tiles.map_or_else(|| !ground.is_free(middle([x, z])), |it| it.is_solid(x, z));
-    let (reach, start, goal) = (((within_m / tile_m) as i32).clamp(1, REACH_MAX), tile_of(from), tile_of(to));
-    let near = |tile: [i32; 2]| (0..2).all(|axis| tile[axis].abs_diff(start[axis]) <= reach as u32);
-    if !near(goal) || is_solid(goal) {
-        return None;
-    }
-    if (start == goal || is_straight(ground, from, to)) && obstacles.is_clear(from, to) {
+    let way = Way::new(ground, obstacles, from, to, within_m)?;
+    if way.is_straight() {
         return Some(to);
     }
-    let side = 2 * reach as usize + 1;
-    let place = |tile: [i32; 2]| (tile[1] - start[1] + reach) as usize * side + (tile[0] - start[0] + reach) as usize;
-    let mut seen = vec![false; side * side];
-    for rect in obstacles.within(around([from; 2], (reach + 1) as f32 * tile_m)) {
-        let [low, high] = around(rect, -GAP_M).map(tile_of);
-        let covered = (low[1]..=high[1]).flat_map(|z| (low[0]..=high[0]).map(move |x| [x, z]));
-        covered.filter(|tile| near(*tile)).for_each(|tile| seen[place(tile)] = true);
+    let (Found::Path(points), _) = way.search(Order::BreadthFirst, u32::MAX) else { return None };
+    points.first().copied()
+}
+
+fn tile_of(at: [f32; 2], tile_m: f32) -> Tile {
+    at.map(|metres| (metres / tile_m).floor() as i32)
+}
+
+fn neighbours([x, z]: Tile) -> [Tile; 4] {
+    [[x, z - 1], [x + 1, z], [x, z + 1], [x - 1, z]]
+}
+
+impl<'a, G: Ground> Way<'a, G> {
+    pub(crate) fn new(
+        ground: &'a G,
+        obstacles: &'a Obstacles,
+        from: [f32; 2],
+        to: [f32; 2],
+        within_m: f32,
+    ) -> Option<Self> {
+        let tiles = ground.tiles();
+        let tile_m = tiles.map_or(1.0, TileGround::tile_m);
+        let reach = ((within_m / tile_m) as i32).clamp(1, REACH_MAX);
+        let [start, goal] = [from, to].map(|at| tile_of(at, tile_m));
+        Some(Self { ground, tiles, obstacles, from, to, tile_m, reach, start, goal }).filter(|way| way.is_open(goal))
     }
-    // The first and the last tile can hold an obstacle, and must then be left on the correct side of it.
-    let is_goal_divided = std::mem::replace(&mut seen[place(goal)], true);
-    let sees = |a, b| obstacles.sight(a, b) >= 1.0;
-    if start == goal && sees(from, to) {
-        return Some(to);
+
+    fn middle(&self, tile: Tile) -> [f32; 2] {
+        tile.map(|at| (at as f32 + 0.5) * self.tile_m)
     }
-    let mut open = VecDeque::from([goal]);
-    while let Some(tile) = open.pop_front() {
-        let is_divided = is_goal_divided && tile == goal;
-        let point = if is_divided { to } else { middle(tile) };
-        for step in [[0, -1], [1, 0], [0, 1], [-1, 0]] {
-            let next = [tile[0] + step[0], tile[1] + step[1]];
-            if next == start {
-                if sees(from, point) {
-                    return Some(point);
-                }
-                // From the centre of a free tile, the way may be open.
-                if !seen[place(start)] && sees(middle(start), point) {
-                    return Some(middle(start));
-                }
-            } else if near(next)
-                && !is_solid(next)
-                && (!is_divided || sees(to, middle(next)))
-                && !std::mem::replace(&mut seen[place(next)], true)
-            {
-                open.push_back(next);
-            }
+
+    fn is_near(&self, [x, z]: Tile) -> bool {
+        x.abs_diff(self.start[0]).max(z.abs_diff(self.start[1])) <= self.reach as u32
+    }
+
+    fn is_open(&self, tile @ [x, z]: Tile) -> bool {
+        self.is_near(tile) && self.tiles.map_or_else(|| self.ground.is_free(self.middle(tile)), |it| !it.is_solid(x, z))
+    }
+
+    fn steps_from_start(&self, [x, z]: Tile) -> u32 {
+        x.abs_diff(self.start[0]).saturating_add(z.abs_diff(self.start[1]))
+    }
+
+    /// Of a tile that is near.
+    fn index(&self, [x, z]: Tile) -> usize {
+        ((z - self.start[1] + self.reach) * (2 * self.reach + 1) + x - self.start[0] + self.reach) as usize
+    }
+
+    fn sees(&self, from: [f32; 2], to: [f32; 2]) -> bool {
+        self.obstacles.sight(from, to) >= 1.0
+    }
+
+    /// Whether the walker can head for its target without a search.
+    pub(crate) fn is_straight(&self) -> bool {
+        let Self { from, to, .. } = *self;
+        match self.start == self.goal {
+            true => self.obstacles.is_clear(from, to) || self.sees(from, to),
+            false => is_straight(self.ground, from, to) && self.obstacles.is_clear(from, to),
         }
     }
-    None
+
+    /// The next point of an earlier search, whose points come last first. `None` if the walker has left that path, has
+    /// reached its end, or is cut off from it.
+    pub(crate) fn along(&self, points: impl Iterator<Item = [f32; 2]>) -> Option<[f32; 2]> {
+        let steps = |point| self.steps_from_start(tile_of(point, self.tile_m));
+        let (rank, next) = points.enumerate().find(|(_, point)| steps(*point) <= 1 && self.sees(self.from, *point))?;
+        (rank > 0 || steps(next) > 0).then_some(next)
+    }
+
+    /// Also returns the number of tiles that it has visited. It gives up at `limit`.
+    pub(crate) fn search(&self, order: Order, limit: u32) -> (Found, u32) {
+        let Self { from, to, start, goal, .. } = *self;
+        let mut distances = self.unsearched();
+        // The first and the last tile can hold an obstacle, and must then be left on the correct side of it.
+        let is_goal_divided = std::mem::replace(&mut distances[self.index(goal)], 1) == COVERED;
+        let point_of = |tile| if is_goal_divided && tile == goal { to } else { self.middle(tile) };
+        let mut open = VecDeque::from([goal]);
+        let mut visited = 0;
+        while let Some(tile) = open.pop_front() {
+            visited += 1;
+            if visited >= limit {
+                return (Found::Unfinished, visited);
+            }
+            if order == Order::Directed && visited == PEN_TILES && self.is_penned(distances.clone(), &mut visited) {
+                break;
+            }
+            let distance = distances[self.index(tile)] + 1;
+            for next in neighbours(tile) {
+                if next == start {
+                    // From the centre of a free tile, the way may be open.
+                    let via = (!self.sees(from, point_of(tile))).then(|| self.middle(start));
+                    if via.is_none_or(|via| distances[self.index(start)] == UNSEEN && self.sees(via, point_of(tile))) {
+                        let tiles = std::iter::successors(Some(tile), |tile| self.nearer(&distances, *tile));
+                        let points = via.into_iter().chain(tiles.map(point_of));
+                        return (Found::Path(points.take(POINTS_MAX).collect()), visited);
+                    }
+                } else if self.is_near(next)
+                    && distance < distances[self.index(next)]
+                    && self.is_open(next)
+                    && (!is_goal_divided || tile != goal || self.sees(to, self.middle(next)))
+                {
+                    distances[self.index(next)] = distance;
+                    match order == Order::Directed && self.steps_from_start(next) < self.steps_from_start(tile) {
+                        true => open.push_front(next),
+                        false => open.push_back(next),
+                    }
+                }
+            }
+        }
+        (Found::Path(Vec::new()), visited)
+    }
+
+    fn unsearched(&self) -> Vec<u16> {
+        let mut distances = vec![UNSEEN; (2 * self.reach as usize + 1).pow(2)];
+        for rect in self.obstacles.within(around([self.from; 2], (self.reach + 1) as f32 * self.tile_m)) {
+            let [low, high] = around(rect, -GAP_M).map(|corner| tile_of(corner, self.tile_m));
+            let covered = (low[1]..=high[1]).flat_map(|z| (low[0]..=high[0]).map(move |x| [x, z]));
+            covered.filter(|tile| self.is_near(*tile)).for_each(|tile| distances[self.index(tile)] = COVERED);
+        }
+        distances
+    }
+
+    /// The neighbour that is one step nearer to the goal.
+    fn nearer(&self, distances: &[u16], tile: Tile) -> Option<Tile> {
+        let wanted = Some(distances[self.index(tile)] - 1).filter(|wanted| *wanted != COVERED)?;
+        neighbours(tile).into_iter().find(|next| self.is_near(*next) && distances[self.index(*next)] == wanted)
+    }
+
+    /// Whether a flood from the start ends soon, without meeting the search.
+    fn is_penned(&self, mut distances: Vec<u16>, visited: &mut u32) -> bool {
+        let mut open = vec![self.start];
+        for _ in 0..PEN_TILES {
+            let Some(tile) = open.pop() else { return true };
+            *visited += 1;
+            for next in neighbours(tile).into_iter().filter(|next| self.is_open(*next)) {
+                match std::mem::replace(&mut distances[self.index(next)], COVERED) {
+                    UNSEEN => open.push(next),
+                    COVERED => {}
+                    _ => return false,
+                }
+            }
+        }
+        false
+    }
 }
 
 /// Whether a walker gets from one place to the other in a straight line.
@@ -127,7 +260,37 @@ mod tests {
         assert_eq!(ground.way([1.0, 1.0], [3.0, 3.0], 60.0), None, "into a wall");
     }
 
+    #[test]
+    fn a_directed_search_visits_few_tiles_for_a_tree_or_a_pen() {
+        let visited = |is_solid: fn(i32, i32) -> bool, order| {
+            let solid = (0..10_000).map(|at| is_solid(at % 100 - 50, at / 100 - 50)).collect();
+            let ground = TileGround::new(100, 1.0, solid).unwrap();
+            Way::new(&ground, &Obstacles::default(), [50.5; 2], [64.5, 50.5], 50.0).unwrap().search(order, u32::MAX).1
+        };
+        let cases: [fn(i32, i32) -> bool; 2] = [|x, z| [x, z] == [7, 0], |x, z| x.abs().max(z.abs()) == 3];
+        for is_solid in cases {
+            assert!(10 * visited(is_solid, Order::Directed) < visited(is_solid, Order::BreadthFirst));
+        }
+    }
+
     proptest! {
+        #[test]
+        fn both_orders_find_paths_of_one_length(
+            solid in prop::collection::vec(prop::bool::weighted(0.2), 144),
+            [from, to, wall] in [[0.5_f32..11.5, 0.5..11.5], [0.5..11.5, 0.5..11.5], [0.0..9.0, 0.0..9.0]],
+        ) {
+            let ground = TileGround::new(12, 1.0, solid).unwrap();
+            let obstacles = Obstacles::new([([wall, [wall[0] + 0.2, wall[1] + 4.0]], [0.0; 2])].into_iter());
+            if let Some(way) = Way::new(&ground, &obstacles, from, to, 50.0).filter(|way| !way.is_straight()) {
+                let [old, new] = [Order::BreadthFirst, Order::Directed].map(|order| {
+                    let (Found::Path(points), _) = way.search(order, u32::MAX) else { unreachable!() };
+                    assert_eq!(way.along(points.iter().rev().copied()).is_some(), !points.is_empty());
+                    points.iter().filter(|point| **point != way.middle(way.start)).count().min(POINTS_MAX - 1)
+                });
+                prop_assert_eq!(old, new);
+            }
+        }
+
         #[test]
         fn who_finds_a_way_arrives(solid in prop::collection::vec(prop::bool::weighted(0.35), 100), from in 0usize..100, to in 0usize..100) {
             let ground = TileGround::new(10, 1.0, solid.clone()).unwrap();

@@ -41,7 +41,7 @@ impl World {
 }
 
 impl<G: Game> Region<G> {
-    /// Takes what a neighbour shows. Whoever is none is not looked at: one may know already that a border has moved, and this region not yet.
+    /// Ignores a sender that is not a neighbour. It may have learned of a moved border before this region.
     pub(crate) fn take_ghosts(&mut self, batch: &GhostBatch) {
         let from = GroupId(batch.from_group);
         if from == self.world.group() || !self.world.state.map.iter().any(|neighbour| neighbour.group == from.0) {
@@ -51,7 +51,9 @@ impl<G: Game> Region<G> {
         if self.world.state.borders.ghosts.is_new(from, batch.tick) {
             self.world.take_walls(from, &batch.walls);
         }
-        if self.world.state.borders.ghosts.show(from, batch.tick, now_ms, &batch.ghosts).is_err() {
+        // Changes against a lost batch are lost too.
+        let Some(ghosts) = ghost::whole_ghosts(batch, self.world.state.borders.ghosts.bytes(from)) else { return };
+        if self.world.state.borders.ghosts.show(from, batch.tick, now_ms, &ghosts).is_err() {
             self.world.state.core.counters.messages_refused += 1;
         }
     }
@@ -205,6 +207,7 @@ impl<G: Game> Region<G> {
             ghosts,
             lively,
             walls: walls.unwrap_or_default(),
+            ..GhostBatch::default()
         })
     }
 }

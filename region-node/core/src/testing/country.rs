@@ -389,6 +389,7 @@ impl<G: Game> Country<G> {
         for (number, part) in self.parts.iter_mut().filter(|(_, part)| !part.stopped) {
             let mut tick = std::mem::take(&mut part.next);
             tick.now_ms = self.now_ms;
+            crate::LoggedGhosts::default().shrink(part.region.world(), &mut tick);
             self.effects.insert(*number, part.apply(&entry(region_entry::Body::Tick(tick))));
             part.region.check().unwrap_or_else(|violation| panic!("region {number}: {violation}"));
         }

@@ -93,15 +93,25 @@ impl World {
         Some(out.into_vec().into())
     }
 
-    /// Replaces a neighbour's walls within the rectangle that it reports on. It may have another map than this region.
-    pub(crate) fn take_walls(&mut self, owner: GroupId, bytes: &[u8]) {
+    /// If a neighbour's report is news: its walls, and a test for those that they replace.
+    fn changed_walls(&self, owner: GroupId, bytes: &[u8]) -> Option<(Vec<Foreign>, impl Fn(&Foreign) -> bool + use<>)> {
         let mut input = Reader::new(bytes);
-        let [Ok(west), Ok(north), Ok(east), Ok(south)] = [(); 4].map(|()| input.f32()) else { return };
-        let is_replaced =
-            |it: &Foreign| it.owner == owner && !it.is_sent && overlap(it.wall.rect(), [[west, north], [east, south]]);
+        let [Ok(west), Ok(north), Ok(east), Ok(south)] = [(); 4].map(|()| input.f32()) else { return None };
+        let is_replaced = move |it: &Foreign| {
+            it.owner == owner && !it.is_sent && overlap(it.wall.rect(), [[west, north], [east, south]])
+        };
         let shown = std::iter::from_fn(|| Placed::take(&mut input).ok()).filter(|it| self.slot_of(it.entity).is_none());
         let shown = Vec::from_iter(shown.map(|wall| Foreign { owner, is_sent: false, sure_at_ms: 0, wall }));
-        if self.foreign_walls().iter().filter(|it| is_replaced(it)).ne(&shown) {
+        self.foreign_walls().iter().filter(|it| is_replaced(it)).ne(&shown).then_some((shown, is_replaced))
+    }
+
+    pub(crate) fn knows_walls(&self, owner: GroupId, bytes: &[u8]) -> bool {
+        self.changed_walls(owner, bytes).is_none()
+    }
+
+    /// Replaces a neighbour's walls within the rectangle that it reports on. It may have another map than this region.
+    pub(crate) fn take_walls(&mut self, owner: GroupId, bytes: &[u8]) {
+        if let Some((shown, is_replaced)) = self.changed_walls(owner, bytes) {
             // A merged region sends no batch that would take its walls back.
             let (map, entities) = (self.state.map.clone(), BTreeSet::from_iter(shown.iter().map(|it| it.wall.entity)));
             let has_moved = |it: &Foreign| {

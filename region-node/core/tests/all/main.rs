@@ -7,6 +7,7 @@ mod checkpoint;
 mod dead_letters;
 mod deeds;
 mod effects;
+mod ghost_changes;
 mod marches;
 mod moving_borders;
 mod restore_midway;

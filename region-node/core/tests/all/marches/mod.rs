@@ -164,6 +164,10 @@ impl Marches {
 impl Game for Marches {
     type Ground = OpenGround;
 
+    fn behaviour(&self) -> u32 {
+        marchland_types::behaviour::LATEST
+    }
+
     fn rules_version(&self) -> u64 {
         1
     }

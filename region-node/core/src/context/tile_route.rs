@@ -1,0 +1,142 @@
+//! Walks entities along paths on a map without gravity, within a budget of search work for each tick.
+//!
+//! An entity stores the start of its path, and searches again a few times a second.
+
+use marchland_types::EntityId;
+use marchland_types::behaviour::Change;
+
+use super::Context;
+use super::route::{Route, SEARCH_EVERY_MS, Walk};
+use crate::codec::{CodecError, Reader, Writer};
+use crate::component::Component;
+use crate::game::Game;
+use crate::ground::way::{Found, Order, Way};
+use crate::level::distance;
+
+/// No search begins in a lane that has visited this many tiles in a tick.
+const LANE_TILES: u32 = 8_192;
+/// Enough to get around a house.
+const QUICK_TILES: u32 = 256;
+/// The pause after a search grows with its work, to about a second.
+const TILES_PER_MS: u32 = 10;
+
+/// Each has its own budget, so that hopeless searches cannot hold up a chase, and no entity waits for ever.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lane {
+    Any,
+    LongestWaiting,
+    Quick,
+}
+
+/// A resource: the searches of the last tick that had any.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct PathWork {
+    tick: u64,
+    /// By lane.
+    tiles: [u32; 3],
+    /// When the earliest postponed search was due, in the tick before and in this one.
+    earliest_ms: [u64; 2],
+}
+
+impl Component for PathWork {
+    const TAG: u32 = 1_000_010;
+    const NAME: &'static str = "MarchlandPathWork";
+
+    fn put(&self, out: &mut Writer) {
+        out.u64(self.tick);
+        self.tiles.iter().for_each(|tiles| out.u32(*tiles));
+        self.earliest_ms.iter().for_each(|ms| out.u64(*ms));
+    }
+
+    fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            tick: input.u64()?,
+            tiles: [input.u32()?, input.u32()?, input.u32()?],
+            earliest_ms: [input.u64()?, input.u64()?],
+        })
+    }
+}
+
+impl PathWork {
+    fn lane_for(&self, route: &Route, now_ms: u64) -> Option<Lane> {
+        let lanes = [
+            (Lane::Any, true),
+            (Lane::LongestWaiting, route.due_ms <= self.earliest_ms[0]),
+            (Lane::Quick, !route.is_blocked && now_ms < route.due_ms + SEARCH_EVERY_MS),
+        ];
+        let has_room = |lane: Lane| self.tiles[lane as usize] < LANE_TILES;
+        lanes.into_iter().find(|(lane, is_allowed)| *is_allowed && has_room(*lane)).map(|(lane, _)| lane)
+    }
+}
+
+impl<G: Game> Context<'_, G> {
+    /// Like [`Ground::way`](crate::Ground::way) from an entity's position, and around placed walls too.
+    ///
+    /// # Errors
+    /// The entity must stay where it is: [`Walk::NoPath`], or [`Walk::Walking`] while its search is postponed.
+    pub fn next_waypoint(&mut self, entity: EntityId, to: [f32; 2], within_m: f32) -> Result<[f32; 2], Walk> {
+        let [x, _, z] = self.position(entity).ok_or(Walk::NoPath)?;
+        let from = [x, z];
+        let ground = self.ground();
+        let obstacles = self.obstacles();
+        if !Change::PathBudget.is_in(self.behaviour()) || !obstacles.needs_tiles(ground, from, to) {
+            return obstacles.way(ground, from, to, within_m).ok_or(Walk::NoPath);
+        }
+        let way = Way::new(ground, obstacles, from, to, within_m).ok_or(Walk::NoPath)?;
+        if way.is_straight() {
+            return Ok(to);
+        }
+        let now_ms = self.now_ms();
+        let target = [to[0], 0.0, to[1]];
+        let slack_m = 2.0 + distance([x, 0.0, z], target) / 10.0;
+        let step = |route: &Route| match route.is_blocked {
+            true => Err(Walk::NoPath),
+            false => way.along(route.corners.iter().map(|at| [at[0], at[2]])).ok_or(Walk::Walking),
+        };
+        let stored = self.get::<Route>(entity);
+        let known = stored.filter(|it| distance(it.target, target) <= slack_m);
+        // A verdict is void once anything else has moved the entity away.
+        let known = known.filter(|it| !it.is_blocked || distance(it.at, [x, 0.0, z]) <= 1.0);
+        if let Some(next) = known.filter(|it| now_ms < it.due_ms).map(step).filter(|it| *it != Err(Walk::Walking)) {
+            return next;
+        }
+
+        let due_ms = stored.map_or(now_ms, |it| it.due_ms.min(now_ms));
+        let mut route = Route { due_ms, ..known.cloned().unwrap_or_default() };
+        let mut work = self.work_of_tick();
+        let lane = work.lane_for(&route, now_ms);
+        let limit = if lane == Some(Lane::Quick) { QUICK_TILES } else { u32::MAX };
+        let (found, tiles) = lane.map_or((Found::Unfinished, 0), |_| way.search(Order::Directed, limit));
+        lane.inspect(|lane| work.tiles[*lane as usize] += tiles);
+        match found {
+            Found::Unfinished => work.earliest_ms[1] = work.earliest_ms[1].min(due_ms),
+            Found::Path(points) => {
+                route.is_blocked = points.is_empty();
+                route.corners = points.into_iter().rev().map(|[x, z]| [x, 0.0, z]).collect();
+                route.target = target;
+                route.at = if route.is_blocked { [x, 0.0, z] } else { [0.0; 3] };
+                route.due_ms = now_ms + SEARCH_EVERY_MS + u64::from(tiles / TILES_PER_MS);
+            }
+        }
+        let next = step(&route);
+        if stored != Some(&route) {
+            self.set(entity, route);
+        }
+        self.resource_mut(PathWork::default).into_iter().for_each(|stored| *stored = work);
+        next
+    }
+
+    fn work_of_tick(&self) -> PathWork {
+        let tick = self.world.tick().0;
+        match self.resource::<PathWork>().copied().unwrap_or_default() {
+            work if work.tick == tick => work,
+            last => PathWork { tick, tiles: [0; 3], earliest_ms: [last.earliest_ms[1], u64::MAX] },
+        }
+    }
+
+    /// The tiles that [`Context::next_waypoint`] has searched in this tick so far.
+    #[must_use]
+    pub fn searched_tiles(&self) -> u32 {
+        self.work_of_tick().tiles.iter().sum()
+    }
+}
