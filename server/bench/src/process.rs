@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 
 /// Processor time of every thread of a process so far, in microseconds, by thread name.
 pub(super) fn cpu_us(pid: u32) -> io::Result<BTreeMap<String, f64>> {
@@ -59,13 +60,17 @@ fn pin(cpus: &[usize]) -> io::Result<()> {
     Ok(())
 }
 
-/// The bytes that a process has caused to be written to disks so far.
+/// The bytes that a node has caused to be written to disks so far, without its raft log. That fills a whole segment
+/// with zeros at a time, which a short run would either miss or overstate.
 pub(super) fn written_bytes(pid: u32) -> io::Result<u64> {
-    let counts = match std::fs::read_to_string(format!("/proc/{pid}/io")) {
-        // A kernel can be built without this accounting.
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
-        counts => counts?,
+    // A thread can end meanwhile, and a kernel can be built without this accounting.
+    let written = |task: &Path| -> Option<u64> {
+        let counts = std::fs::read_to_string(task.join("io")).ok()?;
+        counts.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok())
     };
-    let bytes = counts.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok());
-    bytes.ok_or_else(|| io::Error::other(format!("/proc/{pid}/io has no write_bytes field")))
+    let process = Path::new("/proc").join(pid.to_string());
+    let tasks = std::fs::read_dir(process.join("task"))?.flatten().map(|entry| entry.path());
+    let logs = tasks.filter(|task| std::fs::read(task.join("comm")).is_ok_and(|name| name.starts_with(b"raft-log")));
+    let by_log = logs.filter_map(|task| written(&task)).sum();
+    Ok(written(&process).unwrap_or(0).saturating_sub(by_log))
 }

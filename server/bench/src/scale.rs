@@ -81,7 +81,7 @@ pub(super) struct Usage {
     pub(super) edge_cpu_percent: f64,
     pub(super) rss_bytes: f64,
     pub(super) log_bytes_per_s: f64,
-    /// All writes, including the log's and the backups'.
+    /// With backups. The log counts twice, because it first fills its files with zeros.
     pub(super) disk_bytes_per_s: f64,
     /// Between nodes. Like the next, it lacks the overhead of TLS and TCP.
     pub(super) cluster_bytes_per_s: f64,
@@ -301,10 +301,11 @@ pub(super) async fn totals(servers: &LocalCluster) -> anyhow::Result<Vec<Usage>>
     let mut totals = Vec::new();
     for (client, node) in Cluster::of(&ready)?.admin().nodes.iter().zip(&ready.nodes) {
         let metrics = Metrics::of(std::slice::from_ref(node)).await?;
+        let log_bytes = client.status().await?.log_bytes;
         let usage = Usage {
             rss_bytes: rss_bytes(node.pid)? as f64,
-            log_bytes_per_s: client.status().await?.log_bytes as f64,
-            disk_bytes_per_s: written_bytes(node.pid)? as f64,
+            log_bytes_per_s: log_bytes as f64,
+            disk_bytes_per_s: (written_bytes(node.pid)? + 2 * log_bytes) as f64,
             cluster_bytes_per_s: metrics.sum("marchland_cluster_received_bytes_total"),
             player_bytes_per_s: metrics.sum("marchland_edge_frame_bytes_total"),
             service_load: metrics.sum("marchland_service_job_seconds_sum"),
