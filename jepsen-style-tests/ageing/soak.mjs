@@ -30,6 +30,7 @@ let isPlaying = true;
 
 async function call(player, route, request = {}) {
   const reply = await player.call(route, request).catch((error) => {
+    if (/no reply/.test(error.message)) console.log(new Date(), 'unanswered:', route, request, player.currentInstance);
     throw new Error(`${route}: ${error.message}`);
   });
   done[route] = (done[route] ?? 0) + 1;
