@@ -49,6 +49,9 @@ const SESSIONS_PER_EDGE_MAX: usize = 65_536;
 /// What a committed tick changed, as the hub needs it. Built by the replica from the region core's effects.
 #[derive(Default)]
 pub struct TickChanges {
+    /// The entry was not a tick, but a cut for instance. Edges take no entities or own states from its batch, so full
+    /// views stay owed.
+    pub is_between_ticks: bool,
     /// Motion of entities that moved: the cell they are in, and the one they were in if it is another.
     pub moved: Vec<(Motion, CellId, Option<CellId>)>,
     /// Entities that appeared, or whose look changed, or that came into another cell, with their cell.
@@ -470,9 +473,12 @@ impl Hub {
                 }
             }
             link.tell_sessions(&mut batch, &changes, source);
-            let owed = (std::mem::take(&mut link.fresh), std::mem::take(&mut link.fresh_sessions));
-            view_into(&mut batch, &owed.0, &owed.1, source, |character| link.speaks_for(character, source));
-            link.show_hidden(&mut batch, &owed.0, (&self.hidden, &secrets, &self.guests), source);
+            if !changes.is_between_ticks {
+                let cells = std::mem::take(&mut link.fresh);
+                let sessions = std::mem::take(&mut link.fresh_sessions);
+                view_into(&mut batch, &cells, &sessions, source, |character| link.speaks_for(character, source));
+                link.show_hidden(&mut batch, &cells, (&self.hidden, &secrets, &self.guests), source);
+            }
             match link.out.try_send(NodeToEdge { regions: vec![batch] }) {
                 Ok(()) => {}
                 Err(TrySendError::Full(unsent)) => {

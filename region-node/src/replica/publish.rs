@@ -50,7 +50,7 @@ impl<G: Game> Replica<G> {
 
     fn changes(&mut self) -> TickChanges {
         let world = self.region.world();
-        let mut changes = TickChanges::default();
+        let mut changes = TickChanges { is_between_ticks: self.effects.tick.is_none(), ..TickChanges::default() };
         let record = |slot: u32| world.at_slot(slot).map(|view| world.record(view));
         for change in self.effects.appeared.iter().chain(&self.effects.looks) {
             changes.entities.extend(record(change.slot).map(|r| (r, change.cell)));

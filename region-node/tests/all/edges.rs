@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_proto::cluster::EdgeToRegion;
 use marchland_proto::storage::{
-    AttachOrder, DetachOrder, RegionEntry, SessionInputs, StoredInput, TickEntry, region_entry::Body,
+    AttachOrder, Cut, DetachOrder, RegionEntry, SessionInputs, StoredInput, TickEntry, region_entry::Body,
 };
 use marchland_raft::{Machine, Role};
 use marchland_region::{EdgeId, Next, RegionPort, RegionUnit, StepBudget, ThreadExecutor};
@@ -75,4 +75,33 @@ async fn an_edge_that_has_not_the_secret_neither_plays_nor_ends_a_session() {
     replica.clone().edge_message(own, leaves);
     assert_eq!(next_tick(&replica).await.detaches, [farewell]);
     drop(streams);
+}
+
+#[tokio::test]
+async fn an_edge_that_asks_just_before_a_cut_gets_its_view_with_the_next_tick() {
+    let executor = ThreadExecutor::start(1).unwrap();
+    let replica = replica(1, &executor, &Arc::default(), StepBudget::default());
+    let mut log = Log::new();
+    log.0.enter(ADA, "Ada");
+    log.0.tick();
+    replica.restored().await.unwrap();
+    replica.role(Role::Leader(Term(1)));
+    replica.apply(log.entries(1, log.last())).await.unwrap();
+    replica.release(replica.agreement().duty());
+    replica.clone().census().await;
+    let (out, mut batches) = mpsc::channel(8);
+    replica.clone().edge_joined(EdgeId(1), NodeId(1), out);
+    replica
+        .clone()
+        .edge_message(EdgeId(1), EdgeToRegion { subscribe: vec![0], ..says(EdgeId(1), Some(secret_of(ADA, 1))) });
+
+    let cut = log.last().0 + 1;
+    log.0.entry(Body::Cut(Cut { number: 1, now_ms: 0 }));
+    log.0.tick();
+    replica.apply(log.entries(cut, log.last())).await.unwrap();
+    replica.release(replica.agreement().duty());
+    replica.clone().census().await;
+    let tick = std::iter::from_fn(|| batches.try_recv().ok()).last().unwrap().regions.remove(0);
+    assert_eq!(tick.index, log.last().0);
+    assert!(tick.cells[0].full && !tick.own.is_empty(), "{tick:?}");
 }
