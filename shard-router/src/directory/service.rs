@@ -394,6 +394,10 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         let reply = cut_reply(self.view.records(), taken).await;
         // Read after the commit, so that a restored world has applied its revival.
         match self.view.world().await {
+            // A backup would take the missing identity for that of an earlier release.
+            Ok(None) if reply.code == Code::Ok as u32 => {
+                TakeCutReply { code: Code::Unavailable as u32, reason: "the world has not begun".into(), ..reply }
+            }
             Ok(world) => TakeCutReply { ancestry: world.and_then(|world| world.ancestry), ..reply },
             Err(error) => TakeCutReply { code: Code::Internal as u32, reason: error.to_string(), ..reply },
         }

@@ -302,6 +302,12 @@ async fn the_map_is_told_and_changed_by_the_leader_and_who_does_not_know_it_yet_
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_backup_cannot_identify_a_world_that_has_not_begun() {
+    let rig = Rig::before_genesis(quick(), None).await;
+    assert_eq!(code(rig.service.take_cut(1.into()).await.code), Code::Unavailable);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_cut_without_a_number_is_not_repeated() {
     let rig = Rig::begun(quick()).await;
     rig.group.then([Outcome::CommitUnheard]);

@@ -285,6 +285,12 @@ impl Rig {
 
     /// Players sign in at a site.
     pub async fn with_accounts(options: DirectoryOptions, accounts: Option<Accounts>) -> Self {
+        let rig = Self::before_genesis(options, accounts).await;
+        assert_eq!(rig.service.order(Body::Genesis(genesis(2))).await.unwrap().code, 0);
+        rig
+    }
+
+    pub async fn before_genesis(options: DirectoryOptions, accounts: Option<Accounts>) -> Self {
         let machine = Arc::new(
             TestMachine::directory(directory_group(), store(&SimDisk::new(1)), Registry::default()).await.unwrap(),
         );
@@ -294,7 +300,6 @@ impl Rig {
         let view = DirectoryView::new(machine.store().clone());
         let service = DirectoryService::new(WORLD, group.clone(), view, clock.clone(), options);
         let service = Arc::new(service.with_accounts(accounts));
-        assert_eq!(service.order(Body::Genesis(genesis(2))).await.unwrap().code, 0);
         Self { machine, group, service, clock }
     }
 }
