@@ -12,22 +12,28 @@ use crate::{Api, Problem, ProblemCode, count};
 struct Page {
     parts: Vec<Value>,
     next: Option<String>,
+    /// The service groups that its sender knows. Earlier releases leave it out.
+    groups: Option<u32>,
 }
 
 impl Api {
     /// What all service groups store about a character, as an array.
     pub(crate) async fn service_parts(&self, character: u64) -> Result<Value, Problem> {
-        let groups = (1..=self.backend.service_groups()).map(|group| self.parts_in(group, character));
+        let count = self.backend.service_groups();
+        let groups = (1..=count).map(|group| self.parts_in(group, count, character));
         Ok(try_join_all(groups).await?.into_iter().flatten().collect())
     }
 
-    async fn parts_in(&self, group: u32, character: u64) -> Result<Vec<Value>, Problem> {
+    async fn parts_in(&self, group: u32, count: u32, character: u64) -> Result<Vec<Value>, Problem> {
         let (mut parts, mut next) = (Vec::new(), Some(String::new()));
         while let Some(after) = next {
             let json = self.backend.export(CharacterExport { character, group, after }).await?;
             let malformed =
                 |why| ProblemCode::Unavailable.because(format!("service group {group} has sent no export: {why}"));
             let page: Page = serde_json::from_str(&json).map_err(malformed)?;
+            if page.groups > Some(count) {
+                return Err(ProblemCode::Unavailable.because("a service group has just been added: try again"));
+            }
             parts.extend(page.parts);
             next = page.next;
         }

@@ -1,5 +1,5 @@
 // @ts-check
-// The Game page, and its tabs for maps, instances, service groups, failed handlers and the event log.
+// The Game page, and its tabs for maps, instances, service groups, handlers and the event log.
 
 import { callService, commands } from './commands.js';
 import { ask, reason } from './dialog.js';
@@ -72,6 +72,15 @@ const services = () => card('Service groups', shown(cluster(), (world) => table(
   'Waiting': (it) => number(Math.max(0, it.committed_index - it.applied_index)),
 }, empty('No services', 'Chat, guilds and leaderboards are services.'))));
 
+const profile = () => card('Time in handlers and systems', shown(cluster(), ({ handlers }) => {
+  const total = handlers.reduce((sum, it) => sum + it.core_percent, 0);
+  return table(handlers, {
+    'Handler': (it) => code(it.name),
+    'Share': (it) => `${(100 * it.core_percent / total).toFixed(1)}%`,
+    'Of one core': (it) => `${it.core_percent.toFixed(3)}%`,
+  }, empty('No handler has run', 'The times of the last minute appear here.'));
+}), hint('The last minute, on the leaders'));
+
 function failures() {
   /** @type {Live<Failure[]>} */
   const live = watch('failures', 5000);
@@ -103,7 +112,7 @@ function events({ query }) {
 }
 
 const TABS = new Map(Object.entries({
-  instances, maps, guilds, leaderboards, commands, services, messages, failures, events, webhooks,
+  instances, maps, guilds, leaderboards, commands, services, profile, messages, failures, events, webhooks,
 }));
 
 /** @type {(view: View) => Child} */

@@ -14,7 +14,8 @@ import {
 const PAGE = 25;
 /** The API's largest page, and how many of them one filtered view reads. */
 const [SCAN, SCANS_MAX] = [100, 10];
-const KINDS = 'player call split merge move move_replica nodes replicas balancer map rules skip seed cancel'.split(' ');
+const KINDS = 'player call split merge move move_replica nodes replicas groups balancer map rules skip seed cancel'
+  .split(' ');
 
 const isRunning = (/** @type {Operation} */ it) => ['preparing', 'handing_off'].includes(it.state);
 /** The certificate of `up` has an address instead of a person's name. */

@@ -44,6 +44,7 @@ interface Cluster {
   world: string; node: number; now_ms: number; may_fail: number; problems: Trouble[]; notices: Trouble[];
   nodes: Machine[]; players: number; awake: number; backup_ms_ago: number | null; services: Replica[];
   failing_regions: Replica[]; kept_messages: { refused: number; retrying: number; failed: number };
+  handlers: { name: string; core_percent: number }[];
 }
 interface Sample {
   at_ms: number; players: number; tick_us: number; tick_max_us: number; commit_us: number; commit_max_us: number;

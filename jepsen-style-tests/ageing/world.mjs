@@ -1,5 +1,6 @@
 // A world of the game in ../broken-services/ageing.rs, as `init` deploys it, and what its nodes use. Linux only.
 import { execFile, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -33,7 +34,7 @@ export class World {
   processes = new Map();
   clients = new Set();
 
-  static async create({ binary, port, nodes = 1, grid = '1x1', backupEvery = '1d', env = {} }) {
+  static async create({ binary, port, nodes = 1, grid = '1x1', backupEvery = '1d', env = {}, bots = false }) {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'marchland-ageing-'));
     const world = Object.assign(new World(), { binary, port, folder, nodes: range(nodes).map((at) => at + 1) });
     // All players come from one address.
@@ -43,6 +44,10 @@ export class World {
     const hosts = world.nodes.map((node) => `127.0.0.1:${port + node}`);
     const backups = ['--backup-to', world.at('backups'), '--backup-every', backupEvery];
     await world.run('init', '--out', world.at('live'), '--hosts', hosts, '--grid', grid, ...backups);
+    if (bots) {
+      fs.writeFileSync(world.at('token.key'), randomBytes(32).toString('hex'), { mode: 0o600 });
+      world.env.MARCHLAND_DEVELOPMENT__TOKEN_KEY = world.at('token.key');
+    }
     world.schema = JSON.parse(await world.run('schema'));
     await world.startAll();
     return world;
@@ -88,10 +93,10 @@ export class World {
     fs.rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  /** A new account with a new character, in the world. */
-  async signUp(name) {
+  /** Enters the world, with a new account and character the first time. */
+  async signUp(name, firstName = name) {
     const accounts = new Accounts({ edges: this.nodes.map((node) => `ws://127.0.0.1:${this.port + 200 + node}`) });
-    await until('an account', () => accounts.guest(`the device that ${name} plays on`));
+    await until('an account', () => accounts.guest(`the device that ${firstName} plays on`));
     const client = new Client({ name, schema: this.schema, signIn: accounts.credentials });
     await until(`${name} to enter`, () => client.enter());
     this.clients.add(client);

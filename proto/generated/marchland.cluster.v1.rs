@@ -894,6 +894,9 @@ pub struct Notices {
     /// this node does not lead the group
     #[prost(message, optional, tag = "2")]
     pub gone: ::core::option::Option<RegionGone>,
+    /// those that the leader knows; 0 from earlier releases
+    #[prost(uint32, tag = "3")]
+    pub service_groups: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Notice {
@@ -1633,6 +1636,10 @@ pub struct WorldLook {
     /// the regions of the instances that are awake
     #[prost(uint32, repeated, tag = "9")]
     pub occupied: ::prost::alloc::vec::Vec<u32>,
+    #[prost(bool, tag = "10")]
+    pub merges_grid: bool,
+    #[prost(message, optional, tag = "11")]
+    pub groups: ::core::option::Option<super::super::storage::v1::GroupCounts>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct RegionLook {
@@ -2016,6 +2023,17 @@ pub struct StatusReply {
     /// the id that releases before 0.2.0 give to `rules`
     #[prost(message, optional, tag = "102")]
     pub former_rules: ::core::option::Option<RulesId>,
+    /// the most expensive ones
+    #[prost(message, repeated, tag = "103")]
+    pub handlers: ::prost::alloc::vec::Vec<HandlerLoad>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HandlerLoad {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// in the last minute
+    #[prost(uint32, tag = "2")]
+    pub us_per_s: u32,
 }
 /// The realm, as a node of another world finds it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2534,6 +2552,9 @@ pub struct NodeLook {
     /// every node of the other worlds has asked this one where the realm is
     #[prost(bool, tag = "15")]
     pub realm_is_followed: bool,
+    /// the highest one that has served its keys here
+    #[prost(uint32, tag = "16")]
+    pub newest_service_group: u32,
 }
 /// The sending end of a channel.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

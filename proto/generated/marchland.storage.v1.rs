@@ -100,6 +100,9 @@ pub struct Genesis {
     /// as in Roster. Not kept in the state
     #[prost(uint64, tag = "13")]
     pub era: u64,
+    /// 0: as many as the rules ask for
+    #[prost(uint32, tag = "14")]
+    pub service_groups: u32,
 }
 /// One use of a pooled region.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1257,7 +1260,10 @@ pub struct OperationOrder {
     /// of a direct change that is a call: the command and its arguments, in words
     #[prost(string, tag = "16")]
     pub command: ::prost::alloc::string::String,
-    #[prost(oneof = "operation_order::Change", tags = "5, 6, 7, 8, 9, 10, 12, 17, 18")]
+    #[prost(
+        oneof = "operation_order::Change",
+        tags = "5, 6, 7, 8, 9, 10, 12, 17, 18, 19"
+    )]
     pub change: ::core::option::Option<operation_order::Change>,
 }
 /// Nested message and enum types in `OperationOrder`.
@@ -1283,6 +1289,8 @@ pub mod operation_order {
         Replicas(super::ReplicaCount),
         #[prost(message, tag = "18")]
         Replica(super::ReplicaMove),
+        #[prost(message, tag = "19")]
+        Groups(super::GroupCounts),
     }
 }
 /// What a command has changed by itself. It is only recorded, for the audit.
@@ -1462,6 +1470,8 @@ pub struct BalancerChange {
     /// 0 ends a pause
     #[prost(uint32, optional, tag = "3")]
     pub pause_s: ::core::option::Option<u32>,
+    #[prost(bool, optional, tag = "4")]
+    pub merges_grid: ::core::option::Option<bool>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Operation {
@@ -1495,7 +1505,7 @@ pub struct Operation {
 pub struct OperationStep {
     #[prost(uint64, tag = "1")]
     pub id: u64,
-    #[prost(oneof = "operation_step::Step", tags = "2, 3, 4, 5, 6")]
+    #[prost(oneof = "operation_step::Step", tags = "2, 3, 4, 5, 6, 7, 8")]
     pub step: ::core::option::Option<operation_step::Step>,
 }
 /// Nested message and enum types in `OperationStep`.
@@ -1514,6 +1524,12 @@ pub mod operation_step {
         Done(::prost::alloc::string::String),
         #[prost(string, tag = "6")]
         Failed(::prost::alloc::string::String),
+        /// the next vault or service group
+        #[prost(message, tag = "7")]
+        Add(super::GroupPlan),
+        /// this service group has its keys
+        #[prost(uint32, tag = "8")]
+        Serving(u32),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1571,11 +1587,17 @@ pub struct DirectoryOperations {
     /// from version 10 on: the operations up to this one are deleted
     #[prost(uint64, tag = "16")]
     pub expired_id: u64,
+    /// 0: as many as the world began with
+    #[prost(uint32, tag = "17")]
+    pub vaults: u32,
+    /// the balancer may also merge regions that it has not split
+    #[prost(bool, tag = "18")]
+    pub merges_grid: bool,
 }
 /// A world's service groups, and the rules that run their handlers.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ServiceSetup {
-    /// never changes, because a key's group depends on it
+    /// all that exist
     #[prost(uint32, tag = "1")]
     pub groups: u32,
     #[prost(uint64, tag = "2")]
@@ -1585,6 +1607,76 @@ pub struct ServiceSetup {
     /// raised whenever the rules change; set by the directory
     #[prost(uint64, tag = "4")]
     pub rules_epoch: u64,
+    /// those that the world did not begin with
+    #[prost(uint32, tag = "5")]
+    pub added: u32,
+    /// the last one has no keys yet
+    #[prost(bool, tag = "6")]
+    pub is_splitting: bool,
+}
+/// In an order, 0 leaves a count as it is.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GroupCounts {
+    #[prost(uint32, tag = "1")]
+    pub service_groups: u32,
+    #[prost(uint32, tag = "2")]
+    pub vaults: u32,
+}
+/// A service group's first record, once its world has added any.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ServiceSplit {
+    #[prost(uint32, tag = "1")]
+    pub first_groups: u32,
+    /// those known to have their keys; fewer than its own number until it has its own
+    #[prost(uint32, tag = "2")]
+    pub groups: u32,
+    #[prost(enumeration = "SplitPhase", tag = "3")]
+    pub phase: i32,
+    #[prost(uint32, tag = "4")]
+    pub child: u32,
+    /// the next record to copy or delete
+    #[prost(bytes = "bytes", tag = "5")]
+    pub from: ::prost::bytes::Bytes,
+    /// in the channel to the child
+    #[prost(uint64, tag = "6")]
+    pub handover_seq: u64,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SplitRecords {
+    #[prost(message, repeated, tag = "1")]
+    pub writes: ::prost::alloc::vec::Vec<ServiceWrite>,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SplitHandover {
+    #[prost(uint64, tag = "1")]
+    pub now_ms: u64,
+    #[prost(uint64, tag = "2")]
+    pub rules_epoch: u64,
+}
+/// It follows the last message that a sender has sent to a child through its parent.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SplitFence {
+    #[prost(uint64, tag = "1")]
+    pub sender: u64,
+    #[prost(uint32, tag = "2")]
+    pub child: u32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SplitMessage {
+    #[prost(oneof = "split_message::What", tags = "1, 2, 3")]
+    pub what: ::core::option::Option<split_message::What>,
+}
+/// Nested message and enum types in `SplitMessage`.
+pub mod split_message {
+    #[derive(Clone, PartialEq, ::prost::Oneof)]
+    pub enum What {
+        #[prost(message, tag = "1")]
+        Records(super::SplitRecords),
+        #[prost(message, tag = "2")]
+        Handover(super::SplitHandover),
+        #[prost(message, tag = "3")]
+        Fence(super::SplitFence),
+    }
 }
 /// Gives the services other rules. The first such entry creates their groups.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -2298,6 +2390,38 @@ impl OperationState {
             "OPERATION_STATE_DONE" => Some(Self::Done),
             "OPERATION_STATE_CANCELLED" => Some(Self::Cancelled),
             "OPERATION_STATE_FAILED" => Some(Self::Failed),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum SplitPhase {
+    Whole = 0,
+    Copying = 1,
+    Copied = 2,
+    Deleting = 3,
+}
+impl SplitPhase {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Whole => "SPLIT_PHASE_WHOLE",
+            Self::Copying => "SPLIT_PHASE_COPYING",
+            Self::Copied => "SPLIT_PHASE_COPIED",
+            Self::Deleting => "SPLIT_PHASE_DELETING",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "SPLIT_PHASE_WHOLE" => Some(Self::Whole),
+            "SPLIT_PHASE_COPYING" => Some(Self::Copying),
+            "SPLIT_PHASE_COPIED" => Some(Self::Copied),
+            "SPLIT_PHASE_DELETING" => Some(Self::Deleting),
             _ => None,
         }
     }

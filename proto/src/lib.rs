@@ -37,6 +37,7 @@ pub mod patch;
 mod placement;
 pub mod records;
 pub mod role;
+mod services;
 pub mod trace;
 
 /// The schema of the cluster port as a `FileDescriptorSet`, for gRPC reflection.

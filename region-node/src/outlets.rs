@@ -1,10 +1,11 @@
 //! The channels between a region's replica and the rest of the node. They stay when another replica takes its place.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use marchland_raft::Role;
+use marchland_region_core::HandlerTimes;
 use marchland_types::Term;
 use tokio::sync::{Notify, watch};
 
@@ -32,6 +33,8 @@ pub(crate) struct Outlets {
     /// Counts changes of the outbox.
     pub(crate) posted: Arc<watch::Sender<u64>>,
     pub(crate) facts: Arc<watch::Sender<RegionFacts>>,
+    /// Since they were last collected. Only the owner measures.
+    pub(crate) handler_times: Arc<Mutex<HandlerTimes>>,
     /// How much waits for the next tick.
     pub(crate) gauge: BacklogGauge,
     /// Where messages of edges go.
@@ -70,6 +73,12 @@ impl NextTick {
     }
 }
 
+impl Outlets {
+    pub(crate) fn handler_times(&self) -> MutexGuard<'_, HandlerTimes> {
+        self.handler_times.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
 impl Default for Outlets {
     fn default() -> Self {
         let gauge = BacklogGauge::default();
@@ -78,6 +87,7 @@ impl Default for Outlets {
             roles: Arc::new(watch::Sender::new(Role::Follower { term: Term(0), leader: None })),
             posted: Arc::default(),
             facts: Arc::default(),
+            handler_times: Arc::default(),
             arrivals: Arrivals::new(gauge.clone()),
             gauge,
             ghosts: GhostsShown::default(),

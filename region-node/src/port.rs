@@ -180,6 +180,11 @@ pub trait RegionPort: Send + Sync + 'static {
     /// For status pages.
     fn facts(&self) -> RegionFacts;
 
+    /// The time that its handlers have taken here since the last call.
+    fn take_handler_times(&self) -> marchland_region_core::HandlerTimes {
+        Default::default()
+    }
+
     /// The rules of its build and of its state, as they change.
     fn rules(&self) -> watch::Receiver<RulesFacts>;
 

@@ -11,7 +11,7 @@
 use marchland::prelude::*;
 use marchland::{Change, CharacterChanged, Presence};
 
-use crate::{ByName, blocks, find, find_live, history};
+use crate::{ByName, blocks, crossings, find, find_live, history};
 
 /// Friends and outgoing requests of one character.
 pub const FRIENDS_MAX: usize = 100;
@@ -123,6 +123,7 @@ pub fn friends(app: &mut App) {
     app.plugin(rate_limit("friends.add", 20, Duration::from_secs(60)));
     app.serve(relate).serve(asked).serve_returned(not_asked).serve(hear).serve(list).on_presence(moved);
     app.on_character_changed(changed).event::<Contact>();
+    app.extend_with(Change::PushedCrossings, crossings::register);
     app.extend(|app| {
         app.plugin(blocks::register).plugin(history::keep).on_character_export("contacts", |cx, all: &Contacts, id| {
             Ok((cx.key_character()? == id && !all.all.is_empty()).then(|| ContactList { contacts: all.all.clone() }))
@@ -164,12 +165,15 @@ impl Contacts {
     }
 
     fn tell(&self, cx: &mut ServiceCtx<'_>, to: CharacterId, what: Happened) -> Result {
+        crossings::note_message(cx, self.region)?;
         cx.submit(hear, to, News { from: cx.key_character()?, what, region: self.region })
     }
 }
 
-fn list(_: &mut ServiceCtx<'_>, contacts: &mut Contacts, (): ()) -> Result<ContactList> {
-    Ok(ContactList { contacts: contacts.all.clone() })
+fn list(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, (): ()) -> Result<ContactList> {
+    // All reads come before the first error, so that one more run is enough.
+    let located = Vec::from_iter(contacts.all.iter().map(|contact| crossings::located(cx, contact)));
+    Ok(ContactList { contacts: located.into_iter().collect::<Result<_>>()? })
 }
 
 fn relate(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Relate { name, wish }: Relate) -> Result<Forward<()>> {
@@ -254,7 +258,10 @@ fn hear(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, News { from, what, reg
     };
     let before = contact.clone();
     match (what, contact.relation) {
-        (Happened::Removed, _) => return contacts.set(cx, Character { id: from, name: before.name }, Relation::None),
+        (Happened::Removed, _) => {
+            crossings::correct(cx, from)?;
+            return contacts.set(cx, Character { id: from, name: before.name }, Relation::None);
+        }
         (Happened::Agreed, Relation::Outgoing) | (_, Relation::Friend) => {
             (contact.relation, contact.region) = (Relation::Friend, region);
         }
@@ -278,6 +285,13 @@ fn moved(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, presence: Presence) -
         unless_congested(blocks::signed_in(cx))?;
     }
     let is_told = |contact: &&Contact| contact.relation == Relation::Friend && (was_offline || contact.region != 0);
+    match presence.region {
+        Some(region) if !was_offline && cx.in_force(Change::PushedCrossings) => {
+            return crossings::announce(cx, contacts.all.iter().filter(is_told).map(|it| it.id).collect(), region);
+        }
+        Some(_) => {}
+        None => crossings::note_message(cx, 0)?,
+    }
     for friend in contacts.all.iter().filter(is_told) {
         unless_congested(contacts.tell(cx, friend.id, if was_offline { Happened::SignedIn } else { Happened::Moved }))?;
     }
@@ -285,7 +299,7 @@ fn moved(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, presence: Presence) -
 }
 
 /// Missing one update is better than this key forgetting where its character is.
-fn unless_congested(result: Result) -> Result {
+pub(crate) fn unless_congested(result: Result) -> Result {
     if result == Err(Error::Congested) { Ok(()) } else { result }
 }
 
@@ -295,6 +309,7 @@ fn changed(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, change: CharacterCh
     if change.id == me {
         contacts.all.iter().try_for_each(|contact| cx.submit(changed, contact.id, change.clone()))?;
         if change.name.is_none() {
+            crossings::note_message(cx, 0)?;
             let blocked = std::mem::take(contacts).all.into_iter().filter(|it| it.relation == Relation::Blocked);
             blocked.into_iter().try_for_each(|contact| cx.mute(me, contact.id, false))?;
         }
@@ -310,7 +325,7 @@ fn changed(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, change: CharacterCh
         return cx.mute(me, gone.id, false).and_then(|()| contacts.set(cx, gone, Relation::None));
     };
     contact.name = name;
-    cx.push([me], contact.clone())
+    cx.push([me], crossings::located(cx, contact)?)
 }
 
 /// Ends a call by sending an event to this key's player, unless the player has blocked the caller.

@@ -19,6 +19,7 @@ mod absence;
 mod blocks;
 pub mod chat;
 pub mod contacts;
+mod crossings;
 pub mod extend;
 pub mod groups;
 pub mod guild_tools;

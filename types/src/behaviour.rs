@@ -84,6 +84,8 @@ pub enum Change {
     GhostChanges,
     /// Entities store their paths on a map too, and the searches of a tick share a budget.
     PathBudget,
+    /// Friends learn of a crossing from one push.
+    PushedCrossings,
 }
 
 impl Change {
@@ -123,7 +125,8 @@ impl Change {
             | Self::UncappedLists
             | Self::WideIds
             | Self::GhostChanges
-            | Self::PathBudget => 6,
+            | Self::PathBudget
+            | Self::PushedCrossings => 6,
         }
     }
 

@@ -19,6 +19,7 @@ pub mod points;
 #[doc(hidden)]
 pub mod prefetch;
 pub mod seam;
+mod service_layout;
 #[doc(hidden)]
 pub mod soak;
 pub mod text;
@@ -29,3 +30,4 @@ pub use ids::{
     LogIndex, MapEpoch, MoveNumber, NodeId, Position, RegionId, ReplicaId, ReplySeq, SecretTag, SessionEpoch, Term,
     Tick, WorldId, vault_of,
 };
+pub use service_layout::ServiceLayout;

@@ -66,6 +66,8 @@ pub const NOTICE_MAX_BYTES: usize = 512;
 pub const NOTICE_EVENT: u32 = 1_000_002;
 /// The code of the `GameMessage` with which a directory tells services that a character was renamed or erased.
 pub const CHARACTER_NEWS_CODE: u32 = 1_000_003;
+/// The code of the directory's message that tells a region of more vaults and service groups.
+pub const GROUP_COUNTS_CODE: u32 = 1_000_011;
 /// The code and body of the event after which an edge sets `resync`, because the region has dropped events. Clients
 /// read it as the removal of a component that does not exist.
 pub const EVENTS_DROPPED: (u32, &[u8]) = (1_000_000, &[0x08, 0]);

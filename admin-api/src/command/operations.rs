@@ -113,7 +113,9 @@ pub(super) enum BalancerCommand {
     /// Show the balancer's settings, and its next action or why it is idle.
     Status,
     /// Change the balancer's settings.
-    #[command(group = ArgGroup::new("settings").args(["mode", "players_max"]).required(true).multiple(true))]
+    #[command(
+        group = ArgGroup::new("settings").args(["mode", "players_max", "merge_grid"]).required(true).multiple(true)
+    )]
     Set {
         /// Whether the balancer is off, only suggests changes, or applies them.
         #[arg(long, value_enum)]
@@ -121,6 +123,9 @@ pub(super) enum BalancerCommand {
         /// Split regions that have more players than this.
         #[arg(long)]
         players_max: Option<u32>,
+        /// Also merge quiet neighbours that the balancer has not split, such as those of the first grid.
+        #[arg(long, value_name = "BOOL")]
+        merge_grid: Option<bool>,
         #[command(flatten)]
         order: OrderArgs,
     },
@@ -231,9 +236,10 @@ impl<W: Write> Terminal<'_, W> {
         let pause = |pause_s| BalancerChange { pause_s: Some(pause_s), ..BalancerChange::default() };
         let (wanted, order) = match *command {
             BalancerCommand::Status => return self.print(&operations::world(self.cluster).await?.balancer, balancer),
-            BalancerCommand::Set { mode, players_max, ref order } => {
-                (BalancerChange { mode: mode.map(Into::into), players_max, pause_s: None }, order)
-            }
+            BalancerCommand::Set { mode, players_max, merge_grid, ref order } => (
+                BalancerChange { mode: mode.map(Into::into), players_max, pause_s: None, merges_grid: merge_grid },
+                order,
+            ),
             BalancerCommand::Pause { pause_s, ref order } => (pause(pause_s), order),
             BalancerCommand::Resume(ref order) => (pause(0), order),
         };
@@ -310,9 +316,12 @@ fn regions(world: &WorldView) -> String {
             if region.asleep { "asleep".to_owned() } else { format!("{} %", region.load_percent) },
         ]);
     }
-    format!("{rows}\n\nmap epoch {}, {} spare\n", world.map_epoch, world.spares.len())
+    let WorldView { map_epoch, service_groups, vaults, .. } = world;
+    let spares = world.spares.len();
+    format!("{rows}\n\nmap epoch {map_epoch}, {spares} spare\n{service_groups} service groups, {vaults} vaults\n")
 }
 
 fn balancer(view: &BalancerView) -> String {
-    format!("mode {:?}, players_max {}\n", view.mode, view.players_max).to_lowercase() + &view.advice + "\n"
+    let grid = if view.merge_grid { ", merge_grid true" } else { "" };
+    format!("mode {:?}, players_max {}{grid}\n", view.mode, view.players_max).to_lowercase() + &view.advice + "\n"
 }

@@ -1,12 +1,13 @@
 //! `marchland admin world`.
 
 use std::io::{IsTerminal, Write};
+use std::num::NonZeroU32;
 
 use clap::{Args, Subcommand};
 use futures::future::join_all;
 use marchland_proto::cluster::world_request::Change;
 use marchland_proto::cluster::{StatusReply, WorldRequest, WorldStatus};
-use marchland_proto::storage::ReplicaCount;
+use marchland_proto::storage::{GroupCounts, ReplicaCount, operation_order};
 use marchland_types::text::printable;
 use serde::Serialize;
 use serde_json::json;
@@ -51,6 +52,20 @@ pub(super) enum WorldCommand {
         /// [default: 5m, or as set before]
         #[arg(long, value_name = "TIME", value_parser = operations::seconds)]
         repair_after: Option<u32>,
+        #[command(flatten)]
+        order: OrderArgs,
+    },
+    /// Add service groups or vaults while people play. A count can at most double at a time, and can never be lowered.
+    /// `region list` shows the current counts.
+    #[command(after_help = "Example:\n  marchland admin world grow --service-groups 8 --vaults 8")]
+    #[command(group = clap::ArgGroup::new("counts").args(["service_groups", "vaults"]).required(true).multiple(true))]
+    Grow {
+        /// The new total. Keys are spread evenly after a doubling.
+        #[arg(long, value_name = "COUNT")]
+        service_groups: Option<NonZeroU32>,
+        /// The new total. A character moves to its new vault when it next signs out.
+        #[arg(long, value_name = "COUNT")]
+        vaults: Option<NonZeroU32>,
         #[command(flatten)]
         order: OrderArgs,
     },
@@ -171,6 +186,10 @@ impl<W: Write> Terminal<'_, W> {
                     (false, false) => Mode::WithBackup,
                 };
                 self.upgrade(*like, if *partial { Scope::Covered } else { Scope::All }, mode, reason).await
+            }
+            WorldCommand::Grow { service_groups, vaults, order } => {
+                let [service_groups, vaults] = [service_groups, vaults].map(|count| count.map_or(0, NonZeroU32::get));
+                self.order(operation_order::Change::Groups(GroupCounts { service_groups, vaults }), order).await
             }
             WorldCommand::Replicas { replicas, repair_after, order } => {
                 self.replicas(ReplicaCount { replicas: *replicas, repair_after_s: *repair_after }, order).await

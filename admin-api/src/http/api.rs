@@ -20,7 +20,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    BalancerChange, NodeChange, OperationOrder, RegionMerge, RegionMove, RegionSplit, ReplicaCount,
+    BalancerChange, GroupCounts, NodeChange, OperationOrder, RegionMerge, RegionMove, RegionSplit, ReplicaCount,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -275,6 +275,12 @@ enum Wanted {
         /// Seconds until a silent node's replicas are rebuilt elsewhere.
         repair_after_s: Option<u32>,
     },
+    Groups {
+        /// The new total, at most twice the current one.
+        service_groups: Option<u32>,
+        /// Likewise.
+        vaults: Option<u32>,
+    },
     Cancel {
         /// A preparing operation or a membership change.
         id: u64,
@@ -295,6 +301,8 @@ enum Wanted {
         players_max: Option<u32>,
         /// 0 ends a pause.
         pause_s: Option<u32>,
+        /// Also merge quiet regions that the balancer has not split.
+        merge_grid: Option<bool>,
     },
 }
 
@@ -322,10 +330,16 @@ pub(super) async fn order(
         }),
         Wanted::MoveReplica { region, from, to } => crate::operations::replica_move(region, from, to),
         Wanted::Replicas { replicas, repair_after_s } => Change::Replicas(ReplicaCount { replicas, repair_after_s }),
-        Wanted::Cancel { id } => Change::Cancel(id),
-        Wanted::Balancer { mode, players_max, pause_s } => {
-            Change::Balancer(BalancerChange { mode: mode.map(Into::into), players_max, pause_s })
+        Wanted::Groups { service_groups, vaults } => {
+            Change::Groups(GroupCounts { service_groups: service_groups.unwrap_or(0), vaults: vaults.unwrap_or(0) })
         }
+        Wanted::Cancel { id } => Change::Cancel(id),
+        Wanted::Balancer { mode, players_max, pause_s, merge_grid } => Change::Balancer(BalancerChange {
+            mode: mode.map(Into::into),
+            players_max,
+            pause_s,
+            merges_grid: merge_grid,
+        }),
     };
     let order = OperationOrder { key, reason, change: Some(change), ..OperationOrder::default() };
     let begun = ask(&*backend, &operator, if dry_run { What::DryRun(order) } else { What::Order(order) }).await?.pop();

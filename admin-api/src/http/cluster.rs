@@ -20,6 +20,7 @@ use tokio::time::Instant;
 use super::Backend;
 use super::api::{Answer, Problem, malformed, unavailable};
 use crate::client::{AdminCluster, CallError, ask_each};
+use crate::handlers::{HandlerTime, handler_times};
 use crate::health::{Finding, KeptMessages, Level, Told};
 use crate::operations::Membership;
 use crate::operator::Operator;
@@ -59,6 +60,8 @@ pub(super) struct Cluster {
     services: Vec<ReplicaView>,
     /// The same for up to 100 regions in which handlers have panicked.
     failing_regions: Vec<ReplicaView>,
+    /// The most expensive come first.
+    handlers: Vec<HandlerTime>,
 }
 
 #[derive(Clone, Serialize, JsonSchema)]
@@ -185,6 +188,7 @@ async fn collect(backend: &Arc<dyn AdminBackend>) -> Result<Cluster, Problem> {
         backup_ms_ago: health.backup_ms_ago,
         kept_messages: health.kept_messages,
         services: of_kind(GroupKind::Service).map(Into::into).collect(),
+        handlers: handler_times(words.replies().flatten()),
         failing_regions: failing.take(FAILING_REGIONS_MAX).map(Into::into).collect(),
     })
 }

@@ -6,8 +6,8 @@ use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    BalancerMode, DirectChange, EntrySkipped, NodeChange, NodeState, Operation, OperationState, RegionMerge,
-    RegionMove, RegionSplit, ReplicaCount, ReplicaMove, RulesChanged,
+    BalancerMode, DirectChange, EntrySkipped, GroupCounts, NodeChange, NodeState, Operation, OperationState,
+    RegionMerge, RegionMove, RegionSplit, ReplicaCount, ReplicaMove, RulesChanged,
 };
 use marchland_types::GroupId;
 use schemars::JsonSchema;
@@ -58,11 +58,17 @@ pub fn describe(change: Option<Change>) -> String {
         Change::Replica(ReplicaMove { group, from, to }) => {
             format!("move a replica of {} from node {from} to node {to}", GroupId(group))
         }
+        Change::Groups(wanted) => {
+            let counts = [(wanted.service_groups, "service groups"), (wanted.vaults, "vaults")];
+            let parts = counts.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}"));
+            format!("grow to {}", Vec::from_iter(parts).join(" and "))
+        }
         Change::Cancel(id) => format!("cancel operation {id}"),
         Change::Balancer(wanted) => {
             let parts = [
                 wanted.mode.map(|_| format!("{:?}", wanted.mode()).to_lowercase()),
                 wanted.players_max.map(|most| format!("players_max {most}")),
+                wanted.merges_grid.map(|merges| format!("merge_grid {merges}")),
                 wanted
                     .pause_s
                     .map(|pause_s| if pause_s == 0 { "resume".to_owned() } else { format!("pause for {pause_s} s") }),
@@ -95,6 +101,7 @@ pub enum Kind {
     Call,
     Replicas,
     MoveReplica,
+    Groups,
     /// Of a later version.
     Other,
 }
@@ -168,6 +175,7 @@ impl From<Operation> for OperationView {
             Some(Change::Cancel(_)) => Kind::Cancel,
             Some(Change::Balancer(_)) => Kind::Balancer,
             Some(Change::Nodes(_)) => Kind::Nodes,
+            Some(Change::Groups(_)) => Kind::Groups,
             Some(Change::Replicas(_)) => Kind::Replicas,
             Some(Change::Replica(_)) => Kind::MoveReplica,
             Some(Change::Direct(DirectChange { what: Some(what) })) => match what {
@@ -234,6 +242,8 @@ pub struct BalancerView {
     pub paused_s: u64,
     /// The balancer's next action, or why it is idle.
     pub advice: String,
+    /// It also merges quiet regions that it has not split.
+    pub merge_grid: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
@@ -309,6 +319,10 @@ pub struct WorldView {
     /// Null if every node hosts every group.
     pub replicas: Option<u32>,
     pub balancer: BalancerView,
+    /// Those that have their keys.
+    pub service_groups: u32,
+    /// The groups that store offline characters.
+    pub vaults: u32,
 }
 
 impl From<WorldLook> for WorldView {
@@ -320,8 +334,17 @@ impl From<WorldLook> for WorldView {
         };
         let WorldLook { map_epoch, regions, spares, players_max, paused_s, advice, replicas, .. } = look;
         let replicas = Some(replicas).filter(|count| *count > 0);
-        let balancer = BalancerView { mode, players_max, paused_s, advice };
-        Self { map_epoch, regions: regions.into_iter().map(Into::into).collect(), spares, replicas, balancer }
+        let balancer = BalancerView { mode, players_max, paused_s, advice, merge_grid: look.merges_grid };
+        let GroupCounts { service_groups, vaults } = look.groups.unwrap_or_default();
+        Self {
+            map_epoch,
+            regions: regions.into_iter().map(Into::into).collect(),
+            spares,
+            replicas,
+            balancer,
+            service_groups,
+            vaults,
+        }
     }
 }
 

@@ -156,10 +156,11 @@ pub(crate) async fn look_at_all(
     looks.buffered(ASKED_AT_ONCE).try_collect().await
 }
 
-/// Fails if a split or an upgrade has made a group since the survey. What was handed to that one only seems to be lost.
+/// Fails if a group was created since the survey. What was handed to that one only seems to be lost.
 pub(crate) async fn no_new_region(cluster: &AdminCluster, before: &Survey<'_>) -> Result<(), VerifyError> {
     let is_new = |group: &GroupId| {
-        matches!(group.kind(), Some(GroupKind::Region | GroupKind::Service)) && !before.groups.contains_key(group)
+        matches!(group.kind(), Some(GroupKind::Region | GroupKind::Service | GroupKind::Vault))
+            && !before.groups.contains_key(group)
     };
     match survey(cluster).await?.groups.into_keys().find(is_new) {
         Some(group) => Err(VerifyError::NoCut {

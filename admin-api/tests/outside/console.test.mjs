@@ -452,7 +452,8 @@ const steps = {
   },
 
   async 'every page is accessible and fits'() {
-    const tabs = ['instances', 'commands', 'services', 'messages', 'failures', 'events'].map((tab) => `game/${tab}`);
+    const tabs = ['instances', 'commands', 'services', 'profile', 'messages', 'failures', 'events']
+      .map((tab) => `game/${tab}`);
     for (const path of ['map?region=1', 'nodes', 'nodes/2', ...tabs, 'operations', 'backups', 'overview']) {
       await open(path);
       assert.equal(await page.locator('.banner.bad').count(), 0, path);

@@ -136,7 +136,7 @@ impl<S> Feeds<S> {
 }
 
 impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
-    /// Follows this many service groups from now on. Regions report the number when they attach a session.
+    /// Follows this many service groups from now on. Regions and the groups' leaders report the number.
     pub(crate) fn follow_services(self: &Rc<Self>, groups: u32) {
         let all = &mut *self.feeds.borrow_mut();
         for at in all.feeds.len()..groups.min(SERVICE_GROUPS_MAX) as usize {
@@ -166,7 +166,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     }
 
     /// Listens until the stream ends or nobody plays here. Returns the node that this one names as the leader.
-    async fn listen(&self, at: usize, node: NodeId, wake: &Notify) -> Option<NodeId> {
+    async fn listen(self: &Rc<Self>, at: usize, node: NodeId, wake: &Notify) -> Option<NodeId> {
         let group = GroupId::service(self.shared.options.world, at as u32 + 1);
         let (up, requests) = mpsc::channel(1);
         up.try_send(self.feeds.borrow_mut().request(at, group)).ok()?;
@@ -188,6 +188,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                     if let Some(gone) = heard.gone {
                         return (gone.leader != 0).then(|| ReplicaId(gone.leader).node());
                     }
+                    self.follow_services(heard.service_groups);
                     let feeds = &mut *self.feeds.borrow_mut();
                     heard.notices.into_iter().for_each(|notice| feeds.take(at, notice));
                     deadline = Instant::now() + SILENT_FOR;

@@ -143,7 +143,7 @@ impl<S: Seams> Backend for NodeBackend<S> {
     }
 
     fn service_groups(&self) -> u32 {
-        self.operations.services.setup.borrow().groups
+        self.operations.services.setup.borrow().layout().count()
     }
 
     async fn export(&self, page: CharacterExport) -> Result<String, Refusal> {

@@ -25,6 +25,11 @@ impl<C: Clock> NodeAdmin<C> {
             .into_iter()
             .filter_map(|(id, hosted)| Some((id, hosted.region()?.facts(), groups.raft.group(id)?.commit_us())));
         self.clock.history.record(self.clock.wall_ms(), &regions.collect::<Vec<_>>());
+        let loads = &self.services.handler_loads;
+        let times =
+            self.replicas.all().into_iter().filter_map(|(_, hosted)| Some(hosted.region()?.take_handler_times()));
+        times.flatten().for_each(|(handler, took)| loads.add(handler, took));
+        loads.end_sample();
         self.clock.events.watch(self.clock.wall_ms(), &self.clock.peers());
     }
 

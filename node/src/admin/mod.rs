@@ -346,7 +346,14 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
     }
 
     fn count_goods(&self, InspectRequest { group, cut, .. }: InspectRequest) -> Counts {
-        let count = || goods::count(&*self.hosted(GroupId(group))?.1, self.groups.get()?.game.clone()?, CutNumber(cut));
+        let count = || {
+            goods::count(
+                &*self.hosted(GroupId(group))?.1,
+                self.groups.get()?.game.clone()?,
+                GroupId(group),
+                CutNumber(cut),
+            )
+        };
         count().unwrap_or_else(|| futures::stream::iter([Err(Status::unavailable("the replica is not open"))]).boxed())
     }
 

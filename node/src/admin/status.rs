@@ -39,6 +39,7 @@ impl<C: Clock> NodeAdmin<C> {
             world_name: self.world_name.clone(),
             cpu_percent: self.host.facts().cpu_percent,
             resident_bytes: self.host.facts().resident_bytes,
+            handlers: self.services.handler_loads.most_expensive(),
             roster,
             cards,
             executable: facts.executable,

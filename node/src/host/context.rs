@@ -88,7 +88,15 @@ impl<S: Seams> Context<S> {
         let RulesId { rules_version, content_hash } = self.served.rules().current;
         let game = self.served.game.with_services();
         let groups = game.as_ref().and_then(|game| game.services()).map_or(0, |services| services.groups());
-        ServiceSetup { groups, rules_version, content_hash, rules_epoch: 1 }
+        ServiceSetup { groups, rules_version, content_hash, rules_epoch: 1, ..ServiceSetup::default() }
+    }
+
+    /// The world's vaults, as far as the directory here has recorded them.
+    pub(super) async fn vaults(&self) -> Result<u32, NodeError> {
+        let Some(directory) = self.front.directories().get(self.settings.world) else {
+            return Ok(self.settings.vaults);
+        };
+        Ok(directory.view().operations().await?.vaults.max(self.settings.vaults))
     }
 
     /// The replicas that bootstrap a group, as far as the directory here has recorded them.

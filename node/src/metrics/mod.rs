@@ -6,6 +6,7 @@
 //! Counters are incremented where the event happens. Gauges are set here, when the metrics are requested.
 
 pub(crate) mod failures;
+pub(crate) mod handlers;
 pub(crate) mod history;
 pub(crate) mod node_events;
 pub(crate) mod system;

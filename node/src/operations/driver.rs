@@ -85,7 +85,9 @@ impl<S: Seams> Operations<S> {
         }
         Ok(match running_reshapes(&all).chain(&all.running).next().map(change_of) {
             None => balances.then_some(BALANCE_EVERY),
-            Some(Some(Change::Nodes(_) | Change::Replicas(_) | Change::Replica(_))) => Some(NODES_STEP_EVERY),
+            Some(Some(Change::Nodes(_) | Change::Replicas(_) | Change::Replica(_) | Change::Groups(_))) => {
+                Some(NODES_STEP_EVERY)
+            }
             Some(_) => Some(STEP_EVERY),
         })
     }
@@ -111,8 +113,8 @@ impl<S: Seams> Operations<S> {
         let prepares = operation.state() == OperationState::Preparing;
         let (patience, may_fail) = match change_of(operation) {
             Some(Change::Nodes(wanted)) if prepares && wanted.add != 0 && waited < EDGES_KNOW_AFTER => return Ok(()),
-            // The planner ends these. A large world may take hours.
-            Some(Change::Replicas(_)) => (Duration::MAX, false),
+            // A large world may take hours.
+            Some(Change::Replicas(_) | Change::Groups(_)) => (Duration::MAX, false),
             Some(Change::Nodes(_)) if !prepares && all.placement.is_some() => (Duration::MAX, false),
             Some(Change::Nodes(_) | Change::Replica(_)) => (NODES_PATIENCE, true),
             _ => (PATIENCE, prepares),

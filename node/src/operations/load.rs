@@ -5,6 +5,7 @@ use marchland_admin::operations::describe;
 use marchland_proto::cluster::{LookRequest, RegionLook, RegionReport, WorldLook};
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{BalancerMode, DirectoryOperations, OperationOrder};
+use marchland_region_core::ENTITIES_MAX;
 use marchland_router_core::balancer::{
     self, Advice, Division, RegionLoad, SPLIT_ABOVE_PERCENT, load_percent, players_max,
 };
@@ -43,7 +44,16 @@ impl<S: Seams> Operations<S> {
             let percent = load_percent(report.players, players_max(all), report.step_us, report.entry_bytes);
             let division = if percent > SPLIT_ABOVE_PERCENT { self.division(ground, all).await } else { None };
             let owner = Some(NodeId(report.leader)).filter(|node| node.0 != 0);
-            loads.push(RegionLoad { ground: *ground, owner, hosts: self.voting_hosts(ground, all), percent, division });
+            // A sleeping region costs nothing, but its entities would run again in a merged one.
+            let is_mergeable = all.merges_grid && !report.asleep && report.entities < ENTITIES_MAX / 4;
+            loads.push(RegionLoad {
+                ground: *ground,
+                owner,
+                hosts: self.voting_hosts(ground, all),
+                percent,
+                division,
+                is_mergeable,
+            });
         }
         loads
     }
@@ -84,6 +94,7 @@ impl<S: Seams> Operations<S> {
             Some(Change::Replicas(_)) => {
                 order.known = self.members.entries().into_iter().filter(|entry| is_inside(entry.state())).collect()
             }
+            Some(Change::Groups(wanted)) => self.check_groups(*wanted, &all).await?,
             Some(Change::Replica(wanted)) => self.check_replica_move(*wanted).await?,
             Some(Change::Split(split)) => {
                 if let (None, Some(ground)) = (split.line, map.region(RegionId(split.region))) {
@@ -157,6 +168,8 @@ impl<S: Seams> Operations<S> {
             spares: all.spares.iter().map(|spare| spare.region).collect(),
             occupied: all.pool.iter().copied().filter(|it| reports.get(it).is_some_and(|it| !it.asleep)).collect(),
             mode: all.mode,
+            merges_grid: all.merges_grid,
+            groups: Some(self.group_counts(&all).await?),
             replicas: all.placement.as_ref().map_or(0, |table| table.replicas),
             players_max: players_max(&all),
             paused_s: self.paused_s(&all),

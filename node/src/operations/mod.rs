@@ -3,12 +3,13 @@
 //! - `driver.rs` and `steps.rs` carry operations out, and `nodes.rs` adds and drains nodes;
 //! - `reports.rs` finds out how the regions are, and `load.rs` turns that into the balancer's input;
 //! - `placement.rs` moves the replicas of a placed world;
-//! - `pool.rs` creates regions for instances;
+//! - `pool.rs` creates regions for instances, and `groups.rs` adds vaults and service groups;
 //! - `characters.rs` changes and finds characters, for the players' API and for game masters;
 //! - `services.rs` reaches the service groups, and upgrades them.
 
 mod characters;
 mod driver;
+mod groups;
 mod growth;
 mod invitation;
 mod load;

@@ -34,9 +34,10 @@ impl<S: Seams> Operations<S> {
         // The table says how far the other groups of a placed world are.
         let is_placed = self.members.is_placed();
         let groups: Vec<_> = open.iter().filter(|group| !is_placed || is_common(group)).cloned().collect();
-        let services = open.iter().filter(|group| group.id().kind() == Some(GroupKind::Service)).count() as u32;
+        let opened = |kind| open.iter().filter(|group| group.id().kind() == Some(kind)).count() as u32;
         let missing = recorded.regions.saturating_sub(regions.len() as u32)
-            + recorded.services.map_or(0, |setup| setup.groups).saturating_sub(services);
+            + recorded.services.map_or(0, |setup| setup.groups).saturating_sub(opened(GroupKind::Service))
+            + recorded.vaults.saturating_sub(opened(GroupKind::Vault));
         let unopened = if is_placed { 0 } else { missing };
         let roster_epoch = registry.roster().epoch;
         let is_settled = |group: &&Group| {
@@ -58,6 +59,7 @@ impl<S: Seams> Operations<S> {
             groups: all,
             unsettled: all - groups.iter().filter(is_settled).count() as u32,
             roster_epoch,
+            newest_service_group: self.services.newest_group(),
             version: ORDERS_VERSION,
             rules: Some(self.shown_rules()),
             awaits_rules: regions.iter().any(|region| region.rules().borrow().waits),

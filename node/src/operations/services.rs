@@ -9,7 +9,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{GroupPlan, NodeChange, ServiceOrder, ServiceSetup};
 use marchland_raft::{Group, Role};
-use marchland_region_core::service::group_of_request;
+use marchland_region_core::service::hash_of_request;
 use marchland_router_core::operation::SERVICES_VERSION;
 use marchland_router_core::placement::{self, planner};
 use marchland_types::{GroupId, GroupKind, NodeId};
@@ -25,9 +25,10 @@ const CATCH_UP_PAUSE: Duration = Duration::from_millis(2);
 
 impl<S: Seams> Operations<S> {
     fn group_of(&self, request: &ServiceRequest) -> Result<GroupId, Unanswered> {
-        match self.services.setup.borrow().groups {
+        let layout = self.services.setup.borrow().layout();
+        match layout.count() {
             0 => Err(Unanswered::Refused("the world's rules have no services".into())),
-            groups => Ok(group_of_request(self.directory.world(), groups, request)),
+            _ => Ok(GroupId::service(self.directory.world(), layout.group_of(hash_of_request(request)))),
         }
     }
 

@@ -36,6 +36,7 @@ impl<S: Seams> Operations<S> {
                 Err(format!("node {} has not taken region {} over", wanted.to, wanted.region))
             }
             Some(Change::Nodes(wanted)) => self.next_of_nodes(wanted, prepares, all).await,
+            Some(Change::Groups(wanted)) => self.next_of_groups(wanted, all).await,
             Some(Change::Replicas(_)) => self.next_of_count(all).await,
             Some(Change::Replica(wanted)) => self.next_of_move(wanted),
             Some(Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_)) | None => {

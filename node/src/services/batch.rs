@@ -1,6 +1,6 @@
 //! Runs jobs one after the other, and collects their effects for one log entry.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,14 +9,17 @@ use marchland_proto::cluster::{DeliverAnswer, DeliverRequest, Notice, ServiceRep
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{
-    ChannelAck, CharacterNews, DirectoryAccount, GameMessage, ServiceBatch, ServicePost, ServiceProgress, ServiceWrite,
+    ChannelAck, ChannelMessage, CharacterNews, DirectoryAccount, DirectoryChannel, GameMessage, ServiceBatch,
+    ServicePost, ServiceProgress, ServiceSplit, ServiceWrite, SplitMessage,
 };
-use marchland_region_core::service::{Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Writes};
+use marchland_region_core::service::{
+    Conditions, Job, MESSAGE_CODE, Output, Pairs, Placement, Plan, Query, Reads, SPLIT_CODE, Services, Writes,
+};
 use marchland_router::KeyedService;
 use marchland_router_core::{Key, fold};
 use marchland_types::limits::CHARACTER_NEWS_CODE;
 use marchland_types::seam::Entropy;
-use marchland_types::{CharacterId, GroupId, GroupKind, planted};
+use marchland_types::{CharacterId, GroupId, GroupKind, ServiceLayout, planted};
 use prost::Message;
 
 use super::leader::{Interrupted, Leader};
@@ -25,12 +28,51 @@ use crate::seams::Seams;
 /// A batch takes no further job beyond these. One job adds at most a few megabytes, so the entry fits the log.
 const BATCH_JOBS_MAX: usize = 512;
 const BATCH_MAX_BYTES: usize = 1024 * 1024;
+/// What a write or a message adds to an entry besides its bytes.
+const OVERHEAD_BYTES: usize = 32;
 /// After a restart, the directory can lack characters until it has a leader, so messages wait. Later they use the local
 /// copy, or a mistyped name would block its channel for as long as the directory is down.
 const REPLAY_WITHIN: Duration = Duration::from_secs(30);
 
+/// A message of a channel.
+struct Incoming {
+    seq: u64,
+    cut: u64,
+    message: GameMessage,
+    job: Option<(Job, Plan)>,
+}
+
+impl Incoming {
+    fn new(
+        services: &dyn Services,
+        own: GroupId,
+        ChannelMessage { from_group, seq, cut, body, .. }: ChannelMessage,
+    ) -> Self {
+        let message = if let Some(Body::Game(message)) = body { message } else { GameMessage::default() };
+        let job = match message.code {
+            MESSAGE_CODE => Some(Job::Message(message.body.clone())),
+            CHARACTER_NEWS_CODE if GroupId(from_group).kind() != Some(GroupKind::Region) => {
+                CharacterNews::decode(message.body.clone()).ok().map(|news| Job::News(own, news))
+            }
+            _ => None,
+        };
+        let plan = job.as_ref().map(|job| services.plan(job));
+        Self { seq, cut, message, job: job.zip(plan) }
+    }
+
+    fn keys(&self) -> impl Iterator<Item = Bytes> {
+        let reads = self.job.iter().flat_map(|(_, plan)| &plan.reads);
+        reads.filter_map(|query| if let Query::Get(key) = query { Some(key.clone()) } else { None })
+    }
+}
+
 pub(super) struct Batch<'a, S: Seams> {
-    leader: &'a Leader<S>,
+    pub(super) leader: &'a Leader<S>,
+    pub(super) progress: ServiceProgress,
+    pub(super) now_ms: u64,
+    pub(super) split: ServiceSplit,
+    /// It has sent or taken a handover, so it takes no further work.
+    pub(super) has_other_keys: bool,
     conditions: Arc<Conditions>,
     pub(super) writes: Writes,
     pub(super) notices: Vec<Notice>,
@@ -40,98 +82,162 @@ pub(super) struct Batch<'a, S: Seams> {
     taken: BTreeMap<GroupId, u64>,
     cut: u64,
     jobs: usize,
-    size_bytes: usize,
+    pub(super) size_bytes: usize,
     /// Whether this node's directory has all characters that existed when the current work arrived.
     knows_characters: bool,
 }
 
 impl<'a, S: Seams> Batch<'a, S> {
-    pub(super) fn new(leader: &'a Leader<S>, conditions: Conditions) -> Self {
-        let (writes, notices, posts, taken, cut, jobs, size_bytes, knows_characters) = Default::default();
-        let conditions = Arc::new(conditions);
+    pub(super) fn new(
+        leader: &'a Leader<S>,
+        conditions: Conditions,
+        progress: ServiceProgress,
+        split: ServiceSplit,
+    ) -> Self {
         Self {
             leader,
-            conditions,
-            writes,
-            notices,
+            progress,
+            now_ms: conditions.now_ms,
+            split,
+            has_other_keys: false,
+            conditions: Arc::new(conditions),
+            writes: Writes::default(),
+            notices: Vec::new(),
             errands: Vec::new(),
-            posts,
-            taken,
-            cut,
-            jobs,
-            size_bytes,
-            knows_characters,
+            posts: Vec::new(),
+            taken: BTreeMap::new(),
+            cut: 0,
+            jobs: 0,
+            size_bytes: 0,
+            knows_characters: false,
         }
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.jobs >= BATCH_JOBS_MAX || self.size_bytes >= BATCH_MAX_BYTES
+        self.jobs >= BATCH_JOBS_MAX || self.size_bytes >= BATCH_MAX_BYTES || self.has_other_keys
+    }
+
+    pub(super) fn own(&self) -> GroupId {
+        self.leader.group.group().id()
+    }
+
+    pub(super) fn sibling(&self, number: u32) -> GroupId {
+        GroupId::service(self.conditions.world, number)
+    }
+
+    pub(super) fn layout(&self) -> ServiceLayout {
+        self.split.layout()
+    }
+
+    /// As it was before this batch.
+    pub(super) async fn channel(&self, with: GroupId) -> Result<DirectoryChannel, Interrupted> {
+        Ok(self.leader.group.records().channel(with).await?.unwrap_or_default())
+    }
+
+    pub(super) fn post(&mut self, to: GroupId, message: GameMessage) {
+        self.size_bytes += message.body.len() + OVERHEAD_BYTES;
+        self.posts.push(ServicePost { to_group: to.0, message: Some(message) });
+    }
+
+    pub(super) fn receivers(&self) -> BTreeSet<GroupId> {
+        self.posts.iter().map(|post| GroupId(post.to_group)).collect()
     }
 
     /// Handles the messages that come next in their channel. The answer holds once the batch is committed.
-    pub(super) async fn deliver(&mut self, request: DeliverRequest) -> Result<DeliverAnswer, Interrupted> {
+    pub(super) async fn deliver(
+        &mut self,
+        request: DeliverRequest,
+        is_paused: bool,
+    ) -> Result<DeliverAnswer, Interrupted> {
         let from = GroupId(request.messages.first().map_or(0, |first| first.from_group));
         let mut taken_seq = match self.taken.get(&from) {
             Some(taken) => *taken,
-            None => self.leader.group.records().channel(from).await?.map_or(0, |channel| channel.taken_seq),
+            None => self.channel(from).await?.taken_seq,
         };
         // Planted: messages that are sent again because their acknowledgement was lost are handled again.
         if planted!("service-message-twice") {
             taken_seq = request.messages.first().map_or(taken_seq, |first| taken_seq.min(first.seq - 1));
         }
-        let (mut code, before) = (Code::Ok, taken_seq);
+        let must_wait = is_paused && from != self.own() || taken_seq == 0 && self.lacks_fence(from).await?;
+        let mut code = Code::Ok;
+        let new = request.messages.into_iter().filter(|message| message.seq > taken_seq);
+        let services = self.leader.services()?;
+        let incoming = Vec::from_iter(new.map(|message| Incoming::new(services, self.own(), message)));
+        // One trip to the store brings the state of all their keys into its cache.
+        self.leader
+            .group
+            .get_many(Vec::from_iter(BTreeSet::from_iter(incoming.iter().flat_map(Incoming::keys))))
+            .await?;
         self.knows_characters = false;
-        for message in request.messages.into_iter().filter(|message| message.seq > before) {
-            if message.seq != taken_seq + 1 || self.is_full() {
-                code = if self.is_full() { Code::Unavailable } else { Code::Gap };
+        for incoming @ Incoming { seq, cut, .. } in incoming {
+            let is_gap = seq != taken_seq + 1;
+            if is_gap || must_wait || self.is_full() || !self.take(from, incoming).await? {
+                code = if is_gap { Code::Gap } else { Code::Unavailable };
                 break;
             }
-            match message.body {
-                Some(Body::Game(game)) if game.code == MESSAGE_CODE => drop(self.run(Job::Message(game.body)).await?),
-                Some(Body::Game(game))
-                    if game.code == CHARACTER_NEWS_CODE
-                        && from.kind() == Some(GroupKind::Directory)
-                        && let Ok(news) = CharacterNews::decode(game.body.clone()) =>
-                {
-                    drop(self.run(Job::News(self.leader.group.group().id(), news)).await?)
-                }
-                _ => tracing::warn!(%from, message.seq, "a message to a service group is of an unknown kind"),
-            }
-            (taken_seq, self.cut) = (message.seq, self.cut.max(message.cut));
+            taken_seq = seq;
+            self.cut = self.cut.max(cut);
             self.taken.insert(from, taken_seq);
         }
         Ok(DeliverAnswer { code: code as u32, taken_seq, ..DeliverAnswer::default() })
     }
 
+    /// Runs a message, or forwards it to the child that has its key. Returns false if it must come again.
+    async fn take(&mut self, from: GroupId, Incoming { message, job, .. }: Incoming) -> Result<bool, Interrupted> {
+        if message.code == SPLIT_CODE {
+            return Ok(self.take_split_message(SplitMessage::decode(message.body).unwrap_or_default()));
+        }
+        let Some((job, plan)) = job else {
+            tracing::warn!(%from, message.code, "a message to a service group is of an unknown kind");
+            return Ok(true);
+        };
+        let own = self.own().serial();
+        if let Placement::Hashed(hash) = plan.placement
+            && let Some(heir) = self.layout().heir(own, hash)
+        {
+            self.post(self.sibling(heir), message);
+            return Ok(true);
+        }
+        if plan.placement == Placement::Everywhere {
+            self.layout().children_of(own).for_each(|child| self.post(self.sibling(child), message.clone()));
+        }
+        self.run_planned(job, plan).await.map(|_| true)
+    }
+
     pub(super) async fn run(&mut self, job: Job) -> Result<Option<ServiceReply>, Interrupted> {
+        let plan = self.leader.services()?.plan(&job);
+        self.run_planned(job, plan).await
+    }
+
+    async fn run_planned(&mut self, job: Job, plan: Plan) -> Result<Option<ServiceReply>, Interrupted> {
         self.knows_characters &= matches!(job, Job::Message(_));
         let timer = super::metrics::JobTimer::start(&job);
-        let Output { writes, posts, notices, reply, pool_wanted, errands, has_failed } = self.output(job).await?;
+        let Output { writes, posts, notices, reply, pool_wanted, errands, has_failed } = self.output(job, plan).await?;
         timer.finish(has_failed);
         if pool_wanted > 0 {
             // It need not wait for the commit, because a region too many is only a standby.
             self.leader.hub.pool_wanted.send_replace(pool_wanted);
         }
         let written = writes.0.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Bytes::len));
-        let sent = posts.iter().map(|(_, body)| body.len()).chain(notices.iter().map(Message::encoded_len));
-        self.size_bytes += written.chain(sent).map(|size| size + 32).sum::<usize>();
+        let sizes = written.chain(notices.iter().map(Message::encoded_len));
+        self.size_bytes += sizes.map(|size| size + OVERHEAD_BYTES).sum::<usize>();
         self.jobs += 1;
         self.writes.0.extend(writes.0);
         self.notices.extend(notices);
         self.errands.extend(errands);
-        self.posts.extend(posts.into_iter().map(|(to, body)| ServicePost {
-            to_group: to.0,
-            message: Some(GameMessage { code: MESSAGE_CODE, body, ..GameMessage::default() }),
-        }));
+        for (to, body) in posts {
+            self.post(to, GameMessage { code: MESSAGE_CODE, body, ..GameMessage::default() });
+        }
         Ok(reply)
     }
 
-    async fn output(&mut self, job: Job) -> Result<Output, Interrupted> {
+    async fn output(&mut self, job: Job, plan: Plan) -> Result<Output, Interrupted> {
         let Leader { game, hub, executor, group, .. } = self.leader;
         let game = game.as_ref().ok_or(Interrupted::OtherRules)?;
         let services = game.services().ok_or(Interrupted::OtherRules)?;
-        let (plan, mut reads, mut conditions) = (services.plan(&job), Reads::new(), self.conditions.clone());
-        let (mut wanted, mut handler) = (plan.reads, plan.handler);
+        let Plan { reads: mut wanted, mut handler, .. } = plan;
+        let mut reads = Reads::new();
+        let mut conditions = self.conditions.clone();
         loop {
             for query in std::mem::take(&mut wanted) {
                 let answer = self.read(&query, &job).await?;
@@ -154,23 +260,27 @@ impl<'a, S: Seams> Batch<'a, S> {
     }
 
     async fn read(&mut self, query: &Query, job: &Job) -> Result<Pairs, Interrupted> {
-        let Leader { group, directory, catch_up, .. } = self.leader;
+        let Leader { directory, catch_up, .. } = self.leader;
         let found = match query {
             Query::Get(key) => {
                 // Planted: a handler does not see what earlier ones of its batch have written.
                 let written = self.writes.0.get(key).filter(|_| !planted!("stale-service-read"));
                 let value = match written {
                     Some(value) => value.clone(),
-                    None => group.get(key).await?,
+                    None => self.leader.get(&self.split, key).await?,
                 };
                 return Ok(Vec::from_iter(value.map(|value| (key.clone(), value))));
             }
             Query::Range(from, to, limit) => {
-                let stored = group.range(from, to, self.writes.widen(from..to, *limit)).await?;
+                let stored = self.leader.range(&self.split, from..to, self.writes.widen(from..to, *limit)).await?;
                 return Ok(self.writes.merge(from..to, *limit, stored));
             }
             Query::Random => {
                 return Ok(vec![(self.leader.entropy.next_u64().to_le_bytes().to_vec().into(), Bytes::new())]);
+            }
+            Query::Region(id) => {
+                let region = directory.character(*id).await?.map_or(0, |it| it.region);
+                return Ok(vec![(region.to_be_bytes().to_vec().into(), Bytes::new())]);
             }
             Query::Named(name) => directory.character_named(&fold(name)).await?,
             Query::Character(id) | Query::Standing(id) => directory.character(*id).await?,
@@ -192,8 +302,8 @@ impl<'a, S: Seams> Batch<'a, S> {
     }
 
     /// The log entry, unless nothing has changed.
-    pub(super) fn finish(self, progress: ServiceProgress) -> Option<ServiceBatch> {
-        let Self { writes, posts, taken, cut, .. } = self;
+    pub(super) fn finish(self) -> Option<ServiceBatch> {
+        let Self { writes, posts, taken, cut, progress, .. } = self;
         (!writes.0.is_empty() || !posts.is_empty() || !taken.is_empty()).then(|| ServiceBatch {
             progress: Some(progress),
             cut,

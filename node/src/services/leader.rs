@@ -10,11 +10,15 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use marchland_admin::health::MAJORITY_WITHIN;
-use marchland_proto::cluster::{DeliverAnswer, KeptStatus, ListenRequest, ServiceOutcome, ServiceReply};
-use marchland_proto::storage::{ServiceProgress, ServiceSetup, Subscriptions};
+use marchland_proto::cluster::{
+    DeliverAnswer, KeptStatus, ListenRequest, ServiceOutcome, ServiceReply, ServiceRequest, service_request,
+};
+use marchland_proto::storage::{ServiceProgress, ServiceSetup, ServiceSplit, Subscriptions};
 use marchland_raft::{ProposeError, Role};
 use marchland_region::ExecutorError;
-use marchland_region_core::service::{Conditions, Job, due_ms, subscriptions_key, timers_until};
+use marchland_region_core::service::{
+    Conditions, Job, SPLIT_KEY, Services, due_ms, hash_of_request, subscriptions_key, timers_until,
+};
 use marchland_router::{DirectoryView, KeyedService, OrderError, ReadError, ServiceGroup};
 use marchland_types::seam::Clock;
 use marchland_types::{CharacterId, Era, GroupId, point};
@@ -27,6 +31,7 @@ use tokio::time::{Instant, timeout};
 use super::batch::Batch;
 use super::listeners::Listeners;
 use super::metrics::LeaderGauge;
+use super::split::{Drain, STEP_EVERY};
 use super::{Queued, ServiceHub, Work};
 use crate::clocks::NodeClock;
 use crate::game::served::BuildRules;
@@ -53,6 +58,10 @@ pub(super) enum Interrupted {
     NoMajority,
     #[error("this node's copy of the directory is not up to date")]
     StaleDirectory,
+    #[error("keys are moving to a new service group")]
+    Split,
+    #[error("the record of a split is damaged")]
+    Damaged(#[from] prost::DecodeError),
     #[error(transparent)]
     Barrier(#[from] ProposeError),
     #[error(transparent)]
@@ -94,6 +103,12 @@ struct Term {
     due_ms: u64,
     /// The record that counts kept messages.
     kept_key: Option<Bytes>,
+    setup: ServiceSetup,
+    split: ServiceSplit,
+    stored_split: ServiceSplit,
+    drain: Drain,
+    /// When the next step of a split is due.
+    split_at: Option<Instant>,
 }
 
 /// Keeps the background tasks running until it is dropped.
@@ -129,10 +144,34 @@ impl Drop for OldestWork<'_> {
 }
 
 impl Term {
+    /// An added group has no keys until its parent's handover.
+    fn has_keys(&self) -> bool {
+        self.conditions.group <= self.conditions.groups
+    }
+
+    fn is_paused(&self) -> bool {
+        matches!(self.drain, Drain::Paused { .. })
+    }
+
+    fn next_timer_ms(&self) -> u64 {
+        if self.has_keys() && !self.is_paused() { self.due_ms } else { u64::MAX }
+    }
+
+    fn is_split_due(&self) -> bool {
+        self.split_at.is_some_and(|at| at <= Instant::now())
+    }
+
+    /// Whether a request's key is here, and may be used now.
+    fn accepts(&self, request: &ServiceRequest) -> bool {
+        let is_call = matches!(request.what, Some(service_request::What::Call(_)));
+        self.split.layout().group_of(hash_of_request(request)) == self.conditions.group
+            && !(is_call && self.is_paused())
+    }
+
     /// When the earliest timer became due, if it has. It is never before `none_due_at`, so an outage, a jump of the
     /// clock or a timer that was set in the past does not count.
     fn timers_due_since(&self, none_due_at: Instant) -> Option<Instant> {
-        let late = Duration::from_millis(self.conditions.now_ms.checked_sub(self.due_ms)?);
+        let late = Duration::from_millis(self.conditions.now_ms.checked_sub(self.next_timer_ms())?);
         Some(none_due_at + none_due_at.elapsed().saturating_sub(late))
     }
 }
@@ -168,44 +207,75 @@ impl<S: Seams> Leader<S> {
         }
     }
 
-    async fn lead(&self, setup: ServiceSetup, inbox: &mut Receiver<Queued>) -> Result<Infallible, Interrupted> {
-        let (raft, records) = (self.group.group(), self.group.records());
+    pub(super) fn services(&self) -> Result<&dyn Services, Interrupted> {
+        self.game.as_ref().and_then(|game| game.services()).ok_or(Interrupted::OtherRules)
+    }
+
+    async fn begin_term(&self, setup: ServiceSetup) -> Result<Term, Interrupted> {
+        let id = self.group.group().id();
         if !self.rules.fit(setup.rules_version, setup.content_hash) {
             return Err(Interrupted::OtherRules);
         }
-        raft.read_barrier().await?;
+        self.group.group().read_barrier().await?;
         let last = self.group.progress().await?;
-        if last.rules_epoch > setup.rules_epoch || self.game.as_ref().and_then(|game| game.services()).is_none() {
+        if last.rules_epoch > setup.rules_epoch {
             return Err(Interrupted::OtherRules);
         }
-        let (world, now_ms) = (raft.id().world(), records.counters().await?.now_ms);
-        let conditions = Conditions { world, era: self.era, now_ms, ..Conditions::default() };
-        let progress = ServiceProgress { rules_epoch: setup.rules_epoch, ..last };
-        let kept_key = self.game.as_ref().and_then(|game| game.services()?.kept_key());
-        if let Some(key) = &kept_key {
-            self.count_kept(self.group.get(key).await?);
+        let stored_split = ServiceSplit::decode(self.group.get(&SPLIT_KEY).await?.unwrap_or_default())?;
+        // Only the handover gives a group its keys, even if a recovered directory is ahead of it.
+        let has_keys = id.serial() <= stored_split.groups.max(setup.first_groups());
+        let known = if has_keys { setup.layout() } else { setup.layout().original() };
+        let groups = known.grown_to(stored_split.groups).count();
+        let now_ms = self.group.records().counters().await?.now_ms;
+        Ok(Term {
+            progress: ServiceProgress { rules_epoch: setup.rules_epoch, ..last },
+            conditions: Conditions {
+                world: id.world(),
+                group: id.serial(),
+                groups,
+                era: self.era,
+                now_ms,
+                ..Conditions::default()
+            },
+            kept_key: self.services()?.kept_key().filter(|_| has_keys),
+            setup,
+            split: ServiceSplit { first_groups: setup.first_groups(), groups, ..stored_split.clone() },
+            split_at: (has_keys && setup.added > 0).then(Instant::now),
+            stored_split,
+            ..Term::default()
+        })
+    }
+
+    async fn lead(&self, setup: ServiceSetup, inbox: &mut Receiver<Queued>) -> Result<Infallible, Interrupted> {
+        let raft = self.group.group();
+        let mut term = self.begin_term(setup).await?;
+        if let Some(key) = &term.kept_key {
+            self.count_kept(self.get(&term.split, key).await?);
         }
-        let mut term = Term { progress, conditions, kept_key, ..Term::default() };
+        if term.has_keys() {
+            self.hub.note_serving(raft.id());
+        }
         let _tasks = (raft.id().serial() == 1).then(|| RunsTasks::start(&self.hub.runs_tasks));
         let (mut heartbeat_at, mut congestion_until) = (Instant::now() + HEARTBEAT_EVERY, Instant::now());
         let backlog = LeaderGauge(gauge!("marchland_service_backlog", "group" => raft.id().to_string()));
         let mut none_due_at = Instant::now();
         loop {
-            let until_due = Duration::from_millis(term.due_ms.saturating_sub(self.clock.wall_ms()));
-            let wait = until_due.min(heartbeat_at.saturating_duration_since(Instant::now()));
+            let until_due = Duration::from_millis(term.next_timer_ms().saturating_sub(self.clock.wall_ms()));
+            let next_at = term.split_at.map_or(heartbeat_at, |at| at.min(heartbeat_at));
+            let wait = until_due.min(next_at.saturating_duration_since(Instant::now()));
             let first = timeout(wait, inbox.recv()).await.ok().flatten();
             if Instant::now() >= heartbeat_at {
                 raft.majority_ago().filter(|ago| *ago <= MAJORITY_WITHIN).ok_or(Interrupted::NoMajority)?;
                 term.listeners.heartbeat();
-                self.read_headroom().await?;
+                self.read_headroom(&term).await?;
                 let unacknowledged: u64 = self.outboxes(setup.groups).await?.iter().map(|(_, count)| count).sum();
                 backlog.set(inbox.len() as u64 + unacknowledged);
                 heartbeat_at = Instant::now() + HEARTBEAT_EVERY;
             }
             term.conditions.now_ms = term.conditions.now_ms.max(self.clock.wall_ms());
-            if term.conditions.now_ms < term.due_ms {
+            if term.conditions.now_ms < term.next_timer_ms() {
                 none_due_at = Instant::now();
-                if first.is_none() {
+                if first.is_none() && !term.is_split_due() {
                     continue;
                 }
             }
@@ -222,25 +292,40 @@ impl<S: Seams> Leader<S> {
         }
     }
 
-    async fn run_batch(&self, term: &mut Term, work: impl Iterator<Item = Work>) -> Result<(), Interrupted> {
-        let (now_ms, timers) = (term.conditions.now_ms, timers_until(u64::MAX));
-        let mut batch = Batch::new(self, term.conditions.clone());
-        if term.due_ms <= now_ms {
-            term.due_ms = u64::MAX;
-            for (at, (key, mail)) in (0..).zip(self.group.range(&timers.start, &timers.end, TIMERS_AT_ONCE + 1).await?)
-            {
-                if due_ms(&key) > now_ms || at == TIMERS_AT_ONCE || batch.is_full() {
-                    term.due_ms = due_ms(&key);
-                    break;
-                }
-                batch.run(Job::Timer(key, mail)).await?;
+    async fn run_timers(&self, term: &mut Term, batch: &mut Batch<'_, S>) -> Result<(), Interrupted> {
+        let timers = timers_until(u64::MAX);
+        term.due_ms = u64::MAX;
+        for (at, (key, mail)) in
+            (0..).zip(self.range(&term.split, &timers.start..&timers.end, TIMERS_AT_ONCE + 1).await?)
+        {
+            if due_ms(&key) > batch.now_ms || at == TIMERS_AT_ONCE || batch.is_full() {
+                term.due_ms = due_ms(&key);
+                break;
             }
+            batch.run(Job::Timer(key, mail)).await?;
+        }
+        Ok(())
+    }
+
+    async fn run_batch(&self, term: &mut Term, work: impl Iterator<Item = Work>) -> Result<(), Interrupted> {
+        let next = ServiceProgress { batch: term.progress.batch + 1, ..term.progress };
+        let mut batch = Batch::new(self, term.conditions.clone(), next, term.split.clone());
+        if term.is_split_due() {
+            term.split_at = batch.tend_split(term.setup, &mut term.drain).await?.then(|| Instant::now() + STEP_EVERY);
+        }
+        if term.next_timer_ms() <= batch.now_ms {
+            self.run_timers(term, &mut batch).await?;
         }
         let (mut delivered, mut replies, mut listens) = (Vec::new(), Vec::new(), Vec::new());
         // The first piece of work has left the inbox already, so it is taken even by a full batch.
         for next in work {
             match next {
-                Work::Deliver(request, done) => delivered.push((batch.deliver(request).await?, done)),
+                Work::Deliver(request, done) => delivered.push((batch.deliver(request, term.is_paused()).await?, done)),
+                // The caller tries again, as after a change of leader.
+                Work::Request(..) if batch.has_other_keys => {}
+                Work::Request(request, done) if !term.accepts(&request) => {
+                    replies.push((Some(busy(Interrupted::Split)), done));
+                }
                 Work::Request(_, done) if term.progress.batch == 0 && self.opened.elapsed() < BEHAVIOUR_WITHIN => {
                     replies.push((Some(busy("the services are starting")), done));
                 }
@@ -248,19 +333,27 @@ impl<S: Seams> Leader<S> {
                     Err(why @ Interrupted::StaleDirectory) => replies.push((Some(busy(why)), done)),
                     reply => replies.push((reply?, done)),
                 },
+                Work::Listen(..) if !term.has_keys() || batch.has_other_keys => {}
                 Work::Listen(stream, out, request) => listens.push((stream, out, request)),
             }
             if batch.is_full() || delivered.len() + listens.len() >= super::INBOX_MAX {
                 break;
             }
         }
-        let started = batch.writes.0.range(timers).find(|(_, mail)| mail.is_some());
+        let started = batch.writes.0.range(timers_until(u64::MAX)).find(|(_, mail)| mail.is_some());
         term.due_ms = term.due_ms.min(started.map_or(u64::MAX, |(key, _)| due_ms(key)));
         let notices = std::mem::take(&mut batch.notices);
         let errands = std::mem::take(&mut batch.errands);
         let kept = term.kept_key.as_ref().and_then(|key| batch.writes.0.get(key).cloned());
-        let next = ServiceProgress { batch: term.progress.batch + 1, ..term.progress };
-        let cut = match batch.finish(next) {
+        batch.mirror_writes()?;
+        batch.add_fences().await?;
+        term.split.clone_from(&batch.split);
+        if term.setup.added > 0 && term.split != term.stored_split {
+            term.stored_split.clone_from(&term.split);
+            batch.writes.0.insert(SPLIT_KEY.clone(), Some(term.split.encode_to_vec().into()));
+        }
+        let Batch { now_ms, has_other_keys, .. } = batch;
+        let cut = match batch.finish() {
             Some(entry) => {
                 point!("service.before_commit");
                 let cut = self.group.commit(now_ms, entry).await?;
@@ -279,16 +372,17 @@ impl<S: Seams> Leader<S> {
         delivered.into_iter().for_each(|(answer, done)| done.send(DeliverAnswer { cut, ..answer }).unwrap_or_default());
         replies.into_iter().for_each(|(reply, done)| drop(done.send(reply.unwrap_or_default())));
         for (stream, out, ListenRequest { add, remove, .. }) in listens {
-            out.into_iter().for_each(|out| term.listeners.open(stream, out));
-            term.listeners.change(stream, remove, self.subscriptions(add).await?);
+            out.into_iter().for_each(|out| term.listeners.open(stream, out, term.split.groups));
+            term.listeners.change(stream, remove, self.subscriptions(&term.split, add).await?);
         }
-        Ok(())
+        // Edges must fetch their subscriptions again, and the timers have changed.
+        if has_other_keys { Err(Interrupted::Split) } else { Ok(()) }
     }
 
-    async fn read_headroom(&self) -> Result<(), ReadError> {
-        let Some(services) = self.game.as_ref().and_then(|game| game.services()) else { return Ok(()) };
-        let keys = services.headroom_keys();
-        let records = keys.iter().zip(self.group.get_many(keys.clone()).await?);
+    async fn read_headroom(&self, term: &Term) -> Result<(), Interrupted> {
+        let services = self.services()?;
+        let keys = if term.has_keys() { services.headroom_keys() } else { Vec::new() };
+        let records = keys.iter().zip(self.get_many(&term.split, &keys).await?);
         self.hub.set_headroom(self.group.group().id(), records.filter_map(|(key, it)| services.headroom(key, &it?)));
         Ok(())
     }
@@ -298,13 +392,13 @@ impl<S: Seams> Leader<S> {
         self.kept.send_replace(counts.unwrap_or_default().into());
     }
 
-    async fn subscriptions(&self, characters: Vec<u64>) -> Result<Vec<Subscriptions>, ReadError> {
-        let keys = characters.iter().map(|character| subscriptions_key(CharacterId(*character))).collect();
+    async fn subscriptions(&self, split: &ServiceSplit, characters: Vec<u64>) -> Result<Vec<Subscriptions>, ReadError> {
+        let keys: Vec<_> = characters.iter().map(|character| subscriptions_key(CharacterId(*character))).collect();
         let decode = |(character, stored): (u64, Option<Bytes>)| Subscriptions {
             character,
             ..Subscriptions::decode(stored.unwrap_or_default()).unwrap_or_default()
         };
-        Ok(characters.into_iter().zip(self.group.get_many(keys).await?).map(decode).collect())
+        Ok(characters.into_iter().zip(self.get_many(split, &keys).await?).map(decode).collect())
     }
 
     /// How many of this group's messages wait for each service group.

@@ -33,7 +33,9 @@ struct Stream {
 pub(super) struct Listeners(BTreeMap<u64, Stream>);
 
 impl Listeners {
-    pub(super) fn open(&mut self, stream: u64, out: mpsc::Sender<Notices>) {
+    pub(super) fn open(&mut self, stream: u64, out: mpsc::Sender<Notices>, service_groups: u32) {
+        // The channel is new, so it has room. Every stream is opened again when a group is added.
+        drop(out.try_send(Notices { service_groups, ..Notices::default() }));
         self.0.insert(stream, Stream { out, index: Index::default() });
     }
 
@@ -76,7 +78,7 @@ impl Listeners {
 
 fn send(out: &mpsc::Sender<Notices>, notices: Vec<What>) -> bool {
     let notices = notices.into_iter().map(|what| Notice { what: Some(what) }).collect();
-    out.try_send(Notices { notices, gone: None }).is_ok()
+    out.try_send(Notices { notices, ..Notices::default() }).is_ok()
 }
 
 pub(crate) struct Server(ServiceHub, Members);
@@ -98,7 +100,7 @@ impl Topics for Server {
         if !peer.may(Role::Edge, group.world()) {
             return Err(Status::permission_denied(format!("{peer} is not an edge of world {}", group.world())));
         }
-        let gone = |leader| Ok(Notices { notices: Vec::new(), gone: Some(RegionGone { leader }) });
+        let gone = |leader| Ok(Notices { gone: Some(RegionGone { leader }), ..Notices::default() });
         let Some(inbox) = hub.inbox(group) else {
             return Ok(Response::new(stream::iter([gone(members.hint(group).map_or(0, |host| host.0))]).boxed()));
         };

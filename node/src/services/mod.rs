@@ -2,6 +2,7 @@
 //!
 //! - `leader.rs`: the loop of one group;
 //! - `batch.rs`: runs jobs, and collects their effects for one log entry;
+//! - `split.rs`: gives half of the keys to a new group, and `records.rs` hides those afterwards;
 //! - `watchdog.rs`: abandons a handler that hangs;
 //! - `listeners.rs`: the streams of edges;
 //! - `metrics.rs`: counts and times jobs.
@@ -10,6 +11,8 @@ mod batch;
 mod leader;
 mod listeners;
 pub(crate) mod metrics;
+mod records;
+mod split;
 mod watchdog;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -33,6 +36,7 @@ use tokio::time::Instant;
 
 pub(crate) use self::leader::Leader;
 pub(crate) use self::listeners::server;
+use crate::metrics::handlers::HandlerLoads;
 
 /// Work that waits for one group's next batch. Further callers wait, with their own deadlines.
 const INBOX_MAX: usize = 256;
@@ -105,6 +109,7 @@ struct Tables {
     hung: BTreeMap<&'static str, usize>,
     headroom: BTreeMap<GroupId, Vec<Headroom>>,
     streams: u64,
+    newest_group: u32,
     errands: VecDeque<(CharacterId, Bytes)>,
     /// Their names, from this node's configuration.
     webhooks: Vec<String>,
@@ -120,12 +125,24 @@ pub(crate) struct ServiceHub {
     pub(crate) runs_tasks: watch::Sender<bool>,
     /// The newest wish for regions for instances.
     pub(crate) pool_wanted: watch::Sender<u32>,
+    /// The regions add theirs too.
+    pub(crate) handler_loads: HandlerLoads,
     has_errands: Arc<Notify>,
 }
 
 impl ServiceHub {
     fn tables(&self) -> MutexGuard<'_, Tables> {
         self.tables.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The highest number of a group that has served its keys on this node.
+    pub(crate) fn newest_group(&self) -> u32 {
+        self.tables().newest_group
+    }
+
+    fn note_serving(&self, group: GroupId) {
+        let newest = &mut self.tables().newest_group;
+        *newest = group.serial().max(*newest);
     }
 
     fn add_errand(&self, errand: (CharacterId, Bytes)) {

@@ -11,7 +11,7 @@ use marchland_proto::cluster::TroubleKind;
 use marchland_region::{Executor, ExecutorError};
 use marchland_types::GroupId;
 use tokio::sync::oneshot;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::ServiceHub;
 
@@ -35,9 +35,13 @@ impl ServiceHub {
         }
         let (has_started, (done, mut result)) = (Arc::new(AtomicBool::new(false)), oneshot::channel());
         let (starts, hub) = (has_started.clone(), self.clone());
+        let loads = self.handler_loads.clone();
         let job = move || {
             starts.store(true, Ordering::Relaxed);
-            drop(done.send(work()));
+            let began = Instant::now();
+            let result = work();
+            loads.add(handler, began.elapsed());
+            drop(done.send(result));
         };
         executor.submit(group, Box::new(job))?;
         // Its own task, because the worker must be replaced even if this node stops leading in the meantime.

@@ -3,13 +3,13 @@
 use crate::audience::Groups;
 use crate::behaviour::Behaviour;
 use crate::component::{Component, OnGhosts, Registry};
-use crate::context::{PathWork, Route, Searches};
+use crate::context::{PathWanted, PathWork, Route, SearchLanes, Searches};
 use crate::game::Game;
 use crate::muted::Muted;
 use crate::step::{Dash, Flight};
 use crate::wall::{ForeignWalls, Solid};
 
-const OPTIONAL: [&str; 9] = [
+const OPTIONAL: [&str; 11] = [
     Muted::NAME,
     Dash::NAME,
     Solid::NAME,
@@ -19,6 +19,8 @@ const OPTIONAL: [&str; 9] = [
     Route::NAME,
     Searches::NAME,
     PathWork::NAME,
+    PathWanted::NAME,
+    SearchLanes::NAME,
 ];
 
 impl Registry {
@@ -33,6 +35,7 @@ impl Registry {
         registry.add_if_free::<Groups>();
         registry.add_if_free::<Flight>();
         registry.add_if_free::<Route>();
+        registry.add_if_free::<PathWanted>();
         // The ghosts of other games keep their plain format.
         if !registry.on_ghosts.is_empty() && registry.typed::<Groups>().is_some() {
             registry.on_ghosts.insert(Groups::TAG, OnGhosts::Value);
@@ -40,16 +43,17 @@ impl Registry {
         if !registry.resources.contains_key(&Behaviour::TAG) {
             registry.add_lasting_resource::<Behaviour>();
         }
-        if !registry.resources.contains_key(&ForeignWalls::TAG) {
-            registry.add_resource::<ForeignWalls>();
-        }
-        if !registry.resources.contains_key(&Searches::TAG) {
-            registry.add_resource::<Searches>();
-        }
-        if !registry.resources.contains_key(&PathWork::TAG) {
-            registry.add_resource::<PathWork>();
-        }
+        registry.add_resource_if_free::<ForeignWalls>();
+        registry.add_resource_if_free::<Searches>();
+        registry.add_resource_if_free::<PathWork>();
+        registry.add_resource_if_free::<SearchLanes>();
         registry
+    }
+
+    fn add_resource_if_free<R: Component>(&mut self) {
+        if !self.resources.contains_key(&R::TAG) {
+            self.add_resource::<R>();
+        }
     }
 
     fn add_if_free<C: Component>(&mut self) {

@@ -91,6 +91,10 @@ impl Channels {
         self.outboxes.get(&to).map_or(0, |outbox| outbox.messages.len())
     }
 
+    pub(crate) fn has_posted(&self, to: GroupId) -> bool {
+        self.outboxes.get(&to).is_some_and(|outbox| outbox.last > 0)
+    }
+
     pub(crate) fn is_idle(&self) -> bool {
         self.outboxes.values().all(|outbox| outbox.messages.is_empty())
     }

@@ -35,6 +35,7 @@ mod invariants;
 mod inventory;
 pub mod level;
 mod muted;
+mod profile;
 mod random;
 mod record;
 mod region;
@@ -83,6 +84,7 @@ pub use crate::guide::{ActionGuide, EventGuide, Field, Form, Guide, KindGuide, O
 pub use crate::hash::{hash, mix};
 pub use crate::invariants::InvariantViolation;
 pub use crate::inventory::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES, Inventory, Item, Ledger};
+pub use crate::profile::{HandlerTimes, Stopwatch, Timing};
 pub use crate::random::Pcg;
 pub use crate::record::Record;
 pub use crate::region::{ApplyFault, ENTRY_FORMAT, Region, SessionInfo};

@@ -4,6 +4,8 @@
 //! [`Output`]. A job is a pure function of the [`Reads`] that it is given. If it needs more, it returns the queries,
 //! and the leader runs it again with their answers.
 
+mod split;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -14,8 +16,9 @@ use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{KeptStatus, Notice, OutsideCall, ServiceReply, ServiceRequest};
 use marchland_proto::storage::CharacterNews;
 pub use marchland_types::limits::EVENTS_DROPPED;
-use marchland_types::{CharacterId, Era, GroupId, WorldId};
+use marchland_types::{CharacterId, Era, GroupId, ServiceLayout, WorldId};
 
+pub use self::split::{Placement, SPLIT_CODE, SPLIT_KEY, Share, fence, split_message};
 use crate::hash::hash;
 
 /// The code of every `GameMessage` to or from a service group.
@@ -43,6 +46,8 @@ pub enum Space {
     Tracked = 5,
     /// Marks a slot whose goods came from a character or are kept for it, ordered by the character.
     Custody = 6,
+    /// Marks a sender whose fence has reached an added group. A split copies only the spaces before this one.
+    Fence = 7,
 }
 
 impl Space {
@@ -71,11 +76,16 @@ pub fn due_ms(timer: &[u8]) -> u64 {
     timer.get(1..).and_then(<[u8]>::first_chunk).map_or(0, |due| u64::from_be_bytes(*due))
 }
 
-/// The group that stores a key of a service, in a world with `groups` of them. Stored data depends on it.
+/// Selects the group of a service's key. Stored data depends on it.
+#[must_use]
+pub fn hash_of(service: u32, key: &str) -> u64 {
+    if service == EVENTS { 0 } else { hash(service.into(), key.as_bytes()) }
+}
+
+/// The group that stores a key of a service, in a world that has only its first `groups`.
 #[must_use]
 pub fn group_of(world: WorldId, groups: u32, service: u32, key: &str) -> GroupId {
-    let at = if service == EVENTS { 0 } else { hash(service.into(), key.as_bytes()) % u64::from(groups.max(1)) };
-    GroupId::service(world, 1 + at as u32)
+    GroupId::service(world, ServiceLayout::new(groups, 0).group_of(hash_of(service, key)))
 }
 
 /// The key of [`OUTSIDE`] that remembers a call. The length keeps one actor from reaching another's keys.
@@ -84,16 +94,20 @@ pub fn call_key(call: &OutsideCall) -> String {
     format!("{} {}{}", call.actor.len(), call.actor, call.idempotency_key)
 }
 
-/// The group that answers a request.
+/// Selects the group that answers a request.
+#[must_use]
+pub fn hash_of_request(request: &ServiceRequest) -> u64 {
+    match &request.what {
+        Some(What::Call(call)) => hash_of(OUTSIDE, &call_key(call)),
+        Some(What::Export(export)) => ServiceLayout::hash_in(export.group),
+        Some(What::Events(_) | What::Webhook(_) | What::Save(_) | What::List(_)) | None => hash_of(EVENTS, ""),
+    }
+}
+
+/// That group, in a world that has only its first `groups`.
 #[must_use]
 pub fn group_of_request(world: WorldId, groups: u32, request: &ServiceRequest) -> GroupId {
-    match &request.what {
-        Some(What::Call(call)) => group_of(world, groups, OUTSIDE, &call_key(call)),
-        Some(What::Export(export)) => GroupId::service(world, export.group.clamp(1, groups.max(1))),
-        Some(What::Events(_) | What::Webhook(_) | What::Save(_) | What::List(_)) | None => {
-            group_of(world, groups, EVENTS, "")
-        }
-    }
+    GroupId::service(world, ServiceLayout::new(groups, 0).group_of(hash_of_request(request)))
 }
 
 /// Something for a handler to do.
@@ -122,6 +136,8 @@ pub enum Query {
     Character(CharacterId),
     /// The answer is a character's encoded `DirectoryCharacter` and `DirectoryAccount`, even if it was erased.
     Standing(CharacterId),
+    /// The answer's key is the region in which the directory last saw a character, big-endian, or 0.
+    Region(CharacterId),
     /// The answer has eight random bytes as its key.
     Random,
 }
@@ -156,6 +172,10 @@ impl Writes {
 pub struct Conditions {
     /// The world of the group.
     pub world: WorldId,
+    /// The group's own number.
+    pub group: u32,
+    /// The groups that it knows, if they are more than the rules ask for.
+    pub groups: u32,
     /// New ids must lie above its floor.
     pub era: Era,
     /// Milliseconds since 1970. It never goes back within a group.
@@ -173,6 +193,8 @@ pub struct Plan {
     pub handler: Option<&'static str>,
     /// What it will certainly read.
     pub reads: Vec<Query>,
+    /// Where a message or news must run.
+    pub placement: Placement,
 }
 
 /// The effects of a job. None is visible before the writes are committed.
@@ -214,7 +236,7 @@ impl From<KeptCounts> for KeptStatus {
 
 /// A game's services. [`Game::services`](crate::Game::services) returns them.
 pub trait Services: Send + Sync + 'static {
-    /// How many raft groups store the keys. It cannot change during a world's life.
+    /// How many raft groups store the keys of a new world. No upgrade may change it.
     fn groups(&self) -> u32;
 
     /// Looks at a job without running the game's code.
@@ -222,6 +244,16 @@ pub trait Services: Send + Sync + 'static {
 
     /// Runs a job, or returns the queries that it needs first. It does not panic.
     fn run(&self, job: &Job, conditions: &Conditions, reads: &Reads) -> Result<Output, Vec<Query>>;
+
+    /// Where a record goes when its group is split.
+    fn placement_of(&self, _key: &[u8]) -> Placement {
+        Placement::Local
+    }
+
+    /// One side's part of a record that is placed [everywhere](Placement::Everywhere).
+    fn divide(&self, _key: &[u8], value: &Bytes, _share: Share) -> Option<Bytes> {
+        Some(value.clone())
+    }
 
     /// The game's background tasks, by name.
     fn tasks(&self) -> Vec<(String, TaskBody)>;

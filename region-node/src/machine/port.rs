@@ -162,6 +162,10 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
         Box::pin(async move { record.await.ok().flatten() })
     }
 
+    fn take_handler_times(&self) -> marchland_region_core::HandlerTimes {
+        std::mem::take(&mut self.outlets.handler_times())
+    }
+
     fn facts(&self) -> RegionFacts {
         let is_overdue = |mismatch: Mismatch| (self.options.now)().0 >= mismatch.since + REPAIR_WITHIN;
         let diverged = self.outlets.agreement.mismatch().is_some_and(is_overdue);

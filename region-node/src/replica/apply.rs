@@ -76,10 +76,15 @@ impl<G: Game> Replica<G> {
         if let Some(twin) = &mut twin {
             twin.synchronise(region);
         }
+        if is_live {
+            let now = self.now.clone();
+            region.begin_profile(std::sync::Arc::new(move || now().0));
+        }
         let began = (self.now)().0;
         // The state is of no use after a panic; it is restored before anything else is done with it.
         let applied = scope.catch(|| region.apply_into(position.index, bytes, effects));
         let took = (self.now)().0.saturating_sub(began);
+        region.end_profile(&mut self.outlets.handler_times());
         if let (Some(twin), Ok(Ok(()))) = (twin, &applied)
             && let Some(difference) = twin.check(region, effects, position.index, bytes)
         {

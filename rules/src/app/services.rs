@@ -23,8 +23,8 @@ impl App {
         self
     }
 
-    /// Sets how many raft groups store the keys of all services: 1 to 64, and 4 by default. Each runs one handler at a
-    /// time. A world keeps the number that it first had.
+    /// Sets how many raft groups store the keys of a new world, from 1 to 64. The default is 4. No upgrade can change
+    /// it, but `marchland admin world grow` adds groups to a running world.
     pub fn service_groups(&mut self, groups: u32) -> &mut Self {
         self.errors.extend((!(1..=SERVICE_GROUPS_MAX).contains(&groups)).then_some(SetupError::ServiceGroups(groups)));
         self.services().services.groups = groups.max(1);

@@ -244,7 +244,8 @@ impl Ctx<'_> {
     /// Runs the handler of a message. This can happen in a tick, where a panic would halt the region every time.
     pub(super) fn handle(&mut self, entity: Entity, code: u32, body: &[u8], is_returned: bool) -> Result {
         let receiver = self.rules.app.receiver(code, is_returned).ok_or_else(|| self.rules.unhandled(code))?;
-        let result = self.attempt_guarded(entity, |ctx| (receiver.run)(ctx, entity, body));
+        let result =
+            self.timed(receiver.name, |ctx| ctx.attempt_guarded(entity, |ctx| (receiver.run)(ctx, entity, body)));
         result.inspect_err(|error| self.log_failure(receiver.name, error))
     }
 

@@ -264,8 +264,8 @@ impl Ctx<'_> {
     }
 
     pub(crate) fn run_query(&mut self, who: Entity, name: &str) -> Result<Bytes> {
-        let query = self.rules.app.services.queries.get(name).ok_or(Error::NoHandler)?;
-        let body = self.attempt_guarded(who, |ctx| (query.run)(ctx, who))?;
+        let (name, query) = self.rules.app.services.queries.get_key_value(name).ok_or(Error::NoHandler)?;
+        let body = self.timed(name, |ctx| ctx.attempt_guarded(who, |ctx| (query.run)(ctx, who)))?;
         Error::check_limit(body.len(), MESSAGE_MAX_BYTES, || format!("the bytes of query {name}")).map(|()| body.into())
     }
 }

@@ -105,14 +105,19 @@ impl Ctx<'_> {
     }
 
     pub(crate) fn has_room(&self, to: &Address, room: Room) -> bool {
-        self.raw.unacknowledged(self.rules.group_of(self.raw.world(), to)) < room as usize
+        self.has_room_at(to.hash(), room)
+    }
+
+    pub(crate) fn has_room_at(&self, hash: u64, room: Room) -> bool {
+        self.raw.unacknowledged(self.service_group_of(hash)) < room as usize
     }
 
     pub(crate) fn post_mail(&mut self, mail: &Mail, room: Room) -> Result {
-        if !self.has_room(&mail.to, room) {
+        let hash = mail.hash();
+        if !self.has_room_at(hash, room) {
             return Err(Error::Congested);
         }
         let message = GameMessage { code: MESSAGE_CODE, body: mail.encode().into(), ..GameMessage::default() };
-        self.raw.post(self.rules.group_of(self.raw.world(), &mail.to), message).map_err(|_| Error::Congested)
+        self.raw.post(self.service_group_of(hash), message).map_err(|_| Error::Congested)
     }
 }

@@ -93,6 +93,15 @@ impl Ctx<'_> {
         self.attempt_as(subject.into(), guarded)
     }
 
+    /// Counts the time of `work` for a handler, unless it runs within another one.
+    #[inline]
+    pub(crate) fn timed<T>(&mut self, name: &'static str, work: impl FnOnce(&mut Self) -> T) -> T {
+        let timing = self.raw.begin_timing();
+        let result = work(self);
+        self.raw.end_timing(name, timing);
+        result
+    }
+
     /// Runs a handler that has no caller, and logs its failure.
     #[inline]
     pub(crate) fn run_logged(
@@ -101,7 +110,7 @@ impl Ctx<'_> {
         subject: Option<Entity>,
         work: impl FnOnce(&mut Self) -> Result,
     ) {
-        if let Err(error) = self.attempt_as(subject, work) {
+        if let Err(error) = self.timed(name, |ctx| ctx.attempt_as(subject, work)) {
             self.log_failure(name, &error);
         }
     }

@@ -159,7 +159,9 @@ impl Ctx<'_> {
             self.tend_kept();
         }
         self.retry_held();
-        self.send_lines();
+        if is_due || !self.gathers_lines() {
+            self.send_lines();
+        }
     }
 
     /// Sends waiting refunds after their receiver. A search would not find a character that signs out there.

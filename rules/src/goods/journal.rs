@@ -19,6 +19,7 @@ use crate::{Change, Ctx, Entity, Error, Message, Result};
 const UNSENT_MAX: usize = 256;
 /// A region that falls asleep is woken to send its lines.
 const SEND_WITHIN: Duration = Duration::from_secs(1);
+const BUSY_FROM_PLAYERS: usize = 8;
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandJournal")]
@@ -151,6 +152,13 @@ impl Ctx<'_> {
         }
     }
 
+    /// A busy region waits for its alarm or a full batch, because each sending makes every service group commit.
+    pub(crate) fn gathers_lines(&self) -> bool {
+        self.in_force(Change::LedgerParts)
+            && self.raw.session_count() >= BUSY_FROM_PLAYERS
+            && Journal::of(&self.raw).is_some_and(|journal| journal.unsent.len() == 1)
+    }
+
     pub(crate) fn send_lines(&mut self) {
         let waiting = Journal::of(&self.raw).map_or(0, |journal| journal.unsent.len());
         let sent = (0..waiting).take_while(|at| self.send_packed(*at)).count();
@@ -164,12 +172,12 @@ impl Ctx<'_> {
     fn send_packed(&mut self, at: usize) -> bool {
         let Some(packed) = Journal::of(&self.raw).map(|journal| &journal.unsent[at]) else { return false };
         let mails = if self.in_force(Change::LedgerParts) {
-            filing::mails(self.rules, packed.lines())
+            filing::mails(self.rules, self.layout(), packed.lines())
         } else {
             vec![packed.mail()]
         };
         // The second limit is far enough above the first for all of them.
-        mails.iter().all(|mail| self.has_room(&mail.to, Room::Kept))
+        mails.iter().all(|mail| self.has_room_at(mail.hash(), Room::Kept))
             && mails.iter().all(|mail| self.post_mail(mail, Room::Game).is_ok())
     }
 }

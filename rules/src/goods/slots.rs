@@ -147,7 +147,7 @@ impl<'a> ServiceCtx<'a> {
     }
 
     fn withdraw(&mut self, from: Place, wanted: Goods) -> Result<Vec<Enclosure>> {
-        let ledger = self.rules.group_of(self.conditions.world, &Address::of::<Ledger>(""));
+        let ledger = self.group_of(Address::of::<Ledger>("").hash());
         let wanted = self.rules.app.goods.assets.current(wanted);
         match from {
             _ if wanted.is_empty() => Ok(Vec::new()),
@@ -224,7 +224,7 @@ impl<'a> ServiceCtx<'a> {
         let lines = self.moves.lines.drain(..).map(|line| if has_data { line } else { line.brief() });
         let lines = lines.collect();
         let mails = if self.in_force(Change::LedgerParts) {
-            super::ledger::filing::mails(self.rules, lines)
+            super::ledger::filing::mails(self.rules, self.layout(), lines)
         } else {
             Append::mails(lines)
         };

@@ -232,7 +232,7 @@ impl<'a> Ctx<'a> {
     }
 
     fn receive_guarded(&mut self, receiver: &Receiver, body: &[u8]) -> Result {
-        let result = self.attempt_guarded(None, |ctx| (receiver.run)(ctx, body));
+        let result = self.timed(receiver.name, |ctx| ctx.attempt_guarded(None, |ctx| (receiver.run)(ctx, body)));
         result.inspect_err(|error| self.log_failure(receiver.name, error))
     }
 

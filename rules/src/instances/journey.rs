@@ -229,7 +229,9 @@ impl Ctx<'_> {
             return;
         }
         for hook in &self.rules.app.hooks.arrived {
-            if let Err(error) = self.attempt_guarded(who, |ctx| (hook.run)(ctx, who, arrival)) {
+            if let Err(error) =
+                self.timed(hook.name, |ctx| ctx.attempt_guarded(who, |ctx| (hook.run)(ctx, who, arrival)))
+            {
                 self.log_failure(hook.name, &error);
             }
         }

@@ -240,7 +240,9 @@ impl Ctx<'_> {
 
     fn run_hooks_of(&mut self, hooks: &[(&str, Hook)], who: Entity, object: &MapObject) {
         for (_, hook) in hooks.iter().filter(|(selector, _)| object.is(selector)) {
-            if let Err(error) = self.attempt_guarded(who, |ctx| (hook.run)(ctx, who, object)) {
+            if let Err(error) =
+                self.timed(hook.name, |ctx| ctx.attempt_guarded(who, |ctx| (hook.run)(ctx, who, object)))
+            {
                 self.log_failure(hook.name, &error);
             }
         }

@@ -79,6 +79,7 @@ impl Rules {
         request: &[u8],
     ) -> Result<Bytes, Refusal> {
         ctx.route = Some(route.name);
+        let timing = ctx.raw.begin_timing();
         let result = ctx.attempt_as(Some(who), |ctx| {
             let old = route.variant_of.and_then(|code| self.app.routes.get(&code));
             let prepared = old.map(|_| (route.handler)(ctx, who, request)).transpose()?;
@@ -99,6 +100,7 @@ impl Rules {
             }
             checked_reply(call.reply.unwrap_or_default())
         });
+        ctx.raw.end_timing(route.name, timing);
         ctx.route = None;
         let error = match result {
             Ok(reply) => {

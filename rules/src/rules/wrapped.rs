@@ -69,6 +69,10 @@ impl Ground for AnyGround {
         self.0.level()
     }
 
+    fn has_tile_paths(&self) -> bool {
+        self.0.has_tile_paths()
+    }
+
     fn tiles(&self) -> Option<&marchland_region_core::TileGround> {
         self.0.tiles()
     }

@@ -13,7 +13,7 @@ use crate::{Bytes, Change, Ctx, Message, Result};
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandBehaviour")]
-struct Behaviour {
+pub(super) struct Behaviour {
     version: u32,
 }
 
@@ -75,8 +75,7 @@ pub(super) fn register(catalogue: &mut Catalogue) {
             let before = known.version;
             known.version = before.max(version);
             if version > before && Change::OrderedAnnouncements.is_in(version) {
-                let groups =
-                    (1..=cx.rules.app.services.groups).map(|number| GroupId::service(cx.conditions.world, number));
+                let groups = (1..=cx.layout().count()).map(|number| GroupId::service(cx.conditions.world, number));
                 cx.out.posts.extend(groups.map(|group| (group, announcement(version))));
             }
             if Change::Patches.is_in(version) && cx.rules.app.goods.is_on {
@@ -148,7 +147,7 @@ impl Ctx<'_> {
     pub(crate) fn announce_behaviour(&mut self) {
         let version = self.behaviour();
         let body = announcement(version);
-        for number in (1..=self.rules.app.services.groups).filter(|_| Change::KeptMessages.is_in(version)) {
+        for number in (1..=self.layout().count()).filter(|_| Change::KeptMessages.is_in(version)) {
             let message = GameMessage { code: MESSAGE_CODE, body: body.clone(), ..GameMessage::default() };
             // All other messages leave an eighth of the channel free.
             let _ = self.raw.post(GroupId::service(self.raw.world(), number), message);

@@ -56,7 +56,7 @@ pub enum Fate {
 /// Has one stateless key in every group.
 #[derive(Message, Default)]
 #[message(name = "MarchlandNews")]
-struct News;
+pub(super) struct News;
 
 #[derive(Message)]
 #[message(name = "MarchlandSpread")]
@@ -127,7 +127,7 @@ impl ServiceCtx<'_> {
     /// The keys of these services in the group `own` that are a character's id, or that it is subscribed to.
     pub(crate) fn keys_of(&self, own: GroupId, id: CharacterId, services: &BTreeSet<u32>) -> Result<Vec<Address>> {
         let by_id = services.iter().map(|&service| Address { service, key: id.to_string() });
-        let mut keys: Vec<_> = by_id.filter(|to| self.rules.group_of(self.conditions.world, to) == own).collect();
+        let mut keys: Vec<_> = by_id.filter(|to| self.group_of(to.hash()) == own).collect();
         for (topic, _) in self.subscriptions(id)?.topics.iter().filter_map(|topic| Address::split(topic)) {
             if services.contains(&topic.service) && !keys.contains(&topic) {
                 keys.push(topic);
@@ -152,7 +152,7 @@ impl ServiceCtx<'_> {
         keys.extend(tracked.iter().filter_map(|(key, _)| Some(Address::split(&key[prefix..])?.0)));
         for (&service, names) in &self.rules.app.services.tracking_all {
             let all = names(self).into_iter().map(|key| Address { service, key });
-            keys.extend(all.filter(|to| self.rules.group_of(self.conditions.world, to) == own));
+            keys.extend(all.filter(|to| self.group_of(to.hash()) == own));
         }
         let mut ordered: BTreeMap<_, _> = keys.into_iter().map(|key| (key.bytes(), key)).collect();
         Ok(ordered.split_off(&from).into_values().take(limit).collect())

@@ -232,7 +232,7 @@ impl<'a> ServiceCtx<'a> {
         let hops = self.hops + 1;
         Error::check_limit(hops as usize, HOPS_MAX, || "the handlers in one chain of messages".into())?;
         Error::check_limit(self.out.posts.len() + 1, SERVICE_SENDS_MAX, || "the messages of one handler".into())?;
-        if self.conditions.congested.contains(&self.rules.group_of(self.conditions.world, &mail.to)) {
+        if self.conditions.congested.contains(&self.group_of(mail.hash())) {
             return Err(Error::Congested);
         }
         self.post_always(&Mail { hops, ..mail });
@@ -241,7 +241,7 @@ impl<'a> ServiceCtx<'a> {
 
     /// For replies and returned messages. They are bounded by the work that was accepted.
     pub(crate) fn post_always(&mut self, mail: &Mail) {
-        self.out.posts.push((self.rules.group_of(self.conditions.world, &mail.to), mail.encode().into()));
+        self.out.posts.push((self.group_of(mail.hash()), mail.encode().into()));
     }
 
     pub(crate) fn read(&self, query: Query) -> Result<&'a Pairs> {

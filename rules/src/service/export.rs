@@ -47,5 +47,5 @@ pub(super) fn page(cx: &ServiceCtx<'_>, request: &CharacterExport) -> Result<Ser
         }
     }
     let next = keys.get(PAGE_KEYS - 1).map(|last| format!("{} {}", last.service, last.key));
-    Ok(outside::reply(ServiceOutcome::Done, json!({ "parts": parts, "next": next })))
+    Ok(outside::reply(ServiceOutcome::Done, json!({ "parts": parts, "next": next, "groups": cx.layout().count() })))
 }

@@ -4,9 +4,8 @@ use std::fmt::Display;
 use std::marker::PhantomData;
 
 use bytes::Bytes;
-use marchland_region_core::service::{Space, group_of};
-use marchland_region_core::{Code, GroupId, Refusal};
-use marchland_types::WorldId;
+use marchland_region_core::service::Space;
+use marchland_region_core::{Code, Refusal};
 use marchland_types::limits::TYPED_NAME_MAX_BYTES;
 
 use super::home::{Home, Names};
@@ -147,6 +146,8 @@ pub(crate) struct Mail {
     pub(crate) fallback: Option<Fallback>,
     /// Set by [`ServiceCtx::start_timer`](super::ServiceCtx::start_timer).
     pub(crate) timer: Option<Running>,
+    /// Selects the group instead of the address.
+    pub(crate) placed_by: Option<u64>,
 }
 
 impl Mail {
@@ -164,6 +165,7 @@ impl Mail {
             hops: 0,
             fallback: None,
             timer: None,
+            placed_by: None,
         }
     }
 
@@ -357,13 +359,6 @@ impl<R: Message> Answer for Forward<R> {
 }
 
 impl Rules {
-    pub(crate) fn group_of(&self, world: WorldId, address: &Address) -> GroupId {
-        if address.service == crate::goods::ledger::Part::CODE {
-            return GroupId::service(world, address.key.parse().unwrap_or(1));
-        }
-        group_of(world, self.app.services.groups, address.service, &address.key)
-    }
-
     pub(crate) fn has_services(&self) -> bool {
         self.app.services.groups > 0
     }

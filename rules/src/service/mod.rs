@@ -27,6 +27,7 @@ pub(crate) mod queued;
 mod retired;
 mod rows;
 pub(crate) mod run;
+mod sharing;
 pub(crate) mod standing;
 mod task;
 mod timers;

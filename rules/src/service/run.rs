@@ -8,7 +8,7 @@ use bytes::Bytes;
 use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{ServiceOutcome, ServiceReply, ServiceRequest};
 use marchland_region_core::service::{
-    Conditions, Job, KeptCounts, Output, Plan, Query, Reads, Services, TaskBody, call_key,
+    Conditions, Job, KeptCounts, Output, Placement, Plan, Query, Reads, Services, Share, TaskBody, call_key,
 };
 use marchland_region_core::{Code, GoodsCounter, Refusal};
 use marchland_types::planted;
@@ -17,7 +17,7 @@ use super::events::Log;
 use super::mail::{Address, Mail, Outcome, ReplyTo};
 use super::outside::Outside;
 use super::retired::{PluginRetired, ReturnSlots};
-use super::{ServiceCtx, behaviour, events, export, outside, webhooks};
+use super::{ServiceCtx, behaviour, events, export, outside, sharing, webhooks};
 use crate::delivery::Carrier;
 use crate::delivery::kept::{Index, Kept};
 use crate::goods::count::Counter;
@@ -56,7 +56,16 @@ impl Services for Rules {
             mail.to.service == crate::goods::ledger::Part::CODE && !matches!(mail.reply_to, ReplyTo::Nobody);
         // These take too long for the thread that runs raft.
         let slow = is_export.then_some("a character's export").or(is_search.then_some("a search of the ledger"));
-        Plan { handler: handler.map(|handler| handler.name).or(slow), reads }
+        let placement = if matches!(job, Job::News(..)) { Placement::Everywhere } else { mail.placement() };
+        Plan { handler: handler.map(|handler| handler.name).or(slow), reads, placement }
+    }
+
+    fn placement_of(&self, key: &[u8]) -> Placement {
+        sharing::placement_of(key)
+    }
+
+    fn divide(&self, key: &[u8], value: &Bytes, share: Share) -> Option<Bytes> {
+        sharing::divide(key, value, share)
     }
 
     fn run(&self, job: &Job, conditions: &Conditions, reads: &Reads) -> Result<Output, Vec<Query>> {

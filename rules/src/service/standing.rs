@@ -48,6 +48,13 @@ impl ServiceCtx<'_> {
         }))
     }
 
+    /// The region in which the directory last saw a character. It can be a moment behind a crossing, and it does not
+    /// show whether the character is online.
+    pub fn region_of(&self, id: CharacterId) -> Result<Option<u32>> {
+        let found = self.read(Query::Region(id))?.first().and_then(|(region, _)| region.first_chunk().copied());
+        Ok(found.map(u32::from_be_bytes).filter(|region| *region != 0))
+    }
+
     /// The character that the key of a command names, by its name or as `id:7`. An id also finds an erased one.
     pub fn named_character(&self) -> Result<CharacterId> {
         let found = match self.key().strip_prefix("id:").and_then(|id| id.parse().ok()).map(CharacterId) {

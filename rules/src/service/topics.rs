@@ -8,7 +8,7 @@ use marchland_proto::cluster::{Notice, Publication, notice};
 use marchland_proto::storage::Subscriptions;
 use marchland_region_core::service::subscriptions_key;
 
-use super::mail::{Address, Draft};
+use super::mail::{Address, Draft, Mail};
 use super::{Catalogue, ServiceCtx};
 use crate::limits::{PUSH_MAX_BYTES, PUSH_RECIPIENTS_MAX, SERVICE_SENDS_MAX, SUBSCRIPTIONS_MAX};
 use crate::wire::DecodeError;
@@ -22,7 +22,7 @@ pub(crate) struct Topic;
 /// The subscribers of such a key do not receive pushes from the character or account that it names.
 #[derive(Message)]
 #[message(name = "MarchlandMuted")]
-struct Muted;
+pub(super) struct Muted;
 
 pub(crate) fn muting(speaker: CharacterId) -> Address {
     Address::of::<Muted>(speaker)
@@ -37,6 +37,13 @@ pub(crate) fn muting_account(account: u64) -> Address {
 pub(crate) struct Subscribe {
     pub(crate) character: CharacterId,
     pub(crate) is_wanted: bool,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandUnmute")]
+struct Unmute {
+    listener: CharacterId,
+    topic: Address,
 }
 
 #[derive(Message)]
@@ -77,6 +84,9 @@ pub(super) fn register(catalogue: &mut Catalogue) {
     catalogue.built_in(|cx: &mut ServiceCtx<'_>, _: &mut Topic, Subscribe { character, is_wanted }| {
         cx.set_subscribed(character, &cx.mail.to, is_wanted).map(drop)
     });
+    catalogue.built_in(|cx: &mut ServiceCtx<'_>, _: &mut Topic, Unmute { listener, topic }| {
+        cx.set_muted(listener, topic, false)
+    });
 }
 
 impl ServiceCtx<'_> {
@@ -100,12 +110,21 @@ impl ServiceCtx<'_> {
     /// Hides the pushes that are sent [for](ServiceCtx::speak_for) a speaker from a listener, or shows them again. Only
     /// the key that has muted a speaker can undo it.
     pub fn mute(&mut self, listener: CharacterId, speaker: CharacterId, is_muted: bool) -> Result {
-        self.set_subscribed(listener, &muting(speaker), is_muted).map(drop)
+        self.set_muted(listener, muting(speaker), is_muted)
     }
 
     /// Like [`ServiceCtx::mute`], for all characters of an [account](crate::Standing::account).
     pub fn mute_account(&mut self, listener: CharacterId, account: u64, is_muted: bool) -> Result {
-        self.set_subscribed(listener, &muting_account(account), is_muted).map(drop)
+        self.set_muted(listener, muting_account(account), is_muted)
+    }
+
+    fn set_muted(&mut self, listener: CharacterId, topic: Address, is_muted: bool) -> Result {
+        self.set_subscribed(listener, &topic, is_muted)?;
+        // A mute stays behind when its key moves to a new group.
+        if let Some(parent) = self.layout().parent_of(self.conditions.group).filter(|_| !is_muted) {
+            self.post_always(&Mail::new::<Topic, _>("", &Unmute { listener, topic }).in_group(parent));
+        }
+        Ok(())
     }
 
     /// Marks this handler's further pushes as a character's words, so that [`ServiceCtx::mute`] applies to them.

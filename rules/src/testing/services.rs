@@ -105,7 +105,12 @@ impl TestWorld {
     }
 
     fn run_job(&mut self, group: GroupId, job: &Job) -> Output {
-        let conditions = Conditions { world: self.world_id(), now_ms: self.country.now_ms(), ..Conditions::default() };
+        let conditions = Conditions {
+            world: self.world_id(),
+            group: group.serial(),
+            now_ms: self.country.now_ms(),
+            ..Conditions::default()
+        };
         self.services.jobs += 1;
         let (mut reads, mut wanted) = (Reads::new(), self.rules.plan(job).reads);
         let mut output = loop {
@@ -149,6 +154,10 @@ impl TestWorld {
                 return records.flat_map(|all| all.range(from.clone()..to.clone())).take(limit).map(pair).collect();
             }
             Query::Random => return vec![(mix(1, self.services.jobs).to_le_bytes().to_vec().into(), Bytes::new())],
+            Query::Region(id) => {
+                let region = self.country.place_of(id.0).unwrap_or(0);
+                return vec![(region.to_be_bytes().to_vec().into(), Bytes::new())];
+            }
             Query::Standing(id) => return Vec::from_iter(self.standing(id)),
             Query::Named(name) => characters.into_iter().find(|it| it.name.to_lowercase() == name.to_lowercase()),
             Query::Character(id) => characters.into_iter().find(|it| it.character == id.0),
@@ -195,6 +204,12 @@ impl TestWorld {
                 client.events.push_back((push.code, push.body.clone()));
             }
         }
+    }
+
+    /// How many messages, timers and requests the services have handled.
+    #[must_use]
+    pub fn service_jobs(&self) -> u64 {
+        self.services.jobs
     }
 
     /// Tells the services that an offline character was renamed, or with `None` that it was erased. An account is

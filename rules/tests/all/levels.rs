@@ -307,3 +307,26 @@ fn an_area_ends_with_its_storey_and_a_blink_does_not_climb_a_wall() {
     world.advance(4 * SECOND);
     assert_at(&world, walled_in, SPAWN);
 }
+
+#[test]
+fn long_searches_share_a_budget_and_continue_after_a_restart() {
+    let [steady, restarted] = [false, true].map(|restarts| {
+        let mut world = TestWorld::new(game);
+        let ada = world.join("Ada");
+        let spawn = |ctx: &mut Ctx| (0..10).try_for_each(|_| ctx.spawn_3d(BELOW_DECK, seeks(DECK)).map(drop));
+        world.restart_after_each_tick(restarts);
+        world.run(ada, spawn).unwrap();
+        let chaser = world.spawn_3d(SPAWN, seeks(SPAWN + Vec3::X));
+        let shifts = [(); 5].map(|()| world.run(ada, |ctx| Ok(ctx.engine().searched_shifts())).unwrap());
+        assert_eq!(shifts.iter().max(), Some(&1_600));
+        assert_at(&world, chaser, SPAWN + Vec3::X);
+
+        world.restart_after_each_tick(false);
+        world.advance(SECOND);
+        let places = Vec::from_iter(world.all::<Seeks>().iter().map(|it| world.position_3d(*it)));
+        world.advance(8 * SECOND);
+        assert!(world.all::<Seeks>().iter().all(|it| world.get::<Seeks>(*it).outcome == "Arrived"));
+        places
+    });
+    assert_eq!(steady, restarted);
+}

@@ -83,3 +83,16 @@ fn a_blocked_monster_finds_a_gate_that_has_opened() {
     world.advance(Duration::from_secs(6));
     assert_eq!(world.position(monster), Vec2::new(35.5, 15.5));
 }
+
+#[test]
+fn a_handler_that_fails_does_not_get_its_share_back() {
+    let (mut world, gate) = divided(0);
+    let tiles = world.run(gate, |ctx| {
+        let _: Result = ctx.attempt(|ctx| {
+            let monster = ctx.spawn(Vec2::splat(25.5), seeker(0.0, 0.0))?;
+            ctx.walk_towards(monster, Vec2::new(35.5, 25.5), 5.0).and(refuse("there is no path"))
+        });
+        Ok(ctx.engine().searched_tiles())
+    });
+    assert!(tiles.unwrap() > 0);
+}

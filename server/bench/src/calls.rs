@@ -63,6 +63,7 @@ async fn measure(args: &CallsArgs, servers: &LocalCluster) -> anyhow::Result<Out
         times.iter_mut().zip(own?).try_for_each(|(all, own)| all.add(own))?;
     }
     let cpu_percent = (cpu_us()? - before_us) / start.elapsed().as_secs_f64() / 10_000.0;
+    let calls_per_cpu_s = times[0].len() as f64 / args.seconds as f64 / cpu_percent * 100.0;
     let [call_ms, action_ms] = times.each_ref().map(Times::of);
     // The first round also fills buffers and the cache. The second shows what further keys cost.
     let mut rss = Vec::new();
@@ -81,6 +82,7 @@ async fn measure(args: &CallsArgs, servers: &LocalCluster) -> anyhow::Result<Out
         results: json!({
             "call_ms": call_ms,
             "cpu_percent": cpu_percent,
+            "calls_per_cpu_s": calls_per_cpu_s,
             "rss_growth_bytes_per_node": rss[1].saturating_sub(rss[0]),
             "rss_growth_bytes_per_node_second_round": rss[2].saturating_sub(rss[1]),
         }),

@@ -4,8 +4,12 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::{Context, bail, ensure};
+use futures::future::try_join_all;
 use marchland_admin::backup::generate_key;
+use marchland_admin::handlers::handler_times;
 use marchland_node::config::{BackupConfig, GridConfig};
+use marchland_proto::cluster::GroupStatus;
+use marchland_types::GroupId;
 use marchland_types::limits::TICK_MS;
 use marchland_up::LocalCluster;
 use marchland_up::cluster::Cluster;
@@ -84,8 +88,7 @@ impl Game {
         let Report { complaints } = serde_json::from_slice(&output.stdout).context("the bots printed no report")?;
         let has_panicked = complaints.iter().any(|it| it.contains("panic"));
         ensure!(output.status.success() && !has_panicked, "the bots have failed: {}", complaints.join("; "));
-        let service_groups = Cluster::of(&servers.ready())?.admin().nodes[0].status().await?.service_groups;
-        Ok(Run { service_groups, ..run })
+        Ok(run)
     }
 }
 
@@ -102,13 +105,22 @@ async fn observe(args: &ScaleArgs, shape: Shape, servers: &LocalCluster) -> anyh
     let mut ticks = 0.0;
     let mut ticks_due = 0.0;
     let samples = args.seconds.div_ceil(10) as u32;
+    let mut instances = 0;
+    let mut statuses = Vec::new();
+    let cluster = Cluster::of(&servers.ready())?;
+    let is_instance = |it: &&GroupStatus| it.owner && it.sessions > 0 && GroupId(it.group).serial() > shape.regions;
     for _ in 0..samples {
         sleep(Duration::from_secs(args.seconds) / samples).await;
         let metrics = Metrics::of(&servers.ready().nodes).await?;
         ticks += metrics.sum("marchland_region_tick_rate");
         ticks_due += metrics.sum("marchland_region_due_tick_rate");
+        statuses = try_join_all(cluster.admin().nodes.iter().map(|node| node.status())).await?;
+        instances += statuses.iter().flat_map(|status| &status.groups).filter(is_instance).count() as u32;
     }
     ensure!(ticks_due > 0.0, "no region was awake: nothing was measured");
     let ticks_per_s = ticks / ticks_due * 1000.0 / TICK_MS as f64;
-    Run::between(shape, [before, totals(servers).await?], began.elapsed().as_secs_f64(), ticks_per_s)
+    let mut run = Run::between(shape, [before, totals(servers).await?], began.elapsed().as_secs_f64(), ticks_per_s)?;
+    run.all.instances = f64::from(instances) / f64::from(samples);
+    run.handlers = handler_times(&statuses);
+    Ok(run)
 }

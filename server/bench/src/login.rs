@@ -28,6 +28,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::Outcome;
 use super::login_client::{GIVEN_UP_AFTER, Met, connect, play};
+use super::metrics::Metrics;
 use crate::site::Site;
 
 /// Within this time everybody is to be in.
@@ -65,6 +66,8 @@ struct Measured {
     took: Duration,
     met: Arc<Met>,
     present: Present,
+    /// The players who were in when a node first slowed sign-ins because it was overloaded.
+    throttled_at: Option<u64>,
     /// With built-in accounts.
     passwords: Value,
 }
@@ -104,7 +107,7 @@ async fn one_run(args: &LoginArgs, dir: &Site, talk: bool) -> anyhow::Result<Out
     let mut servers = LocalCluster::start(dir.layout(dir.asked(&plan))?, None, None)?;
     let measured = measure(args, &mut servers, talk).await;
     let clean = servers.stop().await;
-    let Measured { quiet_ms, wait_ms, took, met, present, passwords } = measured?;
+    let Measured { quiet_ms, wait_ms, took, met, present, throttled_at, passwords } = measured?;
     ensure!(clean, "a node did not stop cleanly");
     let inside = met.inside.load(Relaxed);
     let mut outcome = Outcome {
@@ -117,6 +120,7 @@ async fn one_run(args: &LoginArgs, dir: &Site, talk: bool) -> anyhow::Result<Out
             "within_limit": took <= WANTED_WITHIN,
             "log_ins_per_s": inside as f64 / took.as_secs_f64(),
             "wait_ms": wait_ms,
+            "throttled_at_players": throttled_at,
             "refused_for_good": args.players as u64 - inside,
             "refusals": met.refusals.load(Relaxed),
             "refusals_without_time": met.without_time.load(Relaxed),
@@ -169,11 +173,17 @@ async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> an
         players.spawn(play(number, targets.clone(), (name_of(number), token), (met.clone(), stopped.clone()), began));
     }
     let bar = if talk { ProgressBar::new(args.players as u64) } else { ProgressBar::hidden() };
+    let mut throttled_at = None;
     let mut time_rate_min = 100;
     while met.inside.load(Relaxed) < args.players as u64 && began.elapsed() < GIVEN_UP_AFTER {
         let next = Instant::now() + LOOK_EVERY;
         bar.set_position(met.inside.load(Relaxed));
         time_rate_min = time_rate_min.min(time_rate(&cluster).await);
+        if throttled_at.is_none()
+            && Metrics::of(&ready.nodes).await.is_ok_and(|it| it.sum("marchland_overload_level") > 0.0)
+        {
+            throttled_at = Some(met.inside.load(Relaxed));
+        }
         sleep_until(next).await;
     }
     bar.finish_and_clear();
@@ -191,7 +201,15 @@ async fn measure(args: &LoginArgs, servers: &mut LocalCluster, talk: bool) -> an
     let took = if met.inside.load(Relaxed) < args.players as u64 { GIVEN_UP_AFTER } else { last };
     let present = Present { gap_ms: bots.gaps(Window::Struck), quiet_gap_ms: bots.gaps(Window::Quiet), time_rate_min };
     bots.stop().await;
-    Ok(Measured { quiet_ms: Times::of(&quiet), wait_ms: Times::of(&waits), took, met, present, passwords })
+    Ok(Measured {
+        quiet_ms: Times::of(&quiet),
+        wait_ms: Times::of(&waits),
+        took,
+        met,
+        present,
+        throttled_at,
+        passwords,
+    })
 }
 
 /// The lowest rate at which a region ticks, in percent.

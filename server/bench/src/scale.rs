@@ -88,6 +88,8 @@ pub(super) struct Usage {
     pub(super) player_bytes_per_s: f64,
     /// The share of its time that one service group would need for these jobs, including the waits for their reads.
     pub(super) service_load: f64,
+    /// Those with players. Only the sum over all nodes has them.
+    pub(super) instances: f64,
     pub(super) pool_cpu_percent: Pools,
 }
 
@@ -114,6 +116,7 @@ impl Usage {
             cluster_bytes_per_s: combine(self.cluster_bytes_per_s, other.cluster_bytes_per_s),
             player_bytes_per_s: combine(self.player_bytes_per_s, other.player_bytes_per_s),
             service_load: combine(self.service_load, other.service_load),
+            instances: combine(self.instances, other.instances),
             pool_cpu_percent: self.pool_cpu_percent.with(other.pool_cpu_percent, &combine),
         }
     }
@@ -152,7 +155,7 @@ pub(super) struct Run {
     pub(super) all: Usage,
     pub(super) ticks_per_region_s: f64,
     #[serde(skip)]
-    pub(super) service_groups: Option<u32>,
+    pub(super) handlers: Vec<marchland_admin::handlers::HandlerTime>,
 }
 
 impl Run {
@@ -170,7 +173,7 @@ impl Run {
         );
         let nodes = after.into_iter().zip(before).map(|(after, before)| after.since(before, elapsed_s * rate));
         let busiest = nodes.clone().fold(Usage::default(), |most, node| most.with(node, f64::max));
-        Ok(Self { shape, busiest, all: nodes.sum(), ticks_per_region_s, service_groups: None })
+        Ok(Self { shape, busiest, all: nodes.sum(), ticks_per_region_s, handlers: Vec::new() })
     }
 }
 

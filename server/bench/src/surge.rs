@@ -94,8 +94,11 @@ pub(super) async fn run(args: &SurgeArgs, dir: &Site) -> anyhow::Result<Outcome>
 async fn measure(args: &SurgeArgs, servers: &LocalCluster) -> anyhow::Result<Outcome> {
     let (cluster, players_max) = (Cluster::of(&servers.ready())?, args.players * 2 / 5);
     let (admin, bots) = (cluster.admin(), players(servers, args.players, Behaviour::Wander).await?);
-    let automatic =
-        BalancerChange { mode: Some(Mode::Automatic.into()), players_max: Some(players_max), pause_s: None };
+    let automatic = BalancerChange {
+        mode: Some(Mode::Automatic.into()),
+        players_max: Some(players_max),
+        ..BalancerChange::default()
+    };
     let order =
         OperationOrder { key: "on".into(), change: Some(Change::Balancer(automatic)), ..OperationOrder::default() };
     operations::order(admin, order, false).await?;

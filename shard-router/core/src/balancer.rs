@@ -2,8 +2,8 @@
 //!
 //! Under a steady load the plans come to an end, and none undoes another:
 //!
-//! - A region is split above 100 %, and two are merged below 50 % together. Only the balancer's own splits are undone,
-//!   newest first, so the map returns to what operators made.
+//! - A region is split above 100 %, and two are merged below 50 % together. The balancer undoes its own splits, newest
+//!   first, so the map returns to what operators made, unless they let it merge other regions too.
 //! - A move narrows the gap between two nodes by a margin, so the sum of the squares of the nodes' loads falls.
 
 use std::collections::BTreeMap;
@@ -44,6 +44,8 @@ pub struct RegionLoad {
     pub percent: u32,
     /// Where it would be split. Needed only above [`SPLIT_ABOVE_PERCENT`].
     pub division: Option<Division>,
+    /// Whether it may be merged with any such neighbour.
+    pub is_mergeable: bool,
 }
 
 /// A line through a region.
@@ -103,7 +105,10 @@ pub fn plan(regions: &[RegionLoad], nodes: &[NodeId], undo: &[RegionMerge]) -> A
     if let Some(orphan) = regions.iter().find(|region| region.owner.is_none()) {
         return nothing(format!("region {} has no owner", orphan.ground.region));
     }
-    let advice = split(regions).or_else(|| merge(regions, undo)).or_else(|| relocate(regions, nodes));
+    let advice = split(regions)
+        .or_else(|| merge(regions, undo))
+        .or_else(|| merge_quiet(regions))
+        .or_else(|| relocate(regions, nodes));
     advice.unwrap_or_else(|| match regions.iter().max_by_key(|region| region.percent) {
         Some(RegionLoad { ground, percent, .. }) if *percent > SPLIT_ABOVE_PERCENT => nothing(format!(
             "region {} is at {percent} %, but no line divides its crowd and leaves {SIDE_MIN_M} m on both sides",
@@ -134,11 +139,32 @@ fn merge(regions: &[RegionLoad], undo: &[RegionMerge]) -> Option<Advice> {
     undo.iter().rev().find_map(|merge| {
         // Removed, because an older split of either must wait until this one is undone.
         let (gone, kept) = whole.remove(&merge.region).zip(whole.remove(&merge.into))?;
-        let percent = gone.percent + kept.percent;
-        joined(&kept.ground, &gone.ground).filter(|_| percent < MERGE_BELOW_PERCENT)?;
-        let why = format!("regions {} and {} are at {percent} % together", merge.into, merge.region);
-        Some(Advice { change: Some(Change::Merge(*merge)), why })
+        advise_merge(kept, gone)
     })
+}
+
+fn advise_merge(kept: &RegionLoad, gone: &RegionLoad) -> Option<Advice> {
+    let percent = gone.percent + kept.percent;
+    joined(&kept.ground, &gone.ground).filter(|_| percent < MERGE_BELOW_PERCENT)?;
+    let merge = RegionMerge { region: gone.ground.region.0, into: kept.ground.region.0 };
+    let why = format!("regions {} and {} are at {percent} % together", merge.into, merge.region);
+    Some(Advice { change: Some(Change::Merge(merge)), why })
+}
+
+/// The pair with the shortest outline comes first. That keeps regions square, and the advice steady.
+fn merge_quiet(regions: &[RegionLoad]) -> Option<Advice> {
+    let quiet = Vec::from_iter(regions.iter().filter(|it| it.is_mergeable && it.percent < MERGE_BELOW_PERCENT));
+    let corner = |at: [f32; 2]| at.map(|metres| metres.round() as i64);
+    let by_corner = BTreeMap::from_iter(quiet.iter().map(|it| (corner(it.ground.min_m), *it)));
+    let pairs = quiet.iter().flat_map(|kept| {
+        let MapRegion { min_m, max_m, .. } = kept.ground;
+        [[max_m[0], min_m[1]], [min_m[0], max_m[1]]].map(|next| {
+            let gone = by_corner.get(&corner(next))?;
+            let outline_m = gone.ground.max_m[0] - min_m[0] + gone.ground.max_m[1] - min_m[1];
+            Some((outline_m.round() as u64, advise_merge(kept, gone)?))
+        })
+    });
+    pairs.flatten().min_by_key(|(outline_m, _)| *outline_m).map(|(_, advice)| advice)
 }
 
 /// The sum over the regions that each of these nodes owns.

@@ -6,12 +6,16 @@ use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    DirectChange, DirectoryOperations, Neighbour, Operation, OperationOrder, OperationState, RegionMerge, ReplicaMove,
+    DirectChange, DirectoryGenesis, DirectoryOperations, GroupCounts, Neighbour, Operation, OperationOrder,
+    OperationState, RegionMerge, ReplicaMove,
 };
 use marchland_types::exact::Exact;
-use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES, SESSIONS_PER_REGION_MAX};
-use marchland_types::{GroupId, RegionId};
+use marchland_types::limits::{
+    GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES, SERVICE_GROUPS_MAX, SESSIONS_PER_REGION_MAX,
+};
+use marchland_types::{GroupId, RegionId, WorldId};
 
+use crate::VAULTS_MAX;
 use crate::map::{MapRegion, RegionMap};
 use crate::placement::{self, MOVES_MAX, Misplaced};
 use crate::roster::{self, Unwise};
@@ -33,7 +37,7 @@ pub const REALM_VERSION: u32 = 8;
 /// The version that knows lookalike names, former names and the login of each session. A world uses it once its
 /// directory has the record [`Key::Upkeep`](crate::Key::Upkeep).
 pub const UPKEEP_VERSION: u32 = 9;
-/// The version in which the world's area can grow. Every node must know it before the first growth.
+/// The version in which a world's area and groups can grow. Every node must know it before the first growth.
 pub const GROWTH_VERSION: u32 = 10;
 /// The version in which services can reach offline characters.
 pub const ERRANDS_VERSION: u32 = 10;
@@ -92,6 +96,12 @@ pub enum Objection {
     CountSet(u64),
     #[error(transparent)]
     Placement(#[from] Misplaced),
+    #[error("operation {0} is adding groups, and cannot be cancelled: wait for it with `operation watch {0}`")]
+    Growing(u64),
+    #[error("the world has {now} {what}: choose {now} to {most}, because groups are never removed and at most double")]
+    GroupCount { what: &'static str, now: u32, most: u32 },
+    #[error("the world has no {0}, so it cannot get more")]
+    NoGroups(&'static str),
 }
 
 /// What an operation was ordered to do.
@@ -106,6 +116,8 @@ pub fn version_of(order: &OperationOrder) -> u32 {
     let is_call = matches!(order.change, Some(Change::Direct(DirectChange { what: Some(What::Call(_)) })));
     match order.change {
         Some(Change::Replicas(_) | Change::Replica(_)) => PLACEMENT_VERSION,
+        Some(Change::Groups(_)) => GROWTH_VERSION,
+        Some(Change::Balancer(wanted)) if wanted.merges_grid.is_some() => GROWTH_VERSION,
         _ if is_call || !order.command.is_empty() => 2,
         _ => 1,
     }
@@ -119,12 +131,48 @@ pub fn running_moves(operations: &DirectoryOperations) -> impl Iterator<Item = (
     })
 }
 
-/// The running operations other than those of the placement, which exclude nothing.
+/// The running operations other than those that place or add groups, which exclude nothing.
 pub fn running_reshapes(operations: &DirectoryOperations) -> impl Iterator<Item = &Operation> {
     operations
         .running
         .iter()
-        .filter(|other| !matches!(change_of(other), Some(Change::Replicas(_) | Change::Replica(_))))
+        .filter(|other| !matches!(change_of(other), Some(Change::Replicas(_) | Change::Replica(_) | Change::Groups(_))))
+}
+
+/// The id of the operation that is adding groups.
+#[must_use]
+pub fn running_growth(operations: &DirectoryOperations) -> Option<u64> {
+    operations.running.iter().find(|it| matches!(change_of(it), Some(Change::Groups(_)))).map(|it| it.id)
+}
+
+/// The vaults, and the service groups that have their keys.
+#[must_use]
+pub fn group_counts(world: &DirectoryGenesis, operations: &DirectoryOperations) -> GroupCounts {
+    GroupCounts {
+        service_groups: operations.services.unwrap_or_default().layout().count(),
+        vaults: world.vaults.max(operations.vaults),
+    }
+}
+
+/// Groups cannot be removed, so one mistyped number must not create dozens.
+pub fn check_groups(now: GroupCounts, wanted: GroupCounts) -> Result<(), Objection> {
+    let check = |what, now: u32, wanted: u32, limit: u32| match limit.min(2 * now) {
+        most if wanted == 0 || (now..=most).contains(&wanted) => Ok(()),
+        0 => Err(Objection::NoGroups(what)),
+        most => Err(Objection::GroupCount { what, now, most }),
+    };
+    check("service groups", now.service_groups, wanted.service_groups, SERVICE_GROUPS_MAX)?;
+    check("vaults", now.vaults, wanted.vaults, VAULTS_MAX)
+}
+
+/// The group to add now. `None` while a service group waits for its keys, and when the world has enough.
+#[must_use]
+pub fn next_group(world: &DirectoryGenesis, all: &DirectoryOperations, wanted: GroupCounts) -> Option<GroupId> {
+    let GroupCounts { service_groups, vaults } = group_counts(world, all);
+    let world = WorldId(world.world);
+    let can_split = all.services.is_some_and(|setup| !setup.is_splitting) && service_groups < wanted.service_groups;
+    let vault = (vaults < wanted.vaults).then(|| GroupId::vault(world, vaults + 1));
+    vault.or(can_split.then(|| GroupId::service(world, service_groups + 1)))
 }
 
 fn check_replica_move(operations: &DirectoryOperations, wanted: ReplicaMove) -> Result<(), Misplaced> {
@@ -187,6 +235,8 @@ pub fn preview(
             placement::check_count(wanted, roster::active(nodes).len()).map(|()| Vec::new())?
         }
         Change::Replica(wanted) => check_replica_move(operations, wanted).map(|()| Vec::new())?,
+        Change::Groups(_) => running_growth(operations).map_or(Ok(Vec::new()), |id| Err(Objection::Growing(id)))?,
+        Change::Cancel(id) if running_growth(operations) == Some(id) => return Err(Objection::Growing(id)),
         Change::Split(split) => vec![split.region],
         Change::Merge(merge) => vec![merge.region, merge.into],
         Change::Relocate(relocate) => vec![relocate.region],
@@ -237,6 +287,7 @@ pub fn grounds(map: &RegionMap, change: Change, spare: u32) -> Result<[Vec<Neigh
         | Change::Balancer(_)
         | Change::Nodes(_)
         | Change::Direct(_)
+        | Change::Groups(_)
         | Change::Replicas(_)
         | Change::Replica(_) => (Vec::new(), Vec::new()),
     };

@@ -7,6 +7,8 @@
 //! A group always takes the messages that arrive, and its outboxes have no limit here. Two full groups would otherwise
 //! wait for each other forever. The leader refuses new work for a receiver whose outbox is long.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body as Posted;
@@ -15,7 +17,7 @@ use marchland_proto::storage::{ServiceBatch, ServiceEntry, ServicePost, ServiceP
 use marchland_types::{CutNumber, GroupId, LogIndex, MapEpoch};
 use prost::Message;
 
-use crate::group::post::post;
+use crate::group::post::post_all;
 use crate::group::{Abort, ApplyFault, NotApplied, Transition, ack, check_format, cut, refuse, run};
 use crate::keys::Key;
 use crate::records::KEYED_FORMAT;
@@ -52,7 +54,11 @@ pub fn encode_service_entry(now_ms: u64, body: Body) -> Bytes {
 }
 
 fn store(txn: &mut Txn<'_>, batch: ServiceBatch) -> Result<(), Abort> {
-    let partners = batch.taken.iter().map(|taken| taken.from_group).chain(batch.posts.iter().map(|post| post.to_group));
+    let mut posts = BTreeMap::<_, Vec<_>>::new();
+    for ServicePost { to_group, message } in batch.posts {
+        posts.entry(to_group).or_default().push(Posted::Game(message.unwrap_or_default()));
+    }
+    let partners = batch.taken.iter().map(|taken| taken.from_group).chain(posts.keys().copied());
     // The state hash needs their old values.
     let written = batch.writes.iter().map(|write| Key::Service(write.key.clone()));
     txn.want(partners.map(|group| Key::Channel(GroupId(group))).chain(written).chain([Key::Progress, Key::Channels]))?;
@@ -73,16 +79,11 @@ fn store(txn: &mut Txn<'_>, batch: ServiceBatch) -> Result<(), Abort> {
             None => txn.remove(&Key::Service(key)),
         }
     }
-    for ServicePost { to_group, message } in batch.posts {
-        post(txn, GroupId(to_group), usize::MAX, Posted::Game(message.unwrap_or_default()))?;
-    }
-    Ok(())
+    posts.into_iter().try_for_each(|(to, bodies)| post_all(txn, GroupId(to), usize::MAX, bodies))
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use marchland_proto::storage::{ChannelAck, ChannelMessage, DirectoryCut};
     use marchland_types::{RegionId, WorldId};
 

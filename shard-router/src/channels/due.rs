@@ -71,7 +71,8 @@ impl DueChannels {
     }
 
     /// The numbers of the messages that a receiver is not known to have taken.
-    pub(crate) fn untaken(&self, to: GroupId) -> Range<u64> {
+    #[must_use]
+    pub fn untaken(&self, to: GroupId) -> Range<u64> {
         self.lock().get(&to).map_or(0..0, Channel::untaken)
     }
 

@@ -25,8 +25,9 @@ use std::time::Duration;
 use marchland_proto::cluster::DeliverRequest;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
-use marchland_proto::storage::{ChannelAck, ChannelMessage, Directive};
+use marchland_proto::storage::{ChannelAck, ChannelMessage, Directive, GameMessage};
 use marchland_raft::Role;
+use marchland_types::limits::GROUP_COUNTS_CODE;
 use marchland_types::{GroupId, planted, point};
 use prost::Message;
 use tokio::sync::{Semaphore, watch};
@@ -98,7 +99,14 @@ fn may_wait(messages: &[ChannelMessage]) -> bool {
 }
 
 fn is_broadcast(message: &ChannelMessage) -> bool {
-    matches!(message.body, Some(Body::MapChange(_) | Body::Directive(Directive { character: 0, .. })))
+    matches!(
+        message.body,
+        Some(
+            Body::MapChange(_)
+                | Body::Game(GameMessage { code: GROUP_COUNTS_CODE, .. })
+                | Body::Directive(Directive { character: 0, .. })
+        )
+    )
 }
 
 /// Delivers the channels of one group while its replica here leads.

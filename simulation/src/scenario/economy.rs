@@ -16,6 +16,7 @@ use marchland_types::ItemId;
 
 use super::borders::{self, Corner, SIDE_M, Wayfarer};
 use super::stack::game_master::CONFISCATED;
+use super::stack::growing::GROWN;
 use super::stack::{AsApp, Variation, run_game};
 use super::{Outcome, Scenario, expected, services};
 use crate::oracle::Violation;
@@ -38,6 +39,17 @@ pub(super) const SCENARIO: Scenario = Scenario {
             .map(|it| expected(it, 30))
             .collect()
     },
+};
+
+pub(super) const GROWTH: Scenario = Scenario {
+    name: "growth",
+    purpose: "full stack: service groups and vaults double while players trade; standard faults",
+    run: |seed, plan, outcome| {
+        let variation = Variation { is_policed: true, gains_groups: true, ..borders::with_moves(seed, 4) };
+        run_game::<Economy>(seed, plan, outcome, &variation)
+    },
+    expects: || (SCENARIO.expects)().into_iter().chain([expected(GROWN, 1)]).collect(),
+    ..SCENARIO
 };
 
 /// Each seed runs in its own process.

@@ -132,6 +132,7 @@ pub static ALL: &[Scenario] = &[
     instances::SCENARIO,
     #[cfg(feature = "demo")]
     economy::SCENARIO,
+    economy::GROWTH,
     #[cfg(feature = "demo")]
     maps::SCENARIO,
     #[cfg(feature = "demo")]

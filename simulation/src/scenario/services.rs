@@ -1,5 +1,5 @@
 //! The demo with its social features, on four regions. Players call services and whisper while they cross borders, sign
-//! out and in, and machines fail. In a quarter of the seeds, replicas move.
+//! out and in, and machines fail. In a quarter of the seeds, replicas move. In half, service groups are added.
 
 use std::sync::LazyLock;
 
@@ -7,9 +7,10 @@ use frontier::social::{self, Chatter, Ledger, Verdict};
 use frontier::{Frontier, open_parameters};
 use marchland_rules::Rules;
 use marchland_types::ItemId;
+use rand::RngExt;
 
 use super::borders::{self, Corner, SIDE_M, Wayfarer};
-use super::stack::{name_of, run_game};
+use super::stack::{Variation, name_of, run_game};
 use super::standard::{self, SERVICE_POINTS};
 use super::{Expected, Scenario, expected};
 use crate::studio::{Action, Deeds, Moment, Player, Reply, Served, Studio};
@@ -18,7 +19,10 @@ pub(super) const SCENARIO: Scenario = Scenario {
     name: "services",
     purpose: "full stack: players call services and whisper across four regions; standard faults",
     draw: |seed, faults| standard::draw_on(seed, faults, standard::Ground { regions: 4, points: SERVICE_POINTS }),
-    run: |seed, plan, outcome| run_game::<Social>(seed, plan, outcome, &borders::with_moves(seed, PLAYERS)),
+    run: |seed, plan, outcome| {
+        let gains_groups = seed.stream("growth").random_bool(0.5);
+        run_game::<Social>(seed, plan, outcome, &Variation { gains_groups, ..borders::with_moves(seed, PLAYERS) })
+    },
     expects,
 };
 

@@ -94,3 +94,33 @@ proptest! {
         prop_assert_eq!(ada == Some(Friend), bo == Some(Friend), "{:?} and {:?}", ada, bo);
     }
 }
+
+#[test]
+fn a_crossing_takes_two_jobs_however_many_friends_are_online() {
+    let play = &mut Play::new(false);
+    let [ada] = play.players(["Ada"]);
+    let friends = Vec::from_iter((0..20).map(|number| {
+        let name = format!("Friend{number}");
+        let friend = play.join(&name);
+        play.act(ada, "friends.add", named(&name)).unwrap();
+        play.act(friend, "friends.add", named("Ada")).unwrap();
+        friend
+    }));
+    play.advance(Duration::from_secs(6));
+    friends.iter().for_each(|friend| drop(play.events::<Contact>(*friend)));
+
+    let before = play.service_jobs();
+    play.place(ada, Vec2::new(280.0, 20.0));
+    play.wait();
+    assert_eq!(play.service_jobs() - before, 2);
+    for friend in &friends {
+        let told = play.events::<Contact>(*friend).into_iter().map(|it| (it.name, it.relation, it.region));
+        assert_eq!(Vec::from_iter(told), [("Ada".into(), Friend, 2)]);
+    }
+    assert_eq!(list(play, friends[0]), [(Friend, 2)]);
+
+    // The push could have overtaken the first of these.
+    play.act(friends[0], "friends.remove", named("Ada")).unwrap();
+    play.wait();
+    assert_eq!(Vec::from_iter(play.events::<Contact>(friends[0]).iter().map(|it| it.relation)), [Relation::None; 2]);
+}

@@ -6,9 +6,10 @@
 //! Only the engine's thread takes writes out and puts fetched values in. So a fetched value is current unless its key
 //! is among the buffered writes.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use foldhash::HashMap;
 use marchland_types::GroupId;
 
 use super::Batch;

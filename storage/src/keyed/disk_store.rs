@@ -306,6 +306,9 @@ impl KeyedStore for DiskKeyed {
     }
 
     async fn get(&self, key: &[u8]) -> Result<Option<Bytes>, KeyedError> {
+        if let Some(value) = self.cached(key) {
+            return Ok(value);
+        }
         Ok(self.get_many(&[Bytes::copy_from_slice(key)]).await?.pop().flatten())
     }
 

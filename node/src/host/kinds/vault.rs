@@ -30,7 +30,7 @@ struct Replica<S: Seams> {
 #[tonic::async_trait]
 impl<S: Seams> Kind for Vaults<S> {
     async fn wanted(&self) -> Result<Vec<GroupId>, NodeError> {
-        let all = (1..=self.0.settings.vaults).map(|number| GroupId::vault(self.0.settings.world, number));
+        let all = (1..=self.0.vaults().await?).map(|number| GroupId::vault(self.0.settings.world, number));
         self.0.hosted_here(all.collect()).await
     }
 
@@ -43,7 +43,7 @@ impl<S: Seams> Kind for Vaults<S> {
             Err(OpenDirectoryError::Group(OpenError::NoSnapshot { .. })) if members.is_placed() => return Ok(None),
             opened => opened?,
         };
-        let founding = match members.is_placed() {
+        let founding = match members.is_placed() || group.serial() > self.0.settings.vaults {
             true => Some(found_later(
                 vault.service().group().clone(),
                 self.0.founders(group).await?,

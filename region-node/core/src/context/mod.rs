@@ -5,6 +5,7 @@ mod inventory;
 pub(crate) mod packing;
 mod route;
 mod savepoint;
+mod search_queue;
 mod tile_route;
 
 use std::ops::Deref;
@@ -20,6 +21,7 @@ pub use self::inventory::InventoryError;
 pub use self::route::Walk;
 pub(crate) use self::route::{Route, Searches};
 pub use self::savepoint::Savepoint;
+pub(crate) use self::search_queue::{PathWanted, SearchLanes};
 pub(crate) use self::tile_route::PathWork;
 use crate::channel::{Body as MessageBody, PostError};
 use crate::component::Component;

@@ -1,19 +1,20 @@
 //! Walks entities along paths in a level.
 //!
-//! A search is too expensive to repeat in every tick, so each entity stores its path. A region rations long searches.
+//! A search is too expensive to repeat in every tick, so each entity stores its path. `search_queue.rs` rations them.
 
 use marchland_types::EntityId;
+use marchland_types::behaviour::Change;
 
 use super::Context;
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
 use crate::game::Game;
-use crate::level::{Pose, SEARCH_MAX, distance};
+use crate::level::{Block, Pose, SEARCH_MAX, distance};
 
 /// The average work that the searches of a region may take.
 const SHIFTS_PER_MS: u32 = 50;
-/// A search of this size is never postponed. It covers a straight chase.
-const QUICK_SHIFTS: u32 = 128;
+/// A search of this size covers a straight chase.
+pub(super) const QUICK_SHIFTS: u32 = 128;
 pub(super) const SEARCH_EVERY_MS: u64 = 250;
 const CORNERS_MAX: usize = 512;
 /// Doors farther than this from an entity, beyond the distance of its target, are ignored.
@@ -44,6 +45,19 @@ pub(crate) struct Route {
     pub(super) is_blocked: bool,
     /// The earliest time for another search for much the same target.
     pub(super) due_ms: u64,
+}
+
+fn cost_ms(shifts: u32) -> u64 {
+    (shifts.saturating_sub(QUICK_SHIFTS) / SHIFTS_PER_MS).into()
+}
+
+impl Route {
+    pub(super) fn set_path(&mut self, path: Option<Vec<[f32; 3]>>, target: [f32; 3], shifts: u32, now_ms: u64) {
+        self.corners = path.filter(|path| path.len() <= CORNERS_MAX).into_iter().flatten().rev().collect();
+        self.target = target;
+        self.is_blocked = self.corners.is_empty();
+        self.due_ms = now_ms + SEARCH_EVERY_MS + 4 * cost_ms(shifts);
+    }
 }
 
 impl Component for Route {
@@ -114,7 +128,10 @@ impl<G: Game> Context<'_, G> {
             _ => is_due && moved_m > slack_m,
         };
         if is_stale || moved_m > slack_m + 2.0 {
-            self.search(&mut route, target)?;
+            match Change::PathBudget.is_in(self.behaviour()) {
+                true => self.request_path(entity, &mut route, target)?,
+                false => self.search_at_once(&mut route, target)?,
+            }
         }
         let walk = self.advance(&mut route, reach_m)?;
         if self.position(entity) != Some(route.at) {
@@ -127,20 +144,22 @@ impl<G: Game> Context<'_, G> {
         Some(if has_moved_on { Walk::Walking } else { walk })
     }
 
-    fn search(&mut self, route: &mut Route, target: [f32; 3]) -> Option<()> {
+    pub(super) fn blocks_for(&self, route: &Route, target: [f32; 3]) -> Vec<Block> {
+        self.blocks(route.at, distance(route.at, target) + DETOUR_M)
+    }
+
+    /// Before behaviour 6, only the average work is limited.
+    fn search_at_once(&mut self, route: &mut Route, target: [f32; 3]) -> Option<()> {
         let now_ms = self.now_ms();
         let debt_ms = self.resource::<Searches>().map_or(0, |paid| paid.0.saturating_sub(now_ms));
         // The entity that has waited longest comes first.
         let has_turn = debt_ms <= SEARCH_EVERY_MS + now_ms.saturating_sub(route.due_ms).min(60_000) / 16;
-        let blocks = self.blocks(route.at, distance(route.at, target) + DETOUR_M);
+        let blocks = self.blocks_for(route, target);
         let (path, shifts) =
             self.level()?.path(route.stride, target, &blocks, if has_turn { SEARCH_MAX } else { QUICK_SHIFTS });
         if has_turn || path.is_some() || shifts < QUICK_SHIFTS {
-            let cost_ms = u64::from(shifts.saturating_sub(QUICK_SHIFTS) / SHIFTS_PER_MS);
-            self.resource_mut(Searches::default)?.0 = now_ms + debt_ms + cost_ms;
-            route.corners = path.filter(|path| path.len() <= CORNERS_MAX).into_iter().flatten().rev().collect();
-            (route.target, route.is_blocked) = (target, route.corners.is_empty());
-            route.due_ms = now_ms + SEARCH_EVERY_MS + 4 * cost_ms;
+            self.resource_mut(Searches::default)?.0 = now_ms + debt_ms + cost_ms(shifts);
+            route.set_path(path, target, shifts, now_ms);
         }
         Some(())
     }

@@ -32,8 +32,6 @@ enum Lane {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct PathWork {
     tick: u64,
-    /// By lane.
-    tiles: [u32; 3],
     /// When the earliest postponed search was due, in the tick before and in this one.
     earliest_ms: [u64; 2],
 }
@@ -44,27 +42,22 @@ impl Component for PathWork {
 
     fn put(&self, out: &mut Writer) {
         out.u64(self.tick);
-        self.tiles.iter().for_each(|tiles| out.u32(*tiles));
         self.earliest_ms.iter().for_each(|ms| out.u64(*ms));
     }
 
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        Ok(Self {
-            tick: input.u64()?,
-            tiles: [input.u32()?, input.u32()?, input.u32()?],
-            earliest_ms: [input.u64()?, input.u64()?],
-        })
+        Ok(Self { tick: input.u64()?, earliest_ms: [input.u64()?, input.u64()?] })
     }
 }
 
 impl PathWork {
-    fn lane_for(&self, route: &Route, now_ms: u64) -> Option<Lane> {
+    fn lane_for(&self, route: &Route, now_ms: u64, tiles: [u32; 3]) -> Option<Lane> {
         let lanes = [
             (Lane::Any, true),
             (Lane::LongestWaiting, route.due_ms <= self.earliest_ms[0]),
             (Lane::Quick, !route.is_blocked && now_ms < route.due_ms + SEARCH_EVERY_MS),
         ];
-        let has_room = |lane: Lane| self.tiles[lane as usize] < LANE_TILES;
+        let has_room = |lane: Lane| tiles[lane as usize] < LANE_TILES;
         lanes.into_iter().find(|(lane, is_allowed)| *is_allowed && has_room(*lane)).map(|(lane, _)| lane)
     }
 }
@@ -79,7 +72,7 @@ impl<G: Game> Context<'_, G> {
         let from = [x, z];
         let ground = self.ground();
         let obstacles = self.obstacles();
-        if !Change::PathBudget.is_in(self.behaviour()) || !obstacles.needs_tiles(ground, from, to) {
+        if !Change::PathBudget.is_in(self.behaviour()) || !obstacles.needs_tiles(ground, from, to, within_m) {
             return obstacles.way(ground, from, to, within_m).ok_or(Walk::NoPath);
         }
         let way = Way::new(ground, obstacles, from, to, within_m).ok_or(Walk::NoPath)?;
@@ -104,10 +97,9 @@ impl<G: Game> Context<'_, G> {
         let due_ms = stored.map_or(now_ms, |it| it.due_ms.min(now_ms));
         let mut route = Route { due_ms, ..known.cloned().unwrap_or_default() };
         let mut work = self.work_of_tick();
-        let lane = work.lane_for(&route, now_ms);
+        let lane = work.lane_for(&route, now_ms, self.world.searched_tiles);
         let limit = if lane == Some(Lane::Quick) { QUICK_TILES } else { u32::MAX };
         let (found, tiles) = lane.map_or((Found::Unfinished, 0), |_| way.search(Order::Directed, limit));
-        lane.inspect(|lane| work.tiles[*lane as usize] += tiles);
         match found {
             Found::Unfinished => work.earliest_ms[1] = work.earliest_ms[1].min(due_ms),
             Found::Path(points) => {
@@ -122,6 +114,7 @@ impl<G: Game> Context<'_, G> {
         if stored != Some(&route) {
             self.set(entity, route);
         }
+        lane.inspect(|lane| self.world.searched_tiles[*lane as usize] += tiles);
         self.resource_mut(PathWork::default).into_iter().for_each(|stored| *stored = work);
         next
     }
@@ -130,13 +123,13 @@ impl<G: Game> Context<'_, G> {
         let tick = self.world.tick().0;
         match self.resource::<PathWork>().copied().unwrap_or_default() {
             work if work.tick == tick => work,
-            last => PathWork { tick, tiles: [0; 3], earliest_ms: [last.earliest_ms[1], u64::MAX] },
+            last => PathWork { tick, earliest_ms: [last.earliest_ms[1], u64::MAX] },
         }
     }
 
     /// The tiles that [`Context::next_waypoint`] has searched in this tick so far.
     #[must_use]
     pub fn searched_tiles(&self) -> u32 {
-        self.work_of_tick().tiles.iter().sum()
+        self.world.searched_tiles.iter().sum()
     }
 }

@@ -15,6 +15,15 @@ const AUDIENCE_TAG: u32 = 1_000_007;
 
 type Row = Box<dyn Any + Send + Sync>;
 
+/// Stops at malformed input.
+pub(super) fn components_in(bytes: &[u8]) -> impl Iterator<Item = (u32, Option<&[u8]>)> {
+    let mut input = Reader::new(bytes);
+    std::iter::from_fn(move || {
+        let tag = input.u32().ok()?;
+        Some((tag, if input.bool().ok()? { Some(input.bytes().ok()?) } else { None }))
+    })
+}
+
 #[derive(Debug)]
 pub(crate) struct Details {
     bytes: Bytes,
@@ -49,13 +58,8 @@ impl Details {
         }
     }
 
-    /// Stops at malformed input.
     fn components(&self) -> impl Iterator<Item = (u32, Option<&[u8]>)> {
-        let mut input = Reader::new(&self.bytes);
-        std::iter::from_fn(move || {
-            let tag = input.u32().ok()?;
-            Some((tag, if input.bool().ok()? { Some(input.bytes().ok()?) } else { None }))
-        })
+        components_in(&self.bytes)
     }
 
     pub(crate) fn audience(&self) -> Option<Audience> {

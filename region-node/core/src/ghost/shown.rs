@@ -2,13 +2,14 @@
 //!
 //! It is validated on arrival, but decoded only when a rule looks at it. Most batches are replaced before that.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use marchland_types::exact::Exact;
 use marchland_types::{CharacterId, EntityId, MoveNumber};
 
-use super::details::Details;
+use super::details::{Details, components_in};
 use super::{DETAILED, GHOSTS_MAX, Ghost};
 use crate::codec::{CodecError, Reader, Row as _};
 use crate::entity::{Audience, Body, Identity};
@@ -30,7 +31,12 @@ pub(crate) struct Shown {
     high: [f32; 2],
     /// In the order of their ids. Either all ghosts have details, or none has.
     decoded: OnceLock<Arc<(Vec<Ghost>, Vec<Details>)>>,
+    /// By component, and under `None` for all ghosts.
+    places: OnceLock<Arc<BTreeMap<Option<u32>, Vec<Place>>>>,
 }
+
+/// A ghost and its position, as (east, south).
+type Place = (EntityId, [f32; 2]);
 
 /// A ghost that borrows from its batch.
 struct Packed<'a> {
@@ -64,7 +70,18 @@ impl Shown {
     /// With no ghost counted yet.
     pub(super) fn new(tick: u64, heard_ms: u64, bytes: Bytes) -> Self {
         let (sum, low, high) = (hash(20, &bytes), [f32::MAX; 2], [f32::MIN; 2]);
-        Self { tick, heard_ms, bytes, sum, count: 0, is_lively: false, low, high, decoded: OnceLock::new() }
+        Self {
+            tick,
+            heard_ms,
+            bytes,
+            sum,
+            count: 0,
+            is_lively: false,
+            low,
+            high,
+            decoded: OnceLock::new(),
+            places: OnceLock::new(),
+        }
     }
 
     pub(super) fn read(tick: u64, heard_ms: u64, bytes: &[u8]) -> Result<Self, CodecError> {
@@ -109,6 +126,21 @@ impl Shown {
         &self.decoded().0
     }
 
+    /// The ghosts that have a component, or all, in the order of their ids. Most queries find none of them in range,
+    /// and then need nothing else decoded.
+    pub(crate) fn places(&self, tag: Option<u32>) -> &[Place] {
+        let by_tag = self.places.get_or_init(|| {
+            let mut by_tag = BTreeMap::<_, Vec<_>>::new();
+            for Packed { entity, body, details, .. } in unpack(&self.bytes).map_while(Result::ok) {
+                for tag in components_in(details.unwrap_or_default().1).map(|(tag, _)| Some(tag)).chain([None]) {
+                    by_tag.entry(tag).or_default().push((entity, [body.position[0], body.position[2]]));
+                }
+            }
+            Arc::new(by_tag)
+        });
+        by_tag.get(&tag).map_or(&[], Vec::as_slice)
+    }
+
     /// Whether any ghost may be within `radius_m` of a place.
     pub(crate) fn may_reach(&self, center: [f32; 3], radius_m: f32) -> bool {
         let near = |axis: usize, at: f32| self.low[axis] - radius_m <= at && at <= self.high[axis] + radius_m;
@@ -116,11 +148,11 @@ impl Shown {
     }
 
     fn index_of(&self, entity: EntityId) -> Option<usize> {
-        self.ghosts().binary_search_by_key(&entity, |ghost| ghost.identity.entity).ok()
+        self.places(None).binary_search_by_key(&entity, |(id, _)| *id).ok()
     }
 
     pub(super) fn find(&self, entity: EntityId) -> Option<&Ghost> {
-        self.ghosts().get(self.index_of(entity)?)
+        self.index_of(entity).and_then(|at| self.ghosts().get(at))
     }
 
     pub(super) fn details(&self, entity: EntityId) -> Option<&Details> {

@@ -39,6 +39,11 @@ pub trait Ground: Send + Sync + 'static {
         Some(to)
     }
 
+    /// Whether [`Ground::way`] is that of its [tiles](Ground::tiles). The engine then stores and rations its paths.
+    fn has_tile_paths(&self) -> bool {
+        false
+    }
+
     /// The rectangle that holds the ground: its least and greatest (east, south), in metres.
     fn bounds(&self) -> [[f32; 2]; 2];
 

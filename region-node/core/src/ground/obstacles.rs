@@ -88,8 +88,13 @@ impl Obstacles {
     }
 
     /// Whether [`Obstacles::way`] would look for a path over tiles.
-    pub(crate) fn needs_tiles(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> bool {
-        (ground.tiles().is_some() || !self.is_clear(from, to)) && self.way_out(ground, from).is_none()
+    pub(crate) fn needs_tiles(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2], within_m: f32) -> bool {
+        (ground.has_tile_paths() || self.affect_way(ground, from, to, within_m)) && self.way_out(ground, from).is_none()
+    }
+
+    fn affect_way(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2], within_m: f32) -> bool {
+        let is_open = ground.tiles().is_none() && self.is_clear(from, to);
+        !is_open && self.within(around([from; 2], within_m)).next().is_some()
     }
 
     /// Like [`Ground::way`]. A path avoids every tile that an obstacle reaches into.
@@ -98,8 +103,7 @@ impl Obstacles {
         if let exit @ Some(_) = self.way_out(ground, from) {
             return exit;
         }
-        let is_open = ground.tiles().is_none() && self.is_clear(from, to);
-        if is_open || self.within(around([from; 2], within_m)).next().is_none() {
+        if !self.affect_way(ground, from, to, within_m) {
             return ground.way(from, to, within_m);
         }
         super::way::next(ground, self, from, to, within_m)

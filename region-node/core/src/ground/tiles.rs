@@ -138,6 +138,17 @@ impl TileGround {
         (across[0]..=across[1]).any(|at| if swap { self.is_solid(at, along) } else { self.is_solid(along, at) })
     }
 
+    /// Whether a walker fits everywhere in the rectangle with these opposite corners.
+    pub(super) fn is_free_between(&self, a: [f32; 2], b: [f32; 2]) -> bool {
+        let tiles = |axis: usize| {
+            let [low, high] = if a[axis] > b[axis] { [b[axis], a[axis]] } else { [a[axis], b[axis]] };
+            [self.tile(low - WALKER_RADIUS_M), self.tile(high + WALKER_RADIUS_M)]
+        };
+        let [west, east] = tiles(0);
+        let lanes = tiles(1);
+        (west..=east).all(|x| !self.line_is_solid(x, lanes, false))
+    }
+
     /// Moves along one axis; `swap` means south instead of east.
     fn slide(&self, from: f32, by: f32, across: f32, swap: bool) -> f32 {
         let lanes = [self.tile(across - WALKER_RADIUS_M), self.tile(across + WALKER_RADIUS_M)];
@@ -169,9 +180,7 @@ impl Ground for TileGround {
     }
 
     fn is_free(&self, at: [f32; 2]) -> bool {
-        let lanes = [self.tile(at[1] - WALKER_RADIUS_M), self.tile(at[1] + WALKER_RADIUS_M)];
-        (self.tile(at[0] - WALKER_RADIUS_M)..=self.tile(at[0] + WALKER_RADIUS_M))
-            .all(|x| !self.line_is_solid(x, lanes, false))
+        self.is_free_between(at, at)
     }
 
     fn sight(&self, from: [f32; 2], to: [f32; 2]) -> f32 {
@@ -209,6 +218,10 @@ impl Ground for TileGround {
     fn bounds(&self) -> [[f32; 2]; 2] {
         let end = [0, 1].map(|axis| self.first[axis] + self.whole()[axis] as i32);
         [self.first, end].map(|tile| tile.map(|at| at as f32 * self.tile_m))
+    }
+
+    fn has_tile_paths(&self) -> bool {
+        true
     }
 
     fn tiles(&self) -> Option<&TileGround> {

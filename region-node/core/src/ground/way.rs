@@ -17,6 +17,7 @@ const REACH_MAX: i32 = 48;
 const TRY_EVERY_M: f32 = 0.25;
 /// Longest straight line that is tried, in places.
 const TRIES_MAX: u32 = 256;
+const TRIES_AT_ONCE: u32 = 16;
 /// The points of a path that a search returns, at most.
 const POINTS_MAX: usize = 32;
 /// A directed search that has visited this many tiles checks whether the start is in a pen of at most that size.
@@ -217,11 +218,15 @@ fn is_straight(ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> bool {
     let by = [to[0] - from[0], to[1] - from[1]];
     let farther = by[0].abs().exact_max(by[1].abs());
     let tries = (farther / TRY_EVERY_M) as u32 + 1;
-    tries <= TRIES_MAX
-        && (1..=tries).all(|at| {
-            let share = at as f32 / tries as f32;
-            ground.is_free([from[0] + by[0] * share, from[1] + by[1] * share])
-        })
+    let point = |at: u32| [0, 1].map(|axis| from[axis] + by[axis] * (at as f32 / tries as f32));
+    let tiles = ground.tiles().filter(|_| ground.has_tile_paths());
+    // Most stretches are far from any wall, so one test covers all their points.
+    let is_free = |first: u32| {
+        let last = tries.min(first + TRIES_AT_ONCE - 1);
+        tiles.is_some_and(|tiles| tiles.is_free_between(point(first), point(last)))
+            || (first..=last).all(|at| ground.is_free(point(at)))
+    };
+    tries <= TRIES_MAX && (1..=tries).step_by(TRIES_AT_ONCE as usize).all(is_free)
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 
 mod face;
 mod index;
+mod paced;
 mod parts;
 mod path;
 mod query;
@@ -15,6 +16,7 @@ use bytes::Bytes;
 use marchland_types::exact::Exact;
 
 use self::index::Index;
+pub(crate) use self::paced::{Outcome, PacedSearch};
 pub use self::parts::{BadLevel, HEIGHTS_MAX, HeightMap, Kind, Parts, Physique, TRIANGLES_MAX, Triangle};
 pub use self::path::SEARCH_MAX;
 pub use self::query::THROUGH_FLOOR_M;

@@ -5,10 +5,12 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
+use std::pin::pin;
 
 use marchland_types::exact::Exact;
 
 use super::face::{Point, dot, minus};
+use super::paced::{Allowance, Outcome, resume};
 use super::step::{Cylinder, Phase, STRIDE};
 use super::{Block, Level};
 
@@ -58,6 +60,7 @@ struct Search<'a> {
     /// Each shift reads all blocks, so it counts several times if there are many.
     shift_cost: u32,
     limit: u32,
+    allowance: &'a Allowance,
 }
 
 fn apart(a: Point, b: Point) -> f64 {
@@ -87,21 +90,34 @@ impl Level {
     /// It gives up at `limit`.
     #[must_use]
     pub fn path(&self, from: [f32; 3], to: [f32; 3], blocks: &[Block], limit: u32) -> (Option<Vec<[f32; 3]>>, u32) {
+        let allowance = Allowance(u32::MAX.into());
+        resume(pin!(self.search([from, to], blocks, limit, &allowance))).unwrap_or_default()
+    }
+
+    pub(super) async fn search(
+        &self,
+        [from, to]: [[f32; 3]; 2],
+        blocks: &[Block],
+        limit: u32,
+        allowance: &Allowance,
+    ) -> Outcome {
         let Some(to) = self.floor_near(to, blocks) else { return (None, 0) };
-        let (ends, (nodes, visited, untried)) = ([self.feet(from), self.feet(to)], Default::default());
+        let ends = [self.feet(from), self.feet(to)];
         let body = Cylinder::new(self, ends[0], blocks);
         let mut search = Search {
             level: self,
             body,
             ends,
-            nodes,
-            visited,
-            untried,
+            nodes: Vec::new(),
+            visited: BTreeMap::new(),
+            untried: Default::default(),
+            allowance,
             shifts: 0,
             shift_cost: 1 + blocks.len() as u32 / 256,
             limit,
         };
-        let corners = if search.connects(ends[0], ends[1], false) { Some(vec![ends[1]]) } else { search.run() };
+        let corners =
+            if search.connects(ends[0], ends[1], false).await { Some(vec![ends[1]]) } else { search.run().await };
         (corners.map(|corners| corners.into_iter().map(|at| self.position(at)).collect()), search.shifts)
     }
 
@@ -146,12 +162,13 @@ impl Level {
 
 impl Search<'_> {
     /// Returns where a walk ends, and whether it was straight and complete.
-    fn walk(&mut self, from: Point, to: Point, may_slide: bool) -> (Point, bool) {
+    async fn walk(&mut self, from: Point, to: Point, may_slide: bool) -> (Point, bool) {
         let (body, overhang, mut is_straight) = (&mut self.body, OVERHANG * self.level.radius, true);
         body.feet = from;
         while beside(body.feet, to) >= CLOSE_M && (is_straight || may_slide) {
             let before = body.feet;
             self.shifts += self.shift_cost;
+            self.allowance.reaches(self.shifts).await;
             let stride = self.level.stride_towards(body, to).filter(|_| self.shifts < self.limit);
             // The ends may be anywhere, and only its rim carries a walker on steep stairs.
             let climbs = (body.feet[1] - before[1]).abs() > self.level.radius / 2.0;
@@ -164,8 +181,14 @@ impl Search<'_> {
         (body.feet, is_straight)
     }
 
-    fn connects(&mut self, from: Point, to: Point, may_slide: bool) -> bool {
-        self.level.has_reached(self.walk(from, to, may_slide).0, to)
+    async fn connects(&mut self, from: Point, to: Point, may_slide: bool) -> bool {
+        self.level.has_reached(self.walk(from, to, may_slide).await.0, to)
+    }
+
+    /// A walker goes towards the target, and aims at the end of a slide instead of at its cell.
+    async fn passes(&mut self, side: usize, inner: Point, outer: Point) -> bool {
+        let [from, to] = if side == 0 { [inner, outer] } else { [outer, inner] };
+        self.connects(from, to, true).await
     }
 
     fn known(&self, room: Room, at: Point, side: usize) -> Option<usize> {
@@ -173,7 +196,7 @@ impl Search<'_> {
         nodes.find(|it| self.nodes[*it].side == side && self.level.is_same_storey(self.nodes[*it].at, at))
     }
 
-    fn run(&mut self) -> Option<Vec<Point>> {
+    async fn run(&mut self) -> Option<Vec<Point>> {
         for side in 0..2 {
             self.add(Node { at: self.ends[side], parent: None, length: 0.0, side }, Room::Touching);
         }
@@ -186,22 +209,23 @@ impl Search<'_> {
             if self.known(room, target, side).is_some() {
                 continue;
             }
-            let (at, is_straight) = self.walk(from.at, target, room != Room::Open);
+            let (at, is_straight) = self.walk(from.at, target, room != Room::Open).await;
             let (mut at, mut room) = if is_straight { (room.centre(cell, at[1]), room) } else { (at, Room::Touching) };
-            // A walker goes towards the target, and aims at the end of a slide instead of at its cell.
-            let passes = |search: &mut Self, a, b| {
-                if side == 0 { search.connects(a, b, true) } else { search.connects(b, a, true) }
-            };
-            if (side == 1 || !is_straight) && self.known(room, at, side).is_none() && !passes(self, from.at, at) {
+            if (side == 1 || !is_straight)
+                && self.known(room, at, side).is_none()
+                && !self.passes(side, from.at, at).await
+            {
                 (at, room) = (from.at, Room::Touching);
             }
             if self.known(room, at, side).is_none() {
                 self.add(Node { at, parent: Some(parent), length: from.length + apart(from.at, at), side }, room);
                 let other_end = (apart(at, self.ends[1 - side]) < COARSE_M).then_some(1 - side);
                 let other = self.known(room, at, 1 - side).or(other_end).map(|it| (it, self.nodes[it].at));
-                if let Some((other, _)) = other.filter(|(_, there)| passes(self, at, *there)) {
+                if let Some((other, there)) = other
+                    && self.passes(side, at, there).await
+                {
                     let own = self.nodes.len() - 1;
-                    return Some(self.straightened(if side == 0 { [own, other] } else { [other, own] }));
+                    return Some(self.straightened(if side == 0 { [own, other] } else { [other, own] }).await);
                 }
             }
             side = 1 - side;
@@ -236,7 +260,7 @@ impl Search<'_> {
     }
 
     /// Joins the two halves, and leaves out the nodes that a straight walk can skip.
-    fn straightened(&mut self, meeting: [usize; 2]) -> Vec<Point> {
+    async fn straightened(&mut self, meeting: [usize; 2]) -> Vec<Point> {
         let [mut all, rest] = meeting.map(|last| {
             Vec::from_iter(std::iter::successors(Some(last), |it| self.nodes[*it].parent).map(|it| self.nodes[it].at))
         });
@@ -245,7 +269,7 @@ impl Search<'_> {
         let (mut corners, mut from, last) = (Vec::new(), 0, all.len() - 1);
         while from < last {
             let mut to = from + 1;
-            while to < last && self.connects(all[from], all[(2 * to - from).min(last)], false) {
+            while to < last && self.connects(all[from], all[(2 * to - from).min(last)], false).await {
                 to = (2 * to - from).min(last);
             }
             corners.push(all[to]);

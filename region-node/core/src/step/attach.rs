@@ -117,7 +117,7 @@ impl<G: Game> Region<G> {
             replies: session.replies.iter().cloned().collect(),
             moved: None,
             secret_tag: session.secret_tag().0,
-            service_groups: self.game.services().map_or(0, |services| services.groups()),
+            service_groups: self.game.services().map_or(0, |it| self.world.service_layout(it.groups()).count()),
         }
     }
 

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use marchland_proto::storage::{ChannelAck, ChannelMessage, DropStub, GameMessage, MapChange, Moved};
-use marchland_types::limits::CHANNEL_MESSAGES_MAX;
-use marchland_types::{CharacterId, CutNumber, EntityId, GroupId, LogIndex, MapEpoch, MoveNumber, level, planted};
+use marchland_types::limits::{CHANNEL_MESSAGES_MAX, GROUP_COUNTS_CODE};
+use marchland_types::{
+    CharacterId, CutNumber, EntityId, GroupId, GroupKind, LogIndex, MapEpoch, MoveNumber, level, planted,
+};
 
 use crate::channel::Body;
 use crate::dead_letters::{CAUSE_PANIC, What};
@@ -74,6 +76,11 @@ impl<G: Game> Region<G> {
             Some(Body::MapChange(change)) => self.take_map(change, effects),
             Some(Body::Handoff(handoff)) => self.take_handoff(from, handoff, effects),
             Some(Body::Game(walls)) if walls.code == crate::wall::WALLS_CODE => self.world.inherit_walls(&walls.body),
+            Some(Body::Game(counts))
+                if counts.code == GROUP_COUNTS_CODE && from.kind() == Some(GroupKind::Directory) =>
+            {
+                self.take_group_counts(&counts.body);
+            }
             Some(Body::Game(letter)) => self.take_letter(from, letter, effects),
             Some(Body::Fin(_)) => self.world.state.channels.inbox_mut(from).finished = true,
             Some(Body::DropStub(drop)) => self.drop_stub(drop),
@@ -99,6 +106,7 @@ impl<G: Game> Region<G> {
 
     /// Posts a message; one that does not fit into its channel is counted.
     pub(crate) fn post(&mut self, to: GroupId, body: Body) -> bool {
+        self.fence_if_new(to);
         let from = self.world.group();
         let (cut, map_epoch) = (self.world.state.core.cut.0, self.world.state.core.map_epoch.0);
         let posted = self.world.state.channels.post(to, from, cut, map_epoch, body).is_ok();

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! tick entry:  leap, clock, number → ghosts → messages (a higher cut first) → acknowledgements → attaches → detaches → orders
-//!              → inputs of sessions → timers → the game's tick → journeys → dashes, movement → borders
+//!              → inputs of sessions → timers → the game's tick → path searches → journeys → dashes, movement → borders
 //!              → lingering sessions → locations → changes, hashes
 //! ```
 
@@ -13,6 +13,7 @@ mod dash;
 mod directive;
 mod errand;
 mod gravity;
+mod groups;
 mod handler;
 mod handoff;
 mod input;
@@ -100,6 +101,9 @@ impl<G: Game> Region<G> {
                 game.tick(ctx);
             }
         })?;
+        if self.world.has_queued_searches() {
+            self.run_for_tick(index, effects, |_, ctx| ctx.run_searches())?;
+        }
         self.start_journeys(effects);
         self.world.tend_foreign_walls();
         let before = self.watched_positions();

@@ -2,6 +2,7 @@
 
 use marchland_types::EntityId;
 
+use super::query::Among;
 use super::{GHOST_SLOT, Near, World};
 use crate::codec::Writer;
 use crate::component::{Cell, Component};
@@ -29,8 +30,9 @@ impl World {
         mut wanted: impl FnMut(EntityId, Option<&C>) -> bool,
     ) -> Option<EntityId> {
         let table = self.state.components.typed::<C>()?;
-        self.nearest_by(center, radius_m, |Near { entity, slot, .. }| match slot {
-            GHOST_SLOT => self.has_component(entity, C::TAG) && wanted(entity, self.get_on_ghost(entity)),
+        let among = Among { has_slot: |slot| table.get(slot).is_some(), tag: Some(C::TAG) };
+        self.nearest_by(among, center, radius_m, |Near { entity, slot, .. }| match slot {
+            GHOST_SLOT => wanted(entity, self.get_on_ghost(entity)),
             slot => table.get(slot).is_some_and(|row| wanted(entity, Some(&row.0))),
         })
     }

@@ -1,13 +1,12 @@
 //! Which entities are in which cell. Not state: it is made anew from the bodies, so its order within a cell must be,
 //! and is, by slot.
 
-use std::collections::BTreeMap;
-
 use marchland_types::CellId;
+use rustc_hash::FxHashMap;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CellIndex {
-    cells: BTreeMap<u32, Vec<u32>>,
+    cells: FxHashMap<u32, Vec<u32>>,
 }
 
 impl CellIndex {
@@ -28,6 +27,7 @@ impl CellIndex {
     }
 
     /// Slots in `cell`, ascending.
+    #[inline]
     pub(crate) fn in_cell(&self, cell: CellId) -> &[u32] {
         self.cells.get(&cell.pack()).map_or(&[], Vec::as_slice)
     }

@@ -13,7 +13,7 @@ pub(crate) mod slots;
 pub(crate) mod state;
 mod write;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use marchland_proto::cluster;
@@ -22,6 +22,7 @@ use marchland_proto::storage::{Instance, Neighbour};
 use marchland_types::{
     CellId, CharacterId, CommandSeq, CutNumber, EntityId, GroupId, ItemId, LogIndex, MapEpoch, RegionId, Tick, WorldId,
 };
+use rustc_hash::FxHashMap;
 
 use self::core::Core;
 pub use self::core::Counters;
@@ -45,8 +46,9 @@ pub const GHOST_SLOT: u32 = u32::MAX;
 /// The world as rules see it, read only. [`crate::Context`] adds what rules may do.
 pub struct World {
     pub(crate) state: State,
-    by_entity: BTreeMap<EntityId, u32>,
-    by_character: BTreeMap<CharacterId, u32>,
+    /// These two are never iterated.
+    by_entity: FxHashMap<EntityId, u32>,
+    by_character: FxHashMap<CharacterId, u32>,
     index: CellIndex,
     reach: Reach,
     /// Who stands on a neighbour's ground, by slot.
@@ -74,6 +76,10 @@ pub struct World {
     /// That of the region's ground.
     pub(crate) level: Option<Arc<crate::level::Level>>,
     pub(crate) scratch: Writer,
+    /// The work of handlers' path searches in the running entry, by lane on a map. A rollback does not refund it.
+    pub(crate) searched_tiles: [u32; 3],
+    pub(crate) quick_shifts: u32,
+    pub(crate) profile: crate::profile::Profile,
 }
 
 /// An entity as it is now.
@@ -139,8 +145,8 @@ impl World {
     pub(crate) fn new(state: State) -> Self {
         let mut world = Self {
             state,
-            by_entity: BTreeMap::new(),
-            by_character: BTreeMap::new(),
+            by_entity: FxHashMap::default(),
+            by_character: FxHashMap::default(),
             index: CellIndex::default(),
             reach: Reach::default(),
             outside: BTreeSet::new(),
@@ -158,6 +164,9 @@ impl World {
             obstacles: OnceLock::new(),
             level: None,
             scratch: Writer::new(),
+            searched_tiles: [0; 3],
+            quick_shifts: 0,
+            profile: Default::default(),
         };
         for (slot, identity) in world.state.identities.iter() {
             world.by_entity.insert(identity.entity, slot);
@@ -334,6 +343,7 @@ impl World {
 
     /// The slot of an entity.
     #[must_use]
+    #[inline]
     pub fn slot_of(&self, entity: EntityId) -> Option<u32> {
         self.by_entity.get(&entity).copied()
     }
@@ -364,6 +374,7 @@ impl World {
 
     /// An entity of this region.
     #[must_use]
+    #[inline]
     pub fn own(&self, entity: EntityId) -> Option<EntityView<'_>> {
         self.at_slot(self.slot_of(entity)?)
     }

@@ -27,6 +27,17 @@ pub struct RayHit {
     pub distance_m: f32,
 }
 
+/// The entities with one component. Most of those nearby lack it, and are skipped without reading their positions.
+pub(super) struct Among<F> {
+    pub(super) has_slot: F,
+    /// Selects the ghosts.
+    pub(super) tag: Option<u32>,
+}
+
+fn all() -> Among<impl Fn(u32) -> bool> {
+    Among { has_slot: |_| true, tag: None }
+}
+
 impl World {
     /// Calls `each` with every entity within `radius_m` of `center`, by cell and slot, and then with the ghosts, by
     /// neighbour and entity. Height counts only in a level, as in [`separation`](crate::level::Level::separation).
@@ -51,16 +62,29 @@ impl World {
     }
 
     /// Like [`World::each_near`], at any height.
-    pub fn each_in_column(&self, center: [f32; 3], radius_m: f32, mut each: impl FnMut(Near)) {
+    pub fn each_in_column(&self, center: [f32; 3], radius_m: f32, each: impl FnMut(Near)) {
+        self.each_among(all(), center, radius_m, each);
+    }
+
+    fn each_among(
+        &self,
+        among: Among<impl Fn(u32) -> bool>,
+        center: [f32; 3],
+        radius_m: f32,
+        mut each: impl FnMut(Near),
+    ) {
         let low = CellId::of(center[0] - radius_m, center[2] - radius_m);
         let high = CellId::of(center[0] + radius_m, center[2] + radius_m);
         self.index.in_rectangle(low, high, |slot| {
-            let (Some(body), Some(identity)) = (self.state.bodies.get(slot), self.state.identities.get(slot)) else {
+            if !(among.has_slot)(slot) {
                 return;
-            };
+            }
+            let Some(body) = self.state.bodies.get(slot) else { return };
             let (dx, dz) = (body.position[0] - center[0], body.position[2] - center[2]);
             let distance_sq = dx * dx + dz * dz;
-            if distance_sq <= radius_m * radius_m {
+            if distance_sq <= radius_m * radius_m
+                && let Some(identity) = self.state.identities.get(slot)
+            {
                 each(Near { entity: identity.entity, slot, distance_sq });
             }
         });
@@ -68,9 +92,8 @@ impl World {
             if !shown.may_reach(center, radius_m) {
                 continue;
             }
-            for ghost in shown.ghosts() {
-                let (dx, dz) = (ghost.body.position[0] - center[0], ghost.body.position[2] - center[2]);
-                let (entity, distance_sq) = (ghost.identity.entity, dx * dx + dz * dz);
+            for &(entity, [x, z]) in shown.places(among.tag) {
+                let distance_sq = (x - center[0]) * (x - center[0]) + (z - center[2]) * (z - center[2]);
                 // What has come here since, or is another neighbour's by now, is no ghost of this one.
                 if distance_sq <= radius_m * radius_m && self.ghost_of(entity) == Some(from) {
                     each(Near { entity, slot: GHOST_SLOT, distance_sq });
@@ -87,17 +110,18 @@ impl World {
         radius_m: f32,
         mut wanted: impl FnMut(EntityId) -> bool,
     ) -> Option<EntityId> {
-        self.nearest_by(center, radius_m, |near| wanted(near.entity))
+        self.nearest_by(all(), center, radius_m, |near| wanted(near.entity))
     }
 
     pub(super) fn nearest_by(
         &self,
+        among: Among<impl Fn(u32) -> bool>,
         center: [f32; 3],
         radius_m: f32,
         mut wanted: impl FnMut(Near) -> bool,
     ) -> Option<EntityId> {
         let mut best: Option<Near> = None;
-        self.each_in_column(center, radius_m, |near| {
+        self.each_among(among, center, radius_m, |near| {
             let key = |near: &Near| (near.distance_sq, near.slot, near.entity);
             let is_better = |near: &Near| best.is_none_or(|best| key(near) < key(&best));
             if is_better(&near) && wanted(near) {

@@ -402,6 +402,8 @@ impl World {
         self.jumped.clear();
         self.reported.clear();
         self.leapt = false;
+        self.searched_tiles = [0; 3];
+        self.quick_shifts = 0;
         let (channels, map) = (std::mem::take(&mut self.channels_changed), std::mem::take(&mut self.map_changed));
         self.state.settle(channels, map, &mut self.scratch);
     }

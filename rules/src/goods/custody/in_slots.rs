@@ -42,11 +42,11 @@ fn candidates(cx: &ServiceCtx<'_>, search: &Search) -> Result<BTreeMap<Bytes, (A
     let from = &search.at.slot;
     let (mut slots, whole_keys) = if search.at.step == Step::Slots {
         let shared = cx.rules.app.goods.custodians.iter().filter(|(_, it)| it.is_shared).map(|(service, _)| *service);
-        let group = cx.rules.group_of(cx.conditions.world, &cx.mail.to);
+        let group = cx.group_of(cx.mail.hash());
         let mut slots = cx.indexed_slots(search.character, from, SLOTS_AT_ONCE + 1)?;
         for &service in cx.rules.app.goods.custodians.keys() {
             let key = Address { service, key: search.character.to_string() };
-            if cx.rules.group_of(cx.conditions.world, &key) == group {
+            if cx.group_of(key.hash()) == group {
                 slots.push((key, PROMISED.to_owned()));
             }
         }

@@ -147,6 +147,8 @@ pub(super) struct Search {
     pub(super) note: String,
     pub(super) seized: Seized,
     page: OwnedPage,
+    /// The most service groups that any of its visits has known.
+    groups: u32,
 }
 
 pub(crate) fn register(app: &mut App) {
@@ -295,20 +297,20 @@ impl Search {
     }
 
     /// Sends it to the place at its cursor, or replies.
-    pub(super) fn go_on(self, cx: &mut ServiceCtx<'_>) {
-        let group_of = |address: &Address| u64::from(cx.rules.group_of(cx.conditions.world, address).serial());
-        let desk_in = |group| (0..u32::MAX).map(Address::of::<Desk>).find(|desk| group_of(desk) == group);
-        let to = match self.at.step {
+    pub(super) fn go_on(mut self, cx: &mut ServiceCtx<'_>) {
+        self.groups = self.groups.max(cx.layout().count());
+        let to_desk = || Mail::new::<Desk, _>("", &self);
+        let mail = match self.at.step {
             _ if self.is_over() => None,
-            Step::Depot => desk_in(group_of(&self.first_key())),
-            Step::Letters | Step::Carried => Some(Address::of::<Home>(self.character)),
-            Step::Slots if (1..=cx.rules.app.services.groups.into()).contains(&self.at.number) => {
-                desk_in(self.at.number)
+            Step::Depot => Some(to_desk().placed_by(self.first_key().hash())),
+            Step::Letters | Step::Carried => Some(Mail::new::<Home, _>(self.character, &self)),
+            Step::Slots if (1..=self.groups.into()).contains(&self.at.number) => {
+                Some(to_desk().in_group(self.at.number as u32))
             }
             Step::Slots | Step::End => None,
         };
-        match to {
-            Some(to) => cx.post_always(&Mail::encoded(to, Self::CODE, self.encode().into())),
+        match mail {
+            Some(mail) => cx.post_always(&mail),
             None => cx.reply(&ReplyTo::Outside { key: self.caller.clone() }, self.result().map(Bytes::from)),
         }
     }

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use marchland_region_core::{hash, mix};
+use marchland_types::ServiceLayout;
 
 use super::class::LineClass;
 use super::holders::{self, Holder};
@@ -12,7 +13,7 @@ use super::part::Part;
 use crate::goods::line::{Append, Line};
 use crate::goods::supply::Totals;
 use crate::service::mail::Mail;
-use crate::{Bytes, ItemId, Message, Rules};
+use crate::{Bytes, ItemId, Message, Rules, ServiceCtx};
 
 /// A holder's hash, or an item's id. Items that were minted together are thus stored together.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -38,9 +39,9 @@ impl Subject {
         (self.0 & Self::IS_ITEM != 0).then_some(ItemId(self.0 & !Self::IS_ITEM))
     }
 
-    /// The key of its part, which is also the number of that part's group.
-    pub(super) fn part(self, rules: &Rules) -> u64 {
-        1 + mix(1, self.item().map_or(self.0, holders::page_of)) % u64::from(rules.app.services.groups.max(1))
+    /// Selects the group of its part.
+    pub(super) fn hash(self) -> u64 {
+        mix(1, self.item().map_or(self.0, holders::page_of))
     }
 }
 
@@ -77,55 +78,76 @@ impl Filed {
 }
 
 /// Messages to the parts, each small enough to be kept if it fails.
-#[derive(Default)]
 pub(super) struct Filings {
-    /// By part, with their sizes in bytes.
-    open: BTreeMap<u64, (Filing, usize)>,
-    full: Vec<Mail>,
+    layout: ServiceLayout,
+    /// By group, with their sizes in bytes.
+    open: BTreeMap<u32, (Filing, usize)>,
+    full: Vec<(u32, Filing)>,
 }
 
 impl Filings {
-    fn with_room(&mut self, part: u64, bytes: usize) -> &mut Filing {
-        let (filing, size_bytes) = self.open.entry(part).or_default();
+    pub(super) fn new(layout: ServiceLayout) -> Self {
+        Self { layout, open: BTreeMap::new(), full: Vec::new() }
+    }
+
+    fn with_room(&mut self, subject: Subject, bytes: usize) -> &mut Filing {
+        let group = self.layout.group_of(subject.hash());
+        let (filing, size_bytes) = self.open.entry(group).or_default();
         if *size_bytes + bytes > Append::MAX_BYTES {
-            self.full.push(Mail::new::<Part, _>(part, &std::mem::take(filing)));
+            self.full.push((group, std::mem::take(filing)));
             *size_bytes = 0;
         }
         *size_bytes += bytes;
         filing
     }
 
-    pub(super) fn add_line(&mut self, rules: &Rules, filed: &Filed, mut subjects: Vec<Subject>) {
+    pub(super) fn add_line(&mut self, filed: &Filed, mut subjects: Vec<Subject>) {
         /// The other fields of [`Filed`].
         const OVERHEAD_BYTES: usize = 64;
-        subjects.sort_by_key(|subject| (subject.part(rules), subject.0));
+        let layout = self.layout;
+        let group_of = |subject: &Subject| layout.group_of(subject.hash());
+        subjects.sort_by_key(|subject| (group_of(subject), subject.0));
         subjects.dedup();
-        for together in subjects.chunk_by(|a, b| a.part(rules) == b.part(rules)) {
+        for together in subjects.chunk_by(|a, b| group_of(a) == group_of(b)) {
             let filed = Filed { subjects: together.iter().map(|subject| subject.0).collect(), ..filed.clone() };
-            self.with_room(together[0].part(rules), filed.line.len() + OVERHEAD_BYTES).lines.push(filed);
+            self.with_room(together[0], filed.line.len() + OVERHEAD_BYTES).lines.push(filed);
         }
     }
 
-    pub(super) fn add_holder(&mut self, rules: &Rules, holder: Holder) {
-        self.with_room(Subject::of_item(holder.item).part(rules), holder.encode().len()).holders.push(holder);
+    pub(super) fn add_holder(&mut self, holder: Holder) {
+        self.with_room(Subject::of_item(holder.item), holder.encode().len()).holders.push(holder);
     }
 
     pub(super) fn mails(self) -> impl Iterator<Item = Mail> {
-        self.full
-            .into_iter()
-            .chain(self.open.into_iter().map(|(part, (filing, _))| Mail::new::<Part, _>(part, &filing)))
+        let all = self.full.into_iter().chain(self.open.into_iter().map(|(group, (filing, _))| (group, filing)));
+        all.map(move |(group, filing)| Part::mail(self.layout, ServiceLayout::hash_in(group), &filing))
+    }
+}
+
+impl Filing {
+    /// Passes on the subjects that have moved to groups which its sender did not know.
+    pub(super) fn pass_on_moved(&mut self, cx: &mut ServiceCtx<'_>) {
+        let has_moved = |subject: Subject| cx.layout().heir(cx.conditions.group, subject.hash()).is_some();
+        let mut moved = Filings::new(cx.layout());
+        self.holders.extract_if(.., |it| has_moved(Subject::of_item(it.item))).for_each(|it| moved.add_holder(it));
+        self.lines.retain_mut(|filed| {
+            let subjects = filed.subjects.extract_if(.., |it| has_moved(Subject(*it))).map(Subject).collect();
+            moved.add_line(filed, subjects);
+            !filed.subjects.is_empty()
+        });
+        moved.mails().for_each(|mail| cx.post_always(&mail));
     }
 }
 
 /// The messages that bring lines to their parts, and their sums to the totals.
-pub(in crate::goods) fn mails(rules: &Rules, lines: Vec<Line>) -> Vec<Mail> {
-    let mut filings = Filings::default();
+pub(in crate::goods) fn mails(rules: &Rules, layout: ServiceLayout, lines: Vec<Line>) -> Vec<Mail> {
+    let mut filings = Filings::new(layout);
     for line in &lines {
         let holders = line.holders(rules).into_iter().map(|name| Subject::named(&name));
         let subjects = holders.chain(line.lot.item.map(Subject::of_item)).collect();
         // The holder comes first, because deleting a burn's line also deletes that.
-        Holder::after(line).into_iter().for_each(|holder| filings.add_holder(rules, holder));
-        filings.add_line(rules, &Filed::new(line, rules.app.goods.retention.class_of(line)), subjects);
+        Holder::after(line).into_iter().for_each(|holder| filings.add_holder(holder));
+        filings.add_line(&Filed::new(line, rules.app.goods.retention.class_of(line)), subjects);
     }
     filings.mails().chain(Totals::of(&lines).mails()).collect()
 }

@@ -32,7 +32,7 @@ impl Holder {
 #[derive(Message, Default)]
 #[message(name = "MarchlandLedgerHolders")]
 pub(super) struct Page {
-    holders: Vec<Holder>,
+    pub(super) holders: Vec<Holder>,
 }
 
 pub(super) fn page_of(item: ItemId) -> u64 {

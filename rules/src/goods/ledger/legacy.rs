@@ -156,16 +156,16 @@ pub(super) fn migrate_subject(cx: &mut ServiceCtx<'_>, subject: &str) -> Result<
 }
 
 fn send(cx: &mut ServiceCtx<'_>, entries: Vec<Entry>, holders: impl IntoIterator<Item = Holder>) -> Result {
-    let mut filings = Filings::default();
+    let mut filings = Filings::new(cx.layout());
     for holder in holders {
         cx.remove_row::<Latest>(holder.item.0)?;
-        filings.add_holder(cx.rules, holder);
+        filings.add_holder(holder);
     }
     for Entry { at, line } in entries {
         cx.remove_row::<Entry>(at.key())?;
         let item = line.lot.item.filter(|item| hash_of(&name_of(*item)) == at.subject);
         let filed = Filed { number: Some(at.number), ..Filed::new(&line, LineClass::Migrated) };
-        filings.add_line(cx.rules, &filed, vec![item.map_or(Subject::of_holder(at.subject), Subject::of_item)]);
+        filings.add_line(&filed, vec![item.map_or(Subject::of_holder(at.subject), Subject::of_item)]);
     }
     filings.mails().for_each(|mail| cx.post_always(&mail));
     Ok(())

@@ -21,11 +21,11 @@ mod upkeep;
 
 use self::filing::{Filing, Subject};
 pub(super) use self::holders::Holder;
-pub(crate) use self::part::Part;
+pub(crate) use self::part::{Part, divide};
 use self::run::Position;
 use super::line::{Append, Line};
 use super::{statement, supply};
-use crate::service::mail::{Draft, Mail};
+use crate::service::mail::Draft;
 use crate::{App, Change, Forward, ItemId, Message, OrRefuse, Result, ServiceCtx};
 
 #[derive(Message, Default)]
@@ -51,7 +51,7 @@ pub(super) fn register(app: &mut App) {
             return legacy::append(cx, ledger, lines);
         }
         // Their sender has not been upgraded yet.
-        filing::mails(cx.rules, lines).iter().for_each(|mail| cx.post_always(mail));
+        filing::mails(cx.rules, cx.layout(), lines).iter().for_each(|mail| cx.post_always(mail));
         Ok(())
     });
     app.plugin(legacy::register).plugin(part::register).plugin(statement::register).plugin(supply::register);
@@ -91,7 +91,7 @@ pub(super) fn serve<I: Inquiry>(app: &mut App) {
             cx.reset_hops();
             return pass_on(&inquiry);
         }
-        Ok(Forward::to(Draft::to_key::<Part, _>(Subject::named(inquiry.subject()).part(cx.rules), &inquiry)))
+        Ok(Forward::to(Draft::Sealed(Part::mail(cx.layout(), Subject::named(inquiry.subject()).hash(), &inquiry))))
     });
     app.services.built_in(|cx: &mut ServiceCtx<'_>, part: &mut Part, mut inquiry: I| {
         if part.is_trimmed {
@@ -105,8 +105,7 @@ impl ServiceCtx<'_> {
     /// The world has new rules, which may keep lines for less time, or be the first to have parts.
     pub(crate) fn review_ledger(&mut self) {
         self.post_always(&legacy::migration());
-        (1..=self.rules.app.services.groups)
-            .for_each(|part| self.post_always(&Mail::new::<Part, _>(part, &upkeep::Tend)));
+        upkeep::request_step(self);
     }
 
     /// A part bounds its own work, and is exempt from the limits on reads and writes.

@@ -4,13 +4,17 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use marchland_region_core::service::Share;
+use marchland_types::ServiceLayout;
+
 use super::class::LineClass;
-use super::filing::{Filed, Filing};
+use super::filing::{Filed, Filing, Subject};
 use super::run::{self, Block, Entry, Position, Run, Runs, SortKey};
 use super::{holders, upkeep};
 use crate::goods::line::Line;
 use crate::service::decode;
-use crate::{App, Message, Result, ServiceCtx, Time};
+use crate::service::mail::Mail;
+use crate::{App, Bytes, Message, Result, ServiceCtx, Time};
 
 /// Sorting and compressing so many takes about a millisecond.
 const INBOX_LINES_MAX: u64 = 1024;
@@ -25,6 +29,14 @@ pub(crate) struct Part {
     pub(super) is_trimmed: bool,
     /// When its timer is due.
     pub(super) upkeep_at: Option<Time>,
+}
+
+impl Part {
+    /// A message to the part that has a hash. Its key is the number of the first group that had it, because a split
+    /// divides a part's rows without renaming them.
+    pub(super) fn mail(layout: ServiceLayout, hash: u64, message: &impl Message) -> Mail {
+        Mail::new::<Self, _>(layout.original().group_of(hash), message).placed_by(hash)
+    }
 }
 
 #[derive(Message)]
@@ -57,7 +69,28 @@ pub(super) fn register(app: &mut App) {
     app.services.rows.extend([Arrived::CODE, Block::CODE, Runs::CODE, holders::Page::CODE]);
 }
 
-fn file(cx: &mut ServiceCtx<'_>, part: &mut Part, Filing { lines, holders }: Filing) -> Result {
+/// One side's part of a row. Both keep all runs and inboxes, whose counts of lines then cover both sides.
+pub(crate) fn divide(code: u32, row: &Bytes, share: Share) -> Result<Option<Bytes>> {
+    let has = |subject: u64| share.has(Subject(subject).hash());
+    Ok(match code {
+        Arrived::CODE => {
+            let Arrived { mut lines } = decode(row)?;
+            lines.iter_mut().for_each(|filed| filed.subjects.retain(|subject| has(*subject)));
+            lines.retain(|filed| !filed.subjects.is_empty());
+            Some(Arrived { lines }.encode().into())
+        }
+        Block::CODE => decode::<Block>(row)?.with_subjects(has)?.map(|block| block.encode().into()),
+        holders::Page::CODE => {
+            let page: holders::Page = decode(row)?;
+            page.holders.iter().any(|it| has(Subject::of_item(it.item).0)).then(|| row.clone())
+        }
+        _ => Some(row.clone()),
+    })
+}
+
+fn file(cx: &mut ServiceCtx<'_>, part: &mut Part, mut filing: Filing) -> Result {
+    filing.pass_on_moved(cx);
+    let Filing { lines, holders } = filing;
     holders::update(cx, holders)?;
     let mut by_class = BTreeMap::<_, Vec<_>>::new();
     for mut filed in lines {

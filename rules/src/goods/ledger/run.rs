@@ -46,6 +46,17 @@ pub(super) struct Entries {
     pub(super) entries: Vec<Entry>,
 }
 
+fn encoder() -> DeflateEncoder<Vec<u8>> {
+    DeflateEncoder::new(Vec::new(), Compression::fast())
+}
+
+impl Entries {
+    fn deflate(&self, encoder: &mut DeflateEncoder<Vec<u8>>) -> Bytes {
+        let deflated = encoder.write_all(&encode(self)).and_then(|()| encoder.reset(Vec::new()));
+        deflated.expect("it writes to memory").into()
+    }
+}
+
 /// Its row is keyed by its run and its last entry, so one read finds the block that has a position.
 #[derive(Message)]
 #[message(name = "MarchlandLedgerBlock")]
@@ -64,6 +75,15 @@ impl Block {
             .ok()
             .or_refuse("a block of the ledger is damaged")?;
         decode::<Entries>(&bytes).map(|all| all.entries)
+    }
+
+    /// Drops the entries of other subjects. The bounds stay, because the row's key depends on them.
+    pub(super) fn with_subjects(mut self, is_kept: impl Fn(u64) -> bool) -> Result<Option<Self>> {
+        let mut rest = Entries { entries: self.entries()? };
+        if rest.entries.extract_if(.., |entry| !is_kept(entry.at.subject)).count() > 0 {
+            self.deflated = rest.deflate(&mut encoder());
+        }
+        Ok((!rest.entries.is_empty()).then_some(self))
     }
 
     pub(super) fn remove(&self, cx: &mut ServiceCtx<'_>) -> Result {
@@ -116,7 +136,7 @@ pub(super) fn blocks(cx: &ServiceCtx<'_>, run: u64, from: Option<Position>, limi
 pub(super) fn append(cx: &mut ServiceCtx<'_>, run: u64, mut entries: Vec<Entry>) -> Result {
     entries.sort_by_key(|entry| entry.at.key());
     let mut rest = entries.into_iter().peekable();
-    let mut encoder = DeflateEncoder::new(Vec::new(), Compression::fast());
+    let mut encoder = encoder();
     while let Some(first) = rest.peek().map(|entry| entry.at) {
         let mut block = Entries::default();
         let mut size_bytes = 0;
@@ -125,8 +145,7 @@ pub(super) fn append(cx: &mut ServiceCtx<'_>, run: u64, mut entries: Vec<Entry>)
             block.entries.push(entry);
         }
         let last = block.entries.last().map_or(first, |entry| entry.at);
-        let deflated = encoder.write_all(&encode(&block)).and_then(|()| encoder.reset(Vec::new()));
-        let deflated = deflated.expect("it writes to memory").into();
+        let deflated = block.deflate(&mut encoder);
         cx.put_row((run, last.key()), &Block { run, first, last, deflated })?;
     }
     Ok(())

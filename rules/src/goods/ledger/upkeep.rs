@@ -2,13 +2,14 @@
 //!
 //! Each step handles a few blocks, so other calls of the group never wait for long.
 
+use marchland_types::ServiceLayout;
+
 use super::class::{LineClass, Retention};
 use super::filing::Subject;
 use super::holders;
 use super::part::Part;
 use super::run::{self, Run, Runs};
 use crate::limits::SERVICE_TIMER_MIN;
-use crate::service::mail::Mail;
 use crate::{Message, Result, ServiceCtx, Time};
 
 /// Runs of one level that become one of the next.
@@ -38,9 +39,14 @@ pub(super) fn schedule(cx: &mut ServiceCtx<'_>, part: &mut Part, at: Time) -> Re
     cx.at(at, tend, Tend)
 }
 
+/// For the part in the current group.
+pub(super) fn request_step(cx: &mut ServiceCtx<'_>) {
+    cx.post_always(&Part::mail(cx.layout(), ServiceLayout::hash_in(cx.conditions.group), &Tend));
+}
+
 pub(super) fn after_seal(cx: &mut ServiceCtx<'_>, part: &mut Part, runs: Runs) -> Result {
     if runs.backlog() > BACKLOG_MAX {
-        (0..STEPS_PER_RUN).for_each(|_| cx.post_always(&Mail::new::<Part, _>(cx.key(), &Tend)));
+        (0..STEPS_PER_RUN).for_each(|_| request_step(cx));
     }
     plan(cx, part, runs)
 }

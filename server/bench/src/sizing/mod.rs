@@ -10,6 +10,7 @@ use std::path::PathBuf;
 
 use anyhow::ensure;
 use clap::Args;
+use marchland_admin::handlers::HandlerTime;
 use marchland_types::output::{eprintln, println};
 use serde_json::json;
 use tokio::time::{Duration, Instant, sleep};
@@ -81,13 +82,15 @@ impl SizeArgs {
 pub(super) async fn run(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<Outcome> {
     args.scale.validate()?;
     let has_walkers = args.walkers || matches!(dir.world, WorldKind::Classic);
-    let (costs, runs) = if has_walkers { walkers(args, dir, talk).await? } else { game(args, dir, talk).await? };
+    let Measured { costs, runs, handlers } =
+        if has_walkers { walkers(args, dir, talk).await? } else { game(args, dir, talk).await? };
     ensure!(costs.player.edge_cpu_percent > 0.0, "players cost nothing: use more --players");
     let checks: Vec<_> =
         runs.iter().map(|run| (run.shape.nodes, costs.total(run.shape).with(run.all, |a, b| a / b))).collect();
     let sizes = SIZES.map(|players| costs.size(players, args.assumed));
     let (players_max, first_limit) = costs.largest(args.assumed);
     if talk {
+        tables::print_handlers(&handlers);
         tables::print(&costs, &checks, &sizes);
         println!("Extrapolated: {players_max} players fit into one world. First limit: {}.", first_limit.name());
     }
@@ -108,23 +111,37 @@ pub(super) async fn run(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Re
             "assumed": args.assumed, "load": LOAD, "scale": args.scale.params(), "directory": args.directory,
             "walkers": has_walkers,
         }),
-        results: json!({ "costs": costs, "sizes": sizes, "players_max": players_max, "first_limit": first_limit }),
+        results: json!({
+            "costs": costs, "sizes": sizes, "players_max": players_max, "first_limit": first_limit,
+            "handlers": handlers,
+        }),
         baseline: json!({ "runs": runs }),
         ratios: ratios.collect(),
     })
 }
 
-/// The costs, and the runs that check them.
-async fn walkers(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<(Costs, Vec<Run>)> {
+struct Measured {
+    costs: Costs,
+    /// They check the costs.
+    runs: Vec<Run>,
+    /// In the run that the costs are fitted to.
+    handlers: Vec<HandlerTime>,
+}
+
+async fn walkers(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<Measured> {
     let runs = if args.no_check { Vec::new() } else { args.scale.measure_all(dir, talk).await? };
     let mut totals = [Usage::default(); 3];
     for (total, shape) in totals.iter_mut().zip([SMALL, WIDE, CROWDED]) {
         *total = args.scale.measure(shape, dir, talk).await?.all;
     }
-    Ok((Costs::fit(totals, directory::costs(&args.directory, dir).await?), runs))
+    Ok(Measured {
+        costs: Costs::fit(totals, directory::costs(&args.directory, dir).await?),
+        runs,
+        handlers: Vec::new(),
+    })
 }
 
-async fn game(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<(Costs, Vec<Run>)> {
+async fn game(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<Measured> {
     let ScaleArgs { regions, players, .. } = args.scale;
     // Only the standard workload's map grows with its regions.
     let (game, fitted_regions) = match &args.own_game {
@@ -146,9 +163,8 @@ async fn game(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<(Cost
     }
     announce("idle nodes, sign-ins and crossings");
     let totals = [idle_nodes(dir).await?, sparse.all, full.all];
-    let mut directory = directory::costs(&args.directory, dir).await?;
-    directory.service_groups = full.service_groups.unwrap_or(directory.service_groups);
-    Ok((Costs::fit_game(totals, fitted, directory), runs))
+    let costs = Costs::fit_game(totals, fitted, directory::costs(&args.directory, dir).await?);
+    Ok(Measured { costs, runs, handlers: full.handlers })
 }
 
 /// With the demo, because a game with a single region never sleeps.

@@ -7,6 +7,7 @@ use clap::Args;
 use marchland_admin::map::MAP_REGIONS_MAX;
 use marchland_node::config::NODES_MAX;
 use marchland_region::RegionsServiceOptions;
+use marchland_types::limits::SERVICE_GROUPS_MAX;
 use serde::Serialize;
 
 use crate::directory::DirectoryCosts;
@@ -57,8 +58,9 @@ pub(super) enum Limit {
     Directory,
     /// The leader also serves all calls and checks tokens, within the reserve of its node's pools.
     DirectoryLeader,
-    /// Each service group runs one job at a time.
+    /// Each service group runs one job at a time, and a world can have only so many.
     Services,
+    /// Each instance takes one too.
     Regions,
     Nodes,
     EdgeThreads,
@@ -70,7 +72,7 @@ impl Limit {
             Self::Directory => "directory",
             Self::DirectoryLeader => "directory's leader",
             Self::Services => "services",
-            Self::Regions => "regions",
+            Self::Regions => "regions and instances",
             Self::Nodes => "nodes",
             Self::EdgeThreads => "edge threads",
         }
@@ -81,6 +83,7 @@ impl Limit {
 pub(super) struct Size {
     #[serde(flatten)]
     pub(super) shape: Shape,
+    pub(super) service_groups: u32,
     pub(super) per_node: Usage,
     /// The pool whose threads are busiest, and their load.
     pub(super) busiest_pool: (Pool, f64),
@@ -124,7 +127,7 @@ impl Costs {
     }
 
     pub(super) fn size(&self, players: u32, assumed: Assumed) -> Size {
-        let DirectoryCosts { sign_in, crossing, rest_of_sign_in_us, service_groups, .. } = self.directory;
+        let DirectoryCosts { sign_in, crossing, rest_of_sign_in_us, .. } = self.directory;
         let percent = |sign_in_us: Pools, crossing_us: Pools| {
             let per_s = |every_s: u32| f64::from(players) / f64::from(every_s);
             (sign_in_us.times(per_s(assumed.sign_in_every)) + crossing_us.times(per_s(assumed.crossing_every)))
@@ -156,13 +159,20 @@ impl Costs {
         let mut limits = vec![
             (Limit::Directory, follower.total() / 100.0),
             (Limit::DirectoryLeader, busiest(leader).1 / (1.0 - LOAD)),
-            (Limit::Services, service_load / f64::from(service_groups.max(1))),
-            (Limit::Regions, f64::from(shape.regions) / MAP_REGIONS_MAX as f64),
+            (Limit::Services, service_load / f64::from(SERVICE_GROUPS_MAX)),
+            (Limit::Regions, (f64::from(shape.regions) + self.total(world).instances) / MAP_REGIONS_MAX as f64),
             (Limit::Nodes, f64::from(shape.nodes) / NODES_MAX as f64),
             (Limit::EdgeThreads, edge_threads / RegionsServiceOptions::default().edge_streams_max as f64),
         ];
         limits.sort_by(|a, b| b.1.total_cmp(&a.1));
-        Size { shape, per_node: self.total(shape).times(share).with_cpu(cpu), busiest_pool: busiest(cpu), limits }
+        let service_groups = ((service_load / LOAD).ceil() as u32).max(1).next_power_of_two().min(SERVICE_GROUPS_MAX);
+        Size {
+            shape,
+            service_groups,
+            per_node: self.total(shape).times(share).with_cpu(cpu),
+            busiest_pool: busiest(cpu),
+            limits,
+        }
     }
 
     /// The most players that fit into one world, and the limit that more would exceed.
@@ -219,9 +229,11 @@ mod tests {
     #[test]
     fn the_jobs_of_players_count_against_the_service_groups() {
         let mut costs = costs();
-        costs.player.service_load = 0.000_3;
-        costs.directory.service_groups = 4;
+        costs.player.service_load = 0.004_8;
+        assert_eq!(costs.size(1_000, ASSUMED).service_groups, 16);
         assert_eq!(costs.largest(ASSUMED), (13_000, Limit::Services));
+        costs.player.instances = 0.7;
+        assert_eq!(costs.largest(ASSUMED), (5_000, Limit::Regions));
     }
 
     #[test]

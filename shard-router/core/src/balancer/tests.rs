@@ -17,12 +17,13 @@ struct Model {
     /// By region, from 1.
     owners: Vec<NodeId>,
     undo: Vec<RegionMerge>,
+    merges_grid: bool,
 }
 
 impl Model {
     fn new() -> Self {
         let map = RegionMap::parse(WORLD, MapEpoch(1), &grid(WORLD, [[0.0; 2], [1000.0; 2]], 2, 1)).unwrap();
-        Self { map, owners: vec![NODES[0]; 2], undo: Vec::new() }
+        Self { map, owners: vec![NODES[0]; 2], undo: Vec::new(), merges_grid: false }
     }
 
     fn loads(&self, players: &[[f32; 2]]) -> Vec<RegionLoad> {
@@ -34,6 +35,7 @@ impl Model {
                 owner: Some(self.owners[ground.region.0 as usize - 1]),
                 percent: load_percent(crowd.len() as u32, PLAYERS_MAX, 0, 0),
                 division: divide(ground, &crowd),
+                is_mergeable: self.merges_grid && !crowd.is_empty(),
             }
         };
         self.map.regions().iter().map(load).collect()
@@ -65,6 +67,7 @@ impl Model {
                 Change::Cancel(_)
                 | Change::Balancer(_)
                 | Change::Nodes(_)
+                | Change::Groups(_)
                 | Change::Replicas(_)
                 | Change::Replica(_)
                 | Change::Direct(_) => panic!("{change:?}"),
@@ -112,4 +115,17 @@ fn the_highest_measure_is_the_load() {
         [load_percent(250, 500, 0, 0), load_percent(1, 500, 50_000, 0), load_percent(1, 500, 1, 65_536)],
         [50, 200, 25]
     );
+}
+
+#[test]
+fn quiet_regions_of_the_first_grid_are_merged_if_that_is_allowed() {
+    let map = RegionMap::parse(WORLD, MapEpoch(1), &grid(WORLD, [[0.0; 2], [1000.0; 2]], 4, 4)).unwrap();
+    let one_each = Vec::from_iter(map.regions().iter().map(|region| region.min_m.map(|at| at + 1.0)));
+    let regions_left = |merges_grid, players: &[[f32; 2]]| {
+        let mut model = Model { map: map.clone(), owners: vec![NODES[0]; 16], merges_grid, ..Model::new() };
+        model.settle(players, &NODES);
+        model.map.regions().len()
+    };
+    assert_eq!(regions_left(false, &one_each), 16);
+    assert_eq!([0, 1, 6, 13].map(|each| regions_left(true, &one_each.repeat(each))), [16, 1, 4, 16]);
 }

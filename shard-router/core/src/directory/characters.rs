@@ -384,7 +384,8 @@ fn tell_services(txn: &mut Txn<'_>, news: &CharacterNews) -> Result<(), Abort> {
     let (Some(sender), Some(setup)) = (txn.sender, txn.operations()?.services) else { return Ok(()) };
     let body = news.encode_to_vec().into();
     let news = Body::Game(GameMessage { code: CHARACTER_NEWS_CODE, body, ..GameMessage::default() });
-    let groups = (1..=setup.groups).map(|number| GroupId::service(sender.group.world(), number));
+    // Each passes it on to its children, so a key that is moving gets it exactly once.
+    let groups = (1..=setup.first_groups()).map(|number| GroupId::service(sender.group.world(), number));
     groups.into_iter().try_for_each(|group| post(txn, group, SIGN_IN_CHANNEL_MESSAGES_MAX, news.clone()))
 }
 

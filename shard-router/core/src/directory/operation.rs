@@ -7,6 +7,7 @@
 //!
 //! The map changes in one entry, so nothing is ever rolled back. Orders and steps may be committed twice.
 
+mod groups;
 pub(super) mod growth;
 pub(super) mod placement;
 pub(super) mod pool;
@@ -26,7 +27,7 @@ use marchland_types::{GroupId, MapEpoch, RegionId, ReplicaId, WorldId, planted};
 use super::{borders, place};
 use crate::balancer::players_max;
 use crate::group::post::post;
-use crate::group::{Abort, plan, refuse};
+use crate::group::{Abort, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
 use crate::operation::{
@@ -61,6 +62,7 @@ fn gist(change: Change) -> Change {
         | Change::Balancer(_)
         | Change::Nodes(_)
         | Change::Direct(_)
+        | Change::Groups(_)
         | Change::Replicas(_)
         | Change::Replica(_) => change,
     }
@@ -107,6 +109,7 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
             desk.set_replicas(wanted, take_known(&mut operation));
             operation.set_state(OperationState::HandingOff);
         }
+        Some(Change::Groups(_)) => operation.set_state(OperationState::HandingOff),
         Some(Change::Replica(wanted)) => desk.move_replica(wanted, by_hand),
         Some(Change::Split(_) | Change::Merge(_) | Change::Relocate(_)) | None => {}
     }
@@ -134,6 +137,15 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
         Step::Create(new) if lacks_spare => operation.spare = desk.create(new, operation.before[0])?,
         Step::Redraw(_) if prepares && !lacks_spare && matches!(change, Change::Split(_) | Change::Merge(_)) => {
             desk.redraw(&mut operation, change)?
+        }
+        Step::Add(plan) => {
+            let Change::Groups(wanted) = change else { return answer(None) };
+            desk.add_group(wanted, plan)?;
+        }
+        Step::Serving(group) => desk.end_split(group),
+        Step::Done(note) if matches!(change, Change::Groups(_)) => {
+            desk.announce_groups()?;
+            end(&mut operation, OperationState::Done, note);
         }
         Step::Done(note) if !prepares || is_move => end(&mut operation, OperationState::Done, note),
         Step::Failed(note) if prepares || is_of_nodes => end(&mut operation, OperationState::Failed, note),
@@ -243,6 +255,7 @@ impl<'t, 'a> Desk<'t, 'a> {
         let before = format!("before: {:?}, players_max {}", all.mode(), players_max(all)).to_lowercase();
         all.mode = wanted.mode.unwrap_or(all.mode);
         all.players_max = wanted.players_max.unwrap_or(all.players_max);
+        all.merges_grid = wanted.merges_grid.unwrap_or(all.merges_grid);
         match wanted.pause_s {
             None => {}
             Some(0) => all.paused_until_ms = 0,
@@ -263,10 +276,7 @@ impl<'t, 'a> Desk<'t, 'a> {
         }
         let (world, region) = (WorldId(self.world.world), self.all.regions + 1);
         let group = GroupId::region(world, RegionId(region));
-        if let Some(table) = &mut self.all.placement {
-            crate::placement::insert(table, group, new.replicas.iter().map(|id| ReplicaId(*id).node().0).collect());
-        }
-        plan::record(self.txn, world, GroupPlan { group: group.0, replicas: new.replicas })?;
+        self.record_group(GroupPlan { group: group.0, replicas: new.replicas })?;
         (self.all.regions, self.all.model) = (region, new.model);
         Ok(group)
     }

@@ -11,6 +11,7 @@ use marchland_types::{CharacterId, WorldId, vault_of};
 
 use crate::group::{Abort, refuse};
 use crate::keys::Key;
+use crate::operation::{Objection, group_counts, running_growth};
 use crate::txn::Txn;
 
 /// Characters of one seed order: about as much as a delivery of messages writes.
@@ -25,6 +26,11 @@ pub(super) fn handle(txn: &mut Txn<'_>, seed: &CharacterSeed) -> Result<Director
     if world.vaults == 0 {
         return refuse(Code::Refused, "the world has no vaults");
     }
+    let operations = txn.operations()?;
+    if let Some(id) = running_growth(&operations) {
+        return refuse(Code::Refused, Objection::Growing(id).to_string());
+    }
+    let vaults = group_counts(&world, &operations).vaults;
     let next = txn.counters.last_character + 1;
     let answer = |next| DirectoryAnswer { next_character: next, ..DirectoryAnswer::default() };
     let other = |reason| Ok(DirectoryAnswer { code: Code::Refused as u32, reason, ..answer(next) });
@@ -59,7 +65,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, seed: &CharacterSeed) -> Result<Director
         account.characters.push(id);
         txn.put(&Key::Account(folded(id)), &account);
         txn.put_bytes(&Key::Name(folded(id)), bytes::Bytes::copy_from_slice(&id.to_be_bytes()));
-        let vault = vault_of(WorldId(world.world), world.vaults, CharacterId(id));
+        let vault = vault_of(WorldId(world.world), vaults, CharacterId(id));
         let character = DirectoryCharacter {
             character: id,
             name: shown(id),

@@ -107,6 +107,7 @@ pub(super) fn drive(
     until(world, UPGRADE_WITHIN_MS, || !stage.rolls_out.get(), unfinished)?;
     let running = || Violation::new("operations-end", "it has long been quiet, and an operation still runs".to_owned());
     let within_ms = if stage.is_placed.get() { MOVES_WITHIN_MS } else { OPERATIONS_WITHIN_MS };
+    until(world, MOVES_WITHIN_MS, || !stage.is_growing.get(), running)?;
     until(world, within_ms, || !stage.reshapes.get(), running)?;
     director.run(world, (quiet_ms + phases.quiet_ms).max(director.elapsed_ms(world) + CATCH_UP_MS))?;
 

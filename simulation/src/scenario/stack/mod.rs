@@ -10,6 +10,7 @@ mod doors;
 mod drive;
 mod for_good;
 pub(super) mod game_master;
+pub(super) mod growing;
 mod health;
 mod leaders;
 mod node;
@@ -71,6 +72,8 @@ pub(super) struct Variation {
     pub(super) patrons: u64,
     /// A game master confiscates and mails goods: machine `gm`.
     pub(super) is_policed: bool,
+    /// An operator adds service groups and vaults: machine `grower`.
+    pub(super) gains_groups: bool,
     /// Players also leave the world, and sign in again.
     pub(super) players_leave: bool,
     /// In this share of the seeds, players go from edge to edge without need, and in haste.
@@ -143,6 +146,7 @@ impl Variation {
         strangers: 0,
         patrons: 0,
         is_policed: false,
+        gains_groups: false,
         players_leave: false,
         players_wander: 0.0,
         players_rush: 0.0,
@@ -289,6 +293,10 @@ pub(super) fn run_game<S: Studio>(
         let stage = stage.clone();
         let players = variation.players;
         world.add("gm", move |boot| game_master::police(boot, stage.clone(), players, seed.stream("game master")));
+    }
+    if variation.gains_groups {
+        let stage = stage.clone();
+        world.add("grower", move |boot| growing::grow(boot, stage.clone(), seed.stream("growing")));
     }
     if variation.patrons > 0 {
         let (stage, count, random) = (stage.clone(), variation.patrons, seed.stream("patrons"));

@@ -122,6 +122,8 @@ pub(super) struct Stage {
     pub(super) rolls_out: Cell<bool>,
     /// Operations are to come, or under way.
     pub(super) reshapes: Cell<bool>,
+    /// Service groups or vaults are still to be added.
+    pub(super) is_growing: Cell<bool>,
     /// The world is placed, or will be.
     pub(super) is_placed: Cell<bool>,
     /// Its table, once the moves have ended.

@@ -44,8 +44,9 @@ pub(super) async fn reshape(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg, 
     }
     let end = Instant::now() + Duration::from_millis(LOAD_MS);
     let first = operator.world().await;
-    let balancer =
-        |mode: Mode| Change::Balancer(BalancerChange { mode: Some(mode.into()), players_max: Some(2), pause_s: None });
+    let balancer = |mode: Mode| {
+        Change::Balancer(BalancerChange { mode: Some(mode.into()), players_max: Some(2), ..BalancerChange::default() })
+    };
     if random.random_bool(0.2) {
         operator.order(balancer(Mode::Automatic)).await;
         sleep(Duration::from_secs(5)).await;

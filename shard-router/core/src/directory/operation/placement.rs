@@ -60,7 +60,7 @@ impl Desk<'_, '_> {
         let table = self.all.placement.get_or_insert_with(|| {
             (nodes.placed, nodes.epoch) = (true, nodes.epoch + 1);
             let world = WorldId(self.world.world);
-            let vaults = (1..=self.world.vaults).map(|number| GroupId::vault(world, number));
+            let vaults = (1..=self.world.vaults.max(self.all.vaults)).map(|number| GroupId::vault(world, number));
             let regions = (1..=self.all.regions).map(|number| GroupId::region(world, RegionId(number)));
             let services = 1..=self.all.services.map_or(0, |setup| setup.groups);
             let groups = vaults.chain(regions).chain(services.map(|number| GroupId::service(world, number)));

@@ -2,13 +2,12 @@
 
 use marchland_proto::storage::{DirectoryAnswer, ServiceOrder, ServiceSetup};
 use marchland_types::limits::SERVICE_GROUPS_MAX;
-use marchland_types::{GroupId, ReplicaId, WorldId};
+use marchland_types::{GroupId, WorldId};
 
 use super::{Desk, answer, refused};
-use crate::group::{Abort, plan};
+use crate::group::Abort;
 use crate::keys::Key;
 use crate::operation::SERVICES_VERSION;
-use crate::placement;
 use crate::txn::Txn;
 
 pub(in crate::directory) fn order(txn: &mut Txn<'_>, order: ServiceOrder) -> Result<DirectoryAnswer, Abort> {
@@ -22,24 +21,22 @@ pub(in crate::directory) fn order(txn: &mut Txn<'_>, order: ServiceOrder) -> Res
             if !(1..=SERVICE_GROUPS_MAX).contains(&wanted.groups) || !is_planned {
                 return Err(refused(format!("{} plans for {} service groups", order.plans.len(), wanted.groups)));
             }
-            for plan in order.plans {
-                if let Some(table) = &mut desk.all.placement {
-                    let hosts = plan.replicas.iter().map(|id| ReplicaId(*id).node().0).collect();
-                    placement::insert(table, GroupId(plan.group), hosts);
-                }
-                plan::record(desk.txn, world, plan)?;
-            }
+            order.plans.into_iter().try_for_each(|plan| desk.record_group(plan))?;
             ServiceSetup { groups: wanted.groups, ..ServiceSetup::default() }
         }
     };
     // Rules without services have no groups. The stored keys wait for later rules.
-    if wanted.groups != 0 && wanted.groups != known.groups {
-        let (new, old) = (wanted.groups, known.groups);
-        return Err(refused(format!("the new rules have {new} service groups, but the world must keep its {old}")));
+    if wanted.groups != 0 && wanted.groups != known.first_groups() {
+        return Err(refused(format!(
+            "the new rules have {} service groups, but the world must keep its {}: `world grow` adds groups",
+            wanted.groups,
+            known.first_groups()
+        )));
     }
     let is_same = (known.rules_version, known.content_hash) == (wanted.rules_version, wanted.content_hash);
     let rules_epoch = (known.rules_epoch + u64::from(!is_same)).max(1);
-    desk.all.services = Some(ServiceSetup { groups: known.groups, rules_epoch, ..wanted });
+    let ServiceSetup { rules_version, content_hash, .. } = wanted;
+    desk.all.services = Some(ServiceSetup { rules_version, content_hash, rules_epoch, ..known });
     desk.all.version = desk.all.version.max(SERVICES_VERSION);
     desk.txn.put(&Key::Operations, &desk.all);
     answer(None)
