@@ -242,6 +242,25 @@ pub async fn aged(demo: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("five homes in three regions, and a ledger with a run".into()))
 }
 
+pub async fn groups(demo: &Scene) -> anyhow::Result<Outcome> {
+    let scene = &demo.with_game("ageing")?;
+    let mut cluster = scene.cluster(&[])?;
+    GROUPS.unpack(&scene.binary, &cluster.data()).await?;
+    let desk = Desk::of(scene, &cluster);
+    desk.run("replay --data ~/cluster/node-1 --region 2 --summary").await?;
+    cluster.start().await?;
+    GROUPS.is_in(scene, &cluster).await?;
+    let statement = desk.admin("ledger statement bot-0 -n 2000").await?;
+    ensure!(statement["lines"].as_array().map(Vec::len) == Some(1240), "{statement}");
+    desk.refuses("world grow --service-groups 4", "choose 6 to 12").await?;
+    let grown = desk.admin("world grow --service-groups 12").await?;
+    ensure!(grown["note"] == "the world has 12 service groups and 5 vaults", "{grown}");
+    ensure!(desk.admin("ledger statement bot-0 -n 2000").await? == statement);
+    ensure!(cluster.verify().await?.sound());
+    cluster.stop().await?;
+    Ok(Outcome::Shown("six service groups become twelve, with the same ledger".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn start_four_bots(
     scene: &Scene,
@@ -540,6 +559,9 @@ const MUTES: Stored = Stored {
 
 const AGED: Stored =
     Stored { file: "cluster-aged.tar.zst", cluster: "dev-bae3f660", regions: 4, items: 5, operations: 0, ..MUTES };
+
+const GROUPS: Stored =
+    Stored { file: "cluster-groups.tar.zst", cluster: "dev-22a1172c", regions: 2, items: 0, operations: 1, ..MUTES };
 
 /// The demo with its door and inn, at behaviour 4.
 const MAPS: Stored = Stored {

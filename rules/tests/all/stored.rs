@@ -81,3 +81,15 @@ fn so_does_a_log_on_a_level() {
     let stored = Region::decode(level_rules(), include_bytes!("stored_level.state")).unwrap();
     assert_eq!(stored.state_hash(), region.state_hash());
 }
+
+/// It ends with one search under way, and others in the queue.
+#[test]
+fn so_do_queued_searches() {
+    let mut country = Country::with_behaviour(level_rules(), &[], [1, 1], [[-64.0; 2], [128.0; 2]], 6);
+    (1..=12).for_each(|character| country.enter(1, character, &format!("Player{character}")));
+    country.ticks(3);
+    let region = country.region(1);
+    assert_eq!(region.world().searched_shifts(), 1_600);
+    let stored = Region::decode(level_rules(), include_bytes!("stored_searches.state")).unwrap();
+    assert_eq!(stored.state_hash(), region.state_hash());
+}
