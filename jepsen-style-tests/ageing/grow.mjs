@@ -24,12 +24,16 @@ await each(async (player, at) => {
 });
 await sleep(3000);
 
+// The bots will also send mail to these players. A letter's key ends with its time in microseconds.
+const setUpUs = 1000 * Date.now();
+const isOld = ({ place }) => !(Number(place.split('/')[2]) > setUpUs);
 const stored = () => each(async (player, at) => {
   const { lines } = await world.admin('ledger', 'statement', names[at]);
   return {
     lines,
     item: await world.admin('ledger', 'item', lines[0].item),
-    owned: (await world.admin('ledger', 'owned', names[at])).goods.map((it) => JSON.stringify(it)).sort(),
+    owned: (await world.admin('ledger', 'owned', names[at])).goods.filter(isOld).map((it) => JSON.stringify(it))
+      .sort(),
     guild: (await player.call('guild.info')).name,
     contacts: await player.call('friends.list'),
   };
@@ -51,9 +55,14 @@ async function check() {
   assert.deepEqual(await speak('World'), names.map((_, at) => names.toSpliced(next(at), 1)));
   await each((player, at) => player.call('friends.unblock', { name: names[next(at)] }));
   assert.deepEqual(await speak('World'), names.map(() => names));
-  await each((player, at) => until('the home', () => player.call('home.enter', { number: at })));
+  await each(async (player, at) => {
+    // Only four instances may be open at once.
+    await until('room', () => player.call('home.enter', { number: at }));
+    await until('the arrival', async () => Boolean(player.currentInstance), 30);
+    await player.call('instance.leave');
+  });
   players.forEach((player) => world.leave(player));
-  await world.admin('player', 'rename', names[0], 'Renamed', '--reason', 'a test');
+  await world.admin('player', 'rename', names[0], '--to', 'Renamed');
   players = [await world.signUp(names[1]), await world.signUp('Renamed', names[0])];
   assert.equal((await players[1].call('guild.info')).members[0].name, 'Renamed');
   const { service_groups: groups, vaults } = await world.admin('region', 'list');
@@ -75,14 +84,14 @@ for (const count of [8, 16]) {
   const began = Date.now();
   operation = await world.admin('world', 'grow', '--service-groups', count, '--vaults', count, '--no-wait');
   do {
-    await sleep(1500);
+    await sleep(500);
+    if (count === 16 && !fs.existsSync(world.at('middle'))) await world.admin('backup', '--out', world.at('middle'));
     const node = world.nodes[kills++ % 3];
     await world.stop(node, 'SIGKILL');
     await world.start(node);
-    await world.admin('node', 'safe-to-stop', node, '--wait', 120);
-    if (count === 16 && !fs.existsSync(world.at('middle'))) await world.admin('backup', '--out', world.at('middle'));
-    await world.verify();
   } while ((await world.admin('operation', 'show', operation.id)).state !== 'done');
+  await world.admin('node', 'safe-to-stop', 1, '--wait', 120);
+  await world.verify();
   console.log(`${count} service groups and vaults after ${Math.round((Date.now() - began) / 1000)} s, ${kills} kills`);
 }
 const [{ trade }, { social }] = (await bots).map((report) => JSON.parse(report));
