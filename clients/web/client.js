@@ -247,6 +247,10 @@ export class Client {
     this.#walker.jump();
   }
 
+  releaseJump() {
+    this.#walker.releaseJump();
+  }
+
   dropDown() {
     this.#walker.jump(true);
   }
@@ -583,7 +587,7 @@ export class Client {
   }
 
   #updateEntities() {
-    const { left, entered, changed } = Entity.update(this.#entities, this.#world);
+    const { left, entered, changed } = Entity.update(this.#entities, this.#world, () => this.#walker.inLevel);
     for (const entity of [...entered, ...changed]) this.#decodeLook(entity);
     for (const entity of left) this.#emit('leave', entity);
     for (const entity of entered) this.#emit('enter', entity);

@@ -1957,12 +1957,13 @@ function write_client_SelfState(w, m) {
  * @property {boolean} airborne - in a level: keep sending moves until the character has landed
  * @property {number} rise - its upward speed then, in m/s
  * @property {number} ahead_ms - the region has run so much of a flight without moves, and skips as much of the next ones
+ * @property {number} jump_state - bits 0-9: milliseconds left for a late jump; 10: a release counts; 11-14: air jumps used
  */
 function new_client_Gait() {
-  return { speed: 0, dash_x: 0, dash_z: 0, dash_left_ms: 0, airborne: false, rise: 0, ahead_ms: 0 };
+  return { speed: 0, dash_x: 0, dash_z: 0, dash_left_ms: 0, airborne: false, rise: 0, ahead_ms: 0, jump_state: 0 };
 }
 
-const known_client_Gait = new Set([1, 2, 3, 4, 5, 6, 7]);
+const known_client_Gait = new Set([1, 2, 3, 4, 5, 6, 7, 8]);
 
 function read_client_Gait(r, m) {
   while (r.pos < r.limit) {
@@ -1988,6 +1989,9 @@ function read_client_Gait(r, m) {
         break;
       case 56:
         m.ahead_ms = r.uint32();
+        break;
+      case 64:
+        m.jump_state = r.uint32();
         break;
       default:
         r.skip(tag, known_client_Gait);
@@ -2024,6 +2028,10 @@ function write_client_Gait(w, m) {
   if (m.ahead_ms !== undefined && m.ahead_ms !== 0) {
     w.tag(56);
     w.uint32(m.ahead_ms);
+  }
+  if (m.jump_state !== undefined && m.jump_state !== 0) {
+    w.tag(64);
+    w.uint32(m.jump_state);
   }
 }
 

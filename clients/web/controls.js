@@ -24,6 +24,7 @@ export class Controls {
     window.addEventListener('keydown', (event) => this.keyDown(event));
     window.addEventListener('keyup', (event) => this.down.delete(event.code) && this.steer());
     window.addEventListener('keyup', (event) => event.shiftKey || this.sprint(false));
+    window.addEventListener('keyup', (event) => event.code === 'Space' && this.enabled && client().releaseJump());
     window.addEventListener('blur', () => this.release());
     canvas.addEventListener('pointerdown', (event) => {
       if (!this.enabled || event.button !== 0) return;

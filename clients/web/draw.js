@@ -14,7 +14,7 @@ import { CELL_PX, CHUNK_CELLS, HOUSE_MAX_CELLS, Terrain } from './terrain.js';
  * @property {number} x - in metres
  * @property {number} z
  * @property {number} [y] - its height in a 3D level
- * @property {boolean} [isAirborne] - known only of the player
+ * @property {boolean} [isAirborne] - set only for the player
  * @property {boolean} [isDimmed]
  * @property {number} facing - in radians
  * @property {boolean} [isWalking]

@@ -4,6 +4,7 @@
 import { metres } from './world.js';
 
 /** @import { World } from './world.js' */
+/** @typedef {() => import('./level-prediction.js').LevelPrediction|undefined} InLevel */
 
 /** @param {number} yaw - in 256ths of a turn */
 export const radians = (yaw) => (yaw / 256) * 2 * Math.PI;
@@ -11,14 +12,17 @@ export const radians = (yaw) => (yaw / 256) * 2 * Math.PI;
 export class Entity {
   #world;
   #record;
+  #inLevel;
   /** @type {Record<string, any>} */
   components = {};
 
   /**
    * @param {World} world
    * @param {any} record - a value of `World.byAlias`
+   * @param {InLevel} inLevel
    */
-  constructor(world, record) {
+  constructor(world, record, inLevel) {
+    this.#inLevel = inLevel;
     this.#world = world;
     this.#record = record;
     this.id = BigInt(record.entity);
@@ -52,12 +56,27 @@ export class Entity {
     return radians(this.#world.place(this.#record, performance.now()).yaw);
   }
 
+  get speed() {
+    const [x, , z] = this.#world.motion(this.#record, performance.now()).velocity;
+    return Math.hypot(x, this.#inLevel()?.level?.isSideView ? 0 : z);
+  }
+
+  get verticalSpeed() {
+    const [, y, z] = this.#world.motion(this.#record, performance.now()).velocity;
+    return this.#inLevel()?.level?.isSideView ? 0 - z : y;
+  }
+
+  get isAirborne() {
+    return this.#world.motion(this.#record, performance.now()).ends.some((at) => this.#inLevel()?.isAirborneAt(at));
+  }
+
   /**
    * Brings `entities` up to date with the world, and returns the differences.
    * @param {Map<bigint, Entity>} entities
    * @param {World} world
+   * @param {InLevel} inLevel
    */
-  static update(entities, world) {
+  static update(entities, world, inLevel) {
     const left = new Set(entities.values());
     const [entered, changed] = [/** @type {Entity[]} */ ([]), /** @type {Entity[]} */ ([])];
     for (const record of world.byAlias.values()) {
@@ -69,7 +88,7 @@ export class Entity {
         entity.#record = record;
         entity.look = record.look;
       } else {
-        entity = new Entity(world, record);
+        entity = new Entity(world, record, inLevel);
         entities.set(entity.id, entity);
         entered.push(entity);
       }

@@ -80,6 +80,12 @@ export interface Entity<Components = Untyped['components']> {
   /** The same two with their height. */
   readonly position3d: Vec3;
   readonly serverPosition3d: Vec3;
+  /** Along the ground, in metres per second, as drawn. */
+  readonly speed: number;
+  /** Upward, also in a side view. */
+  readonly verticalSpeed: number;
+  /** Whether it is drawn above the floor. It is false outside levels, and until the level's file is loaded. */
+  readonly isAirborne: boolean;
   /** In radians: 0 is east, and a quarter turn is south. */
   readonly facing: number;
   /** The components that everyone sees. */
@@ -234,8 +240,10 @@ export class Client<G extends GameTypes = Untyped> {
   reconnect(): void;
   /** Walks until told otherwise. A length of 1 is full speed, and 0 stops. A level also takes a `Vec3`'s x and z. */
   walk(direction: Vec2): void;
-  /** Jumps, in a level. In the air, it has an effect only if the character lands within about 100 ms. */
+  /** Jumps, in a level. A jump that is not possible yet waits for the level's `jump_buffer_time`. */
   startJump(): void;
+  /** Cuts the jump short, in a level with a `min_jump_height`. Call it when the player lets go of the button. */
+  releaseJump(): void;
   /** Drops through a one-way platform, in a side view. */
   dropDown(): void;
   /**

@@ -4,6 +4,16 @@
 /** In the order of the file's lists. */
 export const [SOLID, SURFACE, ONE_WAY] = [0, 1, 2];
 
+/** @typedef {{ offset: number[], y: number, isEdge: boolean }} Touch */
+
+/** @type {(a: number[], b: number[]) => number[]} */
+export const minus = (a, b) => [a[0] - b[0], a[1] - b[1], a[2] - b[2]];
+/** @type {(a: number[], b: number[]) => number} */
+export const dot = (a, b) => a[0] * b[0] + a[1] * b[1] + a[2] * b[2];
+/** @type {(a: number[], b: number[]) => number[]} */
+export const cross = (a, b) => [a[1] * b[2] - a[2] * b[1], a[2] * b[0] - a[0] * b[2], a[0] * b[1] - a[1] * b[0]];
+const clamped = (/** @type {number} */ share) => Math.min(Math.max(share, 0), 1);
+
 export class Face {
   /**
    * @param {number[]} a
@@ -59,6 +69,52 @@ export class Face {
     const [dx, dz] = offsetTo(this.corners, x, z);
     const plane = this.planeAt(x, z), n = this.normal;
     return [dx * dx + dz * dz, plane, plane - (n[0] * dx + n[2] * dz) / n[1]];
+  }
+
+  /** @type {(x: number, z: number, radius: number) => Touch|undefined} where a sphere that is lowered touches it */
+  touch(x, z, radius) {
+    const n = this.normal;
+    if (n[1] !== 0) {
+      const scale = (n[1] > 0 ? -radius : radius) / Math.sqrt(dot(n, n));
+      const dx = n[0] * scale, dz = n[2] * scale, y = this.planeAt(x + dx, z + dz);
+      if (this.#covers([x + dx, y, z + dz])) return { offset: [dx, dz], y, isEdge: false };
+    }
+    let best, highest = -Infinity;
+    for (const [start, [ex, ey, ez]] of this.#edges()) {
+      const ax = start[0] - x, az = start[2] - z, runSq = ex * ex + ez * ez, turn = ax * ez - az * ex;
+      const room = radius * radius * runSq - turn * turn;
+      if (room <= 0) continue;
+      const share = clamped((ey * Math.sqrt(room / (runSq + ey * ey)) - (ax * ex + az * ez)) / runSq);
+      const dx = ax + ex * share, y = start[1] + ey * share, dz = az + ez * share;
+      const belowSq = radius * radius - (dx * dx + dz * dz);
+      if (belowSq > 0 && y + Math.sqrt(belowSq) > highest) {
+        highest = y + Math.sqrt(belowSq);
+        best = { offset: [dx, dz], y, isEdge: true };
+      }
+    }
+    return best;
+  }
+
+  /** @type {(at: number[]) => number[]} the offset from a point to its nearest point */
+  offsetFrom(at) {
+    if (this.#covers(at)) {
+      const scale = dot(this.normal, minus(this.corners[0], at)) / dot(this.normal, this.normal);
+      return this.normal.map((part) => part * scale);
+    }
+    const offsets = this.#edges().map(([corner, edge]) => {
+      const start = minus(corner, at), share = clamped(-dot(start, edge) / dot(edge, edge));
+      return start.map((part, axis) => part + edge[axis] * share);
+    });
+    return offsets.reduce((best, it) => (dot(it, it) < dot(best, best) ? it : best));
+  }
+
+  #edges() {
+    return this.corners.map((start, at) => [start, minus(this.corners[(at + 1) % 3], start)]);
+  }
+
+  /** @param {number[]} at */
+  #covers(at) {
+    return this.#edges().every(([start, edge]) => dot(cross(edge, minus(at, start)), this.normal) >= 0);
   }
 }
 

@@ -2,11 +2,12 @@
 // Reads a `.level` file. `docs/design/levels.md` describes the format.
 
 import { HeightMap, Index } from './level-index.js';
+import { SPEED_MAX } from './level-jumps.js';
 
 /** @typedef {Awaited<ReturnType<typeof readLevel>>} Level */
 
 const MAGIC = 'MLVL\r\n\x1a\n';
-const VERSION = 1;
+const VERSIONS = [1, 2];
 const HEADER_BYTES = 24;
 const PAYLOAD_MAX_BYTES = 1 << 28;
 
@@ -23,7 +24,8 @@ export function levelIdOf(file) {
   if (!magic.startsWith('MLVL')) throw new Error('this is not a level file');
   if (file.length < HEADER_BYTES) throw damaged('it is truncated');
   if (magic !== MAGIC) throw damaged('its line ends were converted');
-  if (u32(file, 8) !== VERSION) throw new Error(`the level file has version ${u32(file, 8)}, expected ${VERSION}`);
+  const version = u32(file, 8);
+  if (!VERSIONS.includes(version)) throw new Error(`the level file has version ${version}, which needs a newer client`);
   return Array.from(file.subarray(12, 20), (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
@@ -60,6 +62,10 @@ export async function readLevel(file) {
   const isPlausible = Math.min(radius, height, slope) >= 0.1 && Math.min(stepHeight, gravity, jumpSpeed) >= 0;
   if (!isPlausible || !settings.every(Number.isFinite)) throw damaged('a setting is out of range');
   const isSideView = integers(1)[0] === 1;
+  const [releasedSpeed, airJumpSpeed, airJumps, coyoteMs, bufferMs, shape] =
+    u32(file, 8) === 1 ? [SPEED_MAX, 0, 0, 0, 100, 0] : [...floats(2), ...integers(4)];
+  if (!(releasedSpeed >= 0 && airJumpSpeed <= SPEED_MAX)) throw damaged('a setting is out of range');
+  const movement = { releasedSpeed, airJumpSpeed, airJumps, coyoteMs, bufferMs, isCapsule: shape === 1 };
   const vertices = floats(3 * integers(1)[0]);
   if (!vertices.every(Number.isFinite)) throw damaged('a vertex is not finite');
   const lists = Array.from({ length: 3 }, () => integers(3 * integers(1)[0]));
@@ -73,5 +79,5 @@ export async function readLevel(file) {
     maps.push(new HeightMap(layout, floats(columns * rows)));
   }
   const index = new Index(vertices, lists, maps);
-  return { id, isSideView, radius, height, stepHeight, slope, gravity, jumpSpeed, bounds, index };
+  return { id, isSideView, radius, height, stepHeight, slope, gravity, jumpSpeed, ...movement, bounds, index };
 }

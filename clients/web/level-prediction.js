@@ -6,8 +6,9 @@
 // every frame.
 
 import { NO_WALLS } from './ground.js';
-import { STEP_MS, blockOf, step } from './level-step.js';
-import { GLIDE_MS, Prediction, TOLERANCE_M, dashLeftMs } from './prediction.js';
+import { canJump, withJumps } from './level-jumps.js';
+import { STEP_MS, blockOf, isAirborneAt, step } from './level-step.js';
+import { GLIDE_MS, Prediction, dashLeftMs } from './prediction.js';
 
 /** @import { Pose } from './level-step.js' */
 
@@ -58,14 +59,23 @@ export class LevelPrediction extends Prediction {
     return this.isDashing ? Boolean(this.server?.gait?.airborne) : this.#pose.rise !== undefined;
   }
 
+  get canJump() {
+    return this.level && !this.isDashing ? canJump(this.level, this.#pose) : !this.isAirborne;
+  }
+
+  /** @param {number[]} position - that of another entity */
+  isAirborneAt(position) {
+    return this.level !== undefined && isAirborneAt(this.level, position, this.#blocks);
+  }
+
   /** The time until the next move is needed. It is negative if that move is late. */
   get unshownMs() {
     return this.#ways.length * STEP_MS - this.#playedMs;
   }
 
-  /** @type {(seq: number, direction: number[], ms: number, jumps?: boolean) => void} */
-  move(seq, direction, ms, jumps = false) {
-    const [input, before] = [{ seq, direction, ms, jumps }, this.shown()];
+  /** @type {(seq: number, direction: number[], ms: number, buttons?: number) => void} */
+  move(seq, direction, ms, buttons = 0) {
+    const [input, before] = [{ seq, direction, ms, buttons }, this.shown()];
     this.pending.push(input);
     const poses = this.#runMove(this.#pose, input);
     this.#ways.push(...poses.slice(1).map((pose, at) => this.#way(poses[at], pose)));
@@ -91,10 +101,10 @@ export class LevelPrediction extends Prediction {
     this.server = self;
     this.pending = this.pending.filter((input) => input.seq >= self.move_seq);
     this.#checkConditions();
-    const start = { position: [x, y, z], rise: gait?.airborne ? gait.rise : undefined };
-    const dash = gait ? this.#run(start, [gait.dash_x, gait.dash_z], 1, dashLeftMs(self), false) : [start];
+    const start = { position: [x, y, z], rise: gait?.airborne ? gait.rise : undefined, jumpState: gait?.jump_state };
+    const dash = gait ? this.#run(start, [gait.dash_x, gait.dash_z], 1, dashLeftMs(self), 0) : [start];
     this.#arrive(this.#replay(dash[dash.length - 1]));
-    const isWrong = wasPredicted && distance(expected.position, this.#pose.position) > TOLERANCE_M;
+    const isWrong = wasPredicted && distance(expected.position, this.#pose.position) > 0;
     if (isWrong) this.corrections++;
     if (jumped || isNewDash || (isWrong && this.isDashing)) {
       const places = dash.map((pose) => this.#replay(pose));
@@ -111,7 +121,7 @@ export class LevelPrediction extends Prediction {
     let at = add(this.#pose.position, this.#error, this.#errorMs / GLIDE_MS);
     this.#ways.forEach((way, index) => (at = add(at, way, index === 0 ? this.#playedMs / STEP_MS - 1 : -1)));
     for (let pose = this.#pose, lateMs = -this.unshownMs; this.#heading && lateMs > 0; lateMs -= STEP_MS) {
-      const [, next] = this.#run(pose, this.#heading, this.currentSpeed, STEP_MS, false);
+      const [, next] = this.#run(pose, this.#heading, this.currentSpeed, STEP_MS, 0);
       [at, pose] = [add(at, this.#way(pose, next), Math.min(1, lateMs / STEP_MS)), next];
     }
     return at;
@@ -148,28 +158,33 @@ export class LevelPrediction extends Prediction {
     return this.pending.reduce((pose, input) => this.#runMove(pose, input).at(-1), from);
   }
 
-  /** @type {(from: Pose, input: { seq: number, direction: number[], ms: number, jumps?: boolean }) => Pose[]} */
+  /** @type {(from: Pose, input: { seq: number, direction: number[], ms: number, buttons?: number }) => Pose[]} */
   #runMove(from, input) {
     const ms = Math.max(0, this.left(input) - this.debtMs);
     this.debtMs -= this.left(input) - ms;
     const isBegun = ms < input.ms || input.seq === this.server?.move_seq;
-    if (isBegun) return this.#run(from, input.direction, this.currentSpeed, ms, false);
+    if (isBegun) return this.#run(from, input.direction, this.currentSpeed, ms, 0);
     const known = this.#results.get(input);
-    if (known && known[0].rise === from.rise && distance(known[0].position, from.position) === 0) return known;
-    const jumps = Boolean(input.jumps) && this.currentSpeed > 0;
-    const poses = this.#run(from, input.direction, this.currentSpeed, ms, jumps);
+    const isSameFlight = known && known[0].rise === from.rise && (known[0].jumpState ?? 0) === (from.jumpState ?? 0);
+    if (isSameFlight && distance(known[0].position, from.position) === 0) return known;
+    const buttons = this.currentSpeed > 0 ? input.buttons ?? 0 : 0;
+    const poses = this.#run(from, input.direction, this.currentSpeed, ms, buttons);
     this.#results.set(input, poses);
     return poses;
   }
 
   /**
    * Returns `pose`, and the pose after each step.
-   * @type {(pose: Pose, direction: number[], speed: number, ms: number, jumps: boolean) => Pose[]}
+   * @type {(pose: Pose, direction: number[], speed: number, ms: number, buttons: number) => Pose[]}
    */
-  #run(pose, direction, speed, ms, jumps) {
+  #run(pose, direction, speed, ms, buttons) {
     const [level, poses] = [this.level, [pose]];
-    for (let left = ms; left > 0; left -= STEP_MS, jumps = false) {
-      if (level) pose = step(level, pose, direction, speed, Math.min(left, STEP_MS), jumps, this.#blocks);
+    for (let left = ms; left > 0; left -= STEP_MS, buttons = 0) {
+      const stepMs = Math.min(left, STEP_MS);
+      if (level) {
+        pose = withJumps(level, pose, buttons, stepMs, (from, jumps) =>
+          step(level, from, direction, speed, stepMs, jumps, this.#blocks));
+      }
       poses.push(pose);
     }
     return poses;

@@ -338,7 +338,9 @@ function showBackdrop() {
 
 // The place and pose of an entity or of the client's own character.
 function figure(who, now) {
-  const { position3d: { x, y, z }, facing, isAirborne } = who;
+  const { position3d: { x, y, z }, facing } = who;
+  // Only the view needs it, and for others it costs a collision test.
+  const isAirborne = who === state.client && who.isAirborne;
   const last = state.moves.get(who) ?? { x, z, at: -Infinity };
   const at = Math.hypot(x - last.x, z - last.z) > 0.002 ? now : last.at;
   state.moves.set(who, { x, z, at });
@@ -445,6 +447,7 @@ for (const id of ['jump', 'drop']) {
   on(id, 'pointerdown', () => act(id));
   on(id, 'click', (event) => (event.detail > 0 ? canvas.focus() : act(id)));
 }
+on('jump', 'pointerup', () => state.client.releaseJump());
 on('leave', 'click', () => state.client.leave());
 
 const below = (limit) => Math.floor(Math.random() * limit);

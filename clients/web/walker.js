@@ -1,6 +1,7 @@
 // @ts-check
 // Turns a direction or a destination into move inputs, and predicts where they lead.
 
+import { JUMP, RELEASE } from './level-jumps.js';
 import { LevelPrediction } from './level-prediction.js';
 import { STEP_MS } from './level-step.js';
 import { obstacleFrom } from './obstacles.js';
@@ -15,9 +16,7 @@ const INPUT_MAX_MS = 250;
 /** A region queues 32 moves and drops the rest, so moves get longer when this many are pending. */
 const LONG_MOVES_FROM = 28;
 const LONG_MOVE_MS = 125;
-/** Added to `Move.yaw`. */
-const JUMP = 4096;
-/** A jump waits this long for a landing. */
+/** A jump waits this long for a landing while the level's own setting is not known. */
 const JUMP_KEPT_MS = 100;
 /** The server would shorten a diagonal that rounding has made longer than 1, and the prediction would be inexact. */
 const DIAGONAL_MAX = 0.99999;
@@ -51,6 +50,7 @@ export class Walker {
   #timeRate = 100;
   /** @type {{ isDrop: boolean, waitedMs: number }|undefined} */
   #jump;
+  #wantsRelease = false;
 
   /** @param {Ground} ground */
   constructor(ground) {
@@ -77,6 +77,11 @@ export class Walker {
 
   jump(isDrop = false) {
     if (this.inLevel && !(isDrop && this.inLevel.level?.isSideView === false)) this.#jump = { isDrop, waitedMs: 0 };
+    this.#wantsRelease = false;
+  }
+
+  releaseJump() {
+    this.#wantsRelease = true;
   }
 
   /** @param {Vec2} direction */
@@ -197,19 +202,20 @@ export class Walker {
    * @type {(session: Session, prediction: LevelPrediction) => void}
    */
   #stepInLevel(session, prediction) {
-    /** @type {(direction: number[], ms: number, jumps: boolean) => boolean} */
-    const send = ([x, z], ms, jumps) => {
-      const seq = session.input({ move: { x, z, yaw: this.yaw + (jumps ? JUMP : 0) }, duration_ms: ms });
-      if (seq !== undefined) prediction.move(seq, [x, z], ms, jumps);
+    /** @type {(direction: number[], ms: number, buttons: number) => boolean} */
+    const send = ([x, z], ms, buttons) => {
+      const seq = session.input({ move: { x, z, yaw: this.yaw + buttons }, duration_ms: ms });
+      if (seq !== undefined) prediction.move(seq, [x, z], ms, buttons);
       return seq !== undefined;
     };
     const isPlaying = session.state === 'playing' && prediction.server;
-    if (this.#jump && (!isPlaying || prediction.isAirborne || prediction.isDashing)) {
-      if ((this.#jump.waitedMs += INPUT_MS) > JUMP_KEPT_MS) this.#jump = undefined;
+    const canJump = () => (this.#jump?.isDrop ? !prediction.isAirborne : prediction.canJump);
+    if (this.#jump && (!isPlaying || !canJump() || prediction.isDashing)) {
+      if ((this.#jump.waitedMs += INPUT_MS) > (prediction.level?.bufferMs ?? JUMP_KEPT_MS)) this.#jump = undefined;
     }
     if (!isPlaying) return prediction.rest();
     while (prediction.debtMs > 0) {
-      if (!send([0, 0], Math.min(Math.ceil(prediction.debtMs / STEP_MS) * STEP_MS, INPUT_MAX_MS), false)) break;
+      if (!send([0, 0], Math.min(Math.ceil(prediction.debtMs / STEP_MS) * STEP_MS, INPUT_MAX_MS), 0)) break;
     }
     const steps = Math.round((INPUT_MS * this.#pace - prediction.unshownMs) / STEP_MS);
     if (steps <= 0 && prediction.unshownMs > 0) return;
@@ -218,11 +224,15 @@ export class Walker {
     const leg = this.trip?.nextLeg(prediction)?.map((metres) => (1000 * metres) / (prediction.currentSpeed * ms));
     const [east, south] = leg ?? [this.#direction.x, prediction.level?.isSideView ? 0 : this.#direction.y];
     const [x, z] = exact(east, south);
-    const jump = prediction.isAirborne ? undefined : this.#jump;
+    const jump = canJump() ? this.#jump : undefined;
+    // A release waits for its jump.
+    const releases = this.#wantsRelease && !this.#jump;
+    if (releases) this.#wantsRelease = false;
+    const buttons = (jump ? JUMP : 0) + (releases ? RELEASE : 0);
     if (jump) this.#jump = undefined;
     if (x || z) this.yaw = yawOf(x, z);
-    const isNeeded = x || z || jump || prediction.isAirborne;
-    if (!isNeeded || !send(jump?.isDrop ? exact(x, DROP_SOUTH) : [x, z], ms, Boolean(jump))) prediction.rest();
+    const isNeeded = x || z || buttons || prediction.isAirborne;
+    if (!isNeeded || !send(jump?.isDrop ? exact(x, DROP_SOUTH) : [x, z], ms, buttons)) prediction.rest();
   }
 
   /** @param {Trip} trip */

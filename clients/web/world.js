@@ -81,6 +81,13 @@ export class World {
     return between(entity.history, this.clock.drawn(now));
   }
 
+  // Its velocity then in metres per second, and the known positions that it is between.
+  motion(entity, now) {
+    const [a, b = a] = around(entity.history, this.clock.drawn(now));
+    const ends = [a, b].map(({ x, y, z }) => [x, y, z].map(metres));
+    return { ends, velocity: ends[1].map((part, axis) => (1000 * (part - ends[0][axis])) / (b.t - a.t || 1)) };
+  }
+
   // Everyone in view at the moment that is drawn at `now`, with positions in metres.
   at(now) {
     const t = this.clock.drawn(now);
@@ -90,14 +97,19 @@ export class World {
   }
 }
 
-// Where an entity was at time `t`: on the line between two known positions, or at the nearest one.
-function between(history, t) {
+// The two known positions that an entity moved between at time `t`, or the one at which it stood.
+function around(history, t) {
   let i = history.length - 1;
   while (i > 0 && history[i].t > t) i--;
   const a = history[i];
   const b = history[i + 1];
   const stands = b === undefined || t <= a.t || (isJump(a, b) && !isBurst(history, i));
-  if (stands) return { x: metres(a.x), y: metres(a.y), z: metres(a.z), yaw: a.yaw };
+  return stands ? [a] : [a, b];
+}
+
+function between(history, t) {
+  const [a, b] = around(history, t);
+  if (!b) return { x: metres(a.x), y: metres(a.y), z: metres(a.z), yaw: a.yaw };
   const share = (t - a.t) / (b.t - a.t);
   const turn = ((b.yaw - a.yaw + 384) % 256) - 128;
   return {

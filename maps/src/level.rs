@@ -7,12 +7,12 @@ use bytes::Bytes;
 use flate2::bufread::{ZlibDecoder, ZlibEncoder};
 use marchland_region_core::hash;
 use marchland_region_core::level::{
-    BadLevel, HEIGHTS_MAX, HeightMap, Kind, Level, Parts, Physique, TRIANGLES_MAX, Triangle,
+    BadLevel, HEIGHTS_MAX, HeightMap, Kind, Level, Movement, Parts, Physique, Shape, TRIANGLES_MAX, Triangle,
 };
 use serde::{Deserialize, Serialize};
 
 const MAGIC: &[u8; 8] = b"MLVL\r\n\x1a\n";
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 const KINDS: [Kind; 3] = [Kind::Solid, Kind::Surface, Kind::OneWay];
 const HEIGHT_MAPS_MAX: usize = 65_536;
 const OBJECTS_MAX: usize = 100_000;
@@ -63,7 +63,7 @@ pub enum LevelError {
     Pointer,
     #[error("its line ends were converted; add `*.level binary` to .gitattributes, and export it again")]
     LineEnds,
-    #[error("it has version {0}, but this server reads only version {VERSION}")]
+    #[error("it has version {0}, but this server reads only versions 1 to {VERSION}")]
     Version(u32),
     #[error("it is damaged or incomplete ({0}); export it again")]
     Damaged(String),
@@ -107,7 +107,11 @@ impl Payload<'_> {
     }
 
     fn floats<const N: usize>(&mut self) -> Result<[f32; N], LevelError> {
-        self.words(N, f32::from_le_bytes).map(|words| std::array::from_fn(|at| words[at]))
+        self.array(f32::from_le_bytes)
+    }
+
+    fn array<T: Copy, const N: usize>(&mut self, decode: fn([u8; 4]) -> T) -> Result<[T; N], LevelError> {
+        self.words(N, decode).map(|words| std::array::from_fn(|at| words[at]))
     }
 
     /// A count that must not exceed `limit` together with `earlier`.
@@ -117,10 +121,18 @@ impl Payload<'_> {
         Ok(count as usize)
     }
 
-    fn parts(&mut self) -> Result<Parts, LevelError> {
+    fn movement(&mut self) -> Result<Movement, LevelError> {
+        let [released_speed, air_jump_speed] = self.floats()?;
+        let [air_jumps, coyote_ms, buffer_ms] = self.array(u32::from_le_bytes)?;
+        let shape = [Shape::Cylinder, Shape::Capsule][self.count("shapes", 0, 1)?];
+        Ok(Movement { shape, released_speed, air_jump_speed, air_jumps, coyote_ms, buffer_ms })
+    }
+
+    fn parts(&mut self, version: u32) -> Result<(Parts, Movement), LevelError> {
         let [radius, height, step_height, slope, gravity, jump_speed] = self.floats()?;
         let physique = Physique { radius, height, step_height, slope, gravity, jump_speed };
         let (bounds, is_side_view) = ([self.floats()?, self.floats()?], self.count("views", 0, 1)? == 1);
+        let movement = if version == 1 { Movement::default() } else { self.movement()? };
         let count = self.count("vertices", 0, 3 * TRIANGLES_MAX)?;
         let (vertices, mut triangles) = (self.words(3 * count, f32::from_le_bytes)?, Vec::new());
         for kind in KINDS {
@@ -141,7 +153,7 @@ impl Payload<'_> {
             let heights = self.words(columns * rows, f32::from_le_bytes)?;
             height_maps.push(HeightMap { origin, spacing, size: [columns as u32, rows as u32], heights });
         }
-        Ok(Parts { physique, bounds, is_side_view, triangles, height_maps })
+        Ok((Parts { physique, bounds, is_side_view, triangles, height_maps }, movement))
     }
 
     fn objects(&mut self) -> Result<Vec<LevelObject>, LevelError> {
@@ -183,18 +195,27 @@ impl LevelFile {
         };
         let (mut version, mut id, mut size) = ([0; 4], [0; 8], [0; 4]);
         [&mut version[..], &mut id, &mut size].into_iter().try_for_each(|field| rest.read_exact(field))?;
-        if u32::from_le_bytes(version) != VERSION {
-            return Err(LevelError::Version(u32::from_le_bytes(version)));
+        let version = u32::from_le_bytes(version);
+        if !(1..=VERSION).contains(&version) {
+            return Err(LevelError::Version(version));
         }
         let input = BufReader::new(ZlibDecoder::new(rest)).take(u32::from_le_bytes(size).into());
         let mut payload = Payload { input, hash: 0 };
-        let (parts, objects, hash) = (payload.parts()?, payload.objects()?, payload.hash);
-        Ok(Self { level: Level::new(parts, u64::from_be_bytes(id), file.clone())?, objects, hash })
+        let (parts, movement) = payload.parts(version)?;
+        let objects = payload.objects()?;
+        let level = Level::with_movement(parts, movement, u64::from_be_bytes(id), file.clone())?;
+        Ok(Self { level, objects, hash: payload.hash })
     }
 
     /// The file of a level that is made in code.
     #[must_use]
     pub fn write(parts: &Parts, objects: &[LevelObject]) -> Vec<u8> {
+        Self::write_with(parts, Movement::default(), objects)
+    }
+
+    /// Like [`LevelFile::write`]. With the default `movement` it has version 1, which all clients can read.
+    #[must_use]
+    pub fn write_with(parts: &Parts, movement: Movement, objects: &[LevelObject]) -> Vec<u8> {
         let bits = |floats: &[f32]| Vec::from_iter(floats.iter().map(|it| it.to_bits()));
         let (mut known, mut vertices, mut lists) = (BTreeMap::new(), Vec::new(), Vec::new());
         for kind in KINDS {
@@ -208,20 +229,30 @@ impl LevelFile {
             }));
         }
         let (physique, bounds) = (bits(&parts.physique.to_array()), bits(parts.bounds.as_flattened()));
-        let mut words = vec![physique, bounds, vec![parts.is_side_view.into(), known.len() as u32], vertices, lists];
-        words.push(vec![parts.height_maps.len() as u32]);
+        let mut words = vec![physique, bounds, vec![parts.is_side_view.into()]];
+        let version = if movement == Movement::default() { 1 } else { VERSION };
+        if version > 1 {
+            let Movement { shape, released_speed, air_jump_speed, air_jumps, coyote_ms, buffer_ms } = movement;
+            words
+                .extend([bits(&[released_speed, air_jump_speed]), vec![air_jumps, coyote_ms, buffer_ms, shape as u32]]);
+        }
+        words.extend([vec![known.len() as u32], vertices, lists, vec![parts.height_maps.len() as u32]]);
         for HeightMap { origin, spacing, size, heights } in &parts.height_maps {
             words.extend([bits(origin), bits(spacing), size.to_vec(), bits(heights)]);
         }
         let json = serde_json::to_vec(objects).expect("objects are plain data");
-        Self::pack(&Vec::from_iter(words.into_iter().flatten().flat_map(u32::to_le_bytes).chain(json)))
+        Self::pack_as(version, &Vec::from_iter(words.into_iter().flatten().flat_map(u32::to_le_bytes).chain(json)))
     }
 
-    /// Compresses a payload, and adds the header.
+    /// Compresses a payload of version 1, and adds the header.
     #[must_use]
     pub fn pack(payload: &[u8]) -> Vec<u8> {
+        Self::pack_as(1, payload)
+    }
+
+    fn pack_as(version: u32, payload: &[u8]) -> Vec<u8> {
         let (id, size) = (hash(0, payload).to_be_bytes(), (payload.len() as u32).to_le_bytes());
-        let mut file = [&MAGIC[..], &VERSION.to_le_bytes(), &id, &size].concat();
+        let mut file = [&MAGIC[..], &version.to_le_bytes(), &id, &size].concat();
         ZlibEncoder::new(payload, flate2::Compression::default()).read_to_end(&mut file).expect("memory does not fail");
         file
     }

@@ -1,9 +1,21 @@
 //! Levels and recorded steps for tests, benchmarks and the simulator.
 
 use marchland_region_core::Pcg;
-use marchland_region_core::level::{HeightMap, Kind, Level, Parts, Pose, STEP_MS, Triangle};
+use marchland_region_core::level::{
+    Button, HeightMap, JumpState, Kind, Level, Movement, Parts, Pose, STEP_MS, Shape, Triangle,
+};
 
 use crate::LevelObject;
+
+/// A capsule with held, late and double jumps.
+pub const ACROBAT: Movement = Movement {
+    shape: Shape::Capsule,
+    released_speed: 3.0,
+    air_jump_speed: 6.0,
+    air_jumps: 1,
+    coyote_ms: 100,
+    buffer_ms: 150,
+};
 
 /// A marker whose layer is its class.
 #[must_use]
@@ -82,13 +94,17 @@ pub fn record_steps(level: &Level, starts: &[[f32; 3]], obstacles: &[[f32; 6]], 
     let blocks = Vec::from_iter(
         blocks.map(|[x, z, dx, dz, y, dy]| level.block([[x - dx, y, z - dz], [x + dx, y + dy, z + dz]])),
     );
-    let state = |Pose { position: [x, y, z], rise }| [x, y, z, rise.unwrap_or(0.0), rise.is_some().into()];
+    let state = |Pose { position: [x, y, z], rise }, JumpState(jumps)| {
+        [x, y, z, rise.unwrap_or(0.0), f32::from(rise.is_some()) + f32::from(jumps)]
+    };
+    let mut jump_state = JumpState::default();
     let (mut random, mut numbers) = (Pcg::new(1, 1), [&[obstacles.len() as f32], obstacles.as_flattened()].concat());
     let (mut pose, mut direction, mut speed) = (Pose::default(), [0.0; 2], 0.0);
     for number in 0..count {
         if number % run == 0 || level.is_out(pose.position) {
             let start = starts[random.below(starts.len() as u32) as usize];
             pose = level.fit(start, &[]).unwrap_or(Pose { position: start, rise: None });
+            jump_state = JumpState::default();
         }
         if number % run == 0 || random.below(20) == 0 {
             direction = libm::sincosf(random.between(0.0, std::f32::consts::TAU)).into();
@@ -96,9 +112,13 @@ pub fn record_steps(level: &Level, starts: &[[f32; 3]], obstacles: &[[f32; 6]], 
         }
         let (ms, jumps) =
             (if random.below(10) == 0 { 1 + random.below(STEP_MS) } else { STEP_MS }, random.below(30) == 0);
-        let next = level.step(pose, direction, speed, ms, jumps, &blocks);
-        numbers
-            .extend([state(pose), [direction[0], direction[1], speed, ms as f32, jumps.into()], state(next)].concat());
+        // Without a jump state, no number is drawn, so that older recordings stay valid.
+        let button = Button { jumps, releases: jump_state != JumpState::default() && random.below(10) == 0 };
+        let step = |from| level.step(from, direction, speed, ms, jumps, &blocks);
+        let (next, next_state) = level.with_jumps(pose, jump_state, button, ms, step);
+        let input = [direction[0], direction[1], speed, ms as f32, f32::from(jumps) + 2.0 * f32::from(button.releases)];
+        numbers.extend([state(pose, jump_state), input, state(next, next_state)].concat());
+        jump_state = next_state;
         pose = next;
     }
     numbers.into_iter().flat_map(f32::to_le_bytes).collect()

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use marchland_region_core::level::{BadLevel, Kind, Parts, Physique, TRIANGLES_MAX, Triangle};
+use marchland_region_core::level::{BadLevel, Kind, Movement, Parts, Physique, TRIANGLES_MAX, Triangle};
 use roxmltree::Node;
 
 use crate::cells::Cells;
@@ -84,6 +84,7 @@ impl SideView {
     ) -> Result<LevelFile, Lack> {
         self.add_cells(cells)?;
         let physique = physique(&properties(map)).map_err(Lack::Level)?;
+        let movement = movement(&properties(map), physique).map_err(Lack::Level)?;
         let metres = |at: Point, axis: usize| ((at[axis] - origin[axis] as f64) * f64::from(tile_m)) as f32;
         let triangles = self.0.into_iter().filter(|([a, b], _)| a != b).map(|([a, b], kind)| Triangle {
             corners: [(a, 0.0), (b, 0.0), (a, 1.0)].map(|(at, z)| [metres(at, 0), -metres(at, 1), z]),
@@ -94,16 +95,40 @@ impl SideView {
         let bounds = [[west, -north - depth - half, -2.0], [west + width, SKY_M - north - half, 2.0]];
         let parts =
             Parts { physique, bounds, is_side_view: true, triangles: triangles.collect(), height_maps: Vec::new() };
-        LevelFile::read(LevelFile::write(&parts, &[]).into()).map_err(Lack::Level)
+        LevelFile::read(LevelFile::write_with(&parts, movement, &[]).into()).map_err(Lack::Level)
     }
 }
 
-fn physique(properties: &BTreeMap<String, String>) -> Result<Physique, LevelError> {
-    let setting = |name: &'static str, default: f32| {
-        let parse =
-            |value: &String| value.trim().parse().map_err(|_| LevelError::Setting { name, value: shortened(value) });
-        properties.get(name).map_or(Ok(default), parse)
+fn number(properties: &BTreeMap<String, String>, name: &'static str) -> Result<Option<f32>, LevelError> {
+    let parse =
+        |value: &String| value.trim().parse().map_err(|_| LevelError::Setting { name, value: shortened(value) });
+    properties.get(name).map(parse).transpose()
+}
+
+/// A map without these properties must get the default, which keeps its hash.
+fn movement(properties: &BTreeMap<String, String>, physique: Physique) -> Result<Movement, LevelError> {
+    let setting = |name, most| -> Result<_, LevelError> {
+        let value = number(properties, name)?;
+        BadLevel::check_range(name, value.unwrap_or(0.0), 0.0, most)?;
+        Ok(value)
     };
+    let speed = |height_m: f32| (2.0 * physique.gravity * height_m).sqrt();
+    let ms = |seconds: f32| (seconds * 1000.0).round() as u32;
+    let default = Movement::default();
+    let air_jumps = setting("air_jumps", 15.0)?.map_or(0, |count| count.round() as u32);
+    let air_jump_speed = setting("air_jump_height", 50.0)?.map_or(physique.jump_speed, speed);
+    Ok(Movement {
+        released_speed: setting("min_jump_height", 50.0)?.map_or(default.released_speed, speed),
+        air_jump_speed: if air_jumps == 0 { default.air_jump_speed } else { air_jump_speed },
+        air_jumps,
+        coyote_ms: setting("coyote_time", 1.0)?.map_or(default.coyote_ms, ms),
+        buffer_ms: setting("jump_buffer_time", 1.0)?.map_or(default.buffer_ms, ms),
+        ..default
+    })
+}
+
+fn physique(properties: &BTreeMap<String, String>) -> Result<Physique, LevelError> {
+    let setting = |name, default: f32| number(properties, name).map(|value| value.unwrap_or(default));
     let (degrees, gravity, jump_m) =
         (setting("max_slope", 45.0)?, setting("gravity", 40.0)?, setting("jump_height", 3.3)?);
     BadLevel::check_range("max_slope", degrees, 15.0, 75.0)?;

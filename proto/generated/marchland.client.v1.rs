@@ -405,6 +405,9 @@ pub struct Gait {
     /// the region has run so much of a flight without moves, and skips as much of the next ones
     #[prost(uint32, tag = "7")]
     pub ahead_ms: u32,
+    /// bits 0-9: milliseconds left for a late jump; 10: a release counts; 11-14: air jumps used
+    #[prost(uint32, tag = "8")]
+    pub jump_state: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Enter {

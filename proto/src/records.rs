@@ -9,7 +9,8 @@
 //!                   dx, dy, dz lead here from the tick before; all three -128: they cannot, send absolute
 //!   OwnState  64 B  character u64 · applied_seq u64 · move_seq u64 · x y z vx vy vz f32 · discontinuity u32 ·
 //!                   move_left_ms u16 · flags u16 · slot u32 · yaw u8 · 3 B zero
-//!   Gait      64 B  0 u64 · speed dash_x dash_z f32 · dash_left_ms ahead_ms u16 · airborne u8 · rise f32 · 35 B zero
+//!   Gait      64 B  0 u64 · speed dash_x dash_z f32 · dash_left_ms ahead_ms u16 · airborne u8 · rise f32 ·
+//!                   jump_state u16 · 33 B zero
 //!                   may follow an OwnState. An edge that does not know it finds no character 0, and skips it
 //!
 //! between edge and client (Frame.motion): runs of
@@ -144,6 +145,8 @@ pub struct Gait {
     pub rise: Option<f32>,
     /// How much of the next moves the region has already run without them.
     pub ahead_ms: u16,
+    /// What the flight remembers of its jumps.
+    pub jump_state: u16,
 }
 
 impl OwnState {
@@ -164,14 +167,15 @@ impl OwnState {
         out.put_u32_le(self.slot);
         out.put_u8(self.yaw);
         out.put_bytes(0, 3);
-        if let Some(Gait { speed, dash: [x, z], dash_left_ms, rise, ahead_ms }) = self.gait {
+        if let Some(Gait { speed, dash: [x, z], dash_left_ms, rise, ahead_ms, jump_state }) = self.gait {
             out.put_u64_le(0);
             [speed, x, z].into_iter().for_each(|value| out.put_f32_le(value));
             out.put_u16_le(dash_left_ms);
             out.put_u16_le(ahead_ms);
             out.put_u8(rise.is_some().into());
             out.put_f32_le(rise.unwrap_or(0.0));
-            out.put_bytes(0, 35);
+            out.put_u16_le(jump_state);
+            out.put_bytes(0, 33);
         }
     }
 
@@ -183,7 +187,8 @@ impl OwnState {
             dash: [b.get_f32_le(), b.get_f32_le()],
             dash_left_ms: b.get_u16_le(),
             ahead_ms: b.get_u16_le(),
-            rise: (b.get_u8() != 0).then(|| b.get_f32_le()),
+            rise: (b.get_u8() != 0).then_some(b.get_f32_le()),
+            jump_state: b.get_u16_le(),
         };
         let mut records = bytes.chunks_exact(Self::SIZE).peekable();
         let pairs = std::iter::from_fn(move || Some((records.next()?, records.next_if(|next| next[..8] == [0; 8]))));
@@ -379,7 +384,14 @@ mod tests {
         assert_eq!(OwnState::iter(&out).unwrap().collect::<Vec<_>>(), [own]);
 
         let dashing = OwnState {
-            gait: Some(Gait { speed: 8.0, dash: [1.0, -2.0], dash_left_ms: 150, rise: Some(-3.0), ahead_ms: 75 }),
+            gait: Some(Gait {
+                speed: 8.0,
+                dash: [1.0, -2.0],
+                dash_left_ms: 150,
+                rise: Some(-3.0),
+                ahead_ms: 75,
+                jump_state: 3072,
+            }),
             ..own
         };
         [dashing, own].iter().for_each(|state| state.put(&mut out));

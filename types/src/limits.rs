@@ -42,6 +42,8 @@ pub const ACTION_MAX_BYTES: usize = 1024;
 pub const UNACKED_COMMANDS_MAX: usize = 128;
 /// The bit of a move's `yaw` that asks for a jump. A new field would break the games that construct moves.
 pub const JUMP: u32 = 1 << 12;
+/// The bit of a move's `yaw` that releases the jump button.
+pub const RELEASE_JUMP: u32 = 1 << 13;
 /// Movement inputs that a region keeps for one character until their time has passed.
 pub const QUEUED_MOVES_MAX: usize = 32;
 /// Replies and events that a region keeps for one session until the client acknowledged them.

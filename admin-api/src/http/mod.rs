@@ -61,11 +61,11 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
     let for_games = Router::new()
         .route("/play/token", get(token))
         .route("/play/map.json", get(map))
-        .route("/play/level/{id}", get(level))
         .route("/play/game.json", get(guide))
         .layer(middleware::from_fn_with_state(backend.clone(), readable_for_games));
     Router::new()
         .merge(for_games)
+        .route("/play/level/{id}", get(level).layer(middleware::map_response(readable_for_all)))
         .merge(stop::router())
         .nest("/api/v1", routes::router())
         .route("/healthz", get(|| async { "ok\n" }))
@@ -83,6 +83,12 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
         .fallback(|| async { (StatusCode::NOT_FOUND, "no such page\n") })
         .layer(middleware::from_fn(bounded))
         .with_state(backend)
+}
+
+/// Every player gets the level anyway, and the node does not know the site of a web game.
+async fn readable_for_all(mut response: Response) -> Response {
+    response.headers_mut().insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+    response
 }
 
 /// Bounds the time of an answer and says what browsers may do with it.

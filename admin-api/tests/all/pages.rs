@@ -233,6 +233,8 @@ async fn a_games_page_from_elsewhere_reads_what_it_needs_if_the_configuration_na
             assert_eq!(is_readable, is_for_games && is_named, "{path} for {origin}: {answer}");
         }
     }
+    let (_, answer) = ask(&address, "GET", "/play/level/0", "origin: https://game.example\r\n").await;
+    assert!(answer.contains("access-control-allow-origin: *\r\n"), "{answer}");
 }
 
 #[tokio::test]

@@ -89,7 +89,7 @@ func _damaged_files_are_refused() -> void:
 	var trouble := TestLevel.read(file).trouble
 	Engine.print_error_messages = true
 	_check("cannot be decompressed" in trouble, "a wrong checksum: " + trouble)
-	file[8] = 2
+	file[8] = 3
 	_check_refusal(file, "newer addon")
 	var size := TestLevel.payload().size()
 	var damages: Dictionary[int, String] = {

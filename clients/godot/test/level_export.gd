@@ -9,8 +9,8 @@ var _ground: Node3D
 var _spawn: Node3D
 
 
-func _initialize() -> void:
-	for test: Callable in [
+func _tests() -> Array[Callable]:
+	return [
 		_the_file_has_the_documented_layout,
 		_solids_keep_their_volume_when_mirrored,
 		_only_closed_meshes_are_solids,
@@ -24,7 +24,11 @@ func _initialize() -> void:
 		_bad_settings_are_refused,
 		_limits_name_the_node,
 		_a_folder_mixes_2d_and_3d,
-	]:
+	]
+
+
+func _initialize() -> void:
+	for test in _tests():
 		_scene = Node3D.new()
 		_scene.name = "Level"
 		_ground = _body("Ground", _box(Vector3(20, 1, 20)), Vector3(0, -0.5, 0))
@@ -103,7 +107,7 @@ func _payload() -> PackedByteArray:
 
 ## Only for a scene whose geometry is one box.
 func _objects() -> Array:
-	return JSON.parse_string(_payload().slice(312).get_string_from_utf8())
+	return JSON.parse_string(_payload().slice(336).get_string_from_utf8())
 
 
 ## Of all solids but the ground. It is negative if they are inside out.
@@ -117,12 +121,20 @@ func _volume() -> float:
 
 func _the_file_has_the_documented_layout() -> void:
 	_scene.set_meta("jump_height", 2.5)
-	_scene.set_meta("max_slope", 44)
+	_scene.set_meta("max_slope", 45 - rad_to_deg(0.01))
+	_scene.set_meta("min_jump_height", 0.1)
+	_scene.set_meta("air_jumps", 1)
+	_scene.set_meta("coyote_time", 0.12)
 	var payload := _payload()
 	var numbers := payload.slice(0, 48).to_float32_array()
 	var expected := [0.3, 1.75, 0.5, 1, 20, 10, -64, -21, -64, 64, 511, 64]
 	_check(numbers == PackedFloat32Array(expected), numbers)
-	_check(payload.decode_u32(52) == 8 and payload.decode_u32(152) == 12, "a welded box")
+	var jumps := (
+		Array(payload.slice(52, 60).to_float32_array())
+		+ Array(payload.slice(60, 76).to_int32_array())
+	)
+	_check(jumps == [2.0, 10.0, 1, 120, 100, 1], jumps)
+	_check(payload.decode_u32(76) == 8 and payload.decode_u32(176) == 12, "a welded box")
 	var first := MarchlandMapExport.save(_scene, FILE).level
 	_check(first.file == MarchlandMapExport.save(_scene, FILE).level.file, "the same bytes")
 	_spawn.position.x = 7
@@ -208,7 +220,7 @@ func _surfaces_are_where_godots_physics_has_them() -> void:
 func _height_maps_stay_grids_unless_rotated() -> void:
 	var hill := _body("Hill", _heights(3, 2, [0, 1, 0.1, 0, 0, NAN]), Vector3(1, 2, 3))
 	hill.scale = Vector3(2, 3, 4)
-	var map := _payload().slice(312, 360)
+	var map := _payload().slice(336, 384)
 	_check(map.slice(0, 16) == PackedFloat32Array([-1, 1, 2, 4]).to_byte_array(), "its place")
 	_check(map.decode_u32(16) == 3 and map.decode_u32(20) == 2, "its size")
 	_check(map.decode_float(32) == 589 / 256.0 and is_nan(map.decode_float(44)), "its heights")

@@ -45,6 +45,8 @@ func _initialize() -> void:
 		_random_play_computes_each_step_once,
 		_stairs_are_smooth_at_any_frame_rate,
 		_a_jump_shows_at_once_and_is_remembered_briefly,
+		_released_double_and_buffered_jumps_are_predicted,
+		_another_entity_tells_a_jump_from_a_walk,
 		_a_flight_through_a_stall_lands_as_predicted,
 		_a_debt_is_paid_with_idle_moves,
 		_speeds_and_dashes_cost_one_correction,
@@ -140,9 +142,14 @@ func _tick() -> void:
 			_pose = _step.run(_pose, Vector2(gait.dash_x, gait.dash_z), 1.0, ms, false)
 			gait.dash_left_ms -= ms
 		elif _queue:
-			var jumps := _queue[0].move.yaw >= 4096 and _queue[0].seq != _told.move_seq
+			var is_first := _queue[0].seq != _told.move_seq
+			var buttons := _queue[0].move.yaw if is_first and gait.speed > 0 else 0
 			_last_direction = Vector2(_queue[0].move.x, _queue[0].move.z)
-			_pose = _step.run(_pose, _last_direction, gait.speed, STEP_MS, jumps and gait.speed > 0)
+			var from := _step.level.jumps.before(_pose, gait.jump_state, buttons)
+			_pose = _step.run(from, _last_direction, gait.speed, STEP_MS, buttons & 4096)
+			gait.jump_state = _step.level.jumps.after(
+				from, _pose, gait.jump_state, buttons, STEP_MS
+			)
 			_missing_ms = 0
 			_use_step()
 		elif _pose.w != GROUNDED and _missing_ms >= 250:
@@ -204,6 +211,39 @@ func _a_jump_shows_at_once_and_is_remembered_briefly() -> void:
 		_walker.jump(false)
 		_settle()
 		_check(_landings == (1 if again_ms == 600 else 2), "%d landings" % _landings)
+
+
+func _released_double_and_buffered_jumps_are_predicted() -> void:
+	for jumps: MarchlandLevelJumps in [_step.level.jumps, _client.step.level.jumps]:
+		jumps.released_speed = 2.0
+		jumps.air_speed = 6.0
+		jumps.air_jumps = 1
+		jumps.buffer_ms = 400
+	_walker.jump(false)
+	_walker.release_jump()
+	_play(150)
+	_check(_client.pose.w < 0.0, "a short hop is at %v" % _client.pose)
+	_walker.jump(false)
+	_play(400)
+	_check(_client.pose.y > 2.9, "the second jump is at %v" % _client.pose)
+	_walker.jump(false)
+	_settle()
+	_check(_landings == 2, "the third one waits for the landing")
+	_check_corrections(0)
+
+
+func _another_entity_tells_a_jump_from_a_walk() -> void:
+	var footing := MarchlandFooting.new()
+	footing.step = _step
+	var entity := MarchlandEntity.new(5.0, footing)
+	entity.place(640, 128, 0, 0, 0, 50)
+	entity.move(Vector3i(16, 0, 0), 0, 50, 100)
+	entity.move(Vector3i(0, 32, 0), 0, 100, 150)
+	var seen := []
+	for moment: int in [75, 125]:
+		entity.advance(moment)
+		seen += [entity.speed, entity.vertical_speed, entity.is_airborne]
+	_check(seen == [5.0, 0.0, false, 0.0, 10.0, true], str(seen))
 
 
 func _a_flight_through_a_stall_lands_as_predicted() -> void:

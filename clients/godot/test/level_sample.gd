@@ -24,7 +24,7 @@ static func payload(is_side_view := false) -> PackedByteArray:
 
 
 static func pack(bytes := payload()) -> MarchlandLevel:
-	var header := PackedInt32Array([MarchlandLevel.VERSION, hash(bytes), 0, bytes.size()])
+	var header := PackedInt32Array([1, hash(bytes), 0, bytes.size()])
 	var level := MarchlandLevel.new()
 	level.file = MarchlandLevel.MAGIC.to_ascii_buffer() + header.to_byte_array()
 	level.file += bytes.compress(FileAccess.COMPRESSION_DEFLATE)

@@ -8,7 +8,7 @@ func _initialize() -> void:
 	var is_ok := not paths.is_empty() and paths.size() % 2 == 0
 	for i in range(0, paths.size() - 1, 2):
 		var level := _load(paths[i])
-		is_ok = not level.trouble and _repeat(MarchlandLevelStep.new(level), paths[i + 1]) and is_ok
+		is_ok = not level.trouble and _repeat(MarchlandLevelStep.of(level), paths[i + 1]) and is_ok
 	print("level steps: %s" % ("ok" if is_ok else "failed"))
 	quit(0 if is_ok else 1)
 
@@ -37,9 +37,13 @@ func _repeat(step: MarchlandLevelStep, path: String) -> bool:
 	var began_us := Time.get_ticks_usec()
 	for i in range(first, v.size(), 15):
 		var direction := Vector2(v[i + 5], v[i + 6])
-		var pose := step.run(_pose(v, i), direction, v[i + 7], int(v[i + 8]), v[i + 9] != 0.0)
+		var buttons := int(v[i + 9]) * MarchlandInputs.JUMP
+		var state := maxi(int(v[i + 4]) - 1, 0)
+		var from := step.level.jumps.before(_pose(v, i), state, buttons)
+		var pose := step.run(from, direction, v[i + 7], int(v[i + 8]), int(v[i + 9]) & 1)
+		state = step.level.jumps.after(from, pose, state, buttons, int(v[i + 8]))
 		count += 1
-		if pose != _pose(v, i + 10):
+		if pose != _pose(v, i + 10) or state != maxi(int(v[i + 14]) - 1, 0):
 			wrong += 1
 			if wrong <= 5:
 				print("FAILED  step %d, %s, gives %s" % [count, v.slice(i, i + 15), pose])

@@ -26,6 +26,7 @@ func _initialize() -> void:
 		_omissions_are_reported,
 		_a_side_view_has_air_and_platforms,
 		_players_start_on_a_floor_of_a_side_view,
+		_an_older_platformer_is_read,
 		_a_folder_is_exported_if_its_portals_match,
 	]:
 		_scene = Node2D.new()
@@ -441,3 +442,31 @@ func _a_folder_is_exported_if_its_portals_match() -> void:
 	expect.call("lawn.tscn: skipped", true)
 	var text := FileAccess.get_file_as_string(folder + "/out/room.tmx")
 	_check('value="inn"' in text, "a scene's path becomes its map's name")
+
+
+func _an_older_platformer_is_read() -> void:
+	var field := _add_field()
+	var tiles := TileMap.new()
+	tiles.tile_set = field.tile_set
+	tiles.scale = field.scale
+	tiles.set_pattern(0, Vector2i.ZERO, field.get_pattern(field.get_used_cells()))
+	field.free()
+	_scene.add_child(tiles)
+	_expect_message("10x10 tiles")
+	_add_at(AnimatableBody2D.new(), "Ledge", 3, 5).get_child(0).one_way_collision = true
+	_add_at(StaticBody2D.new(), "Old", 1, 1).process_mode = Node.PROCESS_MODE_DISABLED
+	_expect_message("looks like a side view")
+	_scene.set_meta("movement", "side_view")
+	_expect_message("0 solid, 0 wall shapes")
+	_expect_message("1 one-way")
+	_add_at(Area2D.new(), "Abyss", 0, 9).get_child(0).shape = WorldBoundaryShape2D.new()
+	var start := Node2D.new()
+	TestTown.add(_scene, start, "PlayerStart")
+	start.position = Vector2(112, 100)
+	var objects := _objects()
+	_check(objects["PlayerStart"].layer == "spawn", str(objects))
+	var abyss := _expect_message("1 on abyss").contents.named("Abyss")[0]
+	_check(
+		MarchlandOutlines.bounds(abyss.outline).is_equal_approx(Rect2(-256, 304, 832, 272)),
+		str(abyss.outline)
+	)

@@ -2,10 +2,13 @@
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
+import { Entity } from '../entities.js';
 import { NO_WALLS } from '../ground.js';
 import { readLevel } from '../level-file.js';
+import { withJumps } from '../level-jumps.js';
 import { step } from '../level-step.js';
 import { Walker } from '../walker.js';
+import { World } from '../world.js';
 import { FLOOR, box, edge, levelFile } from './level-builder.mjs';
 
 const DELAY_MS = 75;
@@ -49,7 +52,7 @@ class Scene {
   input(input) {
     assert.ok(input.duration_ms % 25 === 0 && input.duration_ms <= 250 && Math.hypot(input.move.x, input.move.z) <= 1);
     const seq = this.sent.push(input);
-    this.#send(() => this.#queue.push({ seq, jumps: input.move.yaw >= 4096, ...input }));
+    this.#send(() => this.#queue.push({ seq, buttons: input.move.yaw, ...input }));
     return seq;
   }
 
@@ -83,8 +86,9 @@ class Scene {
 
   #tick() {
     const { gait } = this;
-    const run = ({ x, z }, speed, jumps) => {
-      this.pose = step(this.level, this.pose, [x, z], speed, 25, jumps && speed > 0, this.blocks);
+    const run = ({ x, z }, speed, buttons = 0) => {
+      this.pose = withJumps(this.level, this.pose, speed > 0 ? buttons : 0, 25, (from, jumps) =>
+        step(this.level, from, [x, z], speed, 25, jumps, this.blocks));
       if (this.pose.rise === undefined) this.lateMs = 0;
     };
     this.longestQueue = Math.max(this.longestQueue, this.#queue.length);
@@ -96,8 +100,8 @@ class Scene {
       } else if (this.#queue.length > 0) {
         const input = (this.#last = this.#queue[0]);
         if (gait.ahead_ms > 0) [gait.ahead_ms, steps] = [gait.ahead_ms - 25, steps - 1];
-        else run(input.move, gait.speed, input.jumps);
-        input.jumps = false;
+        else run(input.move, gait.speed, input.buttons);
+        input.buttons = 0;
         if ((input.duration_ms -= 25) === 0) this.#queue.shift();
       } else if (this.pose.rise !== undefined && (this.lateMs += 25) > 250) {
         run(this.#last.move, gait.speed);
@@ -106,7 +110,7 @@ class Scene {
     }
     const [{ position: [x, y, z], rise }, { seq: move_seq, duration_ms: move_left_ms }] = [this.pose, this.#last];
     const self = { x, y, z, move_seq, move_left_ms, discontinuity: 0 };
-    self.gait = { ...gait, rise, airborne: rise !== undefined };
+    self.gait = { ...gait, rise, airborne: rise !== undefined, jump_state: this.pose.jumpState };
     this.#send(() => (this.appliedSeq = appliedSeq));
     this.#send(() => this.walker.apply({ self }));
   }
@@ -260,4 +264,38 @@ test('in a side view, a character jumps onto a platform, drops through it, and w
   scene.play(1500);
   scene.settle(0);
   assert.equal(await trip, true);
+});
+
+test('released, double and buffered jumps are predicted exactly', () => {
+  const scene = new Scene({ ...yard, isCapsule: true, releasedSpeed: 2, airJumps: 1, airJumpSpeed: 6, bufferMs: 400 });
+  scene.walker.jump();
+  scene.walker.releaseJump();
+  scene.play(100);
+  assert.ok(scene.play(100, 'y')[1] < 2);
+  scene.walker.jump();
+  near(scene.play(450, 'y')[1], 5.75);
+  scene.walker.jump();
+  assert.ok(scene.play(150, 'y')[1] < 0);
+  near(scene.play(400, 'y')[1], 7.75);
+  scene.settle(0);
+});
+
+test('a difference of less than 5 cm counts as a correction', () => {
+  const scene = new Scene();
+  scene.pose.position = [2 ** -10, 0, 0];
+  scene.settle(1);
+});
+
+test('another entity tells a jump from a walk', () => {
+  for (const [level, up] of [[yard, { y: 32 }], [side, { z: -32 }]]) {
+    const { prediction } = new Scene(level);
+    const start = { t: 0, x: 640, y: 0, z: 0 };
+    const history = [start, { ...start, t: 50, x: 656 }, { ...start, t: 100, x: 656, ...up }];
+    const seen = [25, 75].map((t) => {
+      const world = Object.assign(new World(), { clock: { drawn: () => t } });
+      const { speed, verticalSpeed, isAirborne } = new Entity(world, { entity: 1, history }, () => prediction);
+      return [speed, verticalSpeed, isAirborne];
+    });
+    assert.deepEqual(seen, [[5, 0, false], [0, 10, true]]);
+  }
 });

@@ -41,7 +41,7 @@ test('a damaged file is refused with a reason', async () => {
     [Buffer.from('<html>'), /not a level file/],
     [plain.subarray(0, 20), /truncated/],
     [plain.filter((byte) => byte !== 13), /line ends/],
-    [plain.with(8, 2), /version 2, expected 1/],
+    [plain.with(8, 3), /version 3, which needs a newer client/],
     [plain.with(23, 255), /it declares \d+ bytes/],
     [plain.with(21, 0), /does not have the \d+ bytes/],
     [plain.subarray(0, 90), /damaged/],

@@ -188,6 +188,7 @@ fn put_self(out: &mut Vec<u8>, own: &OwnState) {
                 put_uint(out, 5, gait.rise.is_some().into());
                 put_float(out, 6, gait.rise.unwrap_or(0.0));
                 put_uint(out, 7, gait.ahead_ms.into());
+                put_uint(out, 8, gait.jump_state.into());
             });
         }
     });

@@ -44,6 +44,8 @@ func _ready() -> void:
 func _unhandled_input(event: InputEvent) -> void:
 	if event.is_action_pressed("jump"):
 		client.jump()
+	elif event.is_action_released("jump"):
+		client.release_jump()
 	elif event.is_action_pressed("use"):
 		HillsGame.door_toggle(client)
 
@@ -100,9 +102,12 @@ func _ask_for_token() -> String:
 
 
 ## Empty if the node does not answer.
-func _fetch(page: String) -> Dictionary:
+func _fetch(page: String, retries := 3) -> Dictionary:
 	if http.request(PAGES + page) != OK:
 		return {}
 	var answer: Array = await http.request_completed
+	# One long frame, as when shaders are compiled, uses up the whole timeout.
+	if answer[0] == HTTPRequest.RESULT_TIMEOUT and retries > 0:
+		return await _fetch(page, retries - 1)
 	var body: PackedByteArray = answer[3]
 	return JSON.parse_string(body.get_string_from_utf8()) if answer[1] == 200 else {}

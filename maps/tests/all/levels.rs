@@ -1,10 +1,10 @@
 //! Levels: the step, paths, side views, and files that cannot be used.
 
-use marchland_maps::samples::{add_quad, record_steps, yard};
+use marchland_maps::samples::{ACROBAT, add_quad, record_steps, yard};
 use marchland_maps::{LevelFile, Reader};
-use marchland_region_core::level::{Level, Parts, Physique, Pose, SEARCH_MAX};
+use marchland_region_core::level::{Level, Movement, Parts, Physique, Pose, SEARCH_MAX};
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/levels");
+pub(crate) const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/levels");
 const NIMBLE: Physique =
     Physique { radius: 0.25, height: 1.2, step_height: 0.15, slope: 0.7, gravity: 30.0, jump_speed: 12.0 };
 /// Next to each part of the yard.
@@ -23,7 +23,11 @@ const STARTS: [[f32; 3]; 11] = [
 ];
 
 fn load(parts: &Parts) -> Level {
-    LevelFile::read(LevelFile::write(parts, &yard().1).into()).unwrap().level
+    load_with(parts, Movement::default())
+}
+
+pub(crate) fn load_with(parts: &Parts, movement: Movement) -> Level {
+    LevelFile::read(LevelFile::write_with(parts, movement, &yard().1).into()).unwrap().level
 }
 
 fn side_view() -> LevelFile {
@@ -31,7 +35,7 @@ fn side_view() -> LevelFile {
 }
 
 /// The poses of a walk at 5 m/s, which may begin with a jump.
-fn poses(level: &Level, position: [f32; 3], direction: [f32; 2], jumps: bool, steps: usize) -> Vec<Pose> {
+pub(crate) fn poses(level: &Level, position: [f32; 3], direction: [f32; 2], jumps: bool, steps: usize) -> Vec<Pose> {
     let step = |pose: &mut Pose, number| {
         *pose = level.step(*pose, direction, 5.0, 25, jumps && number == 0, &[]);
         Some(*pose)
@@ -60,6 +64,8 @@ fn stored_levels_give_the_recorded_steps() {
     for (name, made, starts, obstacles) in [
         ("yard", load(&yard().0), &STARTS[..], &doors[..]),
         ("nimble", load(&Parts { physique: NIMBLE, ..yard().0 }), &STARTS, &doors),
+        ("capsule", load_with(&yard().0, ACROBAT), &STARTS, &doors),
+        ("nimble-capsule", load_with(&Parts { physique: NIMBLE, ..yard().0 }, ACROBAT), &STARTS, &doors),
         ("side", side_view().level, &sides, &[[736.0, 1888.0, 16.0, 32.0, 0.0, 0.0]]),
     ] {
         let [file, steps] = ["level", "steps"].map(|extension| format!("{FOLDER}/{name}.{extension}"));
@@ -75,38 +81,42 @@ fn stored_levels_give_the_recorded_steps() {
 
 #[test]
 fn no_step_crosses_a_face_and_the_order_of_faces_does_not_matter() {
-    for physique in [Physique::default(), NIMBLE] {
-        let mut parts = Parts { physique, ..yard().0 };
-        let level = load(&parts);
-        let steps = record_steps(&level, &STARTS, &[], 10_000, 50);
-        let numbers = Vec::from_iter(steps.as_chunks().0.iter().copied().map(f32::from_le_bytes));
-        for row in numbers[1..].chunks(15).filter(|row| row[7] < 10.0) {
-            let [from, to] = [0, 10].map(|at| [row[at], row[at + 1] + 1.0, row[at + 2]]);
-            assert_eq!(level.ray(from, to, &[]), 1.0, "{row:?}");
+    for movement in [Movement::default(), ACROBAT] {
+        for physique in [Physique::default(), NIMBLE] {
+            let mut parts = Parts { physique, ..yard().0 };
+            let level = load_with(&parts, movement);
+            let steps = record_steps(&level, &STARTS, &[], 10_000, 50);
+            let numbers = Vec::from_iter(steps.as_chunks().0.iter().copied().map(f32::from_le_bytes));
+            for row in numbers[1..].chunks(15).filter(|row| row[7] < 10.0) {
+                let [from, to] = [0, 10].map(|at| [row[at], row[at + 1] + 1.0, row[at + 2]]);
+                assert_eq!(level.ray(from, to, &[]), 1.0, "{row:?}");
+            }
+            parts.triangles.reverse();
+            assert!(record_steps(&load_with(&parts, movement), &STARTS, &[], 10_000, 50) == steps);
         }
-        parts.triangles.reverse();
-        assert!(record_steps(&load(&parts), &STARTS, &[], 10_000, 50) == steps);
     }
 }
 
 #[test]
 fn stairs_of_any_steepness_are_climbed_up_to_the_step_height() {
-    for (rise, run, climbs) in
-        [(0.18, 0.3, true), (0.3, 0.3, true), (0.4, 0.15, true), (0.5, 0.2, true), (0.55, 1.0, false)]
-    {
-        let mut parts = yard().0;
-        (0..8)
-            .map(|it| it as f32)
-            .for_each(|it| parts.add_box([20.0 + it * run, 0.0, -30.0], [40.0, (it + 1.0) * rise, -5.0]));
-        let level = load(&parts);
-        for direction in [[1.0, 0.0], [0.6, 0.8]] {
-            let walk = poses(&level, [19.0, 0.0, -28.0], direction, false, 80);
-            assert_eq!(walk[79].position[1], if climbs { 8.0 * rise } else { 0.0 }, "{rise} by {run}");
-            assert!(walk.iter().all(|pose| pose.rise.is_none()));
+    for movement in [Movement::default(), ACROBAT] {
+        for (rise, run, climbs) in
+            [(0.18, 0.3, true), (0.3, 0.3, true), (0.4, 0.15, true), (0.5, 0.2, true), (0.55, 1.0, false)]
+        {
+            let mut parts = yard().0;
+            (0..8)
+                .map(|it| it as f32)
+                .for_each(|it| parts.add_box([20.0 + it * run, 0.0, -30.0], [40.0, (it + 1.0) * rise, -5.0]));
+            let level = load_with(&parts, movement);
+            for direction in [[1.0, 0.0], [0.6, 0.8]] {
+                let walk = poses(&level, [19.0, 0.0, -28.0], direction, false, 80);
+                assert_eq!(walk[79].position[1], if climbs { 8.0 * rise } else { 0.0 }, "{rise} by {run}");
+                assert!(walk.iter().all(|pose| pose.rise.is_none()));
+            }
+            let ends = [[19.0, 0.0, -28.0], [35.0, 8.0 * rise, -28.0]];
+            let paths = [0, 1].map(|it| level.path(ends[it], ends[1 - it], &[], SEARCH_MAX).0.is_some());
+            assert_eq!(paths, [climbs; 2], "{rise} by {run}");
         }
-        let ends = [[19.0, 0.0, -28.0], [35.0, 8.0 * rise, -28.0]];
-        let paths = [0, 1].map(|it| level.path(ends[it], ends[1 - it], &[], SEARCH_MAX).0.is_some());
-        assert_eq!(paths, [climbs; 2], "{rise} by {run}");
     }
 }
 
@@ -125,30 +135,36 @@ fn slopes_are_walked_up_to_their_limit() {
 
 #[test]
 fn jumping_does_not_climb_a_cliff() {
-    let mut parts = yard().0;
-    add_quad(&mut parts, [[20.0, 0.0, -30.0], [20.0, 0.0, -5.0], [36.0, 20.0, -5.0], [36.0, 20.0, -30.0]]);
-    let (level, mut pose) = (load(&parts), Pose { position: [19.0, 0.0, -20.0], rise: None });
-    for ms in [25, 1, 7].into_iter().flat_map(|ms| [ms; 1000]) {
-        pose = level.step(pose, [1.0, 0.0], 8.0, ms, true, &[]);
-        assert!(pose.position[1] < 1.25, "{pose:?}");
+    for movement in [Movement::default(), ACROBAT] {
+        let mut parts = yard().0;
+        add_quad(&mut parts, [[20.0, 0.0, -30.0], [20.0, 0.0, -5.0], [36.0, 20.0, -5.0], [36.0, 20.0, -30.0]]);
+        let (level, mut pose) = (load_with(&parts, movement), Pose { position: [19.0, 0.0, -20.0], rise: None });
+        for ms in [25, 1, 7].into_iter().flat_map(|ms| [ms; 1000]) {
+            pose = level.step(pose, [1.0, 0.0], 8.0, ms, true, &[]);
+            assert!(pose.position[1] < 1.25, "{pose:?}");
+        }
     }
 }
 
 #[test]
 fn a_jump_has_its_height_and_stops_at_a_ceiling() {
-    let level = load(&yard().0);
-    let peak =
-        |at| poses(&level, at, [0.0; 2], true, 40).iter().map(|pose| pose.position[1] - at[1]).fold(0.0, f32::max);
-    assert!((peak([0.0; 3]) - 1.2).abs() < 0.01 && (0.1..=0.25).contains(&peak([7.0, 0.0, 7.0])));
-    let wedged = level.landing([-27.5, 5.0, 18.0], &[]).unwrap();
-    assert!(wedged[1] > 1.0 && peak(wedged) > 1.1, "{wedged:?}");
+    for movement in [Movement::default(), ACROBAT] {
+        let level = load_with(&yard().0, movement);
+        let peak =
+            |at| poses(&level, at, [0.0; 2], true, 40).iter().map(|pose| pose.position[1] - at[1]).fold(0.0, f32::max);
+        assert!((peak([0.0; 3]) - 1.2).abs() < 0.01 && (0.1..=0.25).contains(&peak([7.0, 0.0, 7.0])));
+        let wedged = level.landing([-27.5, 5.0, 18.0], &[]).unwrap();
+        assert!(wedged[1] > 1.0 && peak(wedged) > 1.1, "{wedged:?}");
+    }
 }
 
 #[test]
 fn floors_are_outside_solids_and_have_headroom() {
-    let level = load(&yard().0);
-    let heights = |at| Vec::from_iter(level.floors(at).into_iter().map(|floor| floor[1]));
-    assert_eq!([[0.0, -15.0], [-18.5, 12.0], [50.0, 0.0]].map(heights), [vec![3.0, 0.0], vec![2.0], vec![]]);
+    for movement in [Movement::default(), ACROBAT] {
+        let level = load_with(&yard().0, movement);
+        let heights = |at| Vec::from_iter(level.floors(at).into_iter().map(|floor| floor[1]));
+        assert_eq!([[0.0, -15.0], [-18.5, 12.0], [50.0, 0.0]].map(heights), [vec![3.0, 0.0], vec![2.0], vec![]]);
+    }
 }
 
 #[test]
@@ -186,13 +202,15 @@ fn a_side_view_reads_one_way_from_a_shape_and_reports_an_unknown_movement() {
 
 #[test]
 fn a_search_for_a_ledge_or_a_locked_room_ends_early() {
-    let level = load(&yard().0);
-    let door = [level.block([[6.8, 0.0, 4.0], [7.7, 2.0, 4.2]])];
-    for (to, blocks, is_found) in
-        [([7.0, 0.0, 8.0], &[][..], true), ([7.0, 0.0, 8.0], &door, false), ([7.0, 2.2, 8.0], &[], false)]
-    {
-        let (path, shifts) = level.path([7.0, 0.0, 12.0], to, blocks, SEARCH_MAX);
-        assert!(path.is_some() == is_found && shifts < 6000, "{to:?}: {path:?} after {shifts}");
+    for movement in [Movement::default(), ACROBAT] {
+        let level = load_with(&yard().0, movement);
+        let door = [level.block([[6.8, 0.0, 4.0], [7.7, 2.0, 4.2]])];
+        for (to, blocks, is_found) in
+            [([7.0, 0.0, 8.0], &[][..], true), ([7.0, 0.0, 8.0], &door, false), ([7.0, 2.2, 8.0], &[], false)]
+        {
+            let (path, shifts) = level.path([7.0, 0.0, 12.0], to, blocks, SEARCH_MAX);
+            assert!(path.is_some() == is_found && shifts < 6000, "{to:?}: {path:?} after {shifts}");
+        }
     }
 }
 
@@ -227,7 +245,7 @@ fn a_file_that_cannot_be_used_is_refused_with_the_cause() {
         (refusal(b"<map/>"), "not a level file"),
         (refusal(b"version https://git-lfs.github.com/spec/v1"), "git lfs pull"),
         (refusal(&[&file[..4], &file[5..]].concat()), "line ends"),
-        (refusal(&[&file[..8], &[2], &file[9..]].concat()), "has version 2"),
+        (refusal(&[&file[..8], &[3], &file[9..]].concat()), "has version 3"),
         (refusal(&[&file[..file.len() - 4], &[0; 4]].concat()), "damaged"),
         (refusal(&LevelFile::pack(&[&[0; 52][..], &[255; 4]].concat())), "4294967295 vertices"),
         (changed(|it| it.physique.gravity = 0.0), "gravity is 0"),

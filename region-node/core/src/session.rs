@@ -210,6 +210,8 @@ pub struct QueuedMove {
     pub left_ms: u32,
     /// Its next step begins with a jump. Only a level sets this.
     pub jumps: bool,
+    /// Its next step begins with the release of the jump button. Only a level with held jumps sets this.
+    pub releases: bool,
 }
 
 /// The part of a session that changes with every input and every step: numbers and movement.
@@ -261,7 +263,8 @@ impl Row for Mover {
             out.f32(queued.direction[1]);
             out.u8(queued.yaw);
             out.u16(queued.left_ms as u16);
-            out.u16(queued.jumps.into());
+            out.u8(queued.jumps.into());
+            out.u8(queued.releases.into());
         }
     }
 
@@ -280,7 +283,8 @@ impl Row for Mover {
                 direction: [input.f32()?, input.f32()?],
                 yaw: input.u8()?,
                 left_ms: input.u16()?.into(),
-                jumps: input.u16()? != 0,
+                jumps: input.u8()? != 0,
+                releases: input.u8()? != 0,
             });
         }
         let excess = mover.queue.iter().any(|queued| queued.left_ms > MOVE_DURATION_MAX_MS);

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use marchland::engine::testing::Script;
 use marchland::engine::{LogIndex, Region};
-use marchland::{Rules, Vec3};
+use marchland::{Content, Rules, Vec3};
 use marchland_proto::records::OwnState;
 use marchland_proto::storage::{StoredMove, stored_input::What};
-use marchland_types::limits::JUMP;
+use marchland_types::limits::{JUMP, RELEASE_JUMP};
 use proptest::prelude::*;
 
 use super::*;
@@ -19,7 +19,11 @@ struct Play {
 
 impl Play {
     fn new() -> Self {
-        let rules = App::new("yard").map(content!("../maps/tests/levels/yard.level")).build().unwrap();
+        Self::on(content!("../maps/tests/levels/yard.level"))
+    }
+
+    fn on(level: Content) -> Self {
+        let rules = App::new("yard").map(level).build().unwrap();
         let mut play = Self { script: Script::new(&rules, Vec::new()), region: Region::new(Arc::new(rules)) };
         play.script.enter(1, "Ada");
         play.wait(6);
@@ -62,6 +66,27 @@ fn moves_that_never_come_are_forgiven() {
     play.wait(25);
     play.send(50, 1.0, false);
     assert_eq!(play.wait(1).position, [-2.25, 0.0, -6.0]);
+}
+
+#[test]
+fn a_checkpoint_keeps_a_queued_release_and_the_used_air_jump() {
+    let level = || content!("../maps/tests/levels/capsule.level");
+    let rules = Arc::new(App::new("yard").map(level()).build().unwrap());
+    let mut play = Play::on(level());
+    for yaw in [JUMP, RELEASE_JUMP, JUMP, JUMP] {
+        play.script.input(1, 50, Some(What::Move(StoredMove { x: 0.0, z: 0.0, yaw })));
+        play.send(50, 0.0, false);
+    }
+    let mut gait = None;
+    while play.region.own_state(CharacterId(1)).unwrap().move_seq < 8 {
+        gait = play.wait(1).gait;
+        let restored = Region::decode(rules.clone(), &play.region.view().encode()).unwrap();
+        assert_eq!(restored.state_hash(), play.region.state_hash());
+        play.region = restored;
+    }
+    assert_eq!(gait.map(|it| (it.rise, it.jump_state)), Some((Some(2.0), 3072)));
+    let height = play.region.own_state(CharacterId(1)).unwrap().position[1];
+    assert!((height - 1.593).abs() < 0.001, "{height}");
 }
 
 proptest! {

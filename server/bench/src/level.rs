@@ -4,7 +4,7 @@ use marchland_bots::Behaviour;
 use marchland_maps::{LevelFile, samples};
 use marchland_node::config::GridConfig;
 use marchland_region_core::Pcg;
-use marchland_region_core::level::Parts;
+use marchland_region_core::level::{Movement, Parts, Shape};
 use marchland_up::cluster::Cluster;
 use marchland_up::layout::{ClusterPlan, OwnMap};
 use serde_json::json;
@@ -33,7 +33,10 @@ fn write(dir: &Site, side_m: u32, hills_m: u32, dressed_m: u32) -> anyhow::Resul
     }
     let path = dir.join(format!("{side_m}-{hills_m}.level"));
     std::fs::create_dir_all(dir.to_path_buf())?;
-    std::fs::write(&path, LevelFile::write(&parts, &spawns))?;
+    std::fs::write(
+        &path,
+        LevelFile::write_with(&parts, Movement { shape: Shape::Capsule, ..Movement::default() }, &spawns),
+    )?;
     // Only `up` compares the content hash.
     Ok(OwnMap { file: std::path::absolute(path)?, content: String::new(), reader: None })
 }

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
-use marchland_maps::samples::{area, marker, yard};
+use marchland_maps::samples::{ACROBAT, area, marker, yard};
 use marchland_rules::prelude::*;
 use marchland_rules::{Content, LevelFile, LevelObject, Rules, Vec3, Wall, code_of};
-use marchland_types::limits::JUMP;
+use marchland_types::limits::{JUMP, RELEASE_JUMP};
 use rand::RngExt;
 
 use super::borders::{self, Wayfarer};
@@ -52,7 +52,14 @@ static FILES: LazyLock<[Vec<u8>; 2]> = LazyLock::new(|| {
             area(marker(5, "", "hut", [7.0, 0.0, 7.0]), 2.0),
             LevelObject { properties, ..area(marker(6, "", "portal", [-9.0, 0.0, 0.0]), 1.5) },
         ]);
-        LevelFile::write(&parts, &objects)
+        // The world has the current step, and the loft the first one. A double jump would prolong a flight.
+        let mut movement = ACROBAT;
+        movement.air_jumps = 0;
+        if other == "loft" {
+            LevelFile::write_with(&parts, movement, &objects)
+        } else {
+            LevelFile::write(&parts, &objects)
+        }
     })
 });
 
@@ -137,6 +144,7 @@ impl Player for Jumper {
         match moment.random.random_range(0..20) {
             0 => deeds.actions.push(call("dash", &())),
             1..4 => deeds.step.yaw |= JUMP,
+            10..13 => deeds.step.yaw |= RELEASE_JUMP,
             4..10 => deeds.actions.push(call("diary", &())),
             _ => {}
         }

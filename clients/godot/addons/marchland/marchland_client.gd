@@ -295,10 +295,16 @@ func stop_walking() -> void:
 	_walker.cancel_trip()
 
 
-## Jumps in a level, if the character stands or lands within 100 ms.
+## Jumps in a level. A jump that is not possible yet waits for the level's jump_buffer_time.
 func jump() -> void:
 	if _level_walker != null:
 		_level_walker.jump(false)
+
+
+## Cuts the jump short, in a level with a min_jump_height. Call it when the button is released.
+func release_jump() -> void:
+	if _level_walker != null:
+		_level_walker.release_jump()
 
 
 ## In a side view, drops through the one-way platform that the character stands on.
@@ -427,6 +433,7 @@ func _choose_level(sent: MarchlandMessages.WallsMessage) -> void:
 	_is_loading = not id.is_empty()
 	is_3d = false
 	is_side_view = false
+	world.footing.step = null
 	if id.is_empty():
 		return
 	if _loader == null or _loader.file == null:
@@ -442,6 +449,7 @@ func _choose_level(sent: MarchlandMessages.WallsMessage) -> void:
 func _forget_level() -> void:
 	_loader = null
 	_is_loading = false
+	world.footing.step = null
 	if _level_walker != null:
 		_level_walker.in_level.step = null
 
@@ -458,6 +466,7 @@ func _swap_walker() -> void:
 
 func _use_level() -> void:
 	_level_walker.in_level.step = _loader.step
+	world.footing.step = _loader.step
 	if _loader.file != null:
 		is_side_view = _loader.file.is_side_view
 		is_3d = not is_side_view

@@ -357,6 +357,7 @@ fn every_field_is_written_as_prost_would() {
             dash_left_ms: 200,
             rise: Some(-3.0),
             ahead_ms: 75,
+            jump_state: 3072,
         }),
     });
     let mut batch = scene.owner.tick(false);
@@ -368,7 +369,7 @@ fn every_field_is_written_as_prost_would() {
     let own = frame.self_.unwrap();
     assert_eq!((own.vz, own.yaw, own.flags, own.move_seq, own.move_left_ms), (-5.0, 200, 3, 299, 40));
     assert_eq!(own.gait.map(|it| (it.speed, it.dash_x, it.dash_z, it.dash_left_ms)), Some((8.0, 0.0, -9.0, 200)));
-    assert_eq!(own.gait.map(|it| (it.airborne, it.rise, it.ahead_ms)), Some((true, -3.0, 75)));
+    assert_eq!(own.gait.map(|it| (it.airborne, it.rise, it.ahead_ms, it.jump_state)), Some((true, -3.0, 75, 3072)));
     assert!(frame.full);
     assert_eq!(frame.frame_seq, 1);
 }

@@ -11,7 +11,9 @@ use marchland_proto::client::{Commands, Input, input::What};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{SessionInputs, StoredAction, StoredInput, StoredMove, stored_input};
 use marchland_types::level;
-use marchland_types::limits::{ACTION_MAX_BYTES, INPUT_MAX_MS, INPUTS_PER_MESSAGE_MAX, UNACKED_COMMANDS_MAX};
+use marchland_types::limits::{
+    ACTION_MAX_BYTES, INPUT_MAX_MS, INPUTS_PER_MESSAGE_MAX, JUMP, RELEASE_JUMP, UNACKED_COMMANDS_MAX,
+};
 use marchland_types::prefetch::prefetch;
 
 use super::{Effect, Playing, Refusal, Session, State};
@@ -158,7 +160,7 @@ fn stored(input: Input) -> (StoredInput, Option<String>) {
         Some(What::Move(step)) => {
             let finite = step.x.is_finite() && step.z.is_finite();
             let (x, z) = if finite { (step.x, step.z) } else { (0.0, 0.0) };
-            Some(stored_input::What::Move(StoredMove { x, z, yaw: step.yaw & (0xff | marchland_types::limits::JUMP) }))
+            Some(stored_input::What::Move(StoredMove { x, z, yaw: step.yaw & (0xff | JUMP | RELEASE_JUMP) }))
         }
         Some(What::Action(action)) if action.body.len() > ACTION_MAX_BYTES => {
             let reason = format!("action of {} bytes exceeds the limit of {ACTION_MAX_BYTES}", action.body.len());

@@ -14,8 +14,17 @@ pub(super) fn dot(a: Point, b: Point) -> f64 {
     a[0] * b[0] + a[1] * b[1] + a[2] * b[2]
 }
 
-fn cross(a: Point, b: Point) -> Point {
+pub(super) fn cross(a: Point, b: Point) -> Point {
     [a[1] * b[2] - a[2] * b[1], a[2] * b[0] - a[0] * b[2], a[0] * b[1] - a[1] * b[0]]
+}
+
+/// Where a sphere that is lowered touches something.
+#[derive(Clone, Copy)]
+pub(super) struct Touch {
+    /// From the sphere's centre, east and south.
+    pub(super) offset: [f64; 2],
+    pub(super) y: f64,
+    pub(super) is_edge: bool,
 }
 
 pub(super) struct Face {
@@ -70,11 +79,83 @@ impl Face {
         offset_to(&outline[..count], x, z)
     }
 
+    fn plane_at(&self, x: f64, z: f64) -> f64 {
+        let [a, n] = [self.corners[0], self.normal];
+        a[1] - (n[0] * (x - a[0]) + n[2] * (z - a[2])) / n[1]
+    }
+
     /// The squared horizontal distance to it, the height of its plane at (`x`, `z`), and that of its nearest point.
     pub(super) fn heights(&self, x: f64, z: f64) -> (f64, f64, f64) {
-        let ([dx, dz], a, n) = (offset_to(&self.corners, x, z), self.corners[0], self.normal);
-        let plane = a[1] - (n[0] * (x - a[0]) + n[2] * (z - a[2])) / n[1];
+        let [dx, dz] = offset_to(&self.corners, x, z);
+        let n = self.normal;
+        let plane = self.plane_at(x, z);
         (dx * dx + dz * dz, plane, plane - (n[0] * dx + n[2] * dz) / n[1])
+    }
+
+    /// The start and the direction of each edge.
+    fn edges(&self) -> [[Point; 2]; 3] {
+        let [a, b, c] = self.corners;
+        [[a, minus(b, a)], [b, minus(c, b)], [c, minus(a, c)]]
+    }
+
+    /// Whether the projection of a point onto its plane is inside it.
+    fn covers(&self, at: Point) -> bool {
+        self.edges().iter().all(|[start, edge]| dot(cross(*edge, minus(at, *start)), self.normal) >= 0.0)
+    }
+
+    /// A quick test of whether its plane is further than `reach` from a line that rises from `bottom`.
+    pub(super) fn is_plane_beyond(&self, bottom: Point, length: f64, reach: f64) -> bool {
+        let a = dot(self.normal, minus(bottom, self.corners[0]));
+        let b = a + self.normal[1] * length;
+        a * b > 0.0 && (a * a).exact_min(b * b) > reach * reach * dot(self.normal, self.normal)
+    }
+
+    /// `None` if a sphere that is lowered at (`x`, `z`) passes it.
+    pub(super) fn touch(&self, x: f64, z: f64, radius: f64) -> Option<Touch> {
+        let n = self.normal;
+        if n[1] != 0.0 {
+            let scale = if n[1] > 0.0 { -radius } else { radius } / dot(n, n).sqrt();
+            let offset @ [dx, dz] = [n[0] * scale, n[2] * scale];
+            let y = self.plane_at(x + dx, z + dz);
+            if self.covers([x + dx, y, z + dz]) {
+                return Some(Touch { offset, y, is_edge: false });
+            }
+        }
+        let mut best = None;
+        let mut highest = f64::NEG_INFINITY;
+        for [start, [ex, ey, ez]] in self.edges() {
+            let [ax, az] = [start[0] - x, start[2] - z];
+            let run_sq = ex * ex + ez * ez;
+            let turn = ax * ez - az * ex;
+            // The edge's vertical plane cuts a circle from the sphere, which touches the edge uphill of its centre.
+            let room = radius * radius * run_sq - turn * turn;
+            if room <= 0.0 {
+                continue;
+            }
+            let along = ey * (room / (run_sq + ey * ey)).sqrt() - (ax * ex + az * ez);
+            let share = (along / run_sq).clamp(0.0, 1.0);
+            let [dx, y, dz] = [ax + ex * share, start[1] + ey * share, az + ez * share];
+            let below_sq = radius * radius - (dx * dx + dz * dz);
+            if below_sq > 0.0 && y + below_sq.sqrt() > highest {
+                highest = y + below_sq.sqrt();
+                best = Some(Touch { offset: [dx, dz], y, is_edge: true });
+            }
+        }
+        best
+    }
+
+    /// The offset from a point to its nearest point.
+    pub(super) fn offset_from(&self, at: Point) -> Point {
+        if self.covers(at) {
+            let scale = dot(self.normal, minus(self.corners[0], at)) / dot(self.normal, self.normal);
+            return self.normal.map(|part| part * scale);
+        }
+        let offsets = self.edges().map(|[start, edge]| {
+            let start = minus(start, at);
+            let share = (-dot(start, edge) / dot(edge, edge)).clamp(0.0, 1.0);
+            [0, 1, 2].map(|axis| start[axis] + edge[axis] * share)
+        });
+        offsets.into_iter().fold(offsets[0], |best, it| if dot(it, it) < dot(best, best) { it } else { best })
     }
 
     /// The share of `by` at which a ray hits either side (Möller and Trumbore, 1997).

@@ -2,8 +2,12 @@
 //!
 //! Public methods take the positions of bodies. In a side view those are on the 2D map, and are converted here.
 
+mod capsule;
+mod cylinder;
 mod face;
 mod index;
+mod jumps;
+mod limit;
 mod paced;
 mod parts;
 mod path;
@@ -16,8 +20,11 @@ use bytes::Bytes;
 use marchland_types::exact::Exact;
 
 use self::index::Index;
+pub use self::jumps::{Button, JumpState};
 pub(crate) use self::paced::{Outcome, PacedSearch};
-pub use self::parts::{BadLevel, HEIGHTS_MAX, HeightMap, Kind, Parts, Physique, TRIANGLES_MAX, Triangle};
+pub use self::parts::{
+    BadLevel, HEIGHTS_MAX, HeightMap, Kind, Movement, Parts, Physique, Shape, TRIANGLES_MAX, Triangle,
+};
 pub use self::path::SEARCH_MAX;
 pub use self::query::THROUGH_FLOOR_M;
 pub(crate) use self::query::distance;
@@ -37,6 +44,7 @@ pub struct Level {
     slope: f64,
     gravity: f64,
     jump_speed: f64,
+    movement: Movement,
     bounds: Block,
     is_side_view: bool,
     index: Arc<Index>,
@@ -53,7 +61,13 @@ impl std::fmt::Debug for Level {
 impl Level {
     /// `id` and `file` are only passed on to clients.
     pub fn new(parts: Parts, id: u64, file: Bytes) -> Result<Self, BadLevel> {
+        Self::with_movement(parts, Movement::default(), id, file)
+    }
+
+    /// Like [`Level::new`], with the settings that a file has from version 2 on.
+    pub fn with_movement(parts: Parts, movement: Movement, id: u64, file: Bytes) -> Result<Self, BadLevel> {
         parts.check()?;
+        movement.check(&parts)?;
         let Parts { physique, bounds, is_side_view, triangles, height_maps } = parts;
         // A crowd has so many triangles that a sample of them finds it.
         let probes = Vec::from_iter(triangles.iter().step_by(128).map(|triangle| triangle.corners[0]));
@@ -64,7 +78,11 @@ impl Level {
         }
         let [radius, height, step, slope, gravity, jump_speed] = physique.to_array().map(f64::from);
         let bounds = bounds.map(|corner| corner.map(f64::from));
-        Ok(Self { radius, height, step, slope, gravity, jump_speed, bounds, is_side_view, index, id, file })
+        Ok(Self { radius, height, step, slope, gravity, jump_speed, movement, bounds, is_side_view, index, id, file })
+    }
+
+    fn is_capsule(&self) -> bool {
+        self.movement.shape == Shape::Capsule
     }
 
     /// The name by which clients recognise this version of it.

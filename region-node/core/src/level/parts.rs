@@ -38,6 +38,66 @@ impl Physique {
     }
 }
 
+/// The shape of characters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Shape {
+    /// In a side view, it is a rectangle.
+    Cylinder = 0,
+    /// It moves like Godot's `CharacterBody3D`.
+    Capsule = 1,
+}
+
+/// The shape of characters, and how they jump. The default is that of files of version 1.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Movement {
+    /// It applies to monsters too.
+    pub shape: Shape,
+    /// The upward speed that is left, at most, when a jump is released. [`Self::SPEED_MAX`] ignores releases.
+    pub released_speed: f32,
+    /// The upward speed with which a jump in the air begins.
+    pub air_jump_speed: f32,
+    /// The jumps in the air between two landings, up to 15.
+    pub air_jumps: u32,
+    /// For how long a character that has walked off a ledge can still jump, up to a second.
+    pub coyote_ms: u32,
+    /// For how long a client keeps a jump that is not possible yet, up to a second.
+    pub buffer_ms: u32,
+}
+
+impl Default for Movement {
+    fn default() -> Self {
+        Self {
+            shape: Shape::Cylinder,
+            released_speed: Self::SPEED_MAX,
+            air_jump_speed: 0.0,
+            air_jumps: 0,
+            coyote_ms: 0,
+            buffer_ms: 100,
+        }
+    }
+}
+
+impl Movement {
+    /// No jump is faster.
+    pub const SPEED_MAX: f32 = 150.0;
+
+    pub(super) fn check(&self, parts: &Parts) -> Result<(), BadLevel> {
+        let range = BadLevel::check_range;
+        range("the speed of a released jump", self.released_speed, 0.0, Self::SPEED_MAX)?;
+        range("the speed of a jump in the air", self.air_jump_speed, 0.0, Self::SPEED_MAX)?;
+        range("air_jumps", self.air_jumps as f32, 0.0, 15.0)?;
+        range("coyote_time", self.coyote_ms as f32 / 1000.0, 0.0, 1.0)?;
+        range("jump_buffer_time", self.buffer_ms as f32 / 1000.0, 0.0, 1.0)?;
+        if self.shape == Shape::Cylinder {
+            return Ok(());
+        }
+        if parts.is_side_view || parts.triangles.iter().any(|triangle| triangle.kind == Kind::OneWay) {
+            return Err(BadLevel::Capsule);
+        }
+        range("character_height", parts.physique.height, 2.0 * parts.physique.radius, 10.0)
+    }
+}
+
 /// What a triangle belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -101,6 +161,8 @@ pub enum BadLevel {
     HeightMap([f32; 2]),
     #[error("more than {CROWD_MAX} triangles are within a metre of {0:?}; give that model a simpler collision shape")]
     Crowded([f32; 3]),
+    #[error("side views and one-way platforms need characters that are cylinders")]
+    Capsule,
 }
 
 impl BadLevel {
@@ -133,7 +195,7 @@ impl Parts {
         range("character_height", height, ((step_height + radius) * 1000.0).floor() / 1000.0, 10.0)?;
         range("the tangent of max_slope", slope, 0.26, 4.1)?;
         range("gravity", gravity, 1.0, 200.0)?;
-        range("the speed of a jump", jump_speed, 0.0, 150.0)?;
+        range("the speed of a jump", jump_speed, 0.0, Movement::SPEED_MAX)?;
         // Clients receive heights in 16 bits, and positions must be more exact than the gap to a wall.
         let limits = if self.is_side_view { [16_400.0; 3] } else { [8192.0, 511.0, 8192.0] };
         for (axis, what) in ["a bound in x", "a bound in y", "a bound in z"].into_iter().enumerate() {

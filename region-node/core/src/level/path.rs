@@ -11,7 +11,7 @@ use marchland_types::exact::Exact;
 
 use super::face::{Point, dot, minus};
 use super::paced::{Allowance, Outcome, resume};
-use super::step::{Cylinder, Phase, STRIDE};
+use super::step::{Figure, Phase, STRIDE};
 use super::{Block, Level};
 
 /// The shifts that one search may try.
@@ -50,7 +50,7 @@ type Walk = Reverse<(u64, usize, Room, Cell)>;
 
 struct Search<'a> {
     level: &'a Level,
-    body: Cylinder<'a>,
+    body: Figure<'a>,
     ends: [Point; 2],
     nodes: Vec<Node>,
     /// One node for each storey.
@@ -103,7 +103,7 @@ impl Level {
     ) -> Outcome {
         let Some(to) = self.floor_near(to, blocks) else { return (None, 0) };
         let ends = [self.feet(from), self.feet(to)];
-        let body = Cylinder::new(self, ends[0], blocks);
+        let body = Figure::new(self, ends[0], blocks);
         let mut search = Search {
             level: self,
             body,
@@ -124,7 +124,7 @@ impl Level {
     /// The next place on the way to a corner of a path, or `None` if that is blocked. A walker that goes from each such
     /// place to the next repeats the search exactly, at any speed.
     pub(crate) fn stride(&self, from: [f32; 3], corner: [f32; 3], blocks: &[Block]) -> Option<[f32; 3]> {
-        let (mut body, to) = (Cylinder::new(self, self.feet(from), blocks), self.feet(corner));
+        let (mut body, to) = (Figure::new(self, self.feet(from), blocks), self.feet(corner));
         if !self.has_reached(body.feet, to) {
             self.stride_towards(&mut body, to)?;
         }
@@ -132,7 +132,7 @@ impl Level {
     }
 
     /// Returns whether the stride was straight, or `None` if it falls or gets nowhere.
-    fn stride_towards(&self, body: &mut Cylinder<'_>, to: Point) -> Option<bool> {
+    fn stride_towards(&self, body: &mut Figure<'_>, to: Point) -> Option<bool> {
         let from = body.feet;
         self.shift_towards(body, to, STRIDE).or_else(|| {
             // A whole stride can skip two of very steep stairs, which is a fall.
@@ -141,12 +141,12 @@ impl Level {
         })
     }
 
-    fn shift_towards(&self, body: &mut Cylinder<'_>, to: Point, stride: f64) -> Option<bool> {
+    fn shift_towards(&self, body: &mut Figure<'_>, to: Point, stride: f64) -> Option<bool> {
         let (from, left) = (body.feet, beside(body.feet, to));
         let share = (stride * self.radius / left).exact_min(1.0);
         let by = [(to[0] - from[0]) * share, 0.0, (to[2] - from[2]) * share];
         body.phase = Phase::Standing;
-        let stands = body.shift(by) && body.phase == Phase::Standing;
+        let stands = body.shift(by) && body.phase == Phase::Standing && (!self.is_capsule() || body.can_return(from));
         let is_nearer = beside(body.feet, to) < left - CLOSE_M / 2.0 || self.has_reached(body.feet, to);
         (stands && is_nearer).then(|| beside(minus(body.feet, from), by) < 0.001_5)
     }
@@ -173,7 +173,7 @@ impl Search<'_> {
             // The ends may be anywhere, and only its rim carries a walker on steep stairs.
             let climbs = (body.feet[1] - before[1]).abs() > self.level.radius / 2.0;
             let is_at_end = || self.ends.iter().any(|end| apart(*end, body.feet) < self.level.radius);
-            match stride.filter(|_| body.overhang_sq <= overhang * overhang || climbs || is_at_end()) {
+            match stride.filter(|_| body.overhang_sq() <= overhang * overhang || climbs || is_at_end()) {
                 Some(stride) => is_straight &= stride,
                 None => return (before, false),
             }

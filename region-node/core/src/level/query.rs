@@ -3,7 +3,7 @@
 use marchland_types::exact::Exact;
 
 use super::face::{Face, Point, dot, minus};
-use super::step::{Cylinder, Phase, rounded};
+use super::step::{Figure, Phase, rounded};
 use super::{Block, Kind, Level, Pose, STEP_MS};
 
 /// Two places with a floor between them count as at least this far apart, which is beyond any reach of a hand.
@@ -158,9 +158,20 @@ impl Level {
     }
 
     fn fit_feet(&self, at: [f32; 3], blocks: &[Block]) -> Option<Pose> {
-        let mut body = Cylinder::new(self, self.feet(at), blocks);
-        body.phase = Phase::Falling;
-        if !self.contains(at) || !body.shift([0.0; 3]) || body.blocked_by().is_some() {
+        let mut body = Figure::new(self, self.feet(at), blocks);
+        if !self.contains(at) {
+            return None;
+        }
+        // A capsule that falls would slide off the edge of a stair.
+        let stands = self.is_capsule() && body.shift([0.0; 3]) && body.phase == Phase::Standing;
+        if !stands || body.feet[1] < self.feet(at)[1] - END_M {
+            body.feet = self.feet(at);
+            body.phase = Phase::Falling;
+            if !body.shift([0.0; 3]) {
+                return None;
+            }
+        }
+        if body.blocked_by().is_some() {
             return None;
         }
         let aloft = body.feet;
@@ -235,16 +246,17 @@ impl Level {
     #[must_use]
     pub fn slide(&self, pose: Pose, by: [f32; 2], blocks: &[Block]) -> Pose {
         let still = Pose { rise: pose.rise.map(|rise| rise.clamp(0.0, 0.2)), ..pose };
-        let moved = self.step(still, by.map(|part| part.clamp(-1000.0, 1000.0)), 1000.0, 1, false, blocks);
+        let mut body = Figure::new(self, self.feet(pose.position), blocks);
+        let moved = self.step_figure(&mut body, still, by.map(|part| part.clamp(-1000.0, 1000.0)), 1000.0, 1, false);
         Pose { rise: pose.rise.or(moved.rise), ..moved }
     }
 
     pub(crate) fn is_blocked(&self, at: [f32; 3], blocks: &[Block]) -> bool {
-        !blocks.is_empty() && Cylinder::new(self, self.feet(at), blocks).blocked_by().is_some()
+        !blocks.is_empty() && Figure::new(self, self.feet(at), blocks).blocked_by().is_some()
     }
 
     pub(crate) fn way_out(&self, pose: Pose, blocks: &[Block]) -> Option<Pose> {
-        let blocked_by = |pose: &Pose| Cylinder::new(self, self.feet(pose.position), blocks).blocked_by();
+        let blocked_by = |pose: &Pose| Figure::new(self, self.feet(pose.position), blocks).blocked_by();
         let (door @ [low, high], [x, _, z]) = (blocked_by(&pose)?, self.feet(pose.position));
         let (others, m) = (Vec::from_iter(blocks.iter().filter(|it| *it != door).copied()), self.radius + END_M);
         let ways = [[low[0] - m - x, 0.0], [high[0] + m - x, 0.0], [0.0, low[2] - m - z], [0.0, high[2] + m - z]];

@@ -118,6 +118,7 @@ impl<G: Game> Region<G> {
             dash_left_ms,
             rise,
             ahead_ms,
+            jump_state: flight.map_or(0, |flight| flight.jumps.0),
         })
     }
 }

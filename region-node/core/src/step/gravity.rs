@@ -17,7 +17,7 @@ use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::entity::Body;
 use crate::game::Game;
-use crate::level::{Block, FALL_SPEED_MAX, Level, Nearby, Pose, STEP_MS, distance};
+use crate::level::{Block, Button, FALL_SPEED_MAX, JumpState, Level, Nearby, Pose, STEP_MS, distance};
 use crate::region::Region;
 use crate::session::{MOVE_CREDIT_MAX_MS, Mover};
 use crate::world::{Reach, World};
@@ -43,7 +43,11 @@ pub(crate) struct Flight {
     pub(super) ahead_ms: u32,
     /// That of the body. A teleport thus ends the flight.
     discontinuity: u32,
+    pub(super) jumps: JumpState,
 }
+
+/// Marks a stored `late_ms` of a flight that has a [`JumpState`]. Other flights keep their bytes, and so their hashes.
+const HAS_JUMPS: u32 = 1 << 15;
 
 impl Component for Flight {
     const TAG: u32 = 1_000_009;
@@ -52,14 +56,21 @@ impl Component for Flight {
     fn put(&self, out: &mut Writer) {
         out.bool(self.rise.is_some());
         self.rise.into_iter().chain(self.direction).for_each(|value| out.f32(value));
-        [self.late_ms, self.ahead_ms].into_iter().for_each(|ms| out.u16(ms as u16));
+        let has_jumps = self.jumps != JumpState::default();
+        let late_ms = if has_jumps { self.late_ms | HAS_JUMPS } else { self.late_ms };
+        [late_ms, self.ahead_ms].into_iter().for_each(|ms| out.u16(ms as u16));
         out.u32(self.discontinuity);
+        if has_jumps {
+            out.u16(self.jumps.0);
+        }
     }
 
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
         let (rise, direction) = (input.bool()?.then(|| input.f32()).transpose()?, [input.f32()?, input.f32()?]);
-        let (late_ms, ahead_ms) = (input.u16()?.into(), input.u16()?.into());
-        Ok(Self { rise, direction, late_ms, ahead_ms, discontinuity: input.u32()? })
+        let [late_ms, ahead_ms] = [input.u16()?, input.u16()?].map(u32::from);
+        let discontinuity = input.u32()?;
+        let jumps = JumpState(if late_ms & HAS_JUMPS == 0 { 0 } else { input.u16()? });
+        Ok(Self { rise, direction, late_ms: late_ms & !HAS_JUMPS, ahead_ms, discontinuity, jumps })
     }
 }
 
@@ -105,7 +116,7 @@ impl<G: Game> Context<'_, G> {
         let rise = Some(rise.clamp(-FALL_SPEED_MAX, FALL_SPEED_MAX));
         self.report_speed(entity);
         self.give_weight(entity);
-        self.set(entity, Flight { rise, late_ms: LATE_MAX_MS, discontinuity, ..flight })
+        self.set(entity, Flight { rise, late_ms: LATE_MAX_MS, discontinuity, jumps: JumpState::default(), ..flight })
     }
 
     /// Moves an entity without any check, and without the discontinuity of a teleport. It stays there until it walks.
@@ -163,12 +174,18 @@ impl Run<'_> {
         Pose { position: self.body.position, rise: self.flight.rise }
     }
 
-    fn step(&mut self, direction: [f32; 2], speed: f32, ms: u32, jumps: bool) {
+    fn step(&mut self, direction: [f32; 2], speed: f32, ms: u32, button: Button) {
         let from = self.pose();
-        let mut to = self.level.step_among(from, direction, speed, ms, jumps, (&self.blocks, &mut self.nearby));
-        if !self.reach.allows(from.position, to.position) {
-            to = self.level.step(from, direction, 0.0, ms, jumps, &self.blocks);
-        }
+        let Self { level, blocks, nearby, reach, .. } = self;
+        let (to, jumps) = level.with_jumps(from, self.flight.jumps, button, ms, |from| {
+            let to = level.step_among(from, direction, speed, ms, button.jumps, (blocks, nearby));
+            if reach.allows(from.position, to.position) {
+                to
+            } else {
+                level.step(from, direction, 0.0, ms, button.jumps, blocks)
+            }
+        });
+        self.flight.jumps = jumps;
         if from.rise.is_some() != to.rise.is_some() {
             self.flight.late_ms = 0;
             self.impact = from.rise.map(|rise| self.impact.unwrap_or(0.0).exact_max(-rise)).or(self.impact);
@@ -191,10 +208,13 @@ impl Run<'_> {
                     break;
                 }
                 // A rooted character cannot jump.
-                self.step(next.direction, self.speed, ms, next.jumps && self.speed > 0.0);
+                let button = Button { jumps: next.jumps, releases: next.releases };
+                self.step(next.direction, self.speed, ms, if self.speed > 0.0 { button } else { Button::default() });
                 next.left_ms -= ms;
             }
-            (next.left_ms, next.jumps) = (next.left_ms - skipped_ms, false);
+            next.left_ms -= skipped_ms;
+            next.jumps = false;
+            next.releases = false;
             (self.flight.ahead_ms, self.flight.direction) = (self.flight.ahead_ms - skipped_ms, next.direction);
             (self.body.yaw, mover.move_seq, mover.move_left_ms) = (next.yaw, next.seq, next.left_ms);
             mover.queue.pop_front_if(|next| next.left_ms == 0);
@@ -206,7 +226,7 @@ impl Run<'_> {
         let end_ms = self.used_ms + ms;
         while self.used_ms < end_ms && self.flight.rise.is_some() && !self.level.is_out(self.body.position) {
             let ms = STEP_MS.min(end_ms - self.used_ms);
-            self.step(self.flight.direction, self.speed, ms, false);
+            self.step(self.flight.direction, self.speed, ms, Button::default());
             self.flight.ahead_ms = (self.flight.ahead_ms + ms).min(AHEAD_MAX_MS);
         }
     }
@@ -257,7 +277,9 @@ impl<G: Game> Region<G> {
                 let (tick, movers) = (world.tick(), &mut world.state.movers);
                 let credit_ms = movers.get(slot).map(|mover| mover.credit_at(tick));
                 match (dashes.get(&slot), credit_ms) {
-                    (Some(dash), _) => (0..TICK / STEP_MS).for_each(|_| run.step(*dash, 1.0, STEP_MS, false)),
+                    (Some(dash), _) => {
+                        (0..TICK / STEP_MS).for_each(|_| run.step(*dash, 1.0, STEP_MS, Button::default()))
+                    }
                     (None, None) => {
                         run.coast(TICK);
                         // One that follows a path is between two strides, so its height is not exact.

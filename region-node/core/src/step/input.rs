@@ -8,7 +8,7 @@
 use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{SessionInputs, StoredInput, StoredMove, stored_input};
-use marchland_types::limits::{ACTION_MAX_BYTES, JUMP, QUEUED_MOVES_MAX};
+use marchland_types::limits::{ACTION_MAX_BYTES, JUMP, QUEUED_MOVES_MAX, RELEASE_JUMP};
 use marchland_types::prefetch::prefetch;
 use marchland_types::{CharacterId, CommandSeq, planted};
 
@@ -16,6 +16,7 @@ use super::Failure;
 use crate::doing::Handler;
 use crate::effects::{Effects, SessionReply};
 use crate::game::{Action, Game, Refusal};
+use crate::level::Level;
 use crate::region::Region;
 use crate::session::{MOVE_DURATION_MAX_MS, QueuedMove, REPLY_MAX_BYTES};
 
@@ -88,6 +89,7 @@ impl<G: Game> Region<G> {
             None => self.pass(slot, expected),
             Some(stored_input::What::Move(wanted)) => {
                 let jumps = wanted.yaw & JUMP != 0 && self.world.level.is_some();
+                let releases = wanted.yaw & RELEASE_JUMP != 0 && self.world.level().is_some_and(Level::has_held_jumps);
                 if mover.queue.len() >= QUEUED_MOVES_MAX {
                     if !session.has_room_for_reply() {
                         return Err(Code::TooMany);
@@ -95,7 +97,11 @@ impl<G: Game> Region<G> {
                     self.pass(slot, expected);
                     self.reply(slot, expected, Code::TooMany as u32, Bytes::new(), effects);
                 } else if let Some(mover) = self.world.mover_mut(slot) {
-                    mover.queue.push_back(QueuedMove { jumps, ..queued(expected, input.duration_ms, wanted) });
+                    mover.queue.push_back(QueuedMove {
+                        jumps,
+                        releases,
+                        ..queued(expected, input.duration_ms, wanted)
+                    });
                     mover.applied_seq = expected;
                 }
             }
@@ -177,5 +183,12 @@ fn queued(seq: CommandSeq, duration_ms: u32, wanted: &StoredMove) -> QueuedMove 
     } else {
         [x, z]
     };
-    QueuedMove { seq, direction, yaw: wanted.yaw as u8, jumps: false, left_ms: duration_ms.min(MOVE_DURATION_MAX_MS) }
+    QueuedMove {
+        seq,
+        direction,
+        yaw: wanted.yaw as u8,
+        jumps: false,
+        releases: false,
+        left_ms: duration_ms.min(MOVE_DURATION_MAX_MS),
+    }
 }

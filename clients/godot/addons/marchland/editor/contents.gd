@@ -14,8 +14,12 @@ var problems: PackedStringArray:
 var markers: Dictionary[String, Array] = {}
 ## The files of the scenes that are part of this one.
 var instanced: Dictionary[String, bool] = {}
+## Whether its spawn points are guesses. They do not make a prop in a folder a level.
+var has_adopted_spawns := false
 
 var _paths_by_id: Dictionary[int, String] = {}
+# Points whose names suggest that players start there.
+var _likely_spawns: Array[MarchlandMarker] = []
 
 
 func add(object: MarchlandMarker) -> void:
@@ -29,6 +33,30 @@ func add(object: MarchlandMarker) -> void:
 	if object.layer not in markers:
 		markers[object.layer] = []
 	markers[object.layer].append(object)
+
+
+## A plain node that only its name sets apart counts only if it is needed as a spawn point.
+func add_point(point: MarchlandMarker, node: Node) -> void:
+	if node is Marker2D or node is Marker3D or MarchlandMapProperties.class_of(node):
+		add(point)
+	if MarchlandMarker.is_likely_spawn(node):
+		_likely_spawns.append(point)
+
+
+## Uses the likely spawn points if the scene has no certain one. [param problem] returns why players
+## cannot start at a point, or an empty string.
+func adopt_spawns(problem := Callable()) -> void:
+	var is_needed := spawns().is_empty()
+	for point in _likely_spawns:
+		var is_object := point.id in _paths_by_id
+		var why: String = problem.call(point) if problem and is_needed else ""
+		if why:
+			report.warn(point.path, "not a spawn point, because it " + why)
+		elif is_needed:
+			has_adopted_spawns = true
+			add(point.as_spawn(is_object))
+		elif not is_object:
+			report.warn(point.path, "not a spawn point, because the scene has markers for that")
 
 
 ## Adds an area or a door, and returns one object for each of its separate parts.

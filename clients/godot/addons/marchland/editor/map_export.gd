@@ -48,6 +48,24 @@ var _outside := PackedInt32Array()
 ## Writes [param scene], which need not be in the tree, to [param path]: a [code].tmx[/code] file
 ## for its 2D nodes, or a [code].level[/code] file for its 3D nodes.
 static func save(scene: Node, path: String) -> MarchlandMapExport:
+	return _save(scene, path, false)
+
+
+## Like [method save], for a scene that is running. It includes what scripts have given directly to
+## the 3D physics server, and is checked against the running physics.
+static func save_running(scene: Node, path: String) -> MarchlandMapExport:
+	if scene != null and not scene.is_inside_tree():
+		var result := MarchlandMapExport.new()
+		result._fail(ERR_INVALID_PARAMETER, "Add the scene to the tree first.")
+		return result
+	# CSG and grids make their bodies late, and physics takes a frame to place them.
+	for frame in 3:
+		await (Engine.get_main_loop() as SceneTree).physics_frame
+	var is_there := is_instance_valid(scene) and scene.is_inside_tree()
+	return _save(scene if is_there else null, path, true)
+
+
+static func _save(scene: Node, path: String, is_running: bool) -> MarchlandMapExport:
 	var result := MarchlandMapExport.new()
 	if scene == null:
 		result._fail(ERR_INVALID_PARAMETER, "There is no scene to export.")
@@ -57,7 +75,7 @@ static func save(scene: Node, path: String) -> MarchlandMapExport:
 			"The name of the map must end in .%s: %s" % [extension_of(scene), path]
 		)
 	else:
-		result._read(scene, path.get_extension())
+		result._read(scene, path.get_extension(), is_running)
 		result.write(path)
 	return result
 
@@ -72,7 +90,10 @@ static func read(scene: Node) -> MarchlandMapExport:
 ## A 3D scene that contains a 2D ground plan counts as 2D.
 static func extension_of(scene: Node) -> String:
 	var is_3d := _has(scene, ["CollisionObject3D", "CSGShape3D", "GridMap", "Marker3D"])
-	return "level" if is_3d and not _has(scene, ["TileMapLayer", "StaticBody2D"]) else "tmx"
+	is_3d = is_3d or (scene is Node3D and not _has(scene, ["Node2D"]))
+	return (
+		"level" if is_3d and not _has(scene, ["TileMapLayer", "TileMap", "StaticBody2D"]) else "tmx"
+	)
 
 
 static func _has(node: Node, classes: Array) -> bool:
@@ -81,20 +102,26 @@ static func _has(node: Node, classes: Array) -> bool:
 	return classes.any(node.is_class) or node.get_children().any(_has.bind(classes))
 
 
-func _read(scene: Node, file_extension: String) -> void:
+func _read(scene: Node, file_extension: String, is_running := false) -> void:
 	_scene_file = scene.scene_file_path
 	extension = file_extension
 	if extension == "level":
-		contents = MarchlandStage.new(scene)
+		contents = MarchlandStage.new(scene, is_running)
 	else:
 		contents = MarchlandDrawing.new(scene)
 	is_level = (
-		contents.spawns() or contents.portals() or scene.has_meta(MarchlandMapProperties.MAP_NAME)
+		(contents.spawns() and not contents.has_adopted_spawns)
+		or contents.portals()
+		or scene.has_meta(MarchlandMapProperties.MAP_NAME)
 	)
 	if drawing != null:
 		_settle_drawing(scene)
 	elif contents.problems.is_empty():
-		MarchlandStageSpawns.new(contents as MarchlandStage).settle(scene.name)
+		var stage := contents as MarchlandStage
+		var probe := MarchlandStageProbe.new(stage)
+		MarchlandStageSpawns.new(stage, probe).settle(scene.name)
+		MarchlandStageCheck.new(stage, probe).run(scene.name)
+		stage.physics = null
 	if contents.problems and extension != extension_of(scene):
 		contents.report.refuse(scene.name, "export this scene to a .%s file" % extension_of(scene))
 	for portal in contents.portals():

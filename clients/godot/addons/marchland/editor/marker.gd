@@ -11,8 +11,17 @@ const SPAWN_LAYER := "spawn"
 const SPAWN_PATTERN := "^(player_?)?spawn(s|_?points?)?$"
 ## The server starts players at such objects if a map has no spawn layer.
 const START_PATTERN := "^(spawn(point)?s?|player(spawn|start)?|start(point|position)?)$"
+## Names that people and importers give to spawn points, without separators and numbers.
+const LIKELY_SPAWN_PATTERN := (
+	"^(player|hero|team[a-z]?|red|blue|default|level)?((re)?spawn|start)"
+	+ "(point|pos|position|location|marker|spot)?s?[a-d]?$"
+	+ "|infoplayer(start|deathmatch|coop)$|^spawnplayer$"
+)
 const DOOR := "door"
 const PORTAL := "portal"
+
+static var _likely_spawn := RegEx.create_from_string(LIKELY_SPAWN_PATTERN)
+static var _not_letter := RegEx.create_from_string("[^a-z]")
 
 ## The metadata [code]id[/code], or else a hash of the node's path, so that it stays the same when
 ## other nodes change. 0 if the metadata is invalid.
@@ -41,9 +50,12 @@ var _is_marker := false
 func _init(node: Node, scene_position: Vector2, node_path: String) -> void:
 	name = node.name
 	path = node_path
-	_is_marker = node is Marker2D or node is Marker3D
+	_is_marker = node is Marker2D or node is Marker3D or is_point(node)
 	position = scene_position
-	type = str(node.get_meta("class", DOOR if is_door(node) else _word(name)))
+	var own_class := MarchlandMapProperties.class_of(node)
+	type = str(
+		node.get_meta("class", DOOR if is_door(node) else own_class if own_class else _word(name))
+	)
 	properties = MarchlandMapProperties.of(node)
 	var wanted: Variant = node.get_meta("id", path.md5_buffer().decode_u32(0) % ID_MAX + 1)
 	if wanted is int and wanted >= 1 and wanted <= ID_MAX:
@@ -62,6 +74,30 @@ func _init(node: Node, scene_position: Vector2, node_path: String) -> void:
 	# "Markers/Spawn" is a spawn point, but "WolfSpawns/Spawn" is not.
 	if _is_spawn(layer) or (_is_spawn(name) and SPAWN_LAYER not in layer):
 		layer = SPAWN_LAYER
+
+
+## Whether a plain node marks a place, as an empty from Blender or an entity from TrenchBroom does.
+static func is_point(node: Node) -> bool:
+	if node.get_class() not in ["Node2D", "Node3D"] or is_door(node):
+		return false
+	for child in node.get_children():
+		if child.get_class() in ["Node2D", "Node3D", "Marker2D", "Marker3D", "Area2D", "Area3D"]:
+			return false
+	return is_likely_spawn(node) or MarchlandMapProperties.class_of(node) != ""
+
+
+static func is_likely_spawn(node: Node) -> bool:
+	var names := (
+		PackedStringArray(node.get_groups())
+		+ PackedStringArray([MarchlandMapProperties.class_of(node)])
+	)
+	var parent := str(node.get_parent().name) if node.get_parent() else ""
+	# "WolfSpawns/Spawn" is not for players.
+	names.append(parent if SPAWN_LAYER in parent.to_lower() else str(node.name))
+	for each in names:
+		if _likely_spawn.search(_not_letter.sub(each.to_lower(), "", true)):
+			return true
+	return false
 
 
 static func is_door(node: Node) -> bool:
@@ -85,6 +121,26 @@ func set_outline(part_outline: PackedVector2Array, part: int) -> void:
 	if part > 0:
 		name += "#%d" % (part + 1)
 		id = ("%d#%d" % [id, part]).md5_buffer().decode_u32(0) % ID_MAX + 1
+
+
+## A node that is not rotated gets no property.
+func set_facing(direction: Vector2, unrotated: Vector2) -> void:
+	if not direction.is_zero_approx() and not direction.normalized().is_equal_approx(unrotated):
+		properties.get_or_add("facing", snappedf(direction.angle(), 0.0001))
+
+
+## The point on the spawn layer. One that [param is_object] already stays as it is, and is copied.
+func as_spawn(is_object: bool) -> MarchlandMarker:
+	var spawn := self
+	if is_object:
+		var node := Marker2D.new()
+		node.name = "Spawn"
+		spawn = MarchlandMarker.new(node, position, path + "#spawn")
+		spawn.name = name + "#spawn"
+		spawn.elevation = elevation
+		node.free()
+	spawn.layer = SPAWN_LAYER
+	return spawn
 
 
 func position_3d() -> Vector3:

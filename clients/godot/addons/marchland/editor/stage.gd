@@ -35,25 +35,50 @@ var height_maps: Array[MarchlandHeights] = []
 var samples := 0
 ## The positions of the scene's player characters.
 var players := PackedVector3Array()
+## The shapes, for [MarchlandStageCheck].
+var parts: Array[Part] = []
+var physics: MarchlandStagePhysics
 
-var _triangles: Dictionary[Shape3D, MarchlandTriangles] = {}
+# By shape and number of segments.
+var _triangles: Dictionary[Array, MarchlandTriangles] = {}
 # By node path.
 var _boxes: Dictionary[String, AABB] = {}
 var _planes: Dictionary[Plane, String] = {}
 var _is_full := false
 
 
-func _init(scene: Node) -> void:
+class Part:
+	var shape: Shape3D
+	var transform: Transform3D
+	var path: String
+	## In the shape's coordinates. Empty for a height map.
+	var corners: PackedVector3Array
+
+	func _init(
+		of: Shape3D, at: Transform3D, node_path: String, all := PackedVector3Array()
+	) -> void:
+		shape = of
+		transform = at
+		path = node_path
+		corners = all
+
+
+func _init(scene: Node, is_running := false) -> void:
+	physics = MarchlandStagePhysics.new(scene, is_running)
 	settings = MarchlandLevelSettings.new(scene, report)
-	MarchlandStageReader.new(scene, self).read()
+	var reader := MarchlandStageReader.new(scene, self)
+	reader.read()
 	if _boxes.is_empty() and problems.is_empty():
 		report.refuse(scene.name, "the scene has no StaticBody3D, GridMap or CSG with collision")
+		if not is_running:
+			report.refuse(scene.name, "if scripts build it, export it with --run or save_running")
 		report.problems.append_array(report.warnings())
 	if problems.is_empty():
 		_fit_bounds(scene)
 	if problems.is_empty():
 		for plane in _planes:
 			_add_plane(plane)
+		reader.add_endless_areas()
 
 
 func triangle_count() -> int:
@@ -66,10 +91,10 @@ func add(object: MarchlandMarker) -> void:
 		super(object)
 
 
-func triangles_of(shape: Shape3D) -> MarchlandTriangles:
-	if shape not in _triangles:
-		_triangles[shape] = MarchlandTriangles.new(shape)
-	return _triangles[shape]
+func triangles_of(shape: Shape3D, segments := MarchlandTriangles.SEGMENTS) -> MarchlandTriangles:
+	if [shape, segments] not in _triangles:
+		_triangles[[shape, segments]] = MarchlandTriangles.new(shape, segments)
+	return _triangles[[shape, segments]]
 
 
 func add_shape(shape: Shape3D, transform: Transform3D, path: String) -> void:
@@ -88,7 +113,7 @@ func add_shape(shape: Shape3D, transform: Transform3D, path: String) -> void:
 		var count := 2 * (map.map_width - 1) * (map.map_depth - 1)
 		if not _fits(count, TRIANGLES_MAX, "triangles; do not rotate or mirror it", path):
 			return
-	var triangles := triangles_of(shape)
+	var triangles := triangles_of(shape, MarchlandTriangles.segments_for(shape, transform.basis))
 	var corners := transform * triangles.corners
 	if transform.basis.determinant() < 0.0:
 		corners.reverse()
@@ -96,6 +121,20 @@ func add_shape(shape: Shape3D, transform: Transform3D, path: String) -> void:
 		report.warn(path, MarchlandStageReader.NO_SHAPE)
 	elif _cover(MarchlandTriangles.bounds(corners), path):
 		_weld(corners, solids if triangles.is_solid else surfaces, path)
+		parts.append(Part.new(shape, transform, path, triangles.corners))
+
+
+## The corners of the part of the level that is behind [param plane].
+func behind(plane: Plane) -> PackedVector3Array:
+	if plane.normal.is_equal_approx(Vector3.UP):
+		# A character must reach a kill plane before it has fallen out.
+		bounds = bounds.expand(
+			Vector3(bounds.end.x, clampf(plane.d - FALL_M, -Y_MAX_M, Y_MAX_M), bounds.end.z)
+		)
+	var planes := Geometry3D.build_box_planes(bounds.size / 2.0)
+	var centre := Transform3D(Basis.IDENTITY, bounds.get_center())
+	planes.append(centre.inverse() * plane)
+	return centre * Geometry3D.compute_convex_mesh_points(planes)
 
 
 ## Refuses the node at [param path] unless the server can store [param box].
@@ -141,6 +180,7 @@ func _add_height_map(shape: HeightMapShape3D, transform: Transform3D, path: Stri
 	elif _fits(samples, SAMPLES_MAX, "height samples", path):
 		height_maps.append(MarchlandHeights.new(shape, transform, HEIGHT_GRAIN_M))
 		_cover(height_maps[-1].bounds, path)
+		parts.append(Part.new(shape, transform, path))
 
 
 ## Adds a rectangle that spans the bounds along the two axes that are closest to the plane.

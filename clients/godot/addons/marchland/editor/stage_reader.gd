@@ -8,17 +8,18 @@ extends RefCounted
 ## The scene need not be in the tree, so transforms are accumulated here.
 
 const NO_SHAPE := "left out, because its shape is missing or has no surface"
-const MOVING: Array[String] = [
-	"CharacterBody3D", "RigidBody3D", "AnimatableBody3D", "PhysicalBone3D", "SoftBody3D"
-]
+const BUILDER_PATTERN := "body_create\\(|StaticBody3D\\.new\\(|create_\\w+_collisions?\\("
 const UNSUPPORTED: Array[String] = [
-	"Terrain3D", "NavigationLink3D", "NavigationObstacle3D", "InstancePlaceholder"
+	"NavigationLink3D", "NavigationObstacle3D", "InstancePlaceholder"
 ]
 
 var _scene: Node
 var _stage: MarchlandStage
 var _report: MarchlandMapReport
 var _mask: MarchlandWallMask
+var _bodies: MarchlandBodies
+# Areas with a world boundary wait for the bounds. Each has its transform and its path.
+var _endless: Dictionary[Node, Array] = {}
 # For each door among the current node and its ancestors, the corners of each of its shapes.
 var _doors: Array[Array] = []
 
@@ -28,11 +29,34 @@ func _init(scene: Node, stage: MarchlandStage) -> void:
 	_stage = stage
 	_report = stage.report
 	_mask = MarchlandWallMask.new(scene, _report, "CharacterBody3D")
+	_bodies = MarchlandBodies.new(scene, _report)
 
 
 func read() -> void:
 	_read(_scene, Transform3D.IDENTITY, "", false)
+	_stage.physics.mask = _mask.bits
+	_stage.physics.read_bare_bodies(_stage.add_shape)
 	_mask.finish()
+	for file: String in _stage.instanced.keys() + [_scene.scene_file_path]:
+		_report_missing_classes(file)
+
+
+func add_endless_areas() -> void:
+	for node in _endless:
+		var transform: Transform3D = _endless[node][0]
+		var path: String = _endless[node][1]
+		_add_shaped(node, _parts_of_area(node, transform, path), transform, path)
+
+
+## Outside the editor, Godot replaces a node of an unknown class with an empty one.
+func _report_missing_classes(file: String) -> void:
+	var packed := load(file) as PackedScene if file and ResourceLoader.exists(file) else null
+	for index in packed.get_state().get_node_count() if packed else 0:
+		var type := packed.get_state().get_node_type(index)
+		var is_read := type == "Terrain3D" and Engine.is_editor_hint()
+		if type and not ClassDB.class_exists(type) and not is_read:
+			var why := "left out, because the plugin for %s is not loaded" % type
+			_report.warn(packed.get_state().get_node_name(index), why)
 
 
 ## [param path] leads from the scene's root to [param node]. [param has_body] tells whether meshes
@@ -45,6 +69,7 @@ func _read(node: Node, parent_transform: Transform3D, path: String, has_body: bo
 	if is_instance:
 		_stage.instanced[node.scene_file_path] = true
 	if _is_left_out(node, transform, label):
+		_stage.physics.left_out[node] = true
 		return
 	var is_mesh := node is MeshInstance3D or node is MultiMeshInstance3D
 	has_body = has_body or node is CollisionObject3D
@@ -55,14 +80,19 @@ func _read(node: Node, parent_transform: Transform3D, path: String, has_body: bo
 	var triangles := _stage.triangle_count()
 	if is_door:
 		_doors.append([])
+		_stage.physics.left_out[node] = true
 		if absf(transform.basis.x.normalized().x * transform.basis.x.normalized().z) > 0.05:
 			_report.warn(label, "this door is turned, so it blocks its whole bounding box")
 	_read_own(node, transform, label)
 	for child in node.get_children():
 		_read(child, transform, path.path_join(child.name), has_body)
-	if is_door or node is Area3D:
+	if node is Area3D and not is_door and node.get_children().any(_is_boundary):
+		_endless[node] = [transform, label]
+	elif is_door or node is Area3D:
 		var parts: Array = _doors.pop_back() if is_door else []
-		_add_shaped(node, parts if parts else _parts_of_area(node, transform), transform, label)
+		_add_shaped(
+			node, parts if parts else _parts_of_area(node, transform, label), transform, label
+		)
 	elif node is not Marker3D and (node.has_meta("to_map") or "to_map" in node):
 		_report.warn(label, "not a portal; set to_map on an Area3D")
 	elif _stage.triangle_count() > triangles:
@@ -70,11 +100,11 @@ func _read(node: Node, parent_transform: Transform3D, path: String, has_body: bo
 
 
 func _is_left_out(node: Node, transform: Transform3D, path: String) -> bool:
-	if MOVING.any(node.is_class) and _doors.is_empty() and not MarchlandMarker.is_door(node):
+	if _doors.is_empty() and not MarchlandMarker.is_door(node) and _bodies.moves(node, path):
 		if MarchlandWallMask.is_player(node):
 			_stage.players.append(transform.origin)
 		else:
-			_report.warn(path, "left out, because this kind of body moves")
+			_report.warn(path, MarchlandBodies.MOVES)
 	elif not transform.is_finite():
 		_report.refuse(path, "its transform is not finite")
 	elif transform.basis.determinant() == 0.0:
@@ -87,12 +117,15 @@ func _is_left_out(node: Node, transform: Transform3D, path: String) -> bool:
 
 
 func _read_own(node: Node, transform: Transform3D, path: String) -> void:
-	if node is Marker3D:
+	if MarchlandTerrain.is_one(node):
+		_read_terrain(node, transform, path)
+	elif node is Marker3D or (node is Node3D and node != _scene and MarchlandMarker.is_point(node)):
 		var at := transform.origin
 		var marker := MarchlandMarker.new(node, Vector2(at.x, at.z), path)
 		marker.elevation = at.y
+		marker.set_facing(-Vector2(transform.basis.z.x, transform.basis.z.z), Vector2.UP)
 		if _stage.is_in_range(AABB(at, Vector3.ZERO), path):
-			_stage.add(marker)
+			_stage.add_point(marker, node)
 	elif node is GridMap:
 		_read_grid(node as GridMap, transform, path)
 	elif node is CSGShape3D and node.get_parent() is not CSGShape3D:
@@ -102,6 +135,33 @@ func _read_own(node: Node, transform: Transform3D, path: String) -> void:
 			_read_collider(node, transform, path)
 	elif UNSUPPORTED.any(node.is_class):
 		_report.warn(path, "left out, because a level has no " + node.get_class())
+	elif not _stage.physics.is_running and _makes_bodies(node):
+		_report.warn(
+			path, "its script may make colliders; to include them, use --run or save_running"
+		)
+
+
+static func _makes_bodies(node: Node) -> bool:
+	var script: Script = node.get_script()
+	return (
+		script != null
+		and RegEx.create_from_string(BUILDER_PATTERN).search(script.source_code) != null
+	)
+
+
+func _read_terrain(node: Node, transform: Transform3D, path: String) -> void:
+	var box: AABB = _scene.get_meta("bounds") if _scene.get_meta("bounds", 0) is AABB else AABB()
+	var terrain := MarchlandTerrain.new(
+		node, transform, Rect2(box.position.x, box.position.z, box.size.x, box.size.z).abs()
+	)
+	_stage.physics.terrains[node] = true
+	if not terrain.has_collision:
+		_report.warn(path, "left out, because its collision is disabled")
+	elif terrain.maps.is_empty():
+		_report.warn(path, "left out, because its heights are missing or cannot be loaded")
+	elif _blocks(terrain.layers, path):
+		for shape in terrain.maps:
+			_add(shape, terrain.maps[shape], path)
 
 
 func _read_collider(node: Node, transform: Transform3D, path: String) -> void:
@@ -111,6 +171,8 @@ func _read_collider(node: Node, transform: Transform3D, path: String) -> void:
 		_report.warn(path, "left out, because its parent is not a body")
 	elif node.get("disabled") and _doors.is_empty():
 		_report.warn(path, "left out, because it is disabled")
+	elif _bodies.is_switched_off(body) and _doors.is_empty():
+		_report.warn(path, MarchlandBodies.SWITCHED_OFF)
 	elif shapes.is_empty():
 		_report.warn(path, NO_SHAPE)
 	elif _blocks(body.collision_layer, path):
@@ -178,13 +240,25 @@ func _add(shape: Shape3D, transform: Transform3D, path: String) -> void:
 		_doors[-1].append(transform * _stage.triangles_of(shape).corners)
 
 
-func _parts_of_area(node: Node, transform: Transform3D) -> Array:
+func _parts_of_area(node: Node, transform: Transform3D, path: String) -> Array:
 	var parts := []
 	for child in node.get_children():
-		if not child.get("disabled"):
+		if _is_boundary(child) and node in _endless:
+			var plane: Plane = child.get("shape").plane
+			plane = _transform(child, transform) * plane.normalized()
+			parts.append(_stage.behind(plane))
+			if absf(plane.normal.y) > 0.001 and absf(plane.normal.y) < 0.999_999:
+				_report.warn(
+					path, "its world boundary is tilted, so it covers its whole bounding box"
+				)
+		elif not child.get("disabled"):
 			for shape in MarchlandTriangles.shapes_of(child):
 				parts.append(_transform(child, transform) * _stage.triangles_of(shape).corners)
 	return parts
+
+
+static func _is_boundary(node: Node) -> bool:
+	return node.get("shape") is WorldBoundaryShape3D and not node.get("disabled")
 
 
 ## Adds upright prisms around [param parts], which are the corners of each shape.
@@ -221,4 +295,8 @@ static func _transform(node: Node, parent_transform: Transform3D) -> Transform3D
 	var spatial := node as Node3D
 	if spatial == null:
 		return Transform3D.IDENTITY
-	return spatial.transform if spatial.top_level else parent_transform * spatial.transform
+	# Physics places a shape relative to its body in any case.
+	var is_free := (
+		spatial.top_level and node is not CollisionShape3D and node is not CollisionPolygon3D
+	)
+	return spatial.transform if is_free else parent_transform * spatial.transform

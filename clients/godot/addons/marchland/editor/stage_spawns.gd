@@ -16,14 +16,15 @@ var _body: MarchlandLevelSettings
 var _probe: MarchlandStageProbe
 
 
-func _init(stage: MarchlandStage) -> void:
+func _init(stage: MarchlandStage, probe: MarchlandStageProbe) -> void:
 	_stage = stage
 	_body = stage.settings
-	_probe = MarchlandStageProbe.new(stage)
+	_probe = probe
 
 
 ## Checks the spawn points, or adds one.
 func settle(scene_name: String) -> void:
+	_stage.adopt_spawns(func(it: MarchlandMarker) -> String: return _problem(it.position_3d()))
 	var spawns := _stage.spawns()
 	_warn_of_buried_portals()
 	for spawn in spawns:
