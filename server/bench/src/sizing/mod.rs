@@ -25,6 +25,8 @@ use crate::site::{Site, WorldKind};
 
 const SIZES: [u32; 7] = [1_000, 3_000, 10_000, 30_000, 100_000, 300_000, 1_000_000];
 const CHECKED_AT_TIMES: u32 = 4;
+/// The longest run of the walkers next to a game. They take no backups, so their cost is steady.
+const WALKERS_S: u64 = 10;
 /// A new world's regions are asleep after this time.
 const IDLE: Duration = Duration::from_secs(10);
 
@@ -130,15 +132,15 @@ struct Measured {
 
 async fn walkers(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<Measured> {
     let runs = if args.no_check { Vec::new() } else { args.scale.measure_all(dir, talk).await? };
+    Ok(Measured { costs: walkers_costs(&args.scale, &args.directory, dir, talk).await?, runs, handlers: Vec::new() })
+}
+
+async fn walkers_costs(scale: &ScaleArgs, directory: &DirectoryArgs, dir: &Site, talk: bool) -> anyhow::Result<Costs> {
     let mut totals = [Usage::default(); 3];
     for (total, shape) in totals.iter_mut().zip([SMALL, WIDE, CROWDED]) {
-        *total = args.scale.measure(shape, dir, talk).await?.all;
+        *total = scale.measure(shape, dir, talk).await?.all;
     }
-    Ok(Measured {
-        costs: Costs::fit(totals, directory::costs(&args.directory, dir).await?),
-        runs,
-        handlers: Vec::new(),
-    })
+    Ok(Costs::fit(totals, directory::costs(directory, dir).await?))
 }
 
 async fn game(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<Measured> {
@@ -161,9 +163,12 @@ async fn game(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<Measu
     for &nodes in args.scale.nodes.iter().filter(|_| !args.no_check) {
         runs.push(measure(Shape { nodes, regions, players }).await?);
     }
-    announce("idle nodes, sign-ins and crossings");
+    announce("nodes, sign-ins and crossings");
     let totals = [idle_nodes(dir).await?, sparse.all, full.all];
-    let costs = Costs::fit_game(totals, fitted, directory::costs(&args.directory, dir).await?);
+    let mut briefly = args.scale.clone();
+    briefly.seconds = briefly.seconds.min(WALKERS_S);
+    let walkers = walkers_costs(&briefly, &args.directory, &dir.below("walkers"), false).await?;
+    let costs = Costs::fit_game(totals, fitted, &walkers);
     Ok(Measured { costs, runs, handlers: full.handlers })
 }
 

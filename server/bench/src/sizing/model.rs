@@ -99,11 +99,20 @@ fn less(a: Usage, b: Usage) -> Usage {
 impl Costs {
     /// Solves the model for the totals of idle nodes, of a shape with only one player for each region, and of the
     /// shape itself. A game's map has a fixed size, so the number of regions cannot be varied.
-    pub(super) fn fit_game([idle, sparse, full]: [Usage; 3], shape: Shape, directory: DirectoryCosts) -> Self {
+    ///
+    /// A node whose regions are awake has a fixed CPU cost that an idle one lacks, because they share its wake-ups,
+    /// messages and syncs. The costs of `walkers` tell that apart from the cost of the regions.
+    pub(super) fn fit_game([idle, sparse, full]: [Usage; 3], shape: Shape, walkers: &Self) -> Self {
+        let directory = walkers.directory;
+        let regions = f64::from(shape.regions);
         let player = less(full, sparse).times(1.0 / f64::from(shape.players - shape.regions));
+        let fixed = less(sparse, player.times(regions));
+        // No region is cheaper than one of the walkers.
+        let awake = walkers.node.times(shape.nodes.into()).with(less(fixed, walkers.region.times(regions)), f64::min);
+        let nodes = idle.with_cpu(awake.pool_cpu_percent);
         Self {
-            node: idle.times(1.0 / f64::from(shape.nodes)),
-            region: less(less(sparse, idle).times(1.0 / f64::from(shape.regions)), player),
+            node: nodes.times(1.0 / f64::from(shape.nodes)),
+            region: less(fixed, nodes).times(1.0 / regions),
             player,
             directory,
             sign_ins_per_s: 1e6 / directory.sign_in.follower_us.total(),
@@ -220,8 +229,9 @@ mod tests {
 
     #[test]
     fn so_does_the_fit_of_a_game() {
-        let shapes = [Shape { regions: 0, players: 0, ..SMALL }, SMALL, CROWDED];
-        let fitted = Costs::fit_game(shapes.map(|shape| costs().total(shape)), CROWDED, costs().directory);
+        let idle = costs().node.times(3.0).with_cpu(Pools::default());
+        let walkers = Costs { region: costs().region.times(0.5), ..costs() };
+        let fitted = Costs::fit_game([idle, costs().total(SMALL), costs().total(CROWDED)], CROWDED, &walkers);
         let cells = |it: Costs| [it.node, it.region, it.player].map(|cost| cost.cells(6));
         assert_eq!(cells(fitted), cells(costs()));
     }
