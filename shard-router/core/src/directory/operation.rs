@@ -252,7 +252,8 @@ impl<'t, 'a> Desk<'t, 'a> {
     /// Returns the settings as they were, for the audit.
     fn set_balancer(&mut self, wanted: BalancerChange) -> String {
         let all = &mut self.all;
-        let before = format!("before: {:?}, players_max {}", all.mode(), players_max(all)).to_lowercase();
+        let grid = if all.merges_grid { ", merge_grid true" } else { "" };
+        let before = format!("before: {:?}, players_max {}{grid}", all.mode(), players_max(all)).to_lowercase();
         all.mode = wanted.mode.unwrap_or(all.mode);
         all.players_max = wanted.players_max.unwrap_or(all.players_max);
         all.merges_grid = wanted.merges_grid.unwrap_or(all.merges_grid);
