@@ -79,11 +79,14 @@ export class Capsule extends Figure {
   /** @type {(target: number[], lift: number, motion: number) => { at: number[], stands: boolean }|undefined} */
   #place(target, lift, motion) {
     const { level: { radius, slope, bounds }, feet } = this;
-    let at = target, lastSurface, lastLimit, crease;
+    let at = target, lastSurface, lastLimit;
+    /** @type {number[]|undefined} */
+    let crease;
     for (let pushes = 0; pushes < PUSHES_MAX; pushes++) {
       const [x, z] = [0, 2].map((axis) => fround(min(max(at[axis], bounds[axis] + radius), bounds[axis + 3] - radius)));
       at = [x, fround(at[1]), z];
       if (besideSq(at, feet) + (at[1] - feet[1]) * (at[1] - feet[1]) > radius * radius) return undefined;
+      /** @type {number} */
       const lowest = motion === WALK && !crease ? feet[1] - this.knee - GAP_M : at[1];
       const support = (this.#support = this.#highestSupport(x, z, lowest, lift, motion === WALK));
       if (support) at[1] = support[0];
