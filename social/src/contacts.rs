@@ -165,7 +165,10 @@ impl Contacts {
     }
 
     fn tell(&self, cx: &mut ServiceCtx<'_>, to: CharacterId, what: Happened) -> Result {
-        crossings::note_message(cx, self.region)?;
+        // No push follows a removal, so blocking a stranger needs no row.
+        if !matches!(what, Happened::Removed) {
+            crossings::note_message(cx, self.region)?;
+        }
         cx.submit(hear, to, News { from: cx.key_character()?, what, region: self.region })
     }
 }
