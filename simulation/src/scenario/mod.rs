@@ -132,6 +132,7 @@ pub static ALL: &[Scenario] = &[
     instances::SCENARIO,
     #[cfg(feature = "demo")]
     economy::SCENARIO,
+    #[cfg(feature = "demo")]
     economy::GROWTH,
     #[cfg(feature = "demo")]
     maps::SCENARIO,
