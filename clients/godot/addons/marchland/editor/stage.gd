@@ -36,7 +36,7 @@ var samples := 0
 ## The positions of the scene's player characters.
 var players := PackedVector3Array()
 ## The shapes, for [MarchlandStageCheck].
-var parts: Array[Part] = []
+var parts: Array[_Part] = []
 var physics: MarchlandStagePhysics
 
 # By shape and number of segments.
@@ -47,7 +47,7 @@ var _planes: Dictionary[Plane, String] = {}
 var _is_full := false
 
 
-class Part:
+class _Part:
 	var shape: Shape3D
 	var transform: Transform3D
 	var path: String
@@ -121,7 +121,7 @@ func add_shape(shape: Shape3D, transform: Transform3D, path: String) -> void:
 		report.warn(path, MarchlandStageReader.NO_SHAPE)
 	elif _cover(MarchlandTriangles.bounds(corners), path):
 		_weld(corners, solids if triangles.is_solid else surfaces, path)
-		parts.append(Part.new(shape, transform, path, triangles.corners))
+		parts.append(_Part.new(shape, transform, path, triangles.corners))
 
 
 ## The corners of the part of the level that is behind [param plane].
@@ -180,7 +180,7 @@ func _add_height_map(shape: HeightMapShape3D, transform: Transform3D, path: Stri
 	elif _fits(samples, SAMPLES_MAX, "height samples", path):
 		height_maps.append(MarchlandHeights.new(shape, transform, HEIGHT_GRAIN_M))
 		_cover(height_maps[-1].bounds, path)
-		parts.append(Part.new(shape, transform, path))
+		parts.append(_Part.new(shape, transform, path))
 
 
 ## Adds a rectangle that spans the bounds along the two axes that are closest to the plane.
