@@ -19,7 +19,7 @@ use crate::marks::{Marks, answer};
 use crate::objects::{self, Placed};
 use crate::report::{Report, Warning};
 use crate::shapes::{Raster, Shape};
-use crate::side_view::SideView;
+use crate::side_view::{SideView, ignored_setting};
 use crate::tileset::{Classes, Tileset, Tilesets};
 use crate::values::{needed, properties, property};
 use crate::{MapObject, Places, TiledMap, spawn};
@@ -248,6 +248,9 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     let tile_of = |start: &MapObject| [0, 1].map(|axis: usize| (start.at[axis] / scale).floor() as i64 + origin[axis]);
     if let Some(value) = property(map.root, "movement").filter(|it| !is_first && !is_side_view && it != "top_down") {
         marks.warnings.add(Warning::UnknownMovement { value: crate::values::shortened(&value) });
+    }
+    if let Some(name) = ignored_setting(&properties(map.root)).filter(|_| is_side_view) {
+        marks.warnings.add(Warning::IgnoredJumpSetting { name });
     }
     marks.finish();
     let report = Report {

@@ -125,6 +125,8 @@ pub enum Warning {
     NoWalls,
     #[error("the map has no gravity, because its property `movement` is {value:?} instead of \"side_view\"")]
     UnknownMovement { value: String },
+    #[error("the property `{name}` was ignored; to change jumps, also set the map's property `movement_version` to 2")]
+    IgnoredJumpSetting { name: &'static str },
     #[error(
         "{count} tiles of {marking} were left walkable, because the map marks its walls in another way; if they are \
          walls too, add that name to a map property `walls`"

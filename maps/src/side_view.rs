@@ -105,8 +105,21 @@ fn number(properties: &BTreeMap<String, String>, name: &'static str) -> Result<O
     properties.get(name).map(parse).transpose()
 }
 
-/// A map without these properties must get the default, which keeps its hash.
+/// A map opts in, because one of version 0.1.0 may use the same property names for something else.
+fn has_jump_settings(properties: &BTreeMap<String, String>) -> bool {
+    properties.get("movement_version").is_some_and(|version| version.trim().parse() == Ok(2.0))
+}
+
+/// A jump setting that has no effect, because the map has not opted in.
+pub(crate) fn ignored_setting(properties: &BTreeMap<String, String>) -> Option<&'static str> {
+    let names = ["air_jumps", "air_jump_height", "min_jump_height", "coyote_time", "jump_buffer_time"];
+    names.into_iter().find(|name| properties.contains_key(*name) && !has_jump_settings(properties))
+}
+
 fn movement(properties: &BTreeMap<String, String>, physique: Physique) -> Result<Movement, LevelError> {
+    if !has_jump_settings(properties) {
+        return Ok(Movement::default());
+    }
     let setting = |name, most| -> Result<_, LevelError> {
         let value = number(properties, name)?;
         BadLevel::check_range(name, value.unwrap_or(0.0), 0.0, most)?;

@@ -86,14 +86,24 @@ fn jumps_can_be_cut_short_repeated_and_late_only_if_the_level_says_so() {
     assert_eq!(peaks(ledge, &[6], &[]), [0.7, 0.0, 0.0]);
 }
 
+fn side_view(properties: &[(&str, &str)]) -> Result<marchland_maps::Loaded, marchland_maps::MapError> {
+    let mut text = std::fs::read_to_string(format!("{FOLDER}/side.tmx")).unwrap();
+    for (name, value) in properties {
+        text = text.replacen("<properties>", &format!(r#"<properties><property name="{name}" value="{value}"/>"#), 1);
+    }
+    Reader::LATEST.load_with("m.tmx", &[], &mut |_| Ok(text.clone().into()))
+}
+
+#[test]
+fn an_older_side_view_keeps_its_jumps_whatever_its_properties_are_called() {
+    let map = side_view(&[("air_jumps", "1"), ("coyote_time", "long")]).unwrap();
+    assert!(map.report.warnings.contains(&marchland_maps::Warning::IgnoredJumpSetting { name: "air_jumps" }));
+    assert_eq!(peak(&map.level.unwrap().level, [5.0, 0.0, 29.55], &[0, 16], &[]), 3.3);
+}
+
 #[test]
 fn a_side_view_has_the_same_settings() {
-    let text = std::fs::read_to_string(format!("{FOLDER}/side.tmx")).unwrap();
-    let load = |name: &str, value: &str| {
-        let text =
-            text.replacen("<properties>", &format!(r#"<properties><property name="{name}" value="{value}"/>"#), 1);
-        Reader::LATEST.load_with("m.tmx", &[], &mut |_| Ok(text.clone().into())).map(|map| map.level.unwrap().level)
-    };
+    let load = |name, value| side_view(&[("movement_version", "2"), (name, value)]).map(|map| map.level.unwrap().level);
     let start = [5.0, 0.0, 29.55];
     assert_eq!(peak(&load("air_jumps", "1").unwrap(), start, &[0, 16], &[]), 6.6);
     assert_eq!(peak(&load("min_jump_height", "1").unwrap(), start, &[0], &[1]), 1.4);
