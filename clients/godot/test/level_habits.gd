@@ -8,6 +8,8 @@ func _tests() -> Array[Callable]:
 		_large_spheres_and_top_level_shapes_match_godot,
 		_a_kill_plane_spans_the_level,
 		_imported_points_keep_what_they_say,
+		_every_kind_of_start_ends_up_on_the_spawn_layer,
+		_a_running_scene_reports_tweened_bodies_and_generated_names,
 		_a_running_scene_has_the_bodies_of_scripts,
 		_differences_from_the_running_physics_are_named,
 		_regions_of_a_terrain_are_joined,
@@ -49,6 +51,8 @@ func _a_kill_plane_spans_the_level() -> void:
 	var found := [stage.bounds.position.y, abyss.elevation, abyss.height]
 	_check(found == [-70.0, -70.0, 20.0], found)
 	_check(MarchlandOutlines.bounds(abyss.outline) == Rect2().grow(64), abyss.outline)
+	_scene.get_node("Abyss").position.y = -1000
+	_export("Abyss: its world boundary is beyond the level")
 
 
 func _imported_points_keep_what_they_say() -> void:
@@ -71,6 +75,26 @@ func _imported_points_keep_what_they_say() -> void:
 	_spawn.name = "TeamASpawn"
 	var spawns := _export("PlayerStart: not a spawn point, because it has no floor").spawns()
 	_check(spawns.size() == 1 and spawns[0].position == Vector2(8, 8), "a marker is adopted")
+
+
+func _every_kind_of_start_ends_up_on_the_spawn_layer() -> void:
+	for name: String in ["PlayerStart", "Start", "Player", "Empty"]:
+		_spawn.name = name
+		_spawn.set_meta("extras", {"class": "spawn"} if name == "Empty" else {})
+		_check(_export("1 on spawn").markers.spawn[0].position == Vector2(8, 8), name)
+
+
+func _a_running_scene_reports_tweened_bodies_and_generated_names() -> void:
+	var lift := _body("Lift", _box(), Vector3.UP, AnimatableBody3D.new())
+	_body("Still", _box(), Vector3.UP * 4, AnimatableBody3D.new())
+	_scene.add_child(Marker3D.new())
+	root.add_child(_scene)
+	await process_frame
+	var tween := lift.create_tween().set_process_mode(Tween.TWEEN_PROCESS_PHYSICS)
+	tween.tween_property(lift, "position:x", 1000, 1000)
+	var result := await MarchlandMapExport.save_running(_scene, FILE)
+	for text: String in ["Lift: left out", "Still: exported", "add_child(node, true)"]:
+		_check(text in result.message, result.message)
 
 
 func _a_running_scene_has_the_bodies_of_scripts() -> void:

@@ -258,6 +258,34 @@ fn an_upgrade_of_the_level_leaves_everyone_on_a_floor() {
 }
 
 #[test]
+fn a_patch_changes_the_shape_and_jumps_of_characters_who_stand_fall_or_are_offline() {
+    let capsules = |app: &mut App| {
+        let (parts, objects) = yard();
+        let bytes = LevelFile::write_with(&parts, marchland_maps::samples::ACROBAT, &objects).leak();
+        app.plugin(game).map(Content { path: "yard.level", bytes });
+    };
+    let (mut world, ada) = start(game);
+    let bo = world.join("Bo");
+    let cy = world.join("Cy");
+    for patch in [capsules as fn(&mut App), game] {
+        for who in [ada, cy] {
+            world.place_3d(who, SPAWN);
+            world.walk_to(who, Vec2::new(-6.0, -12.0));
+        }
+        world.leave(cy);
+        world.place_3d(bo, ON_HUT + Vec3::Y * 30.0);
+        world.upgrade(patch).unwrap();
+        world.join("Cy");
+        world.advance(3 * SECOND);
+        assert_at(&world, bo, ON_HUT);
+        for who in [ada, cy] {
+            world.walk_to(who, Vec2::new(-6.0, -16.0));
+            assert_at(&world, who, [-6.0, 3.0, -16.0]);
+        }
+    }
+}
+
+#[test]
 fn a_side_view_keeps_the_coordinates_of_its_map() {
     let mut world = TestWorld::with_grid(
         |app: &mut App| {
