@@ -33,6 +33,24 @@ enum Motion {
     Vertical,
 }
 
+/// The indexes of nearby faces that are known not to reach into the capsule. It only saves work, so clients lack it.
+#[derive(Clone, Copy, Default)]
+struct Cleared(u64);
+
+impl Cleared {
+    fn bit(index: usize) -> u64 {
+        1_u64.unbounded_shl(index as u32)
+    }
+
+    fn set(&mut self, index: usize, is_clear: bool) {
+        self.0 |= Self::bit(index) * u64::from(is_clear);
+    }
+
+    fn has(self, index: usize) -> bool {
+        self.0 & Self::bit(index) != 0
+    }
+}
+
 fn beside_sq(a: Point, b: Point) -> f64 {
     (a[0] - b[0]) * (a[0] - b[0]) + (a[2] - b[2]) * (a[2] - b[2])
 }
@@ -97,9 +115,13 @@ impl Figure<'_> {
             }
             self.gather(x, z, [moved[0], moved[2]]);
             let lowest = if walks && crease.is_none() { self.feet[1] - self.knee - GAP_M } else { at[1] };
-            self.support = self.highest_support(x, z, lowest, lift, walks);
+            let mut cleared = Cleared::default();
+            self.support = self.highest_support([x, z], lowest, lift, walks, &mut cleared);
             at[1] = self.support.map_or(at[1], |support| support.feet_y);
-            let Some(offset) = self.obstacle(at) else { return Some((at, self.support.is_some() || crease.is_some())) };
+            let cleared = if at[1] < lowest { Cleared::default() } else { cleared };
+            let Some(offset) = self.obstacle(at, cleared) else {
+                return Some((at, self.support.is_some() || crease.is_some()));
+            };
             let distance = dot(offset, offset).sqrt();
             if distance < GAP_M {
                 return None;
@@ -125,36 +147,53 @@ impl Figure<'_> {
         None
     }
 
-    fn highest_support(&self, x: f64, z: f64, lowest: f64, lift: f64, walks: bool) -> Option<Support> {
+    fn highest_support(
+        &self,
+        [x, z]: [f64; 2],
+        lowest: f64,
+        lift: f64,
+        walks: bool,
+        cleared: &mut Cleared,
+    ) -> Option<Support> {
         let level = self.level;
         let radius = level.radius;
-        let better = |best: Option<Support>, Touch { offset: [dx, dz], y, is_edge }, steps: bool| {
+        // Returns whether the contact is no higher than the best one.
+        let consider = |best: &mut Option<Support>, Touch { offset: [dx, dz], y, is_edge }, steps: bool| {
             let aside_sq = dx * dx + dz * dz;
             if aside_sq >= radius * radius {
-                return best;
+                return false;
             }
             let below = (radius * radius - aside_sq).sqrt();
             let feet_y = rounded(y + (below - radius));
             let support = Some(Support { feet_y, offset: [dx, -below, dz], is_edge });
-            if feet_y < lowest || feet_y > self.feet[1] + self.knee + GAP_M || support <= best {
-                return best;
+            if feet_y < lowest || support <= *best {
+                return true;
             }
             let is_slope = aside_sq <= below * below * level.slope * level.slope && feet_y <= self.feet[1] + lift;
-            if is_slope || steps && self.has_base(x, z, y, aside_sq) { support } else { best }
+            let holds =
+                feet_y <= self.feet[1] + self.knee + GAP_M && (is_slope || steps && self.has_base(x, z, y, aside_sq));
+            if holds {
+                *best = support;
+            }
+            holds
         };
         let mut best: Option<Support> = None;
-        for face in &self.nearby.faces {
-            if face.high[1] + SKIN_M >= best.map_or(lowest, |best| best.feet_y)
-                && face.is_within(x, z, radius + GAP_M)
-                && let Some(touch) = face.touch(x, z, radius)
-            {
-                // A small steep face is a bevel or a kerb.
-                let is_stair = touch.is_edge || face.slope <= level.slope || face.high[1] - face.low[1] <= level.step;
-                best = better(best, touch, walks && is_stair);
-            }
+        for (index, face) in self.nearby.faces.iter().enumerate() {
+            let least = best.map_or(lowest, |best| best.feet_y) - SKIN_M;
+            let is_clear = (face.high[1] < least) | !face.is_within(x, z, radius + GAP_M)
+                || face.is_plane_below([x, least + radius, z], radius + SKIN_M)
+                || face.touch(x, z, radius).is_none_or(|touch| {
+                    // A small steep face is a bevel or a kerb.
+                    let is_stair =
+                        touch.is_edge || face.slope <= level.slope || face.high[1] - face.low[1] <= level.step;
+                    consider(&mut best, touch, walks && is_stair)
+                });
+            cleared.set(index, is_clear);
         }
-        let tops = self.blocks.iter().map(|it| Touch { offset: offset_to(it, x, z), y: it[1][1], is_edge: true });
-        tops.fold(best, |best, touch| better(best, touch, walks))
+        for block in &self.blocks {
+            consider(&mut best, Touch { offset: offset_to(block, x, z), y: block[1][1], is_edge: true }, walks);
+        }
+        best
     }
 
     /// Whether a contact at the height `top` is a stair: a floor is at most a step below it, and nearer to the axis.
@@ -162,13 +201,15 @@ impl Figure<'_> {
         let heights = top - self.level.step - GAP_M..=top + GAP_M;
         let is_base = |distance_sq: f64, y: f64| distance_sq <= aside_sq / 2.0 && heights.contains(&y);
         let floors = self.nearby.faces.iter().filter(|face| face.slope <= self.level.slope);
+        let reach = (aside_sq / 2.0).sqrt() + GAP_M;
+        let floors = floors.filter(|face| face.is_within(x, z, reach));
         let mut tops = self.blocks.iter().map(|block| (offset_to(block, x, z), block[1][1]));
         floors.map(|face| face.heights(x, z)).any(|(distance_sq, _, y)| is_base(distance_sq, y))
             || tops.any(|([dx, dz], y)| is_base(dx * dx + dz * dz, y))
     }
 
     /// The offset from the axis to the nearest thing that reaches into the capsule.
-    fn obstacle(&self, at @ [x, y, z]: Point) -> Option<Point> {
+    fn obstacle(&self, at @ [x, y, z]: Point, cleared: Cleared) -> Option<Point> {
         let radius = self.level.radius;
         let [bottom, top] = [y + radius, y + self.level.height - radius];
         let reach_sq = (radius - SKIN_M) * (radius - SKIN_M);
@@ -178,7 +219,7 @@ impl Figure<'_> {
                 nearest = (dot(offset, offset), offset);
             }
         };
-        for face in &self.nearby.faces {
+        for (_, face) in self.nearby.faces.iter().enumerate().filter(|(index, _)| !cleared.has(*index)) {
             let is_level = face.high[1] > y && face.low[1] < y + self.level.height;
             let is_near = is_level && face.is_within(x, z, radius + GAP_M);
             if !is_near || face.is_plane_beyond([x, bottom, z], top - bottom, radius - SKIN_M / 2.0) {

@@ -40,6 +40,7 @@ pub(super) struct Face {
 
 impl Face {
     /// `None` for a triangle without an area.
+    #[inline(always)]
     pub(super) fn new([a, b, c]: [Point; 3], kind: Kind) -> Option<Self> {
         let normal @ [x, y, z] = cross(minus(b, a), minus(c, a));
         let slope = (x * x + z * z).sqrt() / y.abs();
@@ -58,7 +59,7 @@ impl Face {
 
     /// A quick test on its bounding box, seen from above.
     pub(super) fn is_within(&self, x: f64, z: f64, reach: f64) -> bool {
-        self.low[0] < x + reach && x - reach < self.high[0] && self.low[2] < z + reach && z - reach < self.high[2]
+        (self.low[0] < x + reach) & (x - reach < self.high[0]) & (self.low[2] < z + reach) & (z - reach < self.high[2])
     }
 
     /// The horizontal offset to its nearest point between two heights, which it must overlap.
@@ -100,7 +101,9 @@ impl Face {
 
     /// Whether the projection of a point onto its plane is inside it.
     fn covers(&self, at: Point) -> bool {
-        self.edges().iter().all(|[start, edge]| dot(cross(*edge, minus(at, *start)), self.normal) >= 0.0)
+        let is_inside = |start, end| dot(cross(minus(end, start), minus(at, start)), self.normal) >= 0.0;
+        let [a, b, c] = self.corners;
+        is_inside(a, b) & is_inside(b, c) & is_inside(c, a)
     }
 
     /// A quick test of whether its plane is further than `reach` from a line that rises from `bottom`.
@@ -108,6 +111,12 @@ impl Face {
         let a = dot(self.normal, minus(bottom, self.corners[0]));
         let b = a + self.normal[1] * length;
         a * b > 0.0 && (a * a).exact_min(b * b) > reach * reach * dot(self.normal, self.normal)
+    }
+
+    /// A quick test of whether a sphere at or above `centre` stays clear of its plane.
+    pub(super) fn is_plane_below(&self, centre: Point, radius: f64) -> bool {
+        let side = dot(self.normal, minus(centre, self.corners[0]));
+        (side * self.normal[1] >= 0.0) & (side * side > radius * radius * dot(self.normal, self.normal))
     }
 
     /// `None` if a sphere that is lowered at (`x`, `z`) passes it.

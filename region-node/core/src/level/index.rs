@@ -80,10 +80,17 @@ impl Index {
 
     fn visit(&self, tier: usize, first: usize, area @ [a, b]: &Bounds, each: &mut impl FnMut(&Item)) {
         let boxes = &self.tiers[tier];
-        for (at, [c, d]) in (first..).zip(&boxes[first..boxes.len().min(first + FAN)]) {
-            if (a[0] <= d[0]) & (c[0] <= b[0]) & (a[2] <= d[2]) & (c[2] <= b[2]) & (a[1] <= d[1]) & (c[1] <= b[1]) {
-                if tier == 0 { each(&self.items[at]) } else { self.visit(tier - 1, at * FAN, area, each) }
-            }
+        // The overlaps are collected first, because a branch for each would often be mispredicted.
+        let mut overlaps = 0_u32;
+        for [c, d] in boxes[first..boxes.len().min(first + FAN)].iter().rev() {
+            let meets =
+                (a[0] <= d[0]) & (c[0] <= b[0]) & (a[2] <= d[2]) & (c[2] <= b[2]) & (a[1] <= d[1]) & (c[1] <= b[1]);
+            overlaps = overlaps << 1 | u32::from(meets);
+        }
+        while overlaps != 0 {
+            let at = first + overlaps.trailing_zeros() as usize;
+            overlaps &= overlaps - 1;
+            if tier == 0 { each(&self.items[at]) } else { self.visit(tier - 1, at * FAN, area, each) }
         }
     }
 }

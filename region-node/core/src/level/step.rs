@@ -210,8 +210,10 @@ impl<'a> Figure<'a> {
         let [low, high] = [[x - wide, y - tall, z - wide], [x + wide, y + level.height + tall, z + wide]];
         if (0..3).any(|axis| low[axis] < area[0][axis] || area[1][axis] < high[axis]) {
             let [dx, dz] = ahead.map(|by| 1.1 * by);
-            area[0] = [low[0] + dx.exact_min(0.0), low[1] - wide, low[2] + dz.exact_min(0.0)];
-            area[1] = [high[0] + dx.exact_max(0.0), high[1] + wide, high[2] + dz.exact_max(0.0)];
+            // Slopes and walls often push a capsule back, which would otherwise need another search.
+            let back = if level.is_capsule() { level.radius / 2.0 } else { 0.0 };
+            area[0] = [low[0] + dx.exact_min(-back), low[1] - wide, low[2] + dz.exact_min(-back)];
+            area[1] = [high[0] + dx.exact_max(back), high[1] + wide, high[2] + dz.exact_max(back)];
             faces.clear();
             faces.reserve(16);
             level.index.each_face(*area, &mut |face| faces.push(face));
