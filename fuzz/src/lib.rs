@@ -14,6 +14,7 @@ mod log;
 mod map;
 mod pieces;
 mod region;
+mod script;
 mod token;
 
 /// The part of the edge that reads handshakes knows nothing of the rest, and is private there.
@@ -44,7 +45,7 @@ pub struct Target {
 }
 
 /// Every target. `fuzz/run` has the same list.
-pub static TARGETS: [Target; 12] = [
+pub static TARGETS: [Target; 14] = [
     Target { name: "client", seeds: client::seeds, run: client::run },
     Target { name: "handshake", seeds: handshake::seeds, run: handshake::run },
     Target { name: "frames", seeds: frames::seeds, run: frames::run },
@@ -57,4 +58,6 @@ pub static TARGETS: [Target; 12] = [
     Target { name: "configuration", seeds: configuration::seeds, run: configuration::run },
     Target { name: "map", seeds: map::seeds, run: map::run },
     Target { name: "level", seeds: level::seeds, run: level::run },
+    Target { name: "script", seeds: script::source_seeds, run: script::run_source },
+    Target { name: "program", seeds: script::program_seeds, run: script::run_program },
 ];

@@ -1,0 +1,228 @@
+//! Finds what a name or a member means.
+
+use std::collections::BTreeSet;
+use std::f64::consts::{PI, TAU};
+
+use super::classes::Resolved;
+use super::{Checker, Typed};
+use crate::diagnostic::{Checked, Problem};
+use crate::library;
+use crate::run::{Value, axis_named};
+use crate::syntax::ast::Name;
+use crate::tree::{ClassId, Node, Slot, Symbol};
+use crate::types::{KINDS, Kind, Plain, Type};
+
+/// The parts of Godot that people reach for first, and what to do instead.
+const REMEDIES: &[(&str, &str)] = &[
+    (
+        "randi randf randi_range randf_range randfn randomize seed RandomNumberGenerator pick_random shuffle",
+        "it would differ between machines; take random numbers from the host",
+    ),
+    ("Time Timer OS Engine", "it would differ between machines; take the time from the host"),
+    (
+        "Node Node2D Node3D CharacterBody2D CharacterBody3D Resource SceneTree get_tree get_node add_child queue_free",
+        "there are no engine classes; use plain classes, and pass objects as arguments",
+    ),
+    (
+        "FileAccess DirAccess ResourceLoader HTTPRequest HTTPClient load",
+        "scripts cannot reach files or the network; use constants or `preload`",
+    ),
+    (
+        "get_instance_id instance_from_id hash weakref free",
+        "it depends on addresses or lifetimes; use the value itself",
+    ),
+    ("Signal connect emit emit_signal call_deferred rpc rpc_id", "call a function instead"),
+];
+
+fn unknown<'k, T>(name: Name<'_>, problem: Problem, known: impl Iterator<Item = &'k str>) -> Checked<T> {
+    if let Some((_, remedy)) = REMEDIES.iter().find(|(names, _)| names.split(' ').any(|it| it == name.text)) {
+        return name.span.advise(Problem::Unsupported(name.text.into()), remedy);
+    }
+    // The comparison takes quadratic time.
+    let candidates = known.filter(|it| it.len() < 64 && it.len().abs_diff(name.text.len()) <= 2 && *it != name.text);
+    match candidates.map(|it| (strsim::osa_distance(name.text, it), it)).min() {
+        Some((edits, nearest)) if 3 * edits <= name.text.len() => {
+            name.span.advise(problem, &format!("did you mean `{nearest}`?"))
+        }
+        _ => name.span.refuse(problem),
+    }
+}
+
+fn global_constant(name: &str) -> Option<Value> {
+    Some(match name {
+        "PI" => Value::Float(PI),
+        "TAU" => Value::Float(TAU),
+        "INF" => Value::Float(f64::INFINITY),
+        "NAN" => Value::Float(f64::NAN),
+        "OK" => Value::Int(0),
+        "FAILED" => Value::Int(1),
+        _ => Value::Int(KINDS.iter().find(|row| row.2 == name)?.3),
+    })
+}
+
+fn vector_constant(kind: Kind, name: &str) -> Option<[f64; 3]> {
+    Some(match (name, kind.axes()) {
+        (_, 0) => return None,
+        ("ZERO", _) => [0.0; 3],
+        ("ONE", _) => [1.0; 3],
+        ("INF", _) => [f64::INFINITY; 3],
+        ("LEFT", _) => [-1.0, 0.0, 0.0],
+        ("RIGHT", _) => [1.0, 0.0, 0.0],
+        ("UP", 2) | ("DOWN", 3) => [0.0, -1.0, 0.0],
+        ("UP" | "DOWN", _) => [0.0, 1.0, 0.0],
+        ("FORWARD", 3) => [0.0, 0.0, -1.0],
+        ("BACK", 3) => [0.0, 0.0, 1.0],
+        _ => return None,
+    })
+}
+
+impl Typed {
+    /// The class of an instance, or the one that it names.
+    pub(super) fn class(self) -> Option<ClassId> {
+        match (self.ty.base, self.value) {
+            (Plain::Class(class), _) | (_, Some(Value::Class(class))) => Some(class),
+            _ => None,
+        }
+    }
+
+    pub(super) fn is_class(self) -> bool {
+        matches!(self.value, Some(Value::Class(_)))
+    }
+}
+
+impl<'a> Checker<'a> {
+    /// `self`, or the class in a static function.
+    pub(super) fn this(&mut self) -> Typed {
+        let class = self.scope.class;
+        if self.scope.has_self {
+            self.typed(Node::Local(Slot::SELF), Plain::Class(class))
+        } else {
+            self.class_constant(class)
+        }
+    }
+
+    pub(super) fn name(&mut self, name: Name<'a>) -> Checked<Typed> {
+        if let Some(local) = self.local(name.text)? {
+            return Ok(local);
+        }
+        if self.find_member(self.scope.class, name.text)?.is_some() {
+            let this = self.this();
+            return self.member(this, name);
+        }
+        if let Some(constant) = self.outer_constant(name.text)? {
+            return Ok(constant);
+        }
+        if let Some(class) = self.globals.get(name.text) {
+            return Ok(self.class_constant(*class));
+        }
+        if let Some(value) = global_constant(name.text) {
+            return Ok(self.scalar(value));
+        }
+        self.global_callable(name.text).unwrap_or_else(|| self.unknown_name(name))
+    }
+
+    fn global_callable(&mut self, name: &str) -> Option<Checked<Typed>> {
+        let symbol = self.program.intern(library::find(None, name)?.name);
+        Some(self.pure(&[], Kind::Callable, &|_| Node::Global(symbol)))
+    }
+
+    /// A class sees the constants around its bases, and then those around itself.
+    fn outer_constant(&mut self, name: &str) -> Checked<Option<Typed>> {
+        let mut seen = BTreeSet::new();
+        let mut left = vec![self.scope.class];
+        while let Some(class) = left.pop().filter(|_| self.owners.contains_key(name)) {
+            if !seen.insert(class) {
+                continue;
+            }
+            self.span.within("the number of classes in scope", seen.len(), crate::limits::NESTING_MAX as usize)?;
+            if self.classes[class.at()].members.contains_key(name)
+                && let Some(Resolved::Constant(constant)) = self.find_member(class, name)?
+            {
+                return Ok(Some(constant));
+            }
+            self.resolve_base(class)?;
+            left.extend(self.classes[class.at()].outer.into_iter().chain(self.program.tree[class].base));
+        }
+        Ok(None)
+    }
+
+    pub(super) fn unknown_name<T>(&self, name: Name<'_>) -> Checked<T> {
+        let declared = self.scope.declared.iter().chain(self.owners.keys()).chain(self.globals.keys()).copied();
+        let functions = library::ALL.iter().filter(|it| it.receiver.is_none()).map(|it| it.name);
+        unknown(name, Problem::Unknown(name.text.into()), declared.chain(functions).chain(KINDS.map(|row| row.1)))
+    }
+
+    pub(super) fn no_member<T>(&self, owner: Type, name: Name<'_>) -> Checked<T> {
+        let class = if let Plain::Class(class) = owner.base { Some(class) } else { None };
+        let lineage = class.into_iter().flat_map(|class| self.program.tree.lineage(class));
+        let declared = lineage.flat_map(|class| self.classes[class.at()].members.keys().copied());
+        let methods =
+            library::ALL.iter().filter(|it| owner == Type::ANY || it.receiver == owner.kind()).map(|it| it.name);
+        let problem = Problem::NoMember { owner: self.program.tree.type_name(owner), name: name.text.into() };
+        unknown(name, problem, declared.chain(methods))
+    }
+
+    /// Refuses a member that no value of the owner's type has. Godot would find that out only at run time.
+    pub(super) fn check_possible(&self, owner: Typed, name: Name<'_>) -> Checked<()> {
+        let may_be = |kind| owner.ty.kind().is_none_or(|own| own == kind);
+        let is_builtin = library::named(name.text).iter().filter_map(|it| it.receiver).any(may_be);
+        let mut owners =
+            self.owners.get(name.text).into_iter().flatten().filter(|_| may_be(Kind::Object) && !owner.is_class());
+        if is_builtin || owners.any(|it| owner.class().is_none_or(|base| self.program.tree.inherits(*it, base))) {
+            return Ok(());
+        }
+        self.no_member(owner.class().map_or(owner.ty, |class| Plain::Class(class).into()), name)
+    }
+
+    /// A member of a built-in type, such as `Vector2.UP`.
+    pub(super) fn static_member(&mut self, kind: Kind, name: Name<'a>) -> Checked<Typed> {
+        let Some(parts) = vector_constant(kind, name.text) else {
+            return self
+                .global_callable(&format!("{kind}.{}", name.text))
+                .unwrap_or_else(|| self.no_member(kind.into(), name));
+        };
+        let parts = parts.map(|part| self.scalar(Value::Float(part)));
+        self.pure(&parts[..kind.axes()], kind, &|nodes| Node::Construct(kind, nodes))
+    }
+
+    pub(super) fn declared_member(&mut self, owner: Typed, name: Name<'_>) -> Checked<Option<Resolved>> {
+        let found = owner.class().map(|class| self.find_member(class, name.text)).transpose()?.flatten();
+        let needs_instance = match found {
+            Some(Resolved::Field(..)) => true,
+            Some(Resolved::Function(id)) => !self.program.tree[id].is_static,
+            Some(Resolved::Constant(_)) | None => false,
+        };
+        if needs_instance && owner.is_class() {
+            name.span.refuse(Problem::NotStatic(name.text.into()))
+        } else {
+            Ok(found)
+        }
+    }
+
+    /// Whether a field is used without its getter or setter, as it is within that function itself.
+    pub(super) fn is_direct(&self, owner: Typed, accessor: Option<Symbol>) -> bool {
+        let tree = &self.program.tree;
+        matches!(tree[owner.node], Node::Local(Slot::SELF))
+            && (accessor.is_none() || accessor == self.scope.function.map(|id| tree[id].name))
+    }
+
+    pub(super) fn member(&mut self, owner: Typed, name: Name<'a>) -> Checked<Typed> {
+        let ty = match (self.declared_member(owner, name)?, owner.ty.kind()) {
+            (Some(Resolved::Constant(constant)), _) => return Ok(constant),
+            (Some(Resolved::Function(_)), _) => Kind::Callable.into(),
+            (Some(Resolved::Field(class, at)), _) => {
+                let field = &self.program.tree[class].fields[at as usize];
+                if self.is_direct(owner, field.getter) {
+                    return Ok(self.typed(Node::Field(self.program.tree.first_field(class) + at), field.ty));
+                }
+                field.ty
+            }
+            (None, None | Some(Kind::Dictionary)) => owner.names_enum.map_or(owner.ty.item, Plain::Enum).into(),
+            (None, Some(kind)) if axis_named(kind, name.text).is_some() => kind.element().map_or(Type::ANY, Type::from),
+            (None, kind) if library::find(kind, name.text).is_some() => Kind::Callable.into(),
+            (None, Some(_)) => self.check_possible(owner, name).map(|()| Type::ANY)?,
+        };
+        let name = self.program.intern(name.text);
+        self.pure(&[owner], ty, &|nodes| Node::Member(nodes[0], name))
+    }
+}

@@ -1,0 +1,43 @@
+//! A subset of GDScript that gives the same results on every machine, within limits on steps and memory.
+//!
+//! A program means what it means in Godot 4.6, or is refused. The README lists the exceptions.
+//!
+//! ```
+//! use marchland_gdscript::{Machine, Printed, Source, Value, compile};
+//!
+//! let source = Source::new("damage.gd", "static func half(x: float) -> float: return x / 2");
+//! let program = std::sync::Arc::new(compile(&[source])?);
+//! let script = program.script("damage.gd").unwrap();
+//! let half = Machine::new(program)?.run(&mut Printed::default()).call_named(script, "half", &[Value::Int(7)])?;
+//! assert_eq!(half, Value::Float(3.5));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `syntax` | parses a file |
+//! | `check` | resolves names and types, and makes every conversion and the order of evaluation explicit |
+//! | `tree`, `program` | the compiled form, and its validation |
+//! | `run` | evaluates it |
+//! | `library` | built-in functions and methods, whose signatures both `check` and `run` use |
+
+#![forbid(unsafe_code)]
+
+mod check;
+mod diagnostic;
+mod library;
+pub mod limits;
+mod program;
+mod run;
+mod source;
+mod syntax;
+mod tree;
+mod types;
+
+pub use crate::check::compile;
+pub use crate::diagnostic::{Diagnostic, Diagnostics, Problem};
+pub use crate::library::signatures;
+pub use crate::program::{LoadError, Program};
+pub use crate::run::{Call, Error, Fault, Host, Machine, Printed, Run, Value};
+pub use crate::source::Source;
+pub use crate::types::{Kind, Packed};

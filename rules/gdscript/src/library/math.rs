@@ -1,0 +1,195 @@
+//! Mathematics. It uses `libm`, never the platform, and keeps Godot's order of operations and comparisons.
+
+use std::f64::consts::{PI, TAU};
+
+use super::{Arguments, Table, boolean, float, int};
+use crate::run::{Error, Evaluator, Outcome, Value, ensure, make_vector, mismatch, to_int};
+use crate::tree::Binary;
+use crate::types::Kind;
+
+pub(super) const EPSILON: f64 = 0.00001;
+
+pub(super) const FUNCTIONS: Table = &[
+    ("sin(float) -> float", |_, a| float(libm::sin(a.float(0)))),
+    ("cos(float) -> float", |_, a| float(libm::cos(a.float(0)))),
+    ("tan(float) -> float", |_, a| float(libm::tan(a.float(0)))),
+    ("tanh(float) -> float", |_, a| float(libm::tanh(a.float(0)))),
+    ("asin(float) -> float", |_, a| float(libm::asin(clamp(a.float(0), -1.0, 1.0)))),
+    ("acos(float) -> float", |_, a| float(libm::acos(clamp(a.float(0), -1.0, 1.0)))),
+    ("atan(float) -> float", |_, a| float(libm::atan(a.float(0)))),
+    ("atan2(float, float) -> float", |_, a| float(libm::atan2(a.float(0), a.float(1)))),
+    ("exp(float) -> float", |_, a| float(libm::exp(a.float(0)))),
+    ("log(float) -> float", |_, a| float(libm::log(a.float(0)))),
+    ("pow(float, float) -> float", |_, a| float(libm::pow(a.float(0), a.float(1)))),
+    ("sqrt(float) -> float", |_, a| float(a.float(0).sqrt())),
+    ("deg_to_rad(float) -> float", |_, a| float(a.float(0) * (PI / 180.0))),
+    ("rad_to_deg(float) -> float", |_, a| float(a.float(0) * (180.0 / PI))),
+    ("abs(Variant) -> Variant", |_, a| abs(a.get(0))),
+    ("absf(float) -> float", |_, a| abs(a.get(0))),
+    ("absi(int) -> int", |_, a| abs(a.get(0))),
+    ("sign(Variant) -> Variant", |_, a| signum(a.get(0))),
+    ("signf(float) -> float", |_, a| signum(a.get(0))),
+    ("signi(int) -> int", |_, a| signum(a.get(0))),
+    ("floor(Variant) -> Variant", |_, a| each(a.get(0), Some, libm::floor)),
+    ("floorf(float) -> float", |_, a| float(libm::floor(a.float(0)))),
+    ("floori(float) -> int", |_, a| int(to_int(libm::floor(a.float(0)))?)),
+    ("ceil(Variant) -> Variant", |_, a| each(a.get(0), Some, libm::ceil)),
+    ("ceilf(float) -> float", |_, a| float(libm::ceil(a.float(0)))),
+    ("ceili(float) -> int", |_, a| int(to_int(libm::ceil(a.float(0)))?)),
+    ("round(Variant) -> Variant", |_, a| each(a.get(0), Some, libm::round)),
+    ("roundf(float) -> float", |_, a| float(libm::round(a.float(0)))),
+    ("roundi(float) -> int", |_, a| int(to_int(libm::round(a.float(0)))?)),
+    ("snapped(Variant, Variant) -> Variant", |_, a| snapped(a.get(0), a.get(1))),
+    ("snappedf(float, float) -> float", |_, a| snapped(a.get(0), a.get(1))),
+    ("snappedi(float, int) -> int", |_, a| snapped(a.get(0), a.get(1))),
+    ("min(Variant, Variant, ...) -> Variant", |e, a| extreme(e, a, Binary::Greater)),
+    ("minf(float, float) -> float", |_, a| float(min(a.float(0), a.float(1)))),
+    ("mini(int, int) -> int", |_, a| int(min(a.int(0), a.int(1)))),
+    ("max(Variant, Variant, ...) -> Variant", |e, a| extreme(e, a, Binary::Less)),
+    ("maxf(float, float) -> float", |_, a| float(max(a.float(0), a.float(1)))),
+    ("maxi(int, int) -> int", |_, a| int(max(a.int(0), a.int(1)))),
+    ("clamp(Variant, Variant, Variant) -> Variant", |e, a| {
+        let raised = replace_if(e, a.get(0), Binary::Less, a.get(1))?;
+        replace_if(e, raised, Binary::Greater, a.get(2))
+    }),
+    ("clampf(float, float, float) -> float", |_, a| float(clamp(a.float(0), a.float(1), a.float(2)))),
+    ("clampi(int, int, int) -> int", |_, a| int(clamp(a.int(0), a.int(1), a.int(2)))),
+    ("fmod(float, float) -> float", |_, a| float(libm::fmod(a.float(0), a.float(1)))),
+    ("fposmod(float, float) -> float", |_, a| {
+        let rest = libm::fmod(a.float(0), a.float(1));
+        float(rest + if sign(rest) * sign(a.float(1)) < 0.0 { a.float(1) } else { 0.0 })
+    }),
+    ("posmod(int, int) -> int", |_, a| {
+        int(posmod(a.int(0).into(), a.int(1).into()).ok_or(Error::DivisionByZero)? as i64)
+    }),
+    ("wrap(Variant, Variant, Variant) -> Variant", wrap),
+    ("wrapf(float, float, float) -> float", wrap),
+    ("wrapi(int, int, int) -> int", wrap),
+    ("pingpong(float, float) -> float", |_, a| {
+        let length = a.float(1);
+        let turns = (a.float(0) - length) / (length * 2.0);
+        float(if length == 0.0 { 0.0 } else { ((turns - libm::floor(turns)) * length * 2.0 - length).abs() })
+    }),
+    ("lerp(Variant, Variant, float) -> Variant", |e, a| {
+        let [from, to] = [a.get(0), a.get(1)];
+        let applies = from.kind() == to.kind()
+            && (from.number().is_some() || matches!(from.kind(), Kind::Vector2 | Kind::Vector3));
+        ensure(applies, "`lerp` needs two ints, two floats or two vectors of floats")?;
+        lerp(e, from, to, a.get(2))
+    }),
+    ("lerpf(float, float, float) -> float", |e, a| lerp(e, a.get(0), a.get(1), a.get(2))),
+    ("lerp_angle(float, float, float) -> float", |_, a| float(a.float(0) + turn(a.float(0), a.float(1)) * a.float(2))),
+    ("angle_difference(float, float) -> float", |_, a| float(turn(a.float(0), a.float(1)))),
+    ("inverse_lerp(float, float, float) -> float", |_, a| float(share(a.float(0), a.float(1), a.float(2)))),
+    ("remap(float, float, float, float, float) -> float", |e, a| {
+        lerp(e, a.get(3), a.get(4), Value::Float(share(a.float(1), a.float(2), a.float(0))))
+    }),
+    ("smoothstep(float, float, float) -> float", |_, a| {
+        let [from, to, at] = [0, 1, 2].map(|at| a.float(at));
+        if is_close(from, to) {
+            return float(if at <= min(from, to) { from > to } else { from <= to });
+        }
+        let share = clamp(share(from, to, at), 0.0, 1.0);
+        float(share * share * (3.0 - 2.0 * share))
+    }),
+    ("move_toward(float, float, float) -> float", |_, a| {
+        let way = a.float(1) - a.float(0);
+        float(if way.abs() <= a.float(2) { a.float(1) } else { a.float(0) + sign(way) * a.float(2) })
+    }),
+    ("is_nan(float) -> bool", |_, a| boolean(a.float(0).is_nan())),
+    ("is_inf(float) -> bool", |_, a| boolean(a.float(0).is_infinite())),
+    ("is_finite(float) -> bool", |_, a| boolean(a.float(0).is_finite())),
+    ("is_equal_approx(float, float) -> bool", |_, a| boolean(is_close(a.float(0), a.float(1)))),
+    ("is_zero_approx(float) -> bool", |_, a| boolean(a.float(0).abs() < EPSILON)),
+    ("Vector2.from_angle(float) -> Vector2", |_, a| {
+        Ok(Value::Vector2([libm::cosf, libm::sinf].map(|it| it(a.float(0) as f32))))
+    }),
+];
+
+pub(super) fn min<T: PartialOrd>(a: T, b: T) -> T {
+    if a < b { a } else { b }
+}
+
+pub(super) fn max<T: PartialOrd>(a: T, b: T) -> T {
+    if a > b { a } else { b }
+}
+
+pub(super) fn clamp<T: PartialOrd>(value: T, low: T, high: T) -> T {
+    if value < low { low } else { min(high, value) }
+}
+
+fn sign(value: f64) -> f64 {
+    f64::from(value > 0.0) - f64::from(value < 0.0)
+}
+
+fn share(from: f64, to: f64, at: f64) -> f64 {
+    (at - from) / (to - from)
+}
+
+fn turn(from: f64, to: f64) -> f64 {
+    let difference = libm::fmod(to - from, TAU);
+    libm::fmod(2.0 * difference, TAU) - difference
+}
+
+fn is_close(a: f64, b: f64) -> bool {
+    a == b || (a - b).abs() < max(EPSILON, EPSILON * a.abs())
+}
+
+fn posmod(value: i128, modulus: i128) -> Option<i128> {
+    (value.checked_rem(modulus)? + modulus).checked_rem(modulus)
+}
+
+/// Applies a function to a number, or to each component of a vector.
+pub(super) fn each(value: Value, of_int: fn(i64) -> Option<i64>, of_float: fn(f64) -> f64) -> Outcome {
+    match value {
+        Value::Int(it) => int(of_int(it).ok_or(Error::Overflow)?),
+        Value::Float(it) => float(of_float(it)),
+        _ if value.parts().is_some() => make_vector(value.kind(), &mut |axis| each(value.part(axis), of_int, of_float)),
+        _ => mismatch("a number or a vector", value.kind()),
+    }
+}
+
+pub(super) fn abs(value: Value) -> Outcome {
+    each(value, i64::checked_abs, f64::abs)
+}
+
+pub(super) fn signum(value: Value) -> Outcome {
+    each(value, |it| Some(it.signum()), sign)
+}
+
+pub(super) fn snapped(value: Value, step: Value) -> Outcome {
+    if value.parts().is_some() && value.kind() == step.kind() {
+        return make_vector(value.kind(), &mut |axis| snapped(value.part(axis), step.part(axis)));
+    }
+    let [value, size] = [number(value)?, number(step)?];
+    let result = if size == 0.0 { value } else { libm::floor(value / size + 0.5) * size };
+    if step.int().is_some() { int(to_int(result)?) } else { float(result) }
+}
+
+pub(super) fn number(value: Value) -> Outcome<f64> {
+    value.number().map_or_else(|| mismatch("a number", value.kind()), Ok)
+}
+
+pub(super) fn lerp(e: &mut Evaluator<'_>, from: Value, to: Value, weight: Value) -> Outcome {
+    let way = e.binary(Binary::Subtract, to, from)?;
+    let part = e.binary(Binary::Multiply, way, weight)?;
+    e.binary(Binary::Add, from, part)
+}
+
+fn replace_if(e: &mut Evaluator<'_>, value: Value, comparison: Binary, other: Value) -> Outcome {
+    Ok(if e.binary(comparison, value, other)? == Value::Bool(true) { other } else { value })
+}
+
+fn extreme(e: &mut Evaluator<'_>, a: Arguments<'_>, is_worse: Binary) -> Outcome {
+    a.values.iter().try_fold(a.get(0), |best, next| number(*next).and_then(|_| replace_if(e, best, is_worse, *next)))
+}
+
+fn wrap(_: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome {
+    if let [Value::Int(value), Value::Int(low), Value::Int(high)] = *a.values {
+        let [value, low, high] = [value, low, high].map(i128::from);
+        return int((low + posmod(value - low, high - low).unwrap_or(0)) as i64);
+    }
+    let [value, low, high] = [number(a.get(0))?, number(a.get(1))?, number(a.get(2))?];
+    let wrapped = value - (high - low) * libm::floor(share(low, high, value));
+    float(if (high - low).abs() < EPSILON || is_close(wrapped, high) { low } else { wrapped })
+}

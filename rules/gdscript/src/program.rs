@@ -1,0 +1,190 @@
+//! Validates a tree and links it to the library. No valid tree can make the evaluator panic or overflow its stack.
+
+use std::collections::BTreeMap;
+
+use crate::Value;
+use crate::library::{self, Builtin};
+use crate::limits::{DEPTH_MAX, INHERITANCE_MAX, LOCALS_MAX, PROGRAM_MAX_BYTES};
+use crate::tree::{Class, ClassId, Function, Member, Node, NodeId, Slot, Symbol, Tree};
+use crate::types::{Kind, Plain, Type};
+
+const HEADER: &[u8] = b"gdscript tree 1\n";
+
+/// Why bytes are not a program that this build can run.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum LoadError {
+    #[error("the program has {0} bytes, but the limit is {PROGRAM_MAX_BYTES}")]
+    TooLarge(usize),
+    #[error("this is not a compiled program, or it has a newer format")]
+    Format,
+    #[error("the program cannot be decoded: {0}")]
+    Encoding(#[from] serde_json::Error),
+    #[error("the program has an invalid {0}")]
+    Invalid(&'static str),
+    #[error("the program calls `{0}`, which this version does not have")]
+    UnknownFunction(String),
+}
+
+/// Compiled scripts.
+#[derive(Default)]
+pub struct Program {
+    pub(crate) tree: Tree,
+    symbols: BTreeMap<String, Symbol>,
+    /// The library's functions and methods, by symbol.
+    builtins: Vec<&'static [Builtin]>,
+    /// By function.
+    pub(crate) frames: Vec<Frame>,
+}
+
+/// What the evaluation of a node needs of the stacks.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Frame {
+    pub(crate) height: u32,
+    pub(crate) slots: u32,
+}
+
+impl Frame {
+    fn holding(slot: Slot) -> Self {
+        Self { height: 0, slots: u32::from(slot.0) + 1 }
+    }
+
+    fn max(self, other: Self) -> Self {
+        Self { height: self.height.max(other.height), slots: self.slots.max(other.slots) }
+    }
+}
+
+fn require(holds: bool, what: &'static str) -> Result<(), LoadError> {
+    if holds { Ok(()) } else { Err(LoadError::Invalid(what)) }
+}
+
+impl Program {
+    /// The same sources always give the same bytes.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        [HEADER, &serde_json::to_vec(&self.tree).expect("a tree is plain data")].concat()
+    }
+
+    /// Reads what [`Program::encode`] wrote. The bytes need not be trusted.
+    pub fn decode(bytes: &[u8]) -> Result<Self, LoadError> {
+        if bytes.len() > PROGRAM_MAX_BYTES {
+            return Err(LoadError::TooLarge(bytes.len()));
+        }
+        let mut tree: Tree = serde_json::from_slice(bytes.strip_prefix(HEADER).ok_or(LoadError::Format)?)?;
+        let symbols = std::mem::take(&mut tree.symbols);
+        let mut program = Self { tree, ..Self::default() };
+        require(symbols.iter().enumerate().all(|(at, name)| program.intern(name).at() == at), "symbol")?;
+        program.validate()
+    }
+
+    /// The class of a file, as `preload` gives it.
+    #[must_use]
+    pub fn script(&self, path: &str) -> Option<Value> {
+        let at = self.tree.classes.iter().position(|class| self.tree[class.path] == path)?;
+        Some(Value::Class(ClassId(at as u32)))
+    }
+
+    pub(crate) fn symbol(&self, name: &str) -> Option<Symbol> {
+        self.symbols.get(name).copied()
+    }
+
+    pub(crate) fn intern(&mut self, name: &str) -> Symbol {
+        self.symbol(name).unwrap_or_else(|| {
+            let symbol = Symbol(self.tree.symbols.len() as u32);
+            self.tree.symbols.push(name.to_owned());
+            self.symbols.insert(name.to_owned(), symbol);
+            self.builtins.push(library::named(name));
+            symbol
+        })
+    }
+
+    pub(crate) fn builtin(&self, receiver: Option<Kind>, name: Symbol) -> Option<&'static Builtin> {
+        self.builtins[name.at()].iter().find(|builtin| builtin.receiver == receiver)
+    }
+
+    pub(crate) fn validate(mut self) -> Result<Self, LoadError> {
+        let tree = &self.tree;
+        require(tree.lines.len() == tree.nodes.len(), "table of lines")?;
+        let mut frames: Vec<Frame> = Vec::with_capacity(tree.nodes.len());
+        for node in &tree.nodes {
+            require(tree.is_valid_node(node) && node.children().iter().all(|it| it.at() < frames.len()), "node")?;
+            if let Node::Global(name) | Node::CallGlobal(name, _) = node {
+                self.builtin(None, *name).ok_or_else(|| LoadError::UnknownFunction(tree[*name].clone()))?;
+            }
+            let mut frame =
+                node.children().iter().map(|it| frames[it.at()]).fold(Frame::holding(Slot::SELF), Frame::max);
+            if let Node::Local(slot) | Node::SetLocal(slot, _) | Node::For(slot, _) | Node::ForRange(slot, _) = node {
+                frame = frame.max(Frame::holding(*slot));
+            }
+            frames.push(Frame { height: frame.height + 1, ..frame });
+        }
+        let is_constant = |id: &NodeId| frames.get(id.at()).is_some_and(|it| it.slots == 1 && it.height <= DEPTH_MAX);
+        require(tree.constants.iter().all(is_constant), "constant")?;
+        require(tree.enums.iter().all(|name| tree.has_symbol(name)), "enum")?;
+        require(tree.classes.iter().all(|class| tree.is_valid_class(class)), "class")?;
+        let mut classes = (0..tree.classes.len() as u32).map(ClassId);
+        require(classes.all(|class| tree.lineage(class).nth(INHERITANCE_MAX).is_none()), "base class")?;
+        let frames: Option<_> = tree.functions.iter().map(|function| tree.frame_of(function, &frames)).collect();
+        self.frames = frames.ok_or(LoadError::Invalid("function"))?;
+        Ok(self)
+    }
+}
+
+impl Tree {
+    fn has_symbol(&self, symbol: &Symbol) -> bool {
+        symbol.at() < self.symbols.len()
+    }
+
+    fn has_type(&self, ty: Type) -> bool {
+        [ty.base, ty.key, ty.item].iter().all(|plain| match plain {
+            Plain::Class(id) => id.at() < self.classes.len(),
+            Plain::Enum(id) => id.at() < self.enums.len(),
+            Plain::Any | Plain::Of(_) | Plain::Script => true,
+        })
+    }
+
+    fn is_valid_node(&self, node: &Node) -> bool {
+        use Node::*;
+        match node {
+            Text(name) | Global(name) | Member(_, name) | SetMember(name, _) => self.has_symbol(name),
+            CallGlobal(name, _) | CallHost(name, _) => self.has_symbol(name),
+            CallMethod(name, values) => self.has_symbol(name) && !values.is_empty(),
+            Lambda(id, values) | Call(id, values) => id.at() < self.functions.len() && !values.is_empty(),
+            Class(id) => id.at() < self.classes.len(),
+            Zero(ty) | Dictionary(ty, _) | Convert(ty, _) | Cast(ty, _) | Is(ty, _) => self.has_type(**ty),
+            Array(item, _) => self.has_type((*item).into()),
+            // Their ranges depend on the moment, so the evaluator checks them.
+            Constant(_) | Field(_) | SetField(..) => true,
+            Null | Bool(_) | Int(_) | Float(_) | Local(_) | SetLocal(..) | Index(_) | SetIndex(_)
+            | ChangesInPlace(_) => true,
+            Unary(..) | Binary(..) | All(_) | Any(_) | Construct(..) | Block(_) | If(_) | While(_) | For(..) => true,
+            ForRange(..) | Break | Continue | Return(_) | FailAssertion(_) => true,
+        }
+    }
+
+    fn is_valid_class(&self, class: &Class) -> bool {
+        let accessors = class.fields.iter().flat_map(|field| field.getter.iter().chain(&field.setter));
+        accessors.chain([&class.name, &class.path]).all(|name| self.has_symbol(name))
+            && class.base.is_none_or(|base| base.at() < self.classes.len())
+            && class.fields.iter().all(|field| self.has_type(field.ty))
+            && class.fields.iter().filter_map(|field| field.initial).all(|id| id.at() < self.functions.len())
+            && class.members.values().all(|member| match member {
+                Member::Field(at) => (*at as usize) < class.fields.len(),
+                Member::Function(id) => id.at() < self.functions.len(),
+                Member::Constant(id) => id.at() < self.constants.len(),
+            })
+    }
+
+    fn frame_of(&self, function: &Function, nodes: &[Frame]) -> Option<Frame> {
+        let arguments = Frame { height: 0, slots: 1 + function.parameters.len() as u32 + u32::from(function.has_rest) };
+        let mut frame = function.captures.iter().copied().map(Frame::holding).fold(arguments, Frame::max);
+        for root in function.parameters.iter().filter_map(|it| it.default).chain([function.body]) {
+            frame = frame.max(*nodes.get(root.at())?);
+        }
+        let mut types =
+            function.parameters.iter().map(|it| it.ty).chain([function.returns, Plain::Class(function.class).into()]);
+        (self.has_symbol(&function.name) && types.all(|ty| self.has_type(ty)) && frame.slots <= LOCALS_MAX)
+            .then_some(frame)
+    }
+}

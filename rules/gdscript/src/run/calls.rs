@@ -1,0 +1,167 @@
+//! Calls. Each one is charged for the native stack that it can use, so recursion fails the same way in every build.
+
+use smallvec::SmallVec;
+
+use super::eval::{Flow, Values};
+use super::{Call, Callable, Error, Evaluator, Fault, Outcome, Value, check_arity, ensure};
+use crate::library::{self, Arguments, Builtin};
+use crate::limits::DEPTH_MAX;
+use crate::tree::{ClassId, Function, FunctionId, Member, Symbol};
+use crate::types::Kind;
+
+/// The stack of a call itself, in levels of a tree.
+const CALL_HEIGHT: u32 = 3;
+const BUILTIN_HEIGHT: u32 = 6;
+const HOST_HEIGHT: u32 = 32;
+const SLOTS_PER_STEP: usize = 8;
+const TRACE_MAX: usize = 32;
+
+impl Evaluator<'_> {
+    #[inline]
+    pub(crate) fn descend<T>(&mut self, height: u32, work: impl FnOnce(&mut Self) -> Outcome<T>) -> Outcome<T> {
+        if self.machine.depth + height > DEPTH_MAX {
+            return Err(Error::Depth.into());
+        }
+        self.machine.depth += height;
+        let outcome = work(self);
+        self.machine.depth -= height;
+        outcome
+    }
+
+    /// `closure` is `self`, followed by the values that a lambda has captured.
+    pub(super) fn call_function(&mut self, id: FunctionId, closure: &[Value], arguments: &[Value]) -> Outcome {
+        let function = &self.program.tree[id];
+        let needs = self.program.frames[id.at()];
+        check_arity(&self.program.tree[function.name], arguments.len(), function.arity())?;
+        self.spend(1 + (needs.slots as usize + closure.len()) / SLOTS_PER_STEP)?;
+        let outer = std::mem::replace(&mut self.frame, self.machine.stack.len());
+        self.machine.stack.resize(self.frame + needs.slots as usize, Value::Null);
+        let outcome = self.descend(needs.height + CALL_HEIGHT, |this| {
+            this.fill_frame(function, closure, arguments)?;
+            this.eval(function.body)
+        });
+        self.machine.stack.truncate(self.frame);
+        self.frame = outer;
+        let has_returned = std::mem::replace(&mut self.flow, Flow::Next) == Flow::Return;
+        outcome
+            .map(|value| if has_returned { value } else { Value::Null })
+            .map_err(|fault| self.traced(fault, function))
+    }
+
+    #[cold]
+    fn traced(&self, mut fault: Box<Fault>, function: &Function) -> Box<Fault> {
+        let tree = &self.program.tree;
+        let line = fault.line.take().unwrap_or(tree.lines[function.body.at()]);
+        if fault.trace.len() < TRACE_MAX {
+            fault.trace.push(Call {
+                path: tree[tree[function.class].path].clone(),
+                line,
+                function: tree[function.name].clone(),
+            });
+        }
+        fault
+    }
+
+    fn fill_frame(&mut self, function: &Function, closure: &[Value], arguments: &[Value]) -> Outcome<()> {
+        self.machine.stack[self.frame] = if function.is_static { Value::Class(function.class) } else { closure[0] };
+        for (slot, value) in function.captures.iter().zip(&closure[1..]) {
+            *self.local(*slot) = *value;
+        }
+        for (at, parameter) in function.parameters.iter().enumerate() {
+            let value = match parameter.default.filter(|_| at >= arguments.len()) {
+                Some(default) => self.eval(default)?,
+                None => self.convert(parameter.ty, arguments[at])?,
+            };
+            self.machine.stack[self.frame + 1 + at] = value;
+        }
+        if function.has_rest {
+            let rest = arguments.get(function.parameters.len()..).unwrap_or_default();
+            self.machine.stack[self.frame + 1 + function.parameters.len()] =
+                self.list(Kind::Array.into(), rest.to_vec())?;
+        }
+        Ok(())
+    }
+
+    /// A function of a script that can be called on this value.
+    pub(crate) fn method(&self, receiver: Value, name: Symbol) -> Option<FunctionId> {
+        let (Value::Object(class, _) | Value::Class(class)) = receiver else { return None };
+        let (_, Member::Function(id)) = self.program.tree.member(class, name)? else { return None };
+        (self.program.tree[id].is_static || receiver != Value::Class(class)).then_some(id)
+    }
+
+    pub(crate) fn method_named(&self, receiver: Value, name: &str) -> Option<FunctionId> {
+        self.method(receiver, self.program.symbol(name)?)
+    }
+
+    pub(crate) fn call_method(&mut self, receiver: Value, name: Symbol, arguments: &[Value]) -> Outcome {
+        if let Some(id) = self.method(receiver, name) {
+            return self.call_function(id, &[receiver], arguments);
+        }
+        match self.program.builtin(Some(receiver.kind()), name) {
+            Some(builtin) => self.call_builtin(builtin, receiver, arguments),
+            None => self.no_member(receiver, &self.program.tree[name]),
+        }
+    }
+
+    pub(crate) fn call_named(&mut self, receiver: Value, name: &str, arguments: &[Value]) -> Outcome {
+        match (self.program.symbol(name), library::find(Some(receiver.kind()), name)) {
+            (Some(name), _) => self.call_method(receiver, name, arguments),
+            (None, Some(builtin)) => self.call_builtin(builtin, receiver, arguments),
+            (None, None) => self.no_member(receiver, name),
+        }
+    }
+
+    pub(super) fn call_global(&mut self, name: Symbol, arguments: &[Value]) -> Outcome {
+        self.call_builtin(self.program.builtin(None, name).expect("the program was validated"), Value::Null, arguments)
+    }
+
+    fn call_builtin(&mut self, builtin: &Builtin, this: Value, arguments: &[Value]) -> Outcome {
+        check_arity(builtin.name, arguments.len(), builtin.arity.clone())?;
+        self.spend(1 + arguments.len() / SLOTS_PER_STEP)?;
+        let mut values = Values::from_slice(arguments);
+        for (value, ty) in values.iter_mut().zip(&builtin.parameters) {
+            *value = self.convert(*ty, *value)?;
+        }
+        self.descend(BUILTIN_HEIGHT, |evaluator| (builtin.run)(evaluator, Arguments { this, values: &values }))
+    }
+
+    pub(super) fn call_host(&mut self, name: Symbol, arguments: &[Value]) -> Outcome {
+        self.descend(HOST_HEIGHT, |this| this.host.call(this.machine, &this.program.tree[name], arguments))
+    }
+
+    pub(crate) fn call(&mut self, callable: Value, arguments: &[Value]) -> Outcome {
+        match self.callable(callable)? {
+            Callable::Null => Err(Error::Invalid("the callable is null").into()),
+            Callable::Global(name) => self.call_global(name, arguments),
+            Callable::Method(receiver, name) => self.call_method(receiver, name, arguments),
+            Callable::Lambda(id, closure) => self.call_function(id, &closure, arguments),
+            Callable::Bound { inner, dropped, added } => {
+                check_arity("unbind", arguments.len(), dropped..=usize::MAX)?;
+                self.spend(1 + arguments.len() + added.len())?;
+                let all = [&arguments[..arguments.len() - dropped], &added].concat();
+                self.descend(CALL_HEIGHT, |this| this.call(inner, &all))
+            }
+        }
+    }
+
+    pub(crate) fn instantiate(&mut self, class: ClassId, arguments: &[Value]) -> Outcome {
+        let tree = &self.program.tree;
+        ensure(!tree[class].is_abstract, "an abstract class has no instances")?;
+        let object = self.allocate(class)?;
+        let lineage: SmallVec<[ClassId; 4]> = tree.lineage(class).collect();
+        for class in lineage.into_iter().rev() {
+            let fields = (tree.first_field(class)..).zip(&tree[class].fields);
+            // An initial value can read a later field of its class.
+            for (at, field) in fields.clone() {
+                self.zero(field.ty).and_then(|zero| self.set_field(object, at, zero))?;
+            }
+            for (at, initial) in fields.filter_map(|(at, field)| Some((at, field.initial?))) {
+                self.call_function(initial, &[object], &[]).and_then(|value| self.set_field(object, at, value))?;
+            }
+        }
+        match self.method_named(object, "_init") {
+            Some(init) => self.call_function(init, &[object], arguments).map(|_| object),
+            None => check_arity("new", arguments.len(), 0..=0).map(|()| object),
+        }
+    }
+}

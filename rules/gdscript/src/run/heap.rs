@@ -1,0 +1,272 @@
+//! An arena for values. Nothing is freed before a reset, so cycles need no collector.
+
+use std::sync::Arc;
+
+use indexmap::IndexMap;
+
+use super::compare::Key;
+use super::value::Handle;
+use super::{Error, Evaluator, Outcome, Value, mismatch};
+use crate::limits::{BYTES_PER_STEP, MEMORY_MAX_BYTES};
+use crate::tree::{ClassId, FunctionId, Symbol};
+use crate::types::{Kind, Plain, Type};
+
+pub(crate) const VALUE_BYTES: usize = 16;
+const HEADER_BYTES: usize = 64;
+const ENTRY_BYTES: usize = 128;
+
+#[derive(Clone)]
+struct Text {
+    text: Arc<str>,
+    chars: usize,
+}
+
+#[derive(Clone)]
+pub(crate) struct Array {
+    pub(crate) items: Vec<Value>,
+    pub(crate) item: Plain,
+    pub(crate) is_read_only: bool,
+}
+
+#[derive(Clone)]
+pub(crate) struct Dictionary {
+    /// The key as it was given, and the value.
+    pub(crate) entries: IndexMap<Key, [Value; 2]>,
+    pub(crate) ty: Type,
+    pub(crate) is_read_only: bool,
+}
+
+#[derive(Clone)]
+pub(crate) enum Callable {
+    Null,
+    Global(Symbol),
+    Method(Value, Symbol),
+    /// With `self` and the captured values.
+    Lambda(FunctionId, Arc<[Value]>),
+    /// Drops some of the last arguments, and appends others.
+    Bound {
+        inner: Value,
+        dropped: usize,
+        added: Arc<[Value]>,
+    },
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Heap {
+    texts: Vec<Text>,
+    arrays: Vec<Array>,
+    dictionaries: Vec<Dictionary>,
+    callables: Vec<Callable>,
+    /// Of all objects. An object's handle is the index of its first field.
+    fields: Vec<Value>,
+    frozen: Counts,
+    used_bytes: usize,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Counts {
+    texts: usize,
+    arrays: usize,
+    dictionaries: usize,
+    callables: usize,
+    fields: usize,
+}
+
+fn add<T>(list: &mut Vec<T>, item: T) -> Handle {
+    list.push(item);
+    Handle(list.len() as u32 - 1)
+}
+
+impl Heap {
+    pub(super) fn freeze(&mut self) {
+        self.arrays[self.frozen.arrays..].iter_mut().for_each(|it| it.is_read_only = true);
+        self.dictionaries[self.frozen.dictionaries..].iter_mut().for_each(|it| it.is_read_only = true);
+        self.frozen = Counts {
+            texts: self.texts.len(),
+            arrays: self.arrays.len(),
+            dictionaries: self.dictionaries.len(),
+            callables: self.callables.len(),
+            fields: self.fields.len(),
+        };
+    }
+
+    pub(super) fn reset(&mut self) {
+        self.texts.truncate(self.frozen.texts);
+        self.arrays.truncate(self.frozen.arrays);
+        self.dictionaries.truncate(self.frozen.dictionaries);
+        self.callables.truncate(self.frozen.callables);
+        self.fields.truncate(self.frozen.fields);
+        self.used_bytes = 0;
+    }
+}
+
+impl Evaluator<'_> {
+    pub(crate) fn reserve(&mut self, count: usize, each_bytes: usize) -> Outcome<()> {
+        let used_bytes = &mut self.machine.heap.used_bytes;
+        *used_bytes = used_bytes.saturating_add(count.saturating_mul(each_bytes));
+        if *used_bytes <= MEMORY_MAX_BYTES { Ok(()) } else { Err(Error::Memory.into()) }
+    }
+
+    /// Text that is still being built is bounded by its steps.
+    pub(crate) fn append(&mut self, out: &mut String, text: &str) -> Outcome<()> {
+        self.spend(1 + text.len() / BYTES_PER_STEP).map(|()| out.push_str(text))
+    }
+
+    pub(crate) fn string(&mut self, text: &str) -> Outcome {
+        self.spend(1 + text.len() / BYTES_PER_STEP)?;
+        self.reserve(1, HEADER_BYTES + text.len())?;
+        Ok(Value::String(add(&mut self.machine.heap.texts, Text { text: text.into(), chars: text.chars().count() })))
+    }
+
+    /// A string's text and its number of characters, free of charge.
+    pub(crate) fn peek_text(&self, value: Value) -> Outcome<(Arc<str>, usize)> {
+        let (Value::String(handle) | Value::StringName(handle)) = value else {
+            return mismatch(Kind::String, value.kind());
+        };
+        let Text { text, chars } = &self.machine.heap.texts[handle.at()];
+        Ok((text.clone(), *chars))
+    }
+
+    /// It charges for one pass over the text.
+    pub(crate) fn text(&mut self, value: Value) -> Outcome<Arc<str>> {
+        let (text, _) = self.peek_text(value)?;
+        self.spend(text.len() / BYTES_PER_STEP).map(|()| text)
+    }
+
+    /// Makes a plain, typed or packed array, and converts the items for it.
+    pub(crate) fn list(&mut self, ty: Type, mut items: Vec<Value>) -> Outcome {
+        self.spend(items.len())?;
+        self.reserve(1, HEADER_BYTES + items.len() * VALUE_BYTES)?;
+        for item in &mut items {
+            *item = self.as_item(ty, *item)?;
+        }
+        items.shrink_to_fit();
+        let handle = add(&mut self.machine.heap.arrays, Array { items, item: ty.item.erased(), is_read_only: false });
+        Ok(if let Some(Kind::Packed(packed)) = ty.kind() {
+            Value::Packed(packed, handle)
+        } else {
+            Value::Array(handle)
+        })
+    }
+
+    pub(crate) fn array(&self, value: Value) -> Outcome<&Array> {
+        let (Value::Array(handle) | Value::Packed(_, handle)) = value else {
+            return mismatch(Kind::Array, value.kind());
+        };
+        Ok(&self.machine.heap.arrays[handle.at()])
+    }
+
+    pub(crate) fn array_mut(&mut self, value: Value) -> Outcome<&mut Array> {
+        let (Value::Array(handle) | Value::Packed(_, handle)) = value else {
+            return mismatch(Kind::Array, value.kind());
+        };
+        let array = &mut self.machine.heap.arrays[handle.at()];
+        if array.is_read_only { Err(Error::ReadOnly.into()) } else { Ok(array) }
+    }
+
+    pub(crate) fn item(&self, array: Value, at: usize) -> Outcome<Option<Value>> {
+        Ok(self.array(array)?.items.get(at).copied())
+    }
+
+    /// A copy, which stays the same while a script changes the array.
+    pub(crate) fn items(&mut self, array: Value) -> Outcome<Vec<Value>> {
+        self.spend(self.array(array)?.items.len())?;
+        Ok(self.array(array)?.items.clone())
+    }
+
+    pub(crate) fn map(&mut self, ty: Type, entries: &[[Value; 2]]) -> Outcome {
+        self.reserve(1, ENTRY_BYTES)?;
+        let entries_with_room = IndexMap::with_capacity(entries.len());
+        let empty = Dictionary { entries: entries_with_room, ty: ty.erased(), is_read_only: false };
+        let map = Value::Dictionary(add(&mut self.machine.heap.dictionaries, empty));
+        entries.iter().try_for_each(|[key, value]| self.insert(map, *key, *value)).map(|()| map)
+    }
+
+    pub(crate) fn dictionary(&self, value: Value) -> Outcome<&Dictionary> {
+        let Value::Dictionary(handle) = value else { return mismatch(Kind::Dictionary, value.kind()) };
+        Ok(&self.machine.heap.dictionaries[handle.at()])
+    }
+
+    pub(crate) fn dictionary_mut(&mut self, value: Value) -> Outcome<&mut Dictionary> {
+        let Value::Dictionary(handle) = value else { return mismatch(Kind::Dictionary, value.kind()) };
+        let dictionary = &mut self.machine.heap.dictionaries[handle.at()];
+        if dictionary.is_read_only { Err(Error::ReadOnly.into()) } else { Ok(dictionary) }
+    }
+
+    pub(crate) fn entries(&mut self, map: Value) -> Outcome<Vec<[Value; 2]>> {
+        self.spend(2 * self.dictionary(map)?.entries.len())?;
+        Ok(self.dictionary(map)?.entries.values().copied().collect())
+    }
+
+    /// The position and the value of a key.
+    pub(crate) fn find_entry(&mut self, map: Value, key: Value) -> Outcome<Option<(usize, Value)>> {
+        let key = self.convert(self.dictionary(map)?.ty.key.into(), key)?;
+        let key = self.key(key, 0)?;
+        Ok(self.dictionary(map)?.entries.get_full(&key).map(|(at, _, entry)| (at, entry[1])))
+    }
+
+    pub(crate) fn insert(&mut self, map: Value, key: Value, value: Value) -> Outcome<()> {
+        let ty = self.dictionary_mut(map)?.ty;
+        let entry = [self.convert(ty.key.into(), key)?, self.convert(ty.item.into(), value)?];
+        let key = self.key(entry[0], 0)?;
+        let entries = &mut self.dictionary_mut(map)?.entries;
+        let before = entries.len();
+        entries.entry(key).or_insert(entry)[1] = entry[1];
+        let added = entries.len() - before;
+        self.reserve(added, ENTRY_BYTES)
+    }
+
+    pub(crate) fn size(&self, value: Value) -> Outcome<usize> {
+        match value {
+            Value::String(_) | Value::StringName(_) => Ok(self.peek_text(value)?.1),
+            Value::Dictionary(_) => Ok(self.dictionary(value)?.entries.len()),
+            _ => Ok(self.array(value)?.items.len()),
+        }
+    }
+
+    pub(crate) fn make_callable(&mut self, callable: Callable) -> Outcome {
+        if let Callable::Lambda(_, values) | Callable::Bound { added: values, .. } = &callable {
+            self.reserve(values.len(), VALUE_BYTES)?;
+        }
+        self.reserve(1, HEADER_BYTES)?;
+        Ok(Value::Callable(add(&mut self.machine.heap.callables, callable)))
+    }
+
+    pub(crate) fn callable(&self, value: Value) -> Outcome<Callable> {
+        let Value::Callable(handle) = value else { return mismatch(Kind::Callable, value.kind()) };
+        Ok(self.machine.heap.callables[handle.at()].clone())
+    }
+
+    /// All of its fields are null.
+    pub(super) fn allocate(&mut self, class: ClassId) -> Outcome {
+        // An object without fields still needs a handle of its own.
+        let count = (self.program.tree.first_field(class) as usize + self.program.tree[class].fields.len()).max(1);
+        self.spend(count)?;
+        self.reserve(count, VALUE_BYTES)?;
+        let fields = &mut self.machine.heap.fields;
+        fields.resize(fields.len() + count, Value::Null);
+        Ok(Value::Object(class, Handle((fields.len() - count) as u32)))
+    }
+
+    fn field_index(&self, object: Value, index: u32) -> Outcome<usize> {
+        match object {
+            Value::Object(_, first) if first.at() + (index as usize) < self.machine.heap.fields.len() => {
+                Ok(first.at() + index as usize)
+            }
+            _ => mismatch("an instance", object.kind()),
+        }
+    }
+
+    pub(super) fn field(&self, object: Value, index: u32) -> Outcome {
+        Ok(self.machine.heap.fields[self.field_index(object, index)?])
+    }
+
+    pub(super) fn set_field(&mut self, object: Value, index: u32, value: Value) -> Outcome {
+        let at = self.field_index(object, index)?;
+        if at < self.machine.heap.frozen.fields {
+            return Err(Error::ReadOnly.into());
+        }
+        self.machine.heap.fields[at] = value;
+        Ok(object)
+    }
+}

@@ -1,0 +1,157 @@
+//! The evaluator. Its results and its counts of steps depend only on the program, the arguments and the host.
+//!
+//! Matches over values often end with `_`. A new kind of value is then refused, as Godot refuses most combinations.
+
+mod access;
+mod calls;
+mod compare;
+mod convert;
+mod eval;
+mod fault;
+mod heap;
+mod operators;
+mod show;
+mod value;
+
+use std::sync::Arc;
+
+pub(crate) use self::access::{axis_named, position};
+pub(crate) use self::compare::{Likeness, deeper};
+pub(crate) use self::convert::{make_vector, to_int};
+pub use self::fault::{Call, Error, Fault};
+pub(crate) use self::fault::{Outcome, check_arity, ensure, mismatch};
+pub(crate) use self::heap::{Callable, Heap, VALUE_BYTES};
+pub use self::value::Value;
+use crate::Program;
+use crate::limits::STEPS_MAX;
+use crate::tree::NodeId;
+
+/// All that a script can reach outside its own values.
+pub trait Host {
+    /// A line from `print`, `push_warning` or the like.
+    fn print(&mut self, line: &str);
+
+    /// Runs a function of a [host file](crate::Source::of_host), such as `Clock.now`. The first argument is `self`.
+    /// To read or make values, or to call back, use `machine.run(self)`.
+    fn call(&mut self, _machine: &mut Machine, _name: &str, _arguments: &[Value]) -> Outcome {
+        Err(Error::Host.into())
+    }
+}
+
+/// A host that only collects the output.
+#[derive(Debug, Default)]
+pub struct Printed(pub String);
+
+impl Host for Printed {
+    fn print(&mut self, line: &str) {
+        self.0.extend([line, "\n"]);
+    }
+}
+
+/// The memory and the budget with which a program runs. After a [reset](Machine::reset), it behaves like a new one.
+#[derive(Clone, Default)]
+pub struct Machine {
+    program: Arc<Program>,
+    pub(crate) heap: Heap,
+    pub(crate) constants: Vec<Value>,
+    stack: Vec<Value>,
+    steps_left: u64,
+    depth: u32,
+}
+
+impl Machine {
+    /// Evaluates the program's constants.
+    pub fn new(program: Arc<Program>) -> Outcome<Self> {
+        let mut machine = Self { program: program.clone(), steps_left: STEPS_MAX, ..Self::default() };
+        for constant in &program.tree.constants {
+            let value = machine.run(&mut Printed::default()).constant(*constant)?;
+            machine.constants.push(value);
+        }
+        machine.freeze();
+        machine.reset(STEPS_MAX);
+        Ok(machine)
+    }
+
+    /// Makes all current values read-only, and keeps them through resets. A host can then store callables.
+    pub fn freeze(&mut self) {
+        self.heap.freeze();
+    }
+
+    /// Drops all values that are not frozen, and starts a new budget. It must not be called from [`Host::call`].
+    pub fn reset(&mut self, steps: u64) {
+        self.heap.reset();
+        self.stack.clear();
+        self.steps_left = steps;
+        self.depth = 0;
+    }
+
+    /// Of the budget that the last reset gave.
+    #[must_use]
+    pub fn steps_left(&self) -> u64 {
+        self.steps_left
+    }
+
+    /// Connects it to a host.
+    pub fn run<'a>(&'a mut self, host: &'a mut dyn Host) -> Run<'a> {
+        Run { program: self.program.clone(), machine: self, host }
+    }
+}
+
+/// A machine with its host.
+pub struct Run<'a> {
+    program: Arc<Program>,
+    machine: &'a mut Machine,
+    host: &'a mut dyn Host,
+}
+
+impl Run<'_> {
+    fn evaluator(&mut self) -> Evaluator<'_> {
+        Evaluator::new(&self.program, self.machine, self.host)
+    }
+
+    fn constant(&mut self, node: NodeId) -> Outcome {
+        self.evaluator().constant(node)
+    }
+
+    /// Like `receiver.name(arguments)`. A class has the method `new`, and a callable has `call`.
+    pub fn call_named(&mut self, receiver: Value, name: &str, arguments: &[Value]) -> Outcome {
+        self.evaluator().call_named(receiver, name, arguments)
+    }
+
+    /// Makes a `String`.
+    pub fn string(&mut self, text: &str) -> Outcome {
+        self.evaluator().string(text)
+    }
+
+    /// What `str` gives.
+    pub fn show(&mut self, value: Value) -> Outcome<String> {
+        self.evaluator().show(value)
+    }
+}
+
+pub(crate) struct Evaluator<'a> {
+    pub(crate) program: &'a Program,
+    pub(crate) machine: &'a mut Machine,
+    pub(crate) host: &'a mut dyn Host,
+    /// Where the current call's slots start on the stack.
+    frame: usize,
+    flow: eval::Flow,
+}
+
+impl<'a> Evaluator<'a> {
+    pub(crate) fn new(program: &'a Program, machine: &'a mut Machine, host: &'a mut dyn Host) -> Self {
+        Self { program, machine, host, frame: 0, flow: eval::Flow::Next }
+    }
+
+    pub(crate) fn constant(&mut self, node: NodeId) -> Outcome {
+        self.machine.stack.resize(1, Value::Null);
+        self.eval(node)
+    }
+
+    #[inline]
+    pub(crate) fn spend(&mut self, steps: usize) -> Outcome<()> {
+        let left = self.machine.steps_left.checked_sub(steps as u64);
+        self.machine.steps_left = left.unwrap_or(0);
+        if left.is_some() { Ok(()) } else { Err(Error::Steps.into()) }
+    }
+}

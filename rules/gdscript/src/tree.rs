@@ -1,0 +1,270 @@
+//! The compiled form of a program. Results depend only on this tree, so fixing the compiler changes no stored program.
+//!
+//! Nodes refer to earlier nodes by index. Decoding and dropping a tree therefore need no recursion.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::types::{Kind, Plain, Type};
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Tree {
+    pub(crate) symbols: Vec<String>,
+    pub(crate) classes: Vec<Class>,
+    pub(crate) enums: Vec<Symbol>,
+    pub(crate) functions: Vec<Function>,
+    /// They are evaluated in this order when a machine starts.
+    pub(crate) constants: Vec<NodeId>,
+    pub(crate) nodes: Vec<Node>,
+    /// For each node.
+    pub(crate) lines: Vec<u32>,
+}
+
+macro_rules! ids {
+    ($($id:ident in $list:ident: $item:ty;)*) => {$(
+        /// An index into a program.
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        pub struct $id(pub(crate) u32);
+
+        impl $id {
+            #[inline]
+            pub(crate) fn at(self) -> usize {
+                self.0 as usize
+            }
+        }
+
+        impl std::ops::Index<$id> for Tree {
+            type Output = $item;
+
+            #[inline]
+            fn index(&self, id: $id) -> &$item {
+                &self.$list[id.at()]
+            }
+        }
+
+        impl std::ops::IndexMut<$id> for Tree {
+            fn index_mut(&mut self, id: $id) -> &mut $item {
+                &mut self.$list[id.at()]
+            }
+        }
+    )*};
+}
+
+ids! {
+    Symbol in symbols: String;
+    ClassId in classes: Class;
+    EnumId in enums: Symbol;
+    FunctionId in functions: Function;
+    ConstantId in constants: NodeId;
+    NodeId in nodes: Node;
+}
+
+/// A variable of a call. The first is `self`, and the parameters follow it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Slot(pub(crate) u16);
+
+impl Slot {
+    pub(crate) const SELF: Self = Self(0);
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Class {
+    pub(crate) name: Symbol,
+    pub(crate) path: Symbol,
+    pub(crate) base: Option<ClassId>,
+    pub(crate) is_abstract: bool,
+    /// Without the inherited ones, which come first in an object.
+    pub(crate) fields: Vec<Field>,
+    pub(crate) members: BTreeMap<Symbol, Member>,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Field {
+    pub(crate) ty: Type,
+    pub(crate) initial: Option<FunctionId>,
+    pub(crate) getter: Option<Symbol>,
+    pub(crate) setter: Option<Symbol>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) enum Member {
+    /// An index into [`Class::fields`].
+    Field(u32),
+    Function(FunctionId),
+    Constant(ConstantId),
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Function {
+    pub(crate) name: Symbol,
+    pub(crate) class: ClassId,
+    pub(crate) is_static: bool,
+    pub(crate) parameters: Vec<Parameter>,
+    /// Whether the slot after the parameters gets all further arguments.
+    pub(crate) has_rest: bool,
+    /// Where a lambda keeps its copies of outer variables.
+    pub(crate) captures: Vec<Slot>,
+    pub(crate) returns: Type,
+    pub(crate) body: NodeId,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Parameter {
+    pub(crate) ty: Type,
+    pub(crate) default: Option<NodeId>,
+}
+
+impl Function {
+    pub(crate) fn arity(&self) -> std::ops::RangeInclusive<usize> {
+        let least = self.parameters.iter().rposition(|it| it.default.is_none()).map_or(0, |at| at + 1);
+        least..=if self.has_rest { usize::MAX } else { self.parameters.len() }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Unary {
+    Negate,
+    Plus,
+    Invert,
+    Not,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum Binary {
+    Add,
+    Subtract,
+    Multiply,
+    Divide,
+    Remainder,
+    Power,
+    ShiftLeft,
+    ShiftRight,
+    BitAnd,
+    BitOr,
+    BitXor,
+    Equal,
+    NotEqual,
+    Less,
+    LessOrEqual,
+    Greater,
+    GreaterOrEqual,
+    In,
+    /// The equality of `match`, which is false for different kinds.
+    Matches,
+}
+
+/// Children are evaluated from left to right.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Node {
+    Null,
+    Bool(bool),
+    Int(i64),
+    /// Its bits.
+    Float(u64),
+    Text(Symbol),
+    Class(ClassId),
+    Constant(ConstantId),
+    Zero(Box<Type>),
+    Array(Plain, Box<[NodeId]>),
+    /// Keys and values in turns.
+    Dictionary(Box<Type>, Box<[NodeId]>),
+    /// With `self` and the captured values.
+    Lambda(FunctionId, Box<[NodeId]>),
+    /// A built-in function as a callable.
+    Global(Symbol),
+
+    Local(Slot),
+    SetLocal(Slot, NodeId),
+    /// A field of `self`, without its getter.
+    Field(u32),
+    SetField(u32, NodeId),
+    Member(NodeId, Symbol),
+    /// Like `SetIndex`, it gives the owner, which for a vector or a string is a changed copy.
+    SetMember(Symbol, [NodeId; 2]),
+    Index([NodeId; 2]),
+    SetIndex([NodeId; 3]),
+    ChangesInPlace(NodeId),
+
+    Unary(Unary, NodeId),
+    Binary(Binary, [NodeId; 2]),
+    All(Box<[NodeId]>),
+    Any(Box<[NodeId]>),
+    Convert(Box<Type>, NodeId),
+    Cast(Box<Type>, NodeId),
+    Is(Box<Type>, NodeId),
+
+    /// The receiver follows the arguments, because Godot evaluates it last.
+    Call(FunctionId, Box<[NodeId]>),
+    CallMethod(Symbol, Box<[NodeId]>),
+    CallGlobal(Symbol, Box<[NodeId]>),
+    CallHost(Symbol, Box<[NodeId]>),
+    Construct(Kind, Box<[NodeId]>),
+
+    /// It gives the value of its last child.
+    Block(Box<[NodeId]>),
+    /// Conditions and branches in turns.
+    If(Box<[NodeId]>),
+    While([NodeId; 2]),
+    For(Slot, [NodeId; 2]),
+    /// The start, the end, the step and the body.
+    ForRange(Slot, [NodeId; 4]),
+    Break,
+    Continue,
+    Return(NodeId),
+    FailAssertion(NodeId),
+}
+
+impl Node {
+    pub(crate) fn children(&self) -> &[NodeId] {
+        use Node::*;
+        match self {
+            Null | Bool(_) | Int(_) | Float(_) | Text(_) | Class(_) | Constant(_) | Zero(_) | Global(_) => &[],
+            Local(_) | Field(_) | Break | Continue => &[],
+            SetLocal(_, one) | SetField(_, one) | Member(one, _) | ChangesInPlace(one) | Unary(_, one) => {
+                std::slice::from_ref(one)
+            }
+            Convert(_, one) | Cast(_, one) | Is(_, one) | Return(one) | FailAssertion(one) => std::slice::from_ref(one),
+            SetMember(_, two) | Index(two) | Binary(_, two) | While(two) | For(_, two) => two,
+            SetIndex(three) => three,
+            ForRange(_, four) => four,
+            Array(_, all) | Dictionary(_, all) | Lambda(_, all) | All(all) | Any(all) | Block(all) | If(all) => all,
+            Call(_, all) | CallMethod(_, all) | CallGlobal(_, all) | CallHost(_, all) | Construct(_, all) => all,
+        }
+    }
+}
+
+impl Tree {
+    /// A class, and then its bases.
+    pub(crate) fn lineage(&self, class: ClassId) -> impl Iterator<Item = ClassId> {
+        std::iter::successors(Some(class), |class| self[*class].base)
+    }
+
+    pub(crate) fn inherits(&self, class: ClassId, base: ClassId) -> bool {
+        self.lineage(class).any(|it| it == base)
+    }
+
+    pub(crate) fn member(&self, class: ClassId, name: Symbol) -> Option<(ClassId, Member)> {
+        self.lineage(class).find_map(|owner| Some((owner, *self[owner].members.get(&name)?)))
+    }
+
+    /// Where a class's own fields start in an object.
+    pub(crate) fn first_field(&self, class: ClassId) -> u32 {
+        self.lineage(class).skip(1).map(|base| self[base].fields.len() as u32).sum()
+    }
+
+    pub(crate) fn type_name(&self, ty: Type) -> String {
+        let [base, key, item] = [ty.base, ty.key, ty.item].map(|plain| match plain {
+            Plain::Any => "Variant".to_owned(),
+            Plain::Script => "GDScript".to_owned(),
+            Plain::Of(kind) => kind.to_string(),
+            Plain::Class(class) => self[self[class].name].clone(),
+            Plain::Enum(id) => self[self[id]].clone(),
+        });
+        match (ty.has_parameters(), ty.is(Kind::Array)) {
+            (false, _) => base,
+            (true, true) => format!("{base}[{item}]"),
+            (true, false) => format!("{base}[{key}, {item}]"),
+        }
+    }
+}

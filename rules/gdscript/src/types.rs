@@ -1,0 +1,205 @@
+//! Types, and which of them convert into each other.
+
+use serde::{Deserialize, Serialize};
+
+use crate::tree::{ClassId, EnumId};
+
+/// Godot's `Variant.Type`, as far as it is supported.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "Godot defines them")]
+pub enum Kind {
+    Nil,
+    Bool,
+    Int,
+    Float,
+    String,
+    StringName,
+    Vector2,
+    Vector2i,
+    Vector3,
+    Vector3i,
+    Object,
+    Callable,
+    Dictionary,
+    Array,
+    Packed(Packed),
+}
+
+/// The element of a packed array.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "Godot defines them")]
+pub enum Packed {
+    Byte,
+    Int32,
+    Int64,
+    Float32,
+    Float64,
+    String,
+    Vector2,
+    Vector3,
+}
+
+/// Each kind with its name, its constant and the constant's value.
+pub(crate) const KINDS: [(Kind, &str, &str, i64); 22] = [
+    (Kind::Nil, "Nil", "TYPE_NIL", 0),
+    (Kind::Bool, "bool", "TYPE_BOOL", 1),
+    (Kind::Int, "int", "TYPE_INT", 2),
+    (Kind::Float, "float", "TYPE_FLOAT", 3),
+    (Kind::String, "String", "TYPE_STRING", 4),
+    (Kind::Vector2, "Vector2", "TYPE_VECTOR2", 5),
+    (Kind::Vector2i, "Vector2i", "TYPE_VECTOR2I", 6),
+    (Kind::Vector3, "Vector3", "TYPE_VECTOR3", 9),
+    (Kind::Vector3i, "Vector3i", "TYPE_VECTOR3I", 10),
+    (Kind::StringName, "StringName", "TYPE_STRING_NAME", 21),
+    (Kind::Object, "Object", "TYPE_OBJECT", 24),
+    (Kind::Callable, "Callable", "TYPE_CALLABLE", 25),
+    (Kind::Dictionary, "Dictionary", "TYPE_DICTIONARY", 27),
+    (Kind::Array, "Array", "TYPE_ARRAY", 28),
+    (Kind::Packed(Packed::Byte), "PackedByteArray", "TYPE_PACKED_BYTE_ARRAY", 29),
+    (Kind::Packed(Packed::Int32), "PackedInt32Array", "TYPE_PACKED_INT32_ARRAY", 30),
+    (Kind::Packed(Packed::Int64), "PackedInt64Array", "TYPE_PACKED_INT64_ARRAY", 31),
+    (Kind::Packed(Packed::Float32), "PackedFloat32Array", "TYPE_PACKED_FLOAT32_ARRAY", 32),
+    (Kind::Packed(Packed::Float64), "PackedFloat64Array", "TYPE_PACKED_FLOAT64_ARRAY", 33),
+    (Kind::Packed(Packed::String), "PackedStringArray", "TYPE_PACKED_STRING_ARRAY", 34),
+    (Kind::Packed(Packed::Vector2), "PackedVector2Array", "TYPE_PACKED_VECTOR2_ARRAY", 35),
+    (Kind::Packed(Packed::Vector3), "PackedVector3Array", "TYPE_PACKED_VECTOR3_ARRAY", 36),
+];
+
+impl Kind {
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        KINDS[1..].iter().find(|row| row.1 == name).map(|row| row.0)
+    }
+
+    pub(crate) fn number(self) -> i64 {
+        KINDS.iter().find(|row| row.0 == self).map_or(0, |row| row.3)
+    }
+
+    pub(crate) fn is_text(self) -> bool {
+        matches!(self, Self::String | Self::StringName)
+    }
+
+    pub(crate) fn is_list(self) -> bool {
+        matches!(self, Self::Array | Self::Packed(_))
+    }
+
+    /// Whether an assignment shares the value instead of copying it.
+    pub(crate) fn is_shared(self) -> bool {
+        self.is_list() || matches!(self, Self::Object | Self::Dictionary)
+    }
+
+    /// Otherwise, changing a part of a value assigns the whole again, which calls a setter.
+    pub(crate) fn changes_in_place(self) -> bool {
+        matches!(self, Self::Object | Self::Dictionary | Self::Array)
+    }
+
+    /// The number of components of a vector, or 0.
+    pub(crate) fn axes(self) -> usize {
+        2 * usize::from(matches!(self, Self::Vector2 | Self::Vector2i))
+            + 3 * usize::from(matches!(self, Self::Vector3 | Self::Vector3i))
+    }
+
+    /// What an index gives, if the kind alone decides that.
+    pub(crate) fn element(self) -> Option<Self> {
+        match self {
+            Self::Vector2i | Self::Vector3i | Self::Packed(Packed::Byte | Packed::Int32 | Packed::Int64) => {
+                Some(Self::Int)
+            }
+            Self::Vector2 | Self::Vector3 | Self::Packed(Packed::Float32 | Packed::Float64) => Some(Self::Float),
+            Self::String | Self::Packed(Packed::String) => Some(Self::String),
+            Self::Packed(Packed::Vector2) => Some(Self::Vector2),
+            Self::Packed(Packed::Vector3) => Some(Self::Vector3),
+            Self::Nil | Self::Bool | Self::Int | Self::Float | Self::StringName => None,
+            Self::Object | Self::Callable | Self::Dictionary | Self::Array => None,
+        }
+    }
+
+    /// Whether an assignment converts it.
+    pub(crate) fn converts_to(self, to: Self) -> bool {
+        let both = [self, to];
+        self == to
+            || both == [Self::Nil, Self::Object]
+            || both.iter().all(|kind| matches!(kind, Self::Bool | Self::Int | Self::Float))
+            || self.is_text() && to.is_text()
+            || self.axes() > 0 && self.axes() == to.axes()
+            || self.is_list() && to.is_list() && both.contains(&Self::Array)
+    }
+}
+
+impl std::fmt::Display for Kind {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(KINDS.iter().find(|row| row.0 == *self).map_or("", |row| row.1))
+    }
+}
+
+/// A type without parameters, which is all that a typed container can hold.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Plain {
+    #[default]
+    Any,
+    Of(Kind),
+    Class(ClassId),
+    Enum(EnumId),
+    /// `GDScript`, whose values are classes.
+    Script,
+}
+
+impl Plain {
+    pub(crate) fn kind(self) -> Option<Kind> {
+        match self {
+            Self::Any => None,
+            Self::Of(kind) => Some(kind),
+            Self::Class(_) | Self::Script => Some(Kind::Object),
+            Self::Enum(_) => Some(Kind::Int),
+        }
+    }
+
+    /// At run time, an enum is an integer.
+    pub(crate) fn erased(self) -> Self {
+        if let Self::Enum(_) = self { Self::Of(Kind::Int) } else { self }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Type {
+    pub(crate) base: Plain,
+    /// Of a dictionary.
+    pub(crate) key: Plain,
+    /// Of an array or a dictionary.
+    pub(crate) item: Plain,
+}
+
+impl Type {
+    pub(crate) const ANY: Self = Self { base: Plain::Any, key: Plain::Any, item: Plain::Any };
+
+    pub(crate) fn kind(self) -> Option<Kind> {
+        self.base.kind()
+    }
+
+    pub(crate) fn is(self, kind: Kind) -> bool {
+        self.kind() == Some(kind)
+    }
+
+    pub(crate) fn has_parameters(self) -> bool {
+        self != self.base.into()
+    }
+
+    pub(crate) fn erased(self) -> Self {
+        Self { base: self.base.erased(), key: self.key.erased(), item: self.item.erased() }
+    }
+
+    pub(crate) fn array_of(item: Plain) -> Self {
+        Self { item, ..Kind::Array.into() }
+    }
+}
+
+impl From<Plain> for Type {
+    fn from(base: Plain) -> Self {
+        Self { base, ..Self::ANY }
+    }
+}
+
+impl From<Kind> for Type {
+    fn from(kind: Kind) -> Self {
+        Plain::Of(kind).into()
+    }
+}

@@ -1,0 +1,65 @@
+//! What a beginner is told.
+
+use marchland_gdscript::{Source, compile};
+
+use super::{compiled, run};
+
+fn refusal(source: &str) -> String {
+    compile(&[Source::new("a.gd", source)]).err().unwrap_or_else(|| panic!("accepted: {source}")).to_string()
+}
+
+#[test]
+fn a_refusal_has_the_file_the_line_the_source_and_a_remedy() {
+    let expected = "\
+error: `helth` is not declared, or is a part of Godot that is not supported
+ --> a.gd:2:9
+  |
+2 |     return helth
+  |            ^^^^^
+  |
+  = help: did you mean `health`?";
+    assert_eq!(refusal("func f(health):\n\treturn helth"), expected);
+}
+
+#[test]
+fn habits_from_godot_and_mistakes_are_explained() {
+    for (source, expected) in [
+        ("extends Node", "no engine classes"),
+        ("var calls := 0", "make it a `const`"),
+        ("class A:\n\tstatic var cache := {}", "keep state"),
+        ("signal died", "call a function"),
+        ("@onready var a = 1", "no scene tree"),
+        ("func f(): await f()", "a function of its own"),
+        ("func f(): return $Sprite", "no nodes"),
+        ("func f(): return randi()", "random numbers"),
+        ("func randi(): return 4\nfunc f(): return randi()", "random numbers"),
+        ("func f(a): a.shuffle()", "random numbers"),
+        ("func f(): return Time.get_ticks_msec()", "take the time"),
+        ("func f(): return FileAccess.open('a')", "cannot reach files"),
+        ("func f(): return preload('../a.gd')", "no script at"),
+        ("func f(): return get_instance_id()", "addresses"),
+        ("func f(a): a.apend(1)", "did you mean `append`"),
+        ("class A:\n\tvar gold: int\nfunc f(a: A): a.glod = 1", "did you mean `gold`"),
+        ("func f(a): var b := a", "cannot be inferred"),
+        ("func f(a: int): f('1')", "expected int, found String"),
+        ("func f(a: int): f()", "needs more arguments"),
+        ("func f(a: int): return 'a' + a", "`+` does not apply to String and int"),
+        ("func f(a): a()", ".call()"),
+        ("func f(a) -> int:\n\tif a: return 1", "not all paths"),
+        ("func f():\n\tpass\n    pass", "mixes tabs and spaces"),
+        ("func f(): var x = 1 2", "the end of the statement"),
+        ("const A = {'a': 1, &'a': 2}", "already has this key"),
+        ("const A = B\nconst B = A", "depends on itself"),
+        ("const A = [1]\nfunc f(): A[0] = 2", "a constant cannot be changed"),
+        ("class A extends B: pass\nclass B extends A: pass", "cannot extend itself"),
+    ] {
+        assert!(refusal(source).contains(expected), "{}", refusal(source));
+    }
+}
+
+#[test]
+fn a_failure_has_a_stack_trace() {
+    let (output, fault) =
+        run(compiled("func share(n):\n\treturn 6 / n\nfunc test():\n\tprint(share(2))\n\t[0].map(share)"));
+    assert_eq!(output + &fault.unwrap().to_string(), "3\ndivision by zero\n  at share (a.gd:2)\n  at test (a.gd:5)");
+}
