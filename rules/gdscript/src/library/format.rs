@@ -90,8 +90,8 @@ impl Evaluator<'_> {
             usize::try_from(specifier.decimals.unwrap_or(6)).or_else(|_| mismatch("a precision", "a negative one"))?;
         self.spend(FLOAT_STEPS + decimals)?;
         let digits = pad_decimals(&show_rounded(value.abs(), decimals), if value.is_finite() { decimals } else { 0 });
-        let specifier = Specifier { has_zeros: specifier.has_zeros && value.is_finite(), ..specifier };
-        self.align(specifier, value.is_sign_negative() && !value.is_nan(), &digits)
+        let text = self.align(specifier, value.is_sign_negative() && !value.is_nan(), &digits)?;
+        Ok(if value.is_finite() { text } else { text.replace('0', " ") })
     }
 
     fn align(&mut self, specifier: Specifier, is_negative: bool, text: &str) -> Outcome<String> {

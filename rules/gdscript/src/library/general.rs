@@ -1,6 +1,6 @@
 //! The global functions that are not mathematics.
 
-use super::numerals::{FLOAT_STEPS, show_float, show_rounded};
+use super::numerals::{FLOAT_STEPS, Precision, show_float, show_rounded};
 use super::{Arguments, Table, boolean, int};
 use crate::run::{Error, Evaluator, Likeness, Outcome, Value, ensure, mismatch};
 use crate::types::{KINDS, Kind, Plain};
@@ -43,7 +43,12 @@ pub(super) const FUNCTIONS: Table = &[
     ("String.num(float, int?) -> String", |e, a| {
         e.spend(FLOAT_STEPS)?;
         let decimals = usize::try_from(a.int_or(1, -1));
-        e.string(&decimals.map_or_else(|_| show_float(a.float(0), 14), |decimals| show_rounded(a.float(0), decimals)))
+        e.string(
+            &decimals.map_or_else(
+                |_| show_float(a.float(0), Precision::Double),
+                |decimals| show_rounded(a.float(0), decimals),
+            ),
+        )
     }),
 ];
 

@@ -47,18 +47,27 @@ pub(crate) fn read_float(text: &str) -> f64 {
     f64::from(sign) * if exponent < 0 { mantissa as f64 / scale } else { mantissa as f64 * scale }
 }
 
-/// What `str` gives.
-pub(crate) fn show_real(value: f64, decimals: usize) -> String {
-    to_int(value)
-        .ok()
-        .filter(|whole| *whole as f64 == value)
-        .map_or_else(|| show_float(value, decimals), |whole| format!("{whole}.0"))
+/// A float has 64 bits, and a component of a vector has 32.
+#[derive(Clone, Copy)]
+pub(crate) enum Precision {
+    Single,
+    Double,
 }
 
-/// A number above 10 gets fewer `decimals`, so that the count of its digits stays the same.
-pub(super) fn show_float(value: f64, decimals: usize) -> String {
-    let magnitude = if value.abs() > 10.0 { libm::log10(value.abs()) as usize } else { 0 };
-    show_rounded(value, decimals.checked_sub(magnitude).unwrap_or(6))
+/// What `str` gives.
+pub(crate) fn show_real(value: f64, precision: Precision) -> String {
+    let whole = to_int(value).ok().filter(|whole| *whole as f64 == value);
+    whole.map_or_else(|| show_float(value, precision), |whole| format!("{whole}.0"))
+}
+
+/// A number above 10 gets fewer decimals, so that the count of its digits stays the same.
+pub(super) fn show_float(value: f64, precision: Precision) -> String {
+    let magnitude = if value.abs() > 10.0 { libm::log10(value.abs()) } else { 0.0 };
+    let decimals = match precision {
+        Precision::Single => 6_usize.checked_sub(magnitude as f32 as usize),
+        Precision::Double => 14_usize.checked_sub(magnitude as usize),
+    };
+    show_rounded(value, decimals.unwrap_or(6))
 }
 
 pub(super) fn show_rounded(value: f64, decimals: usize) -> String {

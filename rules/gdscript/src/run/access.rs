@@ -125,7 +125,7 @@ impl Evaluator<'_> {
             _ if key.kind().is_text() => {
                 self.member_named(owner, key).and_then(|name| self.set_member(owner, name, value))
             }
-            Value::String(_) => {
+            Value::String(_) if owner.can_hold(value) => {
                 let (at, old) = self.char_at(owner, key)?;
                 let mut text = self.text(owner)?.to_string();
                 text.replace_range(at..at + old.len_utf8(), &String::from_iter(self.text(value)?.chars().next()));

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use super::{Error, Evaluator, Likeness, Outcome, Value, ensure, make_vector, mismatch, to_int};
 use crate::tree::{Binary, Unary};
-use crate::types::Kind;
+use crate::types::{Kind, Packed};
 
 fn holds(operator: Binary, order: Option<Ordering>) -> Option<Value> {
     Some(Value::Bool(match operator {
@@ -129,7 +129,11 @@ impl Evaluator<'_> {
     fn contains(&mut self, whole: Value, part: Value) -> Outcome<Option<bool>> {
         Ok(Some(match whole {
             Value::Dictionary(_) => self.find_entry(whole, part)?.is_some(),
-            Value::Packed(..) if !whole.can_hold(part) => return Ok(None),
+            Value::Packed(packed, _)
+                if !(whole.can_hold(part) || packed == Packed::String && part.kind().is_text()) =>
+            {
+                return Ok(None);
+            }
             Value::Array(_) | Value::Packed(..) => self.search(whole, part, &mut (0..self.size(whole)?))?.is_some(),
             _ if !part.kind().is_text() => return Ok(None),
             Value::String(_) | Value::StringName(_) => {

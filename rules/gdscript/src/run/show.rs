@@ -1,7 +1,7 @@
 //! Turns values into text, as `str` does. No text contains an address.
 
 use super::{Evaluator, Outcome, Value, deeper};
-use crate::library::numerals::{FLOAT_STEPS, show_real};
+use crate::library::numerals::{FLOAT_STEPS, Precision, show_real};
 
 const ESCAPED: &str = "\\\u{7}\u{8}\u{c}\n\r\t\u{b}'\"";
 const ESCAPES: &[u8] = b"\\abfnrtv'\"";
@@ -46,7 +46,7 @@ impl Evaluator<'_> {
             Value::Null => "<null>".to_owned(),
             Value::Bool(it) => it.to_string(),
             Value::Int(it) => it.to_string(),
-            Value::Float(it) => self.spend(FLOAT_STEPS).map(|()| show_real(it, 14))?,
+            Value::Float(it) => self.spend(FLOAT_STEPS).map(|()| show_real(it, Precision::Double))?,
             Value::String(_) | Value::StringName(_) if !is_quoted => self.text(value)?.to_string(),
             Value::String(_) => quoted(&self.text(value)?),
             Value::StringName(_) => format!("&{}", quoted(&self.text(value)?)),
@@ -59,7 +59,7 @@ impl Evaluator<'_> {
             _ => {
                 self.spend(FLOAT_STEPS * value.kind().axes())?;
                 let parts = (0..value.kind().axes()).map(|axis| match value.part(axis) {
-                    Value::Float(part) => show_real(part, 6),
+                    Value::Float(part) => show_real(part, Precision::Single),
                     part => part.int().unwrap_or_default().to_string(),
                 });
                 format!("({})", Vec::from_iter(parts).join(", "))

@@ -63,7 +63,8 @@ pub fn operation(seed: u64) -> String {
     let random = &mut Pcg64Mcg::seed_from_u64(seed);
     let first = *VALUES.choose(random).unwrap();
     let second = *[first, VALUES[2], VALUES[3], *VALUES.choose(random).unwrap()].choose(random).unwrap();
-    let is_typed = random.random();
+    // Only without types does Godot refuse to divide a vector of integers by 0.0.
+    let is_typed = random.random() || first.0.ends_with('i') && second.0 == "float";
     let [a, b] = [first, second]
         .map(|(ty, values)| format!("{} = {}", if is_typed { ty } else { "Variant" }, one_of(random, values)));
     let ty = VALUES[1..].choose(random).unwrap().0;
