@@ -2,7 +2,10 @@
 //!
 //! A line of `PAIRS` has both places and the length of a known path. `clients/godot/test/level_trial.gd` writes them.
 
+#![allow(clippy::disallowed_methods, reason = "a tool that runs outside the simulation")]
+
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use marchland_maps::LevelFile;
@@ -59,6 +62,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         return Err("usage: level_paths LEVEL PAIRS".into());
     };
     let (level, mut detours, mut work) = (LevelFile::read(std::fs::read(level)?.into())?.level, Vec::new(), Vec::new());
+    let mut searching = Duration::ZERO;
     for line in std::fs::read_to_string(pairs)?.lines() {
         let numbers: Vec<f32> = line.split_whitespace().map(str::parse).collect::<Result<_, _>>()?;
         let (&[from, to], &[length_m]) = numbers.as_chunks() else { return Err(format!("bad line: {line}").into()) };
@@ -69,7 +73,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             body = region.world().entities().next().map_or(body, |monster| *monster.body);
             script.tick();
         }
+        let start = Instant::now();
         let (path, shifts) = level.path(level.floor_near(from, &[]).unwrap_or(from), to, &[], SEARCH_MAX);
+        searching += start.elapsed();
         work.push(shifts);
         // A navigation mesh floats above the floor.
         if (0..3).all(|axis| (body.position[axis] - to[axis]).abs() < [0.5, 1.5, 0.5][axis]) {
@@ -90,5 +96,6 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         detours.len(),
         work.len()
     );
+    println!("a shift takes {:.2?}", searching / work.iter().sum::<u32>().max(1));
     Ok(())
 }
