@@ -62,12 +62,13 @@ fn program(statements: &str) -> String {
 pub fn operation(seed: u64) -> String {
     let random = &mut Pcg64Mcg::seed_from_u64(seed);
     let first = *VALUES.choose(random).unwrap();
-    let second = *[first, VALUES[2], VALUES[3], *VALUES.choose(random).unwrap()].choose(random).unwrap();
+    let second = *[first, first, VALUES[2], VALUES[3], *VALUES.choose(random).unwrap()].choose(random).unwrap();
     // Only without types does Godot refuse to divide a vector of integers by 0.0.
     let is_typed = random.random() || first.0.ends_with('i') && second.0 == "float";
     let [a, b] = [first, second]
         .map(|(ty, values)| format!("{} = {}", if is_typed { ty } else { "Variant" }, one_of(random, values)));
-    let ty = VALUES[1..].choose(random).unwrap().0;
+    // Few pairs of types convert into each other, and a refusal compares less than a result does.
+    let ty = if first.0 != VALUES[0].0 && random.random() { first.0 } else { VALUES[1..].choose(random).unwrap().0 };
     let statement = match random.random_range(0..16) {
         0 => format!("var c: {ty} = a; show(c)"),
         1 => format!("show(a as {ty})"),
