@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::Value;
 use crate::library::{self, Builtin};
-use crate::limits::{DEPTH_MAX, INHERITANCE_MAX, LOCALS_MAX, PROGRAM_MAX_BYTES};
+use crate::limits::{INHERITANCE_MAX, LOCALS_MAX, PROGRAM_MAX_BYTES};
 use crate::tree::{Class, ClassId, Function, Member, Node, NodeId, Slot, Symbol, Tree};
 use crate::types::{Kind, Plain, Type};
 
 const HEADER: &[u8] = b"gdscript tree 1\n";
+/// The parts of a constant are earlier constants. Its evaluation is not charged for any stack.
+const CONSTANT_HEIGHT_MAX: u32 = 2;
 
 /// Why bytes are not a program that this build can run.
 #[derive(Debug, thiserror::Error)]
@@ -119,7 +121,8 @@ impl Program {
             }
             frames.push(Frame { height: frame.height + 1, ..frame });
         }
-        let is_constant = |id: &NodeId| frames.get(id.at()).is_some_and(|it| it.slots == 1 && it.height <= DEPTH_MAX);
+        let is_constant =
+            |id: &NodeId| frames.get(id.at()).is_some_and(|it| it.slots == 1 && it.height <= CONSTANT_HEIGHT_MAX);
         require(tree.constants.iter().all(is_constant), "constant")?;
         require(tree.enums.iter().all(|name| tree.has_symbol(name)), "enum")?;
         require(tree.classes.iter().all(|class| tree.is_valid_class(class)), "class")?;
