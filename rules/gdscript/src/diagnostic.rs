@@ -37,6 +37,9 @@ pub enum Problem {
     Mismatch { expected: String, found: String },
     #[error("{what} exceeds the limit of {limit}")]
     Limit { what: &'static str, limit: usize },
+    /// A mistake in the use of the host's API.
+    #[error("{0}")]
+    OfHost(String),
     /// It would always fail at run time.
     #[error(transparent)]
     Fails(crate::Error),
@@ -86,6 +89,14 @@ pub struct Diagnostic {
 }
 
 impl Diagnostic {
+    /// For a problem that the host has found in a line, which counts from 1.
+    #[must_use]
+    pub fn in_line(source: &Source, line: u32, problem: Problem, remedy: Option<String>) -> Self {
+        let source_line = source.text.split('\n').nth(line.max(1) as usize - 1).unwrap_or_default().to_owned();
+        let columns = source_line.len() - source_line.trim_start().len()..source_line.len();
+        Self { path: source.path.clone(), line, problem, remedy, source_line, columns }
+    }
+
     pub(crate) fn new(Refusal { span, problem, remedy }: Refusal, source: &Source) -> Self {
         let range = span.range();
         let start = source.text[..range.start].rfind('\n').map_or(0, |at| at + 1);

@@ -18,6 +18,7 @@
 //! | `syntax` | parses a file |
 //! | `check` | resolves names and types, and makes every conversion and the order of evaluation explicit |
 //! | `tree`, `program` | the compiled form, and its validation |
+//! | `reflect` | describes its classes and functions to a host |
 //! | `run` | evaluates it |
 //! | `library` | built-in functions and methods, whose signatures both `check` and `run` use |
 
@@ -28,6 +29,7 @@ mod diagnostic;
 mod library;
 pub mod limits;
 mod program;
+mod reflect;
 mod run;
 mod source;
 mod syntax;
@@ -38,6 +40,8 @@ pub use crate::check::compile;
 pub use crate::diagnostic::{Diagnostic, Diagnostics, Problem};
 pub use crate::library::signatures;
 pub use crate::program::{LoadError, Program};
-pub use crate::run::{Call, Error, Fault, Host, Machine, Printed, Run, Value};
+pub use crate::reflect::{ClassInfo, FunctionInfo, Variable};
+pub use crate::run::{Budget, Call, Error, Fault, Host, Machine, Printed, Run, Value, Values, WATCHER_ALL};
 pub use crate::source::Source;
-pub use crate::types::{Kind, Packed};
+pub use crate::tree::{ClassId, EnumId};
+pub use crate::types::{Kind, Packed, Plain, Type};

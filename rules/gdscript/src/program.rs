@@ -124,7 +124,7 @@ impl Program {
         let is_constant =
             |id: &NodeId| frames.get(id.at()).is_some_and(|it| it.slots == 1 && it.height <= CONSTANT_HEIGHT_MAX);
         require(tree.constants.iter().all(is_constant), "constant")?;
-        require(tree.enums.iter().all(|name| tree.has_symbol(name)), "enum")?;
+        require(tree.enums.iter().all(|it| tree.has_symbol(&it.name)), "enum")?;
         require(tree.classes.iter().all(|class| tree.is_valid_class(class)), "class")?;
         let mut classes = (0..tree.classes.len() as u32).map(ClassId);
         require(classes.all(|class| tree.lineage(class).nth(INHERITANCE_MAX).is_none()), "base class")?;
@@ -170,7 +170,7 @@ impl Tree {
         let accessors = class.fields.iter().flat_map(|field| field.getter.iter().chain(&field.setter));
         accessors.chain([&class.name, &class.path]).all(|name| self.has_symbol(name))
             && class.base.is_none_or(|base| base.at() < self.classes.len())
-            && class.fields.iter().all(|field| self.has_type(field.ty))
+            && class.fields.iter().all(|field| self.has_symbol(&field.name) && self.has_type(field.ty))
             && class.fields.iter().filter_map(|field| field.initial).all(|id| id.at() < self.functions.len())
             && class.members.values().all(|member| match member {
                 Member::Field(at) => (*at as usize) < class.fields.len(),
@@ -187,7 +187,8 @@ impl Tree {
         }
         let mut types =
             function.parameters.iter().map(|it| it.ty).chain([function.returns, Plain::Class(function.class).into()]);
-        (self.has_symbol(&function.name) && types.all(|ty| self.has_type(ty)) && frame.slots <= LOCALS_MAX)
+        let mut names = function.parameters.iter().map(|it| &it.name).chain([&function.name]);
+        (names.all(|name| self.has_symbol(name)) && types.all(|ty| self.has_type(ty)) && frame.slots <= LOCALS_MAX)
             .then_some(frame)
     }
 }

@@ -5,7 +5,14 @@
 pub struct Source {
     pub(crate) path: String,
     pub(crate) text: String,
-    pub(crate) is_host: bool,
+    pub(crate) role: Role,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Role {
+    Script,
+    Host,
+    Entry,
 }
 
 impl Source {
@@ -13,7 +20,7 @@ impl Source {
     #[must_use]
     pub fn new(path: &str, text: &str) -> Self {
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
-        Self { path: path.replace('\\', "/"), text, is_host: false }
+        Self { path: path.replace('\\', "/"), text, role: Role::Script }
     }
 
     /// A file that declares the host's API. In it, `_host()` passes the current call to [`Host::call`].
@@ -23,7 +30,25 @@ impl Source {
     /// [`Host::call`]: crate::Host::call
     #[must_use]
     pub fn of_host(path: &str, text: &str) -> Self {
-        Self { is_host: true, ..Self::new(path, text) }
+        Self { role: Role::Host, ..Self::new(path, text) }
+    }
+
+    /// Like [`Source::of_host`], for the base of the scripts that the host runs. They cannot have fields.
+    #[must_use]
+    pub fn of_entry(path: &str, text: &str) -> Self {
+        Self { role: Role::Entry, ..Self::new(path, text) }
+    }
+
+    /// With `/` as the separator.
+    #[must_use]
+    pub fn path(&self) -> &str {
+        &self.path
+    }
+
+    /// The text without comments, blank lines and the style of indentation. Files with the same outline mean the same.
+    #[must_use]
+    pub fn outline(&self) -> String {
+        crate::syntax::outline(&self.text).unwrap_or_else(|_| self.text.clone())
     }
 }
 

@@ -12,7 +12,7 @@ use crate::types::{Kind, Plain, Type};
 pub(crate) struct Tree {
     pub(crate) symbols: Vec<String>,
     pub(crate) classes: Vec<Class>,
-    pub(crate) enums: Vec<Symbol>,
+    pub(crate) enums: Vec<Enum>,
     pub(crate) functions: Vec<Function>,
     /// They are evaluated in this order when a machine starts.
     pub(crate) constants: Vec<NodeId>,
@@ -54,7 +54,7 @@ macro_rules! ids {
 ids! {
     Symbol in symbols: String;
     ClassId in classes: Class;
-    EnumId in enums: Symbol;
+    EnumId in enums: Enum;
     FunctionId in functions: Function;
     ConstantId in constants: NodeId;
     NodeId in nodes: Node;
@@ -72,6 +72,8 @@ impl Slot {
 pub(crate) struct Class {
     pub(crate) name: Symbol,
     pub(crate) path: Symbol,
+    pub(crate) line: u32,
+    pub(crate) doc: String,
     pub(crate) base: Option<ClassId>,
     pub(crate) is_abstract: bool,
     /// Without the inherited ones, which come first in an object.
@@ -79,8 +81,17 @@ pub(crate) struct Class {
     pub(crate) members: BTreeMap<Symbol, Member>,
 }
 
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Enum {
+    pub(crate) name: Symbol,
+    pub(crate) values: Vec<(String, i64)>,
+}
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Field {
+    pub(crate) name: Symbol,
+    pub(crate) line: u32,
+    pub(crate) doc: String,
     pub(crate) ty: Type,
     pub(crate) initial: Option<FunctionId>,
     pub(crate) getter: Option<Symbol>,
@@ -99,6 +110,7 @@ pub(crate) enum Member {
 pub(crate) struct Function {
     pub(crate) name: Symbol,
     pub(crate) class: ClassId,
+    pub(crate) line: u32,
     pub(crate) is_static: bool,
     pub(crate) parameters: Vec<Parameter>,
     /// Whether the slot after the parameters gets all further arguments.
@@ -111,6 +123,7 @@ pub(crate) struct Function {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Parameter {
+    pub(crate) name: Symbol,
     pub(crate) ty: Type,
     pub(crate) default: Option<NodeId>,
 }
@@ -259,7 +272,7 @@ impl Tree {
             Plain::Script => "GDScript".to_owned(),
             Plain::Of(kind) => kind.to_string(),
             Plain::Class(class) => self[self[class].name].clone(),
-            Plain::Enum(id) => self[self[id]].clone(),
+            Plain::Enum(id) => self[self[id].name].clone(),
         });
         match (ty.has_parameters(), ty.is(Kind::Array)) {
             (false, _) => base,

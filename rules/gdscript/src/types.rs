@@ -133,11 +133,15 @@ impl std::fmt::Display for Kind {
 
 /// A type without parameters, which is all that a typed container can hold.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Plain {
+pub enum Plain {
+    /// `Variant`, or no type.
     #[default]
     Any,
+    /// A built-in type. `void` is [`Kind::Nil`].
     Of(Kind),
+    /// A class of a script.
     Class(ClassId),
+    /// An enum with a name.
     Enum(EnumId),
     /// `GDScript`, whose values are classes.
     Script,
@@ -159,13 +163,15 @@ impl Plain {
     }
 }
 
+/// A declared or inferred type.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Type {
-    pub(crate) base: Plain,
+pub struct Type {
+    /// The type without its parameters.
+    pub base: Plain,
     /// Of a dictionary.
-    pub(crate) key: Plain,
+    pub key: Plain,
     /// Of an array or a dictionary.
-    pub(crate) item: Plain,
+    pub item: Plain,
 }
 
 impl Type {
@@ -187,7 +193,9 @@ impl Type {
         Self { base: self.base.erased(), key: self.key.erased(), item: self.item.erased() }
     }
 
-    pub(crate) fn array_of(item: Plain) -> Self {
+    /// `Array[item]`.
+    #[must_use]
+    pub fn array_of(item: Plain) -> Self {
         Self { item, ..Kind::Array.into() }
     }
 }

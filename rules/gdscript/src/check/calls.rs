@@ -7,6 +7,7 @@ use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
 use crate::library::{self, Builtin};
 use crate::run::check_arity;
+use crate::source::Role;
 use crate::syntax::ast::{Expression, Form, Name};
 use crate::tree::{ClassId, FunctionId, Node, Slot};
 use crate::types::{Kind, Plain, Type};
@@ -90,7 +91,9 @@ impl<'a> Checker<'a> {
         match (name.text, arguments, self.scope.function) {
             ("preload", [path], _) if let Form::String(path) = &*path.form => return self.preload(path),
             ("preload", ..) => return self.refuse(Problem::Expected("a path in quotes")),
-            ("_host", [], Some(id)) if self.sources[self.span.file as usize].is_host => return Ok(self.call_host(id)),
+            ("_host", [], Some(id)) if self.sources[self.span.file as usize].role != Role::Script => {
+                return Ok(self.call_host(id));
+            }
             _ if library::is_missing_function(name.text) => return self.unknown_name(name),
             _ => {}
         }

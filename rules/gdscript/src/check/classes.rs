@@ -5,9 +5,13 @@ use std::collections::BTreeMap;
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
 use crate::limits::INHERITANCE_MAX;
+use crate::source::{Role, Span};
 use crate::syntax::ast::{self, Accessor, Name};
 use crate::tree::{Class, ClassId, Field, FunctionId, Member, Symbol};
 use crate::types::{Kind, Plain};
+
+/// Many declarations on one long line would otherwise take quadratic time.
+const DOC_MAX_BYTES: usize = 1024;
 
 pub(super) struct ClassInfo<'a> {
     ast: &'a ast::Class<'a>,
@@ -60,7 +64,15 @@ impl<'a> Checker<'a> {
     fn add_class(&mut self, ast: &'a ast::Class<'a>, outer: Option<ClassId>) -> ClassId {
         let path = self.program.intern(&self.sources[ast.name.span.file as usize].path);
         let name = if ast.name.text.is_empty() { path } else { self.program.intern(ast.name.text) };
-        self.program.tree.classes.push(Class { name, path, is_abstract: ast.is_abstract, ..Class::default() });
+        let (line, doc) = (ast.name.span.line, self.doc_at(ast.name.span));
+        self.program.tree.classes.push(Class {
+            name,
+            path,
+            line,
+            doc,
+            is_abstract: ast.is_abstract,
+            ..Class::default()
+        });
         self.classes.push(ClassInfo {
             ast,
             outer,
@@ -69,6 +81,16 @@ impl<'a> Checker<'a> {
             order: Vec::new(),
         });
         ClassId(self.classes.len() as u32 - 1)
+    }
+
+    /// The `##` comments above a declaration, on one line.
+    fn doc_at(&self, span: Span) -> String {
+        let before = &self.sources[span.file as usize].text[..span.start as usize];
+        let before =
+            before[before.floor_char_boundary(before.len().saturating_sub(DOC_MAX_BYTES))..].rsplit('\n').skip(1);
+        let mut lines = Vec::from_iter(before.map_while(|line| Some(line.trim().strip_prefix("##")?.trim())));
+        lines.reverse();
+        lines.join(" ")
     }
 
     fn declare_members(&mut self, class: ClassId) -> Checked<()> {
@@ -135,7 +157,9 @@ impl<'a> Checker<'a> {
                 Accessor::Inline(function) => Some(self.program.intern(&format!("{name}.{}", function.name.text))),
             });
         let at = self.program.tree[class].fields.len() as u32;
-        self.program.tree[class].fields.push(Field { getter, setter, ..Field::default() });
+        let (line, doc) = (field.variable.name.span.line, self.doc_at(field.variable.name.span));
+        let declared = Field { name: self.program.intern(name), line, doc, getter, setter, ..Field::default() };
+        self.program.tree[class].fields.push(declared);
         self.publish(class, name, Member::Field(at));
         Declaration::Field(field, at)
     }
@@ -239,13 +263,15 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// A host keeps an instance of each file that it runs. A file with a `class_name` and no base of the host's is an
-    /// ordinary class.
+    /// A host keeps an instance of each file that it runs. A file is an ordinary class if it has a `class_name` or
+    /// another base of the host's.
     fn check_state(&self, class: ClassId, field: &ast::Field<'_>) -> Checked<()> {
         let ClassInfo { ast, outer, .. } = self.classes[class.at()];
-        let is_hosted =
-            self.program.tree.lineage(class).any(|it| self.sources.get(it.at()).is_some_and(|it| it.is_host));
-        if field.is_static || outer.is_none() && (is_hosted || ast.name.text.is_empty()) {
+        let extends = |role| {
+            self.program.tree.lineage(class).any(|it| self.sources.get(it.at()).is_some_and(|it| it.role == role))
+        };
+        let is_run = extends(Role::Entry) || ast.name.text.is_empty() && !extends(Role::Host);
+        if field.is_static || outer.is_none() && is_run {
             return self
                 .span
                 .advise(Problem::HiddenState, "make it a `const`, a local variable, or a field of an inner class");

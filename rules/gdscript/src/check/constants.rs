@@ -4,7 +4,7 @@ use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
 use crate::run::{Evaluator, Outcome, Printed, Value};
 use crate::syntax::ast::{Expression, Name, Variable};
-use crate::tree::{Binary, ClassId, ConstantId, EnumId, Node, NodeId};
+use crate::tree::{Binary, ClassId, ConstantId, Enum, EnumId, Node, NodeId};
 use crate::types::{Kind, Plain, Type};
 
 impl<'a> Checker<'a> {
@@ -95,6 +95,7 @@ impl<'a> Checker<'a> {
     pub(super) fn enumeration(&mut self, name: Name<'a>, values: &'a [Variable<'a>]) -> Checked<Typed> {
         self.scope.is_constant = true;
         let mut entries: Vec<Typed> = Vec::new();
+        let mut numbers = Vec::new();
         for Variable { name, value, .. } in values {
             let number = match value {
                 Some(value) => self.constant(Type::ANY, value)?,
@@ -102,11 +103,12 @@ impl<'a> Checker<'a> {
             };
             name.span.ensure(number.ty.is(Kind::Int), "the value of an enum must be an integer")?;
             self.bind(*name, number)?;
+            numbers.push((name.text.to_owned(), number.value.and_then(Value::int).unwrap_or_default()));
             entries.extend([self.text(name.text)?, number]);
         }
         let id = EnumId(self.program.tree.enums.len() as u32);
         let name = self.program.intern(name.text);
-        self.program.tree.enums.push(name);
+        self.program.tree.enums.push(Enum { name, values: numbers });
         let ty = Type::from(Kind::Dictionary);
         self.pure(&entries, ty, &|nodes| Node::Dictionary(ty.into(), nodes))
             .map(|it| Typed { names_enum: Some(id), ..it })

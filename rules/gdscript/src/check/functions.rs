@@ -120,7 +120,7 @@ impl<'a> Checker<'a> {
             let (ty, default) = self.variable(parameter)?;
             let ty = field.unwrap_or(ty);
             self.declare(parameter.name, *slot, ty)?;
-            parameters.push(Parameter { ty, default });
+            parameters.push(Parameter { name: self.program.intern(parameter.name.text), ty, default });
         }
         if let Some(rest) = &ast.rest {
             let (ty, default) = self.variable(rest)?;
@@ -137,7 +137,8 @@ impl<'a> Checker<'a> {
             None => field.filter(|_| parameters.is_empty()).unwrap_or(Type::ANY),
         };
         let function = &mut self.program.tree[id];
-        *function = Function { parameters, returns, has_rest: ast.rest.is_some(), ..std::mem::take(function) };
+        let line = ast.name.span.line;
+        *function = Function { line, parameters, returns, has_rest: ast.rest.is_some(), ..std::mem::take(function) };
         Ok(())
     }
 

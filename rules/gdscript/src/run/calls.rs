@@ -2,7 +2,7 @@
 
 use smallvec::SmallVec;
 
-use super::eval::{Flow, Values};
+use super::eval::{Flow, Operands};
 use super::{Call, Callable, Error, Evaluator, Fault, Outcome, Value, check_arity, ensure};
 use crate::library::{self, Arguments, Builtin};
 use crate::limits::DEPTH_MAX;
@@ -118,7 +118,7 @@ impl Evaluator<'_> {
     fn call_builtin(&mut self, builtin: &Builtin, this: Value, arguments: &[Value]) -> Outcome {
         check_arity(builtin.name, arguments.len(), builtin.arity.clone())?;
         self.spend(1 + arguments.len() / SLOTS_PER_STEP)?;
-        let mut values = Values::from_slice(arguments);
+        let mut values = Operands::from_slice(arguments);
         for (value, ty) in values.iter_mut().zip(&builtin.parameters) {
             *value = self.convert(*ty, *value)?;
         }
@@ -145,6 +145,15 @@ impl Evaluator<'_> {
     }
 
     pub(crate) fn instantiate(&mut self, class: ClassId, arguments: &[Value]) -> Outcome {
+        let object = self.with_initial_values(class)?;
+        match self.method_named(object, "_init") {
+            Some(init) => self.call_function(init, &[object], arguments).map(|_| object),
+            None => check_arity("new", arguments.len(), 0..=0).map(|()| object),
+        }
+    }
+
+    /// An instance whose `_init` has not run.
+    pub(super) fn with_initial_values(&mut self, class: ClassId) -> Outcome {
         let tree = &self.program.tree;
         ensure(!tree[class].is_abstract, "an abstract class has no instances")?;
         let object = self.allocate(class)?;
@@ -159,9 +168,6 @@ impl Evaluator<'_> {
                 self.call_function(initial, &[object], &[]).and_then(|value| self.set_field(object, at, value))?;
             }
         }
-        match self.method_named(object, "_init") {
-            Some(init) => self.call_function(init, &[object], arguments).map(|_| object),
-            None => check_arity("new", arguments.len(), 0..=0).map(|()| object),
-        }
+        Ok(object)
     }
 }

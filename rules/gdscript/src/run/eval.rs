@@ -7,7 +7,7 @@ use super::{Callable, Error, Evaluator, Outcome, Value, ensure, mismatch};
 use crate::tree::{Binary, ConstantId, Node, NodeId, Slot};
 use crate::types::{Kind, Type};
 
-pub(super) type Values = SmallVec<[Value; 4]>;
+pub(super) type Operands = SmallVec<[Value; 4]>;
 
 /// How the last node ended.
 #[derive(Clone, Copy, PartialEq)]
@@ -110,9 +110,9 @@ impl Evaluator<'_> {
         self.spend(nodes.len().saturating_sub(4))
     }
 
-    fn values(&mut self, nodes: &[NodeId]) -> Outcome<Values> {
+    fn values(&mut self, nodes: &[NodeId]) -> Outcome<Operands> {
         self.spend_on(nodes)?;
-        let mut values = Values::new();
+        let mut values = Operands::new();
         for node in nodes {
             values.push(self.eval(*node)?);
         }

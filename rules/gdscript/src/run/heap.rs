@@ -26,6 +26,7 @@ pub(crate) struct Array {
     pub(crate) items: Vec<Value>,
     pub(crate) item: Plain,
     pub(crate) is_read_only: bool,
+    watcher: u32,
 }
 
 #[derive(Clone)]
@@ -34,6 +35,7 @@ pub(crate) struct Dictionary {
     pub(crate) entries: IndexMap<Key, [Value; 2]>,
     pub(crate) ty: Type,
     pub(crate) is_read_only: bool,
+    watcher: u32,
 }
 
 #[derive(Clone)]
@@ -59,8 +61,12 @@ pub(crate) struct Heap {
     callables: Vec<Callable>,
     /// Of all objects. An object's handle is the index of its first field.
     fields: Vec<Value>,
+    /// By the handle of an object. It ends after the last watched one.
+    watchers: Vec<u32>,
+    /// The watchers of what was written to. See [`Values::watch`](super::Values::watch).
+    pub(super) notified: Vec<u32>,
     frozen: Counts,
-    used_bytes: usize,
+    pub(super) used_bytes: usize,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -75,6 +81,13 @@ struct Counts {
 fn add<T>(list: &mut Vec<T>, item: T) -> Handle {
     list.push(item);
     Handle(list.len() as u32 - 1)
+}
+
+#[inline]
+fn notify(notified: &mut Vec<u32>, watcher: u32) {
+    if watcher != 0 && notified.last() != Some(&watcher) {
+        notified.push(watcher);
+    }
 }
 
 impl Heap {
@@ -96,7 +109,26 @@ impl Heap {
         self.dictionaries.truncate(self.frozen.dictionaries);
         self.callables.truncate(self.frozen.callables);
         self.fields.truncate(self.frozen.fields);
+        self.watchers.clear();
+        self.notified.clear();
         self.used_bytes = 0;
+    }
+
+    /// `None` for a value that cannot change.
+    pub(super) fn watcher_of(&mut self, value: Value) -> Option<&mut u32> {
+        match value {
+            Value::Array(it) | Value::Packed(_, it) if it.at() >= self.frozen.arrays => {
+                Some(&mut self.arrays[it.at()].watcher)
+            }
+            Value::Dictionary(it) if it.at() >= self.frozen.dictionaries => {
+                Some(&mut self.dictionaries[it.at()].watcher)
+            }
+            Value::Object(_, it) if it.at() >= self.frozen.fields => {
+                self.watchers.resize(self.watchers.len().max(it.at() + 1), 0);
+                Some(&mut self.watchers[it.at()])
+            }
+            _ => None,
+        }
     }
 }
 
@@ -141,7 +173,8 @@ impl Evaluator<'_> {
             *item = self.as_item(ty, *item)?;
         }
         items.shrink_to_fit();
-        let handle = add(&mut self.machine.heap.arrays, Array { items, item: ty.item.erased(), is_read_only: false });
+        let array = Array { items, item: ty.item.erased(), is_read_only: false, watcher: 0 };
+        let handle = add(&mut self.machine.heap.arrays, array);
         Ok(if let Some(Kind::Packed(packed)) = ty.kind() {
             Value::Packed(packed, handle)
         } else {
@@ -161,6 +194,7 @@ impl Evaluator<'_> {
             return mismatch(Kind::Array, value.kind());
         };
         let array = &mut self.machine.heap.arrays[handle.at()];
+        notify(&mut self.machine.heap.notified, array.watcher);
         if array.is_read_only { Err(Error::ReadOnly.into()) } else { Ok(array) }
     }
 
@@ -177,7 +211,7 @@ impl Evaluator<'_> {
     pub(crate) fn map(&mut self, ty: Type, entries: &[[Value; 2]]) -> Outcome {
         self.reserve(1, ENTRY_BYTES)?;
         let entries_with_room = IndexMap::with_capacity(entries.len());
-        let empty = Dictionary { entries: entries_with_room, ty: ty.erased(), is_read_only: false };
+        let empty = Dictionary { entries: entries_with_room, ty: ty.erased(), is_read_only: false, watcher: 0 };
         let map = Value::Dictionary(add(&mut self.machine.heap.dictionaries, empty));
         entries.iter().try_for_each(|[key, value]| self.insert(map, *key, *value)).map(|()| map)
     }
@@ -190,6 +224,7 @@ impl Evaluator<'_> {
     pub(crate) fn dictionary_mut(&mut self, value: Value) -> Outcome<&mut Dictionary> {
         let Value::Dictionary(handle) = value else { return mismatch(Kind::Dictionary, value.kind()) };
         let dictionary = &mut self.machine.heap.dictionaries[handle.at()];
+        notify(&mut self.machine.heap.notified, dictionary.watcher);
         if dictionary.is_read_only { Err(Error::ReadOnly.into()) } else { Ok(dictionary) }
     }
 
@@ -266,7 +301,9 @@ impl Evaluator<'_> {
         if at < self.machine.heap.frozen.fields {
             return Err(Error::ReadOnly.into());
         }
-        self.machine.heap.fields[at] = value;
+        let heap = &mut self.machine.heap;
+        heap.fields[at] = value;
+        notify(&mut heap.notified, heap.watchers.get(at - index as usize).copied().unwrap_or(0));
         Ok(object)
     }
 }

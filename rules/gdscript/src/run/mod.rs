@@ -12,6 +12,7 @@ mod heap;
 mod operators;
 mod show;
 mod value;
+mod values;
 
 use std::sync::Arc;
 
@@ -22,8 +23,9 @@ pub use self::fault::{Call, Error, Fault};
 pub(crate) use self::fault::{Outcome, check_arity, ensure, mismatch};
 pub(crate) use self::heap::{Callable, Heap, VALUE_BYTES};
 pub use self::value::Value;
+pub use self::values::{Values, WATCHER_ALL};
 use crate::Program;
-use crate::limits::STEPS_MAX;
+use crate::limits::{DEPTH_MAX, MEMORY_MAX_BYTES, STEPS_MAX};
 use crate::tree::NodeId;
 
 /// All that a script can reach outside its own values.
@@ -46,6 +48,22 @@ impl Host for Printed {
     fn print(&mut self, line: &str) {
         self.0.extend([line, "\n"]);
     }
+}
+
+/// What a machine may still use. A host that runs one machine within a call of another passes it on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Budget {
+    /// See [`STEPS_MAX`].
+    pub steps: u64,
+    /// Up to [`DEPTH_MAX`].
+    pub depth: u32,
+    /// Up to [`MEMORY_MAX_BYTES`].
+    pub memory_bytes: usize,
+}
+
+impl Budget {
+    /// The limits.
+    pub const FULL: Self = Self { steps: STEPS_MAX, depth: DEPTH_MAX, memory_bytes: MEMORY_MAX_BYTES };
 }
 
 /// The memory and the budget with which a program runs. After a [reset](Machine::reset), it behaves like a new one.
@@ -83,6 +101,29 @@ impl Machine {
         self.stack.clear();
         self.steps_left = steps;
         self.depth = 0;
+    }
+
+    /// What is left, also during a call.
+    #[must_use]
+    pub fn budget(&self) -> Budget {
+        Budget {
+            steps: self.steps_left,
+            depth: DEPTH_MAX - self.depth,
+            memory_bytes: MEMORY_MAX_BYTES.saturating_sub(self.heap.used_bytes),
+        }
+    }
+
+    /// The nominal size of the values that were created since the last reset.
+    #[must_use]
+    pub fn used_bytes(&self) -> usize {
+        self.heap.used_bytes
+    }
+
+    /// Changes what is left. During a call, the depth must stay the same.
+    pub fn set_budget(&mut self, budget: Budget) {
+        self.steps_left = budget.steps;
+        self.depth = DEPTH_MAX.saturating_sub(budget.depth);
+        self.heap.used_bytes = MEMORY_MAX_BYTES.saturating_sub(budget.memory_bytes);
     }
 
     /// Of the budget that the last reset gave.

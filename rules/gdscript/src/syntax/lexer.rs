@@ -66,6 +66,21 @@ pub(super) struct Token<'a> {
     pub(super) indent: Option<&'a str>,
 }
 
+/// The tokens, with the number of enclosing indentations at the start of each line.
+pub(crate) fn outline(source: &str) -> Checked<String> {
+    let mut outline = String::new();
+    let mut widths = Vec::new();
+    for token in tokens(0, source)?.iter().filter(|token| token.class != Class::End) {
+        if let Some(width) = token.indent.map(str::len) {
+            widths.truncate(widths.partition_point(|outer| *outer < width));
+            widths.push(width);
+            outline += &format!("\n{}", widths.len());
+        }
+        outline.extend([" ", token.text]);
+    }
+    Ok(outline)
+}
+
 pub(super) fn tokens(file: u32, source: &str) -> Checked<Vec<Token<'_>>> {
     let mut tokens: Vec<Token<'_>> = Vec::new();
     let mut span = Span { file, line: 1, start: 0, end: 0 };

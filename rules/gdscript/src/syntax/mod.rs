@@ -7,6 +7,7 @@ mod lexer;
 mod statements;
 
 use self::ast::Name;
+pub(crate) use self::lexer::outline;
 use self::lexer::{Class, Token};
 use crate::diagnostic::{Checked, Problem};
 use crate::limits::NESTING_MAX;

@@ -47,7 +47,7 @@ fn a_host_calls_back_and_keeps_a_frozen_callable() {
 #[test]
 fn only_a_host_file_reaches_the_host_and_only_a_plain_class_has_fields() {
     let problem = |source| {
-        Some(compile(&[Source::of_host("api.gd", API), Source::new("a.gd", source)]).err()?.0.remove(0).problem)
+        Some(compile(&[Source::of_entry("api.gd", API), Source::new("a.gd", source)]).err()?.0.remove(0).problem)
     };
     assert_eq!(problem("func f(): _host()"), Some(Problem::Unknown("_host".into())));
     assert_eq!(problem("class_name Rules extends Api\nvar count := 0"), Some(Problem::HiddenState));

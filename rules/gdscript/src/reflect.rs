@@ -1,0 +1,152 @@
+//! Describes a program's declarations, so that a host can derive its own types from them.
+
+use crate::tree::{ClassId, EnumId, FunctionId, Member};
+use crate::{Program, Type};
+
+/// A class, or the script of a file.
+#[derive(Clone, Copy, Debug)]
+pub struct ClassInfo<'a> {
+    /// For a file without `class_name`, its path.
+    pub name: &'a str,
+    /// Of its file.
+    pub path: &'a str,
+    /// From 1.
+    pub line: u32,
+    /// Its `##` comment, on one line.
+    pub doc: &'a str,
+    /// Whether it is marked `@abstract`.
+    pub is_abstract: bool,
+}
+
+/// A field or a parameter.
+#[derive(Clone, Copy, Debug)]
+pub struct Variable<'a> {
+    /// As in the source.
+    pub name: &'a str,
+    /// Declared or inferred.
+    pub ty: Type,
+    /// Whether it has an initial or default value.
+    pub has_value: bool,
+    /// Of the file that declares it.
+    pub path: &'a str,
+    /// From 1.
+    pub line: u32,
+    /// A field's `##` comment, on one line.
+    pub doc: &'a str,
+}
+
+/// A method or a lambda.
+#[derive(Clone, Debug)]
+pub struct FunctionInfo<'a> {
+    /// It may be empty for a lambda.
+    pub name: &'a str,
+    /// Of its file.
+    pub path: &'a str,
+    /// From 1.
+    pub line: u32,
+    /// Whether it needs no instance.
+    pub is_static: bool,
+    /// Without those that are bound, and without a variadic one.
+    pub parameters: Vec<Variable<'a>>,
+    /// [`Plain::Any`](crate::Plain::Any) if it declares none.
+    pub returns: Type,
+}
+
+impl Program {
+    /// The scripts of all files in the order of their paths, and then the inner classes.
+    pub fn classes(&self) -> impl Iterator<Item = ClassId> + use<> {
+        (0..self.tree.classes.len() as u32).map(ClassId)
+    }
+
+    /// Describes one of this program's classes.
+    #[must_use]
+    pub fn class(&self, id: ClassId) -> ClassInfo<'_> {
+        let class = &self.tree[id];
+        ClassInfo {
+            name: &self.tree[class.name],
+            path: &self.tree[class.path],
+            line: class.line,
+            doc: &class.doc,
+            is_abstract: class.is_abstract,
+        }
+    }
+
+    /// Whether a class is the script of a file, rather than an inner class.
+    #[must_use]
+    pub fn is_file(&self, class: ClassId) -> bool {
+        self.script(&self.tree[self.tree[class].path]) == Some(crate::Value::Class(class))
+    }
+
+    /// Whether a class is `base`, or extends it directly or indirectly.
+    #[must_use]
+    pub fn inherits(&self, class: ClassId, base: ClassId) -> bool {
+        self.tree.inherits(class, base)
+    }
+
+    /// The fields of an instance in the order of their indexes, which starts with the inherited ones.
+    #[must_use]
+    pub fn fields(&self, class: ClassId) -> Vec<Variable<'_>> {
+        let tree = &self.tree;
+        let lineage = Vec::from_iter(tree.lineage(class)).into_iter().rev().map(|id| &tree[id]);
+        let fields = lineage.flat_map(|class| class.fields.iter().map(move |field| (class, field)));
+        let described = fields.map(|(class, field)| Variable {
+            name: &tree[field.name],
+            ty: field.ty,
+            has_value: field.initial.is_some(),
+            path: &tree[class.path],
+            line: field.line,
+            doc: &field.doc,
+        });
+        described.collect()
+    }
+
+    /// The names of a class's own methods, in the order of the source.
+    #[must_use]
+    pub fn methods(&self, class: ClassId) -> Vec<&str> {
+        let members = self.tree[class].members.values();
+        let mut ids =
+            Vec::from_iter(members.filter_map(|it| if let Member::Function(id) = it { Some(*id) } else { None }));
+        ids.sort_unstable();
+        ids.into_iter().map(|id| self.tree[self.tree[id].name].as_str()).collect()
+    }
+
+    /// A method of a class or of its bases.
+    #[must_use]
+    pub fn method(&self, class: ClassId, name: &str) -> Option<FunctionInfo<'_>> {
+        let (_, Member::Function(id)) = self.tree.member(class, self.symbol(name)?)? else { return None };
+        Some(self.function(id))
+    }
+
+    pub(crate) fn function(&self, id: FunctionId) -> FunctionInfo<'_> {
+        let (tree, function) = (&self.tree, &self.tree[id]);
+        let (path, line) = (&tree[tree[function.class].path], function.line);
+        let parameters = function.parameters.iter().map(|it| Variable {
+            name: &tree[it.name],
+            ty: it.ty,
+            has_value: it.default.is_some(),
+            path,
+            line,
+            doc: "",
+        });
+        FunctionInfo {
+            name: &tree[function.name],
+            path,
+            line,
+            is_static: function.is_static,
+            parameters: parameters.collect(),
+            returns: function.returns,
+        }
+    }
+
+    /// An enum's name, and its values in the order of the source.
+    #[must_use]
+    pub fn enumeration(&self, id: EnumId) -> (&str, &[(String, i64)]) {
+        (&self.tree[self.tree[id].name], &self.tree[id].values)
+    }
+
+    /// As a script would write it.
+    #[must_use]
+    pub fn type_name(&self, ty: Type) -> String {
+        self.tree.type_name(ty)
+    }
+}

@@ -1,0 +1,161 @@
+//! How a host reads and makes values. Everything is charged to the machine's budget, as it is for a script.
+
+use std::sync::Arc;
+
+use super::{Callable, Evaluator, Host, Machine, Outcome, Value};
+use crate::tree::{ClassId, Member};
+use crate::{FunctionInfo, Program, Type};
+
+/// Stands for any watcher, because a value has several.
+pub const WATCHER_ALL: u32 = u32::MAX;
+
+/// A machine with its program. Unlike [`Run`](super::Run), it needs a host only for calls.
+pub struct Values<'a> {
+    /// The program with which the machine was made.
+    pub program: &'a Program,
+    /// It has the values and the budget.
+    pub machine: &'a mut Machine,
+    silent: Silent,
+}
+
+struct Silent;
+
+impl Host for Silent {
+    fn print(&mut self, _: &str) {}
+}
+
+impl<'a> Values<'a> {
+    /// `machine` must have been made with `program`.
+    pub fn new(program: &'a Program, machine: &'a mut Machine) -> Self {
+        debug_assert!(std::ptr::eq(program, &*machine.program));
+        Self { program, machine, silent: Silent }
+    }
+
+    #[inline]
+    fn evaluator(&mut self) -> Evaluator<'_> {
+        Evaluator::new(self.program, self.machine, &mut self.silent)
+    }
+
+    /// Charges for the host's own work.
+    #[inline]
+    pub fn spend(&mut self, steps: usize) -> Outcome<()> {
+        self.evaluator().spend(steps)
+    }
+
+    /// Calls a `Callable`.
+    pub fn call(&mut self, host: &mut dyn Host, callable: Value, arguments: &[Value]) -> Outcome {
+        Evaluator::new(self.program, self.machine, host).call(callable, arguments)
+    }
+
+    /// Like `receiver.name`.
+    pub fn member(&mut self, receiver: Value, name: &str) -> Outcome {
+        let symbol = self.program.symbol(name);
+        let mut evaluator = self.evaluator();
+        match symbol {
+            Some(symbol) => evaluator.member(receiver, symbol),
+            None => evaluator.no_member(receiver, name),
+        }
+    }
+
+    /// A constant of a class or of its bases.
+    #[must_use]
+    pub fn constant(&self, class: ClassId, name: &str) -> Option<Value> {
+        let (_, Member::Constant(id)) = self.program.tree.member(class, self.program.symbol(name)?)? else {
+            return None;
+        };
+        self.machine.constants.get(id.at()).copied()
+    }
+
+    /// The function behind a callable. `None` for a built-in one, and after `unbind`.
+    pub fn function(&mut self, mut callable: Value) -> Option<FunctionInfo<'a>> {
+        let evaluator = self.evaluator();
+        let mut bound = 0;
+        let id = loop {
+            match evaluator.callable(callable).ok()? {
+                Callable::Method(receiver, name) => break evaluator.method(receiver, name)?,
+                Callable::Lambda(id, _) => break id,
+                Callable::Bound { inner, dropped: 0, added } => (callable, bound) = (inner, bound + added.len()),
+                Callable::Bound { .. } | Callable::Null | Callable::Global(_) => return None,
+            }
+        };
+        let mut function = self.program.function(id);
+        function.parameters.truncate(function.parameters.len().checked_sub(bound)?);
+        Some(function)
+    }
+
+    /// Makes a `String`.
+    pub fn string(&mut self, text: &str) -> Outcome {
+        self.evaluator().string(text)
+    }
+
+    /// The text of a `String` or a `StringName`.
+    pub fn text(&mut self, value: Value) -> Outcome<Arc<str>> {
+        self.evaluator().text(value)
+    }
+
+    /// What `str` gives.
+    pub fn show(&mut self, value: Value) -> Outcome<String> {
+        self.evaluator().show(value)
+    }
+
+    /// Converts a value as an assignment does.
+    pub fn convert(&mut self, ty: Type, value: Value) -> Outcome {
+        self.evaluator().convert(ty, value)
+    }
+
+    /// Makes a plain, typed or packed array.
+    pub fn list(&mut self, ty: Type, items: Vec<Value>) -> Outcome {
+        self.evaluator().list(ty, items)
+    }
+
+    /// The items of an array.
+    pub fn items(&mut self, array: Value) -> Outcome<Vec<Value>> {
+        self.evaluator().items(array)
+    }
+
+    /// Makes a dictionary from keys and values.
+    pub fn dictionary(&mut self, ty: Type, entries: &[[Value; 2]]) -> Outcome {
+        self.spend(entries.len())?;
+        self.evaluator().map(ty, entries)
+    }
+
+    /// The keys and values of a dictionary.
+    pub fn entries(&mut self, dictionary: Value) -> Outcome<Vec<[Value; 2]>> {
+        self.evaluator().entries(dictionary)
+    }
+
+    /// Makes an instance whose fields are all null. The host must set each to a value of its type.
+    pub fn allocate(&mut self, class: ClassId) -> Outcome {
+        self.evaluator().allocate(class)
+    }
+
+    /// Makes an instance with the initial values of its fields, but does not call `_init`.
+    pub fn with_initial_values(&mut self, host: &mut dyn Host, class: ClassId) -> Outcome {
+        Evaluator::new(self.program, self.machine, host).with_initial_values(class)
+    }
+
+    /// Reads a field without its getter. [`Program::fields`] has the indexes.
+    #[inline]
+    pub fn field(&mut self, object: Value, index: u32) -> Outcome {
+        self.evaluator().field(object, index)
+    }
+
+    /// Writes a field without its setter, and without a conversion.
+    #[inline]
+    pub fn set_field(&mut self, object: Value, index: u32, value: Value) -> Outcome<()> {
+        self.evaluator().set_field(object, index, value).map(drop)
+    }
+
+    /// From now on, a write to this object, array or dictionary notifies `watcher`, which must not be 0. The values
+    /// within it are not watched.
+    pub fn watch(&mut self, value: Value, watcher: u32) {
+        if let Some(own) = self.machine.heap.watcher_of(value) {
+            *own = if [0, watcher].contains(own) { watcher } else { WATCHER_ALL };
+        }
+    }
+
+    /// The watchers that were notified since the last call, with repetitions.
+    pub fn take_notified(&mut self) -> Vec<u32> {
+        std::mem::take(&mut self.machine.heap.notified)
+    }
+}
