@@ -224,7 +224,11 @@ pub fn cancel(ctx: &mut Ctx<'_>, who: Entity) -> Result {
 /// Like [`cancel`], and sends the character a message once it has its goods, even beyond the size of its bag. Until
 /// then, the plugins let it move none. Use it for a death penalty, so that an offer is no shelter.
 pub fn cancel_then(ctx: &mut Ctx<'_>, who: Entity, message: impl Message) -> Result {
-    let message = ctx.postpone(&message)?;
+    cancel_then_send(ctx, who, ctx.postpone(&message)?)
+}
+
+#[doc(hidden)]
+pub fn cancel_then_send(ctx: &mut Ctx<'_>, who: Entity, message: marchland::Postponed) -> Result {
     cancel(ctx, who)?;
     if !ctx.has::<Ending>(who) {
         return ctx.send_postponed(who, message);

@@ -44,6 +44,9 @@ pub enum Error {
     Item(#[from] InventoryError),
     #[error("the handler panicked")]
     Panicked,
+    /// The text is stored, so it must not depend on a release. The log has the details.
+    #[error("{0}")]
+    Script(&'static str),
     #[error("the handler did not return, and was abandoned")]
     Hung,
     #[error("these rules have no handler for the message")]

@@ -17,6 +17,7 @@
 //! | [`references`] | checks of names in tables and maps |
 //! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
 //! | [`drill`] | a game's own bots and invariants |
+//! | `dynamic` | what scripts use instead of Rust types |
 //! | [`testing`] | a world for tests of rules |
 
 // The derives refer to `::marchland`.
@@ -28,6 +29,8 @@ mod ctx;
 mod data;
 mod delivery;
 pub mod drill;
+#[doc(hidden)]
+pub mod dynamic;
 mod error;
 #[doc(hidden)]
 pub mod examples;
@@ -52,7 +55,7 @@ pub mod wire;
 pub use bytes::Bytes;
 pub use glam::{self, Vec2, Vec3};
 pub use libm;
-pub use marchland_derive::{Component, Message, Resource, content_folder};
+pub use marchland_derive::{Component, Message, Resource, content_folder, game_files};
 pub use marchland_maps::{LevelFile, LevelObject, Reader as MapReader};
 /// The lower-level API: the `Game` trait and its context.
 pub use marchland_region_core as engine;

@@ -5,10 +5,12 @@
 //! same group changes nothing.
 
 use marchland::Change;
+use marchland::dynamic::{Encoded, TypeInfo};
 use marchland::prelude::*;
 
 use crate::contacts::friends;
 use crate::names::key_of_name;
+use crate::rosters::Roster;
 use crate::rosters::{self, Act, Action, Join, Seated};
 use crate::switching::{self, Switch};
 use crate::{ByName, Chat, absence, check_text, guild_tools, mutes, party};
@@ -263,11 +265,37 @@ fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
 /// Lets parties enter the template whose parameters are `P`. See [`lead_party`]. A character that leaves the party
 /// or is kicked also leaves the party's instance.
 pub fn party_instances<P: Message>(app: &mut App) {
-    app.serve(rosters::lead::<P>).requires(parties).every(Duration::from_millis(250), |ctx| {
+    watch_attendance(app.serve(rosters::lead::<P>), P::CODE);
+}
+
+#[doc(hidden)]
+pub fn party_instances_of(app: &mut App, parameters: &TypeInfo) {
+    let ty = parameters.clone();
+    app.serve_encoded([&TypeInfo::of::<Roster>(), parameters], move |cx, stored| {
+        cx.with_encoded_state(&Encoded::of(&Roster::default()), |cx, state| {
+            let roster = marchland::dynamic::decode_stored(state)?;
+            let call = rosters::lead_encoded(cx, &roster, &Encoded::new(&ty, stored.to_vec()))?;
+            Ok((state.to_vec().into(), call.untyped()))
+        })
+    });
+    watch_attendance(app, parameters.code);
+}
+
+#[doc(hidden)]
+pub fn lead_party_encoded(ctx: &Ctx<'_>, who: Entity, parameters: Encoded) -> Result<Forward<Encoded>> {
+    let id = ctx.character(who)?.id;
+    Ok(match Memberships::need(ctx, who, GroupKind::Party) {
+        Ok(seat) => marchland::Outgoing::new(parameters).forward(Roster::CODE, &seat.key),
+        Err(_) => instances::encoded::lead_with(vec![id], Vec::new(), format!("character {id}"), &parameters).untyped(),
+    })
+}
+
+fn watch_attendance(app: &mut App, parameters: u32) {
+    app.requires(parties).every(Duration::from_millis(250), move |ctx| {
         let Some(party) = ctx.instance().map(|instance| instance.id.clone()).filter(|id| is_party_key(id)) else {
             return Ok(());
         };
-        if !ctx.in_force(Change::PartyAttendance) || ctx.parameters::<P>().is_err() {
+        if !ctx.in_force(Change::PartyAttendance) || ctx.encoded_parameters(parameters).is_err() {
             return Ok(());
         }
         // Looking again and again also covers a member that was kicked on its way in.

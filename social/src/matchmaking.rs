@@ -4,6 +4,7 @@
 //! match.
 
 use marchland::Change;
+use marchland::dynamic::Encoded;
 use marchland::prelude::*;
 
 use crate::groups::{GroupKind, Memberships};
@@ -60,7 +61,7 @@ pub struct MatchChanged {
 }
 
 type Rate = Box<dyn Fn(&Ctx<'_>, Entity) -> Result<i32> + Send + Sync>;
-type Start = Box<dyn Fn(&[Ticket]) -> Forward<()> + Send + Sync>;
+type Start = Box<dyn Fn(&[Ticket]) -> Result<Forward<()>> + Send + Sync>;
 
 /// One queue. Pass it to [`Matchmaking::queue`].
 #[must_use]
@@ -84,11 +85,20 @@ impl Queue {
         size: usize,
         parameters: impl Fn(&[Ticket]) -> P + Send + Sync + 'static,
     ) -> Self {
+        Self::encoded(name, size, move |tickets| Ok(Encoded::of(&parameters(tickets))))
+    }
+
+    #[doc(hidden)]
+    pub fn encoded(
+        name: &'static str,
+        size: usize,
+        parameters: impl Fn(&[Ticket]) -> Result<Encoded> + Send + Sync + 'static,
+    ) -> Self {
         assert!((1..=MATCH_MAX).contains(&size), "the queue {name} must match between 1 and {MATCH_MAX} players");
         let start = move |tickets: &[Ticket]| {
             let leaders = tickets.iter().filter_map(|ticket| ticket.members.first()).copied();
             let all = tickets.iter().flat_map(|ticket| &ticket.members).copied();
-            instances::lead_with(leaders, all, "", parameters(tickets))
+            Ok(instances::encoded::lead_with(leaders.collect(), all.collect(), String::new(), &parameters(tickets)?))
         };
         Self { name, size, range: u32::MAX, widens_per_s: 0, rate: Box::new(|_, _| Ok(0)), start: Box::new(start) }
     }
@@ -303,7 +313,7 @@ fn start_matches(cx: &mut ServiceCtx<'_>, queues: &mut Queues, mut rows: Vec<Tic
         chosen.sort_unstable();
         let found: Vec<_> = chosen.iter().enumerate().map(|(removed, at)| tickets.remove(at - removed)).collect();
         found.iter().try_for_each(|ticket| queues.end(cx, ticket, MatchState::Found))?;
-        cx.dispatch((queue.start)(&found))?;
+        cx.dispatch((queue.start)(&found)?)?;
         matched += queue.size;
     }
     Ok(matched >= MATCHED_AT_ONCE)

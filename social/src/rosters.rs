@@ -2,6 +2,7 @@
 
 use marchland::Change;
 use marchland::CharacterChanged;
+use marchland::dynamic::Encoded;
 use marchland::prelude::*;
 
 use crate::contacts::unless_blocked;
@@ -314,10 +315,14 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
 }
 
 pub(crate) fn lead<P: Message>(cx: &mut ServiceCtx<'_>, roster: &mut Roster, parameters: P) -> Result<Forward<()>> {
+    lead_encoded(cx, roster, &Encoded::of(&parameters))
+}
+
+pub(crate) fn lead_encoded(cx: &mut ServiceCtx<'_>, roster: &Roster, parameters: &Encoded) -> Result<Forward<()>> {
     let caller = cx.caller()?.id;
     roster.position(caller).or_refuse("you are not in the party")?;
     let followers = absence::present(cx, roster.led_by(caller).unwrap_or_default())?;
-    Ok(instances::lead_with([caller], followers, cx.key(), parameters))
+    Ok(instances::encoded::lead_with(vec![caller], Vec::from_iter(followers), cx.key().to_owned(), parameters))
 }
 
 /// An operator has no caller, and sees any group.

@@ -5,6 +5,7 @@
 
 use std::any::Any;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
 
@@ -96,9 +97,12 @@ impl<C: Component> Row for Cell<C> {
     }
 }
 
-/// A row whose type nobody knows.
+/// Checks the stored bytes of a component that has no Rust type, and returns them in the form that these rules write.
+pub type Loader = Arc<dyn Fn(&[u8]) -> Option<Vec<u8>> + Send + Sync>;
+
+/// A row without a Rust type.
 #[derive(Clone)]
-struct Opaque(Bytes);
+pub(crate) struct Opaque(pub(crate) Bytes);
 
 impl Row for Opaque {
     fn put(&self, out: &mut Writer) {
@@ -144,6 +148,7 @@ pub(crate) struct Typed<T> {
     name: &'static str,
     seed: u64,
     pub(crate) table: Table<T>,
+    loader: Option<Loader>,
 }
 
 fn seed_of(tag: u32) -> u64 {
@@ -152,7 +157,15 @@ fn seed_of(tag: u32) -> u64 {
 
 impl<T: Row> Typed<T> {
     fn new(tag: u32, name: &'static str) -> Self {
-        Self { name, seed: seed_of(tag), table: Table::new(seed_of(tag)) }
+        Self { name, seed: seed_of(tag), table: Table::new(seed_of(tag)), loader: None }
+    }
+
+    fn load(&self, bytes: &[u8]) -> Result<T, CodecError> {
+        let unreadable = CodecError::Invalid("they were written for another definition of the type");
+        let loaded = self.loader.as_ref().map(|load| load(bytes).ok_or(unreadable)).transpose()?;
+        let mut input = Reader::new(loaded.as_deref().unwrap_or(bytes));
+        let row = T::take(&mut input)?;
+        input.finish().map(|()| row)
     }
 
     fn boxed(old: Option<T>) -> OldRow {
@@ -174,7 +187,7 @@ impl<T: Row> Column for Typed<T> {
     }
 
     fn share(&self) -> Box<dyn Column> {
-        Box::new(Self { name: self.name, seed: self.seed, table: self.table.clone() })
+        Box::new(Self { name: self.name, seed: self.seed, table: self.table.clone(), loader: self.loader.clone() })
     }
 
     fn put_row(&self, slot: u32, out: &mut Writer) -> bool {
@@ -188,9 +201,7 @@ impl<T: Row> Column for Typed<T> {
     }
 
     fn take_row(&mut self, slot: u32, bytes: &[u8]) -> Result<OldRow, CodecError> {
-        let mut input = Reader::new(bytes);
-        let row = T::take(&mut input)?;
-        input.finish()?;
+        let row = self.load(bytes)?;
         Ok(Self::boxed(self.table.replace(slot, Some(row))))
     }
 
@@ -242,7 +253,7 @@ impl<T: Row> Column for Typed<T> {
     }
 
     fn take(&mut self, slots: u32, input: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.table = Table::take(self.seed, slots, input)?;
+        self.table = Table::take_with(self.seed, slots, input, |bytes| self.load(bytes))?;
         Ok(())
     }
 
@@ -290,6 +301,19 @@ impl Registry {
     pub fn add_on_ghosts<C: Component>(&mut self, shown: OnGhosts) {
         self.add::<C>();
         self.on_ghosts.insert(C::TAG, shown);
+    }
+
+    /// Like [`Registry::add_on_ghosts`], for a component that is kept in its encoded form.
+    pub fn add_encoded(&mut self, tag: u32, name: &'static str, shown: OnGhosts, loader: Loader) {
+        let column = Typed::<Opaque> { loader: Some(loader), ..Typed::new(tag, name) };
+        assert!(self.columns.insert(tag, Box::new(column)).is_none(), "two components have the tag {tag}");
+        self.on_ghosts.insert(tag, shown);
+    }
+
+    /// The same for a resource.
+    pub fn add_encoded_resource(&mut self, tag: u32, name: &'static str, loader: Loader) {
+        let column = Typed::<Opaque> { loader: Some(loader), ..Typed::new(tag, name) };
+        assert!(self.resources.insert(tag, Box::new(column)).is_none(), "two resources have the tag {tag}");
     }
 
     /// In a world with an older behaviour, ghosts show only the presence of this component.

@@ -62,7 +62,7 @@ pub use crate::census::Census;
 pub use crate::channel::PostError;
 pub use crate::checkpoint::{DecodeError, StoredState};
 pub use crate::codec::{CodecError, Reader, Row, Writer};
-pub use crate::component::{Component, OnGhosts, Registry};
+pub use crate::component::{Component, Loader, OnGhosts, Registry};
 pub use crate::context::packing::Packed;
 pub use crate::context::{AREA_EVENT_MAX_BYTES, AREA_EVENTS_MAX, Context, InventoryError, Savepoint, TellError, Walk};
 pub use crate::dead_letters::{CAUSE_PANIC, CAUSE_SKIPPED, DEAD_LETTERS_MAX, DEAD_LETTERS_MAX_BYTES, SKIPPED_MAX};

@@ -148,6 +148,20 @@ impl<T: Row> Table<T> {
 
     /// Reads what [`Table::put`] wrote. Slots must ascend and lie below `slots`.
     pub fn take(seed: u64, slots: u32, input: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Self::take_with(seed, slots, input, |bytes| {
+            let mut bytes = Reader::new(bytes);
+            let row = T::take(&mut bytes)?;
+            bytes.finish().map(|()| row)
+        })
+    }
+
+    /// Like [`Table::take`], with another way to decode a row.
+    pub(crate) fn take_with(
+        seed: u64,
+        slots: u32,
+        input: &mut Reader<'_>,
+        decode: impl Fn(&[u8]) -> Result<T, CodecError>,
+    ) -> Result<Self, CodecError> {
         let mut table = Self::new(seed);
         let mut floor = 0;
         for _ in 0..input.count(8)? {
@@ -156,10 +170,7 @@ impl<T: Row> Table<T> {
                 return Err(CodecError::Invalid("a row's slot is out of order or out of range"));
             }
             floor = slot + 1;
-            let mut bytes = Reader::new(input.bytes()?);
-            let row = T::take(&mut bytes)?;
-            bytes.finish()?;
-            table.replace(slot, Some(row));
+            table.replace(slot, Some(decode(input.bytes()?)?));
         }
         table.settle(&mut Writer::new());
         Ok(table)

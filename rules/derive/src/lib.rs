@@ -36,6 +36,13 @@ pub fn content_folder(input: proc_macro::TokenStream) -> proc_macro::TokenStream
     folder::expand(&parse_macro_input!(input)).unwrap_or_else(syn::Error::into_compile_error).into()
 }
 
+/// Compiles the scripts in the folder `rules`, and the maps and tables in `content`, into a game that has rules in both
+/// Rust and GDScript.
+#[proc_macro]
+pub fn game_files(_: proc_macro::TokenStream) -> proc_macro::TokenStream {
+    folder::expand_game_files().unwrap_or_else(syn::Error::into_compile_error).into()
+}
+
 fn expand(input: &DeriveInput, role: Role) -> syn::Result<TokenStream> {
     if !input.generics.params.is_empty() {
         let text = "this type is stored and sent, so it cannot have generic parameters or lifetimes";

@@ -80,7 +80,8 @@ impl App {
                 second,
             }));
         }
-        for route in self.routes.values() {
+        // A script's default can be zero, which is harmless. Its other defaults are checked with their lines.
+        for route in self.routes.values().filter(|route| route.request.id().is_some()) {
             let fields = route.request.types().definitions.into_values().flat_map(|definition| definition.fields);
             let defaults = fields.filter(|field| field.default);
             self.errors
@@ -90,7 +91,7 @@ impl App {
 
     fn schema(&self) -> Schema {
         let mut types = Types::default();
-        let mut name = |ty: &TypeInfo| (ty.describe)(&mut types).to_string();
+        let mut name = |ty: &TypeInfo| ty.describe(&mut types).to_string();
         let components = self.components.iter().map(|(&code, component)| ComponentSchema {
             name: component.ty.name.to_owned(),
             code,

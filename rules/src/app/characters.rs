@@ -6,7 +6,8 @@ use serde_json::Value as Json;
 
 use super::{App, SetupError, TypeInfo};
 use crate::data::Stored;
-use crate::schema::{Origin, Types};
+use crate::delivery::target::Encoded;
+use crate::schema::Origin;
 use crate::service::{encode, to_json};
 use crate::wire::{self, Source};
 use crate::{Component, Ctx, Entity, Error, Item, Message, Result, Rules, Table};
@@ -37,6 +38,19 @@ impl SavedCharacter<'_> {
         found.ok_or(Error::NoComponent { entity: self.record.entity(), component: C::NAME })
     }
 
+    /// The stored form of the component with this code.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn get_encoded(&self, code: u32) -> Option<&crate::Bytes> {
+        self.record.components.iter().find(|(own, _)| *own == code).map(|(_, stored)| stored)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rules(&self) -> &Rules {
+        self.rules
+    }
+
     /// Where it is, or where it left the world.
     #[must_use]
     pub fn position(&self) -> Vec2 {
@@ -65,10 +79,20 @@ fn parse<O: Message + Default>(options: &str, origin: Origin) -> Result<O> {
     if matches!(options, "" | "{}") {
         return Ok(O::default());
     }
-    let invalid = |error: &dyn ToString| Error::Refused(format!("invalid options: {}", error.to_string()).into());
+    wire::decode(&encode_options(&TypeInfo::of::<O>(), options, origin)?, Source::Client)
+        .map_err(|error| invalid(&error))
+}
+
+fn invalid(error: &dyn ToString) -> Error {
+    Error::Refused(format!("invalid options: {}", error.to_string()).into())
+}
+
+fn encode_options(ty: &TypeInfo, options: &str, origin: Origin) -> Result<Vec<u8>> {
+    if matches!(options, "" | "{}") {
+        return Ok(Vec::new());
+    }
     let json = serde_json::from_str(options).map_err(|error| invalid(&error))?;
-    let bytes = Types::of::<O>().encode_json_from(origin, O::NAME, &json).map_err(|error| invalid(&error))?;
-    wire::decode(&bytes, Source::Client).map_err(|error| invalid(&error))
+    ty.types().encode_json_from(origin, ty.name, &json).map_err(|error| invalid(&error))
 }
 
 impl App {
@@ -93,6 +117,41 @@ impl App {
             }),
             plugin: second,
         };
+        self.add_creation(creation)
+    }
+
+    /// Like [`App::character_options`]. The options are plain protobuf, which is empty for the default ones.
+    #[doc(hidden)]
+    pub fn character_options_encoded(
+        &mut self,
+        ty: &TypeInfo,
+        check: impl Fn(&str, &[u8]) -> Result + Send + Sync + 'static,
+        apply: impl Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        let [options, checked, applied] = [ty; 3].map(TypeInfo::clone);
+        self.add_creation(Creation {
+            options,
+            check: Box::new(move |name, json| check(name, &encode_options(&checked, json, Origin::Caller)?)),
+            apply: Box::new(move |ctx, who, json| {
+                apply(ctx, who, &encode_options(&applied, json, ctx.stored_json()).unwrap_or_default())
+            }),
+            plugin: self.plugins.current(),
+        })
+    }
+
+    /// Like [`App::character_summary`].
+    #[doc(hidden)]
+    pub fn character_summary_encoded(
+        &mut self,
+        ty: TypeInfo,
+        summary: impl Fn(&SavedCharacter<'_>) -> Result<Encoded> + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.summary = Some(Box::new(move |character| ty.to_json(&summary(character)?.body)));
+        self
+    }
+
+    fn add_creation(&mut self, creation: Creation) -> &mut Self {
+        let second = creation.plugin;
         if let Some(Creation { plugin: first, .. }) = self.creation.replace(creation) {
             self.errors.push(SetupError::Duplicate { what: "the hook", name: "character_options", first, second });
         }

@@ -17,6 +17,8 @@ pub enum SetupError {
     SameCode { first: &'static str, second: &'static str },
     #[error("{first} and {second} are both named `{name}`; rename one, or give it another `name` attribute")]
     SameName { name: String, first: &'static str, second: &'static str },
+    #[error("{first} and {second} are both the type `{name}`, but differ; make them the same, or rename one")]
+    TwoDefinitions { name: &'static str, first: &'static str, second: &'static str },
     #[error("`{0}` is not a valid name; use lower-case words joined by dots, such as `shop.buy_item`")]
     BadName(&'static str),
     #[error("route `{0}` is also the first part of route `{1}`, which generated clients cannot express")]
@@ -65,6 +67,8 @@ pub enum SetupError {
     SameTemplate { first: &'static str, second: &'static str },
     #[error("`players_max` of template `{template}` must be between 1 and 1000, not {found}")]
     TemplatePlayers { template: &'static str, found: u32 },
+    #[error(transparent)]
+    Script(Box<dyn std::error::Error + Send + Sync>),
     #[error("{plugin}: {error}")]
     Check { plugin: &'static str, error: Error },
 }

@@ -4,7 +4,8 @@ use std::any::type_name;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{App, SetupError};
+use super::{App, SetupError, TypeInfo};
+use crate::delivery::target::Encoded;
 use crate::schema::Role;
 use crate::{Component, Ctx, Entity, Error, Message, Result, wire};
 
@@ -20,14 +21,21 @@ type LandingHook = Named<dyn Fn(&mut Ctx<'_>, Entity, f32) -> Result + Send + Sy
 pub(crate) type Receiver = Named<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync>;
 
 impl System {
-    pub(crate) fn new<F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static>(run: F) -> Self {
-        Self { name: type_name::<F>(), run: Box::new(run) }
+    /// Without a name, it has that of its function.
+    pub(crate) fn new<F>(name: Option<&'static str>, run: F) -> Self
+    where
+        F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static,
+    {
+        Self { name: name.unwrap_or(type_name::<F>()), run: Box::new(run) }
     }
 }
 
 impl EntityHook {
-    pub(crate) fn new<F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static>(run: F) -> Self {
-        Self { name: type_name::<F>(), run: Box::new(run) }
+    pub(crate) fn new<F>(name: Option<&'static str>, run: F) -> Self
+    where
+        F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
+    {
+        Self { name: name.unwrap_or(type_name::<F>()), run: Box::new(run) }
     }
 }
 
@@ -83,7 +91,29 @@ impl App {
         &mut self,
         handler: impl Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.add_receiver::<M>("the handler of", |message| &mut message.received, Receiver::new(handler))
+        self.add_receiver(&TypeInfo::of::<M>(), "the handler of", |it| &mut it.received, Receiver::new(handler))
+    }
+
+    /// Like [`App::on`]. The handler gets the message in its stored form.
+    #[doc(hidden)]
+    pub fn on_encoded<F>(&mut self, message: &TypeInfo, handler: F) -> &mut Self
+    where
+        F: Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync + 'static,
+    {
+        let receiver = Receiver { name: self.name_of::<F>(), run: Box::new(handler) };
+        self.add_receiver(message, "the handler of", |it| &mut it.received, receiver)
+    }
+
+    /// The hooks that `add` registers get this name in logs and profiles, instead of that of their Rust function.
+    #[doc(hidden)]
+    pub fn naming(&mut self, name: &'static str, add: impl FnOnce(&mut Self) -> &mut Self) -> &mut Self {
+        self.handler_name = Some(name);
+        add(self).handler_name = None;
+        self
+    }
+
+    pub(crate) fn name_of<F>(&self) -> &'static str {
+        self.handler_name.unwrap_or(type_name::<F>())
     }
 
     /// Gives an entity back any message of this type that it sent without a refund, and that could not be handled.
@@ -93,7 +123,8 @@ impl App {
         &mut self,
         handler: impl Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.add_receiver::<M>("the `on_returned` handler of", |message| &mut message.returned, Receiver::new(handler))
+        let what = "the `on_returned` handler of";
+        self.add_receiver(&TypeInfo::of::<M>(), what, |it| &mut it.returned, Receiver::new(handler))
     }
 
     pub(crate) fn receiver(&self, code: u32, is_returned: bool) -> Option<&Receiver> {
@@ -101,17 +132,18 @@ impl App {
         if is_returned { &handler.returned } else { &handler.received }.as_ref().map(|(receiver, _)| receiver)
     }
 
-    fn add_receiver<M: Message>(
+    fn add_receiver(
         &mut self,
+        ty: &TypeInfo,
         what: &'static str,
         place: fn(&mut MessageHandler) -> &mut Option<(Receiver, &'static str)>,
         receiver: Receiver,
     ) -> &mut Self {
-        self.store::<M>(Role::Message);
-        let message = MessageHandler { name: M::NAME, received: None, returned: None };
-        let (message, second) = (self.messages.entry(M::CODE).or_insert(message), self.plugins.current());
+        self.store_type(ty, Role::Message);
+        let message = MessageHandler { name: ty.name, received: None, returned: None };
+        let (message, second) = (self.messages.entry(ty.code).or_insert(message), self.plugins.current());
         if let Some((_, first)) = place(message).replace((receiver, second)) {
-            self.errors.push(SetupError::Duplicate { what, name: M::NAME, first, second });
+            self.errors.push(SetupError::Duplicate { what, name: ty.name, first, second });
         }
         self
     }
@@ -119,7 +151,7 @@ impl App {
     /// Runs a system in every region on every tick, twenty times a second. A region without players in or near it
     /// sleeps, and runs no systems. Instances run it too, which [`Ctx::instance`] shows.
     pub fn every_tick(&mut self, system: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
-        self.hooks.systems.push(System::new(system));
+        self.hooks.systems.push(System::new(self.handler_name, system));
         self
     }
 
@@ -143,7 +175,7 @@ impl App {
             let now_ms = ctx.now().unix_ms();
             if number(now_ms) == number(now_ms.saturating_sub(ctx.raw.passed_ms())) { Ok(()) } else { system(ctx) }
         };
-        self.hooks.systems.push(System { name: type_name::<F>(), run: Box::new(run) });
+        self.hooks.systems.push(System { name: self.name_of::<F>(), run: Box::new(run) });
         self
     }
 
@@ -162,18 +194,28 @@ impl App {
         &mut self,
         system: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        let name = std::any::type_name_of_val(&system);
+        self.each_with(C::CODE, system).component::<C>()
+    }
+
+    /// Like [`App::each`], but the caller registers the component.
+    #[doc(hidden)]
+    pub fn each_with<F>(&mut self, code: u32, system: F) -> &mut Self
+    where
+        F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
+    {
+        let name = self.name_of::<F>();
         let run = move |ctx: &mut Ctx<'_>| {
             let removals = ctx.removals;
-            for entity in ctx.all::<C>() {
-                if ctx.removals == removals || ctx.raw.get::<crate::data::Stored<C>>(entity).is_some() {
+            for entity in ctx.raw.with_tag(code) {
+                if ctx.removals == removals || ctx.raw.slot_of(entity).is_some() && ctx.raw.has_component(entity, code)
+                {
                     ctx.run_logged(name, Some(entity), |ctx| system(ctx, entity));
                 }
             }
             Ok(())
         };
         self.hooks.systems.push(System { name, run: Box::new(run) });
-        self.component::<C>()
+        self
     }
 
     /// Runs when an entity gains the component, within the transaction that adds it. Crossing a border and signing in
@@ -182,25 +224,47 @@ impl App {
         &mut self,
         hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.hooks.added.entry(C::CODE).or_default().push(EntityHook::new(hook));
-        self.component::<C>()
+        self.on_add_of(C::CODE, hook).component::<C>()
+    }
+
+    /// Like [`App::on_add`], but the caller registers the component.
+    #[doc(hidden)]
+    pub fn on_add_of(
+        &mut self,
+        code: u32,
+        hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.hooks.added.entry(code).or_default().push(EntityHook::new(self.handler_name, hook));
+        self
+    }
+
+    /// Like [`App::every_character`], but the caller registers the component.
+    #[doc(hidden)]
+    pub fn every_character_has(&mut self, component: Encoded) -> &mut Self {
+        let name = Some(component.name);
+        let equip = move |ctx: &mut Ctx<'_>, who| match ctx.raw.has_component(who, component.code) {
+            true => Ok(()),
+            false => ctx.insert_encoded(who, std::slice::from_ref(&component)),
+        };
+        self.hooks.equip.push(EntityHook::new(name, equip));
+        self
     }
 
     /// Runs once in a new world, in one of its regions. It can spawn entities anywhere.
     pub fn on_world_created(&mut self, hook: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
-        self.hooks.world_created.push(System::new(hook));
+        self.hooks.world_created.push(System::new(self.handler_name, hook));
         self
     }
 
     /// Runs in each region when these rules take it over. If it fails, the upgrade is refused.
     pub fn on_upgraded(&mut self, hook: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
-        self.hooks.upgraded.push(System::new(hook));
+        self.hooks.upgraded.push(System::new(self.handler_name, hook));
         self
     }
 
     /// Runs in a region whose [area](Ctx::area) has changed by a split, a merge or a moved border.
     pub fn on_redrawn(&mut self, hook: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
-        self.hooks.redrawn.push(System::new(hook));
+        self.hooks.redrawn.push(System::new(self.handler_name, hook));
         self
     }
 
@@ -209,13 +273,13 @@ impl App {
         &mut self,
         hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.hooks.character_created.push(EntityHook::new(hook));
+        self.hooks.character_created.push(EntityHook::new(self.handler_name, hook));
         self
     }
 
     /// Runs each time that a character enters the world.
     pub fn on_entered(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
-        self.hooks.entered.push(EntityHook::new(hook));
+        self.hooks.entered.push(EntityHook::new(self.handler_name, hook));
         self
     }
 
@@ -225,13 +289,13 @@ impl App {
         &mut self,
         hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.hooks.map_entered.push(EntityHook::new(hook));
+        self.hooks.map_entered.push(EntityHook::new(self.handler_name, hook));
         self
     }
 
     /// Runs just before a character leaves a further map in any way.
     pub fn on_map_left(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
-        self.hooks.map_left.push(EntityHook::new(hook));
+        self.hooks.map_left.push(EntityHook::new(self.handler_name, hook));
         self
     }
 
@@ -244,7 +308,7 @@ impl App {
     /// # });
     /// ```
     pub fn on_left(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
-        self.hooks.left.push(EntityHook::new(hook));
+        self.hooks.left.push(EntityHook::new(self.handler_name, hook));
         self
     }
 }

@@ -9,28 +9,30 @@ mod plugin;
 mod retired;
 mod routes;
 mod services;
+mod types;
 
-use std::any::{Any, TypeId, type_name};
+use std::any::{Any, type_name};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_region_core::{Game, OnGhosts, Registry, World, mix};
+use marchland_region_core::{Game, mix};
 
 pub use self::characters::SavedCharacter;
 pub use self::error::{SetupError, SetupErrors};
 pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, Named, System};
 pub use self::plugin::Plugin;
 pub(crate) use self::retired::RETIRED_PLUGIN;
-pub use self::routes::Call;
+pub use self::routes::{Call, CallKind};
 pub(crate) use self::routes::{Command, Filter, Route};
-use crate::data::Stored;
+pub(crate) use self::types::{ComponentInfo, ResourceInfo};
+pub use self::types::{ComponentOptions, Description, TypeInfo};
 use crate::map::blueprint::{Spawner, spawner};
 use crate::rules::{Wrapped, Wrapper};
-use crate::schema::{Role, Shape, StoredType, Type, Types};
+use crate::schema::StoredType;
 use crate::service::Catalogue;
 use crate::table::{AnyTable, Table};
-use crate::{Bundle, Component, Content, MapObject, Message, Resource, Result, SeenBy};
+use crate::{Bundle, Component, Content, Ctx, MapObject, Message, Resource, Result};
 
 /// Collects a game's components, routes, systems and content.
 ///
@@ -90,70 +92,14 @@ pub struct App {
     pub(crate) portals: crate::map::portals::PortalHooks,
     pub(crate) has_areas: bool,
     plugins: plugin::Plugins,
-    /// The Rust type behind each code.
+    /// Replaces the name of the function in hooks that are added now. See [`App::naming`].
+    pub(crate) handler_name: Option<&'static str>,
+    /// The type behind each code.
     pub(crate) codes: BTreeMap<u32, TypeInfo>,
     pub(crate) errors: Vec<SetupError>,
 }
 
 type Check = Box<dyn Fn(&crate::Rules) -> Result + Send + Sync>;
-
-#[derive(Clone, Copy)]
-pub(crate) struct TypeInfo {
-    pub(crate) name: &'static str,
-    pub(crate) describe: fn(&mut Types) -> Type,
-    pub(crate) to_json: crate::service::ToJson,
-    /// See [`Message::VERSION`].
-    pub(crate) version: u8,
-    id: TypeId,
-    pub(crate) path: &'static str,
-}
-
-impl TypeInfo {
-    pub(crate) fn of<M: Message>() -> Self {
-        let (id, path, to_json) = (TypeId::of::<M>(), type_name::<M>(), crate::service::to_json::<M>);
-        Self { name: M::NAME, describe: M::describe, to_json, version: M::VERSION, id, path }
-    }
-
-    pub(crate) fn is<M: Message>(&self) -> bool {
-        self.id == TypeId::of::<M>()
-    }
-
-    pub(crate) fn types(&self) -> Types {
-        let mut types = Types::default();
-        (self.describe)(&mut types);
-        types
-    }
-
-    /// Its fields with their types, for people.
-    pub(crate) fn field_types(&self) -> BTreeMap<String, String> {
-        let fields = self.types().definitions.remove(self.name).into_iter().flat_map(|definition| definition.fields);
-        fields.map(|field| (field.name, field.ty.to_string())).collect()
-    }
-
-    /// The type with all that it refers to, from which the console builds a form.
-    pub(crate) fn describe_json(&self) -> serde_json::Value {
-        serde_json::json!({ "name": self.name, "types": self.types() })
-    }
-}
-
-pub(crate) struct ComponentInfo {
-    pub(crate) ty: TypeInfo,
-    pub(crate) seen_by: SeenBy,
-    pub(crate) on_ghosts: bool,
-    pub(crate) colour: Option<&'static str>,
-    pub(crate) register: fn(&mut Registry),
-    pub(crate) follow: crate::patch::values::Follow,
-}
-
-type AnyValue = Box<dyn Any + Send + Sync>;
-
-pub(crate) struct ResourceInfo {
-    pub(crate) default: AnyValue,
-    /// Its stored form, if the region has changed it.
-    pub(crate) encode: fn(&World) -> Option<Vec<u8>>,
-    pub(crate) decode: fn(&[u8]) -> Option<AnyValue>,
-    pub(crate) register: fn(&mut Registry),
-}
 
 impl App {
     /// An empty game. Generated clients are named after it.
@@ -251,12 +197,17 @@ impl App {
     }
 
     pub(crate) fn add_table<R: Message>(&mut self, table: Table<R>) {
-        if self.tables.iter().any(|(known, _)| known.row_type().is::<R>()) {
-            return self.errors.push(SetupError::SecondTable { row: R::NAME, file: table.file });
-        }
         let hash = mix(R::CODE.into(), table.hash);
         self.table_warnings.extend_from_slice(table.warnings());
-        self.tables.push((Box::new(table), hash));
+        self.add_any_table(Box::new(table), hash);
+    }
+
+    pub(crate) fn add_any_table(&mut self, table: Box<dyn AnyTable>, hash: u64) {
+        let row = table.row_type();
+        if self.tables.iter().any(|(known, _)| known.row_type().can_be(&row)) {
+            return self.errors.push(SetupError::SecondTable { row: row.name, file: table.file() });
+        }
+        self.tables.push((table, hash));
     }
 
     /// Keeps a plugin's settings for its handlers, which read them by type with
@@ -311,21 +262,7 @@ impl App {
     /// # });
     /// ```
     pub fn component<C: Component>(&mut self) -> &mut Self {
-        let register = |registry: &mut Registry| {
-            registry.add_on_ghosts::<Stored<C>>(if C::ON_GHOSTS { OnGhosts::Value } else { OnGhosts::Presence });
-        };
-        if self.store::<C>(Role::Component) {
-            let info = ComponentInfo {
-                ty: TypeInfo::of::<C>(),
-                seen_by: C::SEEN_BY,
-                on_ghosts: C::ON_GHOSTS,
-                colour: C::COLOUR,
-                register,
-                follow: crate::patch::values::follow::<C>,
-            };
-            self.components.insert(C::CODE, info);
-        }
-        self
+        self.add_component(ComponentInfo::of::<C>())
     }
 
     /// Gives the default of a component to every character that lacks it, including existing ones.
@@ -337,23 +274,14 @@ impl App {
     /// # });
     /// ```
     pub fn every_character<C: Component + Default>(&mut self) -> &mut Self {
-        let equip = EntityHook::new(|ctx, who| if ctx.has::<C>(who) { Ok(()) } else { ctx.insert(who, C::default()) });
-        self.hooks.equip.push(EntityHook { name: type_name::<C>(), ..equip });
+        let equip = |ctx: &mut Ctx<'_>, who| if ctx.has::<C>(who) { Ok(()) } else { ctx.insert(who, C::default()) };
+        self.hooks.equip.push(EntityHook::new(Some(type_name::<C>()), equip));
         self.component::<C>()
     }
 
     /// Registers a resource.
     pub fn resource<R: Resource>(&mut self) -> &mut Self {
-        if self.store::<R>(Role::Resource) {
-            let info = ResourceInfo {
-                default: Box::new(R::default()),
-                encode: |world| world.resource::<Stored<R>>().map(|stored| crate::service::encode(&stored.0)),
-                decode: |bytes| Some(Box::new(crate::service::decode::<R>(bytes).ok()?)),
-                register: Registry::add_resource::<Stored<R>>,
-            };
-            self.resources.insert(R::CODE, info);
-        }
-        self
+        self.add_resource(ResourceInfo::of::<R>())
     }
 
     /// Registers an event, which rules send to clients with [`Ctx::tell`](crate::Ctx::tell).
@@ -366,10 +294,7 @@ impl App {
     /// # });
     /// ```
     pub fn event<E: Message>(&mut self) -> &mut Self {
-        if self.claim::<E>() {
-            self.events.insert(E::CODE, TypeInfo::of::<E>());
-        }
-        self
+        self.event_of(&TypeInfo::of::<E>())
     }
 
     /// Allows an upgrade although the component, resource or message of this name no longer exists. Stored components
@@ -395,26 +320,5 @@ impl App {
     pub fn since_behaviour_2<M: Message>(&mut self) -> &mut Self {
         self.unhashed.insert(M::CODE);
         self
-    }
-
-    /// Returns whether `M`'s code is free, or already its own.
-    fn claim<M: Message>(&mut self) -> bool {
-        let (new, owner) = (TypeInfo::of::<M>(), *self.codes.entry(M::CODE).or_insert_with(TypeInfo::of::<M>));
-        if owner.id != new.id {
-            self.errors.push(match owner.name == new.name {
-                true => SetupError::SameName { name: new.name.to_owned(), first: owner.path, second: new.path },
-                false => SetupError::SameCode { first: owner.name, second: new.name },
-            });
-        }
-        owner.id == new.id
-    }
-
-    /// Adds a type to the stored schema. Returns whether it is new there.
-    pub(crate) fn store<M: Message>(&mut self, role: Role) -> bool {
-        let is_new = self.claim::<M>() && !self.stored.iter().any(|known| known.role == role && known.name == M::NAME);
-        if is_new {
-            self.stored.push(StoredType { role, name: M::NAME.to_owned(), versions: Shape::versions_of::<M>() });
-        }
-        is_new
     }
 }

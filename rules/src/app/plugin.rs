@@ -58,11 +58,23 @@ impl App {
     /// # });
     /// ```
     pub fn plugin<P: Plugin>(&mut self, plugin: P) -> &mut Self {
-        self.plugins.added.push(name_of::<P>());
-        let outer = self.plugins.current.replace(name_of::<P>());
+        self.plugin_named(name_of::<P>(), plugin)
+    }
+
+    /// Like [`App::plugin`], with the name that errors use.
+    #[doc(hidden)]
+    pub fn plugin_named(&mut self, name: &'static str, plugin: impl Plugin) -> &mut Self {
+        self.plugins.added.push(name);
+        let outer = self.plugins.current.replace(name);
         plugin.build(self);
         self.plugins.current = outer;
         self
+    }
+
+    /// Makes [`App::build`] fail with this error.
+    #[doc(hidden)]
+    pub fn reject(&mut self, error: Box<dyn std::error::Error + Send + Sync>) {
+        self.errors.push(SetupError::Script(error));
     }
 
     /// Stops the start unless the game adds this plugin too, before or after the current one.

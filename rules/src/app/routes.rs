@@ -2,12 +2,23 @@
 
 use super::{App, SetupError, TypeInfo};
 use crate::data::code_of;
+use crate::delivery::target::Encoded;
 use crate::service::mail::Outcome;
 use crate::wire::{self, Source};
-use crate::{Answer, Ctx, Entity, Error, Message, Result};
+use crate::{Answer, Ctx, Entity, Error, Forward, Message, Result};
 
 /// Decodes a request, runs a handler and encodes its reply.
 type Handler = Box<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>> + Send + Sync>;
+
+/// Each is named after the method of [`App`] that adds one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[expect(missing_docs, reason = "see the methods")]
+pub enum CallKind {
+    Route,
+    Notify,
+    Command,
+    CharacterCommand,
+}
 
 pub(crate) struct Route {
     pub(crate) name: &'static str,
@@ -62,25 +73,43 @@ impl Call<'_> {
     /// The request, if it is a valid `M`.
     #[must_use]
     pub fn request<M: Message>(&self) -> Option<M> {
-        self.route.request.is::<M>().then(|| wire::decode(self.request, Source::Client).ok())?
+        self.route.request.stands_for::<M>().then(|| wire::decode(self.request, Source::Client).ok())?
+    }
+
+    /// The request's type, and its bytes as the client sent them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn encoded_request(&self) -> (&TypeInfo, &[u8]) {
+        (&self.route.request, self.request)
+    }
+
+    /// The same for the reply.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn encoded_reply(&self) -> Option<(&TypeInfo, &[u8])> {
+        Some((&self.route.reply, self.reply.as_ref()?))
     }
 
     /// The reply, if the route has run, has not been forwarded, and its reply is an `M`.
     #[must_use]
     pub fn reply<M: Message>(&self) -> Option<M> {
-        M::decode(self.reply.as_ref().filter(|_| self.route.reply.is::<M>())?).ok()
+        M::decode(self.reply.as_ref().filter(|_| self.route.reply.stands_for::<M>())?).ok()
     }
 }
 
 fn typed<Request: Message, Reply: Answer>(
     handler: impl Fn(&mut Ctx<'_>, Entity, Request) -> Result<Reply> + Send + Sync + 'static,
 ) -> Handler {
-    Box::new(move |ctx, who, bytes| {
+    encoded(move |ctx, who, bytes| {
         let request = wire::decode(bytes, Source::Client).map_err(|error| Error::Malformed(error.to_string()))?;
-        match handler(ctx, who, request)?.into_forward().outcome {
-            Outcome::Reply(reply) => Ok(reply),
-            Outcome::Forward(draft, terms) => ctx.forward(who, *draft, terms).map(|()| Vec::new()),
-        }
+        handler(ctx, who, request).map(Answer::into_forward)
+    })
+}
+
+fn encoded<R>(handler: impl Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Forward<R>> + Send + Sync + 'static) -> Handler {
+    Box::new(move |ctx, who, bytes| match handler(ctx, who, bytes)?.outcome {
+        Outcome::Reply(reply) => Ok(reply),
+        Outcome::Forward(draft, terms) => ctx.forward(who, *draft, terms).map(|()| Vec::new()),
     })
 }
 
@@ -134,6 +163,23 @@ impl App {
             self.routes.entry(code_of(name)).and_modify(|route| route.variant_of = Some(code_of(old)));
         }
         self
+    }
+
+    /// Adds a route or a command whose handler gets the request as it was sent.
+    #[doc(hidden)]
+    pub fn call_encoded(
+        &mut self,
+        kind: CallKind,
+        name: &'static str,
+        types: [TypeInfo; 2],
+        handler: impl Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Forward<Encoded>> + Send + Sync + 'static,
+    ) -> &mut Self {
+        match kind {
+            CallKind::Route => self.add_route(name, types, false, encoded(handler)),
+            CallKind::Notify => self.add_route(name, types, true, encoded(handler)),
+            CallKind::Command => self.add_command(name, types, false, encoded(handler)),
+            CallKind::CharacterCommand => self.add_command(name, types, true, encoded(handler)),
+        }
     }
 
     fn add_route(

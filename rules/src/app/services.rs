@@ -8,8 +8,10 @@ use marchland_region_core::{hash, mix};
 use marchland_types::limits::SERVICE_GROUPS_MAX;
 
 use super::{App, SetupError, TypeInfo};
+use crate::Forward;
+use crate::delivery::target::Encoded;
 use crate::schema::Role;
-use crate::service::{CharacterQuery, Endpoint, HandlerId, Registered, Selector, encode, to_json};
+use crate::service::{CharacterQuery, Endpoint, HandlerId, Registered, Selector, encode};
 use crate::wire::{self, Source};
 use crate::{
     Answer, CharacterChanged, CharacterEvent, CharacterId, Ctx, Entity, Error, Handler, Message, Presence, Result,
@@ -102,17 +104,56 @@ impl App {
         selector: Selector,
         handler: impl Handler<S, M, A>,
     ) -> &mut Self {
-        self.services().store::<S>(Role::Message);
-        if M::CODE != CharacterChanged::CODE {
-            self.store::<M>(Role::Message);
+        let new = Registered::new(handler, Some(self.plugins.current()));
+        self.add_registered(selector, [&TypeInfo::of::<S>(), &TypeInfo::of::<M>()], new)
+    }
+
+    fn add_registered(&mut self, selector: Selector, [state, message]: [&TypeInfo; 2], new: Registered) -> &mut Self {
+        self.services().store_type(state, Role::Message);
+        if message.code != CharacterChanged::CODE {
+            self.store_type(message, Role::Message);
         }
-        let second = self.plugins.current();
-        let new = Registered::new(handler, Some(second));
-        let name = new.name;
+        let (name, second) = (new.name, self.plugins.current());
         if let Some(old) = self.services.handlers.insert(selector, new).filter(|old| old.name != name) {
             let first = old.plugin.unwrap_or("the framework");
-            self.errors.push(SetupError::Duplicate { what: "the service handler of", name: M::NAME, first, second });
+            let what = "the service handler of";
+            self.errors.push(SetupError::Duplicate { what, name: message.name, first, second });
         }
+        self
+    }
+
+    /// Like [`App::serve`]. The handler gets the stored message, and uses [`ServiceCtx::with_encoded_state`].
+    #[doc(hidden)]
+    pub fn serve_encoded<F>(&mut self, [state, message]: [&TypeInfo; 2], handler: F) -> &mut Self
+    where
+        F: Fn(&mut ServiceCtx<'_>, &[u8]) -> Result<Forward<Encoded>> + Send + Sync + 'static,
+    {
+        let selector = Selector { service: state.code, message: message.code, is_returned: false };
+        let new = Registered::encoded(self.name_of::<F>(), self.plugins.current(), handler);
+        self.add_registered(selector, [state, message], new)
+    }
+
+    /// Makes the handler for a state and a request a [service command](App::service_command).
+    #[doc(hidden)]
+    pub fn endpoint_of(&mut self, name: &'static str, state: u32, [request, reply]: [TypeInfo; 2]) -> &mut Self {
+        self.check_outside_name(name);
+        let to = Selector { service: state, message: request.code, is_returned: false };
+        let store = |ty: &TypeInfo, plain: &[u8]| Ok(ty.to_stored(plain));
+        self.services.endpoints.insert(name, Endpoint { to, handler: HandlerId::named(name), request, reply, store });
+        self
+    }
+
+    /// Like [`App::on_character_export`]. `export` returns a stored value of the type `part`.
+    #[doc(hidden)]
+    pub fn export_character_encoded(
+        &mut self,
+        name: &'static str,
+        [state, part]: [&TypeInfo; 2],
+        export: impl Fn(&mut ServiceCtx<'_>, CharacterId) -> Result<Option<Encoded>> + Send + Sync + 'static,
+    ) -> &mut Self {
+        let part = part.clone();
+        let run = move |cx: &mut ServiceCtx<'_>, id| export(cx, id)?.map(|found| part.to_json(&found.body)).transpose();
+        self.services().services.add_exporter(state.code, name, Box::new(run));
         self
     }
 
@@ -130,8 +171,13 @@ impl App {
     /// # });
     /// ```
     pub fn rows<R: Message>(&mut self) -> &mut Self {
-        self.services().store::<R>(Role::Message);
-        self.services.rows.insert(R::CODE);
+        self.rows_of(&TypeInfo::of::<R>())
+    }
+
+    #[doc(hidden)]
+    pub fn rows_of(&mut self, row: &TypeInfo) -> &mut Self {
+        self.services().store_type(row, Role::Message);
+        self.services.rows.insert(row.code);
         self
     }
 
@@ -198,7 +244,7 @@ impl App {
 
     fn add_endpoint<S: Message, M: Message, A: Answer>(&mut self, name: &'static str, handler: HandlerId) -> &mut Self {
         self.check_outside_name(name);
-        let store = |bytes: &[u8]| match wire::decode::<M>(bytes, Source::Client) {
+        let store = |_: &TypeInfo, bytes: &[u8]| match wire::decode::<M>(bytes, Source::Client) {
             Ok(request) => Ok(encode(&request)),
             Err(error) => Err(Error::Malformed(error.to_string())),
         };
@@ -215,18 +261,32 @@ impl App {
         name: &'static str,
         query: impl Fn(&Ctx<'_>, Entity) -> Result<R> + Send + Sync + 'static,
     ) -> &mut Self {
+        self.query_encoded(name, &TypeInfo::of::<R>(), move |ctx, who| query(ctx, who).map(|result| encode(&result)))
+    }
+
+    #[doc(hidden)]
+    pub fn query_encoded(
+        &mut self,
+        name: &'static str,
+        result: &TypeInfo,
+        query: impl Fn(&Ctx<'_>, Entity) -> Result<Vec<u8>> + Send + Sync + 'static,
+    ) -> &mut Self {
         self.check_outside_name(name);
-        self.services().store::<R>(Role::Message);
-        let run = Box::new(move |ctx: &Ctx<'_>, who| query(ctx, who).map(|result| encode(&result)));
-        self.query_results.insert(name, TypeInfo::of::<R>());
-        self.services.queries.insert(name, CharacterQuery { run, to_json: to_json::<R> });
+        self.services().store_type(result, Role::Message);
+        self.query_results.insert(name, result.clone());
+        self.services.queries.insert(name, CharacterQuery { run: Box::new(query), result: result.clone() });
         self
     }
 
     /// Registers a type of event for the [event log](Ctx::emit).
     pub fn export<E: Message>(&mut self) -> &mut Self {
-        self.services().store::<E>(Role::Message);
-        self.services.exports.insert(E::CODE, (E::NAME, to_json::<E>));
+        self.export_of(&TypeInfo::of::<E>())
+    }
+
+    #[doc(hidden)]
+    pub fn export_of(&mut self, event: &TypeInfo) -> &mut Self {
+        self.services().store_type(event, Role::Message);
+        self.services.exports.insert(event.code, event.clone());
         self
     }
 

@@ -1,14 +1,12 @@
 //! Entities, their components, and resources.
 
-use std::any::TypeId;
-
 use glam::{Vec2, Vec3};
 use marchland_region_core::{ENTITIES_MAX, Spawn};
 
 use super::Ctx;
-use super::transaction::{Touch, settle_component, settle_resource};
+use super::transaction::{Settle, Touch, settle_of, settle_resource_of};
 use crate::data::Stored;
-use crate::{Bundle, Component, Entity, Error, Resource, Result, SeenBy, Wall, WallHeight};
+use crate::{Bundle, Component, Entity, Error, Resource, Result, SeenBy};
 
 impl Ctx<'_> {
     /// Creates an entity anywhere on the map. If the place belongs to another region, the entity travels there.
@@ -26,13 +24,22 @@ impl Ctx<'_> {
 
     /// Like [`Ctx::spawn`]. In a level it stays at this height until it walks, dashes or is [launched](Ctx::launch).
     pub fn spawn_3d<B: Bundle>(&mut self, at: Vec3, components: B) -> Result<Entity> {
+        self.spawn_with(at, B::CODES, |ctx, entity| components.put(ctx, entity))
+    }
+
+    pub(super) fn spawn_with(
+        &mut self,
+        at: Vec3,
+        codes: &[u32],
+        put: impl FnOnce(&mut Self, Entity) -> Result,
+    ) -> Result<Entity> {
         let at = self.on_map(at)?;
         self.attempt(|ctx| {
             let limit = ENTITIES_MAX as usize;
-            let entity = ctx.raw.spawn(Spawn::new(B::CODES[0]).at(at.into()));
+            let entity = ctx.raw.spawn(Spawn::new(codes[0]).at(at.into()));
             let entity =
                 entity.ok_or(Error::Limit { what: "the region's entities".into(), found: limit + 1, limit })?;
-            ctx.add(entity, components).map(|()| entity)
+            ctx.add(entity, codes, put).map(|()| entity)
         })
     }
 
@@ -61,14 +68,19 @@ impl Ctx<'_> {
     /// ```
     pub fn insert<B: Bundle>(&mut self, entity: Entity, components: B) -> Result {
         self.local(entity)?;
-        self.attempt(|ctx| ctx.add(entity, components))
+        self.attempt(|ctx| ctx.add(entity, B::CODES, |ctx, entity| components.put(ctx, entity)))
     }
 
-    fn add<B: Bundle>(&mut self, entity: Entity, components: B) -> Result {
+    pub(super) fn add(
+        &mut self,
+        entity: Entity,
+        codes: &[u32],
+        put: impl FnOnce(&mut Self, Entity) -> Result,
+    ) -> Result {
         let hooks = &self.rules.app.hooks.added;
-        let new = B::CODES.iter().filter(|code| hooks.contains_key(code) && !self.raw.has_component(entity, **code));
+        let new = codes.iter().filter(|code| hooks.contains_key(code) && !self.raw.has_component(entity, **code));
         let hooks: Vec<_> = new.flat_map(|code| &hooks[code]).collect();
-        components.put(self, entity)?;
+        put(self, entity)?;
         hooks.into_iter().try_for_each(|hook| self.attempt_as(Some(entity), |ctx| (hook.run)(ctx, entity)))
     }
 
@@ -121,7 +133,7 @@ impl Ctx<'_> {
     fn get_on_ghost<C: Component>(&self, entity: Entity) -> Result<&C> {
         let is_ghost = self.raw.slot_of(entity).is_none();
         let value = is_ghost.then(|| self.raw.get_on_ghost::<Stored<C>>(entity)).flatten();
-        value.map(|stored| &stored.0).ok_or_else(|| self.why_not::<C>(entity))
+        value.map(|stored| &stored.0).ok_or_else(|| self.why_not(entity, C::CODE, C::NAME))
     }
 
     /// A component, to be changed in place. Clients receive the change when the handler succeeds.
@@ -135,29 +147,30 @@ impl Ctx<'_> {
     #[inline]
     pub fn get_mut<C: Component>(&mut self, entity: Entity) -> Result<&mut C> {
         let slot = self.raw.slot_of(entity).filter(|slot| self.raw.get_at::<Stored<C>>(*slot).is_some());
-        let slot = slot.ok_or_else(|| self.why_not::<C>(entity))?;
+        let slot = slot.ok_or_else(|| self.why_not(entity, C::CODE, C::NAME))?;
         self.touch::<C>(entity, slot);
         self.raw.get_mut_at::<Stored<C>>(slot).map(|stored| &mut stored.0).ok_or(Error::NoEntity(entity))
     }
 
     #[cold]
-    fn why_not<C: Component>(&self, entity: Entity) -> Error {
-        match self.exists(entity) && !self.has::<C>(entity) {
-            true => Error::NoComponent { entity, component: C::NAME },
+    pub(super) fn why_not(&self, entity: Entity, code: u32, component: &'static str) -> Error {
+        match self.exists(entity) && !self.raw.has_component(entity, code) {
+            true => Error::NoComponent { entity, component },
             false => self.not_local(entity),
         }
     }
 
     #[inline]
     fn touch<C: Component>(&mut self, entity: Entity, slot: u32) {
-        let (is_seen, settles) = (C::SEEN_BY != SeenBy::Server, !C::FIXED_SIZE || C::LOSSY);
-        if is_seen || settles {
-            let before = if is_seen { self.owned_hash(slot, C::CODE) } else { None };
-            let wall = [TypeId::of::<Wall>(), TypeId::of::<WallHeight>()]
-                .contains(&TypeId::of::<C>())
-                .then_some(Wall::settle as _);
-            let settle = wall.or(settles.then_some(settle_component::<C> as _));
-            self.touched.push(Touch { entity, slot, code: C::CODE, seen_by: C::SEEN_BY, before, settle });
+        self.touch_code(entity, slot, C::CODE, C::SEEN_BY, settle_of::<C>());
+    }
+
+    #[inline]
+    pub(super) fn touch_code(&mut self, entity: Entity, slot: u32, code: u32, seen_by: SeenBy, settle: Option<Settle>) {
+        let is_seen = seen_by != SeenBy::Server;
+        if is_seen || settle.is_some() {
+            let before = if is_seen { self.owned_hash(slot, code) } else { None };
+            self.touched.push(Touch { entity, slot, code, seen_by, before, settle });
         }
     }
 
@@ -182,17 +195,7 @@ impl Ctx<'_> {
     /// This region's value of a resource, to be changed in place.
     pub fn resource_mut<R: Resource>(&mut self) -> Result<&mut R> {
         self.resource::<R>()?;
-        if !R::FIXED_SIZE || R::LOSSY {
-            let settle = Some(settle_resource::<R> as _);
-            self.touched.push(Touch {
-                entity: Entity(0),
-                slot: 0,
-                code: R::CODE,
-                seen_by: SeenBy::Server,
-                before: None,
-                settle,
-            });
-        }
+        self.touch_code(Entity(0), 0, R::CODE, SeenBy::Server, settle_resource_of::<R>());
         let value = self.raw.resource_mut(|| Stored(R::default())).map(|stored| &mut stored.0);
         value.ok_or(Error::NotRegistered { name: R::NAME, method: "resource" })
     }

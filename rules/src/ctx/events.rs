@@ -5,7 +5,7 @@ use marchland_region_core::{AREA_EVENTS_MAX, TellError};
 use super::Ctx;
 use super::mail::Kind;
 use crate::delivery::Carrier;
-use crate::delivery::target::{Players, Terms};
+use crate::delivery::target::{Encoded, Players, Terms};
 use crate::limits::{ANNOUNCEMENT_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::service::mail::Draft;
 use crate::service::standing::account_number;
@@ -29,16 +29,21 @@ impl Ctx<'_> {
     /// # Ok(()) });
     /// ```
     pub fn tell<E: Message>(&mut self, to: impl Into<Recipients>, event: E) -> Result {
+        self.tell_encoded(to.into(), &Encoded::of(&event))
+    }
+
+    #[doc(hidden)]
+    pub fn tell_encoded(&mut self, to: Recipients, event: &Encoded) -> Result {
         let speaker = self.speaker.and_then(|who| self.character_id(who));
-        let draft = match to.into().0 {
+        let draft = match to.0 {
             Players::Session(character) => return self.tell_session(character, event),
             Players::Near(entity) => return self.tell_near(entity, event),
-            Players::Character(to) => Draft::event(to, &event),
-            Players::Topic(topic) => self.rules.publication(Listeners::Subscribers, &event)?.via(topic, speaker),
+            Players::Character(to) => Draft::event(to, event),
+            Players::Topic(topic) => self.rules.publication(Listeners::Subscribers, event)?.via(topic, speaker),
             Players::Listeners(Listeners::Subscribers) => {
                 return Err(Error::Misused("only a service's key has subscribers; use `To::topic` in a region"));
             }
-            Players::Listeners(to) => self.rules.publication(to, &event)?.via(self.raw.region(), speaker),
+            Players::Listeners(to) => self.rules.publication(to, event)?.via(self.raw.region(), speaker),
         };
         self.send_draft(draft, Terms::default())
     }
@@ -55,15 +60,15 @@ impl Ctx<'_> {
         Ok([muting(self.character(who)?.id)].iter().chain(&account).map(|topic| topic.bytes().into()).collect())
     }
 
-    fn tell_session<E: Message>(&mut self, character: Entity, event: E) -> Result {
-        let body = self.rules.encode_event(&event, MESSAGE_MAX_BYTES)?;
+    fn tell_session(&mut self, character: Entity, event: &Encoded) -> Result {
+        let body = self.rules.checked_event(event, MESSAGE_MAX_BYTES)?;
         if self.is_ghost(character) && self.character_id(character).is_some() {
-            return self.post(character, Kind::Event, E::CODE, body, Terms::default());
+            return self.post(character, Kind::Event, event.code, body, Terms::default());
         }
-        self.tell_encoded(character, E::CODE, body.into())
+        self.tell_bytes(character, event.code, body)
     }
 
-    pub(super) fn tell_encoded(&mut self, entity: Entity, code: u32, body: bytes::Bytes) -> Result {
+    pub(super) fn tell_bytes(&mut self, entity: Entity, code: u32, body: bytes::Bytes) -> Result {
         self.position(entity)?;
         let character = self.character_id(entity).ok_or(Error::NotACharacter(entity))?;
         if self.keeps_messages() {
@@ -76,23 +81,23 @@ impl Ctx<'_> {
         })
     }
 
-    fn tell_near<E: Message>(&mut self, near: Entity, event: E) -> Result {
-        let body = self.rules.encode_event(&event, ANNOUNCEMENT_MAX_BYTES)?;
+    fn tell_near(&mut self, near: Entity, event: &Encoded) -> Result {
+        let body = self.rules.checked_event(event, ANNOUNCEMENT_MAX_BYTES)?;
         let position = self.raw.position(near).ok_or(Error::NoEntity(near))?;
         let found = AREA_EVENTS_MAX + usize::from(!self.raw.can_announce());
         Error::check_limit(found, AREA_EVENTS_MAX, || "the announcements of one route or tick".into())?;
         let muting = self.speaker.map(|who| self.muting(who)).transpose()?.unwrap_or_default();
-        self.raw.hiding_from(&muting, |raw| raw.announce(position, E::CODE, body, &raw.audience_of(near)));
+        self.raw.hiding_from(&muting, |raw| raw.announce(position, event.code, body, &raw.audience_of(near)));
         Ok(())
     }
 }
 
 impl Rules {
-    pub(crate) fn encode_event<E: Message>(&self, event: &E, limit: usize) -> Result<Vec<u8>> {
-        if !self.app.events.get(&E::CODE).is_some_and(|known| known.is::<E>()) {
-            return Err(Error::NotRegistered { name: E::NAME, method: "event" });
+    pub(crate) fn checked_event(&self, event: &Encoded, limit: usize) -> Result<bytes::Bytes> {
+        if !self.app.events.get(&event.code).is_some_and(|known| known.matches(event.code, event.id)) {
+            return Err(Error::NotRegistered { name: event.name, method: "event" });
         }
-        let body = event.encode();
-        Error::check_limit(body.len(), limit, || format!("the bytes of event {}", E::NAME)).map(|()| body)
+        let body = event.plain();
+        Error::check_limit(body.len(), limit, || format!("the bytes of event {}", event.name)).map(|()| body)
     }
 }

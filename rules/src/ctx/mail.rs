@@ -18,12 +18,12 @@ use marchland_types::{RegionId, planted};
 
 use super::Ctx;
 use crate::data::{FRAMEWORK_CODE, Stored};
-use crate::delivery::target::Terms;
+use crate::delivery::target::{Encoded, Terms};
 use crate::delivery::{Carrier, Fallback, Sender};
 use crate::instances::parking::Notice;
 use crate::limits::{MESSAGE_MAX_BYTES, MESSAGES_MAX};
 use crate::service::mail::{Content, Letter, Mail};
-use crate::{CharacterId, Entity, Error, Message, Outgoing, Result, Sendable, Target, Time, wire};
+use crate::{CharacterId, Entity, Error, Message, Outgoing, Result, Sendable, Target, Time};
 
 /// How long a message waits for an offline character.
 const CHARACTER_WAIT: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -145,33 +145,41 @@ impl Ctx<'_> {
     /// [`Error::NoEntity`] for an entity that is neither in this region nor near it, and [`Error::Congested`] if the
     /// receiver's group has not been taking messages for some time. Nothing is sent then.
     pub fn send<M: Message>(&mut self, to: impl Into<Target<M>>, message: impl Sendable<M>) -> Result {
-        let Outgoing { message, terms } = message.into_outgoing();
-        match to.into().draft(&message) {
+        self.send_encoded(to.into().untyped(), message.into_outgoing().untyped())
+    }
+
+    #[doc(hidden)]
+    pub fn send_encoded(&mut self, to: Target<Encoded>, Outgoing { message, terms }: Outgoing<Encoded>) -> Result {
+        match to.draft(&message) {
             Ok(draft) => self.send_draft(draft, terms),
-            Err(entity) => self.enclosing((self.party(entity), M::NAME), terms, |ctx, terms| {
-                ctx.post(entity, Kind::Message, M::CODE, ctx.encode_message(&message)?, terms)
+            Err(entity) => self.enclosing((self.party(entity), message.name), terms, |ctx, terms| {
+                ctx.post(entity, Kind::Message, message.code, ctx.checked_message(&message)?, terms)
             }),
         }
     }
 
     /// Checks and encodes a message for an entity, so that a component can hold it.
     pub fn postpone<M: Message>(&self, message: &M) -> Result<Postponed> {
-        Ok(Postponed { code: M::CODE, body: self.encode_message(message)?.into() })
+        self.postpone_encoded(&Encoded::of(message))
+    }
+
+    #[doc(hidden)]
+    pub fn postpone_encoded(&self, message: &Encoded) -> Result<Postponed> {
+        Ok(Postponed { code: message.code, body: self.checked_message(message)? })
     }
 
     /// Like [`Ctx::send`], for such a message.
     pub fn send_postponed(&mut self, to: Entity, Postponed { code, body }: Postponed) -> Result {
-        self.post(to, Kind::Message, code, body.into(), Terms::default())
+        self.post(to, Kind::Message, code, body, Terms::default())
     }
 
-    pub(super) fn encode_message<M: Message>(&self, message: &M) -> Result<Vec<u8>> {
-        if !self.rules.app.messages.contains_key(&M::CODE) {
-            return Err(Error::NotRegistered { name: M::NAME, method: "on" });
+    pub(super) fn checked_message(&self, &Encoded { name, code, ref body, .. }: &Encoded) -> Result<Bytes> {
+        if !self.rules.app.messages.contains_key(&code) {
+            return Err(Error::NotRegistered { name, method: "on" });
         }
-        self.check_room_to_keep(M::CODE, M::NAME)?;
-        let mut body = Vec::new();
-        wire::write_stored(message, &mut body);
-        Error::check_limit(body.len(), MESSAGE_MAX_BYTES, || format!("the bytes of message {}", M::NAME)).map(|()| body)
+        self.check_room_to_keep(code, name)?;
+        Error::check_limit(body.len(), MESSAGE_MAX_BYTES, || format!("the bytes of message {name}"))
+            .map(|()| body.clone())
     }
 
     pub(crate) fn address(&self, entity: Entity) -> Option<Address> {
@@ -197,10 +205,10 @@ impl Ctx<'_> {
         self.rules.fallback(from, payload, terms).map(Some)
     }
 
-    pub(super) fn post(&mut self, to: Entity, kind: Kind, code: u32, body: Vec<u8>, terms: Terms) -> Result {
+    pub(super) fn post(&mut self, to: Entity, kind: Kind, code: u32, body: Bytes, terms: Terms) -> Result {
         self.sent += 1;
         Error::check_limit(self.sent, MESSAGES_MAX, || "the messages that one route or tick causes".into())?;
-        let (to, body) = (self.address(to).ok_or(Error::NoEntity(to))?, Bytes::from(body));
+        let to = self.address(to).ok_or(Error::NoEntity(to))?;
         let fallback = self.fallback(self.subject, (kind == Kind::Message).then(|| (code, body.clone())), terms)?;
         let (from, fallback) = (self.subject.and_then(|it| self.address(it)), fallback.map(Fallback::for_neighbour));
         let envelope = Envelope { from, fallback, ..Envelope::new(to, kind, code, body) };
@@ -230,7 +238,7 @@ impl Ctx<'_> {
             return;
         }
         if kind == Kind::Event {
-            return drop(self.tell_encoded(entity, code, body.clone()));
+            return drop(self.tell_bytes(entity, code, body.clone()));
         }
         let handle = |ctx: &mut Self| ctx.handle(entity, code, body, kind == Kind::Returned);
         // Planted: a message whose handler fails is dropped.

@@ -2,6 +2,7 @@
 
 pub(crate) mod backlog;
 mod components;
+mod encoded;
 mod events;
 pub(crate) mod gait;
 mod items;
@@ -14,7 +15,7 @@ pub(crate) mod services;
 mod space;
 mod space_3d;
 pub(crate) mod timers;
-mod transaction;
+pub(crate) mod transaction;
 mod visibility;
 
 use std::any::Any;

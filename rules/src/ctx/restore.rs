@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use marchland_region_core::{RESTORE_COMMAND, Restorable, Writer};
 
-use super::transaction::{Touch, settle_component};
+use super::transaction::{Settle, Touch, settle_component};
 use crate::limits::{MESSAGE_MAX_BYTES, REFUNDS_MAX_BYTES};
 use crate::schema::{Scalar, Type};
 use crate::{App, Change, Ctx, Entity, Message, OrRefuse, Result, SeenBy, code_of, refuse};
@@ -76,7 +76,8 @@ fn restore(ctx: &mut Ctx<'_>, who: Entity, request: RestoredComponents) -> Resul
             Restorable::Internal => return refuse(format!("{name} cannot be restored: it belongs to the framework")),
         }
         hooks.extend(app.hooks.added.get(&code).filter(|_| !ctx.raw.has_component(who, code)).into_iter().flatten());
-        let (seen_by, settle) = (app.components[&code].seen_by, Some(settle_component::<RestoredComponents> as _));
+        let seen_by = app.components[&code].seen_by;
+        let settle: Option<Settle> = Some(|ctx, who, _| settle_component::<RestoredComponents>(ctx, who));
         let before = ctx.owned_hash(slot, code).filter(|_| seen_by != SeenBy::Server);
         ctx.touched.push(Touch { entity: who, slot, code, seen_by, before, settle });
         // The second write rounds the result of a migration, as a checkpoint would.

@@ -7,7 +7,7 @@ use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 
 use super::Ctx;
 use crate::data::{FRAMEWORK_CODE, Stored};
-use crate::delivery::target::Terms;
+use crate::delivery::target::{Encoded, Terms};
 use crate::goods::line::Party;
 use crate::limits::PINNED_MAX;
 use crate::service::home::Home;
@@ -41,7 +41,12 @@ impl Ctx<'_> {
 
     /// Appends an event to the world's event log, which the studio's website reads.
     pub fn emit<E: Message>(&mut self, event: E) -> Result {
-        self.send_draft(self.rules.export(&event, self.now())?, Terms::default())
+        self.emit_encoded(Encoded::of(&event))
+    }
+
+    #[doc(hidden)]
+    pub fn emit_encoded(&mut self, event: Encoded) -> Result {
+        self.send_draft(self.rules.export(event, self.now())?, Terms::default())
     }
 
     /// Subscribes a character to a topic until it is unsubscribed, also across borders and sign-ins.

@@ -70,7 +70,7 @@ impl<'a> Ctx<'a> {
     }
 
     /// The objects of the whole map, or of this instance's map, whose class or layer is `selector`.
-    pub fn map_objects(&self, selector: &'a str) -> impl Iterator<Item = &'a MapObject> + use<'a> {
+    pub fn map_objects<'s>(&self, selector: &'s str) -> impl Iterator<Item = &'a MapObject> + use<'a, 's> {
         self.land().objects().filter(move |object| object.is(selector))
     }
 

@@ -25,14 +25,14 @@ impl App {
     where
         F: Fn(&mut Ctx<'_>, Entity, f32) -> Result + Send + Sync + 'static,
     {
-        self.hooks.landed.push(Named { name: std::any::type_name::<F>(), run: Box::new(hook) });
+        self.hooks.landed.push(Named { name: self.name_of::<F>(), run: Box::new(hook) });
         self
     }
 
     /// Runs when an entity has fallen out of a level. Unless a hook teleports it, a character then returns to a spawn
     /// point, and any other entity is despawned.
     pub fn on_fell_out(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
-        self.hooks.fell_out.push(EntityHook::new(hook));
+        self.hooks.fell_out.push(EntityHook::new(self.handler_name, hook));
         self
     }
 }

@@ -16,6 +16,7 @@ use super::mail::{Envelope, Kind};
 use super::transaction::settle_component;
 use crate::data::Stored;
 use crate::delivery::Carrier;
+use crate::delivery::target::Encoded;
 use crate::limits::ENTITY_TIMERS_MAX;
 use crate::schedule::Running;
 use crate::service::mail::check_key;
@@ -65,15 +66,25 @@ impl Ctx<'_> {
     /// # Ok(()) });
     /// ```
     pub fn after<M: Message>(&mut self, delay: Duration, entity: Entity, message: M) -> Result {
-        let body = self.encode_message(&message)?;
-        self.add_timer(entity, M::CODE, delay, Entry { body: body.into(), at: None, running: None })
+        self.after_encoded(delay, entity, &Encoded::of(&message))
+    }
+
+    #[doc(hidden)]
+    pub fn after_encoded(&mut self, delay: Duration, entity: Entity, message: &Encoded) -> Result {
+        let body = self.checked_message(message)?;
+        self.add_timer(entity, message.code, delay, Entry { body, at: None, running: None })
     }
 
     /// Delivers a message to an entity at a point in real time, such as `ctx.now().next_utc(20, 0)`. If the character
     /// is offline or the world is down then, it is delivered as soon as they are back.
     pub fn at<M: Message>(&mut self, time: Time, entity: Entity, message: M) -> Result {
-        let body = self.encode_message(&message)?;
-        self.add_timer(entity, M::CODE, time - self.now(), Entry { body: body.into(), at: Some(time), running: None })
+        self.at_encoded(time, entity, &Encoded::of(&message))
+    }
+
+    #[doc(hidden)]
+    pub fn at_encoded(&mut self, time: Time, entity: Entity, message: &Encoded) -> Result {
+        let body = self.checked_message(message)?;
+        self.add_timer(entity, message.code, time - self.now(), Entry { body, at: Some(time), running: None })
     }
 
     /// Delivers a message to an entity on a schedule. It replaces the entity's timer with the same key and type of
@@ -93,12 +104,23 @@ impl Ctx<'_> {
         schedule: Schedule,
         message: M,
     ) -> Result {
-        let (body, running) = (self.encode_message(&message)?.into(), schedule.start(key.to_string(), self.now()));
+        self.start_encoded_timer(entity, key.to_string(), schedule, &Encoded::of(&message))
+    }
+
+    #[doc(hidden)]
+    pub fn start_encoded_timer(
+        &mut self,
+        entity: Entity,
+        key: String,
+        schedule: Schedule,
+        message: &Encoded,
+    ) -> Result {
+        let (body, running) = (self.checked_message(message)?, schedule.start(key, self.now()));
         check_key(&running.key)?;
         self.attempt(|ctx| {
-            ctx.stop_timer::<M>(entity, &running.key)?;
+            ctx.stop_timers(entity, message.code, Some(&running.key))?;
             let delay = running.due - ctx.now();
-            ctx.add_timer(entity, M::CODE, delay, Entry { body, at: Some(running.due), running: Some(running) })
+            ctx.add_timer(entity, message.code, delay, Entry { body, at: Some(running.due), running: Some(running) })
         })
     }
 
@@ -112,7 +134,9 @@ impl Ctx<'_> {
         self.stop_timers(entity, M::CODE, None)
     }
 
-    fn stop_timers(&mut self, entity: Entity, code: u32, key: Option<&str>) -> Result {
+    /// Without a key, it stops all timers whose messages have this code.
+    #[doc(hidden)]
+    pub fn stop_timers(&mut self, entity: Entity, code: u32, key: Option<&str>) -> Result {
         self.local(entity)?;
         for (id, timer) in self.raw.timers_of(entity).into_iter().filter(|(_, timer)| timer.code == code) {
             if key.is_none() || key == self.entry(&timer).and_then(|entry| Some(&*entry.running.as_ref()?.key)) {

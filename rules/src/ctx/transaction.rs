@@ -2,12 +2,14 @@
 //!
 //! A handler changes components in place, so limits are checked and clients' views are updated when it commits.
 
+use std::any::TypeId;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::Ctx;
 use crate::data::Stored;
 use crate::limits::{ENTITY_MAX_BYTES, RESOURCE_MAX_BYTES};
-use crate::{Entity, Error, Message, Result, SeenBy};
+use crate::wire::split_stored;
+use crate::{Component, Entity, Error, Message, Result, SeenBy, Wall, WallHeight};
 
 /// A write that needs work at the commit. Most components need none.
 pub(super) struct Touch {
@@ -18,8 +20,31 @@ pub(super) struct Touch {
     pub(super) seen_by: SeenBy,
     /// For a character's visible component, the hash of its encoding before the write.
     pub(super) before: Option<u64>,
-    /// Rounds the value and checks its size.
-    pub(super) settle: Option<fn(&mut Ctx<'_>, Entity) -> Result>,
+    pub(super) settle: Option<Settle>,
+}
+
+/// Rounds the value with this code, and checks its size.
+pub(crate) type Settle = fn(&mut Ctx<'_>, Entity, u32) -> Result;
+
+#[inline]
+pub(crate) fn settle_of<C: Component>() -> Option<Settle> {
+    if [TypeId::of::<Wall>(), TypeId::of::<WallHeight>()].contains(&TypeId::of::<C>()) {
+        return Some(|ctx, entity, _| Wall::settle(ctx, entity));
+    }
+    (!C::FIXED_SIZE || C::LOSSY).then_some(|ctx, entity, _| settle_component::<C>(ctx, entity))
+}
+
+pub(crate) fn settle_resource_of<R: Message>() -> Option<Settle> {
+    (!R::FIXED_SIZE || R::LOSSY).then_some(|ctx, _, _| settle_resource::<R>(ctx))
+}
+
+pub(crate) fn settle_encoded(ctx: &mut Ctx<'_>, entity: Entity, code: u32) -> Result {
+    check_entity_size(ctx, entity, ctx.rules.app.components[&code].ty.name)
+}
+
+pub(crate) fn settle_encoded_resource(ctx: &mut Ctx<'_>, _: Entity, code: u32) -> Result {
+    let size = ctx.raw.encoded_resource(code).map_or(0, |stored| split_stored(&stored).1.len());
+    check_resource_size(size, ctx.rules.app.resources[&code].ty.name)
 }
 
 pub(super) fn settle_component<M: Message>(ctx: &mut Ctx<'_>, entity: Entity) -> Result {
@@ -28,19 +53,27 @@ pub(super) fn settle_component<M: Message>(ctx: &mut Ctx<'_>, entity: Entity) ->
     {
         *value = value.clone();
     }
+    check_entity_size(ctx, entity, M::NAME)
+}
+
+fn check_entity_size(ctx: &Ctx<'_>, entity: Entity, written: &str) -> Result {
     let Some(slot) = ctx.raw.slot_of(entity) else { return Ok(()) };
-    let what = || format!("after writing {}, the bytes of all components of entity {entity}", M::NAME);
+    let what = || format!("after writing {written}, the bytes of all components of entity {entity}");
     Error::check_limit(ctx.raw.components_len(slot) - ctx.backlog_len(entity), ENTITY_MAX_BYTES, what)
 }
 
-pub(super) fn settle_resource<M: Message>(ctx: &mut Ctx<'_>, _: Entity) -> Result {
+fn settle_resource<M: Message>(ctx: &mut Ctx<'_>) -> Result {
     if M::LOSSY
         && let Some(value) = ctx.raw.resource_mut(|| Stored(M::zero()))
     {
         *value = value.clone();
     }
     let size = ctx.raw.resource::<Stored<M>>().map_or(0, |value| value.0.encode().len());
-    Error::check_limit(size, RESOURCE_MAX_BYTES, || format!("the bytes of resource {}", M::NAME))
+    check_resource_size(size, M::NAME)
+}
+
+fn check_resource_size(size: usize, name: &str) -> Result {
+    Error::check_limit(size, RESOURCE_MAX_BYTES, || format!("the bytes of resource {name}"))
 }
 
 impl Ctx<'_> {
@@ -126,7 +159,7 @@ impl Ctx<'_> {
         let result = touched[first..].chunk_by(|a, b| a.entity == b.entity).try_for_each(|touches| {
             for writes in touches.chunk_by(|a, b| a.code == b.code) {
                 if let Some(settle) = writes.iter().find_map(|write| write.settle) {
-                    settle(self, writes[0].entity)?;
+                    settle(self, writes[0].entity, writes[0].code)?;
                 }
                 self.note_for_owner(&writes[0])?;
             }

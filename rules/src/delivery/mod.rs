@@ -137,7 +137,7 @@ impl Rules {
     }
 
     /// Checks now that a refund can be handled later.
-    pub(crate) fn refund(&self, to: Option<&Sender>, Encoded { name, code, body }: Encoded) -> Result<Refund> {
+    pub(crate) fn refund(&self, to: Option<&Sender>, Encoded { name, code, body, .. }: Encoded) -> Result<Refund> {
         let to = to.ok_or(Error::Misused("a refund needs a sender, but this handler runs for no entity or key"))?;
         if !self.handles(to, code, false) {
             return Err(Error::NotRegistered {

@@ -136,7 +136,7 @@ impl Parcel {
         };
         let json = rules.app.codes.get(&code).and_then(|ty| match self.is_event() {
             true => ty.types().to_json(ty.name, &body).ok(),
-            false => (ty.to_json)(&body).ok(),
+            false => ty.to_json(&body).ok(),
         });
         (rules.name_of(code), json.unwrap_or_default().to_string())
     }

@@ -1,13 +1,17 @@
 //! The receivers of `send` and `tell`, and what a sender can ask for in case its message fails.
 
+use std::any::TypeId;
 use std::fmt::Display;
 use std::marker::PhantomData;
 
 use bytes::Bytes;
 
+use crate::Forward;
+use crate::app::TypeInfo;
 use crate::goods::enclosure::Enclosures;
 use crate::goods::{self, Goods};
 use crate::instances::registry::{Name, Relay};
+use crate::service::mail::Outcome;
 use crate::service::mail::{Address, Draft, Mail};
 use crate::service::topics::Listeners;
 use crate::service::{HandlerId, encode};
@@ -20,7 +24,7 @@ pub struct Target<M>(Place, PhantomData<M>);
 enum Place {
     Entity(Entity),
     Character(To),
-    Key(Address, HandlerId),
+    Key(Address, Option<HandlerId>),
     Instance(Name),
 }
 
@@ -42,7 +46,7 @@ pub(crate) enum Players {
 impl To {
     /// One key of the service to which a handler belongs.
     pub fn key<S: Message, M: Message, A: Answer>(handler: impl Handler<S, M, A>, key: impl Display) -> Target<M> {
-        Target(Place::Key(Address::of::<S>(key), HandlerId::of(&handler)), PhantomData)
+        Target(Place::Key(Address::of::<S>(key), Some(HandlerId::of(&handler))), PhantomData)
     }
 
     /// The open instance with this id, of the template whose parameters are `P`.
@@ -110,31 +114,75 @@ impl<M> From<InstanceTarget> for Target<M> {
     }
 }
 
-impl<M: Message> Target<M> {
+impl Target<Encoded> {
+    /// Like [`To::key`], by the code of the service's state.
+    #[doc(hidden)]
+    pub fn key(service: u32, key: &str) -> Self {
+        Self(Place::Key(Address { service, key: key.to_owned() }, None), PhantomData)
+    }
+
+    /// Like [`To::instance`], by the code of the template's parameters.
+    #[doc(hidden)]
+    pub fn instance(template: u32, id: &str) -> Self {
+        Self(Place::Instance(Name { template, id: id.to_owned() }), PhantomData)
+    }
+
     /// The message for a service group, or else the entity, which only its region can reach.
-    pub(crate) fn draft(self, message: &M) -> Result<Draft, Entity> {
-        let body = || encode(message).into();
+    pub(crate) fn draft(self, message: &Encoded) -> Result<Draft, Entity> {
+        let Encoded { name, code, ref body, .. } = *message;
         match self.0 {
             Place::Entity(entity) => Err(entity),
             Place::Character(to) => Ok(Draft::message(to, message)),
-            Place::Key(to, handler) => Ok(Draft::ToKey(Mail::encoded(to, M::CODE, body()), M::NAME, Some(handler))),
-            Place::Instance(name) => {
-                Ok(Draft::ToKey(Relay { name, code: M::CODE, body: body() }.mail(), M::NAME, None))
-            }
+            Place::Key(to, handler) => Ok(Draft::ToKey(Mail::encoded(to, code, body.clone()), name, handler)),
+            Place::Instance(to) => Ok(Draft::ToKey(Relay { name: to, code, body: body.clone() }.mail(), name, None)),
         }
     }
 }
 
-/// A message without its type.
-pub(crate) struct Encoded {
+impl<M> Target<M> {
+    pub(crate) fn untyped(self) -> Target<Encoded> {
+        Target(self.0, PhantomData)
+    }
+}
+
+/// A value in its stored form, without its Rust type.
+#[derive(Clone)]
+pub struct Encoded {
     pub(crate) name: &'static str,
     pub(crate) code: u32,
     pub(crate) body: Bytes,
+    pub(crate) id: Option<TypeId>,
 }
 
 impl Encoded {
-    pub(crate) fn of<M: Message>(message: &M) -> Self {
-        Self { name: M::NAME, code: M::CODE, body: encode(message).into() }
+    /// `stored` must be a valid value of the type's current version.
+    pub fn new(ty: &TypeInfo, stored: impl Into<Bytes>) -> Self {
+        Self { name: ty.name, code: ty.code, body: stored.into(), id: ty.id() }
+    }
+
+    /// A value of a Rust type.
+    pub fn of<M: Message>(message: &M) -> Self {
+        Self { name: M::NAME, code: M::CODE, body: encode(message).into(), id: Some(TypeId::of::<M>()) }
+    }
+
+    /// The name of its type.
+    pub fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// The code of its type.
+    pub fn code(&self) -> u32 {
+        self.code
+    }
+
+    /// Its stored form.
+    pub fn stored(&self) -> &Bytes {
+        &self.body
+    }
+
+    /// Without its version, as clients get it.
+    pub fn plain(&self) -> Bytes {
+        self.body.slice_ref(crate::wire::split_stored(&self.body).1)
     }
 }
 
@@ -153,6 +201,36 @@ pub(crate) struct Terms {
 pub struct Outgoing<M> {
     pub(crate) message: M,
     pub(crate) terms: Terms,
+}
+
+impl<M: Message> Outgoing<M> {
+    pub(crate) fn untyped(self) -> Outgoing<Encoded> {
+        Outgoing { message: Encoded::of(&self.message), terms: self.terms }
+    }
+}
+
+#[doc(hidden)]
+impl Outgoing<Encoded> {
+    pub fn new(message: Encoded) -> Self {
+        Self { message, terms: Terms::default() }
+    }
+
+    pub fn or_drop(mut self) -> Self {
+        self.terms.may_drop = true;
+        self
+    }
+
+    pub fn or_undo_encoded(mut self, refund: Encoded) -> Self {
+        self.terms.refunds.push(refund);
+        self
+    }
+
+    /// Like [`forward`](crate::forward), by the code of the service's state.
+    pub fn forward(self, service: u32, key: &str) -> Forward<Encoded> {
+        let Encoded { name, code, body, .. } = self.message;
+        let mail = Mail::encoded(Address { service, key: key.to_owned() }, code, body);
+        Forward::with(Outcome::Forward(Box::new(Draft::ToKey(mail, name, None)), self.terms))
+    }
 }
 
 impl<M> Outgoing<M> {

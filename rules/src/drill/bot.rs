@@ -114,7 +114,12 @@ impl<'a> Bot<'a> {
     pub fn replies<R: Message>(&self, route: &str) -> Vec<Result<R, String>> {
         let found = self.rules.app.routes.get(&code_of(route));
         let found = found.unwrap_or_else(|| panic!("a bot reads the replies of {route:?}, which is not a route"));
-        assert!(found.reply.is::<R>(), "a bot reads {} from {route}, but it returns {}", R::NAME, found.reply.name);
+        assert!(
+            found.reply.stands_for::<R>(),
+            "a bot reads {} from {route}, but it returns {}",
+            R::NAME,
+            found.reply.name
+        );
         let replies = self.turn.replies.iter().filter(|(code, _)| *code == code_of(route));
         replies.map(|(_, reply)| Ok(R::decode(&reply.clone()?).expect("the server sends valid replies"))).collect()
     }
@@ -131,7 +136,12 @@ impl<'a> Bot<'a> {
     pub fn call<M: Message>(&mut self, route: &str, request: M) {
         let found = self.rules.app.routes.get(&code_of(route));
         let found = found.unwrap_or_else(|| panic!("a bot calls {route:?}, which is not a route"));
-        assert!(found.request.is::<M>(), "a bot calls {route} with {}, but it takes {}", M::NAME, found.request.name);
+        assert!(
+            found.request.stands_for::<M>(),
+            "a bot calls {route} with {}, but it takes {}",
+            M::NAME,
+            found.request.name
+        );
         self.turn.actions.push((code_of(route), request.encode().into()));
     }
 
@@ -189,5 +199,50 @@ impl<'a> Bot<'a> {
             self.call_randomly();
             self.turn.jumps = self.rules.has_levels() && self.random().below(5) == 0;
         }
+    }
+}
+
+/// For [scripts](crate::dynamic). Values are plain protobuf, and are selected by the codes of their types or routes.
+#[doc(hidden)]
+impl<'a> Bot<'a> {
+    #[must_use]
+    pub fn rules(&self) -> &'a Rules {
+        self.rules
+    }
+
+    #[must_use]
+    pub fn get_encoded(&self, code: u32) -> Option<&Bytes> {
+        self.memory.own.get(&code)
+    }
+
+    /// The entities in view that have a component, nearest first.
+    #[must_use]
+    pub fn seen_with(&self, code: u32) -> Vec<(Entity, Vec2, Bytes)> {
+        let mut seen = Vec::from_iter(self.turn.others.iter().filter_map(|other| {
+            let mut components = BTreeMap::new();
+            apply_components(&mut components, &other.look).ok()?;
+            Some((other.entity, Vec2::from(other.position), components.remove(&code)?))
+        }));
+        seen.sort_by(|a, b| a.1.distance(self.position()).total_cmp(&b.1.distance(self.position())));
+        seen
+    }
+
+    #[must_use]
+    pub fn position_of(&self, other: Entity) -> Option<Vec2> {
+        self.turn.others.iter().find(|it| it.entity == other).map(|it| it.position.into())
+    }
+
+    #[must_use]
+    pub fn encoded_events(&self, code: u32) -> Vec<Bytes> {
+        self.turn.events.iter().filter(|(own, _)| *own == code).map(|(_, body)| body.clone()).collect()
+    }
+
+    #[must_use]
+    pub fn encoded_replies(&self, code: u32) -> Vec<Result<Bytes, String>> {
+        self.turn.replies.iter().filter(|(own, _)| *own == code).map(|(_, reply)| reply.clone()).collect()
+    }
+
+    pub fn call_encoded(&mut self, code: u32, request: Bytes) {
+        self.turn.actions.push((code, request));
     }
 }

@@ -79,14 +79,12 @@ impl Snapshot<'_> {
 
     /// Each key of a service whose state is not the default, with that state.
     pub fn states<S: Message>(&self) -> impl Iterator<Item = (String, S)> {
-        let own = records(self.world, Space::State).filter(|(address, ..)| address.service == S::CODE);
-        own.filter_map(|(address, _, state)| Some((address.key, decode(state).ok()?)))
+        self.encoded_states(S::CODE).into_iter().filter_map(|(key, state)| Some((key, decode(&state).ok()?)))
     }
 
     /// Every row of this type, with the key that it belongs to.
     pub fn rows<R: Message>(&self) -> impl Iterator<Item = (String, R)> {
-        let own = records(self.world, Space::Row).filter(|(_, rest, _)| rest.starts_with(&R::CODE.to_be_bytes()));
-        own.filter_map(|(address, _, row)| Some((address.key, decode(row).ok()?)))
+        self.encoded_rows(R::CODE).into_iter().filter_map(|(key, row)| Some((key, decode(&row).ok()?)))
     }
 
     /// The messages, calls, orders and timers of this type that are on their way or wait for their receiver. A refund
@@ -98,5 +96,46 @@ impl Snapshot<'_> {
     /// The messages of this type that are [kept](crate::KeptState). None of them is also [waiting](Self::waiting).
     pub fn kept<M: Message>(&self) -> impl Iterator<Item = M> {
         of_type(&self.queues.kept)
+    }
+}
+
+/// For [scripts](crate::dynamic). Values are in their stored form, and are selected by the codes of their types.
+#[doc(hidden)]
+impl Snapshot<'_> {
+    #[must_use]
+    pub fn rules(&self) -> &Rules {
+        self.rules
+    }
+
+    pub fn encoded_components(&self, code: u32) -> Vec<(Entity, Bytes)> {
+        let all = self.entities().flat_map(|record| record.components.iter().map(|it| (record.entity(), it)));
+        all.filter(|(_, (own, _))| *own == code).map(|(entity, (_, stored))| (entity, stored.clone())).collect()
+    }
+
+    pub fn encoded_resources(&self, code: u32, name: &'static str) -> Vec<Bytes> {
+        let archives = || self.world.regions.iter().filter_map(|region| Archive::of(region));
+        if archives().any(|it| it.incomplete.contains(&code)) {
+            self.incomplete.get_or_init(|| name);
+        }
+        let closed = archives().flat_map(|archive| &archive.values).map(|it| (&it.code, &it.body));
+        let parked =
+            self.queues.parked.iter().flat_map(|instance| &instance.resources).map(|(code, body)| (code, body));
+        let absent = closed.chain(parked).filter(|(own, _)| **own == code).map(|(_, body)| body.clone());
+        self.world.regions.iter().filter_map(|region| region.encoded_resource(code)).chain(absent).collect()
+    }
+
+    pub fn encoded_states(&self, code: u32) -> Vec<(String, Bytes)> {
+        let own = records(self.world, Space::State).filter(|(address, ..)| address.service == code);
+        own.map(|(address, _, state)| (address.key, state.clone())).collect()
+    }
+
+    pub fn encoded_rows(&self, code: u32) -> Vec<(String, Bytes)> {
+        let own = records(self.world, Space::Row).filter(|(_, rest, _)| rest.starts_with(&code.to_be_bytes()));
+        own.map(|(address, _, row)| (address.key, row.clone())).collect()
+    }
+
+    pub fn encoded_messages(&self, code: u32, are_kept: bool) -> Vec<Bytes> {
+        let all = if are_kept { &self.queues.kept } else { &self.queues.waiting };
+        all.iter().filter(|(own, _)| *own == code).map(|(_, body)| body.clone()).collect()
     }
 }

@@ -1,5 +1,6 @@
 //! The table that declares a game's assets.
 
+use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Goods, Lot};
@@ -205,21 +206,24 @@ impl Assets {
 
     /// The data of a unique item. One that was minted without any has the type's zero.
     pub fn data<D: Message>(&self, item: &Lot) -> Result<D> {
-        self.check_data::<D>(&item.asset).and_then(|()| decode(&item.own_data()))
+        decode(&self.encoded_data(item, &TypeInfo::of::<D>())?)
+    }
+
+    /// Its stored form.
+    #[doc(hidden)]
+    pub fn encoded_data(&self, item: &Lot, ty: &TypeInfo) -> Result<crate::Bytes> {
+        self.check_data(&item.asset, ty.code, ty.id(), ty.name).map(|()| item.own_data())
     }
 
     /// The same as JSON, whatever its type. It is `null` if the asset has none.
     #[must_use]
     pub fn data_json(&self, item: &Lot) -> serde_json::Value {
-        self.data
-            .get(self.current_id(&item.asset))
-            .and_then(|ty| (ty.to_json)(&item.own_data()).ok())
-            .unwrap_or_default()
+        self.data.get(self.current_id(&item.asset)).and_then(|ty| ty.to_json(&item.own_data()).ok()).unwrap_or_default()
     }
 
-    pub(super) fn check_data<D: Message>(&self, asset: &str) -> Result {
-        let fits = self.data.get(self.current_id(asset)).map_or(D::CODE == <()>::CODE, TypeInfo::is::<D>);
-        if fits { Ok(()) } else { Err(Error::NotRegistered { name: D::NAME, method: "item_data" }) }
+    pub(super) fn check_data(&self, asset: &str, code: u32, id: Option<TypeId>, name: &'static str) -> Result {
+        let fits = self.data.get(self.current_id(asset)).map_or(code == <()>::CODE, |ty| ty.matches(code, id));
+        if fits { Ok(()) } else { Err(Error::NotRegistered { name, method: "item_data" }) }
     }
 
     pub(super) fn add(&mut self, row: &AssetRow) -> Result {

@@ -7,6 +7,7 @@ use marchland_region_core::hash;
 use super::line::Shipment;
 use super::{Asset, AssetForm, Assets, Goods, Lot};
 use crate::app::TypeInfo;
+use crate::delivery::target::Encoded;
 use crate::limits::{HELD_DATA_MAX_BYTES, ITEM_DATA_MAX_BYTES};
 use crate::schema::Role;
 use crate::service::{decode, encode};
@@ -33,10 +34,20 @@ impl App {
     /// Declares the type of the data that the items of these unique assets have. Upgrades check it like a component.
     /// New items have all zeros, unless [`App::on_new_item`] changes that.
     pub fn item_data<D: Message>(&mut self, assets: &[&'static str]) -> &mut Self {
-        self.store::<D>(Role::Message);
-        let ty = TypeInfo::of::<D>();
-        let declare = |id: &&str| Declared { asset: (*id).to_owned(), ty, initial: None, source: "item_data" };
-        self.goods.items.declared.extend(assets.iter().map(declare));
+        self.item_data_of(&TypeInfo::of::<D>(), "item_data", assets.iter().map(|id| ((*id).to_owned(), None)).collect())
+    }
+
+    /// Like [`App::item_data`], with the stored form of each asset's first data. Errors name `source`.
+    #[doc(hidden)]
+    pub fn item_data_of(
+        &mut self,
+        ty: &TypeInfo,
+        source: &'static str,
+        assets: Vec<(String, Option<Bytes>)>,
+    ) -> &mut Self {
+        self.store_type(ty, Role::Message);
+        let declare = |(asset, initial)| Declared { asset, ty: ty.clone(), initial, source };
+        self.goods.items.declared.extend(assets.into_iter().map(declare));
         self
     }
 
@@ -46,12 +57,8 @@ impl App {
         self.store::<D>(Role::Message);
         let Some(table) = self.load_table::<R>(file) else { return self };
         let has_ids = table.with_ids().count() == table.len();
-        self.goods.items.declared.extend(table.with_ids().map(|(id, row)| Declared {
-            asset: id.to_owned(),
-            ty: TypeInfo::of::<D>(),
-            initial: Some(encode(&initial(row)).into()),
-            source: file.path,
-        }));
+        let assets = table.with_ids().map(|(id, row)| (id.to_owned(), Some(encode(&initial(row)).into())));
+        self.item_data_of(&TypeInfo::of::<D>(), file.path, assets.collect());
         self.add_table(table);
         self.check(move |_| has_ids.or_refuse(format!("{} needs a field `id` that names an asset", R::NAME)))
     }
@@ -62,29 +69,40 @@ impl App {
         &mut self,
         hook: impl Fn(&mut Ctx<'_>, Entity, &Asset, &mut D) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
+        self.on_new_item_encoded(TypeInfo::of::<D>(), move |ctx, holder, asset, stored| {
+            let mut data: D = decode(stored)?;
+            hook(ctx, holder, asset, &mut data).map(|()| Encoded::of(&data))
+        })
+    }
+
+    #[doc(hidden)]
+    pub fn on_new_item_encoded(
+        &mut self,
+        ty: TypeInfo,
+        hook: impl Fn(&mut Ctx<'_>, Entity, &Asset, &[u8]) -> Result<Encoded> + Send + Sync + 'static,
+    ) -> &mut Self {
         let run = move |ctx: &mut Ctx<'_>, holder, asset: &Asset, stored: &[u8]| {
-            let mut data = decode(stored)?;
-            hook(ctx, holder, asset, &mut data)?;
-            ctx.encode_item_data(&asset.id, &data)
+            let data = hook(ctx, holder, asset, stored)?;
+            ctx.checked_item_data(&asset.id, &data)
         };
-        self.goods.items.hooks.push((D::NAME, Box::new(run)));
-        self.track_setting("on_new_item", D::NAME).check(|rules| {
-            let is_used = rules.assets()?.data.values().any(TypeInfo::is::<D>);
-            is_used.or_refuse(format!("no asset has the data {}: call `app.item_table` or `app.item_data`", D::NAME))
+        self.goods.items.hooks.push((ty.name, Box::new(run)));
+        self.track_setting("on_new_item", ty.name).check(move |rules| {
+            let is_used = rules.assets()?.data.values().any(|used| used.can_be(&ty));
+            is_used.or_refuse(format!("no asset has the data {}: call `app.item_table` or `app.item_data`", ty.name))
         })
     }
 
     /// The table of assets may come after the declarations, and may have merged some of their assets.
     pub(crate) fn resolve_item_data(&mut self) {
         let mut named = BTreeSet::new();
-        for ty in BTreeMap::from_iter(self.goods.items.declared.iter().map(|it| (it.ty.name, it.ty))).into_values() {
+        for ty in BTreeMap::from_iter(self.goods.items.declared.iter().map(|it| (it.ty.name, &it.ty))).into_values() {
             let shape = serde_json::to_vec(&ty.types().without_hints()).expect("a schema is plain data");
             let sum = &mut self.goods.assets.data_types_hash;
             *sum = hash(*sum ^ u64::from(ty.version), &shape);
         }
         for Declared { asset, ty, initial, source } in std::mem::take(&mut self.goods.items.declared) {
             let id = self.goods.assets.current_id(&asset).to_owned();
-            let other = self.goods.assets.data.insert(id.clone(), ty);
+            let other = self.goods.assets.data.insert(id.clone(), ty.clone());
             let is_first = named.insert(asset.clone()) && other.is_none_or(|other| other.name == ty.name);
             let size = initial.as_ref().map_or(0, Bytes::len);
             if id == asset || !self.goods.assets.initial.contains_key(&id) {
@@ -141,8 +159,7 @@ impl Assets {
         let invalid = |error: &dyn ToString| Error::Refused(format!("invalid data: {}", error.to_string()).into());
         let json = serde_json::from_str(json).map_err(|error| invalid(&error))?;
         let plain = ty.types().encode_json(ty.name, &json).map_err(|error| invalid(&error))?;
-        let version = if ty.version > 1 { &[crate::wire::VERSIONED, ty.version][..] } else { &[] };
-        let data = [version, &plain].concat();
+        let data = ty.to_stored(&plain);
         Error::check_limit(data.len(), ITEM_DATA_MAX_BYTES, || "the bytes of the data".into()).map(|()| data.into())
     }
 }
@@ -166,8 +183,13 @@ impl Ctx<'_> {
 
     /// Replaces an item's data, for example to enchant it. The item's history in the ledger gets a line.
     pub fn change_item<D: Message>(&mut self, holder: Entity, item: ItemId, data: &D, cause: &str) -> Result {
+        self.change_encoded_item(holder, item, &Encoded::of(data), cause)
+    }
+
+    #[doc(hidden)]
+    pub fn change_encoded_item(&mut self, holder: Entity, item: ItemId, data: &Encoded, cause: &str) -> Result {
         let old = self.held_item(holder, item)?;
-        let new = Lot { data: self.encode_item_data(&old.asset, data)?, ..old.clone() }.with_binding(old.bound_to());
+        let new = Lot { data: self.checked_item_data(&old.asset, data)?, ..old.clone() }.with_binding(old.bound_to());
         if self.in_force(Change::ItemDetails) {
             self.check_ledger()?;
         }
@@ -195,14 +217,14 @@ impl Ctx<'_> {
             .or_refuse("there is no room for more item data")
     }
 
-    pub(super) fn encode_item_data<D: Message>(&self, asset: &str, data: &D) -> Result<Bytes> {
-        self.assets()?.check_data::<D>(asset)?;
-        let data = encode(data);
+    pub(super) fn checked_item_data(&self, asset: &str, data: &Encoded) -> Result<Bytes> {
+        self.assets()?.check_data(asset, data.code, data.id, data.name)?;
         let limit = match self.in_force(Change::ItemDetails) {
             true => ITEM_DATA_MAX_BYTES,
             false => marchland_region_core::ITEM_DATA_MAX_BYTES,
         };
-        Error::check_limit(data.len(), limit, || format!("the bytes of item data {}", D::NAME)).map(|()| data.into())
+        let what = || format!("the bytes of item data {}", data.name);
+        Error::check_limit(data.body.len(), limit, what).map(|()| data.body.clone())
     }
 
     pub(super) fn initial_data(&mut self, holder: Entity, asset: &Asset) -> Result<Bytes> {

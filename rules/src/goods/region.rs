@@ -7,6 +7,7 @@ use super::holdings::{MOVED_IN_HOOK, NO_SLOTS};
 use super::line::{Line, Party, Shipment};
 use super::{AssetForm, Goods, Lot, Place};
 use crate::ctx::services::Room;
+use crate::delivery::target::Encoded;
 use crate::delivery::target::Terms;
 use crate::delivery::{Fallback, Sender};
 use crate::{Bytes, CharacterId, Ctx, Entity, Error, ItemId, Message, OrRefuse, Result};
@@ -54,12 +55,22 @@ impl Ctx<'_> {
 
     /// Creates a unique item with its [data](crate::App::item_data).
     pub fn mint_item<D: Message>(&mut self, to: Entity, asset: &str, data: &D, cause: &str) -> Result<ItemId> {
-        self.new_item(asset, |ctx| ctx.encode_item_data(asset, data), |ctx, new| ctx.deposit(to, new, cause))
+        self.mint_encoded_item(to, asset, &Encoded::of(data), cause)
+    }
+
+    #[doc(hidden)]
+    pub fn mint_encoded_item(&mut self, to: Entity, asset: &str, data: &Encoded, cause: &str) -> Result<ItemId> {
+        self.new_item(asset, |ctx| ctx.checked_item_data(asset, data), |ctx, new| ctx.deposit(to, new, cause))
     }
 
     /// Like [`Ctx::mint_item`], but an item that does not fit a character waits for it.
     pub fn grant_item<D: Message>(&mut self, to: Entity, asset: &str, data: &D, cause: &str) -> Result<ItemId> {
-        self.new_item(asset, |ctx| ctx.encode_item_data(asset, data), |ctx, new| ctx.deposit_or_store(to, new, cause))
+        self.grant_encoded_item(to, asset, &Encoded::of(data), cause)
+    }
+
+    #[doc(hidden)]
+    pub fn grant_encoded_item(&mut self, to: Entity, asset: &str, data: &Encoded, cause: &str) -> Result<ItemId> {
+        self.new_item(asset, |ctx| ctx.checked_item_data(asset, data), |ctx, new| ctx.deposit_or_store(to, new, cause))
     }
 
     pub(super) fn new_item(

@@ -77,7 +77,7 @@ impl App {
         &mut self,
         hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.goods.changed.push(EntityHook::new(hook));
+        self.goods.changed.push(EntityHook::new(self.handler_name, hook));
         self
     }
 
@@ -92,7 +92,7 @@ impl App {
         for Lot { asset, .. } in sample.lots.into_iter().filter(|lot| !lot.asset.is_empty()) {
             self.check(move |rules| rules.assets()?.need(&asset).map(drop));
         }
-        let hook = EntityHook::new(move |ctx, entity| {
+        let hook = EntityHook::new(None, move |ctx, entity| {
             let Some(old) = (if ctx.has::<C>(entity) { ctx.remove(entity)? } else { None }) else { return Ok(()) };
             let goods = convert(old).into().lots.into_iter().filter(|lot| lot.count > 0).collect();
             ctx.grant_with_note(entity, goods, "converted", "")

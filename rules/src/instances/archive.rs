@@ -33,11 +33,11 @@ impl Archive {
 
 impl Ctx<'_> {
     pub(super) fn archive_resources(&mut self) {
-        for (&code, resource) in &self.rules.app.resources {
+        for &code in self.rules.app.resources.keys() {
             let is_wanted = Archive::of(&self.raw).is_none_or(|it| !it.incomplete.contains(&code));
-            let Some(body) = is_wanted.then(|| (resource.encode)(&self.raw)).flatten() else { continue };
+            let Some(body) = is_wanted.then(|| self.raw.encoded_resource(code)).flatten() else { continue };
             let Stored(archive) = self.raw.resource_mut(|| Stored(Archive::default())).expect("it is registered");
-            archive.values.push(Value { code, body: body.into() });
+            archive.values.push(Value { code, body });
             if archive.values.iter().map(|it| it.body.len() + VALUE_OVERHEAD_BYTES).sum::<usize>() > ARCHIVE_MAX_BYTES {
                 archive.values.retain(|value| value.code != code);
                 archive.incomplete.push(code);

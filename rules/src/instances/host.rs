@@ -114,13 +114,15 @@ impl<'a> Ctx<'a> {
     /// The parameters of this instance. In the world and in other templates it is a refusal, so a route can use it to
     /// check where it was called.
     pub fn parameters<P: Message>(&self) -> Result<P> {
-        let template = self.rules.app.templates.get(P::CODE)?.name;
+        decode(self.encoded_parameters(P::CODE)?)
+    }
+
+    #[doc(hidden)]
+    pub fn encoded_parameters(&self, code: u32) -> Result<&Bytes> {
+        let template = self.rules.app.templates.get(code)?.name;
         let hosted = self.hosted().filter(|hosted| hosted.info.template == template);
-        decode(
-            &hosted
-                .ok_or_else(|| Error::Refused(format!("you are not in an instance of {template}").into()))?
-                .parameters,
-        )
+        let elsewhere = || Error::Refused(format!("you are not in an instance of {template}").into());
+        hosted.map(|hosted| &hosted.parameters).ok_or_else(elsewhere)
     }
 
     /// Publishes a property of this instance, which lists show and can filter by.

@@ -80,7 +80,7 @@ impl App {
     where
         F: Fn(&mut Ctx<'_>, Entity, Arrival<'_>) -> Result + Send + Sync + 'static,
     {
-        self.hooks.arrived.push(Named { name: std::any::type_name::<F>(), run: Box::new(hook) });
+        self.hooks.arrived.push(Named { name: self.name_of::<F>(), run: Box::new(hook) });
         self
     }
 }

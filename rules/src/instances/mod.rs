@@ -18,6 +18,8 @@
 //! | `map_changes.rs` | renames, removes and closes further maps |
 
 pub(crate) mod archive;
+#[doc(hidden)]
+pub mod encoded;
 pub(crate) mod host;
 pub(crate) mod journey;
 pub(crate) mod map_changes;
@@ -30,12 +32,12 @@ pub(crate) mod template;
 pub(crate) mod travel;
 pub(crate) mod visit;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use self::registry::{Name, Registry, Relay, Request};
+use self::registry::Registry;
 pub use self::template::Template;
-use crate::service::encode;
+use crate::delivery::target::Encoded;
 use crate::service::mail::Draft;
 use crate::{Character, CharacterId, Forward, Message};
 
@@ -159,25 +161,27 @@ pub fn lead_with<P: Message>(
     id: impl Display,
     parameters: P,
 ) -> Forward<()> {
-    let mut ids = BTreeSet::from_iter(who);
-    let followers = followers.into_iter().filter(|follower| ids.insert(*follower)).collect();
-    let members = Some(registry::Members { ids, followers, passage: None });
-    call(&Request::new(Name::of::<P>(id), encode(&parameters), members))
+    encoded::lead_with(
+        who.into_iter().collect(),
+        followers.into_iter().collect(),
+        id.to_string(),
+        &Encoded::of(&parameters),
+    )
 }
 
 /// Opens an instance without players, unless it exists. The reply comes once it is ready.
 pub fn spawn<P: Message>(id: impl Display, parameters: P) -> Forward<InstanceInfo> {
-    call(&Request::new(Name::of::<P>(id), encode(&parameters), None))
+    encoded::spawn(id.to_string(), &Encoded::of(&parameters))
 }
 
 /// Closes an instance. Its players return to where they entered.
 pub fn despawn<P: Message>(id: impl Display) -> Forward<InstanceInfo> {
-    call(&registry::Despawn { name: Name::of::<P>(id) })
+    encoded::despawn(P::CODE, id.to_string())
 }
 
 /// Describes an instance.
 pub fn show<P: Message>(id: impl Display) -> Forward<InstanceInfo> {
-    call(&queries::Show { name: Name::of::<P>(id) })
+    encoded::show(P::CODE, id.to_string())
 }
 
 /// Lists instances, one page at a time.
@@ -188,5 +192,5 @@ pub fn list(query: InstanceQuery) -> Forward<InstancePage> {
 /// Delivers a message to the [handler](Template::on) of an instance, exactly once. The call is refused if the instance
 /// is not open, or if the handler fails.
 pub fn send<P: Message, M: Message>(id: impl Display, message: M) -> Forward<()> {
-    call(&Relay { name: Name::of::<P>(id), code: M::CODE, body: encode(&message).into() })
+    encoded::send(P::CODE, id.to_string(), &Encoded::of(&message))
 }

@@ -164,7 +164,7 @@ fn spawn(cx: &mut ServiceCtx<'_>, registry: &mut Registry, Spawn { template, id,
     let plain = plan.parameters.types().encode_json(plan.parameters.name, &json);
     let plain = plain.map_err(|error| Error::Refused(format!("bad parameters for {}: {error}", plan.name).into()))?;
     let name = Name { template, id: id.unwrap_or_default() };
-    registry::request(cx, registry, Request::new(name, (plan.store)(&plain)?, None))
+    registry::request(cx, registry, Request::new(name, (plan.store)(&plan.parameters, &plain)?, None))
 }
 
 fn resolve(cx: &ServiceCtx<'_>, id: String, template: Option<String>) -> Result<Name> {

@@ -297,7 +297,7 @@ fn create(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: &Request) -
         id = serial.to_string();
     }
     let text = |value: serde_json::Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let fields = (plan.to_json)(parameters)?.as_object().cloned().unwrap_or_default();
+    let fields = plan.parameters.to_json(parameters)?.as_object().cloned().unwrap_or_default();
     let parameters = fields.into_iter().map(|(field, value)| (field, text(value))).collect();
     if let Some(character) = opened_by {
         let Opened { count } = cx.row(character)?.unwrap_or_default();

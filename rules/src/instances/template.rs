@@ -9,11 +9,13 @@ use marchland_region_core::{hash, mix};
 
 use super::{EntryRefused, InstanceEvent, InstanceReady, queries, registry, visit};
 use crate::app::{EntityHook, Named, System, TypeInfo};
+use crate::delivery::target::Encoded;
 use crate::limits::{INSTANCE_PLAYERS_MAX, INSTANCES_DEFAULT, INSTANCES_PER_CHARACTER_DEFAULT, STANDBYS_DEFAULT};
+use crate::map::blueprint::encoded_spawner;
 use crate::map::blueprint::{MapEntity, Spawner, spawner};
 use crate::map::{Land, Map};
 use crate::schema::Role;
-use crate::service::{ToJson, decode, encode, to_json};
+use crate::service::{Store, decode, encode};
 use crate::{App, Bundle, Content, Ctx, Entity, Error, Handler, MapObject, Message, OrRefuse, Result, SetupError};
 
 const OPEN_SIDE_M: f32 = 50.0;
@@ -32,9 +34,7 @@ pub(crate) struct Plan {
     pub(crate) empty_for: Option<Duration>,
     pub(crate) lifetime: Option<Duration>,
     pub(crate) parameters: TypeInfo,
-    /// Converts parameters from plain protobuf to the stored form.
-    pub(crate) store: fn(&[u8]) -> Result<Vec<u8>>,
-    pub(crate) to_json: ToJson,
+    pub(crate) store: Store,
     pub(crate) check: Check,
     pub(crate) opened: Vec<Receiver>,
     pub(crate) entered: Vec<EntityHook>,
@@ -131,7 +131,9 @@ impl Templates {
 #[must_use = "pass it to `app.template`"]
 pub struct Template<P> {
     plan: Plan,
-    register: Vec<fn(&mut App)>,
+    register: Vec<Box<dyn FnOnce(&mut App) + Send + Sync>>,
+    /// See [`App::naming`].
+    handler_name: Option<&'static str>,
     parameters: PhantomData<P>,
 }
 
@@ -139,6 +141,63 @@ impl<P: Message> Template<P> {
     /// An open square of 50 m for eight players, which closes after a minute without any. Clients and operators know
     /// the template by this name.
     pub fn new(name: &'static str) -> Self {
+        Self::with_parameters(name, TypeInfo::of::<P>(), |_, bytes| {
+            P::decode(bytes).map(|it| encode(&it)).map_err(|error| Error::Malformed(error.to_string()))
+        })
+    }
+
+    /// Refuses bad parameters before an instance gets a region.
+    pub fn check(self, check: impl Fn(&P) -> Result + Send + Sync + 'static) -> Self {
+        self.check_encoded(move |bytes| check(&decode(bytes)?))
+    }
+
+    /// Fills a new instance. If it fails, the instance closes, and the caller gets the error.
+    pub fn on_opened(mut self, hook: impl Fn(&mut Ctx<'_>, P) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.opened.push(receiver(hook));
+        self
+    }
+}
+
+/// Each method is like the one without `encoded`, but its hook gets or returns stored forms.
+#[doc(hidden)]
+impl Template<Encoded> {
+    pub fn described(name: &'static str, parameters: TypeInfo) -> Self {
+        Self::with_parameters(name, parameters, |ty, plain| Ok(ty.to_stored(plain)))
+    }
+
+    /// The hooks that are added from now on get this name.
+    pub fn naming(self, name: &'static str) -> Self {
+        Self { handler_name: Some(name), ..self }
+    }
+
+    pub fn on_opened_encoded(mut self, hook: impl Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.opened.push(Named { name: self.handler_name.unwrap_or_default(), run: Box::new(hook) });
+        self
+    }
+
+    pub fn on_encoded(
+        mut self,
+        message: TypeInfo,
+        handler: impl Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static,
+    ) -> Self {
+        let receiver = Receiver { name: self.handler_name.unwrap_or_default(), run: Box::new(handler) };
+        self.plan.messages.insert(message.code, receiver);
+        self.register.push(Box::new(move |app| _ = app.store_type(&message, Role::Message)));
+        self
+    }
+
+    pub fn map_object_encoded(
+        mut self,
+        selector: &'static str,
+        components: impl Fn(&MapObject) -> Result<Vec<Encoded>> + Send + Sync + 'static,
+    ) -> Self {
+        self.plan.spawners.push((selector, encoded_spawner(components)));
+        self
+    }
+}
+
+impl<P> Template<P> {
+    fn with_parameters(name: &'static str, parameters: TypeInfo, store: Store) -> Self {
         let (opened, entered, ready, left, closed, systems, messages) = Default::default();
         let plan = Plan {
             name,
@@ -146,9 +205,8 @@ impl<P: Message> Template<P> {
             players_max: PLAYERS_DEFAULT,
             empty_for: Some(EMPTY_FOR),
             lifetime: None,
-            parameters: TypeInfo::of::<P>(),
-            store: |bytes| P::decode(bytes).map(|it| encode(&it)).map_err(|error| Error::Malformed(error.to_string())),
-            to_json: to_json::<P>,
+            parameters,
+            store,
             check: Box::new(|_| Ok(())),
             opened,
             entered,
@@ -167,7 +225,7 @@ impl<P: Message> Template<P> {
             former_names: Vec::new(),
             exit: None,
         };
-        Self { plan, register: Vec::new(), parameters: PhantomData }
+        Self { plan, register: Vec::new(), handler_name: None, parameters: PhantomData }
     }
 
     /// Uses a map that was drawn in Tiled. Characters arrive at the objects of its layer `spawn`, in turn. Include its
@@ -184,7 +242,7 @@ impl<P: Message> Template<P> {
         components: impl Fn(&MapObject) -> Result<B> + Send + Sync + 'static,
     ) -> Self {
         self.plan.spawners.push((selector, spawner(components)));
-        self.register.push(B::register);
+        self.register.push(Box::new(B::register));
         self
     }
 
@@ -219,15 +277,9 @@ impl<P: Message> Template<P> {
         self
     }
 
-    /// Refuses bad parameters before an instance gets a region.
-    pub fn check(mut self, check: impl Fn(&P) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.check = Box::new(move |bytes| check(&decode(bytes)?));
-        self
-    }
-
-    /// Fills a new instance. If it fails, the instance closes, and the caller gets the error.
-    pub fn on_opened(mut self, hook: impl Fn(&mut Ctx<'_>, P) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.opened.push(receiver(hook));
+    #[doc(hidden)]
+    pub fn check_encoded(mut self, check: impl Fn(&[u8]) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.check = Box::new(check);
         self
     }
 
@@ -235,7 +287,7 @@ impl<P: Message> Template<P> {
     /// is refused returns to the world unseen, and gets [`EntryRefused`]. The call that led the characters succeeds
     /// when the first of them has entered, and fails if none does.
     pub fn admit(mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.admit.push(EntityHook::new(hook));
+        self.plan.admit.push(EntityHook::new(self.handler_name, hook));
         self
     }
 
@@ -255,38 +307,38 @@ impl<P: Message> Template<P> {
 
     /// Runs when a character has entered. To keep one out, use [`Template::admit`].
     pub fn on_entered(mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.entered.push(EntityHook::new(hook));
+        self.plan.entered.push(EntityHook::new(self.handler_name, hook));
         self
     }
 
     /// Runs when a character's client first calls `instance.ready` after it has arrived.
     pub fn on_ready(mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.ready.push(EntityHook::new(hook));
+        self.plan.ready.push(EntityHook::new(self.handler_name, hook));
         self
     }
 
     /// Runs just before a character leaves the instance in any way, also by signing out.
     pub fn on_left(mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.left.push(EntityHook::new(hook));
+        self.plan.left.push(EntityHook::new(self.handler_name, hook));
         self
     }
 
     /// Runs when an instance closes, after the last character has left and before everything in it is destroyed.
     pub fn on_closed(mut self, hook: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.closed.push(System::new(hook));
+        self.plan.closed.push(System::new(self.handler_name, hook));
         self
     }
 
     /// Like [`App::every_tick`].
     pub fn every_tick(mut self, system: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.systems.push(System::new(system));
+        self.plan.systems.push(System::new(self.handler_name, system));
         self
     }
 
     /// Handles a message to [`To::instance`](crate::To::instance), or a call of [`send`](super::send).
     pub fn on<M: Message>(mut self, handler: impl Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static) -> Self {
         self.plan.messages.insert(M::CODE, receiver(handler));
-        self.register.push(|app| _ = app.store::<M>(Role::Message));
+        self.register.push(Box::new(|app| _ = app.store::<M>(Role::Message)));
         self
     }
 }
@@ -319,11 +371,11 @@ impl Plan {
 impl App {
     /// Adds a kind of instance. The first one also adds the route `instance.ready`, the event [`EntryRefused`], and the
     /// service commands behind `marchland admin instance`.
-    pub fn template<P: Message>(&mut self, Template { plan, register, .. }: Template<P>) -> &mut Self {
+    pub fn template<P>(&mut self, Template { plan, register, .. }: Template<P>) -> &mut Self {
         self.check_name(plan.name);
-        self.store::<P>(Role::Message);
+        self.store_type(&plan.parameters, Role::Message);
         register.into_iter().for_each(|register| register(self));
-        self.add_plan(P::CODE, plan)
+        self.add_plan(plan.parameters.code, plan)
     }
 
     pub(crate) fn add_map_template(&mut self, name: &'static str, map: Option<Content>) {

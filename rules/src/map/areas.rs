@@ -139,7 +139,7 @@ impl App {
     where
         F: Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
     {
-        self.areas.entered.push((selector, Named { name: std::any::type_name::<F>(), run: Box::new(hook) }));
+        self.areas.entered.push((selector, Named { name: self.name_of::<F>(), run: Box::new(hook) }));
         self
     }
 
@@ -149,7 +149,7 @@ impl App {
     where
         F: Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
     {
-        self.areas.left.push((selector, Named { name: std::any::type_name::<F>(), run: Box::new(hook) }));
+        self.areas.left.push((selector, Named { name: self.name_of::<F>(), run: Box::new(hook) }));
         self
     }
 }

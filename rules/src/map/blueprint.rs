@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use glam::{Vec3, Vec3Swizzles};
 
 use super::at_zero;
+use crate::OrRefuse;
+use crate::delivery::target::Encoded;
 use crate::{App, Bundle, Bytes, Ctx, Entity, MapObject, Message, Result, Wall, WallHeight};
 
 pub(crate) type Spawner = Box<dyn Fn(&MapObject) -> Result<Blueprint> + Send + Sync>;
@@ -24,6 +26,30 @@ pub(crate) fn spawner<B: Bundle>(components: impl Fn(&MapObject) -> Result<B> + 
         let values = B::CODES.iter().copied().zip(bundle.stored().into_iter().map(Bytes::from)).collect();
         Ok(Blueprint { kind: B::CODES[0], values, spawn: Box::new(move |ctx, at| ctx.spawn_3d(at, bundle.copy())) })
     })
+}
+
+pub(crate) fn encoded_spawner(
+    components: impl Fn(&MapObject) -> Result<Vec<Encoded>> + Send + Sync + 'static,
+) -> Spawner {
+    Box::new(move |object| {
+        let all = components(object)?;
+        let kind = all.first().or_refuse("an entity needs at least one component")?.code;
+        let values = all.iter().map(|it| (it.code, it.body.clone())).collect();
+        Ok(Blueprint { kind, values, spawn: Box::new(move |ctx, at| ctx.spawn_encoded(at, &all)) })
+    })
+}
+
+impl App {
+    /// Like [`App::map_object`], but the caller registers the components.
+    #[doc(hidden)]
+    pub fn map_object_encoded(
+        &mut self,
+        selector: &'static str,
+        components: impl Fn(&MapObject) -> Result<Vec<Encoded>> + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.spawners.push((selector, encoded_spawner(components)));
+        self
+    }
 }
 
 pub(crate) struct MapEntity {

@@ -97,6 +97,13 @@ impl MapObject {
         [&self.drawn.class, &self.drawn.layer]
     }
 
+    /// The text of each custom property.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn properties(&self) -> &BTreeMap<String, String> {
+        &self.drawn.properties
+    }
+
     /// A custom property that the object must have.
     pub fn property<T: FromStr<Err: Display>>(&self, name: &str) -> Result<T> {
         match self.drawn.properties.get(name) {

@@ -39,7 +39,7 @@ impl App {
     where
         F: Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
     {
-        self.portals.passing.push(Named { name: std::any::type_name::<F>(), run: Box::new(hook) });
+        self.portals.passing.push(Named { name: self.name_of::<F>(), run: Box::new(hook) });
         self.event::<crate::instances::EntryRefused>()
     }
 }

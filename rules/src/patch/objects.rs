@@ -59,14 +59,14 @@ impl App {
     where
         F: Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
     {
-        self.hooks.object_changed.push(Named { name: std::any::type_name::<F>(), run: Box::new(hook) });
+        self.hooks.object_changed.push(Named { name: self.name_of::<F>(), run: Box::new(hook) });
         self
     }
 
     /// Runs before an entity is despawned because its map object or its map is gone. It can give the entity's goods to
     /// their owner. What it leaves waits for a game master, who finds it with `admin ledger unclaimed`.
     pub fn on_removal(&mut self, hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static) -> &mut Self {
-        self.hooks.removal.push(EntityHook::new(hook));
+        self.hooks.removal.push(EntityHook::new(self.handler_name, hook));
         self
     }
 }
@@ -171,7 +171,7 @@ impl<'a> Ctx<'a> {
         }
         for code in BTreeSet::from_iter(old.values.keys().chain(new.values.keys())) {
             if let Some(component) = app.components.get(code) {
-                (component.follow)(self, entity, [old.values.get(code), new.values.get(code)])?;
+                (component.follow)(self, entity, &component.ty, [old.values.get(code), new.values.get(code)])?;
             }
         }
         self.raw.set(entity, Stored(new));

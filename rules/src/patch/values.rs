@@ -4,14 +4,21 @@
 
 use std::collections::BTreeMap;
 
+use crate::app::TypeInfo;
+use crate::delivery::target::Encoded;
 use crate::service::decode;
 use crate::wire::{self, DecodeError, Input, Source};
 use crate::{Bytes, Component, Ctx, Entity, Error, Result};
 
 /// It gets the stored forms of the component's old and new initial values.
-pub(crate) type Follow = fn(&mut Ctx<'_>, Entity, [Option<&Bytes>; 2]) -> Result;
+pub(crate) type Follow = fn(&mut Ctx<'_>, Entity, &TypeInfo, [Option<&Bytes>; 2]) -> Result;
 
-pub(crate) fn follow<C: Component>(ctx: &mut Ctx<'_>, entity: Entity, initial: [Option<&Bytes>; 2]) -> Result {
+pub(crate) fn follow<C: Component>(
+    ctx: &mut Ctx<'_>,
+    entity: Entity,
+    _: &TypeInfo,
+    initial: [Option<&Bytes>; 2],
+) -> Result {
     let value = match (ctx.get::<C>(entity), initial) {
         (Ok(live), [Some(old), Some(new)]) => {
             let merged = merge([live, &decode(old)?, &decode(new)?].map(C::encode));
@@ -22,6 +29,21 @@ pub(crate) fn follow<C: Component>(ctx: &mut Ctx<'_>, entity: Entity, initial: [
         _ => return Ok(()),
     };
     ctx.insert(entity, value)
+}
+
+pub(crate) fn follow_encoded(ctx: &mut Ctx<'_>, entity: Entity, ty: &TypeInfo, initial: [Option<&Bytes>; 2]) -> Result {
+    let stored = match (ctx.get_encoded(entity, ty), initial) {
+        (Ok(live), [Some(old), Some(new)]) => {
+            let merged = merge([ty.to_plain(&live)?, ty.to_plain(old)?, ty.to_plain(new)?]);
+            ty.to_stored(&merged.map_err(|error| Error::Unreadable { name: ty.name, error })?)
+        }
+        (Err(_), [None, Some(new)]) => new.to_vec(),
+        (Ok(_), [Some(_), None]) => return ctx.replace_encoded(entity, ty.code, ty.name, None),
+        _ => return Ok(()),
+    };
+    // This puts the merged fields back in order.
+    let stored = ty.to_stored(&ty.to_plain(&stored)?);
+    ctx.insert_encoded(entity, &[Encoded::new(ty, stored)])
 }
 
 fn merge(messages: [Vec<u8>; 3]) -> Result<Vec<u8>, DecodeError> {

@@ -50,7 +50,7 @@ impl From<Error> for Refusal {
         match error {
             Error::Refused(Cow::Borrowed(reason)) if reason.len() <= MESSAGE_MAX_BYTES => Self::because(reason),
             Error::Malformed(_) => refusal(Code::Malformed, error),
-            Error::NotRegistered { .. } | Error::OtherHandler { .. } | Error::Misused(_) => {
+            Error::NotRegistered { .. } | Error::OtherHandler { .. } | Error::Misused(_) | Error::Script(_) => {
                 refusal(Code::Internal, error)
             }
             _ => refusal(Code::Refused, error),

@@ -277,7 +277,7 @@ impl Game for Rules {
 
     fn component_json(&self, tag: u32, bytes: &[u8]) -> Option<String> {
         let json = match self.app.components.get(&tag) {
-            Some(component) => (component.ty.to_json)(bytes),
+            Some(component) => component.ty.to_json(bytes),
             None if tag == Account::CODE => to_json::<Account>(bytes),
             None if tag == Holdings::CODE => {
                 let renamed = |it: Holdings| to_json::<Holdings>(&it.renamed(&self.app.goods.assets).encode());

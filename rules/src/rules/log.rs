@@ -1,5 +1,6 @@
 //! Logs failed handlers. Nothing here is part of the state.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -10,6 +11,21 @@ use crate::{Error, Time};
 
 /// A system that fails does so twenty times a second for each entity.
 const REPEAT_AFTER: Duration = Duration::from_secs(10);
+
+thread_local! {
+    static DETAILS: Cell<Option<(Error, String)>> = const { Cell::new(None) };
+}
+
+/// Gives the log a longer text for the error with which this thread's handler is about to fail. Errors are stored and
+/// compared, so they cannot carry a stack trace themselves.
+pub fn add_details(error: &Error, details: String) {
+    DETAILS.set(Some((error.clone(), details)));
+}
+
+/// What [`add_details`] was last given, if that was for this error.
+pub fn take_details(error: &Error) -> Option<String> {
+    DETAILS.take().filter(|(known, _)| known == error).map(|(_, details)| details)
+}
 
 #[derive(Default)]
 pub(crate) struct Log {
@@ -31,12 +47,13 @@ impl Log {
     pub(crate) fn route_failure(&self, route: &'static str, error: &Error, now: Time) {
         match error {
             Error::Malformed(_) => {}
-            Error::Panicked => self.failure(route, error, now),
+            Error::Panicked | Error::Script(_) => self.failure(route, error, now),
             _ => drop(self.write(route, error, now)),
         }
     }
 
     fn write(&self, handler: &'static str, error: &Error, now: Time) -> Option<String> {
+        let details = take_details(error);
         if error.is_refusal() {
             tracing::debug!(target: "marchland_rules", "{handler} refused: {error}");
             return None;
@@ -47,7 +64,8 @@ impl Log {
         }
         logged.insert(handler, now);
         let hint = if matches!(error, Error::Remote(_)) { "; use `ctx.send` to change it" } else { "" };
-        let text = format!("{handler} failed and was rolled back: {error}{hint}");
+        let text =
+            format!("{handler} failed and was rolled back: {}{hint}", details.unwrap_or_else(|| error.to_string()));
         tracing::warn!(name: HANDLER_FAILED, target: "marchland_rules", "{text}");
         Some(text)
     }

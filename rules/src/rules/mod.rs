@@ -3,7 +3,7 @@
 mod calls;
 mod game;
 mod life_cycle;
-mod log;
+pub(crate) mod log;
 pub(crate) mod record;
 mod wrapped;
 

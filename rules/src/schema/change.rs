@@ -219,12 +219,13 @@ impl StoredType {
 pub(crate) enum Refused {
     #[error(
         "{role} {name} is stored in this world, but the new rules lack it. If you renamed it, add \
-         #[{role}(name = \"{name}\")]. To abandon its data, call app.retire(\"{name}\")"
+         #[{role}(name = \"{name}\")], or in GDScript const NAME := \"{name}\". To abandon its data, call \
+         app.retire(\"{name}\")"
     )]
     Missing { role: Role, name: String },
     #[error(
         "{role} {name}: {change}. Undo the change, or keep the old definition under another name and migrate with \
-         #[{role}(from = Old)] on {name}"
+         #[{role}(from = Old)] on {name}, or in GDScript with static func migrate(old: Old)"
     )]
     Changed { role: Role, name: String, change: Incompatible },
     #[error("{role} {name} is stored in version {stored}, but the new rules have only {known}; a `from` is missing")]

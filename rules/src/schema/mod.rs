@@ -92,10 +92,10 @@ pub struct EventSchema {
 pub struct Types {
     /// By name.
     pub definitions: BTreeMap<String, Definition>,
-    /// The Rust type behind each name, with its path.
+    /// The Rust type behind each name, if there is one, and the path of its declaration.
     #[serde(skip)]
-    owners: BTreeMap<String, (TypeId, &'static str)>,
-    /// Names that two Rust types have, with the paths of both.
+    owners: BTreeMap<String, (Option<TypeId>, &'static str)>,
+    /// Names that two different types have, with the paths of both.
     #[serde(skip)]
     pub(crate) conflicts: BTreeMap<String, [&'static str; 2]>,
     #[serde(skip)]
@@ -148,21 +148,53 @@ impl Types {
         kind: Kind,
         fields: impl FnOnce(&mut Self) -> Vec<Field>,
     ) -> Type {
-        if self.claim(name, TypeId::of::<T>(), std::any::type_name::<T>()) {
+        let owner = (Some(TypeId::of::<T>()), std::any::type_name::<T>());
+        if self.needs_definition(name, owner) {
             let fields = fields(self);
-            self.definitions.insert(name.to_owned(), Definition { doc: doc.to_owned(), kind, fields });
+            self.add(name, owner, Definition { doc: doc.to_owned(), kind, fields });
         }
         Type::Named(name.to_owned())
     }
 
-    /// Returns whether the name is new.
-    fn claim(&mut self, name: &str, id: TypeId, path: &'static str) -> bool {
+    /// Like [`Types::define`], for a type that is known only at run time.
+    #[doc(hidden)]
+    pub fn define_described(
+        &mut self,
+        name: &str,
+        path: &'static str,
+        version: u8,
+        definition: impl FnOnce(&mut Self) -> Definition,
+    ) -> Type {
+        if self.needs_definition(name, (None, path)) {
+            self.notes.versions.extend((version > 1).then(|| (name.to_owned(), version)));
+            let definition = definition(self);
+            self.add(name, (None, path), definition);
+        }
+        Type::Named(name.to_owned())
+    }
+
+    /// Whether the name is new, or has a definition in the other language that must be compared.
+    fn needs_definition(&mut self, name: &str, (id, path): (Option<TypeId>, &'static str)) -> bool {
         match self.owners.get(name) {
             None => return self.owners.insert(name.to_owned(), (id, path)).is_none(),
-            Some((owner, other)) if *owner != id => _ = self.conflicts.insert(name.to_owned(), [other, path]),
-            Some(_) => {}
+            Some((owner, _)) if owner.is_some() != id.is_some() => return true,
+            Some((owner, other)) if *owner == id && (id.is_some() || *other == path) => {}
+            Some((_, other)) => _ = self.conflicts.insert(name.to_owned(), [other, path]),
         }
         false
+    }
+
+    fn add(&mut self, name: &str, (_, path): (Option<TypeId>, &'static str), definition: Definition) {
+        let shape = |it: &Definition| {
+            let fields =
+                it.fields.iter().map(|field| (field.name.clone(), field.number, field.ty.clone(), field.default));
+            (it.kind, Vec::from_iter(fields))
+        };
+        match self.definitions.get(name) {
+            None => _ = self.definitions.insert(name.to_owned(), definition),
+            Some(known) if shape(known) == shape(&definition) => {}
+            Some(_) => _ = self.conflicts.insert(name.to_owned(), [self.owners[name].1, path]),
+        }
     }
 
     /// The types of one message.
@@ -173,7 +205,8 @@ impl Types {
     }
 
     /// Keeps only what decides the encoding.
-    pub(crate) fn without_hints(mut self) -> Self {
+    #[doc(hidden)]
+    pub fn without_hints(mut self) -> Self {
         for definition in self.definitions.values_mut() {
             definition.doc.clear();
             for field in &mut definition.fields {

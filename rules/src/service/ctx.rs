@@ -11,6 +11,7 @@ use super::home::Numbered;
 use super::mail::{Content, Draft, Letter, Mail, ReplyTo};
 use super::topics::Listeners;
 use super::{Character, Forward, To, decode, encode};
+use crate::delivery::target::Encoded;
 use crate::delivery::target::{Players, Terms};
 use crate::delivery::{Carrier, Fallback, Parcel, Sender};
 use crate::goods::line::Shipment;
@@ -156,8 +157,12 @@ impl<'a> ServiceCtx<'a> {
     /// Sends a message to a character, a key of any service or an instance. See [`Ctx::send`](crate::Ctx::send). One to
     /// the caller arrives before the reply. The only entity that a service can reach is its caller's.
     pub fn send<M: Message>(&mut self, to: impl Into<Target<M>>, message: impl Sendable<M>) -> Result {
-        let Outgoing { message, terms } = message.into_outgoing();
-        let draft = match to.into().draft(&message) {
+        self.send_encoded(to.into().untyped(), message.into_outgoing().untyped())
+    }
+
+    #[doc(hidden)]
+    pub fn send_encoded(&mut self, to: Target<Encoded>, Outgoing { message, terms }: Outgoing<Encoded>) -> Result {
+        let draft = match to.draft(&message) {
             Ok(draft) => draft,
             Err(entity) => Draft::message(self.character_of(entity)?.into(), &message),
         };
@@ -166,12 +171,17 @@ impl<'a> ServiceCtx<'a> {
 
     /// Sends an event to players. See [`Ctx::tell`](crate::Ctx::tell).
     pub fn tell<E: Message>(&mut self, to: impl Into<Recipients>, event: E) -> Result {
-        let draft = match to.into().0 {
-            Players::Session(entity) => Draft::event(To::if_online(self.character_of(entity)?), &event),
+        self.tell_encoded(to.into(), &Encoded::of(&event))
+    }
+
+    #[doc(hidden)]
+    pub fn tell_encoded(&mut self, to: Recipients, event: &Encoded) -> Result {
+        let draft = match to.0 {
+            Players::Session(entity) => Draft::event(To::if_online(self.character_of(entity)?), event),
             Players::Near(_) => return Err(Error::Misused("only a region knows who is near an entity")),
-            Players::Character(to) => Draft::event(to, &event),
-            Players::Topic(topic) => self.rules.publication(Listeners::Subscribers, &event)?.via(topic, self.speaker),
-            Players::Listeners(to) => return self.notify_edges(self.rules.publication(to, &event)?),
+            Players::Character(to) => Draft::event(to, event),
+            Players::Topic(topic) => self.rules.publication(Listeners::Subscribers, event)?.via(topic, self.speaker),
+            Players::Listeners(to) => return self.notify_edges(self.rules.publication(to, event)?),
         };
         self.post(self.seal(draft, Terms::default())?)
     }
@@ -183,7 +193,12 @@ impl<'a> ServiceCtx<'a> {
 
     /// Appends to the event log. See [`Ctx::emit`](crate::Ctx::emit).
     pub fn emit<E: Message>(&mut self, event: E) -> Result {
-        self.post(self.seal(self.rules.export(&event, self.now())?, Terms::default())?)
+        self.emit_encoded(Encoded::of(&event))
+    }
+
+    #[doc(hidden)]
+    pub fn emit_encoded(&mut self, event: Encoded) -> Result {
+        self.post(self.seal(self.rules.export(event, self.now())?, Terms::default())?)
     }
 
     /// Starts a call without waiting for its reply. See [`Ctx::dispatch`](crate::Ctx::dispatch).
@@ -300,12 +315,35 @@ impl<'a> ServiceCtx<'a> {
     #[inline(never)]
     fn store_state<S: Message + Default>(&mut self, state: S, (key, stored): (Bytes, Option<Bytes>)) -> Result {
         let new = Some(encode(&state)).filter(|new| *new != encode(&S::default())).map(Bytes::from);
-        if new != stored {
+        self.replace_state(S::NAME, key, stored, new)
+    }
+
+    fn replace_state(&mut self, name: &str, key: Bytes, old: Option<Bytes>, new: Option<Bytes>) -> Result {
+        if new != old {
             let size = new.as_ref().map_or(0, Bytes::len);
-            Error::check_limit(size, STATE_MAX_BYTES, || format!("the bytes of state {}", S::NAME))?;
+            Error::check_limit(size, STATE_MAX_BYTES, || format!("the bytes of state {name}"))?;
             self.write(key, new);
         }
         Ok(())
+    }
+
+    /// Runs `work` on the stored form of the key's state, for which it returns a new one.
+    #[doc(hidden)]
+    pub fn with_encoded_state<T>(
+        &mut self,
+        default: &Encoded,
+        work: impl FnOnce(&mut Self, &[u8]) -> Result<(Bytes, T)>,
+    ) -> Result<T> {
+        let key = self.mail.to.state_key();
+        let old = self.record(&key)?;
+        let (new, value) = work(self, old.as_ref().unwrap_or(&default.body))?;
+        self.replace_state(default.name, key, old, Some(new).filter(|new| *new != default.body)).map(|()| value)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rules(&self) -> &'a Rules {
+        self.rules
     }
 
     pub(super) fn check_totals(&self) -> Result {

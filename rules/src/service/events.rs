@@ -9,7 +9,8 @@ use serde_json::json;
 
 use super::mail::{Draft, Mail};
 use super::webhooks::Webhook;
-use super::{Catalogue, ServiceCtx, encode, outside};
+use super::{Catalogue, ServiceCtx, outside};
+use crate::delivery::target::Encoded;
 use crate::limits::{EVENTS_KEPT_DEFAULT, EXPORT_MAX_BYTES, ROWS_READ_MAX};
 use crate::{Error, Message, Result, Rules, Time};
 
@@ -95,22 +96,22 @@ pub(super) fn register(catalogue: &mut Catalogue) {
 }
 
 impl Rules {
-    pub(crate) fn export<E: Message>(&self, event: &E, time: Time) -> Result<Draft> {
-        if !self.app.services.exports.contains_key(&E::CODE) {
-            return Err(Error::NotRegistered { name: E::NAME, method: "export" });
+    pub(crate) fn export(&self, Encoded { name, code, body, .. }: Encoded, time: Time) -> Result<Draft> {
+        if !self.app.services.exports.contains_key(&code) {
+            return Err(Error::NotRegistered { name, method: "export" });
         }
-        let body = encode(event);
-        Error::check_limit(body.len(), EXPORT_MAX_BYTES, || format!("the bytes of exported event {}", E::NAME))?;
-        Ok(Draft::Sealed(Mail::new::<Log, _>("", &Emit { time, code: E::CODE, body: body.into() })))
+        Error::check_limit(body.len(), EXPORT_MAX_BYTES, || format!("the bytes of exported event {name}"))?;
+        Ok(Draft::Sealed(Mail::new::<Log, _>("", &Emit { time, code, body })))
     }
 }
 
 fn append(cx: &mut ServiceCtx<'_>, log: &mut Log, emit: Emit) -> Result {
     let catalogue = &cx.rules.app.services;
-    let (name, to_json) = catalogue.exports.get(&emit.code).ok_or(Error::NoHandler)?;
+    let ty = catalogue.exports.get(&emit.code).ok_or(Error::NoHandler)?;
     log.gaps.extend(log.next_gap(cx));
     log.last = log.id_after(log.last);
-    let json = json!({ "id": log.last, "time_ms": emit.time.unix_ms(), "type": name, "data": to_json(&emit.body)? });
+    let json =
+        json!({ "id": log.last, "time_ms": emit.time.unix_ms(), "type": ty.name, "data": ty.to_json(&emit.body)? });
     cx.put_row(log.last, &Event { json: json.to_string() })?;
     let kept = catalogue.events_kept.unwrap_or(EVENTS_KEPT_DEFAULT);
     for _ in 0..log.count(log.deleted, log.last).saturating_sub(kept).min(TRIMMED_AT_ONCE) {

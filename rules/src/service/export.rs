@@ -29,7 +29,11 @@ impl Catalogue {
             let found = cx.with_state(|cx, state: &mut S| export(cx, state, id))?;
             found.map(|data| to_json::<R>(&encode(&data))).transpose()
         });
-        self.exporters.push(Exporter { service: S::CODE, name, run });
+        self.add_exporter(S::CODE, name, run);
+    }
+
+    pub(crate) fn add_exporter(&mut self, service: u32, name: &'static str, run: Export) {
+        self.exporters.push(Exporter { service, name, run });
     }
 }
 

@@ -252,12 +252,12 @@ impl Draft {
         Self::ToKey(Mail::new::<S, M>(key, message), M::NAME, None)
     }
 
-    pub(crate) fn message<M: Message>(to: To, message: &M) -> Self {
-        Self::ToCharacter(to, Letter::new(Content::Message, M::CODE, encode(message).into()), M::NAME)
+    pub(crate) fn message(to: To, message: &Encoded) -> Self {
+        Self::ToCharacter(to, Letter::new(Content::Message, message.code, message.body.clone()), message.name)
     }
 
-    pub(crate) fn event<E: Message>(to: To, event: &E) -> Self {
-        Self::ToCharacter(to, Letter::new(Content::Event, E::CODE, event.encode().into()), E::NAME)
+    pub(crate) fn event(to: To, event: &Encoded) -> Self {
+        Self::ToCharacter(to, Letter::new(Content::Event, event.code, event.plain()), event.name)
     }
 }
 
@@ -277,11 +277,25 @@ pub struct Forward<R> {
 impl<R> Forward<R> {
     /// Attaches a refund. If the call is refused or fails, here or at any later hop, the current entity or key gets
     /// `refund` before the caller gets the error. See [`Message::or_undo`].
-    pub fn or_undo(mut self, refund: impl Message) -> Self {
+    pub fn or_undo(self, refund: impl Message) -> Self {
+        self.or_undo_encoded(Encoded::of(&refund))
+    }
+
+    #[doc(hidden)]
+    pub fn or_undo_encoded(mut self, refund: Encoded) -> Self {
         if let Outcome::Forward(_, terms) = &mut self.outcome {
-            terms.refunds.push(Encoded::of(&refund));
+            terms.refunds.push(refund);
         }
         self
+    }
+
+    #[doc(hidden)]
+    pub fn untyped(self) -> Forward<Encoded> {
+        Forward::with(self.outcome)
+    }
+
+    pub(crate) fn with(outcome: Outcome) -> Self {
+        Self { outcome, reply: PhantomData }
     }
 
     /// Sends goods along. See [`Message::enclose`]. Goods that a service's handler has left in its own message travel
@@ -295,6 +309,18 @@ impl<R> Forward<R> {
 
     pub(crate) fn into_draft(self) -> Option<(Draft, Terms)> {
         if let Outcome::Forward(draft, terms) = self.outcome { Some((*draft, terms)) } else { None }
+    }
+}
+
+#[doc(hidden)]
+impl Forward<Encoded> {
+    pub fn reply_encoded(reply: &Encoded) -> Self {
+        Self::with(Outcome::Reply(reply.plain().into()))
+    }
+
+    /// Like [`forward_event`].
+    pub fn event(to: To, event: &Encoded) -> Self {
+        Forward::<()>::to(Draft::event(to, event)).untyped()
     }
 }
 
@@ -323,7 +349,7 @@ pub fn forward<S: Message, M: Message, A: Answer>(
 /// Ends the current call by sending an event to a character's player. The call succeeds once the event is stored, and
 /// is refused if there is no such character or its mailbox is full.
 pub fn forward_event<E: Message>(to: impl Into<To>, event: E) -> Forward<()> {
-    Forward::to(Draft::event(to.into(), &event))
+    Forward::to(Draft::event(to.into(), &Encoded::of(&event)))
 }
 
 /// A [`Message`] to reply with, or a [`Forward`].

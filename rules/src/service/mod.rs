@@ -52,6 +52,7 @@ pub use self::rows::RowKey;
 pub use self::standing::Standing;
 pub use self::task::{LoggedEvent, Task, TaskError};
 use crate::app::TypeInfo;
+use crate::delivery::target::Encoded;
 use crate::schema::Types;
 use crate::{Ctx, Entity, Error, Message, Result, wire};
 
@@ -89,6 +90,11 @@ pub(crate) struct HandlerId {
 }
 
 impl HandlerId {
+    /// One that matches any function.
+    pub(crate) fn named(name: &'static str) -> Self {
+        Self { name, ty: None }
+    }
+
     pub(crate) fn of<F: 'static>(_: &F) -> Self {
         let name = type_name::<F>();
         let is_indirect = size_of::<F>() > 0 && (name.starts_with('&') || !name.ends_with("{{closure}}"));
@@ -118,6 +124,15 @@ impl Registered {
         };
         Self { name: id.name, plugin, run: Box::new(run), id }
     }
+
+    pub(crate) fn encoded(
+        name: &'static str,
+        plugin: &'static str,
+        handler: impl Fn(&mut ServiceCtx<'_>, &[u8]) -> Result<Forward<Encoded>> + Send + Sync + 'static,
+    ) -> Self {
+        let run: Erased = Box::new(move |cx, body| handler(cx, body).map(|answer| answer.outcome));
+        Self { name, plugin: Some(plugin), run, id: HandlerId::named(name) }
+    }
 }
 
 /// A call of a service that operators and the studio's website can make.
@@ -126,20 +141,18 @@ pub(crate) struct Endpoint {
     pub(crate) handler: HandlerId,
     pub(crate) request: TypeInfo,
     pub(crate) reply: TypeInfo,
-    /// Converts a request from plain protobuf to the stored form.
-    pub(crate) store: fn(&[u8]) -> Result<Vec<u8>>,
+    pub(crate) store: Store,
 }
 
-/// Converts a stored value of one type to JSON.
-pub(crate) type ToJson = fn(&[u8]) -> Result<Json>;
-
+/// Converts a value of the type from plain protobuf to the stored form.
+pub(crate) type Store = fn(&TypeInfo, &[u8]) -> Result<Vec<u8>>;
 type KeyNames = fn(&ServiceCtx<'_>) -> Vec<String>;
 type Describe = Box<dyn Fn(&Ctx<'_>, Entity) -> Result<Vec<u8>> + Send + Sync>;
 
 /// See [`App::character_query`](crate::App::character_query).
 pub(crate) struct CharacterQuery {
     pub(crate) run: Describe,
-    pub(crate) to_json: ToJson,
+    pub(crate) result: TypeInfo,
 }
 
 /// Everything that a game has registered for its services.
@@ -153,7 +166,7 @@ pub(crate) struct Catalogue {
     pub(crate) retired: BTreeSet<u32>,
     pub(crate) endpoints: BTreeMap<&'static str, Endpoint>,
     pub(crate) queries: BTreeMap<&'static str, CharacterQuery>,
-    pub(crate) exports: BTreeMap<u32, (&'static str, ToJson)>,
+    pub(crate) exports: BTreeMap<u32, TypeInfo>,
     /// The commands that change nothing, so that their results need not be remembered for long.
     pub(crate) reads: BTreeSet<&'static str>,
     pub(crate) staff: BTreeMap<&'static str, Staff>,

@@ -201,7 +201,11 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
                 app.services.check_handler(endpoint.to, endpoint.handler)?;
             }
             let to = Address { service: endpoint.to.service, key: key.clone() };
-            let mail = Mail::encoded(to, endpoint.to.message, (endpoint.store)(&request(&endpoint.request)?)?.into());
+            let mail = Mail::encoded(
+                to,
+                endpoint.to.message,
+                (endpoint.store)(&endpoint.request, &request(&endpoint.request)?)?.into(),
+            );
             return Ok(Ok(Mail { reply_to: ReplyTo::Outside { key: caller }, ..mail }));
         }
         (Some(Target::Character(character)), true) if app.services.queries.contains_key(name.as_str()) => {
@@ -263,9 +267,10 @@ fn progress(rules: &Rules, call: &Outside) -> Result<ServiceReply> {
 fn result_json(rules: &Rules, call: &Outside, body: &[u8]) -> Result<Json> {
     let (app, name) = (&rules.app, call.name.as_str());
     if call.is_query {
-        return app.services.queries.get(name).map_or(Ok(Json::Null), |query| (query.to_json)(body));
+        return app.services.queries.get(name).map_or(Ok(Json::Null), |query| query.result.to_json(body));
     }
-    let ty = app.services.endpoints.get(name).map(|it| it.reply).or(app.commands.get(name).map(|it| it.reply));
+    let ty =
+        app.services.endpoints.get(name).map(|it| &it.reply).or(app.commands.get(name).map(|it| &it.reply)).cloned();
     let ty = is_seizure(rules, name).then(TypeInfo::of::<custody::Seized>).or(ty);
     Ok(ty.and_then(|ty| ty.types().to_json(ty.name, body).ok()).unwrap_or_default())
 }

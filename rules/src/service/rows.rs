@@ -6,6 +6,7 @@ use bytes::Bytes;
 use marchland_region_core::service::{Pairs, Query, Space};
 
 use super::{ServiceCtx, decode, encode};
+use crate::app::TypeInfo;
 use crate::limits::{ROW_KEY_MAX_BYTES, ROWS_READ_MAX, STATE_MAX_BYTES};
 use crate::{CharacterId, Error, Message, Result, Time};
 
@@ -82,12 +83,36 @@ fn bytes_of(key: impl RowKey) -> Vec<u8> {
 
 impl ServiceCtx<'_> {
     pub(crate) fn row_key<R: Message>(&self, at: impl RowKey) -> Result<Bytes> {
-        if !self.rules.app.services.rows.contains(&R::CODE) {
-            return Err(Error::NotRegistered { name: R::NAME, method: "rows" });
+        self.key_of_row(R::CODE, R::NAME, &bytes_of(at))
+    }
+
+    fn key_of_row(&self, code: u32, name: &'static str, at: &[u8]) -> Result<Bytes> {
+        if !self.rules.app.services.rows.contains(&code) {
+            return Err(Error::NotRegistered { name, method: "rows" });
         }
-        let at = bytes_of(at);
-        Error::check_limit(at.len(), ROW_KEY_MAX_BYTES, || format!("the bytes of the key of a row of {}", R::NAME))?;
-        Ok(Space::Row.key(&[&self.mail.to.bytes(), &R::CODE.to_be_bytes(), &at]))
+        Error::check_limit(at.len(), ROW_KEY_MAX_BYTES, || format!("the bytes of the key of a row of {name}"))?;
+        Ok(Space::Row.key(&[&self.mail.to.bytes(), &code.to_be_bytes(), at]))
+    }
+
+    /// Like [`ServiceCtx::row`]. `at` is what [`RowKey::write`] gives.
+    #[doc(hidden)]
+    pub fn encoded_row(&self, ty: &TypeInfo, at: &[u8]) -> Result<Option<Bytes>> {
+        self.record(&self.key_of_row(ty.code, ty.name, at)?)
+    }
+
+    #[doc(hidden)]
+    pub fn encoded_rows(&self, ty: &TypeInfo, from: &[u8], limit: usize) -> Result<Vec<Bytes>> {
+        Ok(self.records_of(ty.code, ty.name, from, limit)?.into_iter().map(|(_, row)| row).collect())
+    }
+
+    /// Adds or replaces a row, or with `None` removes it.
+    #[doc(hidden)]
+    pub fn replace_encoded_row(&mut self, code: u32, name: &'static str, at: &[u8], row: Option<Bytes>) -> Result {
+        if let Some(row) = row.as_ref().filter(|_| !self.is_ledger_part()) {
+            Error::check_limit(row.len(), STATE_MAX_BYTES, || format!("the bytes of a row of {name}"))?;
+        }
+        self.write(self.key_of_row(code, name, at)?, row);
+        Ok(())
     }
 
     /// One of this key's rows.
@@ -107,9 +132,13 @@ impl ServiceCtx<'_> {
     }
 
     fn records<R: Message>(&self, from: impl RowKey, limit: usize) -> Result<Pairs> {
+        self.records_of(R::CODE, R::NAME, &bytes_of(from), limit)
+    }
+
+    fn records_of(&self, code: u32, name: &'static str, from: &[u8], limit: usize) -> Result<Pairs> {
         Error::check_limit(limit, ROWS_READ_MAX, || "the rows of one read".into())?;
-        let from = self.row_key::<R>(from)?;
-        let to = Space::Row.key(&[&self.mail.to.bytes(), &(R::CODE + 1).to_be_bytes()]);
+        let from = self.key_of_row(code, name, from)?;
+        let to = Space::Row.key(&[&self.mail.to.bytes(), &(code + 1).to_be_bytes()]);
         let writes = &self.out.writes;
         let stored = self.read(Query::Range(from.clone(), to.clone(), writes.widen(&from..&to, limit)))?;
         Ok(writes.merge(&from..&to, limit, stored.clone()))
@@ -117,12 +146,7 @@ impl ServiceCtx<'_> {
 
     /// Adds or replaces a row. Reads return only rows, so a row should contain the values that it is ordered by.
     pub fn put_row<R: Message>(&mut self, at: impl RowKey, row: &R) -> Result {
-        let bytes = encode(row);
-        if !self.is_ledger_part() {
-            Error::check_limit(bytes.len(), STATE_MAX_BYTES, || format!("the bytes of a row of {}", R::NAME))?;
-        }
-        self.write(self.row_key::<R>(at)?, Some(bytes.into()));
-        Ok(())
+        self.replace_encoded_row(R::CODE, R::NAME, &bytes_of(at), Some(encode(row).into()))
     }
 
     /// Removes a row, if it exists.

@@ -7,6 +7,7 @@ use marchland_region_core::service::Space;
 
 use super::mail::{Draft, Mail, check_key};
 use super::{Answer, Handler, HandlerId, ServiceCtx, decode};
+use crate::delivery::target::Encoded;
 use crate::limits::SERVICE_TIMER_MIN;
 use crate::{Message, OrRefuse, Result, Schedule, Time};
 
@@ -21,14 +22,22 @@ impl ServiceCtx<'_> {
         message: M,
     ) -> Result {
         (S::CODE == self.mail.to.service).or_refuse("a timer must be for the service that starts it")?;
-        let mut mail = Mail::new::<S, M>(self.key(), &message);
+        self.add_timer(Some(HandlerId::of(&handler)), key.to_string(), schedule, Encoded::of(&message))
+    }
+
+    #[doc(hidden)]
+    pub fn start_encoded_timer(&mut self, key: String, schedule: Schedule, message: Encoded) -> Result {
+        self.add_timer(None, key, schedule, message)
+    }
+
+    fn add_timer(&mut self, handler: Option<HandlerId>, key: String, schedule: Schedule, message: Encoded) -> Result {
+        let mut mail = Mail::encoded(self.mail.to.clone(), message.code, message.body);
         // The keys of built-in services can be longer than a game's.
         if self.rules.app.services.handlers.get(&mail.selector()).is_none_or(|handler| handler.plugin.is_some()) {
-            mail =
-                self.rules.seal(Draft::ToKey(mail, M::NAME, Some(HandlerId::of(&handler))), None, self.behaviour())?;
+            mail = self.rules.seal(Draft::ToKey(mail, message.name, handler), None, self.behaviour())?;
         }
-        let running = schedule.start(key.to_string(), self.now());
-        self.stop_timer::<M>(&running.key)?;
+        let running = schedule.start(key, self.now());
+        self.stop_timer_of(message.code, &running.key)?;
         // A timer that is always due would keep its group busy for ever.
         self.put_timer(running.due.max(self.now() + SERVICE_TIMER_MIN), &Mail { timer: Some(running), ..mail });
         Ok(())
@@ -36,8 +45,12 @@ impl ServiceCtx<'_> {
 
     /// Stops the timer with this key and type of message, if there is one.
     pub fn stop_timer<M: Message>(&mut self, key: impl Display) -> Result {
-        let key = key.to_string();
-        let name = check_key(&key).map(|()| self.timer_name(M::CODE, &key))?;
+        self.stop_timer_of(M::CODE, &key.to_string())
+    }
+
+    #[doc(hidden)]
+    pub fn stop_timer_of(&mut self, code: u32, key: &str) -> Result {
+        let name = check_key(key).map(|()| self.timer_name(code, key))?;
         if let Some(due) = self.record(&Space::Due.key(&[&name]))? {
             self.write(Space::Timer.key(&[&due, &name]), None);
             self.write(Space::Due.key(&[&name]), None);
@@ -47,10 +60,14 @@ impl ServiceCtx<'_> {
 
     /// The message of the timer with this key, if it is running.
     pub fn timer<M: Message>(&self, key: impl Display) -> Result<Option<M>> {
-        let key = key.to_string();
-        let name = check_key(&key).map(|()| self.timer_name(M::CODE, &key))?;
+        self.encoded_timer(M::CODE, &key.to_string())?.map(|body| decode(&body)).transpose()
+    }
+
+    #[doc(hidden)]
+    pub fn encoded_timer(&self, code: u32, key: &str) -> Result<Option<Bytes>> {
+        let name = check_key(key).map(|()| self.timer_name(code, key))?;
         let Some(due) = self.record(&Space::Due.key(&[&name]))? else { return Ok(None) };
-        self.record(&Space::Timer.key(&[&due, &name]))?.map(|mail| decode(&decode::<Mail>(&mail)?.body)).transpose()
+        self.record(&Space::Timer.key(&[&due, &name]))?.map(|mail| Ok(decode::<Mail>(&mail)?.body)).transpose()
     }
 
     fn timer_name(&self, code: u32, key: &str) -> Vec<u8> {

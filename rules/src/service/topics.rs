@@ -10,6 +10,7 @@ use marchland_region_core::service::subscriptions_key;
 
 use super::mail::{Address, Draft, Mail};
 use super::{Catalogue, ServiceCtx};
+use crate::delivery::target::Encoded;
 use crate::limits::{PUSH_MAX_BYTES, PUSH_RECIPIENTS_MAX, SERVICE_SENDS_MAX, SUBSCRIPTIONS_MAX};
 use crate::wire::DecodeError;
 use crate::{CharacterId, Error, Message, Result, Rules};
@@ -71,11 +72,11 @@ impl Publish {
 }
 
 impl Rules {
-    pub(crate) fn publication<E: Message>(&self, to: Listeners, event: &E) -> Result<Publish> {
+    pub(crate) fn publication(&self, to: Listeners, event: &Encoded) -> Result<Publish> {
         if let Listeners::Characters { ids } = &to {
             Error::check_limit(ids.len(), PUSH_RECIPIENTS_MAX, || "the recipients of one push".into())?;
         }
-        Ok(Publish { to, code: E::CODE, body: self.encode_event(event, PUSH_MAX_BYTES)?.into(), speaker: None })
+        Ok(Publish { to, code: event.code, body: self.checked_event(event, PUSH_MAX_BYTES)?, speaker: None })
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod cell;
 mod csv;
+mod encoded;
 mod toml;
 
 use std::collections::BTreeMap;
@@ -10,6 +11,7 @@ use std::ops::Deref;
 use marchland_region_core::hash;
 use serde_json::Value as Json;
 
+use crate::app::TypeInfo;
 use crate::limits::TABLE_MAX_BYTES;
 use crate::references::suggest;
 use crate::schema::{JsonError, Origin, Scalar, Type, Types};
@@ -69,8 +71,9 @@ type Place<'a> = dyn Fn(&[String]) -> (String, usize) + 'a;
 /// A [`Table`] without its type.
 pub(crate) trait AnyTable: std::any::Any + Send + Sync {
     fn file(&self) -> &'static str;
-    fn row_type(&self) -> crate::app::TypeInfo;
+    fn row_type(&self) -> TypeInfo;
     fn encoded_rows(&self) -> Vec<crate::Bytes>;
+    fn encoded_row(&self, id: &str) -> Option<crate::Bytes>;
 }
 
 impl<R: Message> AnyTable for Table<R> {
@@ -78,12 +81,16 @@ impl<R: Message> AnyTable for Table<R> {
         self.file
     }
 
-    fn row_type(&self) -> crate::app::TypeInfo {
-        crate::app::TypeInfo::of::<R>()
+    fn row_type(&self) -> TypeInfo {
+        TypeInfo::of::<R>()
     }
 
     fn encoded_rows(&self) -> Vec<crate::Bytes> {
         self.iter().map(|row| row.encode().into()).collect()
+    }
+
+    fn encoded_row(&self, id: &str) -> Option<crate::Bytes> {
+        self.by_id(id).map(|row| row.encode().into())
     }
 }
 
@@ -96,6 +103,20 @@ impl<R> Deref for Table<R> {
 }
 
 impl<R: Message> Table<R> {
+    /// Reads a `.csv`, `.tsv` or `.toml` file. [`App::table`](crate::App::table) calls this.
+    pub fn load(path: &'static str, bytes: &[u8]) -> Result<Self, Vec<TableError>> {
+        Self::load_as(&TypeInfo::of::<R>(), path, bytes, &|plain| {
+            let row = R::decode(plain).map_err(|error| JsonError::new(error.to_string()))?;
+            let encoded = row.encode();
+            Ok((row, encoded))
+        })
+    }
+}
+
+/// Decodes a row from protobuf, and also returns its canonical encoding.
+type Parse<'a, R> = dyn Fn(&[u8]) -> Result<(R, Vec<u8>), JsonError> + 'a;
+
+impl<R> Table<R> {
     /// The row whose field `id` has this value.
     pub fn by_id(&self, id: impl ToString) -> Option<&R> {
         self.by_id.get(&id.to_string()).map(|at| &self.rows[*at])
@@ -135,9 +156,8 @@ impl<R: Message> Table<R> {
         &self.warnings
     }
 
-    /// Reads a `.csv`, `.tsv` or `.toml` file. [`App::table`](crate::App::table) calls this.
-    pub fn load(path: &'static str, bytes: &[u8]) -> Result<Self, Vec<TableError>> {
-        let types = Types::of::<R>();
+    fn load_as(ty: &TypeInfo, path: &'static str, bytes: &[u8], parse: &Parse<'_, R>) -> Result<Self, Vec<TableError>> {
+        let types = ty.types();
         let mut table = Self {
             file: path,
             places: Vec::new(),
@@ -149,14 +169,14 @@ impl<R: Message> Table<R> {
         let mut faults = Vec::new();
         let mut add = |row: Row<'_>| {
             table.places.push((row.place)(&[]).0);
-            if let Err(error) = row.values.and_then(|values| table.add(&types, &values)) {
+            if let Err(error) = row.values.and_then(|values| table.add(&types, ty.name, parse, &values)) {
                 let (place, named) = (row.place)(&error.path);
                 let inner = JsonError { path: error.path.into_iter().skip(named).collect(), problem: error.problem };
                 faults.push(Fault::new(place, inner.to_string()));
             }
             faults.len() < ERRORS_MAX
         };
-        let definition = &types.definitions[R::NAME];
+        let definition = &types.definitions[ty.name];
         let read = match path.rsplit('.').next().unwrap_or_default().to_ascii_lowercase().as_str() {
             _ if bytes.len() > TABLE_MAX_BYTES => {
                 Err(Fault::new("", format!("the file has {} bytes, but the limit is {TABLE_MAX_BYTES}", bytes.len())))
@@ -174,16 +194,15 @@ impl<R: Message> Table<R> {
         }
     }
 
-    fn add(&mut self, types: &Types, values: &Json) -> Result<(), JsonError> {
+    fn add(&mut self, types: &Types, name: &str, parse: &Parse<'_, R>, values: &Json) -> Result<(), JsonError> {
         let is_duration = |ty: &Type| *csv::element(ty) == Type::Scalar(Scalar::Duration);
-        let fields = &types.definitions[R::NAME].fields;
+        let fields = &types.definitions[name].fields;
         if let Some(field) = fields.iter().find(|field| is_duration(&field.ty) && values[&field.name].is_number()) {
             return Err(JsonError::new("expected a duration with a unit, such as \"1.5s\"").within(&field.name));
         }
         let unreadable = |error: crate::wire::DecodeError| JsonError::new(error.to_string());
-        let row = R::decode(&types.encode_json_from(Origin::Table, R::NAME, values)?).map_err(unreadable)?;
-        let bytes = row.encode();
-        if let Some(id) = types.to_json(R::NAME, &bytes).map_err(unreadable)?.get(ID) {
+        let (row, bytes) = parse(&types.encode_json_from(Origin::Table, name, values)?)?;
+        if let Some(id) = types.to_json(name, &bytes).map_err(unreadable)?.get(ID) {
             let text = id.as_str().map_or_else(|| id.to_string(), str::to_owned);
             if self.by_id.insert(text, self.rows.len()).is_some() {
                 return Err(JsonError::new(format!("an earlier row also has the id {id}")).within(ID));

@@ -221,7 +221,8 @@ impl TestWorld {
     }
 
     /// Runs ticks until handoffs have arrived, and ghosts show the result.
-    fn settle(&mut self) {
+    #[doc(hidden)]
+    pub fn settle(&mut self) {
         for _ in 0..PATIENCE_TICKS {
             self.tick();
             let is_done = |region: &Region<Rules>| {
@@ -271,10 +272,28 @@ impl TestWorld {
     /// The entities of all regions that have a component, ordered by id.
     #[must_use]
     pub fn all<C: Component>(&self) -> Vec<Entity> {
-        let found = self.each_region().flat_map(|region| region.world().with::<Stored<C>>());
-        let mut entities: Vec<_> = found.map(|(entity, _)| entity).collect();
+        self.all_with(C::CODE)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn all_with(&self, code: u32) -> Vec<Entity> {
+        let mut entities = Vec::from_iter(self.each_region().flat_map(|region| region.world().with_tag(code)));
         entities.sort_unstable();
         entities
+    }
+
+    /// The stored form of a component, if the entity exists and has it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn get_encoded(&self, entity: Entity, code: u32) -> Option<bytes::Bytes> {
+        self.country.region(self.region_of(entity)?).world().encoded(entity, code)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rules(&self) -> &Arc<Rules> {
+        &self.rules
     }
 
     /// Where an entity is.
@@ -344,8 +363,9 @@ impl TestWorld {
         self.spawn_near(at, move |ctx| ctx.spawn(at, components.copy()))
     }
 
+    #[doc(hidden)]
     #[track_caller]
-    fn spawn_near(&mut self, at: Vec2, spawn: impl Fn(&mut Ctx<'_>) -> Result<Entity> + Send + 'static) -> Entity {
+    pub fn spawn_near(&mut self, at: Vec2, spawn: impl Fn(&mut Ctx<'_>) -> Result<Entity> + Send + 'static) -> Entity {
         let holds = |region: &&Region<Rules>| {
             let [low, high] = region.world().own_ground().unwrap_or_default().map(Vec2::from);
             at.cmpge(low).all() && at.cmplt(high).all()

@@ -110,7 +110,12 @@ impl TestWorld {
     #[track_caller]
     pub fn call<Reply: Message>(&mut self, who: Entity, route: &str, request: impl Message) -> Result<Reply, Refused> {
         if let Some(found) = self.rules.app.routes.get(&code_of(route)) {
-            assert!(found.reply.is::<Reply>(), "route {route} replies with {}, not {}", found.reply.name, Reply::NAME);
+            assert!(
+                found.reply.stands_for::<Reply>(),
+                "route {route} replies with {}, not {}",
+                found.reply.name,
+                Reply::NAME
+            );
         }
         self.call_encoded(who, route, request).map(|reply| Reply::decode(&reply).expect("a valid reply"))
     }
@@ -137,7 +142,7 @@ impl TestWorld {
     #[track_caller]
     fn route_code<M: Message>(&self, route: &str, _request: &M) -> u32 {
         let Some(found) = self.rules.app.routes.get(&code_of(route)) else { panic!("the game has no route {route}") };
-        assert!(found.request.is::<M>(), "route {route} takes {}, not {}", found.request.name, M::NAME);
+        assert!(found.request.stands_for::<M>(), "route {route} takes {}, not {}", found.request.name, M::NAME);
         code_of(route)
     }
 
@@ -221,10 +226,15 @@ impl TestWorld {
     /// Takes the events of one type that a player has received.
     #[track_caller]
     pub fn events<E: Message>(&mut self, player: Entity) -> Vec<E> {
+        self.encoded_events(player, E::CODE).iter().map(|body| E::decode(body).expect("a valid event")).collect()
+    }
+
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn encoded_events(&mut self, player: Entity, code: u32) -> Vec<bytes::Bytes> {
         let events = &mut self.client(player).events;
-        let found = events.iter().filter(|(code, _)| *code == E::CODE).map(|(_, body)| E::decode(body));
-        let found = found.collect::<Result<_, _>>().expect("valid events");
-        events.retain(|(code, _)| *code != E::CODE);
+        let found = events.iter().filter(|(own, _)| *own == code).map(|(_, body)| body.clone()).collect();
+        events.retain(|(own, _)| *own != code);
         found
     }
 
@@ -232,6 +242,13 @@ impl TestWorld {
     #[must_use]
     #[track_caller]
     pub fn seen_by<C: Component>(&self, player: Entity, entity: Entity) -> Option<C> {
+        self.encoded_seen_by(player, entity, C::CODE).map(|bytes| C::decode(&bytes).expect("a valid component"))
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    #[track_caller]
+    pub fn encoded_seen_by(&self, player: Entity, entity: Entity, code: u32) -> Option<bytes::Bytes> {
         let mut components = BTreeMap::new();
         if player == entity {
             components.clone_from(&self.clients[&player].own);
@@ -243,6 +260,6 @@ impl TestWorld {
                 apply_components(&mut components, &identity.look).expect("valid components");
             }
         }
-        components.get(&C::CODE).map(|bytes| C::decode(bytes).expect("a valid component"))
+        components.remove(&code)
     }
 }

@@ -276,9 +276,15 @@ impl TestWorld {
     /// The state of one key of a service.
     #[must_use]
     pub fn state<S: Message + Default>(&self, key: impl Display) -> S {
-        let key = Address::of::<S>(key).state_key();
-        let stored = self.services.records.values().find_map(|records| records.get(&key));
+        let stored = self.encoded_state(S::CODE, key.to_string());
         stored.map_or_else(S::default, |bytes| crate::service::decode(bytes).expect("a valid state"))
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn encoded_state(&self, service: u32, key: String) -> Option<&Bytes> {
+        let key = Address { service, key }.state_key();
+        self.services.records.values().find_map(|records| records.get(&key))
     }
 
     /// How many records the service groups store: states, rows, timers and subscriptions.

@@ -15,6 +15,8 @@ pub enum DecodeError {
     UnknownVariant(u64),
     #[error("version {0} is unknown")]
     UnknownVersion(u8),
+    #[error("its migration failed")]
+    Migration,
     #[error("an integer is out of range")]
     OutOfRange,
     #[error("a number is infinite or NaN")]
@@ -50,12 +52,14 @@ pub enum WireType {
 pub struct Key {
     /// The field number.
     pub number: u32,
-    pub(crate) wire: WireType,
+    /// How the value is encoded.
+    pub wire: WireType,
 }
 
 impl Key {
+    /// Refuses a field of another wire type.
     #[inline]
-    pub(crate) fn expect(self, wire: WireType) -> Result<(), DecodeError> {
+    pub fn expect(self, wire: WireType) -> Result<(), DecodeError> {
         if self.wire == wire { Ok(()) } else { Err(DecodeError::WrongType(self.number)) }
     }
 }
@@ -68,13 +72,15 @@ pub struct Input<'a> {
 }
 
 impl<'a> Input<'a> {
+    /// Starts at the first byte.
     #[inline]
-    pub(crate) fn new(bytes: &'a [u8], source: Source) -> Self {
+    pub fn new(bytes: &'a [u8], source: Source) -> Self {
         Self { bytes, source }
     }
 
+    /// What has not been read.
     #[inline]
-    pub(crate) fn rest(&self) -> &'a [u8] {
+    pub fn rest(&self) -> &'a [u8] {
         self.bytes
     }
 
@@ -104,14 +110,22 @@ impl<'a> Input<'a> {
     }
 
     /// Reads a length, and splits that many bytes off.
-    pub(crate) fn delimited(&mut self) -> Result<Self, DecodeError> {
+    pub fn delimited(&mut self) -> Result<Self, DecodeError> {
         let length = usize::try_from(self.varint()?).map_err(|_| DecodeError::Invalid)?;
         let (head, rest) = self.bytes.split_at_checked(length).ok_or(DecodeError::Invalid)?;
         self.bytes = rest;
         Ok(Self::new(head, self.source))
     }
 
-    fn key(&mut self) -> Result<Key, DecodeError> {
+    /// How strictly it is read.
+    #[inline]
+    #[must_use]
+    pub fn source(&self) -> Source {
+        self.source
+    }
+
+    /// Reads what precedes a field's value.
+    pub fn key(&mut self) -> Result<Key, DecodeError> {
         let key = u32::try_from(self.varint()?).ok().filter(|key| key >> 3 != 0).ok_or(DecodeError::Invalid)?;
         let wire = match key & 7 {
             0 => WireType::Varint,
@@ -125,7 +139,7 @@ impl<'a> Input<'a> {
 
     /// Calls `read` for each field. It must consume the field's value.
     #[inline]
-    pub(crate) fn fields(
+    pub fn fields(
         mut self,
         mut read: impl FnMut(Key, &mut Self) -> Result<(), DecodeError>,
     ) -> Result<(), DecodeError> {

@@ -106,8 +106,9 @@ pub fn write_varint(mut value: u64, out: &mut Vec<u8>) {
     out.push(value as u8);
 }
 
+/// Appends what precedes a field's value.
 #[inline]
-pub(crate) fn write_key(number: u32, wire: WireType, out: &mut Vec<u8>) {
+pub fn write_key(number: u32, wire: WireType, out: &mut Vec<u8>) {
     write_varint(u64::from(number) << 3 | wire as u64, out);
 }
 
@@ -122,7 +123,7 @@ pub fn write_nested(number: u32, out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<
 /// Starts a length-delimited field, and returns where its content starts. It reserves one byte for the length, which
 /// is enough for most messages, so that they are encoded in one pass.
 #[inline]
-pub(crate) fn begin_nested(number: u32, out: &mut Vec<u8>) -> usize {
+pub fn begin_nested(number: u32, out: &mut Vec<u8>) -> usize {
     write_key(number, WireType::Length, out);
     out.push(0);
     out.len()
@@ -130,7 +131,7 @@ pub(crate) fn begin_nested(number: u32, out: &mut Vec<u8>) -> usize {
 
 /// Writes the length into the byte before `start`.
 #[inline]
-pub(crate) fn end_nested(start: usize, out: &mut Vec<u8>) {
+pub fn end_nested(start: usize, out: &mut Vec<u8>) {
     match out.len() - start {
         short @ ..0x80 => out[start - 1] = short as u8,
         long => widen_length(out, start - 1, long),
@@ -150,7 +151,7 @@ pub(crate) fn decode<M: Message>(bytes: &[u8], source: Source) -> Result<M, Deco
 }
 
 /// Starts a stored value whose version is above 1; the version follows. No protobuf message starts with this byte.
-pub(crate) const VERSIONED: u8 = 0;
+pub const VERSIONED: u8 = 0;
 
 /// Appends a value in the form in which it is stored.
 pub(crate) fn write_stored<M: Message>(message: &M, out: &mut Vec<u8>) {
@@ -161,7 +162,7 @@ pub(crate) fn write_stored<M: Message>(message: &M, out: &mut Vec<u8>) {
 }
 
 /// The version of a stored value, and its protobuf encoding.
-pub(crate) fn split_stored(bytes: &[u8]) -> (u8, &[u8]) {
+pub fn split_stored(bytes: &[u8]) -> (u8, &[u8]) {
     match bytes {
         [VERSIONED, version, rest @ ..] => (*version, rest),
         _ => (1, bytes),

@@ -66,6 +66,10 @@ impl Details {
         Audience::take(&mut Reader::new(self.components().find(|(tag, _)| *tag == AUDIENCE_TAG)?.1?)).ok()
     }
 
+    pub(crate) fn encoded(&self, tag: u32) -> Option<&[u8]> {
+        self.components().find(|(shown, _)| *shown == tag)?.1
+    }
+
     pub(crate) fn has(&self, tag: u32) -> bool {
         self.components().any(|(shown, _)| shown == tag)
     }

@@ -5,6 +5,7 @@
 
 mod components;
 pub(crate) mod core;
+mod encoded;
 mod index;
 mod moved;
 mod query;
@@ -79,6 +80,8 @@ pub struct World {
     /// The work of handlers' path searches in the running entry, by lane on a map. A rollback does not refund it.
     pub(crate) searched_tiles: [u32; 3],
     pub(crate) quick_shifts: u32,
+    /// See [`World::add_work`].
+    work: std::sync::Mutex<encoded::Work>,
     pub(crate) profile: crate::profile::Profile,
 }
 
@@ -165,6 +168,7 @@ impl World {
             level: None,
             scratch: Writer::new(),
             searched_tiles: [0; 3],
+            work: Default::default(),
             quick_shifts: 0,
             profile: Default::default(),
         };

@@ -110,7 +110,7 @@ impl World {
         }
     }
 
-    fn note(&mut self, undo: impl FnOnce() -> Undo) {
+    pub(super) fn note(&mut self, undo: impl FnOnce() -> Undo) {
         if let Some(journal) = &mut self.journal {
             journal.push(undo());
         }
@@ -403,6 +403,7 @@ impl World {
         self.reported.clear();
         self.leapt = false;
         self.searched_tiles = [0; 3];
+        self.work = Default::default();
         self.quick_shifts = 0;
         let (channels, map) = (std::mem::take(&mut self.channels_changed), std::mem::take(&mut self.map_changed));
         self.state.settle(channels, map, &mut self.scratch);

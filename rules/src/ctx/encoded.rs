@@ -1,0 +1,84 @@
+//! Components and resources in their stored form, for [scripts](crate::dynamic). Each method is like the typed one.
+
+use bytes::Bytes;
+use glam::{Vec2, Vec3};
+
+use super::Ctx;
+use crate::app::{ComponentInfo, TypeInfo};
+use crate::delivery::target::Encoded;
+use crate::{Entity, Error, Result, SeenBy};
+
+#[doc(hidden)]
+impl<'a> Ctx<'a> {
+    /// The engine's view of the region.
+    #[must_use]
+    pub fn world(&self) -> &crate::engine::World {
+        &self.raw
+    }
+
+    #[must_use]
+    pub fn rules(&self) -> &'a crate::Rules {
+        self.rules
+    }
+
+    fn component_info(&self, code: u32, name: &'static str) -> Result<&'a ComponentInfo> {
+        self.rules.app.components.get(&code).ok_or(Error::NotRegistered { name, method: "component" })
+    }
+
+    /// The position at which [`Ctx::spawn`] would place an entity.
+    pub fn ground_at(&self, at: Vec2) -> Result<Vec3> {
+        self.on_ground(at)
+    }
+
+    pub fn spawn_encoded(&mut self, at: Vec3, components: &[Encoded]) -> Result<Entity> {
+        if components.is_empty() {
+            return Err(Error::Misused("an entity needs at least one component"));
+        }
+        self.spawn_with(at, &codes(components), |ctx, entity| ctx.put_all(entity, components))
+    }
+
+    pub fn insert_encoded(&mut self, entity: Entity, components: &[Encoded]) -> Result {
+        self.local(entity)?;
+        self.attempt(|ctx| ctx.add(entity, &codes(components), |ctx, entity| ctx.put_all(entity, components)))
+    }
+
+    fn put_all(&mut self, entity: Entity, components: &[Encoded]) -> Result {
+        components.iter().try_for_each(|it| self.replace_encoded(entity, it.code, it.name, Some(it.body.clone())))
+    }
+
+    /// Changes a component in place, or with `None` removes it.
+    pub fn replace_encoded(&mut self, entity: Entity, code: u32, name: &'static str, stored: Option<Bytes>) -> Result {
+        let info = self.component_info(code, name)?;
+        self.touch_code(entity, self.local(entity)?, code, info.seen_by, info.settle);
+        self.removals += u64::from(stored.is_none());
+        self.raw.replace_encoded(entity, code, stored).then_some(()).ok_or(MISMATCH)
+    }
+
+    pub fn get_encoded(&self, entity: Entity, ty: &TypeInfo) -> Result<Bytes> {
+        self.raw.encoded(entity, ty.code).ok_or_else(|| self.why_not(entity, ty.code, ty.name))
+    }
+
+    pub fn is_on_ghosts(&self, ty: &TypeInfo) -> Result<bool> {
+        Ok(self.component_info(ty.code, ty.name)?.on_ghosts)
+    }
+
+    /// `None` while the region has the default.
+    pub fn encoded_resource(&self, ty: &TypeInfo) -> Result<Option<Bytes>> {
+        let is_registered = self.rules.app.resources.contains_key(&ty.code);
+        is_registered
+            .then(|| self.raw.encoded_resource(ty.code))
+            .ok_or(Error::NotRegistered { name: ty.name, method: "resource" })
+    }
+
+    pub fn replace_encoded_resource(&mut self, ty: &TypeInfo, stored: Bytes) -> Result {
+        self.encoded_resource(ty)?;
+        self.touch_code(Entity(0), 0, ty.code, SeenBy::Server, self.rules.app.resources[&ty.code].settle);
+        self.raw.replace_encoded_resource(ty.code, stored).then_some(()).ok_or(MISMATCH)
+    }
+}
+
+const MISMATCH: Error = Error::Misused("a script's class differs from the Rust type of the same name");
+
+fn codes(components: &[Encoded]) -> Vec<u32> {
+    components.iter().map(|it| it.code).collect()
+}

@@ -1,0 +1,31 @@
+//! The calls of the parent module, for [scripts](crate::dynamic). A template is named by the code of its parameters.
+
+use std::collections::BTreeSet;
+
+use super::registry::{Despawn, Members, Name, Relay, Request};
+use super::{InstanceInfo, call, queries};
+use crate::delivery::target::Encoded;
+use crate::{CharacterId, Forward};
+
+pub fn lead_with(who: Vec<CharacterId>, followers: Vec<CharacterId>, id: String, parameters: &Encoded) -> Forward<()> {
+    let mut ids = BTreeSet::from_iter(who);
+    let followers = followers.into_iter().filter(|follower| ids.insert(*follower)).collect();
+    let members = Some(Members { ids, followers, passage: None });
+    call(&Request::new(Name { template: parameters.code, id }, parameters.body.to_vec(), members))
+}
+
+pub fn spawn(id: String, parameters: &Encoded) -> Forward<InstanceInfo> {
+    call(&Request::new(Name { template: parameters.code, id }, parameters.body.to_vec(), None))
+}
+
+pub fn despawn(template: u32, id: String) -> Forward<InstanceInfo> {
+    call(&Despawn { name: Name { template, id } })
+}
+
+pub fn show(template: u32, id: String) -> Forward<InstanceInfo> {
+    call(&queries::Show { name: Name { template, id } })
+}
+
+pub fn send(template: u32, id: String, message: &Encoded) -> Forward<()> {
+    call(&Relay { name: Name { template, id }, code: message.code, body: message.body.clone() })
+}

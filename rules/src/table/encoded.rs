@@ -1,0 +1,68 @@
+//! Tables for [scripts](crate::dynamic), whose rows stay encoded.
+
+use super::{AnyTable, Table};
+use crate::app::TypeInfo;
+use crate::schema::JsonError;
+use crate::{App, Bytes, Content, Error, Result, Rules, SetupError};
+
+/// A table whose rows have no Rust type.
+struct EncodedTable(TypeInfo, Table<Bytes>);
+
+impl AnyTable for EncodedTable {
+    fn file(&self) -> &'static str {
+        self.1.file
+    }
+
+    fn row_type(&self) -> TypeInfo {
+        self.0.clone()
+    }
+
+    fn encoded_rows(&self) -> Vec<Bytes> {
+        self.1.rows.clone()
+    }
+
+    fn encoded_row(&self, id: &str) -> Option<Bytes> {
+        self.1.by_id(id).cloned()
+    }
+}
+
+impl App {
+    /// Like [`App::table`]. It returns the rows that have ids, as plain protobuf.
+    #[doc(hidden)]
+    pub fn table_of(&mut self, row: &TypeInfo, file: Content) -> Vec<(String, Bytes)> {
+        let parse = |plain: &[u8]| {
+            let plain = row.to_plain(&row.to_stored(plain)).map_err(|error| JsonError::new(error.to_string()))?;
+            Ok((plain.clone().into(), plain))
+        };
+        match Table::load_as(row, file.path, file.bytes, &parse) {
+            Ok(table) => {
+                let rows = table.with_ids().map(|(id, row): (_, &Bytes)| (id.to_owned(), row.clone())).collect();
+                let hash = marchland_region_core::mix(row.code.into(), table.hash);
+                self.table_warnings.extend_from_slice(table.warnings());
+                self.add_any_table(Box::new(EncodedTable(row.clone(), table)), hash);
+                rows
+            }
+            Err(errors) => {
+                self.errors.extend(errors.into_iter().map(SetupError::Table));
+                Vec::new()
+            }
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Rules {
+    fn any_table(&self, row: &TypeInfo) -> Result<&dyn AnyTable> {
+        let found = self.app.tables.iter().find(|(table, _)| table.row_type().code == row.code);
+        found.map(|(table, _)| &**table).ok_or(Error::NotRegistered { name: row.name, method: "table" })
+    }
+
+    /// As plain protobuf.
+    pub fn encoded_rows(&self, row: &TypeInfo) -> Result<Vec<Bytes>> {
+        Ok(self.any_table(row)?.encoded_rows())
+    }
+
+    pub fn encoded_row(&self, row: &TypeInfo, id: &str) -> Result<Option<Bytes>> {
+        Ok(self.any_table(row)?.encoded_row(id))
+    }
+}
