@@ -60,4 +60,5 @@ pub static TARGETS: [Target; 14] = [
     Target { name: "level", seeds: level::seeds, run: level::run },
     Target { name: "script", seeds: script::source_seeds, run: script::run_source },
     Target { name: "program", seeds: script::program_seeds, run: script::run_program },
+    Target { name: "pack", seeds: script::pack_seeds, run: script::run_pack },
 ];

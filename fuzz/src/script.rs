@@ -1,8 +1,10 @@
 //! GDScript, as source and as a compiled program. Whatever is accepted also runs.
 
 use marchland_gdscript::{Machine, Printed, Program, Source, compile};
+use marchland_script::{Pack, Tests};
 
 const SAMPLE: &str = include_str!("../../rules/gdscript/tests/all/sample.gd");
+const PACK_HEADER: &[u8] = b"marchland pack 1\n";
 const PATH: &str = "a.gd";
 /// Enough for the sample, and few enough to keep endless loops cheap.
 const STEPS: u64 = 20_000;
@@ -34,4 +36,19 @@ fn starts(program: Program) -> bool {
     let mut run = machine.run(&mut output);
     drop(run.call_named(script, "new", &[]).and_then(|instance| run.call_named(instance, "test", &[])));
     true
+}
+
+/// The checksum is left out, so that changes reach the decoder.
+pub(crate) fn pack_seeds() -> Vec<Vec<u8>> {
+    let files = [
+        ("rules/well.gd", &include_bytes!("../../games/meadow/rules/well.gd")[..]),
+        ("rules/shared/limits.gd", include_bytes!("../../games/meadow/rules/shared/limits.gd")),
+    ];
+    vec![Pack::compile("game", files).expect("a good sample").encode().split_off(PACK_HEADER.len() + 4)]
+}
+
+pub(crate) fn run_pack(data: &[u8]) {
+    if let Ok(pack) = Pack::decode(&[PACK_HEADER, &crc32fast::hash(data).to_le_bytes(), data].concat()) {
+        drop(Tests::new(&pack));
+    }
 }

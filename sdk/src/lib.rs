@@ -26,13 +26,14 @@
 mod simulate;
 
 use std::process::ExitCode;
-use std::sync::{Arc, OnceLock};
 
 /// Bags, vendors, trade, mail, a market and guild banks.
 pub use marchland_economy as economy;
 pub use marchland_rules::*;
-use marchland_server::command;
-use marchland_server::served::Served;
+/// Rules in GDScript, next to those in Rust.
+#[cfg(feature = "scripts")]
+pub use marchland_script as script;
+pub use marchland_server::app::served;
 /// Chat, friends, parties, guilds and leaderboards.
 pub use marchland_social as social;
 
@@ -85,33 +86,6 @@ pub trait Run {
 
 impl Run for App {
     fn run(&mut self) -> ExitCode {
-        // The server takes a function pointer, which cannot capture the rules.
-        static SERVED: OnceLock<Served<Rules>> = OnceLock::new();
-        match served(self) {
-            Ok(served) => {
-                assert!(SERVED.set(served).is_ok(), "a process runs one app");
-                command::main_of_app(|_| {
-                    let Served { game, parameters, map_json } = SERVED.get().expect("it was set above");
-                    game.log_map_reports();
-                    game.log_table_warnings();
-                    Ok(Served { game: Arc::clone(game), parameters: parameters.clone(), map_json: map_json.clone() })
-                })
-            }
-            Err(error) => command::report(Err(error)),
-        }
-    }
-}
-
-/// Builds an app into what a server or the simulator runs.
-///
-/// # Errors
-/// The mistakes in the app's setup.
-pub fn served(app: &mut App) -> anyhow::Result<Served<Rules>> {
-    let rules = app.build()?;
-    let (map, parameters) = (rules.map().cloned(), rules.parameters());
-    let served = Served::new(rules, parameters);
-    match map {
-        Some(map) => served.on_map(&map),
-        None => Ok(served),
+        marchland_server::app::run(self)
     }
 }

@@ -2,15 +2,18 @@
 //!
 //! It is in the library because two binaries have it, and would each compile all that it does.
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 pub use marchland_embed::sources;
 use marchland_launcher as launcher;
+use marchland_rules::App;
+use marchland_script::Pack;
 
 use crate::command::{self, block_on, report};
-use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, new, workload};
+use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, new, scripts, workload};
 
 /// The server for online worlds that cannot be rolled back.
 #[derive(Parser)]
@@ -32,6 +35,10 @@ enum Command {
     Vendor(new::VendorArgs),
     /// Run the game in the current folder, and rebuild and reload it on every change.
     Dev(dev::DevArgs),
+    /// Run the tests of the GDScript game in the current folder.
+    Test(scripts::test::TestArgs),
+    /// Write the server of the GDScript game in the current folder, as one file.
+    Build(scripts::BuildArgs),
     /// Play the game in the current folder on a new cluster while its nodes are killed and paused, and check it.
     Drill {
         #[command(flatten)]
@@ -83,12 +90,27 @@ pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
     if workload::is_invoked() {
         return command::main_of_app(workload::serve);
     }
-    marchland_os::restrict_name_service();
-    marchland_os::with_main_stack(|| run(embedded))
+    // A program that cannot read itself still works as `marchland`, which no world of another game accepts.
+    let own = std::env::current_exe().and_then(|program| scripts::program::pack_of(&program));
+    match own.map(|pack| pack.map(|bytes| Pack::decode(&bytes))) {
+        Ok(Some(Ok(pack))) => marchland_os::with_main_stack(|| crate::app::run(App::new(pack.name()).plugin(pack))),
+        Ok(Some(Err(error))) => report(Err(error).context("cannot load the game in this program")),
+        Err(error) if error.kind() == std::io::ErrorKind::Other => {
+            report(Err(error).context("cannot load this program"))
+        }
+        Ok(None) | Err(_) => {
+            marchland_os::restrict_name_service();
+            marchland_os::with_main_stack(|| run(embedded))
+        }
+    }
 }
 
 fn run(embedded: new::Embedded<'_>) -> ExitCode {
     report(match arguments::parse::<Cli>(std::env::args_os(), &[]).command {
+        Command::AnyGame(command) if command.needs_rules() && scripts::is_game(Path::new(".")) => scripts::pass_on(),
+        Command::Bots(_) if scripts::is_game(Path::new(".")) => scripts::pass_on(),
+        Command::Test(args) => scripts::test::run(&args),
+        Command::Build(args) => scripts::run_build(&args).map(|()| ExitCode::SUCCESS),
         Command::AnyGame(command) => command.run_any(&demo::Demo),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Vendor(args) => new::vendor_with(&args, embedded).map(|()| ExitCode::SUCCESS),

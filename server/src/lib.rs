@@ -8,6 +8,8 @@
 // The standard macros panic on a closed pipe. Use those of `marchland_types::output`.
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
+#[cfg(feature = "app")]
+pub mod app;
 mod arguments;
 pub mod bots;
 pub mod certs;
@@ -29,6 +31,8 @@ mod preview;
 pub mod replay;
 pub mod revive;
 mod schema;
+#[cfg(feature = "demo")]
+mod scripts;
 #[cfg(feature = "demo")]
 mod workload;
 

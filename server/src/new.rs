@@ -11,7 +11,7 @@ use marchland_os::{canonicalize, is_valid_on_windows};
 use marchland_types::output::{eprintln, println};
 use marchland_vendor::{ADDON, Addon, FOLDER};
 
-use self::templates::{HILLS, MEADOW};
+use self::templates::{HILLS, Language, MEADOW};
 pub use self::vendor::{Embedded, VendorArgs, vendor, vendor_with};
 use crate::schema::{class_name, file_stem};
 
@@ -31,6 +31,9 @@ pub struct NewArgs {
     /// Start from a 3D game with gravity, instead of a top-down one.
     #[arg(long = "3d")]
     is_3d: bool,
+    /// Write the rules in GDScript. Such a game needs no Rust.
+    #[arg(long)]
+    gdscript: bool,
 }
 
 /// Writes a project that depends on the sources near this binary.
@@ -48,6 +51,7 @@ pub fn run(args: &NewArgs) -> anyhow::Result<()> {
 pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
     let name = args.folder.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     check_name(name)?;
+    let language = if args.gdscript { Language::GdScript } else { Language::Rust };
     let linked = match &args.sources {
         Some(folder) => Some(canonicalize(folder).with_context(|| format!("cannot find folder {}", folder.display()))?),
         None if embedded.is_empty() => {
@@ -60,18 +64,28 @@ pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
     std::fs::create_dir(&args.folder).with_context(|| format!("cannot create folder {}", args.folder.display()))?;
     match &linked {
         Some(sources) => copy_addon(sources, &args.folder)?,
-        None => vendor::plan(embedded, &args.folder, Addon::Install)?.apply()?,
+        None => vendor::plan(embedded, &args.folder, Addon::Install, language)?.apply()?,
     }
-    for ((path, bytes), template) in if args.is_3d { HILLS } else { MEADOW }.files() {
+    for ((path, bytes), template) in if args.is_3d { HILLS } else { MEADOW }.files(language) {
         let text = str::from_utf8(bytes).ok().filter(|_| !path.ends_with(".level"));
         let content = text.map_or(bytes.to_vec(), |text| text_for(text, template, name, &written).into());
         write(&args.folder.join(path_for(path, template, name)), &content)?;
     }
-    update_lock_file(&args.folder, &linked.unwrap_or_else(|| args.folder.join(FOLDER)));
+    let start = match language {
+        Language::Rust => {
+            update_lock_file(&args.folder, &linked.unwrap_or_else(|| args.folder.join(FOLDER)));
+            "cargo run"
+        }
+        Language::GdScript => {
+            #[cfg(feature = "demo")]
+            crate::generate::for_new_game(&args.folder)?;
+            "marchland dev"
+        }
+    };
     let folder = args.folder.display();
     let quote = if folder.to_string().contains(' ') { "\"" } else { "" };
     println!(
-        "Created a new game in {folder}. To start a world:\n\n  cd {quote}{folder}{quote}\n  cargo run\n\n\
+        "Created a new game in {folder}. To start a world:\n\n  cd {quote}{folder}{quote}\n  {start}\n\n\
          See README.md for the project layout."
     );
     Ok(())
@@ -182,7 +196,8 @@ mod tests {
     fn check_template(is_3d: bool, template: &templates::Template) {
         let folder = tempfile::tempdir().unwrap();
         let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let args = NewArgs { folder: folder.path().join("my-game"), sources: Some(sources.clone()), is_3d };
+        let args =
+            NewArgs { folder: folder.path().join("my-game"), sources: Some(sources.clone()), is_3d, gdscript: false };
         run(&args).unwrap();
         let read = |path: &str| {
             String::from_utf8_lossy(&std::fs::read(args.folder.join(path_for(path, template.name, "my-game"))).unwrap())
@@ -192,7 +207,7 @@ mod tests {
             read("Cargo.toml").contains("name = \"my-game\"")
                 && read("src/main.rs").contains("App::new(\"my-game\").plugin(my_game::game)")
         );
-        for ((path, _), name) in template.files() {
+        for ((path, _), name) in template.files(Language::Rust) {
             assert!(!read(path).contains(SOURCES) && !read(path).contains(&format!("{name}::")), "{path}");
         }
         assert!(read("godot/my-game.gd").contains("class_name MyGame\n") && read("godot/main.gd").contains("MyGame."));

@@ -16,6 +16,9 @@ use crate::metrics::failures::Failures;
 const SHOWN: &str =
     "info,openraft=error,openraft::core::sm::worker=off,sled=warn,h2=warn,hyper=warn,tonic=warn,tower=warn";
 
+/// Of what a script prints in a service, which runs outside all regions.
+const SERVICE_TARGET: &str = "marchland_service";
+
 /// Lines go to standard error from now on, in colours if a person reads them there.
 pub(crate) fn start(rules_log: Option<RulesLog>, is_json: bool, failures: Failures) {
     let filter = EnvFilter::try_from_env("MARCHLAND_LOG").unwrap_or_else(|_| EnvFilter::new(SHOWN));
@@ -53,8 +56,11 @@ impl<S: Subscriber> Layer<S> for Rules {
     }
 
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        if let (RulesScope::Live(region), Some(log)) = (RulesScope::current(), &self.0) {
-            log.event(region, event);
+        let Some(log) = &self.0 else { return };
+        if let RulesScope::Live(region) = RulesScope::current() {
+            log.event(&format!("region {}", region.0), event);
+        } else if event.metadata().target() == SERVICE_TARGET {
+            log.event("service", event);
         }
     }
 }

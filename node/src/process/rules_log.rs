@@ -23,7 +23,7 @@ impl RulesLog {
         Ok(Self(Arc::new(file.with_context(|| format!("cannot open {}", path.display()))?)))
     }
 
-    pub(crate) fn event(&self, region: RegionId, event: &Event<'_>) {
+    pub(crate) fn event(&self, place: &str, event: &Event<'_>) {
         let mut text = String::new();
         event.record(&mut |field: &Field, value: &dyn Debug| {
             // Writing to a String cannot fail.
@@ -32,16 +32,20 @@ impl RulesLog {
                 name => write!(text, " {name}={value:?}"),
             };
         });
-        self.write(event.metadata().level().as_str(), region, &text);
+        self.write(event.metadata().level().as_str(), place, &text);
     }
 
     pub(crate) fn panic(&self, region: RegionId, panic: &PanicHookInfo<'_>) {
         let place = panic.location().map_or_else(String::new, |place| format!(" {place}:"));
-        self.write("PANIC", region, &format!("{place} {}", panic.payload_as_str().unwrap_or("no message")));
+        self.write(
+            "PANIC",
+            &format!("region {}", region.0),
+            &format!("{place} {}", panic.payload_as_str().unwrap_or("no message")),
+        );
     }
 
-    fn write(&self, label: &str, region: RegionId, text: &str) {
-        let line = format!("{label:<5} region {}:{}\n", region.0, printable(text));
+    fn write(&self, label: &str, place: &str, text: &str) {
+        let line = format!("{label:<5} {place}:{}\n", printable(text));
         // The node's own log has the message too, and a full disk must not stop the rules.
         let _ = (&*self.0).write_all(line.as_bytes());
     }

@@ -1,4 +1,6 @@
 //! A small RPG with one feature per file, each with its test. Play it with `cargo run -p marchland --example rpg`.
+//!
+//! The folder `rules` has the same game in GDScript.
 
 mod admin;
 mod boss;
@@ -9,6 +11,10 @@ mod pouch;
 mod projectile;
 mod quest;
 mod rest;
+#[cfg(test)]
+mod scripts;
+#[cfg(test)]
+mod twin;
 mod vendor;
 
 use marchland::economy::{GuildBank, Mail, Market, Trade};
@@ -53,13 +59,13 @@ fn hit(ctx: &mut Ctx, target: Entity, Hit { damage }: Hit) -> Result {
 }
 
 fn game(app: &mut App) {
+    app.plugin(admin::plugin).plugin(boss::plugin).plugin(gear::plugin).plugin(guard::plugin).plugin(loot::plugin);
     app.map(content!("examples/rpg/content/map.tmx")).assets(content!("examples/rpg/content/assets.csv"));
     app.every_character::<Hero>().every_character::<Health>().on(hit);
-    app.plugin(vendor::plugin).plugin(quest::plugin).plugin(projectile::plugin).plugin(guard::plugin);
-    app.plugin(boss::plugin).plugin(rest::plugin).plugin(admin::plugin);
-    app.plugin(pouch::plugin).plugin(gear::plugin).plugin(loot::plugin);
     app.plugin(Trade::default()).plugin(Mail::new("gold")).plugin(Market::new("gold"));
     app.plugin(marchland::social::guilds).plugin(GuildBank::default());
+    app.plugin(pouch::plugin).plugin(projectile::plugin).plugin(quest::plugin).plugin(rest::plugin);
+    app.plugin(vendor::plugin);
 }
 
 fn main() -> ExitCode {

@@ -4,7 +4,12 @@ use marchland::prelude::*;
 
 #[derive(Component, Default, Debug, PartialEq)]
 #[component(seen_by = owner)]
-enum Pilgrimage {
+struct Pilgrimage {
+    stage: Stage,
+}
+
+#[derive(Message, Default, Debug, PartialEq)]
+enum Stage {
     #[default]
     NotStarted,
     Travelling,
@@ -23,24 +28,24 @@ pub fn plugin(app: &mut App) {
 }
 
 fn accept(ctx: &mut Ctx, who: Entity, _: ()) -> Result {
-    (*ctx.get::<Pilgrimage>(who)? == Pilgrimage::NotStarted).or_refuse("you have already started")?;
-    ctx.insert(who, Pilgrimage::Travelling)?;
+    (ctx.get::<Pilgrimage>(who)?.stage == Stage::NotStarted).or_refuse("you have already started")?;
+    ctx.insert(who, Pilgrimage { stage: Stage::Travelling })?;
     ctx.after(Duration::from_secs(60), who, TooLate)
 }
 
 fn pray(ctx: &mut Ctx, who: Entity, _: ()) -> Result {
-    (*ctx.get::<Pilgrimage>(who)? == Pilgrimage::Travelling).or_refuse("you are not on a pilgrimage")?;
+    (ctx.get::<Pilgrimage>(who)?.stage == Stage::Travelling).or_refuse("you are not on a pilgrimage")?;
     ctx.nearest_with::<Shrine>(who, 3.0).or_refuse("the shrine is far to the east")?;
     ctx.cancel::<TooLate>(who)?;
     // Unlike `mint`, this lets the reward wait if it does not fit.
     ctx.grant(who, ("gold", 50), "pilgrimage")?;
-    ctx.insert(who, Pilgrimage::Done)
+    ctx.insert(who, Pilgrimage { stage: Stage::Done })
 }
 
 fn too_late(ctx: &mut Ctx, who: Entity, event: TooLate) -> Result {
     // The quest fails even if the client is too far behind to be told.
     ctx.tell(who, event).ok();
-    ctx.insert(who, Pilgrimage::NotStarted)
+    ctx.insert(who, Pilgrimage::default())
 }
 
 #[test]
@@ -57,6 +62,6 @@ fn the_quest_survives_a_border_and_a_night_offline() {
     assert_eq!(["Ada", "Bob"].map(|name| world.join(name)), [ada, bob]);
     world.act(ada, "quest.pray", ()).unwrap();
     world.advance(Duration::from_secs(60));
-    assert_eq!((world.seen_by(ada, ada), world.balance(ada, "gold")), (Some(Pilgrimage::Done), 50));
-    assert_eq!((world.seen_by(bob, bob), world.events::<TooLate>(bob).len()), (Some(Pilgrimage::NotStarted), 1));
+    assert_eq!((world.seen_by(ada, ada), world.balance(ada, "gold")), (Some(Pilgrimage { stage: Stage::Done }), 50));
+    assert_eq!((world.seen_by(bob, bob), world.events::<TooLate>(bob).len()), (Some(Pilgrimage::default()), 1));
 }

@@ -1,4 +1,4 @@
-//! A cargo project whose program is a game's server.
+//! The project of a game, from which its server is built.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -6,6 +6,9 @@ use std::process::Stdio;
 use anyhow::{Context, bail, ensure};
 use serde::Deserialize;
 use tokio::process::Command;
+
+#[cfg(feature = "demo")]
+use crate::scripts;
 
 /// The project in the current folder.
 #[derive(Debug)]
@@ -32,14 +35,20 @@ struct Target {
 impl Project {
     pub(crate) fn here(release: bool, bin: Option<String>) -> anyhow::Result<Self> {
         ensure!(
-            Path::new("Cargo.toml").is_file(),
-            "no Cargo.toml in this folder: create a game with `marchland new mygame`"
+            Path::new("Cargo.toml").is_file() || Path::new("marchland.toml").is_file(),
+            "no Cargo.toml or marchland.toml in this folder: create a game with `marchland new mygame`"
         );
         Ok(Self { release, bin, made_of: std::cell::OnceCell::new() })
     }
 
     /// Every file whose change is one of the game.
     pub(super) fn watched(&self) -> Vec<PathBuf> {
+        #[cfg(feature = "demo")]
+        if scripts::is_game(Path::new(".")) {
+            // A folder's time changes when it gains or loses a file. The next build reports what cannot be listed.
+            let listed = scripts::list(Path::new(".")).unwrap_or_else(|_| vec!["rules".into(), "content".into()]);
+            return listed.into_iter().chain([scripts::MANIFEST.into()]).map(PathBuf::from).collect();
+        }
         let mut files = vec![PathBuf::from("Cargo.toml")];
         // Before the first build that succeeds nobody knows more.
         below(Path::new("src"), &mut files);
@@ -49,8 +58,12 @@ impl Project {
         files
     }
 
-    /// Builds it. Returns the program, or nothing if it does not compile: cargo has said why.
+    /// Returns the server, or nothing if the game does not compile. The errors are then already printed.
     pub(crate) async fn build(&self) -> anyhow::Result<Option<PathBuf>> {
+        #[cfg(feature = "demo")]
+        if scripts::is_game(Path::new(".")) {
+            return Ok(scripts::build().inspect_err(|error| marchland_types::output::eprintln!("{error:#}")).ok());
+        }
         let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
         let mut command = Command::new(cargo);
         command.args(["build", "--message-format", "json-render-diagnostics"]);

@@ -15,6 +15,7 @@ use tokio::process::Command;
 
 use crate::dev::Project;
 use crate::schema::{class_name, file_stem};
+use crate::scripts;
 
 /// Far more than the client of any game.
 const GENERATED_MAX_MIB: u64 = 64;
@@ -55,19 +56,21 @@ impl GenerateArgs {
         ]
     }
 
-    fn has_clients(&self) -> bool {
-        self.paths(Path::new(""), "").iter().any(Option::is_some)
+    fn has_files(&self) -> bool {
+        self.paths(Path::new(""), "").iter().any(Option::is_some) || Path::new("rules/project.godot").is_file()
     }
 }
 
 pub(crate) async fn run(args: GenerateArgs) -> anyhow::Result<()> {
     let project = Project::here(args.release, args.bin.clone())?;
     ensure!(
-        args.has_clients(),
+        args.has_files(),
         "found neither godot/project.godot nor a folder web: create one, or name a file with --gdscript or --typescript"
     );
+    // The editor needs its stubs most while the scripts have mistakes.
+    let stubs = report(write_stale(&args, scripts::generated_files(Path::new(""))?)?);
     let program = project.build().await?.context("the game does not compile")?;
-    if update(&args, Path::new(""), &schema_of(&program).await?)? == 0 {
+    if stubs + update(&args, Path::new(""), &schema_of(&program).await?)? == 0 {
         println!("the generated code is up to date");
     }
     Ok(())
@@ -77,12 +80,18 @@ pub(crate) async fn run(args: GenerateArgs) -> anyhow::Result<()> {
 pub(crate) async fn after_build(program: &Path) {
     let args = GenerateArgs::default();
     // A game need not have a schema, and `dev` itself reports a game that cannot start.
-    if args.has_clients()
+    if args.has_files()
         && let Ok(schema) = schema_of(program).await
         && let Err(error) = update(&args, Path::new(""), &schema)
     {
         println!("cannot generate the client code: {error:#}");
     }
+}
+
+/// Writes the generated files of a GDScript game, without building its server.
+pub(crate) fn for_new_game(folder: &Path) -> anyhow::Result<()> {
+    let (args, schema) = (GenerateArgs::default(), serde_json::to_string(scripts::load(folder)?.1.client_schema())?);
+    write_stale(&args, files(&args, folder, &schema)?).map(drop)
 }
 
 async fn schema_of(program: &Path) -> anyhow::Result<String> {
@@ -99,15 +108,29 @@ async fn schema_of(program: &Path) -> anyhow::Result<String> {
 
 /// Brings the files of the game in `folder` up to date, and returns how many it wrote.
 fn update(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<usize> {
+    write_stale(args, files(args, folder, schema)?).map(report)
+}
+
+fn report(written: Vec<PathBuf>) -> usize {
+    written.iter().for_each(|path| println!("wrote {}", path.display()));
+    written.len()
+}
+
+/// The content and the path of each generated file.
+fn files(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<Vec<(String, PathBuf)>> {
     let bindings = Bindings::parse(schema)?;
     let class = class_name(bindings.name());
     let [gdscript, typescript] = args.paths(folder, bindings.name());
     ensure!(gdscript.is_none() || gdscript != typescript, "--gdscript and --typescript name the same file");
     let gdscript = gdscript.map(|path| (bindings.gdscript(&class), path));
     let typescript = typescript.map(|path| (bindings.typescript(&class), path));
+    Ok(gdscript.into_iter().chain(typescript).chain(scripts::generated_files(folder)?).collect())
+}
 
+/// Returns the paths that it has written.
+fn write_stale(args: &GenerateArgs, files: Vec<(String, PathBuf)>) -> anyhow::Result<Vec<PathBuf>> {
     let mut stale = Vec::new();
-    for (content, path) in gdscript.into_iter().chain(typescript) {
+    for (content, path) in files {
         match marchland_types::text::read_at_most(&path, GENERATED_MAX_MIB) {
             // Git may have checked it out with CRLF.
             Ok(found) if String::from_utf8_lossy(&found).lines().eq(content.lines()) => continue,
@@ -126,12 +149,11 @@ fn update(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<us
         bail!("out of date: {}; run `marchland generate` without --check", paths.join(", "));
     }
     for (content, path) in &stale {
-        std::fs::create_dir_all(path.parent().unwrap_or(folder))
+        std::fs::create_dir_all(path.parent().unwrap_or(path))
             .and_then(|()| std::fs::write(path, content))
             .with_context(|| format!("cannot write {}", path.display()))?;
-        println!("wrote {}", path.display());
     }
-    Ok(stale.len())
+    Ok(stale.into_iter().map(|(_, path)| path).collect())
 }
 
 #[cfg(test)]

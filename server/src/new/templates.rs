@@ -3,39 +3,65 @@
 /// A path in the new game, and its content.
 type File = (&'static str, &'static [u8]);
 
-pub(super) struct Template {
-    pub(super) name: &'static str,
-    own: &'static [File],
+/// The language of a game's rules.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Language {
+    Rust,
+    GdScript,
 }
 
-macro_rules! template {
-    ($name:literal: $($path:literal)*) => {
-        Template {
-            name: $name,
-            own: &[
-                ("README.md", include_bytes!(concat!("../../../games/", $name, "/project-readme.txt"))),
-                $(($path, include_bytes!(concat!("../../../games/", $name, "/", $path)))),*
-            ],
-        }
+pub(super) struct Template {
+    pub(super) name: &'static str,
+    /// The content and the client.
+    both: &'static [File],
+    rust: &'static [File],
+    gdscript: &'static [File],
+}
+
+macro_rules! files {
+    ($name:literal $(, $readme:literal)?: $($path:literal)*) => {
+        &[
+            $(("README.md", include_bytes!(concat!("../../../games/", $name, "/", $readme))),)?
+            $(($path, include_bytes!(concat!("../../../games/", $name, "/", $path)))),*
+        ]
     };
 }
 
-pub(super) const MEADOW: Template = template! {
-    "meadow":
-        "content/assets.csv" "content/map.tmx" "godot/project.godot" "godot/main.gd" "godot/meadow.gd"
-        "godot/main.tscn" "src/lib.rs" "src/purse.rs" "src/drill.rs" "src/well.rs" "tests/rules.rs"
+pub(super) const MEADOW: Template = Template {
+    name: "meadow",
+    both: files! {
+        "meadow": "content/assets.csv" "content/map.tmx" "godot/project.godot" "godot/main.gd" "godot/meadow.gd"
+        "godot/main.tscn"
+    },
+    rust: files! {
+        "meadow", "project-readme.txt": "src/lib.rs" "src/purse.rs" "src/drill.rs" "src/well.rs" "tests/rules.rs"
+    },
+    gdscript: files! {
+        "meadow", "script-readme.txt": "rules/main.gd" "rules/purse.gd" "rules/drill.gd" "rules/well.gd"
+        "rules/shared/limits.gd" "rules/tests/rules.gd"
+    },
 };
 
-pub(super) const HILLS: Template = template! {
-    "hills":
-        "content/map.level" "src/lib.rs" "src/gem.rs" "src/monster.rs" "tests/rules.rs" "godot/camera_arm.gd"
-        "godot/character.gd" "godot/character.tscn" "godot/gem.gd" "godot/gem.tscn" "godot/hills.gd"
-        "godot/level.tscn" "godot/main.gd" "godot/main.tscn" "godot/monster.gd" "godot/monster.tscn"
-        "godot/project.godot" "godot/terrain.gd" "godot/tower.tscn" "godot/tree.tscn"
+pub(super) const HILLS: Template = Template {
+    name: "hills",
+    both: files! {
+        "hills": "content/map.level" "godot/camera_arm.gd" "godot/character.gd" "godot/character.tscn" "godot/gem.gd"
+        "godot/gem.tscn" "godot/hills.gd" "godot/level.tscn" "godot/main.gd" "godot/main.tscn" "godot/monster.gd"
+        "godot/monster.tscn" "godot/project.godot" "godot/terrain.gd" "godot/tower.tscn" "godot/tree.tscn"
+    },
+    rust: files! { "hills", "project-readme.txt": "src/lib.rs" "src/gem.rs" "src/monster.rs" "tests/rules.rs" },
+    gdscript: files! {
+        "hills", "script-readme.txt": "rules/main.gd" "rules/gem.gd" "rules/monster.gd" "rules/tests/rules.gd"
+    },
 };
 
 /// These call the game `meadow`.
 const COMMON: &[File] = &[
+    (".dockerignore", b".git\n**/target\nmarchland-data\n**/.godot\n**/node_modules\n**/*.key\n**/*.token\n"),
+    (".gitattributes", b"* text=auto eol=lf\n/marchland/** linguist-vendored\n*.level binary\n"),
+];
+
+const COMMON_RUST: &[File] = &[
     ("Cargo.toml", include_bytes!("../../../games/meadow/project.toml")),
     ("build.rs", include_bytes!("../../../games/meadow/build.rs")),
     ("src/main.rs", include_bytes!("../../../games/meadow/src/main.rs")),
@@ -44,14 +70,24 @@ const COMMON: &[File] = &[
     ("rustfmt.toml", include_bytes!("../../../rustfmt.toml")),
     (".cargo/config.toml", include_bytes!("../../../.cargo/config.toml")),
     ("Containerfile", include_bytes!("../../../games/meadow/Containerfile")),
-    (".dockerignore", b".git\n**/target\nmarchland-data\n**/.godot\n**/node_modules\n**/*.key\n**/*.token\n"),
-    (".gitattributes", b"* text=auto eol=lf\n/marchland/** linguist-vendored\n*.level binary\n"),
     (".gitignore", b"/target\n/marchland-data\n/godot/.godot\n/web/node_modules\n"),
+];
+
+const COMMON_GDSCRIPT: &[File] = &[
+    ("marchland.toml", b"name = \"meadow\"\n"),
+    ("rules/project.godot", include_bytes!("../../../games/meadow/rules/project.godot")),
+    ("Containerfile", include_bytes!("../../../games/meadow/script-container.txt")),
+    (".gitignore", b"/target\n/marchland-data\n.godot\n/web/node_modules\n"),
 ];
 
 impl Template {
     /// Each file, with the name that the game has in it.
-    pub(super) fn files(&self) -> impl Iterator<Item = (File, &'static str)> {
-        COMMON.iter().map(|file| (*file, MEADOW.name)).chain(self.own.iter().map(|file| (*file, self.name)))
+    pub(super) fn files(&self, language: Language) -> impl Iterator<Item = (File, &'static str)> {
+        let (common, own) = match language {
+            Language::Rust => (COMMON_RUST, self.rust),
+            Language::GdScript => (COMMON_GDSCRIPT, self.gdscript),
+        };
+        let own = self.both.iter().chain(own).map(|file| (*file, self.name));
+        COMMON.iter().chain(common).map(|file| (*file, MEADOW.name)).chain(own)
     }
 }

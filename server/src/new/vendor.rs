@@ -11,7 +11,7 @@ use clap::Args;
 use marchland_types::output::{eprintln, println};
 use marchland_vendor::{ADDON, Addon, Conflicts, FOLDER, Update};
 
-use super::{are_sources, update_lock_file};
+use super::{Language, are_sources, update_lock_file};
 use crate::VERSION;
 
 /// The path and content of each source file.
@@ -19,6 +19,10 @@ pub type Embedded<'a> = &'a [(&'a str, &'a [u8])];
 
 /// Without checksums, hundreds of files differ only because they are older. Known edits are all listed.
 const UNKNOWN_LISTED_MAX: usize = 20;
+
+/// What a game without Rust gets: the client libraries, and the manual with the files that it uses.
+const FOR_SCRIPTS: [&str; 7] =
+    ["LICENSE", "README.md", "clients/godot/addons/", "clients/web/", "deploy/", "docs/", "sdk/examples/"];
 
 /// Options of `marchland vendor`.
 #[derive(Args, Debug, Default)]
@@ -42,6 +46,10 @@ pub fn vendor(files: Embedded<'_>) -> anyhow::Result<()> {
 /// There is no game in the current folder, edits would be lost without consent, or a file cannot be written.
 pub fn vendor_with(args: &VendorArgs, files: Embedded<'_>) -> anyhow::Result<()> {
     let game = Path::new(".");
+    #[cfg(feature = "demo")]
+    if crate::scripts::is_game(game) {
+        return copy(args, files, Language::GdScript);
+    }
     let manifest = marchland_types::text::read(&game.join("Cargo.toml"));
     let manifest = manifest.context("cannot read Cargo.toml: run this command in a game's folder")?;
     let manifest: toml::Table = manifest.parse().context("cannot parse Cargo.toml")?;
@@ -53,20 +61,7 @@ pub fn vendor_with(args: &VendorArgs, files: Embedded<'_>) -> anyhow::Result<()>
     let name = manifest.get("package").and_then(|it| it.get("name")?.as_str()).unwrap_or_default();
     let is_engine = are_sources(game) || name.starts_with("marchland");
     ensure!(!engine.is_empty() && !is_engine, "this is not the top folder of a game that depends on Marchland");
-    let addon = if game.join(ADDON).is_dir() { Addon::Install } else { Addon::Skip };
-    let update = plan(files, game, addon)?;
-    if !args.force {
-        confirm(update.conflicts())?;
-    }
-    let previous = std::fs::read_to_string(game.join(FOLDER).join("VERSION"));
-    update.apply()?;
-    println!("Copied Marchland {VERSION} to {FOLDER}.");
-    if let Some(previous) = previous.iter().map(|text| text.trim()).find(|previous| *previous != VERSION) {
-        println!("It replaces version {previous}.");
-    }
-    if addon == Addon::Install {
-        println!("Updated {ADDON}.");
-    }
+    copy(args, files, Language::Rust)?;
     let is_in_copy = |path: &str| game.join(path).starts_with(game.join(FOLDER));
     if engine.iter().all(|it| it.get("path").and_then(toml::Value::as_str).is_some_and(is_in_copy)) {
         update_lock_file(game, &game.join(FOLDER));
@@ -79,9 +74,30 @@ pub fn vendor_with(args: &VendorArgs, files: Embedded<'_>) -> anyhow::Result<()>
     Ok(())
 }
 
-pub(super) fn plan(files: Embedded<'_>, game: &Path, addon: Addon) -> anyhow::Result<Update> {
+fn copy(args: &VendorArgs, files: Embedded<'_>, language: Language) -> anyhow::Result<()> {
+    let game = Path::new(".");
+    let addon = if game.join(ADDON).is_dir() { Addon::Install } else { Addon::Skip };
+    let update = plan(files, game, addon, language)?;
+    if !args.force {
+        confirm(update.conflicts())?;
+    }
+    let previous = std::fs::read_to_string(game.join(FOLDER).join("VERSION"));
+    update.apply()?;
+    println!("Copied Marchland {VERSION} to {FOLDER}.");
+    if let Some(previous) = previous.iter().map(|text| text.trim()).find(|previous| *previous != VERSION) {
+        println!("It replaces version {previous}.");
+    }
+    if addon == Addon::Install {
+        println!("Updated {ADDON}.");
+    }
+    Ok(())
+}
+
+pub(super) fn plan(files: Embedded<'_>, game: &Path, addon: Addon, language: Language) -> anyhow::Result<Update> {
     ensure!(!files.is_empty(), "this binary does not contain the Marchland sources");
-    Ok(Update::plan(game, marchland_vendor::select(files)?, VERSION, addon)?)
+    let mut selected = marchland_vendor::select(files)?;
+    selected.retain(|path, _| language == Language::Rust || FOR_SCRIPTS.iter().any(|start| path.starts_with(start)));
+    Ok(Update::plan(game, selected, VERSION, addon)?)
 }
 
 /// Fails unless nothing would be lost, or the user agrees to lose it.

@@ -1,0 +1,354 @@
+//! A loaded program: its stored classes, its registrations, and the machines that run it.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+
+use marchland::dynamic::{ComponentOptions, Description, TypeInfo};
+use marchland::schema::{self, Scalar, Shape, Types};
+use marchland::wire::DecodeError;
+use marchland::{App, Content, Ctx, Error};
+use marchland_gdscript::limits::DEPTH_MAX;
+use marchland_gdscript::{Budget, ClassId, Machine, Program, Value};
+use rustc_hash::FxHashMap;
+
+use crate::api::Setup;
+use crate::built_in::{BUILT_IN, Register};
+use crate::layout::{Layout, Layouts, component_options};
+use crate::mistake::{Mistake, NO_NODES};
+use crate::names::keep;
+use crate::pack::{Pack, RULES_FOLDER};
+use crate::run::{Env, Pool, Scope, Worker};
+use crate::stubs::{ENTRY, STUBS_FOLDER};
+
+/// Godot calls these on a node. Here nothing would.
+const CALLBACKS: [(&str, &str); 6] = [
+    ("_ready", "register things in `func plugin(app: App)`, and fill a new world with `app.on_world_created`"),
+    ("_enter_tree", "use `app.on_entered` for a character, or `app.on_add` for a component"),
+    ("_exit_tree", "use `app.on_left`"),
+    ("_process", "pass a function to `app.every_tick` or `app.each`"),
+    ("_physics_process", "pass a function to `app.every_tick` or `app.each`"),
+    ("_input", "clients read the input, and call an `app.route`"),
+];
+
+/// The classes whose objects stand for a number. Each number has one object, so `==` works.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Id {
+    Entity,
+    Character,
+    Item,
+}
+
+impl Id {
+    const ALL: [Self; 3] = [Self::Entity, Self::Character, Self::Item];
+
+    pub(crate) const fn class_name(self) -> &'static str {
+        match self {
+            Self::Entity => "Entity",
+            Self::Character => "CharacterId",
+            Self::Item => "ItemId",
+        }
+    }
+
+    pub(crate) fn scalar(self) -> Scalar {
+        match self {
+            Self::Entity => Scalar::Entity,
+            Self::Character => Scalar::Character,
+            Self::Item => Scalar::Item,
+        }
+    }
+}
+
+/// The classes of the stubs.
+pub(crate) struct Api {
+    by_name: FxHashMap<String, ClassId>,
+    ids: [Option<ClassId>; 3],
+}
+
+impl Api {
+    fn of(program: &Program) -> Self {
+        let own = program.classes().filter(|class| program.class(*class).path.starts_with(STUBS_FOLDER));
+        let by_name = FxHashMap::from_iter(own.map(|class| (program.class(class).name.to_owned(), class)));
+        Self { ids: Id::ALL.map(|id| by_name.get(id.class_name()).copied()), by_name }
+    }
+
+    pub(crate) fn class(&self, name: &str) -> Option<ClassId> {
+        self.by_name.get(name).copied()
+    }
+
+    pub(crate) fn declares(&self, class: ClassId) -> bool {
+        self.by_name.values().any(|own| *own == class)
+    }
+
+    pub(crate) fn class_of(&self, id: Id) -> Option<ClassId> {
+        self.ids[id as usize]
+    }
+
+    pub(crate) fn id_of(&self, class: ClassId) -> Option<Id> {
+        Id::ALL.into_iter().find(|id| self.class_of(*id) == Some(class))
+    }
+}
+
+/// A type that is stored or sent.
+pub(crate) struct Class {
+    pub(crate) layout: Arc<Layout>,
+    pub(crate) ty: TypeInfo,
+    pub(crate) role: Role,
+}
+
+pub(crate) enum Role {
+    Message,
+    Component(ComponentOptions),
+    BuiltInComponent(Register),
+    Resource,
+}
+
+impl Class {
+    pub(crate) fn is_component(&self) -> bool {
+        matches!(self.role, Role::Component(_) | Role::BuiltInComponent(_))
+    }
+
+    pub(crate) fn register(&self, app: &mut App) {
+        match self.role {
+            Role::Message => {}
+            Role::Component(options) => _ = app.component_of(&self.ty, options),
+            Role::BuiltInComponent(register) => register(app),
+            Role::Resource => _ = app.resource_of(&self.ty),
+        }
+    }
+}
+
+/// What the functions `plugin` have added, beyond what the [`App`] has.
+#[derive(Default)]
+pub(crate) struct Registered {
+    /// The requests and replies that are not classes, by their codes.
+    pub(crate) calls: BTreeMap<u32, Arc<Class>>,
+    /// The reply of each handler of a service, by the codes of its state and its message.
+    pub(crate) replies: BTreeMap<[u32; 2], TypeInfo>,
+}
+
+/// Where `print` writes.
+#[derive(Clone)]
+pub(crate) enum Output {
+    Log,
+    Test(Arc<Mutex<TestOutput>>),
+}
+
+#[derive(Default)]
+pub(crate) struct TestOutput {
+    pub(crate) lines: Vec<String>,
+    /// The replica of each region that printed first in a tick. The second one would repeat it.
+    speakers: BTreeMap<(u32, u64), usize>,
+}
+
+impl TestOutput {
+    pub(crate) fn add(&mut self, ctx: Option<&Ctx<'_>>, lines: Vec<String>) {
+        let is_first = ctx.map(Ctx::world).is_none_or(|world| {
+            let replica = std::ptr::from_ref(world).addr();
+            *self.speakers.entry((world.region().0, world.tick().0)).or_insert(replica) == replica
+        });
+        self.lines.extend(lines.into_iter().filter(|_| is_first));
+    }
+}
+
+pub(crate) struct Game {
+    pub(crate) program: Arc<Program>,
+    pub(crate) api: Api,
+    pub(crate) content: Arc<[Content]>,
+    pub(crate) output: Output,
+    pub(crate) this: Weak<Self>,
+    /// Its machines have only the constants.
+    pub(crate) plain: Pool,
+    /// Its machines also have the functions that were registered.
+    pub(crate) handlers: OnceLock<Pool>,
+    pub(crate) classes: OnceLock<FxHashMap<ClassId, Arc<Class>>>,
+    pub(crate) layouts: OnceLock<Layouts>,
+    pub(crate) registered: OnceLock<Registered>,
+}
+
+struct Described {
+    game: Weak<Game>,
+    layout: Arc<Layout>,
+}
+
+impl Description for Described {
+    fn describe(&self, types: &mut Types) -> schema::Type {
+        self.layout.describe(types)
+    }
+
+    fn earlier_versions(&self) -> Vec<Shape> {
+        self.layout.earlier_versions()
+    }
+
+    fn load(&self, stored: &[u8]) -> Result<Vec<u8>, DecodeError> {
+        let game = self.game.upgrade().ok_or(DecodeError::Invalid)?;
+        // It can run within a handler on one replica, and outside it on another, so it has a budget of its own.
+        let budget = Budget { depth: DEPTH_MAX / 4, ..Budget::FULL };
+        let loaded =
+            game.plain.with(|worker| worker.run(&game, Scope::None, budget, |e| e.reencode(&self.layout, stored)));
+        loaded.map_err(|stop| match stop.error {
+            Error::Unreadable { error, .. } => error,
+            _ => {
+                tracing::warn!(target: "marchland_rules", "cannot migrate a {}: {}", self.layout.name, stop.details());
+                DecodeError::Migration
+            }
+        })
+    }
+}
+
+impl Game {
+    pub(crate) fn load(pack: &Pack, output: Output) -> Result<Arc<Self>, Vec<Mistake>> {
+        let machine = Machine::new(pack.program.clone());
+        let machine = machine.map_err(|fault| vec![Mistake::new("", 0, format!("a constant fails: {fault}"))])?;
+        let game = Arc::new_cyclic(|this| Self {
+            program: pack.program.clone(),
+            api: Api::of(&pack.program),
+            content: pack.content.clone(),
+            output,
+            this: this.clone(),
+            plain: Pool::new(machine),
+            handlers: OnceLock::new(),
+            classes: OnceLock::new(),
+            layouts: OnceLock::new(),
+            registered: OnceLock::new(),
+        });
+        let mut mistakes = game.check_declarations();
+        game.plain
+            .with(|worker| worker.enter(&game, Scope::None, Budget::FULL, |e| game.derive_classes(e, &mut mistakes)));
+        if mistakes.is_empty() { Ok(game) } else { Err(mistakes) }
+    }
+
+    pub(crate) fn extends(&self, class: ClassId, base: &str) -> bool {
+        self.api.class(base).is_some_and(|base| class != base && self.program.inherits(class, base))
+    }
+
+    /// The game's own classes.
+    pub(crate) fn own_classes(&self) -> impl Iterator<Item = ClassId> {
+        self.program.classes().filter(|class| !self.program.class(*class).path.starts_with(STUBS_FOLDER))
+    }
+
+    /// Finds what the language allows, but what would do nothing here, or what Godot's editor refuses.
+    fn check_declarations(&self) -> Vec<Mistake> {
+        let mut mistakes = Vec::new();
+        for class in self.own_classes() {
+            let info = self.program.class(class);
+            if self.api.class(info.name).is_some_and(|it| self.program.is_file(it)) {
+                let problem = format!("`{}` is the name of one of Marchland's classes", info.name);
+                mistakes.push(Mistake::new(info.path, info.line, problem).remedy("choose another name"));
+            }
+            for name in self.program.methods(class) {
+                let Some(function) = self.program.method(class, name) else { continue };
+                let here = |problem: String| Mistake::new(function.path, function.line, problem);
+                if let Some((_, remedy)) = CALLBACKS.iter().find(|(callback, _)| *callback == name) {
+                    mistakes
+                        .push(here(format!("`{name}` would never run, because rules are not nodes")).remedy(*remedy));
+                } else if name == "plugin" && self.program.is_file(class) && !self.extends(class, ENTRY) {
+                    mistakes.push(here("`plugin` would never run".into()).remedy(NO_NODES));
+                }
+            }
+        }
+        mistakes
+    }
+
+    fn derive_classes(&self, e: &mut Env<'_, '_, '_>, mistakes: &mut Vec<Mistake>) {
+        let mut layouts = Layouts::default();
+        layouts.add_built_in(&self.program, &self.api);
+        let mut classes = FxHashMap::default();
+        for (id, layout) in &layouts.by_class {
+            let role = BUILT_IN.components.get(layout.name).map_or(Role::Message, |it| Role::BuiltInComponent(*it));
+            classes.insert(*id, self.new_class(layout.clone(), role));
+        }
+        let is_stored = |id: &ClassId| self.extends(*id, "Message") && !self.program.class(*id).is_abstract;
+        for id in self.own_classes().filter(is_stored) {
+            e.values.machine.set_budget(Budget::FULL);
+            let class = layouts.of_class(e, id).and_then(|layout| {
+                let role = match (self.extends(id, "Component"), self.extends(id, "RegionResource")) {
+                    (true, _) => Role::Component(component_options(&mut e.values, id, &layout)?),
+                    (_, true) => Role::Resource,
+                    _ => Role::Message,
+                };
+                Ok(self.new_class(layout, role))
+            });
+            match class {
+                Ok(class) => _ = classes.insert(id, class),
+                Err(mistake) => mistakes.push(mistake),
+            }
+        }
+        // A mistake in a part is found again by each class that contains it.
+        mistakes.dedup_by_key(|mistake| mistake.to_string());
+        self.classes.get_or_init(|| classes);
+        self.layouts.get_or_init(|| layouts);
+    }
+
+    pub(crate) fn new_class(&self, layout: Arc<Layout>, role: Role) -> Arc<Class> {
+        let description = Arc::new(Described { game: self.this.clone(), layout: layout.clone() });
+        let ty = match layout.name {
+            "Empty" if layout.fields.is_empty() => TypeInfo::of::<()>(),
+            name => TypeInfo::described(name, layout.path, layout.version, description),
+        };
+        Arc::new(Class { layout, ty, role })
+    }
+
+    pub(crate) fn class(&self, id: ClassId) -> Option<&Arc<Class>> {
+        self.classes.get()?.get(&id)
+    }
+
+    /// For tests, bots and filters, which meet the types of any route.
+    pub(crate) fn class_with_code(&self, code: u32) -> Option<&Arc<Class>> {
+        let call = self.registered.get().and_then(|registered| registered.calls.get(&code));
+        let classes = self.classes.get()?.iter().filter(|(_, class)| class.ty.code == code);
+        call.or(classes.min_by_key(|(id, _)| **id).map(|(_, class)| class))
+    }
+
+    /// Registers all components and resources, and runs each script's `plugin` in the order of their paths.
+    pub(crate) fn set_up(&self, app: &mut App) -> Result<(), Vec<Mistake>> {
+        self.own_classes().filter_map(|id| self.class(id)).for_each(|class| class.register(app));
+        let mut worker = Worker::new(self.plain.machine().clone());
+        let mut setup = Setup::new(self.layouts.get().cloned().unwrap_or_default());
+        let mut mistakes = Vec::new();
+        let has_plugin = |id: &ClassId| self.extends(*id, ENTRY) && self.program.methods(*id).contains(&"plugin");
+        let scripts = Vec::from_iter(self.own_classes().filter(has_plugin));
+        for &script in &scripts {
+            let name = keep(&format!("{RULES_FOLDER}/{}", self.program.class(script).path));
+            app.plugin_named(name, |app: &mut App| {
+                worker.enter(self, Scope::Setup(app, &mut setup), Budget::FULL, |e| {
+                    let outcome = e.instance(script).and_then(|instance| {
+                        let [plugin, app] = [e.values.member(instance, "plugin")?, e.handle("App")?];
+                        e.call(plugin, &[app])
+                    });
+                    mistakes.extend(outcome.err().map(|failure| e.mistake(failure, script)));
+                    e.print_all();
+                });
+            });
+        }
+        if scripts.is_empty() {
+            let path = self.own_classes().next().map_or("main.gd", |first| self.program.class(first).path);
+            let remedy = "start a script with `extends MarchlandRules`, and give it `func plugin(app: App) -> void`";
+            mistakes.push(Mistake::new(path, 1, "no script has a function `plugin`").remedy(remedy));
+        }
+        self.registered.get_or_init(|| setup.finish(app));
+        worker.machine.freeze();
+        self.handlers.get_or_init(|| Pool::new(worker.machine));
+        if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }
+    }
+
+    pub(crate) fn print(&self, scope: &Scope<'_, '_>, lines: Vec<String>) {
+        match (&self.output, scope) {
+            (Output::Test(_), Scope::Setup(..)) => {}
+            (Output::Test(output), _) => {
+                output.lock().unwrap_or_else(PoisonError::into_inner).add(scope.region(), lines)
+            }
+            (Output::Log, Scope::Service(_)) => {
+                lines.iter().for_each(|line| tracing::info!(target: "marchland_service", "{line}"));
+            }
+            (Output::Log, _) => lines.iter().for_each(|line| tracing::info!(target: "marchland_script", "{line}")),
+        }
+    }
+}
+
+impl Env<'_, '_, '_> {
+    /// Like `Class.new()`.
+    pub(crate) fn instance(&mut self, class: ClassId) -> crate::run::Outcome<Value> {
+        let new = self.values.member(Value::Class(class), "new")?;
+        self.call(new, &[])
+    }
+}

@@ -1,0 +1,224 @@
+//! The functions that scripts register, and how the engine runs them.
+
+use std::sync::Arc;
+
+use marchland::dynamic::add_details;
+use marchland::{Ctx, Entity, Result, code_of};
+use marchland_gdscript::limits::DEPTH_MAX;
+use marchland_gdscript::{Budget, FunctionInfo, Plain, Value, Variable};
+
+use crate::api::{Answer, Argument};
+use crate::game::{Class, Game};
+use crate::limits::{HANDLER_TICK_STEPS_MAX, TEST_STEPS_MAX, TICK_STEPS_MAX};
+use crate::mistake::Mistake;
+use crate::names::keep;
+use crate::pack::RULES_FOLDER;
+use crate::run::{Env, OVER_LIMIT, Outcome, Scope, charge_outer_budget, misuse, outer_budget};
+
+/// What the engine's own stack frames count as, when a handler causes a hook.
+const HOOK_DEPTH: u32 = DEPTH_MAX / 16;
+
+#[derive(Clone)]
+pub(crate) struct Handler {
+    game: Arc<Game>,
+    callable: Value,
+    /// For logs and profiles.
+    pub(crate) name: &'static str,
+    code: u32,
+    /// The classes of the parameters that its signature leaves open.
+    pub(crate) classes: Vec<Arc<Class>>,
+}
+
+/// The arguments after the one that stands for the scope.
+pub(crate) trait Arguments {
+    fn give_all(self, e: &mut Env<'_, '_, '_>, all: &mut Vec<Value>) -> Outcome<()>;
+}
+
+macro_rules! tuples {
+    ($(($($ty:ident $at:tt),*))*) => {$(
+        impl<$($ty: Answer),*> Arguments for ($($ty,)*) {
+            fn give_all(self, _e: &mut Env<'_, '_, '_>, _all: &mut Vec<Value>) -> Outcome<()> {
+                $(_all.push(self.$at.give(_e)?);)*
+                Ok(())
+            }
+        }
+    )*};
+}
+
+tuples!(() (A 0) (A 0, B 1) (A 0, B 1, C 2));
+
+impl Arguments for Vec<Value> {
+    fn give_all(self, _: &mut Env<'_, '_, '_>, all: &mut Vec<Value>) -> Outcome<()> {
+        all.extend(self);
+        Ok(())
+    }
+}
+
+impl Handler {
+    /// Checks a callable against a signature such as `func(ctx: Ctx, message: *)`. There, `*` is any class that
+    /// extends `Message`, `?` is such a parameter that can be left out, and `…` is any further parameters.
+    pub(crate) fn new(e: &mut Env<'_, '_, '_>, callable: Value, signature: &str) -> Outcome<Self> {
+        e.app()?;
+        let Some(function) = e.values.function(callable) else {
+            return misuse("expected a function of these scripts; write its name without `()`");
+        };
+        let own_name = if function.name.is_empty() { "this lambda".into() } else { format!("`{}`", function.name) };
+        let mistake = |problem: &str| {
+            let wanted = signature.replace('*', "YourClass").replace('?', "YourClass");
+            Mistake::new(function.path, function.line, format!("{own_name} {problem}"))
+                .remedy(format!("write `{wanted}`"))
+        };
+        let list = signature.split(['(', ')']).nth(1).unwrap_or_default();
+        let wanted = Vec::from_iter(list.split_terminator(", ").map(|it| it.rsplit(' ').next().unwrap_or(it)));
+        let (mut parameters, mut classes) = (function.parameters.iter(), Vec::new());
+        for &ty in wanted.iter().take_while(|ty| **ty != "…") {
+            match (ty, parameters.next()) {
+                ("?", None) => {}
+                (_, None) => return Err(mistake("has too few parameters").into()),
+                ("*" | "?", Some(parameter)) => {
+                    let problem = format!("needs a class that extends `Message` as the type of `{}`", parameter.name);
+                    classes.push(e.class_of(parameter).ok_or_else(|| mistake(&problem))?);
+                }
+                (_, Some(parameter)) => {
+                    let own = e.values.program.type_name(parameter.ty);
+                    if parameter.ty.base != Plain::Any && own != ty.replace("Marchland.", "") && own != "Array" {
+                        return Err(mistake(&format!("would get a {ty} for `{}`, not a {own}", parameter.name)).into());
+                    }
+                }
+            }
+        }
+        if wanted.last() != Some(&"…") && parameters.any(|it| !it.has_value) {
+            return Err(mistake("has too many parameters").into());
+        }
+        let game = e.host.game.this.upgrade().expect("the game is running");
+        let name = keep(&name_of(&function));
+        Ok(Self { game, callable, name, code: code_of(name), classes })
+    }
+
+    pub(crate) fn callable(&self) -> Value {
+        self.callable
+    }
+
+    /// Runs `work` on a machine of its own, as one handler.
+    pub(crate) fn run<T>(
+        &self,
+        scope: Scope<'_, '_>,
+        work: impl FnOnce(&mut Env<'_, '_, '_>) -> Outcome<T>,
+    ) -> Result<T> {
+        let outer = outer_budget();
+        let budget = match (outer, &scope) {
+            (Some(outer), _) => Budget { depth: outer.depth.saturating_sub(HOOK_DEPTH), ..outer },
+            (None, Scope::Snapshot(_) | Scope::Rules(_)) => Budget { steps: TEST_STEPS_MAX, ..Budget::FULL },
+            (None, _) => Budget::FULL,
+        };
+        let spent = scope.region().filter(|_| outer.is_none()).map(|ctx| ctx.world().add_work(self.code, 0));
+        if spent.is_some_and(|[own, all]| own >= HANDLER_TICK_STEPS_MAX || all >= TICK_STEPS_MAX) {
+            add_details(&OVER_LIMIT, "scripts have used up their steps for this tick".into());
+            return Err(OVER_LIMIT);
+        }
+        let is_service = matches!(scope, Scope::Service(_));
+        let pool = self.game.handlers.get().unwrap_or(&self.game.plain);
+        let result = pool.with(|worker| {
+            worker.enter(&self.game, scope, budget, |e| {
+                let result = work(e);
+                let result = e.finish(result);
+                let steps = budget.steps - e.values.machine.budget().steps;
+                charge_outer_budget(steps);
+                e.host.scope.region().filter(|_| outer.is_none()).map(|ctx| ctx.world().add_work(self.code, steps));
+                result
+            })
+        });
+        result.map_err(|stop| {
+            if is_service && matches!(stop.error, marchland::Error::Script(_)) {
+                tracing::warn!(target: "marchland_service", "{} has failed: {stop}", self.name);
+            }
+            // A hook's own trace is more useful than that of the handler that caused it.
+            let inner = marchland::dynamic::take_details(&stop.error).filter(|_| stop.is_passed_on());
+            if !matches!(stop.error, marchland::Error::Refused(_)) {
+                add_details(&stop.error, inner.unwrap_or_else(|| stop.details()));
+            }
+            stop.error
+        })
+    }
+
+    /// Calls the function from within [`Handler::run`].
+    pub(crate) fn call_in(&self, e: &mut Env<'_, '_, '_>, arguments: impl Arguments) -> Outcome<Value> {
+        let mut all = Vec::with_capacity(4);
+        if let Some(class) = e.host.scope.class_name() {
+            all.push(e.handle(class)?);
+        }
+        arguments.give_all(e, &mut all)?;
+        e.call(self.callable, &all)
+    }
+
+    pub(crate) fn call<R: Argument>(&self, scope: Scope<'_, '_>, arguments: impl Arguments) -> Result<R> {
+        self.run(scope, |e| {
+            let result = self.call_in(e, arguments)?;
+            R::take(e, result).map_err(|failure| failure.about(&format!("the result of {}", self.name)))
+        })
+    }
+
+    /// For a hook that has no way to fail.
+    pub(crate) fn call_or<R: Argument>(&self, scope: Scope<'_, '_>, arguments: impl Arguments, default: R) -> R {
+        self.call(scope, arguments).unwrap_or_else(|error| {
+            tracing::warn!(target: "marchland_script", "{} has failed: {}", self.name, with_details(&error));
+            default
+        })
+    }
+
+    pub(crate) fn on_region(self) -> impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static {
+        move |ctx| self.call(Scope::Region(ctx), ())
+    }
+
+    pub(crate) fn on_entity(self) -> impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static {
+        move |ctx, entity| self.call(Scope::Region(ctx), (entity,))
+    }
+}
+
+/// An error with its stack trace, for where the text is shown and not stored.
+pub(crate) fn with_details(error: &marchland::Error) -> String {
+    marchland::dynamic::take_details(error).unwrap_or_else(|| error.to_string())
+}
+
+fn name_of(function: &FunctionInfo<'_>) -> String {
+    match function.name {
+        "" => format!("a lambda of {RULES_FOLDER}/{}", function.path),
+        name => format!("{RULES_FOLDER}/{}::{name}", function.path),
+    }
+}
+
+impl Env<'_, '_, '_> {
+    /// The type of a parameter, if that extends `Message`.
+    pub(crate) fn class_of(&self, parameter: &Variable<'_>) -> Option<Arc<Class>> {
+        if let Plain::Class(class) = parameter.ty.base { self.host.game.class(class).cloned() } else { None }
+    }
+}
+
+/// Declares a parameter type for each signature.
+macro_rules! signatures {
+    ($($name:ident: $signature:literal;)*) => {$(
+        pub(crate) struct $name(pub(crate) $crate::handler::Handler);
+
+        impl $crate::api::Argument for $name {
+            const SIGNATURE: &str = $signature;
+
+            fn name() -> String {
+                "Callable".into()
+            }
+
+            fn take(
+                e: &mut $crate::run::Env<'_, '_, '_>,
+                value: marchland_gdscript::Value,
+            ) -> $crate::run::Outcome<Self> {
+                $crate::handler::Handler::new(e, value, $signature).map(Self)
+            }
+        }
+    )*};
+}
+
+pub(crate) use signatures;
+
+signatures! {
+    OnRegion: "func(ctx: Ctx)";
+    OnEntity: "func(ctx: Ctx, entity: Entity)";
+}

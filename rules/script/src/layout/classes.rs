@@ -1,0 +1,233 @@
+//! Derives layouts from the declarations of classes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use marchland::schema::{self, Definition, Scalar};
+use marchland_gdscript::{ClassId, EnumId, Kind, Packed, Plain, Type, Variable};
+
+use super::options::{FieldOptions, NUMBER_MAX, field_options, stored_name};
+use super::{Enum, Field, Form, Item, Layout};
+use crate::limits::CLASS_NESTING_MAX;
+use crate::mistake::Mistake;
+use crate::names::{is_identifier, keep, pascal_case};
+use crate::pack::RULES_FOLDER;
+use crate::run::Env;
+
+const STORABLE: &str = "use bool, int, float, String, a vector, an enum, Entity, CharacterId, ItemId, another class, \
+    or a typed container of these, such as `Array[int]` or `Dictionary[String, int]`";
+
+#[derive(Clone, Default)]
+pub(crate) struct Layouts {
+    pub(crate) by_class: BTreeMap<ClassId, Arc<Layout>>,
+    pub(crate) enums: BTreeMap<EnumId, Arc<Enum>>,
+    /// The classes whose layouts are being derived, outermost first.
+    open: Vec<ClassId>,
+}
+
+fn at(variable: &Variable<'_>, problem: String) -> Mistake {
+    Mistake::new(variable.path, variable.line, problem)
+}
+
+fn is_same_family(a: Scalar, b: Scalar) -> bool {
+    let family = |scalar| match scalar {
+        Scalar::U8 | Scalar::U16 | Scalar::U32 | Scalar::U64 | Scalar::I8 | Scalar::I16 | Scalar::I32 => Scalar::I64,
+        Scalar::F32 | Scalar::Time | Scalar::Duration => Scalar::F64,
+        other => other,
+    };
+    family(a) == family(b)
+}
+
+impl Layouts {
+    pub(crate) fn of_class(&mut self, e: &mut Env<'_, '_, '_>, class: ClassId) -> Result<Arc<Layout>, Mistake> {
+        if let Some(known) = self.by_class.get(&class) {
+            return Ok(known.clone());
+        }
+        let info = e.values.program.class(class);
+        let here = |problem: String| Mistake::new(info.path, info.line, problem);
+        if self.open.contains(&class) {
+            let mistake = here(format!("class `{}` is stored, but contains itself", info.name));
+            return Err(mistake.remedy("keep the nodes in one array, and let them refer to each other by index"));
+        }
+        if self.open.len() >= CLASS_NESTING_MAX {
+            return Err(here(format!("stored classes are nested more than {CLASS_NESTING_MAX} deep")));
+        }
+        self.open.push(class);
+        let layout = self.derive(e, class);
+        self.open.pop();
+        Ok(self.by_class.entry(class).insert_entry(layout?.into()).get().clone())
+    }
+
+    fn derive(&mut self, e: &mut Env<'_, '_, '_>, class: ClassId) -> Result<Layout, Mistake> {
+        let program = e.values.program;
+        let (info, variables) = (program.class(class), program.fields(class));
+        let options = field_options(&mut e.values, class)?;
+        let initial = e.values.with_initial_values(e.host, class).map_err(|fault| e.mistake(fault.into(), class))?;
+        let mut fields: Vec<Field> = Vec::new();
+        let mut numbers = BTreeMap::new();
+        for (index, variable) in (0..).zip(&variables) {
+            let options = options.get(variable.name).copied().unwrap_or_default();
+            let number = options.number.unwrap_or(fields.last().map_or(1, |last| last.number + 1));
+            if numbers.insert(number, variable.name).is_some() || number > NUMBER_MAX {
+                let mistake = at(variable, format!("`{}` cannot have the number {number}", variable.name));
+                return Err(mistake.remedy("give it a free `number` in `FIELDS`"));
+            }
+            let value = e.values.field(initial, index).map_err(|fault| e.mistake(fault.into(), class))?;
+            let form = match self.form(e, variable, options)? {
+                Form::One(item @ Item::Message(_)) if value.kind() == Kind::Nil => Form::Optional(item),
+                Form::One(item) if options.is_optional => Form::Optional(item),
+                form => form,
+            };
+            let default = match &form {
+                Form::One(item) if variable.has_value => Some(e.encode_item(item, value).map_err(|failure| {
+                    at(variable, format!("the initial value of `{}` cannot be stored: {failure}", variable.name))
+                })?),
+                Form::One(_) | Form::Optional(_) | Form::List(_) | Form::Map(..) => None,
+            };
+            let field = Field::new(variable.name, number, form, variable.ty);
+            fields.push(Field { doc: variable.doc.to_owned(), bar: options.bar, default, ..field });
+        }
+        let migration = self.migration(e, class)?;
+        let version = migration.as_ref().map_or(1, |(previous, _)| previous.version + 1);
+        let path = keep(&format!("{} ({RULES_FOLDER}/{}:{})", info.name, info.path, info.line));
+        let layout = Layout::new(stored_name(&mut e.values, class)?, path, fields);
+        Ok(Layout { doc: info.doc.to_owned(), class: Some(class), migration, version, ..layout })
+    }
+
+    fn migration(
+        &mut self,
+        e: &mut Env<'_, '_, '_>,
+        class: ClassId,
+    ) -> Result<Option<(Arc<Layout>, ClassId)>, Mistake> {
+        let program = e.values.program;
+        let Some(function) = program.method(class, "migrate").filter(|_| program.methods(class).contains(&"migrate"))
+        else {
+            return Ok(None);
+        };
+        let mistake = |problem: &str| Mistake::new(function.path, function.line, problem);
+        let is_valid = function.is_static && function.returns.base == Plain::Class(class);
+        match function.parameters[..] {
+            [Variable { ty: Type { base: Plain::Class(old), .. }, .. }] if is_valid => {
+                let previous = self.of_class(e, old)?;
+                if usize::from(previous.version) >= CLASS_NESTING_MAX {
+                    return Err(mistake(&format!("a class can have at most {CLASS_NESTING_MAX} versions")));
+                }
+                Ok(Some((previous, class)))
+            }
+            _ => {
+                let remedy = format!("write `static func migrate(old: OldClass) -> {}`", program.class(class).name);
+                Err(mistake("`migrate` must convert the previous version of its class").remedy(remedy))
+            }
+        }
+    }
+
+    /// How a parameter or a result is sent.
+    pub(crate) fn form_of(&mut self, e: &mut Env<'_, '_, '_>, variable: &Variable<'_>) -> Result<Form, Mistake> {
+        self.form(e, variable, FieldOptions::default())
+    }
+
+    fn form(
+        &mut self,
+        e: &mut Env<'_, '_, '_>,
+        variable: &Variable<'_>,
+        options: FieldOptions,
+    ) -> Result<Form, Mistake> {
+        let (name, ty) = (variable.name, variable.ty);
+        if !is_identifier(name) {
+            return Err(
+                at(variable, format!("`{name}` cannot be stored or sent")).remedy("use ASCII letters in its name")
+            );
+        }
+        if options.is_optional && ty.base != Plain::Any {
+            return Err(
+                at(variable, format!("`{name}` is optional")).remedy("make it a `Variant`, so that it can be null")
+            );
+        }
+        let scalar = |scalar| Ok(Some(Item::Scalar(scalar)));
+        let packed = |packed| match packed {
+            Packed::Byte => Form::One(Item::Scalar(Scalar::Bytes)),
+            Packed::Int32 => Form::List(Item::Scalar(Scalar::I32)),
+            Packed::Int64 => Form::List(Item::Scalar(Scalar::I64)),
+            Packed::Float32 => Form::List(Item::Scalar(Scalar::F32)),
+            Packed::Float64 => Form::List(Item::Scalar(Scalar::F64)),
+            Packed::String => Form::List(Item::Scalar(Scalar::String)),
+            Packed::Vector2 => Form::List(Item::Vector(Kind::Vector2)),
+            Packed::Vector3 => Form::List(Item::Vector(Kind::Vector3)),
+        };
+        let mut item = |plain| match (self.item(e, variable, plain)?, options.scalar) {
+            (None, Some(wanted)) if options.is_optional => scalar(wanted),
+            (Some(Item::Scalar(own)), Some(wanted)) if is_same_family(own, wanted) => scalar(wanted),
+            (Some(_), Some(_)) => Err(at(variable, format!("the `type` of `{name}` in `FIELDS` does not fit it"))),
+            (item, _) => Ok(item),
+        };
+        let form = match ty.base {
+            Plain::Of(Kind::Array) => item(ty.item)?.map(Form::List),
+            Plain::Of(Kind::Dictionary) => match (item(ty.item)?, self.item(e, variable, ty.key)?) {
+                (Some(item), Some(Item::Scalar(key))) if !matches!(key, Scalar::F64 | Scalar::Bytes) => {
+                    Some(Form::Map(key, item))
+                }
+                (Some(_), Some(_)) => {
+                    let mistake = at(variable, format!("the keys of `{name}` cannot be stored"));
+                    return Err(mistake.remedy("use int, String, bool, Entity, CharacterId or ItemId"));
+                }
+                _ => None,
+            },
+            Plain::Of(Kind::Packed(it)) if options.scalar.is_none() => Some(packed(it)),
+            plain => item(plain)?.map(Form::One),
+        };
+        let type_name = e.values.program.type_name(ty);
+        form.ok_or_else(|| {
+            at(variable, format!("`{name}` is stored or sent, so it cannot be a `{type_name}`")).remedy(STORABLE)
+        })
+    }
+
+    fn item(
+        &mut self,
+        e: &mut Env<'_, '_, '_>,
+        variable: &Variable<'_>,
+        plain: Plain,
+    ) -> Result<Option<Item>, Mistake> {
+        let api = &e.host.game.api;
+        Ok(Some(match plain {
+            Plain::Of(Kind::Bool) => Item::Scalar(Scalar::Bool),
+            Plain::Of(Kind::Int) => Item::Scalar(Scalar::I64),
+            Plain::Of(Kind::Float) => Item::Scalar(Scalar::F64),
+            Plain::Of(Kind::String | Kind::StringName) => Item::Scalar(Scalar::String),
+            Plain::Of(Kind::Packed(Packed::Byte)) => Item::Scalar(Scalar::Bytes),
+            Plain::Of(kind @ (Kind::Vector2 | Kind::Vector3 | Kind::Vector2i | Kind::Vector3i)) => Item::Vector(kind),
+            Plain::Enum(id) => Item::Enum(self.enumeration(e, variable, id)?),
+            Plain::Class(class) if let Some(id) = api.id_of(class) => Item::Scalar(id.scalar()),
+            Plain::Class(class) if self.by_class.contains_key(&class) || !api.declares(class) => {
+                Item::Message(self.of_class(e, class)?)
+            }
+            Plain::Any | Plain::Script | Plain::Of(_) | Plain::Class(_) => return Ok(None),
+        }))
+    }
+
+    fn enumeration(&mut self, e: &Env<'_, '_, '_>, variable: &Variable<'_>, id: EnumId) -> Result<Arc<Enum>, Mistake> {
+        if let Some(known) = self.enums.get(&id) {
+            return Ok(known.clone());
+        }
+        let (name, values) = e.values.program.enumeration(id);
+        let variants = values.iter().map(|(name, number)| {
+            let (name, ty) = (pascal_case(name), schema::Type::Scalar(Scalar::Unit));
+            let number = u32::try_from(i32::try_from(*number).ok()?).ok().filter(|_| is_identifier(&name))?;
+            Some(schema::Field { name, number, doc: String::new(), ty, default: false, bar: None })
+        });
+        let is_valid = |all: &Vec<schema::Field>| {
+            let numbers = BTreeMap::from_iter(all.iter().map(|it| (it.number, ())));
+            all.first().is_some_and(|first| first.number == 0) && numbers.len() == all.len() && is_identifier(name)
+        };
+        let fields = variants.collect::<Option<Vec<_>>>().filter(is_valid).ok_or_else(|| {
+            at(variable, format!("the enum `{name}` cannot be stored or sent"))
+                .remedy("its first value must be 0, and the others different and positive, with ASCII names")
+        })?;
+        let definition = Definition { doc: String::new(), kind: schema::Kind::Enum, fields };
+        // Enums with the same name and values are one type.
+        let path = keep(&format!(
+            "enum {name} {{{}}}",
+            Vec::from_iter(values.iter().map(|it| format!("{}={}", it.0, it.1))).join(", ")
+        ));
+        Ok(self.enums.entry(id).insert_entry(Enum { name: name.to_owned(), path, definition }.into()).get().clone())
+    }
+}

@@ -1,0 +1,51 @@
+//! Runs rules that are written in GDScript. `docs/gdscript.md` is the manual, and `docs/design/scripts.md` the design.
+//!
+//! ```
+//! use marchland_rules::App;
+//! use marchland_script::Pack;
+//!
+//! let script = "extends MarchlandRules
+//! func plugin(app: App) -> void:
+//!     app.route('ping', func(_ctx: Ctx, _who: Entity) -> String: return 'pong')";
+//! let pack = Pack::compile("mygame", [("rules/main.gd", script.as_bytes())])?;
+//! let rules = App::new("mygame").plugin(pack).build()?;
+//! assert_eq!(rules.client_schema().routes[0].name, "ping");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `pack` | compiles a game's files, and stores the result |
+//! | `api` | the one table of all that scripts can call |
+//! | `stubs`, `reference` | turn that table into GDScript for the compiler and the editor, and into a page |
+//! | `layout`, `built_in`, `codec` | how classes are stored and sent |
+//! | `game`, `handler` | a loaded program, and the functions that it has registered |
+//! | `run`, `live` | one run of a handler, and the components that it has read |
+//! | `tests` | runs a game's own tests |
+
+#![forbid(unsafe_code)]
+
+// The derives refer to `::marchland`.
+extern crate marchland_rules as marchland;
+
+mod api;
+mod built_in;
+mod codec;
+mod game;
+mod handler;
+mod layout;
+pub mod limits;
+mod live;
+mod mistake;
+mod names;
+mod pack;
+mod reference;
+mod run;
+mod stubs;
+mod tests;
+
+pub use crate::mistake::Mistakes;
+pub use crate::pack::{LoadError, Pack, RULES_FOLDER, SHARED_FOLDER, Scripts, is_game_file};
+pub use crate::reference::reference;
+pub use crate::stubs::{STUBS_FOLDER, stubs};
+pub use crate::tests::{Test, TestOutcome, Tests};

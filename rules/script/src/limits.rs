@@ -1,0 +1,21 @@
+//! The limits of scripts, in addition to [those of the language](marchland_gdscript::limits). They decide which
+//! handlers fail, so changing one changes how logs replay.
+
+use marchland_gdscript::limits::STEPS_MAX;
+
+/// The steps of all runs of one handler in one tick of a region. Its further runs in that tick fail at once.
+pub const HANDLER_TICK_STEPS_MAX: u64 = 3 * STEPS_MAX;
+/// The same for all handlers together. It keeps a tick well below the node's watchdog.
+pub const TICK_STEPS_MAX: u64 = 12 * STEPS_MAX;
+/// The steps of a call that searches or changes the world.
+pub const WORK_STEPS: usize = 100;
+/// The steps of a test, without those of the handlers that it causes.
+pub const TEST_STEPS_MAX: u64 = 100 * STEPS_MAX;
+/// Stored classes within stored classes, and the versions of one class.
+pub const CLASS_NESTING_MAX: usize = 32;
+/// The lines that one run of a handler prints. Further ones are dropped.
+pub const PRINTED_LINES_MAX: usize = 100;
+/// A longer line is cut.
+pub const PRINTED_LINE_MAX_BYTES: usize = 4096;
+/// A compiled game with its maps and tables.
+pub const PACK_MAX_BYTES: usize = 512 << 20;

@@ -1,0 +1,446 @@
+//! One run of a script: what it can reach, what it may use, and why it stops.
+//!
+//! Each run has a machine of its own, which is reset afterwards, so nothing survives from one to the next. A hook that
+//! runs within a handler shares that handler's budget, and therefore cannot overflow the stack.
+
+use std::any::Any;
+use std::cell::Cell;
+use std::fmt;
+use std::sync::{Mutex, PoisonError};
+
+use marchland::drill::{Bot, Snapshot};
+use marchland::wire::DecodeError;
+use marchland::{App, Ctx, Error, SavedCharacter, ServiceCtx};
+use marchland_gdscript::{self as gd, Budget, Call, ClassId, Fault, Host, Machine, Value, Values};
+use rustc_hash::FxHashMap;
+
+use crate::api::{self, Setup};
+use crate::game::{Game, Id};
+use crate::limits::{PRINTED_LINE_MAX_BYTES, PRINTED_LINES_MAX};
+use crate::live::Live;
+use crate::mistake::Mistake;
+use crate::pack::RULES_FOLDER;
+use crate::stubs::STUBS_FOLDER;
+use crate::tests::Trial;
+
+/// Replies and kept messages store these texts, so they cannot change.
+const FAILED: Error = Error::Script("the script has an error");
+pub(crate) const OVER_LIMIT: Error = Error::Script("the script has exceeded a limit");
+
+thread_local! {
+    /// What is left to the handler that has called into Rust on this thread.
+    static OUTER_BUDGET: Cell<Option<Budget>> = const { Cell::new(None) };
+}
+
+pub(crate) fn outer_budget() -> Option<Budget> {
+    OUTER_BUDGET.get()
+}
+
+pub(crate) fn charge_outer_budget(steps: u64) {
+    OUTER_BUDGET.set(outer_budget().map(|budget| Budget { steps: budget.steps.saturating_sub(steps), ..budget }));
+}
+
+/// Restores the previous budget, also after a panic.
+struct Lent(Option<Budget>);
+
+impl Drop for Lent {
+    fn drop(&mut self) {
+        OUTER_BUDGET.set(self.0);
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Failure {
+    #[error("{}", .0.error)]
+    Script(#[from] Box<Fault>),
+    /// It reaches the engine as it is, because some errors make a handler run again.
+    #[error(transparent)]
+    Rules(#[from] Error),
+    #[error(transparent)]
+    Decode(#[from] DecodeError),
+    /// A wrong use of the API.
+    #[error("{0}")]
+    Misuse(String),
+    #[error("{0}")]
+    Setup(Box<Mistake>),
+}
+
+impl From<Mistake> for Failure {
+    fn from(mistake: Mistake) -> Self {
+        Self::Setup(mistake.into())
+    }
+}
+
+impl Failure {
+    /// Says which value a wrong use is about.
+    pub(crate) fn about(self, subject: &str) -> Self {
+        if let Self::Misuse(text) = self { Self::Misuse(format!("{subject}: {text}")) } else { self }
+    }
+}
+
+pub(crate) type Outcome<T> = Result<T, Failure>;
+
+pub(crate) fn misuse<T>(text: impl Into<String>) -> Outcome<T> {
+    Err(Failure::Misuse(text.into()))
+}
+
+/// A run that has failed.
+pub(crate) struct Stop {
+    pub(crate) error: Error,
+    cause: Failure,
+    /// Without the calls in stubs.
+    trace: Vec<Call>,
+}
+
+impl Stop {
+    /// Whether a script that it has caused has failed.
+    pub(crate) fn is_passed_on(&self) -> bool {
+        matches!(self.cause, Failure::Rules(Error::Script(_)))
+    }
+
+    /// The cause with its stack trace, on one line.
+    pub(crate) fn details(&self) -> String {
+        let calls = self.trace.iter().map(|Call { path, line, function }| {
+            format!("{} ({RULES_FOLDER}/{path}:{line})", if function.is_empty() { "a lambda" } else { function })
+        });
+        let calls = Vec::from_iter(calls).join(", called by ");
+        if calls.is_empty() { self.cause.to_string() } else { format!("{}, in {calls}", self.cause) }
+    }
+}
+
+impl fmt::Display for Stop {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.details())
+    }
+}
+
+/// What a run can reach.
+pub(crate) enum Scope<'s, 'w> {
+    None,
+    Setup(&'s mut App, &'s mut Setup),
+    Region(&'s mut Ctx<'w>),
+    /// A hook that cannot change the region.
+    View(&'s Ctx<'w>),
+    Service(&'s mut ServiceCtx<'w>),
+    Saved(&'s SavedCharacter<'w>),
+    Rules(&'s marchland::Rules),
+    Bot(&'s mut Bot<'w>),
+    Snapshot(&'s Snapshot<'w>),
+    Test(&'s mut Trial),
+}
+
+impl<'w> Scope<'_, 'w> {
+    /// The class of a handler's first parameter.
+    pub(crate) fn class_name(&self) -> Option<&'static str> {
+        match self {
+            Self::None | Self::Setup(..) | Self::Test(_) => None,
+            Self::Region(_) | Self::View(_) => Some("Ctx"),
+            Self::Service(_) => Some("ServiceCtx"),
+            Self::Saved(_) => Some("SavedCharacter"),
+            Self::Rules(_) => Some("GameData"),
+            Self::Bot(_) => Some("Bot"),
+            Self::Snapshot(_) => Some("Snapshot"),
+        }
+    }
+
+    #[inline]
+    pub(crate) fn region(&self) -> Option<&Ctx<'w>> {
+        if let Self::Region(ctx) = self {
+            Some(ctx)
+        } else if let Self::View(ctx) = self {
+            Some(ctx)
+        } else {
+            None
+        }
+    }
+}
+
+/// What the host keeps for one run.
+#[derive(Default)]
+pub(crate) struct Session {
+    pub(crate) ids: FxHashMap<(Id, u64), Value>,
+    pub(crate) live: Live,
+    /// The Rust values behind objects such as a `Schedule`, by their objects.
+    held: Vec<(Value, Option<Box<dyn Any + Send>>)>,
+    /// Why the last call of the host has failed.
+    failure: Option<Failure>,
+    printed: Vec<String>,
+}
+
+pub(crate) struct Worker {
+    pub(crate) machine: Machine,
+    pub(crate) session: Session,
+}
+
+/// Idle machines. They are all alike, so it does not matter which one a handler gets.
+pub(crate) struct Pool {
+    machine: Machine,
+    idle: Mutex<Vec<Box<Worker>>>,
+}
+
+impl Pool {
+    pub(crate) fn new(machine: Machine) -> Self {
+        Self { machine, idle: Mutex::default() }
+    }
+
+    pub(crate) fn machine(&self) -> &Machine {
+        &self.machine
+    }
+
+    pub(crate) fn with<T>(&self, work: impl FnOnce(&mut Worker) -> T) -> T {
+        /// A machine that has grown beyond this is dropped, so that one bad handler does not keep its memory.
+        const KEPT_MAX_BYTES: usize = 1 << 20;
+        let idle = || self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let taken = idle().pop();
+        let mut worker = taken.unwrap_or_else(|| Worker::new(self.machine.clone()).into());
+        let result = work(&mut worker);
+        if worker.machine.used_bytes() <= KEPT_MAX_BYTES {
+            worker.reset();
+            idle().push(worker);
+        }
+        result
+    }
+}
+
+impl Worker {
+    pub(crate) fn new(machine: Machine) -> Self {
+        Self { machine, session: Session::default() }
+    }
+
+    fn reset(&mut self) {
+        let Session { ids, live, held, failure, printed } = &mut self.session;
+        self.machine.reset(0);
+        ids.clear();
+        live.clear();
+        held.clear();
+        printed.clear();
+        *failure = None;
+    }
+
+    pub(crate) fn enter<T>(
+        &mut self,
+        game: &Game,
+        scope: Scope<'_, '_>,
+        budget: Budget,
+        work: impl FnOnce(&mut Env<'_, '_, '_>) -> T,
+    ) -> T {
+        self.machine.set_budget(budget);
+        let host = &mut Bridge { game, scope, session: &mut self.session };
+        work(&mut Env { values: Values::new(&game.program, &mut self.machine), host, this: Value::Null })
+    }
+
+    pub(crate) fn run<T>(
+        &mut self,
+        game: &Game,
+        scope: Scope<'_, '_>,
+        budget: Budget,
+        work: impl FnOnce(&mut Env<'_, '_, '_>) -> Outcome<T>,
+    ) -> Result<T, Box<Stop>> {
+        self.enter(game, scope, budget, |e| {
+            let result = work(e);
+            e.finish(result)
+        })
+    }
+}
+
+pub(crate) struct Bridge<'s, 'w> {
+    pub(crate) game: &'s Game,
+    pub(crate) scope: Scope<'s, 'w>,
+    pub(crate) session: &'s mut Session,
+}
+
+impl Host for Bridge<'_, '_> {
+    fn print(&mut self, line: &str) {
+        let limit = if let Scope::Test(_) = self.scope { 100 * PRINTED_LINES_MAX } else { PRINTED_LINES_MAX };
+        if self.session.printed.len() < limit {
+            self.session.printed.push(line[..line.floor_char_boundary(PRINTED_LINE_MAX_BYTES)].to_owned());
+        }
+    }
+
+    fn call(&mut self, machine: &mut Machine, name: &str, arguments: &[Value]) -> Result<Value, Box<Fault>> {
+        let (this, arguments) = arguments.split_first().unwrap_or((&Value::Null, &[]));
+        let (game, budget) = (self.game, machine.budget());
+        // The handlers that a test causes have full budgets.
+        let is_test = matches!(self.scope, Scope::Test(_));
+        let _lent = Lent(OUTER_BUDGET.replace((!is_test).then_some(budget)));
+        let e = &mut Env { values: Values::new(&game.program, machine), host: self, this: *this };
+        let result = match api::find(name) {
+            None => misuse(format!("this version of Marchland does not have `{name}`")),
+            Some(run) if is_test => e.catching_panics(|e| run(e, arguments)),
+            Some(run) => run(e, arguments),
+        };
+        let result = result.and_then(|value| {
+            e.values.spend(outer_budget().map_or(0, |left| budget.steps - left.steps) as usize)?;
+            e.refresh().map(|()| value)
+        });
+        result.map_err(|failure| match failure {
+            Failure::Script(fault) => fault,
+            other => {
+                self.session.failure = Some(other);
+                gd::Error::Host.into()
+            }
+        })
+    }
+}
+
+/// All that the implementation of a call has.
+pub(crate) struct Env<'e, 's, 'w> {
+    pub(crate) values: Values<'e>,
+    pub(crate) host: &'e mut Bridge<'s, 'w>,
+    /// The object on which the script has made the call.
+    pub(crate) this: Value,
+}
+
+impl Env<'_, '_, '_> {
+    pub(crate) fn call(&mut self, callable: Value, arguments: &[Value]) -> Outcome<Value> {
+        Ok(self.values.call(self.host, callable, arguments)?)
+    }
+
+    /// Ends a run, and writes back the components that it has changed.
+    pub(crate) fn finish<T>(&mut self, result: Outcome<T>) -> Result<T, Box<Stop>> {
+        let result = result.and_then(|value| self.write_back().map(|()| value)).map_err(|failure| self.stop(failure));
+        // These make the handler run again, and print again.
+        if !result.as_ref().is_err_and(|stop| matches!(stop.error, Error::NotLoaded | Error::Remote(_))) {
+            self.print_all();
+        }
+        result
+    }
+
+    pub(crate) fn print_all(&mut self) {
+        if !self.host.session.printed.is_empty() {
+            self.host.game.print(&self.host.scope, std::mem::take(&mut self.host.session.printed));
+        }
+    }
+
+    /// The host's own failure, if a fault only stands for that.
+    pub(crate) fn cause_of(&mut self, fault: Box<Fault>) -> Failure {
+        self.host.session.failure.take_if(|_| fault.error == gd::Error::Host).unwrap_or(Failure::Script(fault))
+    }
+
+    /// The error of the rules behind a failure, if a script may continue after it.
+    pub(crate) fn take_recoverable(&mut self, failure: Failure) -> Outcome<Error> {
+        let cause = match &failure {
+            Failure::Script(fault) if fault.error == gd::Error::Host => self.host.session.failure.as_ref(),
+            other => Some(other),
+        };
+        match cause {
+            Some(Failure::Rules(Error::Remote(_) | Error::NotLoaded | Error::Script(_))) => Err(failure),
+            Some(Failure::Rules(error)) => Ok(error.clone()),
+            _ => Err(failure),
+        }
+    }
+
+    #[cold]
+    pub(crate) fn stop(&mut self, failure: Failure) -> Box<Stop> {
+        let (cause, mut trace) = match failure {
+            Failure::Script(mut fault) => {
+                let trace = std::mem::take(&mut fault.trace);
+                (self.cause_of(fault), trace)
+            }
+            other => (other, Vec::new()),
+        };
+        trace.retain(|call| !call.path.starts_with(STUBS_FOLDER));
+        let error = match &cause {
+            Failure::Rules(error) => error.clone(),
+            Failure::Decode(error) => Error::Malformed(error.to_string()),
+            Failure::Script(fault)
+                if matches!(fault.error, gd::Error::Steps | gd::Error::Memory | gd::Error::Depth) =>
+            {
+                OVER_LIMIT
+            }
+            Failure::Script(_) | Failure::Misuse(_) | Failure::Setup(_) => FAILED,
+        };
+        Box::new(Stop { error, cause, trace })
+    }
+
+    /// For a failure before the game runs. Without a trace, it is shown at the class.
+    pub(crate) fn mistake(&mut self, failure: Failure, class: ClassId) -> Mistake {
+        let (stop, info) = (self.stop(failure), self.values.program.class(class));
+        match (stop.cause, stop.trace.first()) {
+            (Failure::Setup(mistake), _) => *mistake,
+            (cause, Some(call)) => Mistake::new(&call.path, call.line, cause.to_string()),
+            (cause, None) => Mistake::new(info.path, info.line, cause.to_string()),
+        }
+    }
+
+    /// A value for an error. Unlike `str`, it runs no script.
+    pub(crate) fn describe(&self, value: Value) -> String {
+        match value {
+            Value::Null => "null".into(),
+            Value::Int(it) => it.to_string(),
+            Value::Class(class) => format!("the class {}", self.values.program.class(class).name),
+            Value::Object(class, _) => format!("an object of {}", self.values.program.class(class).name),
+            other => format!("a {}", other.kind()),
+        }
+    }
+
+    pub(crate) fn api_class(&self, name: &str) -> Outcome<ClassId> {
+        self.host.game.api.class(name).map_or_else(|| misuse(format!("this pack lacks {name}; build it again")), Ok)
+    }
+
+    /// An object such as a `Ctx`, whose methods use the scope.
+    pub(crate) fn handle(&mut self, class: &str) -> Outcome<Value> {
+        let class = self.api_class(class)?;
+        Ok(self.values.allocate(class)?)
+    }
+
+    pub(crate) fn id(&mut self, id: Id, number: u64) -> Outcome<Value> {
+        if let Some(known) = self.host.session.ids.get(&(id, number)) {
+            return Ok(*known);
+        }
+        let class = self.host.game.api.class_of(id).map_or_else(|| self.api_class(id.class_name()), Ok)?;
+        let object = self.values.allocate(class)?;
+        self.values.set_field(object, 0, Value::Int(number as i64))?;
+        self.host.session.ids.insert((id, number), object);
+        Ok(object)
+    }
+
+    pub(crate) fn id_number(&mut self, object: Value) -> Outcome<u64> {
+        match self.values.field(object, 0)? {
+            Value::Int(number) => Ok(number as u64),
+            _ => misuse(format!("expected an id, found {}", self.describe(object))),
+        }
+    }
+
+    /// Makes an object of `class` that stands for a Rust value.
+    pub(crate) fn hold<T: Any + Send>(&mut self, class: &str, value: T) -> Outcome<Value> {
+        self.values.spend(crate::limits::WORK_STEPS)?;
+        let object = self.handle(class)?;
+        self.values.set_field(object, 0, Value::Int(self.host.session.held.len() as i64))?;
+        self.host.session.held.push((object, Some(Box::new(value))));
+        Ok(object)
+    }
+
+    fn place_of(&mut self, object: Value) -> Option<&mut Option<Box<dyn Any + Send>>> {
+        let Ok(Value::Int(at)) = self.values.field(object, 0) else { return None };
+        let (owner, place) = self.host.session.held.get_mut(usize::try_from(at).ok()?)?;
+        (*owner == object).then_some(place)
+    }
+
+    fn unusable<T>(&self, object: Value, class: &str) -> Outcome<T> {
+        match object {
+            Value::Object(own, _) if Some(own) == self.host.game.api.class(class) => {
+                misuse(format!("this {class} was already used, or was not made in this handler"))
+            }
+            _ => misuse(format!("expected a {class}, found {}", self.describe(object))),
+        }
+    }
+
+    pub(crate) fn held<T: Any + Clone>(&mut self, object: Value, class: &str) -> Outcome<T> {
+        let found = self.place_of(object).and_then(|place| place.as_ref()?.downcast_ref::<T>().cloned());
+        found.map_or_else(|| self.unusable(object, class), Ok)
+    }
+
+    /// For a value that can be used once.
+    pub(crate) fn take_held<T: Any>(&mut self, object: Value, class: &str) -> Outcome<T> {
+        let found = self.place_of(object).and_then(|place| place.take_if(|it| it.is::<T>())?.downcast().ok());
+        found.map_or_else(|| self.unusable(object, class), |it| Ok(*it))
+    }
+
+    /// Changes the value behind an object in place.
+    pub(crate) fn change_held<T: Any + Send>(&mut self, class: &str, change: impl FnOnce(T) -> T) -> Outcome<()> {
+        let changed = change(self.take_held(self.this, class)?);
+        self.place_of(self.this).into_iter().zip([changed]).for_each(|(place, it)| *place = Some(Box::new(it)));
+        Ok(())
+    }
+}

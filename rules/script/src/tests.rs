@@ -1,0 +1,140 @@
+//! Runs a game's own tests: the functions whose names start with `test_`.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use marchland::testing::TestWorld;
+use marchland::{App, Entity, Error};
+use marchland_gdscript::{Budget, ClassId, Value};
+
+use crate::game::{Game, Output, TestOutput};
+use crate::limits::TEST_STEPS_MAX;
+use crate::mistake::Mistakes;
+use crate::pack::{Pack, RULES_FOLDER};
+use crate::run::{Env, Outcome, Scope, Worker, misuse};
+
+/// The tests of a game.
+pub struct Tests {
+    pack: Pack,
+    game: Arc<Game>,
+    output: Arc<Mutex<TestOutput>>,
+}
+
+/// One of them.
+#[derive(Clone, Debug)]
+pub struct Test {
+    /// Like `rules/well.gd::test_a_well_refills`.
+    pub name: String,
+    class: ClassId,
+    function: String,
+}
+
+/// How a test has ended.
+#[derive(Debug)]
+pub struct TestOutcome {
+    /// What it and the handlers have printed.
+    pub printed: Vec<String>,
+    /// Why it has failed, with its stack trace.
+    pub failure: Option<String>,
+}
+
+/// The world of a running test. It is made on first use, so that the test can choose its grid.
+pub(crate) struct Trial {
+    pack: Pack,
+    output: Output,
+    world: Option<Box<TestWorld>>,
+}
+
+impl Trial {
+    fn create(pack: &Pack, output: &Output, columns: u32, rows: u32) -> Box<TestWorld> {
+        TestWorld::with_grid(|app: &mut App| pack.add_or_reject(app, output.clone()), columns, rows).into()
+    }
+
+    pub(crate) fn world(&mut self) -> &mut TestWorld {
+        self.world.get_or_insert_with(|| Self::create(&self.pack, &self.output, 1, 1))
+    }
+
+    pub(crate) fn use_grid(&mut self, columns: u32, rows: u32) -> Outcome<()> {
+        if self.world.is_some() {
+            return misuse("`use_grid` must come before all other uses of the world");
+        }
+        self.world = Some(Self::create(&self.pack, &self.output, columns, rows));
+        Ok(())
+    }
+}
+
+impl Tests {
+    /// Loads a game.
+    ///
+    /// # Errors
+    /// The mistakes in its functions `plugin`.
+    pub fn new(pack: &Pack) -> Result<Self, Mistakes> {
+        let output = Arc::<Mutex<TestOutput>>::default();
+        let game = pack.add_to(&mut App::new(pack.name()), Output::Test(output.clone()))?;
+        Ok(Self { pack: pack.clone(), game, output })
+    }
+
+    /// In the order of their files and lines.
+    #[must_use]
+    pub fn list(&self) -> Vec<Test> {
+        let program = &self.game.program;
+        let of = |class| {
+            let names = program.methods(class).into_iter().filter(|name| name.starts_with("test_"));
+            let path = program.class(class).path;
+            names.map(move |it| Test { name: format!("{RULES_FOLDER}/{path}::{it}"), class, function: it.to_owned() })
+        };
+        self.game.own_classes().filter(|class| program.is_file(*class)).flat_map(of).collect()
+    }
+
+    /// Runs a test in a new world. The world reports its failures by panics, which this catches.
+    #[must_use]
+    pub fn run(&mut self, test: &Test) -> TestOutcome {
+        let trial = &mut Trial { pack: self.pack.clone(), output: Output::Test(self.output.clone()), world: None };
+        let budget = Budget { steps: TEST_STEPS_MAX, ..Budget::FULL };
+        let result = Worker::new(self.game.plain.machine().clone()).run(&self.game, Scope::Test(trial), budget, |e| {
+            let script = e.instance(test.class)?;
+            let function = e.values.member(script, &test.function)?;
+            let takes_world = e.values.function(function).is_some_and(|it| !it.parameters.is_empty());
+            let world = e.handle("TestWorld")?;
+            e.call(function, &[world][..takes_world.into()])
+        });
+        let printed = std::mem::take(&mut *self.output.lock().unwrap_or_else(PoisonError::into_inner)).lines;
+        TestOutcome { printed, failure: result.err().map(|stop| stop.details()) }
+    }
+}
+
+impl Env<'_, '_, '_> {
+    /// Turns a panic of the test's world into a failure with the script's stack trace.
+    pub(crate) fn catching_panics(&mut self, work: impl FnOnce(&mut Self) -> Outcome<Value>) -> Outcome<Value> {
+        // The test's lines come before those of the handlers that it causes.
+        self.print_all();
+        catch_unwind(AssertUnwindSafe(|| work(self))).unwrap_or_else(|panic| {
+            let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
+            misuse(text.unwrap_or("the world has failed"))
+        })
+    }
+
+    /// Each replica runs the callable in a copy of the test's machine, and the test continues with one of the copies.
+    pub(crate) fn run_in_world(&mut self, near: Entity, callable: Value) -> Outcome<Value> {
+        let game = self.host.game.this.upgrade().expect("the game is running");
+        let (machine, ids) = (self.values.machine.clone(), self.host.session.ids.clone());
+        let budget = machine.budget();
+        let (worker, value) = self.world()?.run(near, move |ctx| {
+            let mut worker = Worker::new(machine.clone());
+            worker.session.ids.clone_from(&ids);
+            let result = worker.run(&game, Scope::Region(ctx), Budget { steps: Budget::FULL.steps, ..budget }, |e| {
+                let ctx = e.handle("Ctx")?;
+                e.call(callable, &[ctx])
+            });
+            match result {
+                Ok(value) => Ok((worker, value)),
+                Err(stop) if matches!(stop.error, Error::Script(_)) => Err(Error::Refused(stop.details().into())),
+                Err(stop) => Err(stop.error),
+            }
+        })?;
+        *self.values.machine = worker.machine;
+        self.values.machine.set_budget(budget);
+        self.host.session.ids = worker.session.ids;
+        Ok(value)
+    }
+}

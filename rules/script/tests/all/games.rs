@@ -1,0 +1,85 @@
+//! Runs the tests that whole games have in GDScript.
+
+use std::path::Path;
+
+use marchland_script::{Pack, Tests};
+
+pub type Files = Vec<(String, Vec<u8>)>;
+
+pub fn read(game: &str) -> Files {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(game);
+    let (mut files, mut left) = (Files::new(), vec!["rules".to_owned(), "content".to_owned()]);
+    while let Some(path) = left.pop() {
+        match root.join(&path).read_dir() {
+            Ok(entries) => left.extend(entries.map(|it| format!("{path}/{}", it.unwrap().file_name().display()))),
+            Err(_) => files.push((path.clone(), std::fs::read(root.join(path)).unwrap())),
+        }
+    }
+    files
+}
+
+pub fn compile(files: &Files) -> Pack {
+    Pack::compile("game", files.iter().map(|(path, bytes)| (&path[..], &bytes[..]))).unwrap_or_else(|it| panic!("{it}"))
+}
+
+/// As a node would, it runs the pack's stored form.
+fn passes_its_tests(game: &str, count: usize) {
+    let pack = Pack::decode(&compile(&read(game)).encode()).unwrap();
+    let mut tests = Tests::new(&pack).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let all = tests.list();
+    let failures = Vec::from_iter(all.iter().filter_map(|it| Some(format!("{}: {}", it.name, tests.run(it).failure?))));
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    assert_eq!(all.len(), count);
+}
+
+#[test]
+fn the_first_template() {
+    passes_its_tests("../../games/meadow", 3);
+}
+
+#[test]
+fn the_template_in_3d() {
+    passes_its_tests("../../games/hills", 2);
+}
+
+#[test]
+fn the_rpg() {
+    passes_its_tests("../../sdk/examples/rpg", 11);
+}
+
+#[test]
+fn services_instances_and_hooks() {
+    passes_its_tests("tests/game", 11);
+}
+
+#[test]
+fn files_as_editors_save_them_give_the_same_rules() {
+    let original = read("../../sdk/examples/rpg");
+    let saved_as = |change: fn(String) -> String| {
+        let edit = |(path, bytes): (String, Vec<u8>)| match path.ends_with(".gd") {
+            true => (path, change(String::from_utf8(bytes).unwrap()).into_bytes()),
+            false => (path, bytes),
+        };
+        compile(&original.iter().cloned().map(edit).collect()).encode()
+    };
+    let expected = saved_as(|text| text);
+    assert!(saved_as(|text| text.replace('\n', "\r\n")) == expected);
+    assert!(saved_as(|text| format!("\u{feff}{}", text.trim_end())) == expected);
+    assert!(saved_as(|text| text.replace('\t', "    ")) == expected);
+    assert!(saved_as(|text| text.replace("60.0", "61.0")) != expected);
+}
+
+#[test]
+fn a_test_reports_its_line_and_what_was_printed_once() {
+    let script = "func plugin(app: App) -> void:
+	app.route('hello', func(ctx: Ctx, who: Entity) -> void: print('hello ', ctx.name(who)))
+func test_it(world: TestWorld) -> void:
+	print('start')
+	world.act(world.join('Ada'), 'hello')
+	world.act(world.join('Bob'), 'helo')";
+    let mut tests = Tests::new(&crate::pack(script)).unwrap();
+    let outcome = tests.run(&tests.list()[0]);
+    assert_eq!(outcome.printed, ["start", "hello Ada"]);
+    let failure = outcome.failure.unwrap();
+    assert!(failure.contains("no route `helo`") && failure.ends_with("in test_it (rules/main.gd:7)"), "{failure}");
+}

@@ -1,0 +1,28 @@
+//! Games in GDScript on the real engine.
+
+mod api;
+mod failures;
+mod games;
+mod mistakes;
+mod upgrades;
+
+use marchland_rules::App;
+use marchland_script::Pack;
+
+// The derives refer to `::marchland`.
+extern crate marchland_rules as marchland;
+
+const START: &str = "extends MarchlandRules\n";
+
+fn pack(script: &str) -> Pack {
+    Pack::compile("test", [("rules/main.gd", format!("{START}{script}").as_bytes())])
+        .unwrap_or_else(|it| panic!("{it}"))
+}
+
+/// Why a script is refused, by the compiler or at set-up.
+fn refusal(script: &[u8]) -> String {
+    match Pack::compile("test", [("rules/main.gd", script)]) {
+        Ok(pack) => App::new("test").plugin(pack).build().err().expect("it was accepted").to_string(),
+        Err(mistakes) => mistakes.to_string(),
+    }
+}

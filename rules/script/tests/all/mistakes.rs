@@ -1,0 +1,66 @@
+//! What beginners write, and what they are told.
+
+use marchland_script::{LoadError, Pack};
+
+use crate::{START, pack, refusal};
+
+#[test]
+fn each_mistake_has_its_line_and_a_remedy() {
+    const PLUGIN: &str = "func plugin(app: App) -> void:\n\t";
+    let in_plugin = [
+        ("await get_tree().create_timer(1).timeout", "ctx.after"),
+        ("print(randi())", "ctx.random_int"),
+        ("print(Time.get_ticks_msec())", "ctx.now()"),
+        ("FileAccess.open('a', 1)", "app.table"),
+        ("app.rout('a', plugin)", "route"),
+        ("app.route('a', func(who: Entity, ctx: Ctx): pass)", "would get a Ctx for `who`"),
+        ("app.route('a', func(ctx: Ctx): pass)", "too few parameters"),
+        ("app.route('a', func(ctx: Ctx, who: Entity, what): pass)", "cannot be a `Variant`"),
+        ("app.route('a', func(ctx: Ctx, who: Entity, count := 1): pass)", "cannot have a default"),
+        ("app.on(func(ctx: Ctx, who: Entity, message): pass)", "extends `Message`"),
+        ("app.every_tick(func(ctx: Ctx, delta: float): pass)", "write `func(ctx: Ctx)`"),
+        ("app.map('map.tmx')", "starts with `content/`"),
+        ("app.each(Marchland.ChatLine, func(ctx, entity): pass)", "must extend `Component`"),
+    ];
+    let at_top = [
+        ("var score := 0", "`Component`"),
+        ("signal died", "ctx.send"),
+        ("func _process(delta): pass", "app.every_tick"),
+        ("func _ready(): pass", "func plugin"),
+        ("class Bag extends Component: var items := []", "Array[int]"),
+        ("class Tree2 extends Component: var next: Tree2", "contains itself"),
+        ("class Ctx extends Component: pass", "Marchland's classes"),
+    ];
+    let scripts = in_plugin.map(|(code, remedy)| (format!("{START}{PLUGIN}{code}"), 3, remedy));
+    let more = at_top.map(|(code, remedy)| (format!("{START}{code}\n{PLUGIN}pass"), 2, remedy));
+    let whole = [("extends Node\n".to_owned(), 1, "extends MarchlandRules"), (START.to_owned(), 1, "func plugin")];
+    let wrong = scripts.iter().chain(&more).chain(&whole).filter_map(|(script, line, remedy)| {
+        let told = refusal(script.as_bytes());
+        let source = script.lines().nth(line - 1).unwrap().trim();
+        let is_right =
+            told.contains(&format!("rules/main.gd:{line}")) && told.contains(remedy) && told.contains(source);
+        (!is_right).then(|| format!("{source}: expected {remedy:?} in\n{told}"))
+    });
+    let wrong = Vec::from_iter(wrong);
+    assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
+}
+
+#[test]
+fn a_file_in_another_encoding_is_named() {
+    assert!(refusal(b"extends MarchlandRules\n# caf\xe9\n").contains("rules/main.gd:2: the file is not UTF-8"));
+}
+
+#[test]
+fn a_shared_script_cannot_use_the_server() {
+    let shared = [("rules/shared/a.gd", &b"static func f(ctx: Ctx): pass"[..])];
+    assert!(Pack::compile("test", shared).err().unwrap().to_string().contains("clients get a copy"));
+}
+
+#[test]
+fn a_damaged_pack_is_refused() {
+    let mut bytes = pack("func plugin(_app: App): pass").encode();
+    assert!(matches!(Pack::decode(&bytes[1..]), Err(LoadError::Format)));
+    assert!(matches!(Pack::decode(&bytes[..bytes.len() - 1]), Err(LoadError::Damaged)));
+    bytes[100] ^= 1;
+    assert!(matches!(Pack::decode(&bytes), Err(LoadError::Damaged)));
+}

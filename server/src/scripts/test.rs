@@ -1,0 +1,41 @@
+//! `marchland test`.
+
+use std::path::Path;
+use std::process::ExitCode;
+
+use anyhow::ensure;
+use clap::Args;
+use marchland_script::Tests;
+use marchland_types::output::println;
+use marchland_types::text::printable;
+
+/// Arguments of `marchland test`.
+#[derive(Args, Debug)]
+#[command(after_help = "Example: marchland test well\n\n\
+    Run this in the folder of a GDScript game. A test is a `func test_something(world: TestWorld)` in any script.")]
+pub(crate) struct TestArgs {
+    /// Run only the tests whose file or name contains this text.
+    filter: Option<String>,
+}
+
+pub(crate) fn run(args: &TestArgs) -> anyhow::Result<ExitCode> {
+    let mut tests = Tests::new(&super::load(Path::new("."))?.0)?;
+    let mut chosen = tests.list();
+    ensure!(!chosen.is_empty(), "there are no tests: add a `func test_something(world: TestWorld)` to a script");
+    let filter = args.filter.as_deref().unwrap_or_default();
+    chosen.retain(|test| test.name.contains(filter));
+    ensure!(!chosen.is_empty(), "no test has {filter:?} in its name");
+    // The world reports failures by panics, which the outcome has with the script's line.
+    std::panic::set_hook(Box::new(|_| {}));
+    let mut failed = 0;
+    for test in &chosen {
+        let outcome = tests.run(test);
+        println!("{:<6} {}", if outcome.failure.is_some() { "FAILED" } else { "ok" }, test.name);
+        for line in outcome.printed.iter().chain(&outcome.failure).flat_map(|text| text.lines()) {
+            println!("       {}", printable(line));
+        }
+        failed += usize::from(outcome.failure.is_some());
+    }
+    println!("{} passed, {failed} failed", chosen.len() - failed);
+    Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
