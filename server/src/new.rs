@@ -68,7 +68,10 @@ pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
     }
     for ((path, bytes), template) in if args.is_3d { HILLS } else { MEADOW }.files(language) {
         let text = str::from_utf8(bytes).ok().filter(|_| !path.ends_with(".level"));
-        let content = text.map_or(bytes.to_vec(), |text| text_for(text, template, name, &written).into());
+        let content = text.map_or(bytes.to_vec(), |text| {
+            let text = text_for(text, template, name, &written);
+            if args.gdscript { text.replace("cargo run", "marchland dev") } else { text }.into()
+        });
         write(&args.folder.join(path_for(path, template, name)), &content)?;
     }
     let start = match language {

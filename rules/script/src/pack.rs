@@ -1,6 +1,6 @@
 //! A game's compiled scripts, with its maps and tables.
 //!
-//! Nodes run the compiled form, so a newer compiler cannot change how the log of an existing pack replays.
+//! Nodes run the compiled form, so they start quickly, and a mistake is found before anything is deployed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::game::{Game, Output};
 use crate::limits::PACK_MAX_BYTES;
 use crate::mistake::{Mistake, Mistakes};
 use crate::names::{keep, keep_bytes};
-use crate::stubs::{self, STUBS_FOLDER};
+use crate::stubs;
 
 /// The Godot project with a game's scripts.
 pub const RULES_FOLDER: &str = "rules";
@@ -72,10 +72,10 @@ pub(crate) fn is_tileset_file(path: &str) -> bool {
     has_extension(path, &TILESET_EXTENSIONS)
 }
 
-/// The path within the project of the rules, for a script that is not a stub.
+/// The path within the project of the rules, for a script that is neither a stub nor a plugin of the editor.
 fn script_path(path: &str) -> Option<&str> {
     let inside = path.strip_prefix(RULES_FOLDER)?.strip_prefix('/')?;
-    (has_extension(inside, &["gd"]) && !inside.starts_with(&format!("{STUBS_FOLDER}/"))).then_some(inside)
+    (has_extension(inside, &["gd"]) && !inside.starts_with("addons/")).then_some(inside)
 }
 
 /// Whether a file is a script, a map or a table. The path starts at the game's folder, and has `/` as its separator.

@@ -22,6 +22,8 @@ const OPEN_SIDE_M: f32 = 50.0;
 const PLAYERS_DEFAULT: u32 = 8;
 const EMPTY_FOR: Duration = Duration::from_secs(60);
 
+type Register = Box<dyn FnOnce(&mut App) + Send + Sync>;
+
 pub(crate) type Receiver = Named<dyn Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync>;
 type Check = Box<dyn Fn(&[u8]) -> Result + Send + Sync>;
 
@@ -131,7 +133,7 @@ impl Templates {
 #[must_use = "pass it to `app.template`"]
 pub struct Template<P> {
     plan: Plan,
-    register: Vec<Box<dyn FnOnce(&mut App) + Send + Sync>>,
+    register: Vec<Register>,
     /// See [`App::naming`].
     handler_name: Option<&'static str>,
     parameters: PhantomData<P>,

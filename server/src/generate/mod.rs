@@ -108,7 +108,14 @@ async fn schema_of(program: &Path) -> anyhow::Result<String> {
 
 /// Brings the files of the game in `folder` up to date, and returns how many it wrote.
 fn update(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<usize> {
-    write_stale(args, files(args, folder, schema)?).map(report)
+    let written = write_stale(args, files(args, folder, schema)?).map(report)?;
+    let orphans = scripts::orphaned_copies(folder)?;
+    for path in &orphans {
+        ensure!(!args.check, "out of date: {}; run `marchland generate` without --check", path.display());
+        marchland_os::remove_file(path).with_context(|| format!("cannot remove {}", path.display()))?;
+        println!("removed {}", path.display());
+    }
+    Ok(written + orphans.len())
 }
 
 fn report(written: Vec<PathBuf>) -> usize {
@@ -193,6 +200,23 @@ mod tests {
         assert_eq!([update(&write, "Purse"), update(&check, "Purse")], [Ok(1), Ok(0)]);
         assert!(update(&check, "Bag").unwrap_err().contains("web/mygame.ts"));
         assert_eq!(update(&write, "Bag"), Ok(2));
+    }
+
+    #[test]
+    fn a_client_has_exactly_the_shared_scripts() {
+        let folder = game(&[
+            ("godot/project.godot", ""),
+            ("godot/shared/own.gd", "# mine"),
+            ("rules/project.godot", ""),
+            ("rules/shared/old.gd", "class_name Damage\r\n"),
+        ]);
+        let path = |path| folder.path().join(path);
+        update(&GenerateArgs::default(), folder.path(), &schema("Purse")).unwrap();
+        assert!(path("godot/shared/old.gd").exists() && path("rules/addons/marchland/ctx.gd").exists());
+        fs::rename(path("rules/shared/old.gd"), path("rules/shared/new.gd")).unwrap();
+        assert_eq!(update(&GenerateArgs::default(), folder.path(), &schema("Purse")).unwrap(), 2);
+        assert!(fs::read_to_string(path("godot/shared/new.gd")).unwrap().ends_with("\nclass_name Damage\n"));
+        assert!(!path("godot/shared/old.gd").exists() && path("godot/shared/own.gd").exists());
     }
 
     #[test]
