@@ -47,3 +47,17 @@ replay_stored_logs() {
   done
   rmdir "$folder"
 }
+
+# replay_stored_scripts EMULATOR... PROGRAM: compiles the stored game in GDScript, and replays its logs.
+replay_stored_scripts() (
+  need zstd
+  folder=$(mktemp -d)
+  trap 'rm -rf "$folder"' EXIT
+  tar --extract --file jepsen-style-tests/fixtures/cluster-scripts.tar.zst --directory "$folder"
+  cd "$folder/data/game" || return
+  "$@" build --out server.exe
+  for region in 1 2; do
+    "${@:1:$#-1}" ./server.exe replay --data ../node-1 --region $region --summary >summary
+    grep -E 'hashes: [1-9][0-9]* of' summary
+  done
+)

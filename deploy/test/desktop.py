@@ -165,9 +165,28 @@ def game():
     show(run(*MARCHLAND, "drill", "--seconds", "1", "--bots", "4", "--recover-within", "60"))
 
 
+def script_game():
+    run(*MARCHLAND, "new", "scripted", "--gdscript")
+    os.chdir("scripted")
+    for file in Path("rules").rglob("*.gd"):
+        file.write_bytes(file.read_bytes().replace(b"\n", b"\r\n"))
+    show(run(*MARCHLAND, "test"))
+    show(run(*MARCHLAND, "generate", "--check"))
+    rules = Path("rules/well.gd")
+    with world("dev", "--") as dev:
+        rules.write_bytes(rules.read_bytes() + b"const SAVED := 1\r\n")
+        until(lambda: "reloaded" in log())
+        interrupt(dev)
+    with world("up", "--nodes", "1", "--bots", "2"):
+        until(lambda: ", 2 players," in log())
+        # This builds the server again while the old one runs.
+        rules.write_bytes(rules.read_bytes() + b"const SAVED_AGAIN := 1\r\n")
+        show(run(*MARCHLAND, "build"))
+
+
 with tempfile.TemporaryDirectory(prefix="мои игры ") as folder:
     try:
-        for part in [cluster, deployment, launcher, game]:
+        for part in [cluster, deployment, launcher, game, script_game]:
             print(f"--- {part.__name__}", flush=True)
             os.chdir(folder)
             part()

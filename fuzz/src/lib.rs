@@ -45,7 +45,7 @@ pub struct Target {
 }
 
 /// Every target. `fuzz/run` has the same list.
-pub static TARGETS: [Target; 14] = [
+pub static TARGETS: [Target; 15] = [
     Target { name: "client", seeds: client::seeds, run: client::run },
     Target { name: "handshake", seeds: handshake::seeds, run: handshake::run },
     Target { name: "frames", seeds: frames::seeds, run: frames::run },

@@ -35,6 +35,14 @@ fn is_current(base: &Path, pack: &[u8], out: &Path) -> io::Result<bool> {
     Ok(has_base && pack_of(out)?.is_some_and(|old| old == pack))
 }
 
+/// Windows cannot replace a program that is running, but can rename it.
+fn replace(new: &Path, out: &Path) -> io::Result<()> {
+    marchland_os::rename(new, out).or_else(|error| {
+        marchland_os::rename(out, out.with_added_extension("replaced")).map_err(|_| error)?;
+        marchland_os::rename(new, out)
+    })
+}
+
 /// The file is replaced whole, so a server that runs the old one is not disturbed.
 pub(super) fn write(base: &Path, pack: &[u8], out: &Path) -> anyhow::Result<()> {
     let own = pack_of(base).with_context(|| format!("cannot read {}", base.display()))?;
@@ -52,7 +60,7 @@ pub(super) fn write(base: &Path, pack: &[u8], out: &Path) -> anyhow::Result<()> 
         io::copy(&mut File::open(base)?, &mut file)?;
         file.write_all(&[pack, &(pack.len() as u64).to_le_bytes(), MARK].concat())?;
         drop(file);
-        marchland_os::rename(&part, out)
+        replace(&part, out)
     })();
     written
         .inspect_err(|_| drop(marchland_os::remove_file(&part)))

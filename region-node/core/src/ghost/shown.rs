@@ -24,7 +24,7 @@ pub(crate) struct Shown {
     /// The fields below are derived from this one.
     pub(super) bytes: Bytes,
     pub(super) sum: u64,
-    pub(super) count: usize,
+    pub(crate) count: usize,
     pub(super) is_lively: bool,
     /// The corners of the bounding rectangle, as (east, south).
     low: [f32; 2],

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::PoisonError;
 
 use bytes::Bytes;
-use marchland_types::EntityId;
+use marchland_types::{CellId, EntityId};
 
 use super::World;
 use super::query::Among;
@@ -69,6 +69,27 @@ impl World {
         let column = self.state.components.columns.get(&tag)?;
         let among = Among { has_slot: |slot| column.has_row(slot), tag: Some(tag) };
         self.nearest_by(among, center, radius_m, |near| wanted(near.entity))
+    }
+
+    /// All that [`World::nearest_with_tag`] chooses from, in the order in which it would choose them.
+    #[must_use]
+    pub fn near_with_tag(&self, tag: u32, center: [f32; 3], radius_m: f32) -> Vec<EntityId> {
+        let Some(column) = self.state.components.columns.get(&tag) else { return Vec::new() };
+        let among = Among { has_slot: |slot| column.has_row(slot), tag: Some(tag) };
+        let mut found = Vec::new();
+        self.each_among(among, center, radius_m, |near| found.extend(self.separated(center, radius_m, near)));
+        // Floats that are not negative have the order of their bits.
+        found.sort_unstable_by_key(|near| (near.distance_sq.to_bits(), near.slot, near.entity));
+        found.into_iter().map(|near| near.entity).collect()
+    }
+
+    /// The most entities and ghosts that a search around a place looks at. All replicas get the same number.
+    #[must_use]
+    pub fn search_size(&self, [x, z]: [f32; 2], radius_m: f32) -> usize {
+        let mut count = self.state.borders.ghosts.iter().map(|(_, shown)| shown.count).sum::<usize>();
+        let [low, high] = [-radius_m, radius_m].map(|offset| CellId::of(x + offset, z + offset));
+        self.index.in_rectangle(low, high, |_| count += 1);
+        count
     }
 
     /// A position in the running handler's writes, for [`World::written_since`].

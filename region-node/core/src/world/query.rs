@@ -46,7 +46,7 @@ impl World {
     }
 
     #[inline]
-    fn separated(&self, center: [f32; 3], radius_m: f32, near: Near) -> Option<Near> {
+    pub(super) fn separated(&self, center: [f32; 3], radius_m: f32, near: Near) -> Option<Near> {
         if self.level.is_none() {
             return Some(near);
         }
@@ -66,7 +66,7 @@ impl World {
         self.each_among(all(), center, radius_m, each);
     }
 
-    fn each_among(
+    pub(super) fn each_among(
         &self,
         among: Among<impl Fn(u32) -> bool>,
         center: [f32; 3],

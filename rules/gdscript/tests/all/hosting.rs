@@ -71,6 +71,21 @@ fn a_used_machine_gives_the_output_and_steps_of_a_new_one() {
     }
 }
 
+/// A handler near its limit must fail under both releases of a rolling update, or under neither.
+#[test]
+fn steps_never_change() {
+    let steps = |source: &str| {
+        let program = compiled(source);
+        let script = program.script("a.gd").unwrap();
+        let mut machine = Machine::new(program.into()).unwrap();
+        let output = &mut Printed::default();
+        let instance = machine.run(output).call_named(script, "new", &[]).unwrap();
+        machine.run(output).call_named(instance, "test", &[]).unwrap();
+        STEPS_MAX - machine.steps_left()
+    };
+    assert_eq!([steps(super::SAMPLE), (0..20).map(|seed| steps(&programs::generate(seed))).sum()], [3157, 93_517]);
+}
+
 /// Godot is no guide for these. A new version of `libm` must not change the sum.
 #[test]
 fn mathematics_sorting_and_text_are_the_same_everywhere() {

@@ -6,18 +6,37 @@ use marchland::{Audience, CharacterId, Entity, Vec2, Vec3};
 use marchland_gdscript::Value;
 
 use super::convert::{ComponentClass, Components, Lambda, MessageClass, NULL, Text};
+use super::space::flat;
 use super::{Argument, Function};
 use crate::game::Role;
 use crate::limits::WORK_STEPS;
 use crate::run::{Env, Outcome, misuse};
 
 impl Env<'_, '_, '_> {
-    fn nearest(&mut self, to: Entity, radius: f32, code: u32, rejected: &[Entity]) -> Outcome<Option<Entity>> {
-        self.values.spend(WORK_STEPS + rejected.len())?;
-        let ctx = self.view()?;
-        let Ok(centre) = ctx.position_3d(to) else { return Ok(None) };
-        let is_wanted = |near| near != to && rejected.binary_search(&near).is_err();
-        Ok(ctx.world().nearest_with_tag(code, centre.into(), radius, is_wanted))
+    /// Charges for a search around an entity, and returns its centre if the entity exists.
+    fn around(&mut self, entity: Entity, radius: f32) -> Outcome<Option<[f32; 3]>> {
+        self.values.spend(WORK_STEPS)?;
+        let Ok(centre) = self.view()?.position_3d(entity) else { return Ok(None) };
+        self.scan(flat(centre), radius).map(|_| Some(centre.into()))
+    }
+
+    fn nearest_where(&mut self, to: Entity, radius: f32, test: Value) -> Outcome<Option<Entity>> {
+        const SORT_STEPS: usize = 2;
+        let class = self.tested_class(test)?;
+        if !self.view()?.is_on_ghosts(&class.ty)? {
+            let name = class.ty.name;
+            return misuse(format!("a search reads across borders, so {name} needs `const ON_GHOSTS := true`"));
+        }
+        let Some(centre) = self.around(to, radius)? else { return Ok(None) };
+        let found = self.view()?.world().near_with_tag(class.ty.code, centre, radius);
+        self.values.spend(SORT_STEPS * found.len())?;
+        for near in found.into_iter().filter(|near| *near != to) {
+            let component = self.live(Some(near), &class)?;
+            if self.passes(test, component)? {
+                return Ok(Some(near));
+            }
+        }
+        Ok(None)
     }
 }
 
@@ -57,24 +76,13 @@ pub(super) const CTX: &[Function] = functions! {
     }
     /// The nearest other entity or ghost within a radius that has a component, or null.
     fn nearest_with(e, to: Entity, radius: f32, r#type: ComponentClass) -> Option<Entity> {
-        e.nearest(to, radius, r#type.0.ty.code, &[])?
+        let centre = e.around(to, radius)?;
+        let world = e.view()?.world();
+        centre.and_then(|centre| world.nearest_with_tag(r#type.0.ty.code, centre, radius, |near| near != to))
     }
     /// The nearest one whose component passes a test such as `func(it: Well) -> bool: return it.gold > 0`, or null.
     fn nearest_where(e, to: Entity, radius: f32, test: Lambda) -> Option<Entity> {
-        let class = e.tested_class(test.0)?;
-        if !e.view()?.is_on_ghosts(&class.ty)? {
-            let name = class.ty.name;
-            return misuse(format!("a search reads across borders, so {name} needs `const ON_GHOSTS := true`"));
-        }
-        let mut rejected = Vec::new();
-        loop {
-            let Some(near) = e.nearest(to, radius, class.ty.code, &rejected)? else { break None };
-            let component = e.live(Some(near), &class)?;
-            if e.passes(test.0, component)? {
-                break Some(near);
-            }
-            rejected.insert(rejected.partition_point(|it| *it < near), near);
-        }
+        e.nearest_where(to, radius, test.0)?
     }
     /// Runs `work` as a nested transaction. If it is refused, its changes are undone and the reason is returned.
     /// Otherwise the result is empty.

@@ -101,25 +101,25 @@ pub(super) const CTX: &[Function] = functions! {
     /// How much of an asset an entity holds.
     fn balance(e, entity: Entity, asset: Text) -> u64 { e.search()?.balance(entity, &asset)? }
     /// Creates goods on an entity, and refuses if they do not fit. The ledger records the cause.
-    fn mint(e, to: Entity, goods: Goods, cause: Text) { e.region()?.mint(to, goods, &cause)?; }
+    fn mint(e, to: Entity, goods: Goods, cause: Text) { e.bank()?.mint(to, goods, &cause)?; }
     /// Like `mint`, but what does not fit a character waits for it.
-    fn grant(e, to: Entity, goods: Goods, cause: Text) { e.region()?.grant(to, goods, &cause)?; }
+    fn grant(e, to: Entity, goods: Goods, cause: Text) { e.bank()?.grant(to, goods, &cause)?; }
     /// Creates a unique item with its data.
     fn mint_item(e, to: Entity, asset: Text, data: Encoded, cause: Text) -> ItemId {
-        e.region()?.mint_encoded_item(to, &asset, &data, &cause)?
+        e.bank()?.mint_encoded_item(to, &asset, &data, &cause)?
     }
     /// Like `mint_item`, but an item that does not fit a character waits for it.
     fn grant_item(e, to: Entity, asset: Text, data: Encoded, cause: Text) -> ItemId {
-        e.region()?.grant_encoded_item(to, &asset, &data, &cause)?
+        e.bank()?.grant_encoded_item(to, &asset, &data, &cause)?
     }
     /// Moves goods from an entity, or from `ENCLOSED`, to an entity.
     fn transfer(e, from: Place, to: Entity, goods: Goods, cause: Text) {
-        e.region()?.transfer(from, to, goods, &cause)?;
+        e.bank()?.transfer(from, to, goods, &cause)?;
     }
     /// Refuses if an entity has no room for these goods.
     fn check_room(e, entity: Entity, goods: Goods) { e.search()?.check_room(entity, goods)?; }
     /// Runs the hooks for an entity's goods, and fetches the waiting goods that fit now.
-    fn refresh_goods(e, entity: Entity) { e.region()?.refresh_goods(entity)?; }
+    fn refresh_goods(e, entity: Entity) { e.bank()?.refresh_goods(entity)?; }
     /// The first of the goods that wait until a character has room.
     fn waiting_goods(e, character: Entity) -> Goods { e.search()?.waiting_goods(character) }
     /// A copy of the data of an item that an entity holds.
@@ -130,11 +130,11 @@ pub(super) const CTX: &[Function] = functions! {
     }
     /// Replaces an item's data, for example to enchant it.
     fn change_item(e, holder: Entity, item: ItemId, data: Encoded, cause: Text) {
-        e.region()?.change_encoded_item(holder, item, &data, &cause)?;
+        e.bank()?.change_encoded_item(holder, item, &data, &cause)?;
     }
     /// Binds an item that an entity holds to a character, or with null frees it.
     fn bind(e, holder: Entity, item: ItemId, to: Option<CharacterId>) {
-        e.region()?.bind(holder, item, to.map(|id| BoundTo::Character { id }))?;
+        e.bank()?.bind(holder, item, to.map(|id| BoundTo::Character { id }))?;
     }
 };
 
@@ -142,10 +142,10 @@ pub(super) const MOVING: &[Function] = functions! {
     /// The goods on an entity, in a service's slot, or with `ENCLOSED` those that are still in the current message.
     fn goods(e, at: Place) -> Goods { either!(e.search(), it => it.goods(at))? }
     /// Destroys goods, and refuses if there are too few.
-    fn burn(e, from: Place, goods: Goods, cause: Text) { either!(e.region(), it => it.burn(from, goods, &cause))?; }
+    fn burn(e, from: Place, goods: Goods, cause: Text) { either!(e.bank(), it => it.burn(from, goods, &cause))?; }
     /// Sends goods to a character, wherever it is.
     fn give(e, from: Place, to: CharacterId, goods: Goods, cause: Text) {
-        either!(e.region(), it => it.give(from, to, goods, &cause))?;
+        either!(e.bank(), it => it.give(from, to, goods, &cause))?;
     }
 };
 

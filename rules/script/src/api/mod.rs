@@ -51,6 +51,7 @@ mod calls;
 mod checks;
 mod common;
 mod convert;
+mod cost;
 mod entities;
 mod goods;
 mod instances;

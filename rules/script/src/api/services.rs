@@ -26,6 +26,8 @@ fn write_key(e: &mut Env<'_, '_, '_>, value: Value, out: &mut Vec<u8>) -> Outcom
     match value {
         Value::Null => {}
         Value::Int(number) => number.write(out),
+        // All of them would be stored as zero, and replace each other's rows.
+        Value::Float(seconds) if seconds < 0.0 => return misuse("a float in a key is a time; use an int instead"),
         Value::Float(seconds) => to_millis(seconds)?.write(out),
         Value::String(_) | Value::StringName(_) => e.values.text(value)?.write(out),
         Value::Object(class, _) if e.host.game.api.id_of(class).is_some() => e.id_number(value)?.write(out),

@@ -6,6 +6,11 @@ use marchland::{Entity, Vec2, Vec3, Walk};
 
 use super::Function;
 use super::convert::Text;
+use super::cost::{BODY, RAY};
+
+pub(super) fn flat(at: Vec3) -> Vec2 {
+    Vec2::new(at.x, at.z)
+}
 
 pub(super) const CTX: &[Function] = functions! {
     /// Where an entity or a ghost is, in metres east and south.
@@ -13,26 +18,30 @@ pub(super) const CTX: &[Function] = functions! {
     /// The unit vector in which an entity looks.
     fn facing(e, entity: Entity) -> Vec2 { e.view()?.facing(entity)? }
     /// The distance between two entities.
-    fn distance(e, a: Entity, b: Entity) -> f32 { e.view()?.distance(a, b)? }
+    fn distance(e, a: Entity, b: Entity) -> f32 { e.sweep(RAY, 0.0)?.view()?.distance(a, b)? }
     /// The north-west and south-east corners of this region's area. It is empty in an instance.
     fn area(e) -> Vec<Vec2> { e.view()?.area().into_iter().flatten().collect() }
     /// One of the places where new characters appear, at random.
     fn spawn_point(e) -> Vec2 { e.region()?.spawn_point() }
     /// Whether an entity can stand at a position.
-    fn is_free(e, at: Vec2) -> bool { e.search()?.is_free(at) }
+    fn is_free(e, at: Vec2) -> bool { e.sweep(BODY, 0.0)?.search()?.is_free(at) }
     /// Whether two positions are on the map, with no wall between them.
-    fn line_of_sight(e, from: Vec2, to: Vec2) -> bool { e.search()?.line_of_sight(from, to) }
+    fn line_of_sight(e, from: Vec2, to: Vec2) -> bool {
+        e.sweep(RAY, from.distance(to))?.search()?.line_of_sight(from, to)
+    }
     /// The entities and ghosts within a radius, nearest first.
-    fn near(e, centre: Vec2, radius: f32) -> Vec<Entity> { e.search()?.near(centre, radius) }
+    fn near(e, centre: Vec2, radius: f32) -> Vec<Entity> { e.scan(centre, radius)?.search()?.near(centre, radius) }
     /// The entities and ghosts within `radius` of a line, up to the first wall, nearest first.
-    fn raycast(e, from: Vec2, to: Vec2, radius: f32) -> Vec<Entity> { e.search()?.raycast(from, to, radius) }
+    fn raycast(e, from: Vec2, to: Vec2, radius: f32) -> Vec<Entity> {
+        e.cast(from, from.distance(to), radius)?.search()?.raycast(from, to, radius)
+    }
     /// Moves an entity at once to a free position anywhere in the world, or in its instance.
-    fn teleport(e, entity: Entity, to: Vec2) { e.region()?.teleport(entity, to)?; }
+    fn teleport(e, entity: Entity, to: Vec2) { e.sweep(BODY, 0.0)?.region()?.teleport(entity, to)?; }
     /// Moves an entity by an offset. It slides along walls.
-    fn walk(e, entity: Entity, by: Vec2) { e.region()?.walk(entity, by)?; }
+    fn walk(e, entity: Entity, by: Vec2) { e.sweep(BODY, by.length())?.region()?.walk(entity, by)?; }
     /// Takes one tick's step towards a target, around walls, at a speed in metres per second.
     fn walk_towards(e, entity: Entity, target: Vec2, speed: f32) -> Walk {
-        e.region()?.walk_towards(entity, target, speed)?
+        e.stride(entity, target, speed)?.region()?.walk_towards(entity, target, speed)?
     }
     /// Turns an entity to look in a direction.
     fn face(e, entity: Entity, direction: Vec2) { e.region()?.face(entity, direction)?; }
@@ -59,27 +68,38 @@ pub(super) const CTX: &[Function] = functions! {
     /// Like `spawn_point`, with the height.
     fn spawn_point_3d(e) -> Vec3 { e.region()?.spawn_point_3d() }
     /// Whether a character fits at a position, which may be in the air.
-    fn is_free_3d(e, at: Vec3) -> bool { e.search()?.is_free_3d(at) }
+    fn is_free_3d(e, at: Vec3) -> bool { e.sweep(BODY, 0.0)?.search()?.is_free_3d(at) }
     /// The `Vector3` at which a character would land from a position, or null.
-    fn floor_below(e, at: Vec3) -> Option<Vec3> { e.search()?.floor_below(at) }
+    fn floor_below(e, at: Vec3) -> Option<Vec3> { e.sweep(BODY, 0.0)?.search()?.floor_below(at) }
     /// The `Vector3` just before a line hits a wall or a floor, or leaves the map. Otherwise null.
-    fn first_hit(e, from: Vec3, to: Vec3) -> Option<Vec3> { e.search()?.first_hit(from, to) }
+    fn first_hit(e, from: Vec3, to: Vec3) -> Option<Vec3> {
+        e.sweep(RAY, from.distance(to))?.search()?.first_hit(from, to)
+    }
     /// Whether nothing is between two points.
-    fn line_of_sight_3d(e, from: Vec3, to: Vec3) -> bool { e.search()?.line_of_sight_3d(from, to) }
+    fn line_of_sight_3d(e, from: Vec3, to: Vec3) -> bool {
+        e.sweep(RAY, from.distance(to))?.search()?.line_of_sight_3d(from, to)
+    }
     /// Whether nothing is between the chests of two entities or ghosts.
-    fn has_sight_of(e, a: Entity, b: Entity) -> bool { e.search()?.has_sight_of(a, b)? }
+    fn has_sight_of(e, a: Entity, b: Entity) -> bool {
+        let metres = e.view()?.position_3d(a)?.distance(e.view()?.position_3d(b)?);
+        e.sweep(RAY, metres)?.search()?.has_sight_of(a, b)?
+    }
     /// Like `near`, with the height.
-    fn near_3d(e, centre: Vec3, radius: f32) -> Vec<Entity> { e.search()?.near_3d(centre, radius) }
+    fn near_3d(e, centre: Vec3, radius: f32) -> Vec<Entity> {
+        e.scan(flat(centre), radius)?.search()?.near_3d(centre, radius)
+    }
     /// Like `raycast`, with the height.
-    fn raycast_3d(e, from: Vec3, to: Vec3, radius: f32) -> Vec<Entity> { e.search()?.raycast_3d(from, to, radius) }
+    fn raycast_3d(e, from: Vec3, to: Vec3, radius: f32) -> Vec<Entity> {
+        e.cast(flat(from), from.distance(to), radius)?.search()?.raycast_3d(from, to, radius)
+    }
     /// Like `teleport`, with the height.
-    fn teleport_3d(e, entity: Entity, to: Vec3) { e.region()?.teleport_3d(entity, to)?; }
+    fn teleport_3d(e, entity: Entity, to: Vec3) { e.sweep(BODY, 0.0)?.region()?.teleport_3d(entity, to)?; }
     /// Like `walk_towards`, to the floor below a target.
     fn walk_towards_3d(e, entity: Entity, target: Vec3, speed: f32) -> Walk {
-        e.region()?.walk_towards_3d(entity, target, speed)?
+        e.stride(entity, flat(target), speed)?.region()?.walk_towards_3d(entity, target, speed)?
     }
     /// Moves a projectile or a bird in a straight line without gravity, and returns whether it went all the way.
-    fn fly(e, entity: Entity, by: Vec3) -> bool { e.region()?.fly(entity, by)? }
+    fn fly(e, entity: Entity, by: Vec3) -> bool { e.sweep(RAY, by.length())?.region()?.fly(entity, by)? }
     /// Throws an entity upward, at up to 50 metres per second.
     fn launch(e, entity: Entity, speed: f32) { e.region()?.launch(entity, speed)?; }
     /// Whether an entity is jumping or falling.

@@ -119,3 +119,24 @@ fn a_malformed_request_is_refused() {
         assert!(reason.contains("malformed"), "{body:?}: {reason}");
     }
 }
+
+#[test]
+fn a_search_costs_in_proportion_to_its_crowd() {
+    let script = "class Rock extends Component: pass
+class Gem extends Component: pass
+func plugin(app: App) -> void:
+	app.route('fill', fill).route('look', look).route('filter', filter)
+func fill(ctx: Ctx, who: Entity) -> void:
+	for i in 4000: ctx.spawn(ctx.position(who), Rock.new())
+func look(ctx: Ctx, who: Entity) -> void:
+	for i in 3000: ctx.nearest_with(who, 5, Gem)
+func filter(ctx: Ctx, who: Entity) -> void:
+	assert(ctx.nearest_where(who, INF, func(_it: Rock) -> bool: return false) == null)";
+    let mut world = TestWorld::new(pack(script));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    for route in ["look", "fill", "filter"] {
+        world.act(ada, route, ()).unwrap();
+    }
+    assert_eq!(world.act(ada, "look", ()).unwrap_err(), "the script has exceeded a limit");
+}

@@ -1,0 +1,68 @@
+//! The steps of calls whose time grows with a distance or a crowd.
+//!
+//! With a flat price, an endless loop around such a call could run until the node's watchdog halts the region. Prices
+//! depend only on the arguments and the region's state, so all replicas stop a handler at the same call.
+
+use marchland::{Ctx, Entity, Vec2};
+
+use crate::run::{Env, Outcome};
+
+const ENTITIES_PER_STEP: usize = 2;
+/// For the cells of the index, which are visited even if they are empty.
+const SQUARE_METRES_PER_STEP: f32 = 200.0;
+/// Longer distances cost the same, so that `INF` is a usable radius.
+const RADIUS_MAX_M: f32 = 400.0;
+const LENGTH_MAX_M: f32 = 1000.0;
+const TICK_S: f32 = 0.05;
+/// Their hooks and the copies of a bag take most of this.
+const GOODS_STEPS: usize = 900;
+
+/// The steps of a test against walls: for the call, and for each metre.
+#[derive(Clone, Copy)]
+pub(super) struct Price {
+    on_map: [usize; 2],
+    in_level: [usize; 2],
+}
+
+pub(super) const RAY: Price = Price { on_map: [0, 4], in_level: [400, 20] };
+pub(super) const BODY: Price = Price { on_map: [0, 20], in_level: [1000, 2000] };
+
+/// NaN gives the limit.
+fn at_most(metres: f32, limit: f32) -> f32 {
+    if metres < limit { metres } else { limit }
+}
+
+impl<'w> Env<'_, '_, 'w> {
+    /// Charges for looking at the entities around a place.
+    pub(super) fn scan(&mut self, centre: Vec2, radius: f32) -> Outcome<&mut Self> {
+        let entities = self.view()?.world().search_size(centre.into(), radius);
+        let side = 2.0 * at_most(radius.abs(), RADIUS_MAX_M);
+        self.values.spend(entities / ENTITIES_PER_STEP + (side * side / SQUARE_METRES_PER_STEP) as usize)?;
+        Ok(self)
+    }
+
+    /// Charges for moving a ray or a body through the map.
+    pub(super) fn sweep(&mut self, price: Price, metres: f32) -> Outcome<&mut Self> {
+        let [call, metre] = if self.view()?.world().level().is_some() { price.in_level } else { price.on_map };
+        self.values.spend(call + (at_most(metres, LENGTH_MAX_M) * metre as f32) as usize)?;
+        Ok(self)
+    }
+
+    /// Charges for a ray, and for the entities along it.
+    pub(super) fn cast(&mut self, from: Vec2, metres: f32, radius: f32) -> Outcome<&mut Self> {
+        self.sweep(RAY, metres)?.scan(from, metres + radius)
+    }
+
+    /// Charges for one tick's walk. Searches for a path have their own budget.
+    pub(super) fn stride(&mut self, entity: Entity, target: Vec2, speed: f32) -> Outcome<&mut Self> {
+        let metres = self.view()?.position(entity)?.distance(target);
+        // Not `delta`: a late tick would then cost up to twenty times as much, and could fail.
+        self.sweep(RAY, metres)?.sweep(BODY, at_most(speed * TICK_S, metres))
+    }
+
+    /// Like [`Env::region`], for a call that changes goods.
+    pub(super) fn bank(&mut self) -> Outcome<&mut Ctx<'w>> {
+        self.values.spend(GOODS_STEPS)?;
+        self.region()
+    }
+}
