@@ -16,8 +16,8 @@ use crate::metrics::failures::Failures;
 const SHOWN: &str =
     "info,openraft=error,openraft::core::sm::worker=off,sled=warn,h2=warn,hyper=warn,tonic=warn,tower=warn";
 
-/// Of what a script prints in a service, which runs outside all regions.
-const SERVICE_TARGET: &str = "marchland_service";
+/// The targets of scripts that run outside a live region, each with its label in the rules' log.
+const SCRIPT_TARGETS: [(&str, &str); 2] = [("marchland_service", "service"), ("marchland_migration", "migration")];
 
 /// Lines go to standard error from now on, in colours if a person reads them there.
 pub(crate) fn start(rules_log: Option<RulesLog>, is_json: bool, failures: Failures) {
@@ -59,8 +59,8 @@ impl<S: Subscriber> Layer<S> for Rules {
         let Some(log) = &self.0 else { return };
         if let RulesScope::Live(region) = RulesScope::current() {
             log.event(&format!("region {}", region.0), event);
-        } else if event.metadata().target() == SERVICE_TARGET {
-            log.event("service", event);
+        } else if let Some((_, label)) = SCRIPT_TARGETS.iter().find(|it| it.0 == event.metadata().target()) {
+            log.event(label, event);
         }
     }
 }

@@ -27,6 +27,8 @@ pub struct Variable<'a> {
     pub ty: Type,
     /// Whether it has an initial or default value.
     pub has_value: bool,
+    /// Whether it is a property with `get`.
+    pub has_getter: bool,
     /// Of the file that declares it.
     pub path: &'a str,
     /// From 1.
@@ -93,6 +95,7 @@ impl Program {
             name: &tree[field.name],
             ty: field.ty,
             has_value: field.initial.is_some(),
+            has_getter: field.getter.is_some(),
             path: &tree[class.path],
             line: field.line,
             doc: &field.doc,
@@ -110,6 +113,12 @@ impl Program {
         ids.into_iter().map(|id| self.tree[self.tree[id].name].as_str()).collect()
     }
 
+    /// The names of a class's own constants.
+    pub fn constants(&self, class: ClassId) -> impl Iterator<Item = &str> {
+        let constants = self.tree[class].members.iter().filter(|(_, it)| matches!(it, Member::Constant(_)));
+        constants.map(|(name, _)| self.tree[*name].as_str())
+    }
+
     /// A method of a class or of its bases.
     #[must_use]
     pub fn method(&self, class: ClassId, name: &str) -> Option<FunctionInfo<'_>> {
@@ -123,6 +132,7 @@ impl Program {
         let parameters = function.parameters.iter().map(|it| Variable {
             name: &tree[it.name],
             ty: it.ty,
+            has_getter: false,
             has_value: it.default.is_some(),
             path,
             line,

@@ -45,6 +45,12 @@ impl Source {
         &self.path
     }
 
+    /// The script, for showing its lines.
+    #[must_use]
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
     /// The text without comments, blank lines and the style of indentation. Files with the same outline mean the same.
     #[must_use]
     pub fn outline(&self) -> String {

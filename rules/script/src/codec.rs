@@ -96,7 +96,12 @@ impl Env<'_, '_, '_> {
 
     fn write_object(&mut self, layout: &Layout, object: Value, out: &mut Vec<u8>) -> Outcome<()> {
         if !matches!(object, Value::Object(class, _) if Some(class) == layout.class) {
-            return misuse(format!("expected exactly a {}, found {}", layout.name, self.describe(object)));
+            let hint = match object {
+                Value::Null => "; only a variable without an initial value can store null",
+                Value::Object(..) => "; a subclass cannot be stored as its base, so give it a variable of its own",
+                _ => "",
+            };
+            return misuse(format!("expected an object of {}, found {}{hint}", layout.name, self.describe(object)));
         }
         self.watch(object);
         let values = (0..layout.fields.len() as u32).map(|at| self.values.field(object, at));
@@ -379,7 +384,7 @@ impl Env<'_, '_, '_> {
         match item {
             Item::Scalar(scalar) => self.read_scalar(*scalar, wraps, input),
             Item::Enum(it) => match input.varint()? {
-                number if it.definition.fields.iter().any(|it| number as u64 == u64::from(it.number)) => {
+                number if it.definition.fields.iter().any(|it| number == u64::from(it.number)) => {
                     Ok(Value::Int(number as i64))
                 }
                 number => Err(DecodeError::UnknownVariant(number).into()),

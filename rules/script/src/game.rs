@@ -15,7 +15,7 @@ use crate::api::Setup;
 use crate::built_in::{BUILT_IN, Register};
 use crate::layout::{Layout, Layouts, component_options};
 use crate::mistake::{Mistake, NO_NODES};
-use crate::names::keep;
+use crate::names::{keep, resembles};
 use crate::pack::{Pack, RULES_FOLDER};
 use crate::run::{Env, Pool, Scope, Worker};
 use crate::stubs::{ENTRY, STUBS_FOLDER};
@@ -188,7 +188,7 @@ impl Description for Described {
         loaded.map_err(|stop| match stop.error {
             Error::Unreadable { error, .. } => error,
             _ => {
-                tracing::warn!(target: "marchland_rules", "cannot migrate a {}: {}", self.layout.name, stop.details());
+                tracing::warn!(target: "marchland_migration", "cannot migrate a {}: {stop}", self.layout.name);
                 DecodeError::Migration
             }
         })
@@ -243,6 +243,14 @@ impl Game {
                         .push(here(format!("`{name}` would never run, because rules are not nodes")).remedy(*remedy));
                 } else if name == "plugin" && self.program.is_file(class) && !self.extends(class, ENTRY) {
                     mistakes.push(here("`plugin` would never run".into()).remedy(NO_NODES));
+                } else if resembles(name, "plugin") && self.extends(class, ENTRY) {
+                    mistakes.push(here(format!("`{name}` would never run")).remedy("name it `plugin`"));
+                }
+            }
+            for name in self.program.constants(class).filter(|_| self.extends(class, "Message")) {
+                if let Some(option) = ["SEEN_BY", "ON_GHOSTS", "FIELDS"].iter().find(|it| resembles(name, it)) {
+                    let mistake = Mistake::new(info.path, info.line, format!("`{name}` would have no effect"));
+                    mistakes.push(mistake.remedy(format!("name it `{option}`")));
                 }
             }
         }

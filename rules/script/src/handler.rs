@@ -64,7 +64,7 @@ impl Handler {
         };
         let own_name = if function.name.is_empty() { "this lambda".into() } else { format!("`{}`", function.name) };
         let mistake = |problem: &str| {
-            let wanted = signature.replace('*', "YourClass").replace('?', "YourClass");
+            let wanted = signature.replace(['*', '?'], "YourClass");
             Mistake::new(function.path, function.line, format!("{own_name} {problem}"))
                 .remedy(format!("write `{wanted}`"))
         };

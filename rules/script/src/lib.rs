@@ -20,7 +20,7 @@
 //! | `stubs`, `reference` | turn that table into GDScript for the compiler and the editor, and into a page |
 //! | `layout`, `built_in`, `codec` | how classes are stored and sent |
 //! | `game`, `handler` | a loaded program, and the functions that it has registered |
-//! | `run`, `live` | one run of a handler, and the components that it has read |
+//! | `run`, `live`, `merge` | one run of a handler, and the components that it has read |
 //! | `tests` | runs a game's own tests |
 
 #![forbid(unsafe_code)]
@@ -36,6 +36,7 @@ mod handler;
 mod layout;
 pub mod limits;
 mod live;
+mod merge;
 mod mistake;
 mod names;
 mod pack;

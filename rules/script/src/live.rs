@@ -11,8 +11,9 @@ use marchland::{Bytes, Ctx, Entity, Error};
 use marchland_gdscript::{Value, WATCHER_ALL};
 use rustc_hash::FxHashMap;
 
-use crate::game::Class;
+use crate::game::{Class, Role};
 use crate::limits::WORK_STEPS;
+use crate::merge::Stray;
 use crate::run::{Env, Outcome, Scope, misuse};
 
 #[derive(Default)]
@@ -24,6 +25,15 @@ pub(crate) struct Live {
     watcher: u32,
     /// Where the engine's journal ended before the current call.
     mark: Option<usize>,
+    /// It exists while an attempt runs.
+    undo: Option<Vec<Undo>>,
+    pub(crate) strays: Vec<Stray>,
+}
+
+/// A change of an entry, by its index.
+enum Undo {
+    Stored(usize, Bytes),
+    Forgotten(usize),
 }
 
 #[derive(Clone)]
@@ -41,6 +51,32 @@ impl Live {
         self.index.clear();
         self.watcher = 0;
         self.mark = None;
+        self.undo = None;
+        self.strays.clear();
+    }
+
+    fn record(&mut self, change: Undo) {
+        if let Some(undo) = &mut self.undo {
+            undo.push(change);
+        }
+    }
+
+    fn set_stored(&mut self, at: usize, stored: Bytes) {
+        let old = std::mem::replace(&mut self.entries[at].stored, stored);
+        self.record(Undo::Stored(at, old));
+    }
+
+    fn key_of(&self, at: usize) -> (Option<Entity>, u32) {
+        (self.entries[at].entity, self.entries[at].class.ty.code)
+    }
+
+    /// Detaches the object of a component that is removed, or replaced by another value. It keeps what it has.
+    pub(crate) fn forget(&mut self, entity: Entity, code: u32, replacement: Option<&Bytes>) {
+        let key = (Some(entity), code);
+        if let Some(&at) = self.index.get(&key).filter(|at| Some(&self.entries[**at].stored) != replacement) {
+            self.index.remove(&key);
+            self.record(Undo::Forgotten(at));
+        }
     }
 }
 
@@ -121,13 +157,11 @@ impl<'w> Env<'_, '_, 'w> {
         Ok(object)
     }
 
-    /// Later changes to the object of a removed component have no effect.
-    pub(crate) fn forget(&mut self, entity: Entity, code: u32) {
-        self.host.session.live.index.remove(&(Some(entity), code));
-    }
-
     pub(crate) fn write_back(&mut self) -> Outcome<()> {
         let mut changed = self.values.take_notified();
+        if !changed.is_empty() {
+            self.check_strays()?;
+        }
         if changed.contains(&WATCHER_ALL) {
             changed = (1..=self.host.session.live.entries.len() as u32).collect();
         }
@@ -148,7 +182,7 @@ impl<'w> Env<'_, '_, 'w> {
         }
         let new = Bytes::from(self.watching(at, |e| e.encode(&class.layout, object))?);
         if new != stored {
-            self.host.session.live.entries[at].stored = new.clone();
+            self.host.session.live.set_stored(at, new.clone());
             match entity {
                 Some(entity) => {
                     self.region_as_it_is()?.replace_encoded(entity, class.ty.code, class.ty.name, Some(new))?
@@ -166,33 +200,44 @@ impl<'w> Env<'_, '_, 'w> {
         let index = &self.host.session.live.index;
         let written =
             Vec::from_iter(self.view()?.world().written_since(mark).filter_map(|key| index.get(&key).copied()));
-        written.into_iter().try_for_each(|at| self.read_entry(at, false))
+        written.into_iter().try_for_each(|at| self.read_entry(at))
     }
 
-    /// Undoes all changes of objects, after the region's writes were rolled back.
-    pub(crate) fn refresh_all(&mut self) -> Outcome<()> {
-        self.host.session.live.mark = None;
-        (0..self.host.session.live.entries.len()).try_for_each(|at| self.read_entry(at, true))?;
+    /// Undoes an attempt's changes of objects, after the region's writes were rolled back.
+    fn roll_back(&mut self, undo: Vec<Undo>, first_new: usize) -> Outcome<()> {
+        self.values.roll_back();
+        let live = &mut self.host.session.live;
+        live.mark = None;
+        for change in undo.into_iter().rev() {
+            match change {
+                Undo::Stored(at, stored) => live.entries[at].stored = stored,
+                Undo::Forgotten(at) => _ = live.index.insert(live.key_of(at), at),
+            }
+        }
+        // These were first read within the attempt, perhaps after it had changed them.
+        (first_new..live.entries.len()).try_for_each(|at| self.read_entry(at))?;
         self.values.take_notified();
         Ok(())
     }
 
-    fn read_entry(&mut self, at: usize, is_forced: bool) -> Outcome<()> {
+    fn read_entry(&mut self, at: usize) -> Outcome<()> {
         let Entry { entity, class, object, stored } = self.host.session.live.entries[at].clone();
         let new = match entity {
             Some(entity) => self.view()?.world().encoded(entity, class.ty.code),
             None => Some(self.stored(None, &class)?.map_or_else(|| self.default_of(&class), Ok)?),
         };
-        let Some(new) = new.filter(|new| is_forced || *new != stored) else { return Ok(()) };
+        let Some(new) = new.filter(|new| *new != stored) else { return Ok(()) };
         let (version, plain) = wire::split_stored(&new);
         // Only a ghost can have another version, and it does not change during a handler.
         if version == class.layout.version {
             self.watching(at, |e| {
                 let values = e.read_fields(&class.layout, Input::new(plain, Source::Storage))?;
-                e.fill(object, &values)
+                // Scripts only read the containers of Marchland's own components, and may loop over them meanwhile.
+                let is_built_in = matches!(class.role, Role::BuiltInComponent(_));
+                if is_built_in { e.fill(object, &values) } else { e.merge(&class.layout, object, &values) }
             })?;
         }
-        self.host.session.live.entries[at].stored = new;
+        self.host.session.live.set_stored(at, new);
         Ok(())
     }
 
@@ -200,6 +245,10 @@ impl<'w> Env<'_, '_, 'w> {
     /// the script, or needs the whole handler to run again.
     pub(crate) fn attempt(&mut self, work: Value) -> Outcome<Option<Error>> {
         self.search()?;
+        self.values.savepoint();
+        let live = &mut self.host.session.live;
+        let outer_undo = live.undo.replace(Vec::new());
+        let [entries, strays] = [live.entries.len(), live.strays.len()];
         let (game, machine) = (self.host.game, &mut *self.values.machine);
         let session = &mut *self.host.session;
         let Scope::Region(ctx) = &mut self.host.scope else { return misuse(READ_ONLY) };
@@ -214,10 +263,19 @@ impl<'w> Env<'_, '_, 'w> {
                 Error::Panicked
             }))
         });
+        let live = &mut self.host.session.live;
+        let undo = std::mem::replace(&mut live.undo, outer_undo).unwrap_or_default();
         match (fatal, result) {
             (Some(failure), _) => Err(failure),
-            (None, Ok(())) => Ok(None),
-            (None, Err(error)) => self.refresh_all().map(|()| Some(error)),
+            (None, Ok(())) => {
+                undo.into_iter().for_each(|change| live.record(change));
+                self.values.release_savepoint();
+                Ok(None)
+            }
+            (None, Err(error)) => {
+                live.strays.truncate(strays);
+                self.roll_back(undo, entries).map(|()| Some(error))
+            }
         }
     }
 }

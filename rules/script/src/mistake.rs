@@ -2,8 +2,10 @@
 
 use std::fmt;
 
+use marchland::{SetupError, SetupErrors};
 use marchland_gdscript::{Diagnostic, Diagnostics, Problem, Source};
 
+use crate::names::snake_case;
 use crate::pack::RULES_FOLDER;
 
 /// Why a game's scripts cannot be used. Each mistake is shown with its file, its line and a remedy.
@@ -78,6 +80,7 @@ const REMEDIES: &[(&str, &str)] = &[
     ("HTTPRequest HTTPClient", "rules reach no network: `ctx.emit` an event, which a webhook passes on"),
 ];
 
+const ONLY_AN_ID: &str = "an `Entity` is an id: use `ctx.position(entity)` or `ctx.component(entity, Class)`";
 const NO_STATE: &str = "keep it in a `Component`, a `RegionResource` or a service, or make it a `const`";
 
 impl From<Diagnostics> for Mistakes {
@@ -88,6 +91,7 @@ impl From<Diagnostics> for Mistakes {
                 Problem::Unsupported(name) | Problem::Unknown(name) => {
                     REMEDIES.iter().find(|(names, _)| names.split(' ').any(|it| it == name)).map(|(_, remedy)| *remedy)
                 }
+                Problem::NoMember { owner, .. } if owner == "Entity" => Some(ONLY_AN_ID),
                 _ => None,
             };
             diagnostic.remedy = remedy.map(str::to_owned).or(diagnostic.remedy);
@@ -95,4 +99,61 @@ impl From<Diagnostics> for Mistakes {
         });
         Self(advised.collect())
     }
+}
+
+/// Names the call that adds the plugin to which one of Marchland's own Rust items belongs.
+pub(crate) fn missing_plugin(item: &str) -> Option<String> {
+    const METHODS: [(&str, &str); 11] = [
+        ("leaderboard", "leaderboard"),
+        ("letter", "mail"),
+        ("mail", "mail"),
+        ("market", "market"),
+        ("instance", "template"),
+        ("friends", "friends"),
+        ("guild", "guilds"),
+        ("part", "parties"),
+        ("chat", "chat"),
+        ("inventory", "inventory"),
+        ("trade", "trade"),
+    ];
+    let item = item.to_ascii_lowercase();
+    let is_ours = ["marchland", "economy", "social"].iter().any(|prefix| item.starts_with(prefix));
+    let (_, method) = METHODS.iter().find(|(word, _)| is_ours && item.contains(word))?;
+    Some(format!("this needs a call of `app.{method}` in `plugin`"))
+}
+
+/// `App` knows no lines, so each error is shown at a line that has the name that it is about.
+pub(crate) fn locate(SetupErrors(errors): SetupErrors, sources: &[Source]) -> Mistakes {
+    let mut all = Vec::new();
+    for error in errors {
+        let mut problem = error.to_string();
+        let spellings = match &error {
+            SetupError::Duplicate { name, .. }
+            | SetupError::BadName(name)
+            | SetupError::Prefix(name, _)
+            | SetupError::UnusedFilter(name)
+            | SetupError::NoCommand(name)
+            | SetupError::NoMap(name)
+            | SetupError::UnusedSelector { selector: name, .. } => vec![format!("\"{name}\""), format!("'{name}'")],
+            SetupError::SameName { name, first, second } => {
+                problem = format!("{first} and {second} are both named `{name}`; rename one");
+                vec![format!("enum {name} "), format!("class {name} "), format!("class {name}:")]
+            }
+            SetupError::MissingPlugin { plugin, required } => {
+                let method = snake_case(plugin.rsplit("::").next().unwrap_or(plugin));
+                problem = missing_plugin(required).map_or(problem, |remedy| format!("{method}: {remedy}"));
+                vec![format!(".{method}(")]
+            }
+            _ => Vec::new(),
+        };
+        let lines = sources.iter().flat_map(|source| (1..).zip(source.text().lines()).map(move |it| (source, it)));
+        let mut found = lines.filter(|(_, (_, text))| spellings.iter().any(|it| text.contains(it)));
+        let place = found.nth(matches!(error, SetupError::Duplicate { .. }).into());
+        let shown = place.map(|(source, (line, _))| Mistake::new(source.path(), line, &problem).render(sources));
+        let shown = shown.unwrap_or(problem);
+        if !all.contains(&shown) {
+            all.push(shown);
+        }
+    }
+    Mistakes(all)
 }

@@ -42,3 +42,8 @@ pub(crate) fn is_identifier(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
+
+/// Whether two names differ, but only in case and underscores.
+pub(crate) fn resembles(a: &str, b: &str) -> bool {
+    a != b && a.replace('_', "").eq_ignore_ascii_case(&b.replace('_', ""))
+}

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use marchland::engine::hash;
-use marchland::{App, Bytes, Content, Message, Plugin};
+use marchland::{App, Bytes, Content, Message, Plugin, Rules};
 use marchland_gdscript::{Program, Source, compile};
 
 use crate::game::{Game, Output};
 use crate::limits::PACK_MAX_BYTES;
-use crate::mistake::{Mistake, Mistakes};
+use crate::mistake::{Mistake, Mistakes, locate};
 use crate::names::{keep, keep_bytes};
 use crate::stubs;
 
@@ -153,6 +153,14 @@ impl Pack {
             digest: stored.digest,
             sources: Arc::default(),
         })
+    }
+
+    /// Builds the rules of a game that has only these scripts.
+    ///
+    /// # Errors
+    /// The mistakes in its set-up, with their sources.
+    pub fn rules(&self) -> Result<Rules, Mistakes> {
+        App::new(&self.name).plugin(self.clone()).build().map_err(|errors| locate(errors, &self.sources))
     }
 
     /// Runs the function `plugin` of each script.

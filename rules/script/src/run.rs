@@ -10,15 +10,15 @@ use std::sync::{Mutex, PoisonError};
 
 use marchland::drill::{Bot, Snapshot};
 use marchland::wire::DecodeError;
-use marchland::{App, Ctx, Error, SavedCharacter, ServiceCtx};
+use marchland::{App, Ctx, Entity, Error, SavedCharacter, ServiceCtx};
 use marchland_gdscript::{self as gd, Budget, Call, ClassId, Fault, Host, Machine, Value, Values};
 use rustc_hash::FxHashMap;
 
-use crate::api::{self, Setup};
+use crate::api::{self, Argument, Setup};
 use crate::game::{Game, Id};
 use crate::limits::{PRINTED_LINE_MAX_BYTES, PRINTED_LINES_MAX};
 use crate::live::Live;
-use crate::mistake::Mistake;
+use crate::mistake::{Mistake, missing_plugin};
 use crate::pack::RULES_FOLDER;
 use crate::stubs::STUBS_FOLDER;
 use crate::tests::Trial;
@@ -55,7 +55,7 @@ pub(crate) enum Failure {
     Script(#[from] Box<Fault>),
     /// It reaches the engine as it is, because some errors make a handler run again.
     #[error(transparent)]
-    Rules(#[from] Error),
+    Rules(Error),
     #[error(transparent)]
     Decode(#[from] DecodeError),
     /// A wrong use of the API.
@@ -63,6 +63,16 @@ pub(crate) enum Failure {
     Misuse(String),
     #[error("{0}")]
     Setup(Box<Mistake>),
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        // No player can cause this, so it is a mistake in the script.
+        if let Error::NotRegistered { name, .. } = error {
+            return Self::Misuse(missing_plugin(name).unwrap_or_else(|| error.to_string()));
+        }
+        Self::Rules(error)
+    }
 }
 
 impl From<Mistake> for Failure {
@@ -175,6 +185,7 @@ pub(crate) struct Worker {
 /// Idle machines. They are all alike, so it does not matter which one a handler gets.
 pub(crate) struct Pool {
     machine: Machine,
+    #[expect(clippy::vec_box, reason = "each handler moves a worker out and back")]
     idle: Mutex<Vec<Box<Worker>>>,
 }
 
@@ -255,6 +266,12 @@ impl Host for Bridge<'_, '_> {
         if self.session.printed.len() < limit {
             self.session.printed.push(line[..line.floor_char_boundary(PRINTED_LINE_MAX_BYTES)].to_owned());
         }
+    }
+
+    fn is_valid(&mut self, machine: &mut Machine, object: Value) -> bool {
+        let is_entity = matches!(object, Value::Object(class, _) if self.game.api.id_of(class) == Some(Id::Entity));
+        let e = &mut Env { values: Values::new(&self.game.program, machine), host: self, this: Value::Null };
+        !is_entity || Entity::take(e, object).is_ok_and(|it| e.host.scope.region().is_none_or(|ctx| ctx.exists(it)))
     }
 
     fn call(&mut self, machine: &mut Machine, name: &str, arguments: &[Value]) -> Result<Value, Box<Fault>> {

@@ -94,10 +94,9 @@ fn variables(definition: &Definition, indent: &str) -> String {
 fn class_file(class: &ApiClass) -> String {
     let base = if class.base.is_empty() { "RefCounted" } else { class.base };
     let mut out = format!("{NOTICE}class_name {}\nextends {base}\n{}\n", class.name, comment(class.doc, ""));
-    out += &GLOBAL
-        .contains(&class.name)
-        .then(|| variables(&BUILT_IN.types.definitions[class.name], ""))
-        .unwrap_or_default();
+    if GLOBAL.contains(&class.name) {
+        out += &variables(&BUILT_IN.types.definitions[class.name], "");
+    }
     out += class.members;
     for (function, is_static) in class.functions() {
         let body = match (function.chains(class, is_static), (function.returns)() == "void") {

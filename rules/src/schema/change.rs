@@ -45,11 +45,14 @@ impl Shape {
 pub enum Incompatible {
     #[error("`{field}` was removed or renamed")]
     Removed { field: String },
-    #[error("`{field}` moved from number {from} to {to}; add new ones at the end, or use #[field(number = {from})]")]
+    #[error(
+        "`{field}` moved from number {from} to {to}; add new ones at the end, or use #[field(number = {from})], which \
+         is `FIELDS` in GDScript"
+    )]
     Moved { field: String, from: u32, to: u32 },
     #[error("`{field}` changed from {from} to {to}")]
     Retyped { field: String, from: String, to: String },
-    #[error("`{field}` gained or lost its `default`, which would change stored zeros")]
+    #[error("`{field}` gained or lost its `default` or initial value, which would change stored zeros")]
     Default { field: String },
     #[error("it changed between a struct and an enum")]
     Kind,

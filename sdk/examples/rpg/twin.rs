@@ -9,8 +9,8 @@ type State = Vec<(&'static str, Entity, Vec2, Bytes)>;
 
 /// Random players alone would never be rich, meet the guard or finish the quest.
 fn play(game: impl Plugin, seed: u64) -> Vec<State> {
-    const COMPONENTS: &str =
-        "Hero Health Lair Dragon Guard Pouches Fireball Pilgrimage Shrine Rest Shop Wallet Bag BagDetails RateLimits";
+    const COMPONENTS: &str = "Hero Health Lair Dragon Guard Pouches Fireball Pilgrimage Shrine Rest Shop Wallet Bag \
+        EconomyBagDetails RateLimits";
     let mut world = TestWorld::with_grid(game, 2, 1);
     world.restart(world.now().next_utc(20, 0) - world.now() - Duration::from_secs(20));
     for (number, at) in (1..).zip([[33.0, 11.0], [33.0, 12.0], [100.0, 41.0], [58.0, 31.0], [62.0, 31.0]]) {

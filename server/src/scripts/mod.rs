@@ -8,7 +8,7 @@ use std::process::{Command, ExitCode};
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use marchland_rules::{App, Rules};
+use marchland_rules::Rules;
 use marchland_script::limits::PACK_MAX_BYTES;
 use marchland_script::{Pack, RULES_FOLDER, SHARED_FOLDER, is_game_file};
 use marchland_types::output::println;
@@ -96,7 +96,7 @@ pub(crate) fn compile(game: &Path) -> anyhow::Result<Pack> {
 /// Also finds the mistakes in the game's set-up, and shows them with their sources.
 pub(crate) fn load(game: &Path) -> anyhow::Result<(Pack, Rules)> {
     let pack = compile(game)?;
-    let rules = App::new(pack.name()).plugin(pack.clone()).build()?;
+    let rules = pack.rules()?;
     Ok((pack, rules))
 }
 

@@ -24,7 +24,9 @@ pub(super) const FUNCTIONS: Table = &[
             KINDS.iter().find(|row| row.3 == a.int(0)).ok_or(Error::Invalid("no supported type has this number"))?.1,
         )
     }),
-    ("is_instance_valid(Variant) -> bool", |_, a| boolean(a.get(0).kind() == Kind::Object)),
+    ("is_instance_valid(Variant) -> bool", |e, a| {
+        boolean(a.get(0).kind() == Kind::Object && e.host.is_valid(e.machine, a.get(0)))
+    }),
     ("is_instance_of(Variant, Variant) -> bool", |e, a| match a.get(1) {
         Value::Class(class) => boolean(e.is(Plain::Class(class).into(), a.get(0))),
         Value::Int(number @ 0..=38) => boolean(a.get(0).kind().number() == number),

@@ -1,5 +1,6 @@
 //! An arena for values. Nothing is freed before a reset, so cycles need no collector.
 
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::sync::Arc;
 
 use indexmap::IndexMap;
@@ -65,8 +66,18 @@ pub(crate) struct Heap {
     watchers: Vec<u32>,
     /// The watchers of what was written to. See [`Values::watch`](super::Values::watch).
     pub(super) notified: Vec<u32>,
+    /// Innermost last.
+    pub(super) savepoints: Vec<Savepoint>,
     frozen: Counts,
     pub(super) used_bytes: usize,
+}
+
+/// The contents that watched values had before their first write.
+#[derive(Clone, Default)]
+pub(super) struct Savepoint {
+    arrays: BTreeMap<usize, Array>,
+    dictionaries: BTreeMap<usize, Dictionary>,
+    fields: BTreeMap<usize, Value>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -111,7 +122,26 @@ impl Heap {
         self.fields.truncate(self.frozen.fields);
         self.watchers.clear();
         self.notified.clear();
+        self.savepoints.clear();
         self.used_bytes = 0;
+    }
+
+    pub(super) fn release_savepoint(&mut self) {
+        fn keep_older<T>(older: &mut BTreeMap<usize, T>, newer: BTreeMap<usize, T>) {
+            newer.into_iter().for_each(|(at, old)| _ = older.entry(at).or_insert(old));
+        }
+        if let Some((inner, outer)) = self.savepoints.pop().zip(self.savepoints.last_mut()) {
+            keep_older(&mut outer.arrays, inner.arrays);
+            keep_older(&mut outer.dictionaries, inner.dictionaries);
+            keep_older(&mut outer.fields, inner.fields);
+        }
+    }
+
+    pub(super) fn roll_back(&mut self) {
+        let Savepoint { arrays, dictionaries, fields } = self.savepoints.pop().unwrap_or_default();
+        arrays.into_iter().for_each(|(at, old)| self.arrays[at] = old);
+        dictionaries.into_iter().for_each(|(at, old)| self.dictionaries[at] = old);
+        fields.into_iter().for_each(|(at, old)| self.fields[at] = old);
     }
 
     /// `None` for a value that cannot change.
@@ -193,6 +223,13 @@ impl Evaluator<'_> {
         let (Value::Array(handle) | Value::Packed(_, handle)) = value else {
             return mismatch(Kind::Array, value.kind());
         };
+        let Heap { arrays, savepoints, .. } = &mut self.machine.heap;
+        if let Some(saved) = savepoints.last_mut().filter(|_| arrays[handle.at()].watcher != 0)
+            && let Entry::Vacant(place) = saved.arrays.entry(handle.at())
+        {
+            let count = place.insert(arrays[handle.at()].clone()).items.len();
+            self.spend(count)?;
+        }
         let array = &mut self.machine.heap.arrays[handle.at()];
         notify(&mut self.machine.heap.notified, array.watcher);
         if array.is_read_only { Err(Error::ReadOnly.into()) } else { Ok(array) }
@@ -223,6 +260,13 @@ impl Evaluator<'_> {
 
     pub(crate) fn dictionary_mut(&mut self, value: Value) -> Outcome<&mut Dictionary> {
         let Value::Dictionary(handle) = value else { return mismatch(Kind::Dictionary, value.kind()) };
+        let Heap { dictionaries, savepoints, .. } = &mut self.machine.heap;
+        if let Some(saved) = savepoints.last_mut().filter(|_| dictionaries[handle.at()].watcher != 0)
+            && let Entry::Vacant(place) = saved.dictionaries.entry(handle.at())
+        {
+            let count = place.insert(dictionaries[handle.at()].clone()).entries.len();
+            self.spend(count * ENTRY_BYTES / VALUE_BYTES)?;
+        }
         let dictionary = &mut self.machine.heap.dictionaries[handle.at()];
         notify(&mut self.machine.heap.notified, dictionary.watcher);
         if dictionary.is_read_only { Err(Error::ReadOnly.into()) } else { Ok(dictionary) }
@@ -302,8 +346,12 @@ impl Evaluator<'_> {
             return Err(Error::ReadOnly.into());
         }
         let heap = &mut self.machine.heap;
-        heap.fields[at] = value;
-        notify(&mut heap.notified, heap.watchers.get(at - index as usize).copied().unwrap_or(0));
+        let old = std::mem::replace(&mut heap.fields[at], value);
+        let watcher = heap.watchers.get(at - index as usize).copied().unwrap_or(0);
+        if let Some(saved) = heap.savepoints.last_mut().filter(|_| watcher != 0) {
+            saved.fields.entry(at).or_insert(old);
+        }
+        notify(&mut heap.notified, watcher);
         Ok(object)
     }
 }

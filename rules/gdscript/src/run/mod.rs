@@ -33,6 +33,11 @@ pub trait Host {
     /// A line from `print`, `push_warning` or the like.
     fn print(&mut self, line: &str);
 
+    /// Answers `is_instance_valid` for an object.
+    fn is_valid(&mut self, _machine: &mut Machine, _object: Value) -> bool {
+        true
+    }
+
     /// Runs a function of a [host file](crate::Source::of_host), such as `Clock.now`. The first argument is `self`.
     /// To read or make values, or to call back, use `machine.run(self)`.
     fn call(&mut self, _machine: &mut Machine, _name: &str, _arguments: &[Value]) -> Outcome {

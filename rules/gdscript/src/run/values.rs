@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::heap::Savepoint;
 use super::{Callable, Evaluator, Host, Machine, Outcome, Value};
 use crate::tree::{ClassId, Member};
 use crate::{FunctionInfo, Program, Type};
@@ -152,6 +153,47 @@ impl<'a> Values<'a> {
         if let Some(own) = self.machine.heap.watcher_of(value) {
             *own = if [0, watcher].contains(own) { watcher } else { WATCHER_ALL };
         }
+    }
+
+    /// Starts to record writes to watched values, until [`Values::release_savepoint`] or [`Values::roll_back`].
+    pub fn savepoint(&mut self) {
+        self.machine.heap.savepoints.push(Savepoint::default());
+    }
+
+    /// Keeps the writes since the last savepoint.
+    pub fn release_savepoint(&mut self) {
+        self.machine.heap.release_savepoint();
+    }
+
+    /// Undoes the writes to watched values since the last savepoint, without notifying their watchers.
+    pub fn roll_back(&mut self) {
+        self.machine.heap.roll_back();
+    }
+
+    /// Whether a value is an object or a container that can be changed.
+    pub fn is_writable(&mut self, value: Value) -> bool {
+        match value {
+            Value::Array(_) | Value::Packed(..) => self.evaluator().array(value).is_ok_and(|it| !it.is_read_only),
+            Value::Dictionary(_) => self.evaluator().dictionary(value).is_ok_and(|it| !it.is_read_only),
+            _ => self.machine.heap.watcher_of(value).is_some(),
+        }
+    }
+
+    /// Replaces the items of an array, without a conversion.
+    pub fn set_items(&mut self, array: Value, items: Vec<Value>) -> Outcome<()> {
+        self.evaluator().array_mut(array).map(|array| array.items = items)
+    }
+
+    /// The value of a key in a dictionary.
+    pub fn entry(&mut self, dictionary: Value, key: Value) -> Outcome<Option<Value>> {
+        Ok(self.evaluator().find_entry(dictionary, key)?.map(|(_, value)| value))
+    }
+
+    /// Replaces the entries of a dictionary.
+    pub fn set_entries(&mut self, dictionary: Value, entries: &[[Value; 2]]) -> Outcome<()> {
+        let mut evaluator = self.evaluator();
+        evaluator.dictionary_mut(dictionary)?.entries.clear();
+        entries.iter().try_for_each(|[key, value]| evaluator.insert(dictionary, *key, *value))
     }
 
     /// The watchers that were notified since the last call, with repetitions.

@@ -98,7 +98,7 @@ impl<'e> Env<'e, '_, '_> {
     ) -> Outcome<Reply> {
         let FunctionInfo { returns: ty, path, line, .. } = self.function_of(handler);
         let may_forward = self.host.game.api.class("Forward").is_some_and(|it| ty.base == Plain::Class(it));
-        let value = Variable { name: "value", ty, has_value: false, path, line, doc: "" };
+        let value = Variable { name: "value", ty, has_value: false, has_getter: false, path, line, doc: "" };
         let class = match (forwarded, name) {
             (Some(class), _) if may_forward => class,
             (Some(_), _) => return misuse("`reply` is only for a handler that returns a `Forward`"),

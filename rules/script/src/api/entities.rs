@@ -51,12 +51,15 @@ pub(super) const CTX: &[Function] = functions! {
     /// Removes an entity with its components and timers.
     fn despawn(e, entity: Entity) { e.region()?.despawn(entity)?; }
     /// Adds or replaces a component, or an array of them. The entity gets copies, so use `component` to change them.
-    fn insert(e, entity: Entity, components: Components) { e.region()?.insert_encoded(entity, &components.0)?; }
+    fn insert(e, entity: Entity, components: Components) {
+        e.region()?.insert_encoded(entity, &components.0)?;
+        components.0.iter().for_each(|it| e.host.session.live.forget(entity, it.code(), Some(it.stored())));
+    }
     /// Takes a component off an entity, if it has one.
     fn remove(e, entity: Entity, r#type: ComponentClass) {
         let ty = &r#type.0.ty;
         e.region()?.replace_encoded(entity, ty.code, ty.name, None)?;
-        e.forget(entity, ty.code);
+        e.host.session.live.forget(entity, ty.code, None);
     }
     /// Whether an entity or a ghost has a component.
     fn has(e, entity: Option<Entity>, r#type: ComponentClass) -> bool {

@@ -40,7 +40,9 @@ signatures! {
 }
 
 /// Makes the components of a map object.
-pub(super) struct Blueprint(pub(super) Box<dyn Fn(&MapObject) -> marchland::Result<Vec<Encoded>> + Send + Sync>);
+pub(super) struct Blueprint(pub(super) Box<Make>);
+
+type Make = dyn Fn(&MapObject) -> marchland::Result<Vec<Encoded>> + Send + Sync;
 
 arguments! {
     Blueprint: "Variant", |e, value| {

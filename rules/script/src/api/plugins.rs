@@ -10,6 +10,7 @@ use marchland_economy::mail::GameLetter;
 use marchland_economy::vendors::Terms;
 use marchland_economy::{self as economy, EconomyHooks, GuildBank, Inventory, Mail, Market, Trade, Vendors};
 use marchland_social::groups::{self, GroupRank};
+use marchland_social::matchmaking::MATCH_MAX;
 use marchland_social::{self as social, Chat, Keep, Leaderboards, Matchmaking, Queue, Reset};
 
 use super::convert::{Lambda, MessageClass, Name, Season, Text, Written};
@@ -35,6 +36,8 @@ signatures! {
 pub(super) struct Plugins {
     chat: Option<Chat>,
     leaderboards: Option<Leaderboards>,
+    /// Whether each leaderboard has seasons, and no hook for their end yet.
+    boards: BTreeMap<Name, bool>,
     queues: BTreeMap<Name, Queue>,
     is_retiring: bool,
 }
@@ -112,16 +115,25 @@ pub(super) const APP: &[Function] = functions! {
             Season::Daily => Reset::Daily,
             Season::Weekly => Reset::Weekly,
         };
+        if name.len() > 40 || e.plugins()?.boards.insert(name, !matches!(reset, Reset::Never)).is_some() {
+            return misuse("each leaderboard needs a name of its own, of at most 40 bytes");
+        }
         change(&mut e.plugins()?.leaderboards, |boards| boards.board(name, keep, reset));
     }
     /// Runs for each of the best characters when a season of a leaderboard ends.
     fn on_season_end(e, board: Name, top: u32, reward: Reward) {
+        if !e.plugins()?.boards.get_mut(board).is_some_and(std::mem::take) {
+            return misuse(format!("first add the leaderboard `{board}` with a season; it can have one such hook"));
+        }
         change(&mut e.plugins()?.leaderboards, |boards| {
             boards.on_season_end(board, top, move |cx, entry| reward.0.call(Scope::Service(cx), (entry,)))
         });
     }
     /// Adds a matchmaking queue for matches of `size` players. `start` returns the parameters of their instance.
     fn match_queue(e, name: Name, size: usize, start: StartMatch) {
+        if !(1..=MATCH_MAX).contains(&size) {
+            return misuse(format!("a match has between 1 and {MATCH_MAX} players, not {size}"));
+        }
         let queue = Queue::encoded(name, size, move |tickets| start.0.call(Scope::None, (tickets.to_vec(),)));
         if e.plugins()?.queues.insert(name, queue).is_some() {
             return misuse(format!("there are two queues `{name}`"));

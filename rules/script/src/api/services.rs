@@ -9,7 +9,7 @@ use super::Function;
 use super::convert::{MessageClass, NULL, Name, Pairs, Stored, Text, arguments};
 use super::messages::Key;
 use crate::built_in::Standing;
-use crate::codec::to_millis;
+use crate::codec::{to_millis, to_seconds};
 use crate::handler::{Handler, signatures};
 use crate::limits::WORK_STEPS;
 use crate::run::{Env, Outcome, Scope, misuse};
@@ -26,8 +26,12 @@ fn write_key(e: &mut Env<'_, '_, '_>, value: Value, out: &mut Vec<u8>) -> Outcom
     match value {
         Value::Null => {}
         Value::Int(number) => number.write(out),
-        // All of them would be stored as zero, and replace each other's rows.
-        Value::Float(seconds) if seconds < 0.0 => return misuse("a float in a key is a time; use an int instead"),
+        // Rounding them would make different keys replace each other's rows.
+        Value::Float(seconds)
+            if seconds != f64::INFINITY && (to_seconds(to_millis(seconds)?) - seconds).abs() > 1e-5 =>
+        {
+            return misuse(format!("a float in a key is a time in whole milliseconds, not {seconds}; use an int"));
+        }
         Value::Float(seconds) => to_millis(seconds)?.write(out),
         Value::String(_) | Value::StringName(_) => e.values.text(value)?.write(out),
         Value::Object(class, _) if e.host.game.api.id_of(class).is_some() => e.id_number(value)?.write(out),

@@ -138,6 +138,10 @@ impl Layouts {
                 at(variable, format!("`{name}` cannot be stored or sent")).remedy("use ASCII letters in its name")
             );
         }
+        if variable.has_getter {
+            let mistake = at(variable, format!("`{name}` is stored or sent, so it cannot have a getter"));
+            return Err(mistake.remedy("make it a function, or a plain variable that you keep up to date"));
+        }
         if options.is_optional && ty.base != Plain::Any {
             return Err(
                 at(variable, format!("`{name}` is optional")).remedy("make it a `Variant`, so that it can be null")

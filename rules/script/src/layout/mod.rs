@@ -109,7 +109,8 @@ impl Layout {
                 number: field.number,
                 doc: field.doc.clone(),
                 ty: field.form.describe(types),
-                default: field.default.is_some(),
+                // An object needs an initial value only so as not to be optional, which in Rust needs no `default`.
+                default: field.default.is_some() && !matches!(field.form, Form::One(Item::Message(_))),
                 bar: field.bar,
             });
             Definition { doc: self.doc.clone(), kind: self.kind, fields: fields.collect() }

@@ -20,15 +20,15 @@ const NOT_BOUND: [(&str, &str); 3] = [
     (
         "App",
         "build column_refers convert_to_goods custody has_setting is_retiring map_file map_reader new \
-         on_character_changed on_character_event on_instance_event on_presence on_retired on_returned plugin \
-         property_refers requires resource serve_returned setting task track_all track_setting version wrap",
+         on_character_changed on_character_event on_instance_event on_presence on_retired plugin \
+         property_refers requires resource setting task track_all track_setting version wrap",
     ),
     (
         "Ctx",
-        "announce behaviour character create_item destroy_item engine get get_mut items iter move_item or_undo \
-         postpone publish random resource_mut send_postponed set_item_data setting settings with_ledger_class",
+        "behaviour character create_item destroy_item engine get get_mut items iter move_item or_undo \
+         postpone random resource_mut send_postponed set_item_data setting settings with_ledger_class",
     ),
-    ("ServiceCtx", "at behaviour cancel display_name mute_account publish random region_of setting settings"),
+    ("ServiceCtx", "behaviour display_name mute_account random region_of setting settings"),
 ];
 
 /// The documented methods in the `impl` blocks of a type.

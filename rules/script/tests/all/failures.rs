@@ -40,6 +40,7 @@ fn a_failure_undoes_the_handler() {
         ("app.route('late', run)", FAILED),
         ("ctx.insert(who, Again.new())", FAILED),
         ("ctx.after(NAN, who, Again.new())", FAILED),
+        ("ctx.attempt(func(): ctx.tell(who, Again.new()))", FAILED),
         ("ctx.dispatch(Forward.new())", FAILED),
         ("TestWorld.new().tick()", FAILED),
         ("ServiceCtx.new().key()", FAILED),

@@ -4,9 +4,9 @@ mod api;
 mod failures;
 mod games;
 mod mistakes;
+mod references;
 mod upgrades;
 
-use marchland_rules::App;
 use marchland_script::Pack;
 
 // The derives refer to `::marchland`.
@@ -22,7 +22,7 @@ fn pack(script: &str) -> Pack {
 /// Why a script is refused, by the compiler or at set-up.
 fn refusal(script: &[u8]) -> String {
     match Pack::compile("test", [("rules/main.gd", script)]) {
-        Ok(pack) => App::new("test").plugin(pack).build().err().expect("it was accepted").to_string(),
+        Ok(pack) => pack.rules().err().expect("it was accepted").to_string(),
         Err(mistakes) => mistakes.to_string(),
     }
 }
