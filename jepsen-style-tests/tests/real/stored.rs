@@ -261,6 +261,31 @@ pub async fn groups(demo: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("six service groups become twelve, with the same ledger".into()))
 }
 
+/// The same scripts must give the same hashes, whichever release has compiled them.
+pub async fn scripts(demo: &Scene) -> anyhow::Result<Outcome> {
+    let data = demo.folder.join("cluster");
+    SCRIPTS.unpack(&demo.binary, &data).await?;
+    let server = demo.folder.join("server");
+    let built = demo.binary.command().args(["build", "--out"]).arg(&server).current_dir(data.join("game")).output();
+    let built = built.await?;
+    ensure!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+    let scene = &Scene { binary: Binary::at(&server.to_string_lossy())?, folder: demo.folder.clone() };
+    let mut cluster = scene.cluster(&[])?;
+    let desk = Desk::of(scene, &cluster);
+    let replay = "replay --data ~/cluster/node-1 --region 1 --summary";
+    let fresh = desk.run(replay).await?;
+    // A child writes it, because a fork of this process could keep the file open, and then it cannot be run.
+    let mut append = tokio::process::Command::new("sh");
+    ensure!(append.args(["-c", "cat cluster/pack >>server"]).current_dir(&demo.folder).status().await?.success());
+    for summary in [fresh, desk.run(replay).await?] {
+        ensure!(summary.contains("hashes: 497 of 497 match"), "{summary}");
+    }
+    cluster.start().await?;
+    SCRIPTS.is_in(scene, &cluster).await?;
+    cluster.stop().await?;
+    Ok(Outcome::Shown("a new compilation and the stored pack replay the log".into()))
+}
+
 /// The stored world's own token key is gone, so the players get their tokens from a site.
 pub async fn start_four_bots(
     scene: &Scene,
@@ -562,6 +587,9 @@ const AGED: Stored =
 
 const GROUPS: Stored =
     Stored { file: "cluster-groups.tar.zst", cluster: "dev-22a1172c", regions: 2, items: 0, operations: 1, ..MUTES };
+
+const SCRIPTS: Stored =
+    Stored { file: "cluster-scripts.tar.zst", cluster: "dev-44959bf7", characters: 6, operations: 0, ..GROUPS };
 
 /// The demo with its door and inn, at behaviour 4.
 const MAPS: Stored = Stored {
