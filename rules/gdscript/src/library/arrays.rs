@@ -83,6 +83,7 @@ pub(super) const OF_PLAIN: Table = &[
         index(e.search(a.this, a.get(0), &mut (0..end).rev())?)
     }),
     ("duplicate(bool?) -> Self", |e, a| duplicate(e, a.this, a.flag(0, false), 0)),
+    ("duplicate_deep() -> Self", |e, a| duplicate(e, a.this, true, 0)),
     ("slice(int, int?, int?, bool?) -> Self", slice),
     ("min() -> Item", |e, a| extreme(e, a.this, Ordering::Less)),
     ("max() -> Item", |e, a| extreme(e, a.this, Ordering::Greater)),

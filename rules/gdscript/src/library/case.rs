@@ -44,6 +44,11 @@ pub(super) fn snake_case(text: &str) -> String {
     words(text).replace(' ', "_")
 }
 
+pub(super) fn camel_case(text: &str) -> String {
+    let joined = capitalize(text).replace(' ', "");
+    joined.chars().take(1).map(lower).chain(joined.chars().skip(1)).collect()
+}
+
 pub(super) fn capitalize(text: &str) -> String {
     let mut out = String::new();
     for word in words(text).split(' ').filter(|word| !word.is_empty()) {

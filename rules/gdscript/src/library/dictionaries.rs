@@ -47,6 +47,7 @@ pub(super) const METHODS: Table = &[
     ("keys() -> Array", |e, a| column(e, a.this, 0, e.type_of(a.this).key)),
     ("values() -> Array", |e, a| column(e, a.this, 1, e.type_of(a.this).item)),
     ("duplicate(bool?) -> Self", |e, a| duplicate(e, a.this, a.flag(0, false), 0)),
+    ("duplicate_deep() -> Self", |e, a| duplicate(e, a.this, true, 0)),
     ("assign(Self)", |e, a| e.entries(a.get(0)).and_then(|entries| refill(e, a.this, &entries))),
     ("merge(Self, bool?)", |e, a| merge(e, a).map(|_| Value::Null)),
     ("merged(Self, bool?) -> Self", |e, a| {

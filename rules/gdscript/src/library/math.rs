@@ -13,6 +13,8 @@ pub(super) const FUNCTIONS: Table = &[
     ("sin(float) -> float", |_, a| float(libm::sin(a.float(0)))),
     ("cos(float) -> float", |_, a| float(libm::cos(a.float(0)))),
     ("tan(float) -> float", |_, a| float(libm::tan(a.float(0)))),
+    ("sinh(float) -> float", |_, a| float(libm::sinh(a.float(0)))),
+    ("cosh(float) -> float", |_, a| float(libm::cosh(a.float(0)))),
     ("tanh(float) -> float", |_, a| float(libm::tanh(a.float(0)))),
     ("asin(float) -> float", |_, a| float(libm::asin(clamp(a.float(0), -1.0, 1.0)))),
     ("acos(float) -> float", |_, a| float(libm::acos(clamp(a.float(0), -1.0, 1.0)))),
@@ -92,6 +94,12 @@ pub(super) const FUNCTIONS: Table = &[
         let share = clamp(share(from, to, at), 0.0, 1.0);
         float(share * share * (3.0 - 2.0 * share))
     }),
+    ("ease(float, float) -> float", |_, a| float(ease(clamp(a.float(0), 0.0, 1.0), a.float(1)))),
+    ("rotate_toward(float, float, float) -> float", |_, a| {
+        let way = turn(a.float(0), a.float(1));
+        let distance = clamp(a.float(2), way.abs() - PI, way.abs());
+        float(a.float(0) + distance * if way >= 0.0 { 1.0 } else { -1.0 })
+    }),
     ("move_toward(float, float, float) -> float", |_, a| {
         let way = a.float(1) - a.float(0);
         float(if way.abs() <= a.float(2) { a.float(1) } else { a.float(0) + sign(way) * a.float(2) })
@@ -129,6 +137,17 @@ fn share(from: f64, to: f64, at: f64) -> f64 {
 fn turn(from: f64, to: f64) -> f64 {
     let difference = libm::fmod(to - from, TAU);
     libm::fmod(2.0 * difference, TAU) - difference
+}
+
+/// A curve above 1 starts slowly, one below 1 ends slowly, and a negative one does the same at both ends.
+fn ease(at: f64, curve: f64) -> f64 {
+    match curve {
+        1.0.. => libm::pow(at, curve),
+        _ if curve > 0.0 => 1.0 - libm::pow(1.0 - at, 1.0 / curve),
+        _ if curve < 0.0 && at < 0.5 => libm::pow(at * 2.0, -curve) * 0.5,
+        _ if curve < 0.0 => (1.0 - libm::pow(1.0 - (at - 0.5) * 2.0, -curve)) * 0.5 + 0.5,
+        _ => 0.0,
+    }
 }
 
 fn is_close(a: f64, b: f64) -> bool {

@@ -151,11 +151,11 @@ pub fn signatures() -> impl Iterator<Item = (Option<Kind>, String)> {
 /// Godot would call its own function even if the script has one of this name.
 pub(crate) fn is_missing_function(name: &str) -> bool {
     const NAMES: &str = "Color8 acosh asinh atanh bezier_derivative bezier_interpolate bytes_to_var \
-        bytes_to_var_with_objects convert cosh cubic_interpolate cubic_interpolate_angle \
-        cubic_interpolate_angle_in_time cubic_interpolate_in_time db_to_linear dict_to_inst ease error_string \
+        bytes_to_var_with_objects convert cubic_interpolate cubic_interpolate_angle \
+        cubic_interpolate_angle_in_time cubic_interpolate_in_time db_to_linear dict_to_inst error_string \
         get_stack hash inst_to_dict instance_from_id is_instance_id_valid linear_to_db load nearest_po2 print_debug \
         print_rich print_stack print_verbose printraw rand_from_seed randf randf_range randfn randi randi_range \
-        randomize rid_allocate_id rid_from_int64 rotate_toward seed sinh step_decimals str_to_var type_convert \
+        randomize rid_allocate_id rid_from_int64 seed step_decimals str_to_var type_convert \
         type_exists var_to_bytes var_to_bytes_with_objects var_to_str weakref";
     NAMES.split(' ').any(|it| it == name)
 }

@@ -1,6 +1,6 @@
 //! The methods of strings. Positions count characters. A method whose result can outgrow its input pays in advance.
 
-use super::case::{capitalize, lower, snake_case, upper};
+use super::case::{camel_case, capitalize, lower, snake_case, upper};
 use super::general::join;
 use super::numerals::{is_valid_float, is_valid_int, pad_decimals, read_float, read_int};
 use super::{Arguments, Table, boolean, float, index, int};
@@ -28,6 +28,20 @@ pub(super) const METHODS: Table = &[
         read(e, a, &|text, part| int(if part.is_empty() { 0 } else { text.matches(part).count() as i64 }))
     }),
     ("casecmp_to(String) -> int", |e, a| read(e, a, &|text, other| int(text.cmp(other) as i64))),
+    ("containsn(String) -> bool", |e, a| read_as(e, a, lower, &|text, part| boolean(find(text, part, 0).is_some()))),
+    ("findn(String, int?) -> int", |e, a| read_as(e, a, lower, &|text, part| index(find(text, part, a.int(1))))),
+    ("nocasecmp_to(String) -> int", |e, a| read_as(e, a, upper, &|text, other| int(text.cmp(other) as i64))),
+    ("match(String) -> bool", |e, a| matches(e, a, |c| c)),
+    ("matchn(String) -> bool", |e, a| matches(e, a, upper)),
+    ("get_slice_count(String) -> int", |e, a| {
+        read(e, a, &|text, separator| {
+            int(if text.is_empty() || separator.is_empty() { 0 } else { text.split(separator).count() as i64 })
+        })
+    }),
+    ("hash() -> int", |e, a| {
+        // Bernstein's hash, which Godot uses.
+        int(e.text(a.this)?.chars().fold(5381_u32, |hash, c| hash.wrapping_mul(33).wrapping_add(c.into())).into())
+    }),
     ("to_int() -> int", |e, a| int(read_int(&e.text(a.this)?)?)),
     ("to_float() -> float", |e, a| float(read_float(&e.text(a.this)?))),
     ("is_valid_int() -> bool", |e, a| boolean(is_valid_int(&e.text(a.this)?))),
@@ -36,6 +50,7 @@ pub(super) const METHODS: Table = &[
     ("to_upper() -> String", |e, a| recase(e, a, |text| text.chars().map(upper).collect())),
     ("capitalize() -> String", |e, a| recase(e, a, capitalize)),
     ("to_pascal_case() -> String", |e, a| recase(e, a, |text| capitalize(text).replace(' ', ""))),
+    ("to_camel_case() -> String", |e, a| recase(e, a, camel_case)),
     ("to_snake_case() -> String", |e, a| recase(e, a, snake_case)),
     ("reverse() -> String", |e, a| recase(e, a, |text| text.chars().rev().collect())),
     ("left(int) -> String", |e, a| cut(e, a, &|text, _| split_at(text, a.int(0)).0)),
@@ -68,6 +83,18 @@ pub(super) const METHODS: Table = &[
         let [text, part] = [e.text(a.this)?, e.text(a.get(1))?];
         let (before, after) = split_at(&text, a.int(0));
         e.string(&[before, if a.int(0) < 0 { "" } else { &part }, after].concat())
+    }),
+    ("erase(int, int?) -> String", |e, a| {
+        ensure(a.int(0) >= 0 && a.int_or(1, 1) >= 0, "the position and the count cannot be negative")?;
+        let text = e.text(a.this)?;
+        let (before, rest) = split_at(&text, a.int(0));
+        e.string(&[before, split_at(rest, a.int_or(1, 1)).1].concat())
+    }),
+    ("path_join(String) -> String", |e, a| {
+        let folder = e.text(a.this)?;
+        let file = e.text(a.get(0))?;
+        let has_separator = folder.is_empty() || folder.ends_with('/') || file.starts_with('/');
+        e.string(&[&*folder, if has_separator { "" } else { "/" }, &file].concat())
     }),
     ("replace(String, String) -> String", |e, a| {
         let [text, old, new] = [e.text(a.this)?, e.text(a.get(0))?, e.text(a.get(1))?];
@@ -126,6 +153,44 @@ impl Evaluator<'_> {
 
 fn read(e: &mut Evaluator<'_>, a: Arguments<'_>, work: &dyn Fn(&str, &str) -> Outcome) -> Outcome {
     work(&e.text(a.this)?, &e.text(a.get(0))?)
+}
+
+/// Like [`read`], after each character of both texts was changed.
+fn read_as(
+    e: &mut Evaluator<'_>,
+    a: Arguments<'_>,
+    change: fn(char) -> char,
+    work: &dyn Fn(&str, &str) -> Outcome,
+) -> Outcome {
+    work(&String::from_iter(changed(e, a.this, change)?), &String::from_iter(changed(e, a.get(0), change)?))
+}
+
+fn changed(e: &mut Evaluator<'_>, text: Value, change: fn(char) -> char) -> Outcome<Vec<char>> {
+    e.spend(e.size(text)?)?;
+    Ok(e.text(text)?.chars().map(change).collect())
+}
+
+/// In a pattern, `*` is any text, and `?` is any character but a full stop.
+fn matches(e: &mut Evaluator<'_>, a: Arguments<'_>, change: fn(char) -> char) -> Outcome {
+    let text = changed(e, a.this, change)?;
+    let pattern = changed(e, a.get(0), change)?;
+    e.spend(text.len().saturating_mul(pattern.len()) / BYTES_PER_STEP)?;
+    // By length: whether that much of the text matches the pattern so far.
+    let mut fits = vec![false; text.len() + 1];
+    fits[0] = true;
+    for &wanted in &pattern {
+        if wanted == '*' {
+            for at in 1..fits.len() {
+                fits[at] |= fits[at - 1];
+            }
+            continue;
+        }
+        for (at, &c) in text.iter().enumerate().rev() {
+            fits[at + 1] = fits[at] && if wanted == '?' { c != '.' } else { c == wanted };
+        }
+        fits[0] = false;
+    }
+    boolean(!text.is_empty() && fits[text.len()])
 }
 
 fn cut(e: &mut Evaluator<'_>, a: Arguments<'_>, part: &dyn for<'t> Fn(&'t str, &str) -> &'t str) -> Outcome {

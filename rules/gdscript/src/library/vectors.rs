@@ -26,6 +26,10 @@ pub(super) const OF_FLOATS: Table = &[
     ("floor() -> Self", |_, a| each(a.this, Some, libm::floor)),
     ("ceil() -> Self", |_, a| each(a.this, Some, libm::ceil)),
     ("round() -> Self", |_, a| each(a.this, Some, libm::round)),
+    ("clampf(float, float) -> Self", |_, a| {
+        a.own().map(|it| math::clamp(it, a.float(0) as f32, a.float(1) as f32)).done()
+    }),
+    ("snappedf(float) -> Self", |_, a| snapped(a.this, a.own().map(|_| a.float(0) as f32).done()?)),
     ("dot(Self) -> float", |_, a| float(a.own().dot(a.other()))),
     ("lerp(Self, float) -> Self", |e, a| lerp(e, a.this, a.get(0), a.get(1))),
     ("normalized() -> Self", |_, a| a.own().normalized().done()),
@@ -69,6 +73,11 @@ pub(super) const OF_2D: Table = &[
 
 pub(super) const OF_3D: Table = &[
     ("angle_to(Self) -> float", |_, a| float(libm::atan2f(a.own().cross(a.other()).length(), a.own().dot(a.other())))),
+    ("signed_angle_to(Self, Self) -> float", |_, a| {
+        let normal = a.own().cross(a.other());
+        let angle = libm::atan2f(normal.length(), a.own().dot(a.other()));
+        float(if normal.dot(Vector::of(a.get(1))) < 0.0 { -angle } else { angle })
+    }),
     ("cross(Self) -> Self", |_, a| a.own().cross(a.other()).done()),
     ("rotated(Self, float) -> Self", |_, a| {
         ensure(a.other().is_normalized(), "the axis must be normalized")?;

@@ -31,8 +31,8 @@ const CALLABLES: &str =
 const OPERATORS: &str = "+|-|*|/|%|**|==|!=|<|<=|>|>=|in|not in|and|or|&|^";
 const FORMATS: &str = "s|d|5s|-5s|05d|+d|x|X|o|f|.2f|8.3f|-8.1f|+08.0f|v|6.1v|%|s %s|*d";
 /// The last digit of their results depends on the C library that Godot uses.
-const INEXACT: &str =
-    "sin cos tan tanh asin acos atan atan2 exp log pow angle angle_to angle_to_point rotated Vector2.from_angle";
+const INEXACT: &str = "sin cos tan sinh cosh tanh asin acos atan atan2 exp log pow ease angle angle_to angle_to_point \
+    signed_angle_to rotated Vector2.from_angle";
 /// It only knows the supported types, and these write to Godot's error log.
 const SKIPPED: &str = "type_string push_error push_warning";
 

@@ -75,6 +75,15 @@ fn with_godot_the_sample_and_the_case_of_every_letter_are_the_same() {
 
 #[test]
 #[ignore = "needs Godot"]
+fn with_godot_wildcards_match_the_same_texts() {
+    let script = "func test():\n\tvar all := ['']\n\tfor i in 156: for c in 'aB.*?': all.append(all[i] + c)\n\t\
+        for text in ['', 'a', 'A', 'ab', 'aB.', 'a.B', 'aaBa', 'B*a']:\n\t\t\
+        print(all.filter(func(it): return text.match(it)), all.filter(func(it): return text.matchn(it)))";
+    assert_eq!(compare(&[script.into()]).same, 1);
+}
+
+#[test]
+#[ignore = "needs Godot"]
 fn with_godot_operators_and_conversions_are_the_same() {
     let sources = Vec::from_iter((0..10 * count()).map(calls::operation));
     assert!(compare(&sources).same > sources.len() / 4);
