@@ -111,7 +111,7 @@ fn run(embedded: new::Embedded<'_>) -> ExitCode {
         Command::Bots(_) if scripts::is_game(Path::new(".")) => scripts::pass_on(),
         Command::Test(args) => scripts::test::run(&args),
         Command::Build(args) => scripts::run_build(&args).map(|()| ExitCode::SUCCESS),
-        Command::AnyGame(command) => command.run_any(&demo::Demo),
+        Command::AnyGame(command) => command.run_demo(),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Vendor(args) => new::vendor_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Dev(args) => block_on(dev::run(args)).map(|()| ExitCode::SUCCESS),

@@ -13,7 +13,7 @@ use marchland_types::output::println;
 use marchland_types::seam::Entropy;
 use toml::{Value, toml};
 
-use super::node_folder::{Template, set};
+use super::node_folder::{GAME_FILE, Template, set};
 use super::{Deployment, read};
 use crate::config::{BackupConfig, DiscoveryConfig};
 use crate::node::ServeAny;
@@ -67,7 +67,8 @@ fn secret() -> String {
     String::from_iter((0..4).map(|_| format!("{:016x}", SystemEntropy.next_u64()))) + "\n"
 }
 
-pub(crate) fn init(args: &InitArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitCode> {
+/// `game_server` is the name of the program that must run the nodes, unless that is the demo's.
+pub(crate) fn init(args: &InitArgs, serve: ServeAny<'_>, game_server: Option<&str>) -> anyhow::Result<ExitCode> {
     let InitArgs { out, shape, world, cluster, dns, dns_server, consul, consul_token_file, json, .. } = args.clone();
     let cluster = cluster.unwrap_or_else(|| format!("cluster-{:08x}", SystemEntropy.next_u64() as u32));
     let authority = make_authority(&cluster)?;
@@ -104,6 +105,7 @@ pub(crate) fn init(args: &InitArgs, serve: ServeAny<'_>) -> anyhow::Result<ExitC
         set(&mut settings, &format!("world.{feature}"), Some(is_on));
     }
     let files = shared.iter().cloned().chain([("accounts.key", secret())]);
+    let files = files.chain(game_server.map(|name| (GAME_FILE, format!("{name}\n"))));
     let template = Template { settings, files: files.map(|(name, text)| (name.into(), text.into())).collect() };
 
     let profile =

@@ -34,6 +34,8 @@ use crate::certs::{DAYS, lifetime};
 use crate::node::ServeAny;
 use crate::up::layout::write;
 
+const BUILD_HINT: &str = "The server is what `marchland build` writes, or `cargo build --release` for a game in Rust";
+
 struct Deployment {
     profile: Profile,
     authority: Authority,
@@ -48,6 +50,8 @@ struct Written {
     world: String,
     nodes: Vec<WrittenNode>,
     helm_values: Option<PathBuf>,
+    #[serde(skip)]
+    game_server: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -60,6 +64,21 @@ struct WrittenNode {
 
 fn read(path: &Path) -> anyhow::Result<String> {
     text::read(path).with_context(|| format!("cannot read {}", path.display()))
+}
+
+/// The demo would otherwise bootstrap its own world in a game's folder, and write to the game's backups.
+#[cfg(feature = "demo")]
+pub(crate) fn check_is_for_demo(config: &Path) -> anyhow::Result<()> {
+    let marker = config.with_file_name(node_folder::GAME_FILE);
+    if !marker.exists() {
+        return Ok(());
+    }
+    let name = text::printable(read(&marker)?.trim());
+    anyhow::bail!(
+        "this program runs the demo, but {} says that the node is for the game's server: run `./{name} node`. \
+         {BUILD_HINT}",
+        marker.display()
+    )
 }
 
 pub(crate) async fn run(request: FolderRequest<'_>, serve: ServeAny<'_>) -> anyhow::Result<ExitCode> {
@@ -127,6 +146,7 @@ impl Deployment {
 
     /// Writes the folders of new nodes, and what refers to them.
     fn add(&mut self, world: &str, new: Vec<(machines::Machine, NodeFolder)>) -> anyhow::Result<Written> {
+        let game_server = new.iter().find_map(|(_, node)| node.game_server());
         let mut nodes = Vec::new();
         for (machine, node) in new {
             let (member, folder) = (machine.member(), self.profile.file(node.name()));
@@ -139,7 +159,7 @@ impl Deployment {
         }
         self.profile.save().with_context(|| format!("cannot write {}", self.profile.path.display()))?;
         let helm_values = self.write_helm_values()?.remove(world);
-        Ok(Written { profile: self.profile.path.clone(), world: world.to_owned(), nodes, helm_values })
+        Ok(Written { profile: self.profile.path.clone(), world: world.to_owned(), nodes, helm_values, game_server })
     }
 }
 
@@ -154,9 +174,15 @@ impl Written {
                 println!("wrote {} for {grpc}; players connect to {ws}", folder.display());
             }
             let quote = if self.profile.to_string_lossy().contains(' ') { "\"" } else { "" };
+            match &self.game_server {
+                Some(server) => println!(
+                    "\nCopy each folder to its machine with the game's server, and run `./{server} node` in it.\n\
+                     {BUILD_HINT}."
+                ),
+                None => println!("\nCopy each folder to its machine, and run `marchland node` in it."),
+            }
             println!(
-                "\nCopy each folder to its machine, and run `marchland node` in it. Then check the cluster:\n\n  \
-                 marchland admin --profile {quote}{}{quote} health",
+                "Then check the cluster:\n\n  marchland admin --profile {quote}{}{quote} health",
                 self.profile.display()
             );
         }

@@ -18,6 +18,8 @@ use crate::up::layout::{create_dir, write};
 
 pub(super) const CERTIFICATE: &str = "node.pem";
 pub(super) const KEY: &str = "node.key";
+/// Has the name of the game's server, unless the folder is for the demo.
+pub(super) const GAME_FILE: &str = "game-server.txt";
 /// The largest file that a configuration names is a map.
 const NAMED_MAX_MIB: u64 = 64;
 /// An edge needs neither these sections nor their secrets.
@@ -52,12 +54,12 @@ pub(super) fn set(table: &mut Table, key: &str, value: Option<impl Into<Value>>)
     }
 }
 
-/// The files that the settings name inside the folder.
+/// The files that the settings name inside the folder, and [`GAME_FILE`].
 fn named_files(settings: &Table) -> anyhow::Result<Vec<String>> {
     let mut config = NodeConfig::from_table(settings.clone())?;
     let is_inside = |path: &Path| path.components().all(|it| matches!(it, Component::Normal(_) | Component::CurDir));
     let inside = config.paths().filter(|(key, path)| !matches!(*key, "data" | "backup.to") && is_inside(path));
-    Ok(inside.map(|(_, path)| path.display().to_string()).collect())
+    Ok(inside.map(|(_, path)| path.display().to_string()).chain([GAME_FILE.to_owned()]).collect())
 }
 
 impl Template {
@@ -118,6 +120,10 @@ impl NodeFolder {
 
     pub(super) fn name(&self) -> String {
         format!("node-{}", self.config.node)
+    }
+
+    pub(super) fn game_server(&self) -> Option<String> {
+        self.contents.files.get(GAME_FILE).map(|name| String::from_utf8_lossy(name).trim().to_owned())
     }
 
     /// The folder appears whole or not at all.
