@@ -15,6 +15,10 @@ dev_says() {
 
 (cd "$work" && "${without_rust[@]}" new mygame --gdscript && "${without_rust[@]}" new my3d --gdscript --3d)
 in_game generate --check
+in_game init --out ../live --hosts "localhost:$((port + 101))" | grep -F './mygame node'
+if (cd "$work/live/node-1" && "$marchland" node --check) 2>"$work/refusal"; then exit 1; fi
+grep -F './mygame node' "$work/refusal"
+(cd "$work/live/node-1" && "$game/target/mygame" node --check)
 (cd "$game" && exec "${without_rust[@]}" dev -- --base-port "$port") >"$work/up.log" 2>&1 &
 up=$!
 dev_says 'play at'
@@ -25,11 +29,15 @@ grep 'rules/gift.gd:2' "$work/up.log"
 cp -r "$game" "$work/edited"
 node "$top/games/meadow/page/write.mjs" "$top/docs/first-game-gdscript.md" "$work/edited"
 sed -i 's/^\tctx.give(.*/&\n\tprint("a gift from ", ctx.name(who))/' "$work/edited/rules/gift.gd"
+printf '%s\n' 'extends MarchlandRules' 'func plugin(app: App) -> void: app.command("pick", pick)' \
+  'func pick(_ctx: Ctx, at: int) -> int: return [1][at]' >"$work/edited/rules/faulty.gd"
 kill -STOP "$up"
 cp -r "$work"/edited/{rules,content} "$game"
 kill -CONT "$up"
 dev_says 'reloaded'
 in_game test
+if in_game admin --profile target/marchland-dev/world call pick '{"at": 3}'; then exit 1; fi
+dev_says 'in pick (rules/faulty.gd:3)'
 
 sed "s/:7201/:$((port + 201))/; s/:7301/:$((port + 301))/" "$top/games/meadow/page/gift.gd" >"$game/godot/gift.gd"
 import "$game/godot"

@@ -1,7 +1,9 @@
 //! Describes a program's declarations, so that a host can derive its own types from them.
 
-use crate::tree::{ClassId, EnumId, FunctionId, Member};
-use crate::{Program, Type};
+use std::collections::BTreeSet;
+
+use crate::tree::{ClassId, EnumId, FunctionId, Member, Node, NodeId};
+use crate::{Kind, Program, Type};
 
 /// A class, or the script of a file.
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +54,7 @@ pub struct FunctionInfo<'a> {
     pub parameters: Vec<Variable<'a>>,
     /// [`Plain::Any`](crate::Plain::Any) if it declares none.
     pub returns: Type,
+    body: NodeId,
 }
 
 impl Program {
@@ -127,8 +130,10 @@ impl Program {
     }
 
     pub(crate) fn function(&self, id: FunctionId) -> FunctionInfo<'_> {
-        let (tree, function) = (&self.tree, &self.tree[id]);
-        let (path, line) = (&tree[tree[function.class].path], function.line);
+        let tree = &self.tree;
+        let function = &self.tree[id];
+        let path = &tree[tree[function.class].path];
+        let line = function.line;
         let parameters = function.parameters.iter().map(|it| Variable {
             name: &tree[it.name],
             ty: it.ty,
@@ -145,7 +150,27 @@ impl Program {
             is_static: function.is_static,
             parameters: parameters.collect(),
             returns: function.returns,
+            body: function.body,
         }
+    }
+
+    /// The line of a `return` with a value. The result of a call counts only if the callee declares one.
+    #[must_use]
+    pub fn line_of_result(&self, function: &FunctionInfo<'_>) -> Option<u32> {
+        let tree = &self.tree;
+        let has_value = |node: &Node| match node {
+            Node::Call(callee, _) => tree[*callee].returns.kind().is_some_and(|kind| kind != Kind::Nil),
+            other => !matches!(other, Node::Null | Node::CallMethod(..) | Node::CallGlobal(..) | Node::CallHost(..)),
+        };
+        let mut seen = BTreeSet::new();
+        let mut left = vec![function.body];
+        while let Some(id) = left.pop() {
+            if matches!(tree[id], Node::Return(value) if has_value(&tree[value])) {
+                return Some(tree.lines[id.at()]);
+            }
+            left.extend(tree[id].children().iter().rev().filter(|child| seen.insert(child.at())));
+        }
+        None
     }
 
     /// An enum's name, and its values in the order of the source.

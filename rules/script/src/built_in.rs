@@ -181,7 +181,8 @@ fn script_type(ty: &Type) -> String {
 }
 
 pub(crate) fn declaration(definition: &Definition, field: &SchemaField) -> String {
-    let (name, ty) = (variable_name(field), field_type(definition, field));
+    let name = variable_name(field);
+    let ty = field_type(definition, field);
     let written = script_type(&ty);
     if is_class(&ty) { format!("var {name} := {written}.new()") } else { format!("var {name}: {written}") }
 }
@@ -193,7 +194,8 @@ impl Layouts {
     }
 
     fn built_in(&mut self, program: &Program, api: &Api, name: &str) -> Option<Arc<Layout>> {
-        let (definition, class) = (&BUILT_IN.types.definitions[name], api.class(short_name(name))?);
+        let definition = &BUILT_IN.types.definitions[name];
+        let class = api.class(short_name(name))?;
         if let Some(known) = self.by_class.get(&class) {
             return Some(known.clone());
         }

@@ -272,7 +272,8 @@ impl Env<'_, '_, '_> {
         if layout.class.is_some() {
             return self.decode(layout, stored).and_then(|object| self.encode(layout, object));
         }
-        let (values, mut out) = (self.read_fields(layout, Input::new(stored, Source::Storage))?, Vec::new());
+        let values = self.read_fields(layout, Input::new(stored, Source::Storage))?;
+        let mut out = Vec::new();
         self.write_fields(layout, &values, &mut out).map(|()| out)
     }
 
@@ -296,7 +297,8 @@ impl Env<'_, '_, '_> {
 
     pub(crate) fn read_fields(&mut self, layout: &Layout, mut input: Input<'_>) -> Outcome<Fields> {
         self.values.spend(1 + input.rest().len() / BYTES_PER_STEP)?;
-        let (source, wraps) = (input.source(), layout.wraps_integers);
+        let source = input.source();
+        let wraps = layout.wraps_integers;
         let mut values: Fields = smallvec![Value::Null; layout.fields.len()];
         // The items of lists, and the keys and values of maps.
         let mut lists: Vec<Vec<Value>> = Vec::new();
@@ -351,7 +353,8 @@ impl Env<'_, '_, '_> {
         let item = form.item();
         if let Form::Map(key_type, _) = form {
             key.expect(WireType::Length)?;
-            let (mut entry, parts) = (input.delimited()?, [&Item::Scalar(*key_type), item]);
+            let mut entry = input.delimited()?;
+            let parts = [&Item::Scalar(*key_type), item];
             let mut pair = [None; 2];
             while !entry.rest().is_empty() {
                 let key = entry.key()?;

@@ -320,7 +320,8 @@ impl Game {
             app.plugin_named(name, |app: &mut App| {
                 worker.enter(self, Scope::Setup(app, &mut setup), Budget::FULL, |e| {
                     let outcome = e.instance(script).and_then(|instance| {
-                        let [plugin, app] = [e.values.member(instance, "plugin")?, e.handle("App")?];
+                        let plugin = e.values.member(instance, "plugin")?;
+                        let app = e.handle("App")?;
                         e.call(plugin, &[app])
                     });
                     mistakes.extend(outcome.err().map(|failure| e.mistake(failure, script)));

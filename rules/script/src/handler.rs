@@ -25,6 +25,8 @@ pub(crate) struct Handler {
     /// For logs and profiles.
     pub(crate) name: &'static str,
     code: u32,
+    /// Whether it logs its own errors. See [`Handler::logged`].
+    is_logged: bool,
     /// The classes of the parameters that its signature leaves open.
     pub(crate) classes: Vec<Arc<Class>>,
 }
@@ -70,7 +72,8 @@ impl Handler {
         };
         let list = signature.split(['(', ')']).nth(1).unwrap_or_default();
         let wanted = Vec::from_iter(list.split_terminator(", ").map(|it| it.rsplit(' ').next().unwrap_or(it)));
-        let (mut parameters, mut classes) = (function.parameters.iter(), Vec::new());
+        let mut parameters = function.parameters.iter();
+        let mut classes = Vec::new();
         for &ty in wanted.iter().take_while(|ty| **ty != "…") {
             match (ty, parameters.next()) {
                 ("?", None) => {}
@@ -92,7 +95,12 @@ impl Handler {
         }
         let game = e.host.game.this.upgrade().expect("the game is running");
         let name = keep(&name_of(&function));
-        Ok(Self { game, callable, name, code: code_of(name), classes })
+        Ok(Self { game, callable, name, code: code_of(name), is_logged: false, classes })
+    }
+
+    /// For a handler whose errors the engine only returns to the caller, who gets no stack trace.
+    pub(crate) fn logged(self) -> Self {
+        Self { is_logged: true, ..self }
     }
 
     pub(crate) fn callable(&self) -> Value {
@@ -116,7 +124,8 @@ impl Handler {
             add_details(&OVER_LIMIT, "scripts have used up their steps for this tick".into());
             return Err(OVER_LIMIT);
         }
-        let is_service = matches!(scope, Scope::Service(_));
+        let is_logged = self.is_logged || matches!(scope, Scope::Service(_));
+        let is_in_region = scope.region().is_some();
         let pool = self.game.handlers.get().unwrap_or(&self.game.plain);
         let result = pool.with(|worker| {
             worker.enter(&self.game, scope, budget, |e| {
@@ -129,8 +138,12 @@ impl Handler {
             })
         });
         result.map_err(|stop| {
-            if is_service && matches!(stop.error, marchland::Error::Script(_)) {
-                tracing::warn!(target: "marchland_service", "{} has failed: {stop}", self.name);
+            if is_logged && matches!(stop.error, marchland::Error::Script(_)) {
+                if is_in_region {
+                    tracing::warn!(target: "marchland_script", "{} has failed: {stop}", self.name);
+                } else {
+                    tracing::warn!(target: "marchland_service", "{} has failed: {stop}", self.name);
+                }
             }
             // A hook's own trace is more useful than that of the handler that caused it.
             let inner = marchland::dynamic::take_details(&stop.error).filter(|_| stop.is_passed_on());

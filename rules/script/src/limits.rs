@@ -9,6 +9,8 @@ pub const HANDLER_TICK_STEPS_MAX: u64 = 3 * STEPS_MAX;
 pub const TICK_STEPS_MAX: u64 = 12 * STEPS_MAX;
 /// The steps of a call that searches or changes the world.
 pub const WORK_STEPS: usize = 100;
+/// A script cannot spawn more. Each entity has a limited size, so this bounds what a runaway system can allocate.
+pub const REGION_ENTITIES_MAX: usize = 32_768;
 /// The steps of a test, without those of the handlers that it causes.
 pub const TEST_STEPS_MAX: u64 = 100 * STEPS_MAX;
 /// Stored classes within stored classes, and the versions of one class.

@@ -143,7 +143,8 @@ impl<'w> Env<'_, '_, 'w> {
 
     /// A component, or without an entity a resource.
     pub(crate) fn live(&mut self, entity: Option<Entity>, class: &Arc<Class>) -> Outcome<Value> {
-        let (live, key) = (&self.host.session.live, (entity, class.ty.code));
+        let live = &self.host.session.live;
+        let key = (entity, class.ty.code);
         let world = self.view()?.world();
         if let Some(at) = live.index.get(&key).filter(|_| entity.is_none_or(|it| world.has_component(it, key.1))) {
             return Ok(live.entries[*at].object);
@@ -248,8 +249,10 @@ impl<'w> Env<'_, '_, 'w> {
         self.values.savepoint();
         let live = &mut self.host.session.live;
         let outer_undo = live.undo.replace(Vec::new());
-        let [entries, strays] = [live.entries.len(), live.strays.len()];
-        let (game, machine) = (self.host.game, &mut *self.values.machine);
+        let entries = live.entries.len();
+        let strays = live.strays.len();
+        let game = self.host.game;
+        let machine = &mut *self.values.machine;
         let session = &mut *self.host.session;
         let Scope::Region(ctx) = &mut self.host.scope else { return misuse(READ_ONLY) };
         let mut fatal = None;

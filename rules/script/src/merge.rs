@@ -23,7 +23,8 @@ impl Env<'_, '_, '_> {
     pub(crate) fn merge(&mut self, layout: &Layout, object: Value, values: &[Value]) -> Outcome<()> {
         for ((at, field), &new) in (0..).zip(&layout.fields).zip(values) {
             let old = self.values.field(object, at)?;
-            let [mut before, mut after] = [Vec::new(), Vec::new()];
+            let mut before = Vec::new();
+            let mut after = Vec::new();
             self.write_field(field, layout.wraps_integers, old, &mut before)?;
             self.write_field(field, layout.wraps_integers, new, &mut after)?;
             let merged = match &field.form {

@@ -276,7 +276,8 @@ impl Host for Bridge<'_, '_> {
 
     fn call(&mut self, machine: &mut Machine, name: &str, arguments: &[Value]) -> Result<Value, Box<Fault>> {
         let (this, arguments) = arguments.split_first().unwrap_or((&Value::Null, &[]));
-        let (game, budget) = (self.game, machine.budget());
+        let game = self.game;
+        let budget = machine.budget();
         // The handlers that a test causes have full budgets.
         let is_test = matches!(self.scope, Scope::Test(_));
         let _lent = Lent(OUTER_BUDGET.replace((!is_test).then_some(budget)));
@@ -372,7 +373,8 @@ impl Env<'_, '_, '_> {
 
     /// For a failure before the game runs. Without a trace, it is shown at the class.
     pub(crate) fn mistake(&mut self, failure: Failure, class: ClassId) -> Mistake {
-        let (stop, info) = (self.stop(failure), self.values.program.class(class));
+        let stop = self.stop(failure);
+        let info = self.values.program.class(class);
         match (stop.cause, stop.trace.first()) {
             (Failure::Setup(mistake), _) => *mistake,
             (cause, Some(call)) => Mistake::new(&call.path, call.line, cause.to_string()),

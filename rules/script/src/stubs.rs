@@ -104,7 +104,8 @@ fn class_file(class: &ApiClass) -> String {
             (false, true) => "_host()",
             (false, false) => "return _host()",
         };
-        let (doc, signature) = (comment(&function.description(), ""), function.signature(class, is_static));
+        let doc = comment(&function.description(), "");
+        let signature = function.signature(class, is_static);
         _ = write!(out, "\n\n\n{doc}{}func {signature}:\n\t{body}", if is_static { "static " } else { "" });
     }
     if class.base.is_empty() && class.functions().next().is_some() {

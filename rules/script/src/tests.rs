@@ -117,7 +117,8 @@ impl Env<'_, '_, '_> {
     /// Each replica runs the callable in a copy of the test's machine, and the test continues with one of the copies.
     pub(crate) fn run_in_world(&mut self, near: Entity, callable: Value) -> Outcome<Value> {
         let game = self.host.game.this.upgrade().expect("the game is running");
-        let (machine, ids) = (self.values.machine.clone(), self.host.session.ids.clone());
+        let machine = self.values.machine.clone();
+        let ids = self.host.session.ids.clone();
         let budget = machine.budget();
         let (worker, value) = self.world()?.run(near, move |ctx| {
             let mut worker = Worker::new(machine.clone());

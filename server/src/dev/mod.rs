@@ -98,12 +98,15 @@ async fn follow(
         return Ok(());
     };
     let built = since(begun_ms);
-    #[cfg(feature = "demo")]
-    crate::generate::after_build(&program).await;
     if !server.replace(&program).await? {
         let waiting = "waiting for changes. If a panic has halted a region, first fix only that handler";
         println!("reload failed; {}", if server.runs() { "the world is running the previous build" } else { waiting });
-    } else if let Some(saved_ms) = saved_ms {
+        return Ok(());
+    }
+    // Only now, because clients must keep matching the previous build if the world refuses this one.
+    #[cfg(feature = "demo")]
+    crate::generate::after_build(&program).await;
+    if let Some(saved_ms) = saved_ms {
         println!("reloaded {:.1} s after the change was saved; the build took {built:.1} s", since(saved_ms));
     }
     Ok(())

@@ -82,7 +82,8 @@ pub(crate) fn compile(game: &Path) -> anyhow::Result<Pack> {
     );
     let manifest = text::read(&game.join(MANIFEST)).with_context(|| format!("cannot read {MANIFEST}"))?;
     let Manifest { name } = toml::from_str(&manifest).with_context(|| format!("cannot parse {MANIFEST}"))?;
-    let (mut files, mut total) = (Vec::new(), 0);
+    let mut files = Vec::new();
+    let mut total = 0;
     for path in list(game)?.into_iter().filter(|path| !path.ends_with('/')) {
         let limit_mib = PACK_MAX_BYTES as u64 >> 20;
         let bytes = text::read_at_most(&game.join(&path), limit_mib).with_context(|| format!("cannot read {path}"))?;

@@ -17,7 +17,8 @@ const TRAILER_BYTES: u64 = 8 + MARK.len() as u64;
 pub(crate) fn pack_of(program: &Path) -> io::Result<Option<Vec<u8>>> {
     let mut file = File::open(program)?;
     let Some(end) = file.metadata()?.len().checked_sub(TRAILER_BYTES) else { return Ok(None) };
-    let (mut length, mut mark) = ([0; 8], [0; MARK.len()]);
+    let mut length = [0; 8];
+    let mut mark = [0; MARK.len()];
     file.seek(SeekFrom::Start(end))?;
     file.read_exact(&mut length).and_then(|()| file.read_exact(&mut mark))?;
     if mark != *MARK {

@@ -64,7 +64,8 @@ impl<'a> Checker<'a> {
     fn add_class(&mut self, ast: &'a ast::Class<'a>, outer: Option<ClassId>) -> ClassId {
         let path = self.program.intern(&self.sources[ast.name.span.file as usize].path);
         let name = if ast.name.text.is_empty() { path } else { self.program.intern(ast.name.text) };
-        let (line, doc) = (ast.name.span.line, self.doc_at(ast.name.span));
+        let line = ast.name.span.line;
+        let doc = self.doc_at(ast.name.span);
         self.program.tree.classes.push(Class {
             name,
             path,
@@ -157,7 +158,8 @@ impl<'a> Checker<'a> {
                 Accessor::Inline(function) => Some(self.program.intern(&format!("{name}.{}", function.name.text))),
             });
         let at = self.program.tree[class].fields.len() as u32;
-        let (line, doc) = (field.variable.name.span.line, self.doc_at(field.variable.name.span));
+        let line = field.variable.name.span.line;
+        let doc = self.doc_at(field.variable.name.span);
         let declared = Field { name: self.program.intern(name), line, doc, getter, setter, ..Field::default() };
         self.program.tree[class].fields.push(declared);
         self.publish(class, name, Member::Field(at));

@@ -31,6 +31,8 @@ const REMEDIES: &[(&str, &str)] = &[
         "get_instance_id instance_from_id hash weakref free",
         "it depends on addresses or lifetimes; use the value itself",
     ),
+    ("print_debug print_rich print_verbose printraw", "use `print`"),
+    ("Color Color8 Rect2 Rect2i AABB", "keep its parts in vectors, or in a class of your own"),
     ("Signal connect emit emit_signal call_deferred rpc rpc_id", "call a function instead"),
 ];
 
@@ -40,9 +42,17 @@ fn unknown<'k, T>(name: Name<'_>, problem: Problem, known: impl Iterator<Item = 
     }
     // The comparison takes quadratic time.
     let candidates = known.filter(|it| it.len() < 64 && it.len().abs_diff(name.text.len()) <= 2 && *it != name.text);
+    let is_class = |it: &str| it.starts_with(|c: char| c.is_ascii_uppercase());
+    let candidates = candidates.filter(|it| is_class(it) == is_class(name.text) || it.eq_ignore_ascii_case(name.text));
     match candidates.map(|it| (strsim::osa_distance(name.text, it), it)).min() {
         Some((edits, nearest)) if 3 * edits <= name.text.len() => {
             name.span.advise(problem, &format!("did you mean `{nearest}`?"))
+        }
+        _ if matches!(problem, Problem::Unknown(_))
+            && is_class(name.text)
+            && name.text.contains(char::is_lowercase) =>
+        {
+            name.span.advise(problem, "there are no autoloads; to use another script, give it a `class_name`")
         }
         _ => name.span.refuse(problem),
     }

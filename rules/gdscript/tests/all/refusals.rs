@@ -38,6 +38,8 @@ fn habits_from_godot_and_mistakes_are_explained() {
         ("func f(): return FileAccess.open('a')", "cannot reach files"),
         ("func f(): return preload('../a.gd')", "no script at"),
         ("func f(): return get_instance_id()", "addresses"),
+        ("func f(name): return Game.gold", "no autoloads"),
+        ("func f(): print_debug(1)", "use `print`"),
         ("func f(a): a.apend(1)", "did you mean `append`"),
         ("class A:\n\tvar gold: int\nfunc f(a: A): a.glod = 1", "did you mean `gold`"),
         ("func f(a): var b := a", "cannot be inferred"),

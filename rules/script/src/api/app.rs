@@ -147,11 +147,12 @@ pub(super) const APP: &[Function] = functions! {
     fn warn(e, check: CheckData) { e.add(check.0, |app, it| app.warn(check_data(it)))?; }
     /// Lets the game refuse the name of a new or renamed character.
     fn check_names(e, check: CheckName) {
-        e.add(check.0, |app, it| app.check_names(move |name| it.call(Scope::None, (name,))))?;
+        e.add(check.0.logged(), |app, it| app.check_names(move |name| it.call(Scope::None, (name,))))?;
     }
     /// Lets players choose options for a new character. `check` can refuse them, and `apply` runs when it first enters.
     fn character_options(e, check: CheckOptions, apply: OnMessage) {
-        let (class, check) = (apply.0.classes[0].clone(), check.0);
+        let class = apply.0.classes[0].clone();
+        let check = check.0.logged();
         if class.ty.code != check.classes[0].ty.code {
             return misuse("`check` and `apply` must take the same class of options");
         }
@@ -168,6 +169,8 @@ pub(super) const APP: &[Function] = functions! {
     /// Says what the selection screen shows of a character, such as its level.
     fn character_summary(e, summary: Summary) {
         let ty = e.result_class(&summary.0)?.ty.clone();
-        e.add(summary.0, |app, it| app.character_summary_encoded(ty, move |saved| it.call(Scope::Saved(saved), ())))?;
+        e.add(summary.0.logged(), |app, it| {
+            app.character_summary_encoded(ty, move |saved| it.call(Scope::Saved(saved), ()))
+        })?;
     }
 };

@@ -96,7 +96,12 @@ impl<'e> Env<'e, '_, '_> {
         name: Option<&str>,
         forwarded: Option<Arc<Class>>,
     ) -> Outcome<Reply> {
-        let FunctionInfo { returns: ty, path, line, .. } = self.function_of(handler);
+        let function = self.function_of(handler);
+        let FunctionInfo { returns: ty, path, line, .. } = function;
+        if let Some(line) = self.values.program.line_of_result(&function).filter(|_| ty.base == Plain::Any) {
+            let mistake = Mistake::new(path, line, "a handler that replies must declare its result");
+            return Err(mistake.remedy("write its type after the parameters, as in `-> int`").into());
+        }
         let may_forward = self.host.game.api.class("Forward").is_some_and(|it| ty.base == Plain::Class(it));
         let value = Variable { name: "value", ty, has_value: false, has_getter: false, path, line, doc: "" };
         let class = match (forwarded, name) {
@@ -152,6 +157,8 @@ impl<'e> Env<'e, '_, '_> {
             return misuse("the handler of `notify` cannot reply; use `route`");
         }
         let types = [request.ty.clone(), reply.class.ty.clone()];
+        let is_command = matches!(kind, CallKind::Command | CallKind::CharacterCommand);
+        let handler = if is_command { handler.logged() } else { handler };
         self.add(handler, |app, handler| {
             app.call_encoded(kind, name, types, move |ctx, who, plain| {
                 handler.run(Scope::Region(ctx), |e| {
@@ -178,7 +185,8 @@ impl<'e> Env<'e, '_, '_> {
                 None => self.expected("a dictionary with the handler's parameters", request),
             };
         };
-        let (fields, mut out) = (&class.layout.fields, Vec::new());
+        let fields = &class.layout.fields;
+        let mut out = Vec::new();
         for [name, value] in self.values.entries(request)? {
             let name = String::take(self, name)?;
             let Some(field) = fields.iter().find(|field| field.name == name) else {
@@ -231,7 +239,8 @@ super::convert::answers! {
 fn filter(handler: Handler) -> impl Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> marchland::Result + Send + Sync {
     move |ctx, who, call| {
         let own = |(ty, bytes): (&TypeInfo, &[u8])| (ty.clone(), Bytes::copy_from_slice(bytes));
-        let (request, reply) = (own(call.encoded_request()), call.encoded_reply().map(own));
+        let request = own(call.encoded_request());
+        let reply = call.encoded_reply().map(own);
         handler.call(Scope::Region(ctx), (who, RouteCall { route: call.route(), request, reply }))
     }
 }
@@ -267,9 +276,11 @@ pub(super) const APP: &[Function] = functions! {
     /// Lets operators and the studio's website read from a character.
     fn character_query(e, name: Name, query: Query) {
         let reply = e.reply_of(&query.0, Some(name), None)?;
-        e.add(query.0, |app, query| app.query_encoded(name, &reply.class.ty.clone(), move |ctx, who| {
+        e.add(query.0.logged(), |app, query| app.query_encoded(name, &reply.class.ty.clone(), move |ctx, who| {
             query.run(Scope::View(ctx), |e| {
-                let (result, layout, mut plain) = (query.call_in(e, (who,))?, &reply.class.layout, Vec::new());
+                let result = query.call_in(e, (who,))?;
+                let layout = &reply.class.layout;
+                let mut plain = Vec::new();
                 match layout.class {
                     Some(_) => plain = Encoded::take(e, result)?.plain().into(),
                     None => e.write_fields(layout, &[result], &mut plain)?,

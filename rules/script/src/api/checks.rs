@@ -86,7 +86,8 @@ pub(super) const BOT: &[Function] = functions! {
     }
     /// The nearest entity in view whose component passes a test, or null. See `Ctx.nearest_where`.
     fn nearest_where(e, test: Lambda) -> Option<Entity> {
-        let (class, mut found) = (e.tested_class(test.0)?, None);
+        let class = e.tested_class(test.0)?;
+        let mut found = None;
         for (entity, _, plain) in e.bot()?.seen_with(class.ty.code) {
             let component = Sent(class.clone(), plain).give(e)?;
             if e.passes(test.0, component)? {

@@ -84,7 +84,8 @@ pub(super) const RULES: &[Function] = functions! {
     fn forward_event(_e, to: To, event: Encoded) -> Passed { Passed::empty(marchland::Forward::event(to, &event)) }
     /// Fails a test unless two values are equal. It compares messages and components by their variables.
     fn expect_equal(e, actual: Value, expected: Value) {
-        let (actual, expected) = (e.spell(actual)?, e.spell(expected)?);
+        let actual = e.spell(actual)?;
+        let expected = e.spell(expected)?;
         if actual != expected {
             return misuse(format!("expected {expected}, but found {actual}"));
         }
@@ -121,7 +122,8 @@ pub(super) const RANDOM: &[Function] = functions! {
     }
     /// A copy of an array in a random order.
     fn shuffled(e, items: Vec<Value>) -> Vec<Value> {
-        let (mut items, random) = (items, e.random()?);
+        let mut items = items;
+        let random = e.random()?;
         (1..items.len()).rev().for_each(|at| items.swap(at, random.below(at as u32 + 1) as usize));
         items
     }

@@ -169,7 +169,8 @@ fn component(class: Arc<Class>) -> Outcome<Arc<Class>> {
 }
 
 fn content(e: &mut Env<'_, '_, '_>, value: Value) -> Outcome<Content> {
-    let (path, files) = (e.values.text(value)?, &e.host.game.content);
+    let path = e.values.text(value)?;
+    let files = &e.host.game.content;
     files.iter().find(|file| file.path == &*path).copied().ok_or_else(|| {
         let hint = suggest(&path, files.iter().map(|file| file.path));
         Failure::Misuse(format!("there is no file `{path}`; a path starts with `content/`{hint}"))
@@ -239,7 +240,8 @@ arguments! {
     InstanceQuery: "Marchland.InstanceQuery" object, |e, value| e.take_built_in(value);
     GroupRank: "Marchland.GroupRank", |e, value| {
         use marchland::wire::{Input, Source, Value as _};
-        let (mut rank, number) = (Self::zero(), u8::take(e, value)?);
+        let mut rank = Self::zero();
+        let number = u8::take(e, value)?;
         rank.read(&mut Input::new(&[number], Source::Other))?;
         Ok(rank)
     };

@@ -2,17 +2,27 @@
 
 use std::time::Duration;
 
-use marchland::{Audience, CharacterId, Entity, Vec2, Vec3};
+use marchland::{Audience, CharacterId, Ctx, Entity, Error, Vec2, Vec3};
 use marchland_gdscript::Value;
 
 use super::convert::{ComponentClass, Components, Lambda, MessageClass, NULL, Text};
 use super::space::flat;
 use super::{Argument, Function};
 use crate::game::Role;
-use crate::limits::WORK_STEPS;
+use crate::limits::{REGION_ENTITIES_MAX, WORK_STEPS};
 use crate::run::{Env, Outcome, misuse};
 
-impl Env<'_, '_, '_> {
+impl<'w> Env<'_, '_, 'w> {
+    /// Like [`Env::region`], for a call that adds an entity.
+    fn region_with_room(&mut self) -> Outcome<&mut Ctx<'w>> {
+        let found = self.view()?.world().entity_count() + 1;
+        if found > REGION_ENTITIES_MAX {
+            let what = "the entities of this region".into();
+            return Err(Error::Limit { what, found, limit: REGION_ENTITIES_MAX }.into());
+        }
+        self.region()
+    }
+
     /// Charges for a search around an entity, and returns its centre if the entity exists.
     fn around(&mut self, entity: Entity, radius: f32) -> Outcome<Option<[f32; 3]>> {
         self.values.spend(WORK_STEPS)?;
@@ -43,11 +53,13 @@ impl Env<'_, '_, '_> {
 pub(super) const CTX: &[Function] = functions! {
     /// Creates an entity with a component, or with an array of them.
     fn spawn(e, at: Vec2, components: Components) -> Entity {
-        let ctx = e.region()?;
+        let ctx = e.region_with_room()?;
         ctx.spawn_encoded(ctx.ground_at(at)?, &components.0)?
     }
     /// Like `spawn`, in a 3D level.
-    fn spawn_3d(e, at: Vec3, components: Components) -> Entity { e.region()?.spawn_encoded(at, &components.0)? }
+    fn spawn_3d(e, at: Vec3, components: Components) -> Entity {
+        e.region_with_room()?.spawn_encoded(at, &components.0)?
+    }
     /// Removes an entity with its components and timers.
     fn despawn(e, entity: Entity) { e.region()?.despawn(entity)?; }
     /// Adds or replaces a component, or an array of them. The entity gets copies, so use `component` to change them.

@@ -63,7 +63,8 @@ pub(super) const APP: &[Function] = functions! {
     }
     /// Loads a table whose column `id` has unique assets. `initial` makes the data of a new item from its row.
     fn item_table(e, path: Content, initial: NewData) {
-        let (row, data) = (initial.0.classes[0].clone(), e.result_class(&initial.0)?);
+        let row = initial.0.classes[0].clone();
+        let data = e.result_class(&initial.0)?;
         let mut assets = Vec::new();
         for (id, plain) in e.app()?.table_of(&row.ty, path) {
             let row = Sent(row.clone(), plain).give(e)?;

@@ -96,7 +96,7 @@ pub(super) const TEMPLATE: &[Function] = functions! {
     /// Lets the game refuse bad parameters before an instance gets a region.
     fn check(e, check: CheckParameters) {
         let class = e.parameters_of(&check.0)?;
-        e.hook(check.0, |it, check| {
+        e.hook(check.0.logged(), |it, check| {
             it.check_encoded(move |stored| check.call(Scope::None, (Stored(class.clone(), stored),)))
         })?;
     }

@@ -53,7 +53,8 @@ arguments! {
                 Err(error) => Err(Error::Refused(with_details(&error).into())),
             })));
         }
-        let (mut all, mut is_wall) = (Vec::new(), false);
+        let mut all = Vec::new();
+        let mut is_wall = false;
         for mut part in if let Value::Array(_) = value { e.values.items(value)? } else { vec![value] } {
             if let Value::Class(class) | Value::Object(class, _) = part {
                 let component = ComponentClass::take(e, Value::Class(class))?;

@@ -134,7 +134,8 @@ pub(super) const APP: &[Function] = functions! {
         if !(1..=MATCH_MAX).contains(&size) {
             return misuse(format!("a match has between 1 and {MATCH_MAX} players, not {size}"));
         }
-        let queue = Queue::encoded(name, size, move |tickets| start.0.call(Scope::None, (tickets.to_vec(),)));
+        let start = start.0.logged();
+        let queue = Queue::encoded(name, size, move |tickets| start.call(Scope::None, (tickets.to_vec(),)));
         if e.plugins()?.queues.insert(name, queue).is_some() {
             return misuse(format!("there are two queues `{name}`"));
         }

@@ -61,7 +61,8 @@ impl<'w> Env<'_, '_, 'w> {
 
     fn serve(&mut self, handler: Handler, forwarded: Option<MessageClass>, command: Option<Name>) -> Outcome<()> {
         let [state, message] = [0, 1].map(|at| handler.classes[at].clone());
-        let (default, reply) = (self.default_state(&handler)?, self.reply_of(&handler, None, forwarded)?);
+        let default = self.default_state(&handler)?;
+        let reply = self.reply_of(&handler, None, forwarded)?;
         let (app, setup) = self.both()?;
         setup.registered.replies.insert([state.ty.code, message.ty.code], reply.class.ty.clone());
         if let Some(name) = command {
@@ -105,7 +106,9 @@ pub(super) const APP: &[Function] = functions! {
     fn keep_events(e, count: u64) { e.app()?.keep_events(count); }
     /// Adds a service's data to a player's export, under `name`. The hook can return null.
     fn on_character_export(e, name: Name, hook: Export) {
-        let (state, part, default) = (hook.0.classes[0].clone(), e.result_class(&hook.0)?, e.default_state(&hook.0)?);
+        let state = hook.0.classes[0].clone();
+        let part = e.result_class(&hook.0)?;
+        let default = e.default_state(&hook.0)?;
         e.add(hook.0, |app, hook| app.export_character_encoded(name, [&state.ty.clone(), &part.ty], move |cx, id| {
             cx.with_encoded_state(&default, |cx, stored| {
                 Ok((stored.to_vec().into(), hook.call(Scope::Service(cx), (Stored(state.clone(), stored), id))?))

@@ -16,6 +16,7 @@ use crate::run::Env;
 
 const STORABLE: &str = "use bool, int, float, String, a vector, an enum, Entity, CharacterId, ItemId, another class, \
     or a typed container of these, such as `Array[int]` or `Dictionary[String, int]`";
+const UNTYPED: &str = "give it a type, as in `health: int`, or write `:=` before its initial value";
 
 #[derive(Clone, Default)]
 pub(crate) struct Layouts {
@@ -60,7 +61,8 @@ impl Layouts {
 
     fn derive(&mut self, e: &mut Env<'_, '_, '_>, class: ClassId) -> Result<Layout, Mistake> {
         let program = e.values.program;
-        let (info, variables) = (program.class(class), program.fields(class));
+        let info = program.class(class);
+        let variables = program.fields(class);
         let options = field_options(&mut e.values, class)?;
         let initial = e.values.with_initial_values(e.host, class).map_err(|fault| e.mistake(fault.into(), class))?;
         let mut fields: Vec<Field> = Vec::new();
@@ -132,7 +134,8 @@ impl Layouts {
         variable: &Variable<'_>,
         options: FieldOptions,
     ) -> Result<Form, Mistake> {
-        let (name, ty) = (variable.name, variable.ty);
+        let name = variable.name;
+        let ty = variable.ty;
         if !is_identifier(name) {
             return Err(
                 at(variable, format!("`{name}` cannot be stored or sent")).remedy("use ASCII letters in its name")
@@ -180,8 +183,9 @@ impl Layouts {
             plain => item(plain)?.map(Form::One),
         };
         let type_name = e.values.program.type_name(ty);
+        let remedy = if ty.base == Plain::Any { UNTYPED } else { STORABLE };
         form.ok_or_else(|| {
-            at(variable, format!("`{name}` is stored or sent, so it cannot be a `{type_name}`")).remedy(STORABLE)
+            at(variable, format!("`{name}` is stored or sent, so it cannot be a `{type_name}`")).remedy(remedy)
         })
     }
 
@@ -214,7 +218,8 @@ impl Layouts {
         }
         let (name, values) = e.values.program.enumeration(id);
         let variants = values.iter().map(|(name, number)| {
-            let (name, ty) = (pascal_case(name), schema::Type::Scalar(Scalar::Unit));
+            let name = pascal_case(name);
+            let ty = schema::Type::Scalar(Scalar::Unit);
             let number = u32::try_from(i32::try_from(*number).ok()?).ok().filter(|_| is_identifier(&name))?;
             Some(schema::Field { name, number, doc: String::new(), ty, default: false, bar: None })
         });

@@ -129,7 +129,7 @@ pub(crate) fn component_options(
     let colour = match values.constant(class, "COLOUR").or(values.constant(class, "COLOR")).map(|it| values.text(it)) {
         None => None,
         Some(Ok(text)) if is_colour(&text) => Some(keep(&text)),
-        Some(_) => return Err(mistake(values, class, "invalid `COLOUR`", "write it like \"#c9a227\"")),
+        Some(_) => return Err(mistake(values, class, "invalid `COLOUR`", "write six digits, as in \"#c9a227\"")),
     };
     Ok(ComponentOptions { seen_by, on_ghosts, colour, is_fixed_size: layout.is_fixed_size })
 }

@@ -92,6 +92,22 @@ func test_it(world: TestWorld) -> void:
 }
 
 #[test]
+fn a_script_cannot_fill_a_region_without_bound() {
+    let script = "class Slime extends Component: pass
+func plugin(app: App) -> void:
+	app.route('split', split)
+func split(ctx: Ctx, who: Entity) -> void:
+	for i in 20000: ctx.spawn(ctx.position(who), Slime.new())";
+    let mut world = TestWorld::new(pack(script));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    world.act(ada, "split", ()).unwrap();
+    let refusal = world.act(ada, "split", ()).unwrap_err();
+    assert_eq!(refusal, "the entities of this region would be 32769, but the limit is 32768");
+    assert_eq!(world.all_with(marchland::code_of("Slime")).len(), 20_000);
+}
+
+#[test]
 fn a_failure_in_a_timer_has_its_stack_trace() {
     let script = "class Tick extends Message:
 	pass
