@@ -13,6 +13,8 @@ func _tests() -> Array[Callable]:
 		_a_running_scene_has_the_bodies_of_scripts,
 		_differences_from_the_running_physics_are_named,
 		_regions_of_a_terrain_are_joined,
+		_every_way_to_mark_a_hole_gives_one,
+		_a_detailed_collider_gets_a_warning,
 	]
 
 
@@ -42,6 +44,23 @@ func _large_spheres_and_top_level_shapes_match_godot() -> void:
 	await process_frame
 	var result := await MarchlandMapExport.save_running(_scene, FILE)
 	_check(result.error == OK and result.warnings.is_empty(), result.message)
+
+
+func _every_way_to_mark_a_hole_gives_one() -> void:
+	var shape := HeightMapShape3D.new()
+	shape.map_width = 3
+	shape.map_depth = 3
+	shape.map_data = [NAN, 3.4028235e38, -INF, -1e6, 1, 1, 1, 1, 1]
+	var heights := MarchlandHeights.new(shape, Transform3D.IDENTITY)
+	_check(Array(heights.values).filter(is_nan).size() == 4, heights.values)
+	_check(heights.bounds == AABB(Vector3(-1, 1, -1), Vector3(2, 0, 2)), heights.bounds)
+
+
+func _a_detailed_collider_gets_a_warning() -> void:
+	var rock := _body("Rock", SphereMesh.new().create_trimesh_shape(), Vector3(50, 0, 0))
+	_export("Rock/Shape: its collider is so detailed")
+	rock.scale *= 20
+	_check("so detailed" not in str(_export().report.warnings()), "a large mesh is fine")
 
 
 func _a_kill_plane_spans_the_level() -> void:
