@@ -180,7 +180,7 @@ pub(super) const SENDING: &[Function] = functions! {
 };
 
 pub(super) const CTX: &[Function] = functions! {
-    /// Delivers a message to an entity after a delay of game time, which stands still while the entity is offline.
+    /// Delivers a message to an entity after a delay of game time, which is paused while the entity is offline.
     fn after(e, seconds: Duration, entity: Entity, message: Encoded) {
         e.region()?.after_encoded(seconds, entity, &message)?;
     }
