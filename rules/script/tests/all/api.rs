@@ -44,10 +44,13 @@ fn methods(folder: &Path, ty: &str, found: &mut BTreeSet<String>) {
                 let name = rest.trim_start_matches("<'a>").trim().split(['<', ' ']).next();
                 is_inside = name == Some(ty) && !rest.contains(" for ");
                 is_hidden_block = std::mem::take(&mut is_hidden);
-            } else if let Some((before, rest)) = line.split_once("fn ").filter(|_| !line.trim().starts_with("//")) {
-                if !std::mem::take(&mut is_hidden) && is_inside && !is_hidden_block && before == "    pub " {
-                    found.extend(rest.split(['<', '(']).next().map(String::from));
-                }
+            } else if let Some((before, rest)) = line.split_once("fn ").filter(|_| !line.trim().starts_with("//"))
+                && !std::mem::take(&mut is_hidden)
+                && is_inside
+                && !is_hidden_block
+                && before == "    pub "
+            {
+                found.extend(rest.split(['<', '(']).next().map(String::from));
             }
             is_hidden |= line.trim() == "#[doc(hidden)]";
         }
