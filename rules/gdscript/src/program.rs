@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use rustc_hash::FxHashMap;
+
 use crate::Value;
 use crate::library::{self, Builtin};
 use crate::limits::{INHERITANCE_MAX, LOCALS_MAX, PROGRAM_MAX_BYTES};
-use crate::tree::{Class, ClassId, Function, Member, Node, NodeId, Slot, Symbol, Tree};
+use crate::tree::{Class, ClassId, FREE_OPERANDS, Function, Member, Node, NodeId, Slot, Symbol, Tree};
 use crate::types::{Kind, Plain, Type};
 
 const HEADER: &[u8] = b"gdscript tree 1\n";
@@ -38,6 +40,25 @@ pub struct Program {
     builtins: Vec<&'static [Builtin]>,
     /// By function.
     pub(crate) frames: Vec<Frame>,
+    /// By function.
+    pub(crate) stubs: Vec<Option<Stub>>,
+    /// Each class's own members. A call looks its method up every time, and the tree's ordered maps are slower.
+    members: FxHashMap<(ClassId, Symbol), Member>,
+}
+
+/// A function that only passes its parameters to the host. It runs without a frame, and costs the same steps.
+#[derive(Clone, Copy)]
+pub(crate) struct Stub {
+    pub(crate) name: Symbol,
+    pub(crate) steps: usize,
+    /// What the host's result is converted to. `None` if the function returns nothing.
+    pub(crate) returns: Option<Type>,
+    pub(crate) line: u32,
+}
+
+impl Stub {
+    /// With `self`.
+    pub(crate) const ARGUMENTS_MAX: usize = 6;
 }
 
 /// What the evaluation of a node needs of the stacks.
@@ -105,6 +126,11 @@ impl Program {
         self.builtins[name.at()].iter().find(|builtin| builtin.receiver == receiver)
     }
 
+    /// Like [`Tree::member`], in a validated program.
+    pub(crate) fn member(&self, class: ClassId, name: Symbol) -> Option<Member> {
+        self.tree.lineage(class).find_map(|owner| self.members.get(&(owner, name)).copied())
+    }
+
     pub(crate) fn validate(mut self) -> Result<Self, LoadError> {
         let tree = &self.tree;
         require(tree.lines.len() == tree.nodes.len(), "table of lines")?;
@@ -130,6 +156,11 @@ impl Program {
         require(classes.all(|class| tree.lineage(class).nth(INHERITANCE_MAX).is_none()), "base class")?;
         let frames: Option<_> = tree.functions.iter().map(|function| tree.frame_of(function, &frames)).collect();
         self.frames = frames.ok_or(LoadError::Invalid("function"))?;
+        let members = (0..).map(ClassId).zip(&tree.classes).flat_map(|(id, class)| {
+            class.members.iter().map(move |(name, member)| ((id, *name), *member))
+        });
+        self.members = members.collect();
+        self.stubs = tree.functions.iter().map(|function| tree.stub_of(function)).collect();
         Ok(self)
     }
 }
@@ -177,6 +208,27 @@ impl Tree {
                 Member::Function(id) => id.at() < self.functions.len(),
                 Member::Constant(id) => id.at() < self.constants.len(),
             })
+    }
+
+    fn stub_of(&self, function: &Function) -> Option<Stub> {
+        let (mut id, mut steps, mut returns) = (function.body, 1, None);
+        if let Node::Block(nodes) = &self[id] {
+            let [only] = nodes[..] else { return None };
+            (id, steps) = (only, steps + 1);
+        }
+        if let Node::Return(value) = &self[id] {
+            (id, steps, returns) = (*value, steps + 1, Some(Type::ANY));
+            if let Node::Convert(ty, value) = &self[id] {
+                (id, steps, returns) = (*value, steps + 1, Some(**ty));
+            }
+        }
+        let Node::CallHost(name, values) = &self[id] else { return None };
+        let is_slot = |(value, at): (&NodeId, u16)| matches!(self[*value], Node::Local(slot) if slot == Slot(at));
+        let is_plain = !function.has_rest && function.captures.is_empty() && values.len() <= Stub::ARGUMENTS_MAX;
+        (is_plain && values.len() == 1 + function.parameters.len() && values.iter().zip(0..).all(is_slot)).then(|| {
+            let steps = steps + values.len().saturating_sub(FREE_OPERANDS);
+            Stub { name: *name, steps, returns, line: self.lines[id.at()] }
+        })
     }
 
     fn frame_of(&self, function: &Function, nodes: &[Frame]) -> Option<Frame> {

@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{Kind, Plain, Type};
 
+/// The children of a node that cost no step of their own.
+pub(crate) const FREE_OPERANDS: usize = 4;
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Tree {
     pub(crate) symbols: Vec<String>,

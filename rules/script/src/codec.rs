@@ -11,7 +11,8 @@ use crate::layout::{Field, Form, Item, Layout, vector_layout};
 use crate::run::{Env, Failure, Outcome, misuse};
 
 /// A value for each field of a layout.
-pub(crate) type Fields = SmallVec<[Value; 6]>;
+pub(crate) type Fields = SmallVec<[Value; FIELDS_INLINE]>;
+const FIELDS_INLINE: usize = 6;
 
 /// Enough to read the zero of any item.
 const ZEROS: [u8; 8] = [0; 8];
@@ -299,7 +300,10 @@ impl Env<'_, '_, '_> {
         self.values.spend(1 + input.rest().len() / BYTES_PER_STEP)?;
         let source = input.source();
         let wraps = layout.wraps_integers;
-        let mut values: Fields = smallvec![Value::Null; layout.fields.len()];
+        let mut values = match layout.fields.len() {
+            count @ ..=FIELDS_INLINE => Fields::from_buf_and_len([Value::Null; FIELDS_INLINE], count),
+            count => smallvec![Value::Null; count],
+        };
         // The items of lists, and the keys and values of maps.
         let mut lists: Vec<Vec<Value>> = Vec::new();
         while !input.rest().is_empty() {
@@ -321,7 +325,7 @@ impl Env<'_, '_, '_> {
             }
         }
         for (at, field) in layout.fields.iter().enumerate() {
-            let items = lists.get_mut(at).map(std::mem::take).unwrap_or_default();
+            let mut items = || lists.get_mut(at).map(std::mem::take).unwrap_or_default();
             values[at] = match &field.form {
                 Form::One(item) => {
                     let value = match values[at] {
@@ -335,8 +339,8 @@ impl Env<'_, '_, '_> {
                     if let Value::String(_) = value { self.values.convert(field.ty, value)? } else { value }
                 }
                 Form::Optional(_) => values[at],
-                Form::List(_) => self.values.list(field.ty, items).inspect(|it| self.watch(*it))?,
-                Form::Map(..) => self.values.dictionary(field.ty, items.as_chunks().0).inspect(|it| self.watch(*it))?,
+                Form::List(_) => self.values.list(field.ty, items()).inspect(|it| self.watch(*it))?,
+                Form::Map(..) => self.values.dictionary(field.ty, items().as_chunks().0).inspect(|it| self.watch(*it))?,
             };
         }
         Ok(values)
@@ -392,9 +396,24 @@ impl Env<'_, '_, '_> {
                 }
                 number => Err(DecodeError::UnknownVariant(number).into()),
             },
+            Item::Vector(gd::Kind::Vector2) => self.read_vector2(input.delimited()?),
             Item::Vector(kind) => Ok(vector(&self.read_fields(vector_layout(*kind), input.delimited()?)?)),
             Item::Message(layout) => self.read_object(layout, input.delimited()?),
         }
+    }
+
+    /// The most common nested value, without its layout. It costs the same steps.
+    fn read_vector2(&mut self, mut input: Input<'_>) -> Outcome<Value> {
+        self.values.spend(1 + input.rest().len() / BYTES_PER_STEP)?;
+        let mut parts = [0.0; 2];
+        while !input.rest().is_empty() {
+            let key = input.key()?;
+            match parts.get_mut(key.number as usize - 1) {
+                Some(part) => *part = key.expect(WireType::Fixed32).and_then(|()| read(&mut input))?,
+                None => input.skip(key)?,
+            }
+        }
+        Ok(Value::Vector2(parts))
     }
 
     fn read_scalar(&mut self, scalar: Scalar, wraps: bool, input: &mut Input<'_>) -> Outcome<Value> {

@@ -8,6 +8,7 @@ use marchland_gdscript::limits::DEPTH_MAX;
 use marchland_gdscript::{Budget, FunctionInfo, Plain, Value, Variable};
 
 use crate::api::{Answer, Argument};
+use crate::codec::Fields;
 use crate::game::{Class, Game};
 use crate::limits::{HANDLER_TICK_STEPS_MAX, TEST_STEPS_MAX, TICK_STEPS_MAX};
 use crate::mistake::Mistake;
@@ -33,13 +34,13 @@ pub(crate) struct Handler {
 
 /// The arguments after the one that stands for the scope.
 pub(crate) trait Arguments {
-    fn give_all(self, e: &mut Env<'_, '_, '_>, all: &mut Vec<Value>) -> Outcome<()>;
+    fn give_all(self, e: &mut Env<'_, '_, '_>, all: &mut Fields) -> Outcome<()>;
 }
 
 macro_rules! tuples {
     ($(($($ty:ident $at:tt),*))*) => {$(
         impl<$($ty: Answer),*> Arguments for ($($ty,)*) {
-            fn give_all(self, _e: &mut Env<'_, '_, '_>, _all: &mut Vec<Value>) -> Outcome<()> {
+            fn give_all(self, _e: &mut Env<'_, '_, '_>, _all: &mut Fields) -> Outcome<()> {
                 $(_all.push(self.$at.give(_e)?);)*
                 Ok(())
             }
@@ -50,7 +51,7 @@ macro_rules! tuples {
 tuples!(() (A 0) (A 0, B 1) (A 0, B 1, C 2));
 
 impl Arguments for Vec<Value> {
-    fn give_all(self, _: &mut Env<'_, '_, '_>, all: &mut Vec<Value>) -> Outcome<()> {
+    fn give_all(self, _: &mut Env<'_, '_, '_>, all: &mut Fields) -> Outcome<()> {
         all.extend(self);
         Ok(())
     }
@@ -156,7 +157,7 @@ impl Handler {
 
     /// Calls the function from within [`Handler::run`].
     pub(crate) fn call_in(&self, e: &mut Env<'_, '_, '_>, arguments: impl Arguments) -> Outcome<Value> {
-        let mut all = Vec::with_capacity(4);
+        let mut all = Fields::new();
         if let Some(class) = e.host.scope.class_name() {
             all.push(e.handle(class)?);
         }

@@ -160,9 +160,10 @@ impl<'w> Env<'_, '_, 'w> {
 
     pub(crate) fn write_back(&mut self) -> Outcome<()> {
         let mut changed = self.values.take_notified();
-        if !changed.is_empty() {
-            self.check_strays()?;
+        if changed.is_empty() {
+            return Ok(());
         }
+        self.check_strays()?;
         if changed.contains(&WATCHER_ALL) {
             changed = (1..=self.host.session.live.entries.len() as u32).collect();
         }

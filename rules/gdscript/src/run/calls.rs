@@ -6,6 +6,7 @@ use super::eval::{Flow, Operands};
 use super::{Call, Callable, Error, Evaluator, Fault, Outcome, Value, check_arity, ensure};
 use crate::library::{self, Arguments, Builtin};
 use crate::limits::DEPTH_MAX;
+use crate::program::Stub;
 use crate::tree::{ClassId, Function, FunctionId, Member, Symbol};
 use crate::types::Kind;
 
@@ -32,8 +33,15 @@ impl Evaluator<'_> {
     pub(super) fn call_function(&mut self, id: FunctionId, closure: &[Value], arguments: &[Value]) -> Outcome {
         let function = &self.program.tree[id];
         let needs = self.program.frames[id.at()];
-        check_arity(&self.program.tree[function.name], arguments.len(), function.arity())?;
+        let has_all = arguments.len() == function.parameters.len();
+        if !has_all {
+            check_arity(&self.program.tree[function.name], arguments.len(), function.arity())?;
+        }
         self.spend(1 + (needs.slots as usize + closure.len()) / SLOTS_PER_STEP)?;
+        if let Some(stub) = self.program.stubs[id.at()].as_ref().filter(|_| has_all) {
+            let run = |this: &mut Self| this.call_stub(stub, function, closure[0], arguments);
+            return self.descend(needs.height + CALL_HEIGHT, run).map_err(|fault| self.traced(fault, function));
+        }
         let outer = std::mem::replace(&mut self.frame, self.machine.stack.len());
         self.machine.stack.resize(self.frame + needs.slots as usize, Value::Null);
         let outcome = self.descend(needs.height + CALL_HEIGHT, |this| {
@@ -46,6 +54,20 @@ impl Evaluator<'_> {
         outcome
             .map(|value| if has_returned { value } else { Value::Null })
             .map_err(|fault| self.traced(fault, function))
+    }
+
+    fn call_stub(&mut self, stub: &Stub, function: &Function, this: Value, arguments: &[Value]) -> Outcome {
+        let mut values = [if function.is_static { Value::Class(function.class) } else { this }; Stub::ARGUMENTS_MAX];
+        for ((value, parameter), argument) in values[1..].iter_mut().zip(&function.parameters).zip(arguments) {
+            *value = self.convert(parameter.ty, *argument)?;
+        }
+        let result = self.spend(stub.steps).and_then(|()| self.call_host(stub.name, &values[..=arguments.len()]));
+        result.and_then(|value| stub.returns.map_or(Ok(Value::Null), |ty| self.convert(ty, value))).map_err(
+            |mut fault| {
+                fault.line.get_or_insert(stub.line);
+                fault
+            },
+        )
     }
 
     #[cold]
@@ -85,7 +107,7 @@ impl Evaluator<'_> {
     /// A function of a script that can be called on this value.
     pub(crate) fn method(&self, receiver: Value, name: Symbol) -> Option<FunctionId> {
         let (Value::Object(class, _) | Value::Class(class)) = receiver else { return None };
-        let (_, Member::Function(id)) = self.program.tree.member(class, name)? else { return None };
+        let Member::Function(id) = self.program.member(class, name)? else { return None };
         (self.program.tree[id].is_static || receiver != Value::Class(class)).then_some(id)
     }
 

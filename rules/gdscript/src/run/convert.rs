@@ -61,7 +61,23 @@ impl Evaluator<'_> {
     }
 
     /// What an assignment to a variable of this type stores.
+    #[inline]
     pub(crate) fn convert(&mut self, ty: Type, value: Value) -> Outcome {
+        match (ty.base, value) {
+            (Plain::Any, _) | (Plain::Script, Value::Class(_)) => Ok(value),
+            (Plain::Class(wanted), Value::Object(class, _)) if class == wanted => Ok(value),
+            (Plain::Of(Kind::Int) | Plain::Enum(_), Value::Int(_))
+            | (Plain::Of(Kind::Float), Value::Float(_))
+            | (Plain::Of(Kind::Vector2), Value::Vector2(_))
+                if !ty.has_parameters() =>
+            {
+                Ok(value)
+            }
+            _ => self.convert_any(ty, value),
+        }
+    }
+
+    fn convert_any(&mut self, ty: Type, value: Value) -> Outcome {
         match ty.kind() {
             _ if self.is(ty, value) => Ok(value),
             Some(Kind::Object) if value == Value::Null => Ok(value),

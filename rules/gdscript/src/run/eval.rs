@@ -4,10 +4,10 @@
 use smallvec::SmallVec;
 
 use super::{Callable, Error, Evaluator, Outcome, Value, ensure, mismatch};
-use crate::tree::{Binary, ConstantId, Node, NodeId, Slot};
+use crate::tree::{Binary, ConstantId, FREE_OPERANDS, Node, NodeId, Slot};
 use crate::types::{Kind, Type};
 
-pub(super) type Operands = SmallVec<[Value; 4]>;
+pub(super) type Operands = SmallVec<[Value; FREE_OPERANDS]>;
 
 /// How the last node ended.
 #[derive(Clone, Copy, PartialEq)]
@@ -66,8 +66,25 @@ impl Evaluator<'_> {
             Node::For(slot, [over, body]) => self.eval(*over).and_then(|over| self.iterate(*slot, over, *body)),
             Node::ForRange(slot, [range @ .., body]) => self.over_range(*slot, range, *body),
             Node::Return(value) => self.eval(*value).inspect(|_| self.flow = Flow::Return),
-            _ => self.values(node.children()).and_then(|values| self.apply(node, &values)),
+            Node::Convert(ty, value) => self.eval(*value).and_then(|value| self.convert(**ty, value)),
+            Node::Null => Ok(Value::Null),
+            Node::Bool(it) => Ok(Value::Bool(*it)),
+            Node::Class(class) => Ok(Value::Class(*class)),
+            _ => self.apply_to_children(node),
         }
+    }
+
+    /// The operands stay in this frame. Returning them in a vector took as long as evaluating them.
+    fn apply_to_children(&mut self, node: &Node) -> Outcome {
+        let children = node.children();
+        if children.len() > FREE_OPERANDS {
+            return self.values(children).and_then(|values| self.apply(node, &values));
+        }
+        let mut values = [Value::Null; FREE_OPERANDS];
+        for (value, child) in values.iter_mut().zip(children) {
+            *value = self.eval(*child)?;
+        }
+        self.apply(node, &values[..children.len()])
     }
 
     /// The nodes that need the values of all their children.
@@ -84,14 +101,10 @@ impl Evaluator<'_> {
             (Node::SetIndex(_), [owner, key, value]) => self.set_index(*owner, *key, *value),
             (Node::ChangesInPlace(_), [value]) => Ok(Value::Bool(value.kind().changes_in_place())),
             (Node::Unary(operator, _), [value]) => self.unary(*operator, *value),
-            (Node::Convert(ty, _), [value]) => self.convert(**ty, *value),
             (Node::Cast(ty, _), [value]) => self.cast(**ty, *value),
             (Node::Is(ty, _), [value]) => Ok(Value::Bool(self.is(**ty, *value))),
             (Node::FailAssertion(_), [why]) => self.show(*why).and_then(|why| Err(Error::Assertion(why).into())),
-            (Node::Null, _) => Ok(Value::Null),
-            (Node::Bool(it), _) => Ok(Value::Bool(*it)),
             (Node::Text(text), _) => self.string(&self.program.tree[*text]),
-            (Node::Class(class), _) => Ok(Value::Class(*class)),
             (Node::Zero(ty), _) => self.zero(**ty),
             (Node::Array(item, _), _) => self.list(Type::array_of(*item), values.to_vec()),
             (Node::Dictionary(ty, _), _) => self.map(**ty, values.as_chunks().0),
@@ -107,12 +120,12 @@ impl Evaluator<'_> {
 
     /// A long list must pay for its leaves.
     fn spend_on(&mut self, nodes: &[NodeId]) -> Outcome<()> {
-        self.spend(nodes.len().saturating_sub(4))
+        self.spend(nodes.len().saturating_sub(FREE_OPERANDS))
     }
 
-    fn values(&mut self, nodes: &[NodeId]) -> Outcome<Operands> {
+    fn values(&mut self, nodes: &[NodeId]) -> Outcome<Vec<Value>> {
         self.spend_on(nodes)?;
-        let mut values = Operands::new();
+        let mut values = Vec::with_capacity(nodes.len());
         for node in nodes {
             values.push(self.eval(*node)?);
         }
@@ -181,8 +194,9 @@ impl Evaluator<'_> {
         self.repeat(body, |this| Ok(next(this)?.map(|value| *this.local(slot) = value).is_some()))
     }
 
-    fn over_range(&mut self, slot: Slot, range: &[NodeId], body: NodeId) -> Outcome {
-        let [Value::Int(start), Value::Int(end), Value::Int(step)] = self.values(range)?[..] else {
+    fn over_range(&mut self, slot: Slot, range: &[NodeId; 3], body: NodeId) -> Outcome {
+        let range = [self.eval(range[0])?, self.eval(range[1])?, self.eval(range[2])?];
+        let [Value::Int(start), Value::Int(end), Value::Int(step)] = range else {
             return mismatch("integers", "another range");
         };
         let numbers = std::iter::successors(Some(start), |at| at.checked_add(step));
