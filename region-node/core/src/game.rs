@@ -439,6 +439,11 @@ pub trait Game: Send + Sync + Sized + 'static {
         LINGER_DEFAULT_MS
     }
 
+    /// A region with this many entities sends arriving objects back. Characters still enter.
+    fn entities_max(&self) -> usize {
+        usize::MAX
+    }
+
     /// Looks at the world as a tick left it, on every replica. It changes nothing: for tests that watch what must always hold.
     fn ticked(&self, _world: &World, _ground: &Self::Ground) {}
 

@@ -1,6 +1,7 @@
 //! The functions that scripts register, and how the engine runs them.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use marchland::dynamic::add_details;
 use marchland::{Ctx, Entity, Result, code_of};
@@ -18,6 +19,8 @@ use crate::run::{Env, OVER_LIMIT, Outcome, Scope, charge_outer_budget, misuse, o
 
 /// What the engine's own stack frames count as, when a handler causes a hook.
 const HOOK_DEPTH: u32 = DEPTH_MAX / 16;
+/// Players can make a check fail at will. After this many failures, one is logged whenever their number has doubled.
+const FAILURES_LOGGED: u64 = 16;
 
 #[derive(Clone)]
 pub(crate) struct Handler {
@@ -28,6 +31,7 @@ pub(crate) struct Handler {
     code: u32,
     /// Whether it logs its own errors. See [`Handler::logged`].
     is_logged: bool,
+    failures: Arc<AtomicU64>,
     /// The classes of the parameters that its signature leaves open.
     pub(crate) classes: Vec<Arc<Class>>,
 }
@@ -96,12 +100,18 @@ impl Handler {
         }
         let game = e.host.game.this.upgrade().expect("the game is running");
         let name = keep(&name_of(&function));
-        Ok(Self { game, callable, name, code: code_of(name), is_logged: false, classes })
+        Ok(Self { game, callable, name, code: code_of(name), is_logged: false, failures: Arc::default(), classes })
     }
 
     /// For a handler whose errors the engine only returns to the caller, who gets no stack trace.
     pub(crate) fn logged(self) -> Self {
         Self { is_logged: true, ..self }
+    }
+
+    /// Returns whether this failure is logged.
+    fn count_failure(&self) -> bool {
+        let count = self.failures.fetch_add(1, Ordering::Relaxed) + 1;
+        count <= FAILURES_LOGGED || count.is_power_of_two()
     }
 
     pub(crate) fn callable(&self) -> Value {
@@ -139,7 +149,7 @@ impl Handler {
             })
         });
         result.map_err(|stop| {
-            if is_logged && matches!(stop.error, marchland::Error::Script(_)) {
+            if is_logged && matches!(stop.error, marchland::Error::Script(_)) && self.count_failure() {
                 if is_in_region {
                     tracing::warn!(target: "marchland_script", "{} has failed: {stop}", self.name);
                 } else {
@@ -175,7 +185,10 @@ impl Handler {
     /// For a hook that has no way to fail.
     pub(crate) fn call_or<R: Argument>(&self, scope: Scope<'_, '_>, arguments: impl Arguments, default: R) -> R {
         self.call(scope, arguments).unwrap_or_else(|error| {
-            tracing::warn!(target: "marchland_script", "{} has failed: {}", self.name, with_details(&error));
+            let details = with_details(&error);
+            if self.count_failure() {
+                tracing::warn!(target: "marchland_script", "{} has failed: {details}", self.name);
+            }
             default
         })
     }

@@ -11,6 +11,9 @@ pub const TICK_STEPS_MAX: u64 = 12 * STEPS_MAX;
 pub const WORK_STEPS: usize = 100;
 /// A script cannot spawn more. Each entity has a limited size, so this bounds what a runaway system can allocate.
 pub const REGION_ENTITIES_MAX: usize = 32_768;
+/// A region with this many entities sends objects from its neighbours back, where they count against `spawn`. It leaves
+/// room for a merge of two full regions.
+pub const ARRIVED_ENTITIES_MAX: usize = 2 * REGION_ENTITIES_MAX;
 /// The steps of a test, without those of the handlers that it causes.
 pub const TEST_STEPS_MAX: u64 = 100 * STEPS_MAX;
 /// Stored classes within stored classes, and the versions of one class.

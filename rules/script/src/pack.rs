@@ -10,7 +10,7 @@ use marchland::{App, Bytes, Content, Message, Plugin, Rules};
 use marchland_gdscript::{Program, Source, compile};
 
 use crate::game::{Game, Output};
-use crate::limits::PACK_MAX_BYTES;
+use crate::limits::{ARRIVED_ENTITIES_MAX, PACK_MAX_BYTES};
 use crate::mistake::{Mistake, Mistakes, locate};
 use crate::names::{keep, keep_bytes};
 use crate::stubs;
@@ -169,6 +169,7 @@ impl Pack {
         let game = loaded.map_err(|all| Mistakes(all.iter().map(|mistake| mistake.render(&self.sources)).collect()))?;
         // Descriptions of types refer to the game weakly, so the rules must keep it.
         app.track_setting("scripts", format_args!("{:016x}", self.digest)).setting(game.clone());
+        app.entities_max(ARRIVED_ENTITIES_MAX);
         Ok(game)
     }
 

@@ -43,6 +43,7 @@ pub struct App {
     pub(crate) version: u64,
     pub(crate) max_speed: Option<f32>,
     pub(crate) linger: Option<Duration>,
+    pub(crate) entities_max: Option<usize>,
     pub(crate) components: BTreeMap<u32, ComponentInfo>,
     pub(crate) resources: BTreeMap<u32, ResourceInfo>,
     pub(crate) events: BTreeMap<u32, TypeInfo>,
@@ -312,6 +313,13 @@ impl App {
     pub fn wrap<G: Game>(&mut self, game: G, parameters: impl Into<Bytes>) -> &mut Self {
         self.wrapped = Some(Box::new(Wrapper(game)));
         self.parameters = parameters.into();
+        self
+    }
+
+    /// For scripts. See [`Game::entities_max`].
+    #[doc(hidden)]
+    pub fn entities_max(&mut self, count: usize) -> &mut Self {
+        self.entities_max = Some(count);
         self
     }
 

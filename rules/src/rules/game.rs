@@ -513,6 +513,10 @@ impl Game for Rules {
         }
     }
 
+    fn entities_max(&self) -> usize {
+        self.app.entities_max.or_else(|| self.wrapped().map(Wrapped::entities_max)).unwrap_or(usize::MAX)
+    }
+
     fn linger_ms(&self) -> u64 {
         let wrapped = || self.wrapped().map_or(LINGER_DEFAULT_MS, Wrapped::linger_ms);
         self.app.linger.map_or_else(wrapped, crate::time::millis)

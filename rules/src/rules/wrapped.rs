@@ -143,6 +143,7 @@ forward! {
         fn watches_movement() -> bool;
         fn speed(world: &World, who: Entity) -> f32;
         fn linger_ms() -> u64;
+        fn entities_max() -> usize;
         fn check_character(name: &str, options: &str) -> Result<(), String>;
         fn summary(character: &Record) -> Option<String>;
         fn component_json(tag: u32, bytes: &[u8]) -> Option<String>;

@@ -231,7 +231,10 @@ pub(crate) enum Refused {
          #[{role}(from = Old)] on {name}, or in GDScript with static func migrate(old: Old)"
     )]
     Changed { role: Role, name: String, change: Incompatible },
-    #[error("{role} {name} is stored in version {stored}, but the new rules have only {known}; a `from` is missing")]
+    #[error(
+        "{role} {name} is stored in version {stored}, but the new rules have only {known}; a `from` is missing, or in \
+         GDScript a static func migrate. Keep every earlier definition, because offline characters may still have it"
+    )]
     Older { role: Role, name: String, stored: usize, known: usize },
     #[error(
         "{queue} {name} may be waiting in this world, but the new rules lack it. To abandon the waiting values, call \

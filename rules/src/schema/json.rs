@@ -144,7 +144,7 @@ impl Encoder<'_> {
             let written = match object.get(&field.name).filter(|value| !value.is_null()) {
                 Some(value) => self.write_field(&field.ty, field.number, value, out),
                 None if field.is_required() && self.origin != Origin::Stored => {
-                    Err(JsonError::new(format!("missing; expected {}, because it is not an Option", field.ty)))
+                    Err(JsonError::new(format!("missing; expected {}, because it is not optional", field.ty)))
                 }
                 None => Ok(()),
             };

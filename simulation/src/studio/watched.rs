@@ -285,6 +285,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.speed(world, who)
     }
 
+    fn entities_max(&self) -> usize {
+        self.game.entities_max()
+    }
+
     fn linger_ms(&self) -> u64 {
         self.game.linger_ms()
     }

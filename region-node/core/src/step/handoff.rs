@@ -192,7 +192,9 @@ impl<G: Game> Region<G> {
         }
         let character = records.first().and_then(|record| record.identity.character);
         let sessions = records.iter().filter(|record| record.session.is_some()).count();
-        let full = handoff.returned == 0 && self.world.session_count() + sessions > SESSIONS_PER_REGION_MAX;
+        let is_crowded = sessions == 0 && self.world.entity_count() + records.len() > self.game.entities_max();
+        let full =
+            handoff.returned == 0 && (is_crowded || self.world.session_count() + sessions > SESSIONS_PER_REGION_MAX);
         let here = records.iter().any(|record| self.has(record));
         if full || here {
             return Err(character);

@@ -108,6 +108,23 @@ func split(ctx: Ctx, who: Entity) -> void:
 }
 
 #[test]
+fn a_script_cannot_fill_a_neighbour_without_bound() {
+    let script = "class Slime extends Component: pass
+func plugin(app: App) -> void:
+	app.route('throw', throw)
+func throw(ctx: Ctx, _who: Entity) -> void:
+	for i in 20: ctx.spawn(Vector2(150, 50), Slime.new())";
+    // The real limit would take minutes to reach.
+    let mut world = TestWorld::with_grid(move |app: &mut App| _ = app.plugin(pack(script)).entities_max(8), 2, 1);
+    let ada = world.join("Ada");
+    world.place(ada, Vec2::new(50.0, 50.0));
+    world.act(ada, "throw", ()).unwrap();
+    world.advance(Duration::from_secs(3));
+    let slimes = world.all_with(marchland::code_of("Slime"));
+    assert_eq!(slimes.iter().filter(|slime| world.region_of(**slime) == Some(2)).count(), 8);
+}
+
+#[test]
 fn a_failure_in_a_timer_has_its_stack_trace() {
     let script = "class Tick extends Message:
 	pass
