@@ -156,9 +156,10 @@ impl Program {
         require(classes.all(|class| tree.lineage(class).nth(INHERITANCE_MAX).is_none()), "base class")?;
         let frames: Option<_> = tree.functions.iter().map(|function| tree.frame_of(function, &frames)).collect();
         self.frames = frames.ok_or(LoadError::Invalid("function"))?;
-        let members = (0..).map(ClassId).zip(&tree.classes).flat_map(|(id, class)| {
-            class.members.iter().map(move |(name, member)| ((id, *name), *member))
-        });
+        let members = (0..)
+            .map(ClassId)
+            .zip(&tree.classes)
+            .flat_map(|(id, class)| class.members.iter().map(move |(name, member)| ((id, *name), *member)));
         self.members = members.collect();
         self.stubs = tree.functions.iter().map(|function| tree.stub_of(function)).collect();
         Ok(self)

@@ -340,7 +340,9 @@ impl Env<'_, '_, '_> {
                 }
                 Form::Optional(_) => values[at],
                 Form::List(_) => self.values.list(field.ty, items()).inspect(|it| self.watch(*it))?,
-                Form::Map(..) => self.values.dictionary(field.ty, items().as_chunks().0).inspect(|it| self.watch(*it))?,
+                Form::Map(..) => {
+                    self.values.dictionary(field.ty, items().as_chunks().0).inspect(|it| self.watch(*it))?
+                }
             };
         }
         Ok(values)
