@@ -10,8 +10,8 @@ use futures::stream::BoxStream;
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{
     BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
-    GoodsCount, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest,
-    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    GoodsCount, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, RulesReply,
+    RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::storage::{NodeCard, NodeState};
 use marchland_types::{CutNumber, GroupId, LogIndex, NodeId, WorldId};
@@ -165,6 +165,12 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// Tries on a copy whether this node's build can take over a region of which it has a replica, or has a region that this node owns wait
     /// for other rules. The reply's code is a [`marchland_proto::codes::Code`].
     fn change_rules(&self, request: ChangeRulesRequest) -> Answer<'_, ChangeRulesReply>;
+
+    /// Takes the files of `marchland publish`, and builds rules from them. The caller has checked the operator.
+    fn published_rules(&self, _request: RulesRequest) -> Answer<'_, RulesReply> {
+        let (code, reason) = (marchland_proto::codes::Code::Refused as u32, "this node has no rules".to_owned());
+        Box::pin(std::future::ready(RulesReply { code, reason, ..RulesReply::default() }))
+    }
 
     /// Orders or lists operations, or shows the regions. The caller has checked the operator.
     fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply>;

@@ -17,11 +17,12 @@ use futures::future::{BoxFuture, FutureExt, Shared, join_all};
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::admin_client::AdminClient as Grpc;
 use marchland_proto::cluster::operations_client::OperationsClient;
+use marchland_proto::cluster::rules_request::What as AboutRules;
 use marchland_proto::cluster::{
     BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
     DivergenceReports, InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest,
-    Renewal, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest,
-    TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    Renewal, RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest,
+    StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{
     CALL_TIMEOUT, ClusterClient, ClusterSecurity, SecurityError, TlsFiles, Transport, cluster_channel,
@@ -473,6 +474,13 @@ impl AdminNode {
             let request = self.request(request);
             self.within(RULES_WITHIN, self.grpc.clone().change_rules(request)).await
         })
+    }
+
+    /// Gives it published files, or asks about its rules. Every such request may be repeated.
+    pub(crate) async fn rules(&self, what: AboutRules) -> Result<RulesReply, CallError> {
+        let limit = if matches!(what, AboutRules::Describe(_)) { STATUS_WITHIN } else { RULES_WITHIN };
+        let request = self.request(RulesRequest { what: Some(what) });
+        self.within(limit, self.grpc.clone().rules(request)).await
     }
 
     /// Orders or lists operations, or asks for the regions. An order with a key may be given again.

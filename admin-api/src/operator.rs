@@ -75,7 +75,7 @@ impl Operator {
             Some(What::Service(_)) => {
                 return refuse(Code::Refused, "this node does not know the request: update it".into());
             }
-            Some(What::Services(_) | What::Cover(_)) => {
+            Some(What::Services(_) | What::Cover(_) | What::Upgraded(_)) => {
                 return refuse(Code::Forbidden, "use `world upgrade` to change rules".into());
             }
             Some(What::Characters(_) | What::Find(_) | What::Record(_) | What::Moderate(_)) => {

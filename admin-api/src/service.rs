@@ -10,11 +10,13 @@ use std::sync::Arc;
 use futures::stream::{BoxStream, StreamExt, TryStreamExt};
 use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::operate_request::What as Ask;
+use marchland_proto::cluster::rules_request::What as AboutRules;
 use marchland_proto::cluster::{
     BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece,
     DivergenceReports, InspectReply, InspectRequest, LookRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply,
-    OperateRequest, Renewal, RenewalReply, SeedCharactersReply, SeedCharactersRequest, ServiceRequest, SkipEntryReply,
-    SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    OperateRequest, Renewal, RenewalReply, RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest,
+    ServiceRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest,
+    TicketReply, TicketRequest,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::certificate_of;
@@ -318,6 +320,14 @@ impl Admin for AdminService {
             reply
         })
         .await
+    }
+
+    async fn rules(&self, request: Request<RulesRequest>) -> Result<Response<RulesReply>, Status> {
+        let operator = self.commander(&request, "publishing")?;
+        if let Some(AboutRules::Begin(version)) = request.get_ref().what {
+            tracing::warn!(%operator, ?version, "audit: first rules");
+        }
+        Ok(Response::new(self.backend.published_rules(request.into_inner()).await))
     }
 
     async fn operate(&self, request: Request<OperateRequest>) -> Result<Response<OperateReply>, Status> {

@@ -68,6 +68,8 @@ pub(crate) struct Shared {
     pub(crate) served: served::Served,
     pub(crate) calls: calls::RecentCalls,
     pub(crate) peers: watch::Sender<EdgePeers>,
+    /// Only its walls are used. `None` until rules are published.
+    pub(crate) walls: watch::Sender<Option<SessionConfig>>,
     pub(crate) stop: watch::Sender<bool>,
     pub(crate) sign_in_pause_ms: AtomicU64,
     /// By worker.
@@ -111,6 +113,7 @@ impl Edge {
             served,
             calls: calls::RecentCalls::default(),
             peers,
+            walls: watch::Sender::new(None),
             stop,
             sign_in_pause_ms,
             probes,
@@ -160,6 +163,11 @@ impl Edge {
         if !peers.nodes.is_empty() && *self.shared.peers.borrow() != peers {
             self.shared.peers.send_replace(peers);
         }
+    }
+
+    /// Replaces the walls by those of `session`, when other rules were published.
+    pub fn set_walls(&self, session: SessionConfig) {
+        self.shared.walls.send_replace(Some(session));
     }
 
     /// Limits the sign-ins of one second to a share of the edge's players. Resumes are never limited.

@@ -51,6 +51,7 @@ mod process;
 pub use admin::{Metrics, NodeAdmin, Pages};
 pub use clocks::NodeClock;
 pub use error::{NodeError, OtherShape, SettingsError};
+pub use game::folder::{has_published, published_game};
 pub use game::{play, served};
 pub use leadership::handover::HandedOver;
 pub use lifecycle::{Node, signals};

@@ -94,6 +94,8 @@ pub struct NodeSettings {
     pub world_exists: bool,
     /// A world that has other rules than this build is waited for until it has these; else the node ends.
     pub awaits_rules: bool,
+    /// The world stores even its first rules, so that the stock server can run it.
+    pub is_published: bool,
     /// With an empty data folder, it takes over its node number even from a process that still answers.
     pub replaces: bool,
     /// A region's owner runs each tick twice, and logs an error if the results differ.
@@ -236,6 +238,7 @@ impl NodeSettings {
             replicas: config.world.replicas,
             world_exists: config.world.exists,
             awaits_rules: false,
+            is_published: config.world.published,
             replaces: false,
             checks_determinism: false,
             build: 0,

@@ -1305,11 +1305,80 @@ pub struct RegisterNodeRequest {
     #[prost(message, optional, tag = "1")]
     pub node: ::core::option::Option<super::super::storage::v1::RealmNode>,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RulesRequest {
+    #[prost(oneof = "rules_request::What", tags = "1, 2, 3, 4, 5")]
+    pub what: ::core::option::Option<rules_request::What>,
+}
+/// Nested message and enum types in `RulesRequest`.
+pub mod rules_request {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum What {
+        /// the rules that this node has
+        #[prost(bool, tag = "1")]
+        Describe(bool),
+        /// from operators; without bytes, it only asks how much the node has
+        #[prost(message, tag = "2")]
+        Put(super::FilePiece),
+        /// between nodes; without bytes
+        #[prost(message, tag = "3")]
+        Get(super::FilePiece),
+        /// stores and builds them, without using them; `files` is enough
+        #[prost(message, tag = "4")]
+        Load(super::super::super::storage::v1::GameVersion),
+        /// from operators: a node that has no rules yet starts with these
+        #[prost(message, tag = "5")]
+        Begin(super::super::super::storage::v1::GameVersion),
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FilePiece {
+    /// of the whole file
+    #[prost(fixed64, tag = "1")]
+    pub digest: u64,
+    /// of the whole file
+    #[prost(uint64, tag = "2")]
+    pub size_bytes: u64,
+    /// in the reply to `put`: how many bytes the node has
+    #[prost(uint64, tag = "3")]
+    pub offset: u64,
+    #[prost(bytes = "bytes", tag = "4")]
+    pub bytes: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RulesReply {
+    /// a stable code
+    #[prost(uint32, tag = "1")]
+    pub code: u32,
+    #[prost(string, tag = "2")]
+    pub reason: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "3")]
+    pub piece: ::core::option::Option<FilePiece>,
+    /// the loaded or the current one; absent while the node waits for one
+    #[prost(message, optional, tag = "4")]
+    pub version: ::core::option::Option<super::super::storage::v1::GameVersion>,
+    /// absent in the stock server
+    #[prost(message, optional, tag = "5")]
+    pub built_in: ::core::option::Option<super::super::storage::v1::GameVersion>,
+    #[prost(message, repeated, tag = "6")]
+    pub known: ::prost::alloc::vec::Vec<super::super::storage::v1::GameVersion>,
+    /// of `version`
+    #[prost(uint32, tag = "7")]
+    pub service_groups: u32,
+    /// of `version`, as JSON; only for operators
+    #[prost(string, tag = "8")]
+    pub schema: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "9")]
+    pub node: u32,
+    /// the only one that accepts `begin`
+    #[prost(uint32, tag = "10")]
+    pub first_node: u32,
+}
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct OperateRequest {
     #[prost(
         oneof = "operate_request::What",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21"
     )]
     pub what: ::core::option::Option<operate_request::What>,
 }
@@ -1369,6 +1438,12 @@ pub mod operate_request {
         /// between nodes: extends the outer regions over this area
         #[prost(message, tag = "19")]
         Cover(super::super::super::storage::v1::Area),
+        /// lists them
+        #[prost(bool, tag = "20")]
+        Publications(bool),
+        /// between nodes: an upgrade replaces the published rules
+        #[prost(message, tag = "21")]
+        Upgraded(super::super::super::storage::v1::GameVersion),
     }
 }
 /// Without a change, it lists the worlds.
@@ -1474,6 +1549,11 @@ pub struct RegionReport {
     /// absent: not asked for, or the replica has no state
     #[prost(message, optional, tag = "11")]
     pub census: ::core::option::Option<RegionCensus>,
+    #[prost(message, optional, tag = "12")]
+    pub rules: ::core::option::Option<RulesId>,
+    /// why the published rules cannot take it over
+    #[prost(string, tag = "13")]
+    pub refused_rules: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct RegionCensus {
@@ -1586,6 +1666,9 @@ pub struct OperateReply {
     pub worlds: ::prost::alloc::vec::Vec<WorldStatus>,
     #[prost(message, optional, tag = "17")]
     pub players: ::core::option::Option<PlayerPage>,
+    /// oldest first
+    #[prost(message, repeated, tag = "18")]
+    pub publications: ::prost::alloc::vec::Vec<super::super::storage::v1::Publication>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PlayerQuery {
@@ -6960,6 +7043,28 @@ pub mod admin_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// Gives this node the files of `marchland publish`. It works while the node waits for its first rules.
+        pub async fn rules(
+            &mut self,
+            request: impl tonic::IntoRequest<super::RulesRequest>,
+        ) -> std::result::Result<tonic::Response<super::RulesReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Admin/Rules",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "Rules"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -7090,6 +7195,11 @@ pub mod admin_server {
             tonic::Response<super::DivergenceReports>,
             tonic::Status,
         >;
+        /// Gives this node the files of `marchland publish`. It works while the node waits for its first rules.
+        async fn rules(
+            &self,
+            request: tonic::Request<super::RulesRequest>,
+        ) -> std::result::Result<tonic::Response<super::RulesReply>, tonic::Status>;
     }
     #[derive(Debug)]
     pub struct AdminServer<T> {
@@ -7909,6 +8019,49 @@ pub mod admin_server {
                     };
                     Box::pin(fut)
                 }
+                "/marchland.cluster.v1.Admin/Rules" => {
+                    #[allow(non_camel_case_types)]
+                    struct RulesSvc<T: Admin>(pub Arc<T>);
+                    impl<T: Admin> tonic::server::UnaryService<super::RulesRequest>
+                    for RulesSvc<T> {
+                        type Response = super::RulesReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RulesRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Admin>::rules(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RulesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
                 _ => {
                     Box::pin(async move {
                         let mut response = http::Response::new(
@@ -8319,6 +8472,28 @@ pub mod operations_client {
                 );
             self.inner.unary(req, path, codec).await
         }
+        /// As in Admin, for nodes and edges that lack published files.
+        pub async fn rules(
+            &mut self,
+            request: impl tonic::IntoRequest<super::RulesRequest>,
+        ) -> std::result::Result<tonic::Response<super::RulesReply>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Operations/Rules",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Operations", "Rules"));
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -8408,6 +8583,11 @@ pub mod operations_server {
             &self,
             request: tonic::Request<super::EdgeReport>,
         ) -> std::result::Result<tonic::Response<super::StatusRequest>, tonic::Status>;
+        /// As in Admin, for nodes and edges that lack published files.
+        async fn rules(
+            &self,
+            request: tonic::Request<super::RulesRequest>,
+        ) -> std::result::Result<tonic::Response<super::RulesReply>, tonic::Status>;
     }
     /// Between nodes with replicas.
     #[derive(Debug)]
@@ -9000,6 +9180,49 @@ pub mod operations_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ReportEdgeSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Operations/Rules" => {
+                    #[allow(non_camel_case_types)]
+                    struct RulesSvc<T: Operations>(pub Arc<T>);
+                    impl<T: Operations> tonic::server::UnaryService<super::RulesRequest>
+                    for RulesSvc<T> {
+                        type Response = super::RulesReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RulesRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Operations>::rules(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RulesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

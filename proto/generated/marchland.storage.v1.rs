@@ -599,7 +599,7 @@ pub struct DirectoryEntry {
     pub now_ms: u64,
     #[prost(
         oneof = "directory_entry::Body",
-        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23"
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24"
     )]
     pub body: ::core::option::Option<directory_entry::Body>,
 }
@@ -652,6 +652,9 @@ pub mod directory_entry {
         /// the outer regions grow until the map covers it
         #[prost(message, tag = "23")]
         Cover(super::Area),
+        /// `world upgrade` replaces published rules by those of a build
+        #[prost(message, tag = "24")]
+        Upgraded(super::GameVersion),
     }
 }
 /// Creates regions for instances. Needs orders of version 6.
@@ -1262,7 +1265,7 @@ pub struct OperationOrder {
     pub command: ::prost::alloc::string::String,
     #[prost(
         oneof = "operation_order::Change",
-        tags = "5, 6, 7, 8, 9, 10, 12, 17, 18, 19"
+        tags = "5, 6, 7, 8, 9, 10, 12, 17, 18, 19, 20"
     )]
     pub change: ::core::option::Option<operation_order::Change>,
 }
@@ -1291,6 +1294,8 @@ pub mod operation_order {
         Replica(super::ReplicaMove),
         #[prost(message, tag = "19")]
         Groups(super::GroupCounts),
+        #[prost(message, tag = "20")]
+        Publish(super::Publish),
     }
 }
 /// What a command has changed by itself. It is only recorded, for the audit.
@@ -1505,7 +1510,7 @@ pub struct Operation {
 pub struct OperationStep {
     #[prost(uint64, tag = "1")]
     pub id: u64,
-    #[prost(oneof = "operation_step::Step", tags = "2, 3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "operation_step::Step", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10")]
     pub step: ::core::option::Option<operation_step::Step>,
 }
 /// Nested message and enum types in `OperationStep`.
@@ -1530,6 +1535,12 @@ pub mod operation_step {
         /// this service group has its keys
         #[prost(uint32, tag = "8")]
         Serving(u32),
+        /// of the files that are being published
+        #[prost(message, tag = "9")]
+        Store(super::FileChunks),
+        /// without their bytes; no kept publication has these files
+        #[prost(message, tag = "10")]
+        Forget(super::FileChunks),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1593,6 +1604,102 @@ pub struct DirectoryOperations {
     /// the balancer may also merge regions that it has not split
     #[prost(bool, tag = "18")]
     pub merges_grid: bool,
+    /// the number of the newest publication; 0: there is none
+    #[prost(uint64, tag = "19")]
+    pub published: u64,
+}
+/// Rules, and the files from which a node builds them.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct GameVersion {
+    #[prost(uint64, tag = "1")]
+    pub rules_version: u64,
+    #[prost(fixed64, tag = "2")]
+    pub content_hash: u64,
+    /// the digest of their FileList; 0: a server has them built in
+    #[prost(fixed64, tag = "3")]
+    pub files: u64,
+}
+/// Gives a world other rules. Needs orders of version 10.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Publish {
+    #[prost(message, optional, tag = "1")]
+    pub version: ::core::option::Option<GameVersion>,
+    /// refused unless this is the number of the newest publication
+    #[prost(uint64, tag = "2")]
+    pub after: u64,
+    /// recorded first if the world has no publication, so that it can go back
+    #[prost(message, optional, tag = "3")]
+    pub former: ::core::option::Option<GameVersion>,
+    /// that the rules declare
+    #[prost(uint32, tag = "4")]
+    pub service_groups: u32,
+    /// a halted region skips its entry, and continues with the new rules
+    #[prost(bool, tag = "5")]
+    pub skips_halts: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Publication {
+    /// from 1
+    #[prost(uint64, tag = "1")]
+    pub number: u64,
+    #[prost(message, optional, tag = "2")]
+    pub version: ::core::option::Option<GameVersion>,
+    #[prost(uint64, tag = "3")]
+    pub at_ms: u64,
+    /// empty for the rules of a build
+    #[prost(string, tag = "4")]
+    pub actor: ::prost::alloc::string::String,
+    #[prost(string, tag = "5")]
+    pub reason: ::prost::alloc::string::String,
+}
+/// One record.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Publications {
+    /// oldest first; the last one is in force
+    #[prost(message, repeated, tag = "1")]
+    pub kept: ::prost::alloc::vec::Vec<Publication>,
+}
+/// A game's compiled scripts, maps and tables. The list is stored like a file, under its own digest.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct FileList {
+    /// ordered by path
+    #[prost(message, repeated, tag = "1")]
+    pub files: ::prost::alloc::vec::Vec<ListedFile>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ListedFile {
+    #[prost(string, tag = "1")]
+    pub path: ::prost::alloc::string::String,
+    /// the first 8 bytes of its SHA-256, little-endian, but at least 1
+    #[prost(fixed64, tag = "2")]
+    pub digest: u64,
+    #[prost(uint64, tag = "3")]
+    pub size_bytes: u64,
+}
+/// A part of a published file. Each is a record of the directory.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FileChunk {
+    /// of the whole file
+    #[prost(fixed64, tag = "1")]
+    pub digest: u64,
+    #[prost(uint32, tag = "2")]
+    pub index: u32,
+    #[prost(bytes = "bytes", tag = "3")]
+    pub bytes: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct FileChunks {
+    #[prost(message, repeated, tag = "1")]
+    pub chunks: ::prost::alloc::vec::Vec<FileChunk>,
+}
+/// The file `rules/index` of a data folder. The other files there are named after their digests.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct RulesIndex {
+    /// those whose files are in the folder, oldest first
+    #[prost(message, repeated, tag = "1")]
+    pub kept: ::prost::alloc::vec::Vec<GameVersion>,
+    #[prost(message, optional, tag = "2")]
+    pub current: ::core::option::Option<GameVersion>,
 }
 /// A world's service groups, and the rules that run their handlers.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -456,6 +456,16 @@ impl Group {
     /// group went on here. Refused when this replica does not halt there: the outcome of an order for another entry would be that replicas
     /// differ.
     pub fn skip(&self, index: LogIndex, order: Bytes) -> BoxFuture<'_, Result<Committed, ProposeError>> {
+        self.skip_after(None, index, order)
+    }
+
+    /// Like [`Group::skip`], but logs another command first, which is applied before any later proposal.
+    pub fn skip_after(
+        &self,
+        first: Option<Bytes>,
+        index: LogIndex,
+        order: Bytes,
+    ) -> BoxFuture<'_, Result<Committed, ProposeError>> {
         Box::pin(async move {
             self.check_running()?;
             let status = self.status();
@@ -477,7 +487,11 @@ impl Group {
                 }
             }
             let deadline = Duration::from_millis(self.0.timings.chunk_ms);
-            match tokio::time::timeout(deadline, self.0.raft.client_write(record::command(&order))).await {
+            let write = |command: &Bytes| self.0.raft.client_write(record::command(command));
+            // The first write is not answered before the second has resumed the group.
+            let first = futures::future::OptionFuture::from(first.as_ref().map(write));
+            let both = async { futures::future::join(first, write(&order)).await.1 };
+            match tokio::time::timeout(deadline, both).await {
                 Ok(Ok(done)) => Ok(Committed { position: position(&done.log_id), answer: done.data.0 }),
                 Ok(Err(error)) => Err(self.write_error(error)),
                 Err(_) => Err(self.unknown(format!("the group did not resume within {deadline:?}"))),

@@ -95,7 +95,7 @@ pub struct SkippedFact {
 /// The rules of a region's replica: those of its build, and those of its state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RulesFacts {
-    /// What this build has.
+    /// What this build has, or the published rules that the replica runs.
     pub build: RulesId,
     /// The newest behaviour that this build has.
     pub build_behaviour: u32,
@@ -191,4 +191,12 @@ pub trait RegionPort: Send + Sync + 'static {
     /// Tries on a copy whether this build's rules can take over a state of the region: a peer's, or the newest checkpoint here. The error says
     /// why not.
     fn try_rules(self: Arc<Self>, state: Option<Snapshot>) -> BoxFuture<'static, Result<Vec<PatchItem>, String>>;
+
+    /// The same for rules that the node has loaded to publish them, on this replica's own state. `None` for any others.
+    fn try_published(&self, _rules: RulesId) -> BoxFuture<'_, Option<Result<Vec<PatchItem>, String>>> {
+        Box::pin(std::future::ready(None))
+    }
+
+    /// Takes up a newer copy of the rules in force, if the node has one.
+    fn refresh_rules(&self) {}
 }

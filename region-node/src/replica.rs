@@ -8,13 +8,14 @@ mod apply;
 mod channels;
 mod checks;
 mod edges;
+mod game;
 mod hold;
 mod propose;
 mod publish;
 mod results;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use marchland_proto::cluster::{InspectCode, InspectReply};
@@ -92,6 +93,8 @@ pub(crate) struct Replica<G: Game> {
     group: GroupId,
     me: ReplicaId,
     region: Region<G>,
+    /// Shows the machine which game `region` has.
+    game: Arc<Mutex<Arc<G>>>,
     twin: Option<Twin<G>>,
     genesis: Genesis,
     effects: Effects<G>,
@@ -137,14 +140,16 @@ pub(crate) struct Replica<G: Game> {
 
 impl<G: Game> Replica<G> {
     /// Before its first entry; in another one's place if the outlets are that one's.
-    pub(crate) fn new(options: ReplicaOptions, region: Region<G>, outlets: Outlets) -> Self {
+    pub(crate) fn new(options: ReplicaOptions, game: Arc<Mutex<Arc<G>>>, outlets: Outlets) -> Self {
         let ReplicaOptions { group, region: id, me, genesis, now, step, ghosts, provenance, checks_determinism } =
             options;
         let role = *outlets.roles.borrow();
+        let region = Region::new(crate::machine::lock(&game).clone());
         Self {
             group,
             me,
             region,
+            game,
             twin: checks_determinism.then(Twin::new),
             genesis,
             effects: Effects::default(),
@@ -269,7 +274,7 @@ impl<G: Game> Replica<G> {
         let state = Some(RulesId { rules_version: region.rules_version(), content_hash: region.content_hash() });
         self.outlets.rules.send_if_modified(|known| {
             let now = RulesFacts {
-                build: known.build,
+                build: RulesId::of(&**region.game()),
                 state,
                 build_behaviour: known.build_behaviour,
                 behaviour: region.world().behaviour(),
@@ -332,6 +337,7 @@ impl<G: Game> Replica<G> {
         let doing = self.region.doing();
         self.region = region;
         self.region.do_as(doing);
+        self.note_game();
         self.applied = applied;
         // A repair keeps the cuts from before the divergence, so that `verify` can finish while repairs recur.
         if self.outlets.agreement.mismatch().is_none() {

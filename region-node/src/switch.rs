@@ -1,8 +1,9 @@
 //! What an owner does with a region that waits for other rules.
 //!
 //! ```text
-//! old build   ticks ── barrier(new) ── hands over ┐                              nobody takes it: activate(old), and the ticks go on
+//! old build   ticks ── barrier(new) ── hands over ┐  if nobody takes it: activate(old) ── ticks
 //! new build   waits ── takes the state, tries it ─┴─ owns it ── activate(new) ── ticks
+//! published   ticks ── barrier(new) ── tries it ── activate(new) ── ticks        every replica switches by itself
 //! ```
 //!
 //! Each region switches independently, without an operator. Players keep their connections, and their edges resend the
@@ -47,7 +48,22 @@ pub async fn run_switch(machine: Arc<dyn RegionUnit>, group: Group) {
         let Ok(awaits) = awaits else { return };
         if awaits.awaited == Some(awaits.build) {
             lift(&group, awaits.build, awaits.build_behaviour).await;
-        } else if !hand_over(&*machine, &group, &awaits).await {
+            continue;
+        }
+        let awaited = awaits.awaited.unwrap_or_default();
+        let keeps_rules = match machine.try_published(awaited).await {
+            Some(Ok(_)) => {
+                // Only an upgrade raises the behaviour, because that needs every node.
+                lift(&group, awaited, awaits.behaviour).await;
+                false
+            }
+            Some(Err(reason)) => {
+                tracing::warn!(group = %group.id(), rules = %awaited, reason, "the region keeps its current rules");
+                true
+            }
+            None => !hand_over(&*machine, &group, &awaits).await,
+        };
+        if keeps_rules {
             lift(&group, awaits.state.unwrap_or_default(), awaits.behaviour).await;
         }
     }

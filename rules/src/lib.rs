@@ -67,7 +67,7 @@ pub use marchland_types::{CharacterId, EntityId as Entity, ItemId, names};
 pub use serde_json::json;
 pub use tracing;
 
-pub use crate::app::{App, Call, Plugin, SavedCharacter, SetupError, SetupErrors};
+pub use crate::app::{App, Call, Plugin, Publishable, SavedCharacter, SetupError, SetupErrors};
 pub use crate::content::Content;
 pub use crate::ctx::Ctx;
 pub use crate::ctx::mail::Postponed;

@@ -78,7 +78,7 @@ pub mod prelude {
     pub use crate::Run;
 }
 
-/// Adds `run` to [`App`]. It is a trait because the rules do not depend on the server.
+/// Adds `run` to [`App`] and [`Publishable`]. It is a trait because the rules do not depend on the server.
 pub trait Run {
     /// The whole `main` of a game's server. Without arguments it starts a local world; `help` lists its commands.
     fn run(&mut self) -> ExitCode;
@@ -87,5 +87,11 @@ pub trait Run {
 impl Run for App {
     fn run(&mut self) -> ExitCode {
         marchland_server::app::run(self)
+    }
+}
+
+impl Run for Publishable {
+    fn run(&mut self) -> ExitCode {
+        self.app().run()
     }
 }

@@ -9,11 +9,10 @@ use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 pub use marchland_embed::sources;
 use marchland_launcher as launcher;
-use marchland_rules::App;
 use marchland_script::Pack;
 
 use crate::command::{self, block_on, report};
-use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, new, scripts, workload};
+use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, new, publish, scripts, workload};
 
 /// The server for online worlds that cannot be rolled back.
 #[derive(Parser)]
@@ -37,6 +36,8 @@ enum Command {
     Dev(dev::DevArgs),
     /// Run the tests of the GDScript game in the current folder.
     Test(scripts::test::TestArgs),
+    /// Give a running world the scripts, tables and maps of the game in the current folder.
+    Publish(marchland_admin::command::PublishArgs),
     /// Write the server of the GDScript game in the current folder, as one file.
     Build(scripts::BuildArgs),
     /// Play the game in the current folder on a new cluster while its nodes are killed and paused, and check it.
@@ -93,7 +94,9 @@ pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
     // A program that cannot read itself still works as `marchland`, which no world of another game accepts.
     let own = std::env::current_exe().and_then(|program| scripts::program::pack_of(&program));
     match own.map(|pack| pack.map(|bytes| Pack::decode(&bytes))) {
-        Ok(Some(Ok(pack))) => marchland_os::with_main_stack(|| crate::app::run(App::new(pack.name()).plugin(pack))),
+        Ok(Some(Ok(pack))) => {
+            marchland_os::with_main_stack(|| crate::app::run(&mut marchland_script::host(pack.to_files()).app()))
+        }
         Ok(Some(Err(error))) => report(Err(error).context("cannot load the game in this program")),
         Err(error) if error.kind() == std::io::ErrorKind::Other => {
             report(Err(error).context("cannot load this program"))
@@ -110,6 +113,7 @@ fn run(embedded: new::Embedded<'_>) -> ExitCode {
         Command::AnyGame(command) if command.needs_rules() && scripts::is_game(Path::new(".")) => scripts::pass_on(),
         Command::Bots(_) if scripts::is_game(Path::new(".")) => scripts::pass_on(),
         Command::Test(args) => scripts::test::run(&args),
+        Command::Publish(args) => publish::run(&args),
         Command::Build(args) => scripts::run_build(&args).map(|()| ExitCode::SUCCESS),
         Command::AnyGame(command) => command.run_demo(),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),

@@ -23,6 +23,9 @@ pub struct Demo;
 
 impl AnyServe for Demo {
     fn serve(&self, world: &WorldConfig) -> anyhow::Result<AnyServed<Production>> {
+        if world.published {
+            return Ok(serve_published(world)?.into());
+        }
         if let Some(level) = preview::serve(world)? {
             return Ok(level.into());
         }
@@ -41,6 +44,9 @@ impl AnyServe for Demo {
     }
 
     fn replay(&self, args: &ReplayArgs) -> anyhow::Result<ExitCode> {
+        if crate::replay::has_published_rules(args) {
+            return crate::replay::main(args, serve_published);
+        }
         // A log records only the hash of its rules, so each possible world is built and compared with it.
         let grounds = [GroundConfig::Map, GroundConfig::Open { side_m: 100.0 }];
         for (features, ground) in Features::of_all_apps().flat_map(|it| grounds.map(|ground| (it, ground))) {
@@ -52,6 +58,11 @@ impl AnyServe for Demo {
         let level = |world: &WorldConfig| preview::serve(world)?.context("the map is not a level");
         if is_recorded_with(args, level) { crate::replay::main(args, level) } else { crate::replay::main(args, serve) }
     }
+}
+
+/// Instead of the demo, whatever is published to the world.
+fn serve_published(_world: &WorldConfig) -> anyhow::Result<Served<Rules>> {
+    crate::app::served(&mut marchland_script::host(Default::default()).app())
 }
 
 /// The demo world, on the ground that its configuration asks for.

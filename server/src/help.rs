@@ -7,7 +7,7 @@ use clap::Command;
 const ROLES: [(&str, &[&str]); 5] = [
     ("Develop a game", &["up", "new", "dev", "generate", "schema", "vendor"]),
     ("Test a game", &["drill", "size", "bots", "bench", "replay"]),
-    ("Run a cluster", &["init", "node", "admin", "verify", "certs"]),
+    ("Run a cluster", &["init", "node", "publish", "admin", "verify", "certs"]),
     ("Recover a world", &["restore", "recover", "fork"]),
     ("Ship to players", &["manifest", "launcher"]),
 ];

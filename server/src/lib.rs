@@ -28,6 +28,8 @@ mod help;
 pub mod new;
 #[cfg(feature = "demo")]
 mod preview;
+#[cfg(feature = "demo")]
+mod publish;
 pub mod replay;
 pub mod revive;
 mod schema;

@@ -99,6 +99,14 @@ fn restore_backup(
     backup: Manifest,
 ) -> anyhow::Result<()> {
     let (mut warnings, mut nodes) = (Vec::new(), Vec::new());
+    if args.data.is_some() && WorldConfig::of_backup(&backup).is_ok_and(|world| world.published) {
+        let own = serve(&WorldConfig::new(1, "restored"))?;
+        ensure!(
+            own.game.publishable().is_some(),
+            "`up` would run the demo: use --data in the game's folder, or --config"
+        );
+    }
+    let serve = |world: &WorldConfig| revival::game_of_backup(serve(world)?, (shelf, &backup));
     let mut plan = match args.config.as_deref().zip(config.as_ref()) {
         Some(node) => args.choices.plan(node, shelf, (number, &backup))?,
         None => args.choices.plan_for_up(args.name.as_deref(), &backup),

@@ -21,6 +21,7 @@ mod operations;
 mod output;
 mod owned;
 mod players;
+mod publish;
 mod services;
 mod webhooks;
 mod worlds;
@@ -46,6 +47,7 @@ use self::nodes::NodeCommand;
 use self::operations::{BalancerCommand, OperationCommand, OrderArgs, ShapeCommand, Terminal};
 use self::output::{overview, put, verdict, wellness};
 use self::players::PlayerCommand;
+pub use self::publish::{CompareSchemas, PublishArgs};
 use self::services::{EventsCommand, ServiceCommand};
 use self::worlds::WorldCommand;
 use crate::backup::{BackupError, ShelfError};
@@ -58,6 +60,7 @@ use crate::relocate::MoveError;
 use crate::seed::SeedError;
 use crate::skip::SkipError;
 use crate::upgrade::UpgradeError;
+use crate::upgrade::publish::PublishError;
 use crate::verify::{VerifyError, verify};
 
 /// Why a command could not say anything. Exit code 1.
@@ -99,6 +102,9 @@ pub enum CommandError {
     /// The world's rules were not changed.
     #[error("nothing was changed: {0}")]
     Upgrade(#[from] UpgradeError),
+    /// No rules were published, or the outcome is unknown.
+    #[error("cannot publish: {0}")]
+    Publish(#[from] PublishError),
     /// An operation was not ordered, or cannot be shown.
     #[error(transparent)]
     Operate(#[from] OperateError),

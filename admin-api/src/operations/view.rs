@@ -63,6 +63,7 @@ pub fn describe(change: Option<Change>) -> String {
             let parts = counts.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}"));
             format!("grow to {}", Vec::from_iter(parts).join(" and "))
         }
+        Change::Publish(wanted) => format!("publish rules {}", Rules::from(wanted.version.unwrap_or_default())),
         Change::Cancel(id) => format!("cancel operation {id}"),
         Change::Balancer(wanted) => {
             let parts = [
@@ -176,6 +177,7 @@ impl From<Operation> for OperationView {
             Some(Change::Balancer(_)) => Kind::Balancer,
             Some(Change::Nodes(_)) => Kind::Nodes,
             Some(Change::Groups(_)) => Kind::Groups,
+            Some(Change::Publish(_)) => Kind::Rules,
             Some(Change::Replicas(_)) => Kind::Replicas,
             Some(Change::Replica(_)) => Kind::MoveReplica,
             Some(Change::Direct(DirectChange { what: Some(what) })) => match what {

@@ -12,6 +12,8 @@
 mod behaviour;
 mod coverage;
 mod patch;
+pub mod publish;
+mod upload;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -23,6 +25,7 @@ use marchland_proto::cluster::{self, ChangeRulesRequest, GroupStatus, StatusRepl
 use marchland_proto::codes::Code;
 use marchland_proto::patch::Patch;
 use marchland_proto::role::ReplicaRole;
+use marchland_proto::storage::GameVersion;
 use marchland_types::{GroupId, GroupKind, NodeId, RegionId};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -60,6 +63,12 @@ impl fmt::Display for Rules {
 impl From<&cluster::RulesId> for Rules {
     fn from(told: &cluster::RulesId) -> Self {
         Self { version: told.rules_version, content: told.content_hash }
+    }
+}
+
+impl From<GameVersion> for Rules {
+    fn from(version: GameVersion) -> Self {
+        Self { version: version.rules_version, content: version.content_hash }
     }
 }
 
@@ -111,7 +120,7 @@ pub enum UpgradeError {
     #[error(
         "no reachable node has newer rules than the world, which has rules {0}: start the new build on one of the \
          nodes with marchland node --await-rules; to roll back to older rules, select a node that has them with \
-         --like NODE"
+         --like NODE; if the world runs published rules, change its scripts, tables and maps with marchland publish"
     )]
     NothingNew(Rules),
     /// Several builds may be meant.

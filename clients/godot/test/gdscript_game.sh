@@ -15,9 +15,8 @@ dev_says() {
 
 (cd "$work" && "${without_rust[@]}" new mygame --gdscript && "${without_rust[@]}" new my3d --gdscript --3d)
 in_game generate --check
-in_game init --out ../live --hosts "localhost:$((port + 101))" | grep -F './mygame node'
-if (cd "$work/live/node-1" && "$marchland" node --check) 2>"$work/refusal"; then exit 1; fi
-grep -F './mygame node' "$work/refusal"
+in_game init --out ../live --hosts "localhost:$((port + 101))" | grep -F 'marchland publish --profile'
+(cd "$work/live/node-1" && "$marchland" node --check)
 (cd "$work/live/node-1" && "$game/target/mygame" node --check)
 (cd "$game" && exec "${without_rust[@]}" dev -- --base-port "$port") >"$work/up.log" 2>&1 &
 up=$!

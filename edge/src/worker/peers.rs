@@ -1,8 +1,8 @@
-//! The nodes that a loop speaks to and the edges that it sends clients to. Both change while it runs.
+//! What changes while a loop runs: the nodes that it speaks to, the edges that it sends clients to, and the walls.
 
 use std::rc::Rc;
 
-use marchland_edge_core::{Effect, Session};
+use marchland_edge_core::{Effect, Session, SessionConfig};
 use marchland_proto::net::{Transport, node_channel};
 use marchland_types::NodeId;
 use marchland_types::seam::{Clock, Entropy};
@@ -15,10 +15,28 @@ use crate::{EdgePeers, OtherEdge, links};
 
 impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     pub(super) async fn follow_peers(self: Rc<Self>, mut news: watch::Receiver<EdgePeers>) {
-        while news.changed().await.is_ok() {
-            let peers = news.borrow_and_update().clone();
-            self.take_peers(peers);
+        let mut walls = self.shared.walls.subscribe();
+        walls.mark_changed();
+        loop {
+            tokio::select! {
+                biased;
+                Ok(()) = news.changed() => {
+                    let peers = news.borrow_and_update().clone();
+                    self.take_peers(peers);
+                }
+                Ok(()) = walls.changed() => {
+                    let new = walls.borrow_and_update().clone();
+                    new.into_iter().for_each(|new| self.take_walls(new));
+                }
+                else => return,
+            }
         }
+    }
+
+    fn take_walls(self: &Rc<Self>, SessionConfig { walls, instance_walls, former_content_hash, .. }: SessionConfig) {
+        self.session.replace_with(|old| SessionConfig { walls, instance_walls, former_content_hash, ..old.clone() });
+        let all: Vec<_> = self.state.borrow().connections.values().cloned().collect();
+        all.iter().for_each(|conn| self.drive(conn, |session, _, config, out| session.handle_walls(config, out)));
     }
 
     /// Keeps a stream to every node: a new owner announces itself over whatever streams it finds.

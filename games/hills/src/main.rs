@@ -3,5 +3,5 @@
 use marchland::prelude::*;
 
 fn main() -> ExitCode {
-    App::new("hills").plugin(hills::game).run()
+    App::publishable("hills", hills::game).run()
 }

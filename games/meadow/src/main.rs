@@ -3,5 +3,5 @@
 use marchland::prelude::*;
 
 fn main() -> ExitCode {
-    App::new("meadow").plugin(meadow::game).run()
+    App::publishable("meadow", meadow::game).run()
 }

@@ -38,12 +38,15 @@ pub(crate) struct NodeBackend<S: Seams> {
     pub(crate) seams: S,
     pub(crate) operations: Arc<Operations<S>>,
     pub(crate) realm: Arc<RealmClient<S::Transport>>,
-    pub(crate) game: Option<Arc<dyn WithServices>>,
     pub(crate) world_name: String,
     pub(crate) refuses_token_key: bool,
 }
 
 impl<S: Seams> NodeBackend<S> {
+    fn game(&self) -> Option<Arc<dyn WithServices>> {
+        self.operations.library.current().game.clone()
+    }
+
     /// Asks a group's leader until there is a definite answer. Every such request may be repeated.
     async fn ask(&self, what: What) -> Result<OperateReply, Refusal> {
         let end = Instant::now() + TRY_FOR;
@@ -92,7 +95,7 @@ impl<S: Seams> NodeBackend<S> {
         handler: &'static str,
         work: impl FnOnce(&dyn WithServices) -> T + Send + 'static,
     ) -> Option<T> {
-        let (game, group) = (self.game.clone()?, GroupId::service(self.operations.directory.world(), 1));
+        let (game, group) = (self.game()?, GroupId::service(self.operations.directory.world(), 1));
         let work = move || catch_unwind(AssertUnwindSafe(|| work(&*game))).ok();
         self.operations.services.guard(self.seams.executor(), (group, handler), work).await.ok()??
     }
@@ -180,14 +183,14 @@ impl<S: Seams> Backend for NodeBackend<S> {
     }
 
     fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
-        self.game.as_ref().map(|game| game.maps()).unwrap_or_default()
+        self.game().map(|game| game.maps()).unwrap_or_default()
     }
 
     async fn check_character(&self, name: &str, options: &str) -> Result<(), String> {
         let (name, options) = (name.to_owned(), options.to_owned());
         let checked = self.in_game("character check", move |game| game.check_character(&name, &options)).await;
         let failed = || Err("the game failed to check the character".to_owned());
-        checked.unwrap_or_else(|| if self.game.is_some() { failed() } else { Ok(()) })
+        checked.unwrap_or_else(|| if self.game().is_some() { failed() } else { Ok(()) })
     }
 
     async fn other_account(&self, token: &str) -> Result<String, Refusal> {

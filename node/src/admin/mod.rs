@@ -28,10 +28,10 @@ use marchland_edge::Edge;
 use marchland_proto::cluster::{
     BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
     InspectCode, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, RealmStatus,
-    SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
-use marchland_proto::storage::ServiceSetup;
+use marchland_proto::storage::Genesis;
 use marchland_raft::{Group, ProposeError, RaftNode};
 use marchland_region::{Divergences, RegionPort};
 use marchland_region_core::skip_entry;
@@ -43,7 +43,8 @@ use tokio::sync::{oneshot, watch};
 use tonic::Status;
 
 use crate::clocks::NodeClock;
-use crate::game::served::BuildRules;
+use crate::game::library::Library;
+use crate::game::loaded::Loaded;
 use crate::host::{Hosted, Replicas};
 use crate::members::Members;
 use crate::metrics::failures::Failures;
@@ -93,15 +94,9 @@ pub struct Pages {
 pub(crate) struct Groups {
     pub(crate) raft: RaftNode,
     pub(crate) log: SharedLog,
-    /// The record of a new character, for those that are created by the thousand; or why there is none.
-    pub(crate) template: Result<Bytes, String>,
-    /// The rules of this build.
-    pub(crate) rules: BuildRules,
-    /// What they need of the world's services.
-    pub(crate) services: ServiceSetup,
-    /// The newest that this build has.
-    pub(crate) behaviour: u32,
-    pub(crate) game: Option<Arc<dyn crate::game::served::WithServices>>,
+    /// The genesis of the region in which characters appear.
+    pub(crate) entrance: Genesis,
+    pub(crate) library: Arc<Library>,
     pub(crate) stalls: marchland_router::Stalls,
 }
 
@@ -127,6 +122,8 @@ pub struct NodeAdmin<C> {
     pub(crate) replicas: Replicas,
     pub(crate) services: ServiceHub,
     groups: OnceLock<Groups>,
+    /// Set once the data folder is open.
+    pub(crate) library: OnceLock<Arc<Library>>,
     pub(crate) edge: Arc<OnceLock<Edge>>,
     pub(crate) rot_found: RotCount,
     pages: OnceLock<Pages>,
@@ -182,6 +179,7 @@ impl<C: Clock> NodeAdmin<C> {
             replicas: Replicas::default(),
             services: ServiceHub::default(),
             groups: OnceLock::new(),
+            library: OnceLock::new(),
             edge: Arc::default(),
             rot_found: RotCount::default(),
             pages: OnceLock::new(),
@@ -244,6 +242,16 @@ impl<C: Clock> NodeAdmin<C> {
 
     fn operations(&self) -> Option<Arc<dyn Operate>> {
         self.groups.get().and_then(|_| self.replicas.get(GroupId::directory(self.world))?.operations())
+    }
+
+    /// The rules that the node runs, once its groups are open.
+    fn current_rules(&self) -> Option<Arc<Loaded>> {
+        self.groups.get().map(|groups| groups.library.current())
+    }
+
+    /// Published rules, whose pages replace those of the build.
+    fn published(&self) -> Option<Arc<Loaded>> {
+        self.library.get()?.other_than_built_in()
     }
 
     fn players(&self) -> Option<Arc<Api>> {
@@ -349,7 +357,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
         let count = || {
             goods::count(
                 &*self.hosted(GroupId(group))?.1,
-                self.groups.get()?.game.clone()?,
+                self.current_rules()?.game.clone()?,
                 GroupId(group),
                 CutNumber(cut),
             )
@@ -406,9 +414,9 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
             let (Some(groups), Some((_, hosted))) = (self.groups.get(), self.hosted(group)) else {
                 return refuse(Code::NotLeader, format!("this node has no replica of {group}"));
             };
-            match (group.kind(), &groups.template) {
-                (Some(GroupKind::Vault), Err(reason)) => refuse(Code::Refused, reason.clone()),
-                (_, template) => hosted.audited().seed(request, template.clone().unwrap_or_default()).await,
+            match (group.kind(), groups.library.current().template(&groups.entrance).clone()) {
+                (Some(GroupKind::Vault), Err(reason)) => refuse(Code::Refused, reason),
+                (_, template) => hosted.audited().seed(request, template.unwrap_or_default()).await,
             }
         })
     }
@@ -430,6 +438,10 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
 
     fn change_rules(&self, request: ChangeRulesRequest) -> Answer<'_, ChangeRulesReply> {
         Box::pin(self.rules(request))
+    }
+
+    fn published_rules(&self, request: RulesRequest) -> Answer<'_, RulesReply> {
+        Box::pin(self.answer_about_rules(request, true))
     }
 
     fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
@@ -470,15 +482,17 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
     }
 
     fn level_file(&self, id: &str) -> Option<bytes::Bytes> {
-        self.pages.get()?.levels.get(id).cloned()
+        self.published().and_then(|rules| rules.level_file(id)).or_else(|| self.pages.get()?.levels.get(id).cloned())
     }
 
     fn map_json(&self) -> String {
-        self.pages.get().map_or_else(|| "{}".to_owned(), |p| p.map_json.clone())
+        let own = || self.pages.get().map_or_else(|| "{}".to_owned(), |p| p.map_json.clone());
+        self.published().map_or_else(own, |rules| rules.map_json.clone())
     }
 
     fn guide_json(&self) -> String {
-        self.pages.get().map_or_else(|| "null".to_owned(), |p| p.guide_json.clone())
+        let own = || self.pages.get().map_or_else(|| "null".to_owned(), |p| p.guide_json.clone());
+        self.published().map_or_else(own, |rules| rules.guide_json.clone())
     }
 
     fn mint_token(&self, account: &str) -> Option<MintedToken> {

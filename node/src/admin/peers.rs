@@ -7,10 +7,11 @@ use marchland_admin::verify::inspect_pages;
 use marchland_admin::{AdminBackend, Counts};
 use marchland_proto::cluster::auth_server::{Auth, AuthServer};
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
+use marchland_proto::cluster::rules_request::What;
 use marchland_proto::cluster::{
     AuthReply, AuthRequest, BackupNote, BackupReply, CutPiece, EdgeReport, InspectReply, InspectRequest, Journal,
-    OperateReply, OperateRequest, RealmReply, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply,
-    TicketRequest,
+    OperateReply, OperateRequest, RealmReply, RulesReply, RulesRequest, StatusReply, StatusRequest, TakeCutReply,
+    TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{Role as PeerRole, peer_of};
 use marchland_proto::trace::Span;
@@ -69,6 +70,21 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
         }
         admin.members.callers.note_edge(request.into_inner());
         Ok(Response::new(StatusRequest {}))
+    }
+
+    async fn rules(&self, request: Request<RulesRequest>) -> Result<Response<RulesReply>, Status> {
+        let (Self(admin, world), peer) = (self, peer_of(&request)?);
+        let may = match request.get_ref().what {
+            Some(What::Describe(_) | What::Get(_)) => {
+                peer.may(PeerRole::Edge, *world) || peer.may(PeerRole::Shard, *world)
+            }
+            Some(What::Load(_)) => peer.may(PeerRole::Shard, *world),
+            Some(What::Put(_) | What::Begin(_)) | None => false,
+        };
+        if !may {
+            return Err(Status::permission_denied(format!("{peer} may not ask this about the rules of world {world}")));
+        }
+        Ok(Response::new(admin.answer_about_rules(request.into_inner(), false).await))
     }
 
     async fn read_journal(&self, request: Request<StatusRequest>) -> Result<Response<Journal>, Status> {

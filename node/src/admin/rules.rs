@@ -1,8 +1,8 @@
 //! Handles an operator's order to upgrade a region's rules. A node with the new rules tries them first, then the
-//! region's owner waits for them.
+//! region's owner waits for them. Published files take the same trial.
 
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::{ChangeRulesReply, ChangeRulesRequest, OperateRequest};
+use marchland_proto::cluster::{ChangeRulesReply, ChangeRulesRequest, OperateRequest, RulesReply, RulesRequest};
 use marchland_proto::codes::Code;
 use marchland_raft::{Applied, Fit, Group, ProposeError, Snapshot};
 use marchland_region::{MemoryBody, RulesFacts};
@@ -11,6 +11,7 @@ use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, ReplicaId, point};
 
 use crate::admin::NodeAdmin;
+use crate::game::library::NotLoaded;
 
 /// Why nobody can take a region over that no build with its own rules runs.
 const UNFINISHED: &str = "its log has entries that only the build that ran the world can apply, because the nodes were \
@@ -37,14 +38,21 @@ impl<C: Clock> NodeAdmin<C> {
         if !request.only_tries {
             return order(&raft, &rules, wanted, request.behaviour).await;
         }
+        match region.try_published(wanted).await {
+            Some(Ok(patch)) => return ChangeRulesReply { patch, ..ChangeRulesReply::default() },
+            Some(Err(reason)) => return refuse(Code::Refused, reason),
+            None => {}
+        }
         if rules.build != wanted {
-            return refuse(Code::Refused, format!("node {} has {}, not {wanted}", self.node, rules.build));
+            return refuse(Code::Unavailable, format!("node {} has {}, not {wanted}", self.node, rules.build));
         }
         let status = raft.status();
         let mut peers = status.voters;
         peers.sort_by_key(|peer| Some(*peer) != status.leader);
         let Some(groups) = self.groups.get() else { return refuse(Code::Unavailable, "the node has not started yet") };
-        let state = if rules.state.is_some_and(|it| groups.rules.fit(it.rules_version, it.content_hash)) && !rules.waits
+        let own = groups.library.current().rules;
+        let state = if rules.state.is_some_and(|it| it == wanted || own.fit(it.rules_version, it.content_hash))
+            && !rules.waits
         {
             // Only the behaviour changes, and the world may have no other node.
             let own = region.clone().state_at(CutNumber(0)).await.map_err(|fault| fault.reason);
@@ -73,14 +81,37 @@ impl<C: Clock> NodeAdmin<C> {
         let (Some(groups), Some(operations)) = (self.groups.get(), self.operations()) else {
             return refuse(Code::Unavailable, "the node has not started yet");
         };
-        if !groups.rules.fit(wanted.rules_version, wanted.content_hash) {
+        let current = groups.library.current();
+        if !current.rules.fit(wanted.rules_version, wanted.content_hash) {
             return refuse(Code::Refused, format!("node {} does not have {wanted}", self.node));
         }
-        if groups.services.groups == 0 && self.services.setup.borrow().groups == 0 {
+        let ask = async |what| operations.answer(OperateRequest { what: Some(what) }).await;
+        // Only a world that has published knows the entry. Its nodes would otherwise undo the upgrade.
+        if groups.library.is_publishable() {
+            let mut reply = ask(What::Publications(true)).await;
+            if !reply.publications.is_empty() {
+                reply = ask(What::Upgraded(current.version)).await;
+            }
+            if reply.code != Code::Ok as u32 {
+                return ChangeRulesReply { code: reply.code, reason: reply.reason, ..ChangeRulesReply::default() };
+            }
+        }
+        let setup = current.service_setup();
+        if setup.groups == 0 && self.services.setup.borrow().groups == 0 {
             return ChangeRulesReply::default();
         }
-        let reply = operations.answer(OperateRequest { what: Some(What::Services(groups.services)) }).await;
+        let reply = ask(What::Services(setup)).await;
         ChangeRulesReply { code: reply.code, reason: reply.reason, ..ChangeRulesReply::default() }
+    }
+
+    /// The caller has checked who may ask for what.
+    pub(super) async fn answer_about_rules(&self, request: RulesRequest, is_operator: bool) -> RulesReply {
+        let Some(library) = self.library.get() else {
+            let reason = format!("it is waiting for {}", self.waits_for().unwrap_or_default());
+            return RulesReply { code: Code::Unavailable as u32, reason, ..RulesReply::default() };
+        };
+        let Some(what) = request.what else { return NotLoaded::Refused("the request is empty".into()).into() };
+        library.answer(what, is_operator).await.unwrap_or_else(Into::into)
     }
 }
 

@@ -22,6 +22,8 @@ impl<C: Clock> NodeAdmin<C> {
             let status = |replica| self.group_status(replica, groups);
             facts.groups.iter().map(status).collect()
         });
+        // Read once, because a publish between two reads would pair the ids of different rules.
+        let rules = self.current_rules().map(|loaded| loaded.rules);
         let roster = self.members.have_changed().then(|| self.members.registry.roster().clone());
         let cards = self.members.cards(self.members.entries().iter().map(|entry| NodeId(entry.node))).collect();
         StatusReply {
@@ -34,7 +36,7 @@ impl<C: Clock> NodeAdmin<C> {
             behaviour: facts.behaviour.unwrap_or(0),
             service_groups: Some(self.services.setup.borrow().groups),
             built_in_accounts: Some(self.has_built_in_accounts),
-            has_assets: self.groups.get().and_then(|groups| Some(groups.game.as_ref()?.services()?.has_assets())),
+            has_assets: self.current_rules().and_then(|rules| Some(rules.game.as_ref()?.services()?.has_assets())),
             accounts_key: facts.accounts_key,
             world_name: self.world_name.clone(),
             cpu_percent: self.host.facts().cpu_percent,
@@ -79,8 +81,8 @@ impl<C: Clock> NodeAdmin<C> {
                 .map(|c| CertificateStatus { of: c.of as u32, begins_ms: c.begins_ms, ends_ms: c.ends_ms })
                 .collect(),
             clock_ahead_ms: facts.clock_ahead_ms,
-            rules: facts.rules,
-            former_rules: self.groups.get().map(|groups| groups.rules.former),
+            rules: rules.map(|rules| rules.current),
+            former_rules: rules.map(|rules| rules.former),
             realm: facts.realm,
             other_worlds: self.members.callers.other_worlds().unwrap_or_default(),
             edges: self.members.callers.edges(),

@@ -69,6 +69,9 @@ pub struct WorldConfig {
     /// The demo has a sprint, a dash, a door and an inn. The same conditions apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub movement: bool,
+    /// The world gets its rules from `marchland publish`, so the stock server runs them instead of the demo.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub published: bool,
     /// The world already exists, so this node never bootstraps it, whatever its data folder contains.
     #[serde(default)]
     pub exists: bool,
@@ -103,6 +106,7 @@ impl WorldConfig {
             instances: false,
             economy: false,
             movement: false,
+            published: false,
             exists: false,
         }
     }

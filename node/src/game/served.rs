@@ -12,9 +12,11 @@ use marchland_maps::TiledMap;
 use marchland_proto::client::Walls;
 use marchland_proto::cluster::RulesId;
 use marchland_proto::storage::Genesis;
-use marchland_region::{RegionMachine, RegionMachineOptions, RegionUnit};
+use marchland_region::{AnyRules, RegionMachine, RegionMachineOptions, RegionUnit};
 use marchland_region_core::service::Services;
-use marchland_region_core::{DecodeError, Dossier, Game, Ground, Region, Untaken, character_template, upgrade_state};
+use marchland_region_core::{
+    DecodeError, Dossier, Files, Game, Ground, Region, Untaken, character_template, upgrade_state,
+};
 use marchland_router_core::{RegionMap, grid};
 use marchland_types::{MapEpoch, WorldId};
 
@@ -22,6 +24,9 @@ use crate::clocks::NodeClock;
 use crate::config::{GridConfig, WorldConfig};
 use crate::game::play;
 use crate::seams::Seams;
+
+pub(crate) const NOT_PUBLISHABLE: &str = "its game cannot be published to. A Rust game needs `App::publishable` in its \
+    `main`, and the stock server needs `published = true` in the `[world]` section of a new world";
 
 /// Rules, and what a new world is made from.
 pub struct Served<G> {
@@ -108,6 +113,25 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     /// The game, for its services.
     fn with_services(&self) -> Option<Arc<dyn WithServices>> {
         None
+    }
+    /// The game itself, if its rules can be published.
+    fn publishable(&self) -> Option<AnyRules> {
+        None
+    }
+    /// The published files that it was built from. Empty for a Rust game with its own content.
+    fn files(&self) -> Files {
+        Files::new()
+    }
+    /// Whether it only stands in for rules that have yet to be published.
+    fn is_blank(&self) -> bool {
+        false
+    }
+    /// Builds the game from other files.
+    ///
+    /// # Errors
+    /// The mistakes in them, for the game's author.
+    fn with_files(&self, _files: Files) -> Result<AnyServed<S>, String> {
+        Err(NOT_PUBLISHABLE.into())
     }
     /// A replica of a region, which has nothing yet.
     fn region(&self, options: RegionMachineOptions<S::Disk, S::Executor, NodeClock<S::Clock>>) -> Arc<dyn RegionUnit>;
@@ -213,6 +237,27 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
         Some(Arc::new(Self(self.0.clone())))
     }
 
+    fn publishable(&self) -> Option<AnyRules> {
+        self.0.rebuild().map(|_| self.0.clone() as AnyRules)
+    }
+
+    fn files(&self) -> Files {
+        self.0.rebuild().map(|game| game.files().clone()).unwrap_or_default()
+    }
+
+    fn is_blank(&self) -> bool {
+        self.0.rebuild().is_some_and(|game| game.is_blank())
+    }
+
+    fn with_files(&self, files: Files) -> Result<AnyServed<S>, String> {
+        let mut served = Served::new(self.0.rebuild().ok_or(NOT_PUBLISHABLE)?.with_files(files)?, Bytes::new());
+        if let Some((ground, classes, names)) = served.game.rebuild().and_then(|game| game.tiles()) {
+            let drawn = play::map_json(ground, classes, names, GridConfig::default());
+            served.map_json = drawn.map_err(|error| error.to_string())?;
+        }
+        Ok(served.into())
+    }
+
     fn region(&self, options: RegionMachineOptions<S::Disk, S::Executor, NodeClock<S::Clock>>) -> Arc<dyn RegionUnit> {
         Arc::new(RegionMachine::new(self.0.clone(), options))
     }
@@ -259,14 +304,19 @@ impl<S: Seams> AnyServed<S> {
     /// # Errors
     /// The game refuses its parameters, or the grid does not fit its area; for a person to read.
     pub fn first_map(&self, world: WorldId, cut: GridConfig) -> Result<RegionMap, String> {
-        let bounds = self
-            .game
-            .bounds(&self.parameters)
-            .map_err(|bad| format!("the game refuses a world with a grid of {cut}: {bad}"))?;
-        let list = grid(world, bounds, cut.columns, cut.rows);
-        RegionMap::parse(world, MapEpoch(1), &list)
-            .map_err(|bad| format!("a grid of {cut} does not fit the world's area: {bad}"))
+        first_map(self.game.bounds(&self.parameters), world, cut)
     }
+}
+
+pub(super) fn first_map(
+    bounds: Result<[[f32; 2]; 2], String>,
+    world: WorldId,
+    cut: GridConfig,
+) -> Result<RegionMap, String> {
+    let bounds = bounds.map_err(|bad| format!("the game refuses a world with a grid of {cut}: {bad}"))?;
+    let list = grid(world, bounds, cut.columns, cut.rows);
+    RegionMap::parse(world, MapEpoch(1), &list)
+        .map_err(|bad| format!("a grid of {cut} does not fit the world's area: {bad}"))
 }
 
 impl<G: Game, S: Seams> From<Served<G>> for AnyServed<S> {

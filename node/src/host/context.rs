@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use futures::future::BoxFuture;
 use marchland_edge::Edge;
 use marchland_proto::cluster::RulesId;
-use marchland_proto::storage::{Genesis, ServiceSetup};
+use marchland_proto::storage::Genesis;
 use marchland_raft::RaftNode;
 use marchland_region::{Divergences, GhostPosts, RegionsService};
 use marchland_router::{PeerDelivery, Peers};
@@ -20,6 +20,7 @@ use super::Replicas;
 use super::front::Front;
 use crate::clocks::NodeClock;
 use crate::error::NodeError;
+use crate::game::library::Library;
 use crate::game::served::AnyServed;
 use crate::members::{LocalRoutes, Members};
 use crate::seams::Seams;
@@ -31,7 +32,9 @@ use crate::settings::NodeSettings;
 pub(crate) struct Context<S: Seams> {
     pub(crate) seams: S,
     pub(crate) settings: NodeSettings,
-    pub(crate) served: AnyServed<S>,
+    /// The build's own game. `library` has the one that the world runs.
+    pub(crate) served: Arc<AnyServed<S>>,
+    pub(crate) library: Arc<Library>,
     /// The regions of a new world.
     pub(crate) first_map: RegionMap,
     /// Whether this replica may bootstrap groups.
@@ -68,12 +71,13 @@ impl<S: Seams> Context<S> {
     /// What a region of a new world is made from.
     pub(crate) fn genesis(&self, region: RegionId) -> Genesis {
         let Self { settings, served, first_map, .. } = self;
+        let RulesId { rules_version, content_hash } = self.library.current().rules.current;
         Genesis {
             world: settings.world.0,
             region: region.0,
             seed: settings.seed,
-            rules_version: served.game.rules_version(),
-            content_hash: served.game.content_hash(),
+            rules_version,
+            content_hash,
             parameters: served.parameters.clone(),
             map: first_map.told_to(region, None),
             map_epoch: first_map.epoch().0,
@@ -81,14 +85,6 @@ impl<S: Seams> Context<S> {
             behaviour: served.game.behaviour(),
             ..Genesis::default()
         }
-    }
-
-    /// What this build's rules need of the world's services. The number of groups is 0 if they have none.
-    pub(crate) fn service_setup(&self) -> ServiceSetup {
-        let RulesId { rules_version, content_hash } = self.served.rules().current;
-        let game = self.served.game.with_services();
-        let groups = game.as_ref().and_then(|game| game.services()).map_or(0, |services| services.groups());
-        ServiceSetup { groups, rules_version, content_hash, rules_epoch: 1, ..ServiceSetup::default() }
     }
 
     /// The world's vaults, as far as the directory here has recorded them.

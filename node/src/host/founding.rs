@@ -86,7 +86,7 @@ pub(crate) async fn found_world<S: Seams>(
     sort_into_areas(&mut regions);
     let others: Vec<_> = vaults.chain(regions.into_iter().map(|(_, group)| group)).collect();
     // Their hosts initialise them when they open them.
-    let services = Some(context.service_setup()).filter(|setup| setup.groups > 0);
+    let services = Some(context.library.current().service_setup()).filter(|setup| setup.groups > 0);
     let later = (1..=services.map_or(0, |setup| setup.groups)).map(|number| GroupId::service(settings.world, number));
     let groups = || [id].into_iter().chain(others.iter().copied()).chain(later.clone());
     let placement = settings.replicas.map(|replicas| first_table(replicas, &nodes, groups()));
@@ -125,7 +125,10 @@ pub(crate) async fn found_world<S: Seams>(
         fatal: fatal.clone(),
     };
     let founding = OptionFuture::from(founding.needed().filter(|_| context.founds).map(Founding::run));
-    futures::join!(propose_directory_genesis(directory, genesis, context.served.can_resize(), fatal.clone()), founding);
+    futures::join!(
+        propose_directory_genesis(directory, genesis, context.library.current().can_resize, fatal.clone()),
+        founding
+    );
 }
 
 /// A new world's groups, as one of its founding nodes has them.

@@ -9,7 +9,6 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::StreamExt;
-use marchland_edge::SessionConfig;
 use marchland_edge::{Edge, EdgeStats};
 use marchland_proto::net::ClusterSecurity;
 use marchland_raft::{Group, RaftNode};
@@ -100,22 +99,20 @@ impl<S: Seams> Node<S> {
         // for.
         let stop_server = start.serve_port().await?;
         let (mut raft, mut storage) = (None, None);
-        let session = SessionConfig {
-            walls: served.game.walls(&served.parameters),
-            instance_walls: served.game.instance_walls(&served.parameters),
-            former_content_hash: Some(served.game.former_content_hash()),
-            ..SessionConfig::of_world(&settings.world_name)
-        };
+        let served = Arc::new(served);
+        let library = start.library(served.clone());
         if settings.shard {
             let storage = storage.insert(start.open_storage().await?);
             let incarnation = start.learn_incarnation(storage).await?;
+            start.load_rules(&library).await;
             let raft = raft.insert(start.start_raft(storage, incarnation)?);
-            start.open_groups(storage, raft, served).await?;
+            start.open_groups(storage, raft, served, library.clone()).await?;
             start.start_upkeep(storage, raft);
         } else {
             start.start_edge_upkeep();
+            start.load_rules(&library).await;
         }
-        let (edge, edge_end) = start.start_edge(session).await?.unzip();
+        let (edge, edge_end) = start.start_edge(&library).await?.unzip();
         start.watch_overload(edge.clone());
         source.waits(None);
         let Start { tasks, watchers, fatal, stopping, .. } = start;

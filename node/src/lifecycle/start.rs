@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicU64;
 
 use futures::FutureExt;
 use marchland_admin::{AdminService, add_standard_services};
-use marchland_edge::{Edge, EdgeOptions, SessionConfig};
+use marchland_edge::{Edge, EdgeOptions};
 use marchland_proto::cluster::directory_server::DirectoryServer;
 use marchland_proto::net::{ClusterSecurity, Gate, PlayersTls, Transport, serve_cluster};
 use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot, Spool};
@@ -25,6 +25,7 @@ use tokio::task::JoinSet;
 use crate::admin::{Groups, NodeAdmin, OPENS_FOLDER};
 use crate::clocks::NodeClock;
 use crate::error::NodeError;
+use crate::game::library::Library;
 use crate::game::served::AnyServed;
 use crate::host::founding::FIRST_REGIONS_AT_ONCE;
 use crate::host::front::Front;
@@ -186,6 +187,26 @@ impl<'a, S: Seams> Start<'a, S> {
         Ok(incarnation)
     }
 
+    pub(crate) fn library(&self, served: Arc<AnyServed<S>>) -> Arc<Library> {
+        Arc::new(Library::new(served, self.seams, self.settings, (self.peers.clone(), self.members.clone())))
+    }
+
+    /// The stock server waits here until its world has rules. An edge alone can serve players without them.
+    pub(crate) async fn load_rules(&mut self, library: &Arc<Library>) {
+        if library.is_publishable() {
+            library.open().await;
+        }
+        self.source.library.get_or_init(|| library.clone());
+        if library.is_publishable() && !self.settings.shard {
+            self.watchers.spawn(library.clone().follow_as_edge().boxed());
+        } else if !library.has_rules() {
+            let what = "the world's first rules: run `marchland publish` in the game's folder";
+            tracing::info!("waiting for {what}");
+            self.source.waits(Some(what.into()));
+            library.first_rules().await;
+        }
+    }
+
     pub(crate) fn start_raft(&mut self, storage: &Storage<S>, incarnation: Incarnation) -> Result<RaftNode, NodeError> {
         let settings = self.settings;
         let executor = self.seams.executor();
@@ -214,11 +235,12 @@ impl<'a, S: Seams> Start<'a, S> {
         &mut self,
         storage: &Storage<S>,
         raft: &RaftNode,
-        served: AnyServed<S>,
+        served: Arc<AnyServed<S>>,
+        library: Arc<Library>,
     ) -> Result<(), NodeError> {
         self.source.waits(Some("its groups to open".into()));
         let Self { seams, settings, source, ref peers, ref members, .. } = *self;
-        let first_map = served.first_map(settings.world, settings.grid).map_err(NodeError::Game)?;
+        let first_map = library.current().first_map(settings.world, settings.grid).map_err(NodeError::Game)?;
         let keyed = seams.open_keyed(&storage.folder.keyed_dir(), settings.keyed).await?;
         storage.log.heed(keyed.shortage());
         let routes = LocalRoutes { raft: raft.clone(), members: members.clone() };
@@ -226,6 +248,7 @@ impl<'a, S: Seams> Start<'a, S> {
             seams: seams.clone(),
             settings: settings.clone(),
             served,
+            library: library.clone(),
             first_map,
             // A later incarnation bootstraps nothing: each group's leader adds it.
             founds: raft.replica().incarnation() == Incarnation::FIRST && !settings.joins && !members.have_changed(),
@@ -251,12 +274,9 @@ impl<'a, S: Seams> Start<'a, S> {
             is_open: watch::Sender::new(false),
         });
         self.tasks.spawn(host::start(context.clone()).await?);
-        let game = context.served.game.with_services();
-        let template = context.served.game.template(&context.genesis(context.first_map.entrance().region));
-        let (rules, services) = (context.served.rules(), context.service_setup());
-        let (log, behaviour, stalls) =
-            (storage.log.clone(), context.served.game.behaviour(), context.delivery.stalls());
-        source.set_groups(Groups { raft: raft.clone(), log, template, rules, services, behaviour, game, stalls });
+        let entrance = context.genesis(context.first_map.entrance().region);
+        let (log, stalls) = (storage.log.clone(), context.delivery.stalls());
+        source.set_groups(Groups { raft: raft.clone(), log, entrance, library, stalls });
         Ok(())
     }
 
@@ -325,10 +345,12 @@ impl<'a, S: Seams> Start<'a, S> {
     }
 
     /// Returns the edge and its end, if this node serves players.
-    pub(crate) async fn start_edge(&mut self, session: SessionConfig) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
+    pub(crate) async fn start_edge(&mut self, library: &Library) -> Result<Option<(Edge, WriterEnd)>, NodeError> {
         let Self { seams, settings, ref security, source, .. } = *self;
         let Some(listen) = &settings.listen_ws else { return Ok(None) };
         let configured = settings.members.iter().map(|(node, member)| (*node, member.grpc.clone())).collect();
+        let mut rules = library.watch();
+        let session = rules.borrow_and_update().session(&settings.world_name);
         let options = EdgeOptions {
             workers: settings.edge_workers,
             limits: settings.edge_limits.clone(),
@@ -346,6 +368,15 @@ impl<'a, S: Seams> Start<'a, S> {
         edge.set_peers(self.members.for_edge());
         let told = edge.clone();
         self.watchers.spawn(self.members.clone().follow(move |members| told.set_peers(members.for_edge())).boxed());
+        if library.is_publishable() {
+            let (edge, world_name) = (edge.clone(), settings.world_name.clone());
+            let follow = async move {
+                while rules.changed().await.is_ok() {
+                    edge.set_walls(rules.borrow_and_update().session(&world_name));
+                }
+            };
+            self.watchers.spawn(follow.boxed());
+        }
         let end = seams.run_edge(workers)?;
         source.set_edge(edge.clone());
         Ok(Some((edge, end)))

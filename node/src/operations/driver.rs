@@ -14,7 +14,7 @@ use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{
     BalancerMode, DirectoryOperations, Operation, OperationOrder, OperationState, OperationStep, RegionSplit,
 };
-use marchland_router_core::operation::{change_of, running_reshapes};
+use marchland_router_core::operation::{change_of, running_publish, running_reshapes};
 use marchland_types::{NodeId, point};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -28,6 +28,8 @@ const STEP_EVERY: Duration = Duration::from_millis(50);
 const BALANCE_EVERY: Duration = Duration::from_secs(1);
 /// An operation ends when one leader has waited so long in one state. It must not hold its regions for ever.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// Nodes may have hundreds of megabytes to load, and a world thousands of regions to switch.
+const PUBLISH_PATIENCE: Duration = Duration::from_mins(2);
 /// A new node may have gigabytes to fetch.
 const NODES_PATIENCE: Duration = Duration::from_mins(30);
 /// Each look asks every node about all of its groups.
@@ -83,6 +85,9 @@ impl<S: Seams> Operations<S> {
         } else {
             *seen = Seen::default();
         }
+        if running_publish(&all).is_some() {
+            return Ok(Some(STEP_EVERY));
+        }
         Ok(match running_reshapes(&all).chain(&all.running).next().map(change_of) {
             None => balances.then_some(BALANCE_EVERY),
             Some(Some(Change::Nodes(_) | Change::Replicas(_) | Change::Replica(_) | Change::Groups(_))) => {
@@ -117,6 +122,7 @@ impl<S: Seams> Operations<S> {
             Some(Change::Replicas(_) | Change::Groups(_)) => (Duration::MAX, false),
             Some(Change::Nodes(_)) if !prepares && all.placement.is_some() => (Duration::MAX, false),
             Some(Change::Nodes(_) | Change::Replica(_)) => (NODES_PATIENCE, true),
+            Some(Change::Publish(_)) => (PUBLISH_PATIENCE, prepares),
             _ => (PATIENCE, prepares),
         };
         let is_late = waited > patience;
@@ -128,6 +134,9 @@ impl<S: Seams> Operations<S> {
             Next::Wait(_) if !is_late => return Ok(()),
             Next::Wait(what) if may_fail => {
                 Step::Failed(format!("{what} after {} s: see `health`, and order it again", patience.as_secs()))
+            }
+            Next::Wait(what) if matches!(change_of(operation), Some(Change::Publish(_))) => {
+                Step::Failed(format!("the rules are published, but {what}: see `health`. The rest follows by itself"))
             }
             Next::Wait(what) => Step::Done(format!("the map has changed, but {what}: the regions go on by themselves")),
         };

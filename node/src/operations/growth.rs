@@ -1,4 +1,4 @@
-//! Extends the regions over a main map that an upgrade has made larger.
+//! Extends the regions over a main map that an upgrade or a publish has made larger.
 //!
 //! Each node with the new build asks until it is done, so neither a crash nor an interrupted command can skip it.
 
@@ -19,8 +19,27 @@ use crate::seams::Seams;
 const ASK_EVERY: Duration = Duration::from_millis(500);
 
 impl<S: Seams> Operations<S> {
-    /// Returns once the regions cover this build's ground.
-    pub(crate) async fn ask_to_cover(self: Arc<Self>, ground: Area) {
+    /// Has the regions cover the ground of the current rules, and of any that are published later.
+    pub(crate) async fn keep_covered(self: Arc<Self>) {
+        let mut current = self.library.watch();
+        loop {
+            let bounds = current.borrow_and_update().bounds.clone();
+            let covered = async {
+                if let Ok(bounds) = bounds {
+                    self.ask_to_cover(bounds.into()).await;
+                }
+                std::future::pending::<()>().await;
+            };
+            tokio::select! {
+                biased;
+                Ok(()) = current.changed() => {}
+                () = covered => {}
+            }
+        }
+    }
+
+    /// Returns once the regions cover this ground.
+    async fn ask_to_cover(&self, ground: Area) {
         let mut last_reason = String::new();
         loop {
             if let Ok(map) = self.map().await {
@@ -41,10 +60,9 @@ impl<S: Seams> Operations<S> {
     }
 
     fn has_region_with_own_rules(&self) -> bool {
-        self.regions.regions().iter().any(|region| {
-            let rules = region.rules().borrow().clone();
-            rules.state == Some(rules.build)
-        })
+        let own = self.rules().current;
+        let own = Some((own.rules_version, own.content_hash).into());
+        self.regions.regions().iter().any(|region| region.rules().borrow().state == own)
     }
 
     /// Runs on the directory's leader.

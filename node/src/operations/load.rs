@@ -130,6 +130,7 @@ impl<S: Seams> Operations<S> {
                 | Change::Cancel(_)
                 | Change::Balancer(_)
                 | Change::Nodes(_)
+                | Change::Publish(_)
                 | Change::Direct(_),
             )
             | None => {}

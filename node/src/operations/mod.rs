@@ -5,6 +5,7 @@
 //! - `placement.rs` moves the replicas of a placed world;
 //! - `pool.rs` creates regions for instances, and `groups.rs` adds vaults and service groups;
 //! - `characters.rs` changes and finds characters, for the players' API and for game masters;
+//! - `publish.rs` stores published rules, and `switch.rs` gives them to the regions;
 //! - `services.rs` reaches the service groups, and upgrades them.
 
 mod characters;
@@ -16,9 +17,11 @@ mod load;
 mod nodes;
 mod placement;
 mod pool;
+mod publish;
 mod reports;
 mod services;
 mod steps;
+mod switch;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
@@ -48,7 +51,9 @@ use marchland_types::{GroupId, NodeId, Tick, WorldId, point};
 
 pub(crate) use self::reports::RecentReports;
 use self::steps::Next;
+pub(crate) use self::switch::Refusals;
 use crate::clocks::NodeClock;
+use crate::game::library::Library;
 use crate::game::served::BuildRules;
 use crate::members::Members;
 use crate::seams::Seams;
@@ -113,8 +118,8 @@ pub(super) struct Operations<S: Seams> {
     pub(super) members: Members,
     pub(super) clock: NodeClock<S::Clock>,
     pub(super) recent: RecentReports,
-    /// The rules of this build.
-    pub(super) rules: BuildRules,
+    pub(super) library: Arc<Library>,
+    pub(super) refusals: Refusals,
     pub(super) keyed: S::KeyedNode,
     /// Set once every replica of the directory is known to apply orders about characters.
     pub(super) has_character_orders: AtomicBool,
@@ -164,6 +169,11 @@ impl<S: Seams> Operate for Operations<S> {
 impl<S: Seams> Operations<S> {
     pub(crate) fn leads(&self) -> bool {
         matches!(self.directory.group().status().role, Role::Leader(_))
+    }
+
+    /// The published rules, or else those of this build.
+    fn rules(&self) -> BuildRules {
+        self.library.current().rules
     }
 
     fn others(&self) -> BTreeSet<NodeId> {
@@ -235,6 +245,8 @@ impl<S: Seams> Operations<S> {
             What::Reports(request) => reply.reports = self.own_reports(request).await,
             What::Service(request) => reply.service = Some(self.ask_service(request).await?),
             What::Services(setup) => self.set_services(setup).await?,
+            What::Publications(_) => reply.publications = self.directory.view().publications().await?,
+            What::Upgraded(version) => drop(self.commit(Body::Upgraded(version)).await?),
             What::Cover(area) => self.cover(area).await?,
             What::Pool(wanted) => self.grow_pool(wanted).await?,
             What::Characters(order) => return self.change_characters(order).await,

@@ -53,7 +53,7 @@ impl<S: Seams> Operations<S> {
         let (looks, census) = tokio::join!(self.live_looks(), self.running(entrance));
         let model = census.map_err(Unanswered::Unavailable)?.model.unwrap_or_default();
         // A node exits when it meets a new region whose rules it lacks.
-        let has_rules = self.rules.fit(model.rules_version, model.content_hash);
+        let has_rules = self.rules().fit(model.rules_version, model.content_hash);
         if !has_rules || upgrade_under_way(&looks).is_some() {
             return Err(Unanswered::Unavailable("the nodes have different rules: finish the upgrade first".into()));
         }

@@ -9,7 +9,7 @@ use futures::future::join_all;
 use futures::stream::FuturesUnordered;
 use marchland_admin::health::MAJORITY_WITHIN;
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::{OperateRequest, RegionCensus, RegionReport, ReportRequest};
+use marchland_proto::cluster::{OperateRequest, RegionCensus, RegionReport, ReportRequest, RulesId};
 use marchland_region::Usage;
 use marchland_region_core::Census;
 use marchland_types::{GroupId, NodeId, RegionId};
@@ -72,6 +72,7 @@ impl<S: Seams> Operations<S> {
         let group = self.group_id(region);
         let (port, status) = (self.regions.region(group)?, self.raft.group(group).map(|group| group.status()));
         let facts = port.facts();
+        let (own, state) = (self.rules(), port.rules().borrow().state);
         let usage =
             if facts.asleep { Usage { handoffs: facts.usage.handoffs, ..Usage::default() } } else { facts.usage };
         let census = if with_census { timeout(CENSUS_WITHIN, port.census()).await.ok().flatten() } else { None };
@@ -80,7 +81,10 @@ impl<S: Seams> Operations<S> {
             self.raft.group(group).and_then(|group| group.majority_ago()).is_some_and(|ago| ago <= MAJORITY_WITHIN);
         let leader =
             status.as_ref().and_then(|status| status.leader).filter(|_| has_majority || !self.members.is_placed());
+        let rules = state.map(|state| RulesId { rules_version: state.rules_version, content_hash: state.content_hash });
         Some(RegionReport {
+            rules: rules.map(|rules| if rules == own.former { own.current } else { rules }),
+            refused_rules: self.refusal_of(group),
             region,
             leader: leader.map_or(0, |leader| leader.node().0),
             term: status.as_ref().map_or(0, |status| status.term.0),
@@ -125,13 +129,18 @@ impl<S: Seams> Operations<S> {
 
     /// The reports on all regions, with the positions of their players if asked.
     pub(super) async fn reports(&self, with_positions: bool) -> Reports {
+        if self.members.is_placed() {
+            return self.reports_of_leaders(with_positions).await;
+        }
+        let reports = self.own_reports(ReportRequest { regions: Vec::new(), census: with_positions }).await;
+        reports.into_iter().map(|report| (report.region, report)).collect()
+    }
+
+    /// The same from the regions' leaders, even if this node has replicas of all of them.
+    pub(super) async fn reports_of_leaders(&self, with_positions: bool) -> Reports {
         let request = ReportRequest { regions: Vec::new(), census: with_positions };
-        let mut reports = if self.members.is_placed() {
-            let nodes = self.members.inside().into_iter().filter(|node| !self.is_gone(node.0));
-            join_all(nodes.map(|node| self.led_by(node, request.clone()))).await.concat()
-        } else {
-            self.own_reports(request).await
-        };
+        let nodes = self.members.inside().into_iter().filter(|node| !self.is_gone(node.0));
+        let mut reports = join_all(nodes.map(|node| self.led_by(node, request.clone()))).await.concat();
         // A deposed leader may not know it yet.
         reports.sort_by_key(|report| report.term);
         reports.into_iter().map(|report| (report.region, report)).collect()

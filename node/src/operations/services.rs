@@ -96,8 +96,9 @@ impl<S: Seams> Operations<S> {
     /// The id of this build's rules for other nodes. It is the former one while the world has that, because nodes of
     /// earlier releases would otherwise take an update for an unfinished upgrade.
     pub(super) fn shown_rules(&self) -> RulesId {
-        let is_former = self.services.setup.borrow().content_hash == self.rules.former.content_hash;
-        if is_former { self.rules.former } else { self.rules.current }
+        let rules = self.rules();
+        let is_former = self.services.setup.borrow().content_hash == rules.former.content_hash;
+        if is_former { rules.former } else { rules.current }
     }
 
     /// Hands the service groups over while this build has other rules than they need. Runs until it is dropped.
@@ -106,7 +107,7 @@ impl<S: Seams> Operations<S> {
         loop {
             let ServiceSetup { groups, rules_version, content_hash, .. } = *setups.borrow_and_update();
             let rules = RulesId { rules_version, content_hash };
-            let is_other = groups > 0 && !self.rules.fit(rules_version, content_hash);
+            let is_other = groups > 0 && self.library.with_rules(rules_version, content_hash).is_none();
             let mut stuck = Vec::new();
             for group in self.raft.groups().iter().filter(|group| group.id().kind() == Some(GroupKind::Service)) {
                 let leads = is_other && matches!(group.status().role, Role::Leader(_));

@@ -49,13 +49,16 @@ pub(super) fn start(
     admin: &Arc<NodeAdmin<SystemClock>>,
 ) -> io::Result<Tasks> {
     let (game, tasks) = (served.game.with_services(), Tasks::default());
-    let Some(services) = game.as_ref().and_then(|game| game.services()) else {
+    let services = game.as_ref().and_then(|game| game.services());
+    // Published rules may bring services.
+    if services.is_none() && served.game.publishable().is_none() {
         if !config.website.webhooks.is_empty() {
             tracing::warn!("website.webhooks has no effect, because this build's rules have no services");
         }
         return Ok(tasks);
-    };
-    let own = services.tasks().into_iter().map(|(name, body)| ((format!("task {name}"), body), Outside::Tasks));
+    }
+    let own = services.into_iter().flat_map(|services| services.tasks());
+    let own = own.map(|(name, body)| ((format!("task {name}"), body), Outside::Tasks));
     let hooks = config
         .website
         .webhooks

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use marchland_admin::backup::{GroupState, Manifest, Shelf};
-use marchland_proto::storage::{DirectoryGenesis, DirectoryOperations};
+use marchland_proto::storage::{DirectoryGenesis, DirectoryOperations, Publications};
 use marchland_region_core::{RulesId, state_facts};
 use marchland_router::chunk_records;
 use marchland_router_core::{Key, MapRegion};
@@ -28,8 +28,8 @@ struct Described {
     /// Regions that it began with; 0 before its first operation.
     founded: usize,
     groups: Vec<GroupId>,
-    /// An upgrade changes these before any region's.
-    service_rules: Option<RulesId>,
+    /// An upgrade or a publish changes these before any region's.
+    newest_rules: Option<RulesId>,
 }
 
 /// Whether a backup is whole, and fits a configuration and this build.
@@ -73,7 +73,7 @@ pub fn check(
         };
         hash.and_then(|hash| same_hash(state, hash)).with_context(|| format!("cannot restore {group}"))?;
     }
-    let is_upgrade_to_build = described.service_rules.map_or(has_own_rules, |rules| fits(served, rules));
+    let is_upgrade_to_build = described.newest_rules.map_or(has_own_rules, |rules| fits(served, rules));
     for (state, rules) in with_other_rules {
         ensure!(
             is_upgrade_to_build,
@@ -149,7 +149,12 @@ impl Described {
             Ok(Key::Operations) => {
                 let operations = DirectoryOperations::decode(value)?;
                 self.founded = operations.founded as usize;
-                self.service_rules = operations.services.map(|it| RulesId::from((it.rules_version, it.content_hash)));
+                let services = operations.services.map(|it| RulesId::from((it.rules_version, it.content_hash)));
+                self.newest_rules = services.or(self.newest_rules);
+            }
+            Ok(Key::Publications) => {
+                let last = Publications::decode(value)?.kept.pop().and_then(|last| last.version);
+                self.newest_rules = self.newest_rules.or(last.map(|it| (it.rules_version, it.content_hash).into()));
             }
             Ok(Key::Plan(group)) => self.groups.push(group),
             Ok(_) | Err(_) => {}

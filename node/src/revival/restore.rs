@@ -107,7 +107,7 @@ pub fn restore_with<'a>(
             Err(error) => return Err(before.undo(error)),
         };
         // A node that was started here, and never became part of a world, has left these.
-        before.overwrites(&["node", "members", "log", "checkpoints", "keyed"]);
+        before.overwrites(&["node", "members", "log", "checkpoints", "keyed", crate::game::folder::FOLDER]);
         let filled = fill(&mut stopped, config, served, (shelf, backup), plan).await;
         stopped.storage.close().await;
         drop(stopped.keyed);
@@ -128,6 +128,7 @@ async fn fill(
     for state in &backup.groups {
         stopped.install(served, shelf, state).await.with_context(|| format!("cannot restore {}", state.id()))?;
     }
+    stopped.install_rules(served).await.context("cannot restore the published rules")?;
     let directory = GroupId::directory(stopped.settings.world);
     let orders =
         plan.later.apply(&stopped.keyed.namespace(directory)).await.context("cannot repeat erasures and bans")?;

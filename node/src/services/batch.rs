@@ -232,8 +232,8 @@ impl<'a, S: Seams> Batch<'a, S> {
     }
 
     async fn output(&mut self, job: Job, plan: Plan) -> Result<Output, Interrupted> {
-        let Leader { game, hub, executor, group, .. } = self.leader;
-        let game = game.as_ref().ok_or(Interrupted::OtherRules)?;
+        let Leader { rules, hub, executor, group, .. } = self.leader;
+        let game = rules.game.as_ref().ok_or(Interrupted::OtherRules)?;
         let services = game.services().ok_or(Interrupted::OtherRules)?;
         let Plan { reads: mut wanted, mut handler, .. } = plan;
         let mut reads = Reads::new();

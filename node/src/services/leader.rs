@@ -19,9 +19,9 @@ use marchland_region::ExecutorError;
 use marchland_region_core::service::{
     Conditions, Job, SPLIT_KEY, Services, due_ms, hash_of_request, subscriptions_key, timers_until,
 };
-use marchland_router::{DirectoryView, KeyedService, OrderError, ReadError, ServiceGroup};
+use marchland_router::{Audited, DirectoryView, KeyedService, OrderError, ReadError, ServiceGroup};
 use marchland_types::seam::Clock;
-use marchland_types::{CharacterId, Era, GroupId, point};
+use marchland_types::{CharacterId, CutNumber, Era, GroupId, point};
 use metrics::gauge;
 use prost::Message;
 use tokio::sync::mpsc::Receiver;
@@ -34,8 +34,8 @@ use super::metrics::LeaderGauge;
 use super::split::{Drain, STEP_EVERY};
 use super::{Queued, ServiceHub, Work};
 use crate::clocks::NodeClock;
-use crate::game::served::BuildRules;
-use crate::game::served::WithServices;
+use crate::game::library::Library;
+use crate::game::loaded::Loaded;
 use crate::seams::Seams;
 
 const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
@@ -75,10 +75,10 @@ pub(super) enum Interrupted {
 /// Runs the handlers of one group whenever its replica here leads.
 pub(crate) struct Leader<S: Seams> {
     pub(crate) group: Arc<ServiceGroup<S::Keyed, NodeClock<S::Clock>>>,
-    pub(crate) game: Option<Arc<dyn WithServices>>,
     pub(crate) era: Era,
-    /// The rules of this build.
-    pub(crate) rules: BuildRules,
+    /// Those of the current term.
+    pub(crate) rules: Arc<Loaded>,
+    pub(crate) library: Arc<Library>,
     pub(crate) hub: ServiceHub,
     /// As of the last batch that this replica has led.
     pub(crate) kept: watch::Sender<KeptStatus>,
@@ -182,7 +182,7 @@ fn busy(why: impl ToString) -> ServiceReply {
 
 impl<S: Seams> Leader<S> {
     /// Runs until the group stops.
-    pub(crate) async fn run(self, mut inbox: Receiver<Queued>) {
+    pub(crate) async fn run(mut self, mut inbox: Receiver<Queued>) {
         let (mut roles, mut setups) = (self.group.machine().roles(), self.hub.setup.subscribe());
         loop {
             let (role, setup) = (*roles.borrow_and_update(), *setups.borrow_and_update());
@@ -192,6 +192,9 @@ impl<S: Seams> Leader<S> {
                     return;
                 }
                 loop {
+                    if let Some(rules) = self.library.with_rules(setup.rules_version, setup.content_hash) {
+                        self.rules = rules;
+                    }
                     let Err(why) = self.lead(setup, &mut inbox).await;
                     tracing::debug!(group = %self.group.group().id(), %why, "services are interrupted");
                     drop(timeout(RESTART_AFTER, async { while inbox.recv().await.is_some() {} }).await);
@@ -208,18 +211,21 @@ impl<S: Seams> Leader<S> {
     }
 
     pub(super) fn services(&self) -> Result<&dyn Services, Interrupted> {
-        self.game.as_ref().and_then(|game| game.services()).ok_or(Interrupted::OtherRules)
+        self.rules.game.as_ref().and_then(|game| game.services()).ok_or(Interrupted::OtherRules)
     }
 
     async fn begin_term(&self, setup: ServiceSetup) -> Result<Term, Interrupted> {
         let id = self.group.group().id();
-        if !self.rules.fit(setup.rules_version, setup.content_hash) {
+        if !self.rules.rules.fit(setup.rules_version, setup.content_hash) {
             return Err(Interrupted::OtherRules);
         }
         self.group.group().read_barrier().await?;
         let last = self.group.progress().await?;
         if last.rules_epoch > setup.rules_epoch {
             return Err(Interrupted::OtherRules);
+        }
+        if (1..setup.rules_epoch).contains(&last.rules_epoch) {
+            self.take_directory_cut().await?;
         }
         let stored_split = ServiceSplit::decode(self.group.get(&SPLIT_KEY).await?.unwrap_or_default())?;
         // Only the handover gives a group its keys, even if a recovered directory is ahead of it.
@@ -244,6 +250,16 @@ impl<S: Seams> Leader<S> {
             stored_split,
             ..Term::default()
         })
+    }
+
+    /// A backup whose directory still has the old rules must not have batches of the new ones.
+    async fn take_directory_cut(&self) -> Result<(), Interrupted> {
+        let cut = self.directory.records().counters().await?.cut;
+        if self.group.records().counters().await?.cut >= cut {
+            return Ok(());
+        }
+        let taken = self.group.take_cut(CutNumber(cut)).await;
+        if taken.number >= cut { Ok(()) } else { Err(Interrupted::NoMajority) }
     }
 
     async fn lead(&self, setup: ServiceSetup, inbox: &mut Receiver<Queued>) -> Result<Infallible, Interrupted> {
@@ -388,7 +404,7 @@ impl<S: Seams> Leader<S> {
     }
 
     fn count_kept(&self, record: Option<Bytes>) {
-        let counts = self.game.as_ref().and_then(|game| Some(game.services()?.kept_counts(&record?)));
+        let counts = self.rules.game.as_ref().and_then(|game| Some(game.services()?.kept_counts(&record?)));
         self.kept.send_replace(counts.unwrap_or_default().into());
     }
 

@@ -13,6 +13,7 @@ use crate::drill::{BotPlayer, WholeWorld};
 use crate::entity::Spawn;
 use crate::ground::Ground;
 use crate::guide::Guide;
+use crate::rebuild::Rebuild;
 use crate::record::Record;
 use crate::service::Services;
 use crate::timer::Timer;
@@ -170,6 +171,12 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// also runs a world with that hash, whose next upgrade replaces it.
     fn former_content_hash(&self) -> u64 {
         self.content_hash()
+    }
+
+    /// For the `App` layer: present if `marchland publish` can replace the game's files.
+    #[doc(hidden)]
+    fn rebuild(&self) -> Option<&dyn Rebuild<Self>> {
+        None
     }
 
     /// Makes the game's components known.

@@ -37,6 +37,7 @@ pub mod level;
 mod muted;
 mod profile;
 mod random;
+mod rebuild;
 mod record;
 mod region;
 pub mod service;
@@ -86,6 +87,7 @@ pub use crate::invariants::InvariantViolation;
 pub use crate::inventory::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES, Inventory, Item, Ledger};
 pub use crate::profile::{HandlerTimes, Stopwatch, Timing};
 pub use crate::random::Pcg;
+pub use crate::rebuild::{Files, Rebuild};
 pub use crate::record::Record;
 pub use crate::region::{ApplyFault, ENTRY_FORMAT, Region, SessionInfo};
 pub use crate::session::{
@@ -96,8 +98,8 @@ pub use crate::stub::Stub;
 pub use crate::template::{NoTemplate, character_template};
 pub use crate::timer::{TIMERS_MAX, Timer, TimerId};
 pub use crate::upgrade::{
-    RulesId, StateFacts, Untaken, activate_rules, asks_for_rules, order_rules, preview_rules, state_facts, try_rules,
-    upgrade_state,
+    RulesId, StateFacts, Untaken, activate_rules, asks_for_rules, order_rules, preview_rules, rules_given_by,
+    state_facts, try_rules, upgrade_state,
 };
 pub use crate::view::RegionView;
 pub use crate::wall::{WALL_SIDE_MAX_M, WALLS_MAX};

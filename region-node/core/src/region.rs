@@ -16,6 +16,7 @@ use marchland_types::{
 use prost::Message as _;
 
 use crate::behaviour::{NewerBehaviour, VERSIONED_ENTRY_FORMAT};
+use crate::checkpoint::DecodeError;
 use crate::component::Registry;
 use crate::context::Outputs;
 use crate::deed::Deed;
@@ -196,6 +197,22 @@ impl<G: Game> Region<G> {
         ground.into_iter().for_each(|ground| region.set_ground(ground));
         region.settle();
         region
+    }
+
+    /// Loads the state again with another game, whose rules the region has or is given by the next entry.
+    ///
+    /// # Errors
+    /// That game cannot read the state. The region is then unchanged.
+    pub fn change_game(&mut self, game: Arc<G>) -> Result<(), DecodeError> {
+        let mut next = match self.ground {
+            Some(_) => Self::decode_to_upgrade(game, &self.view().encode())?,
+            None => Self::new(game),
+        };
+        next.doing = self.doing.clone();
+        next.deeds = self.deeds.take();
+        next.hashes = std::mem::take(&mut self.hashes);
+        *self = next;
+        Ok(())
     }
 
     pub(crate) fn set_ground(&mut self, ground: Arc<G::Ground>) {

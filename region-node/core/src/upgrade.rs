@@ -27,6 +27,8 @@ use crate::world::state::State;
 
 /// How every entry begins that puts up or lifts a barrier: the format, and the tag of its body.
 const BARRIER_PREFIX: [u8; 3] = [0x08, ENTRY_FORMAT as u8, 0x32];
+/// What follows the format in a genesis.
+const GENESIS_TAG: u8 = 0x3a;
 
 /// Names a game's rules and content: two builds with the same ones can run the same region.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -102,6 +104,20 @@ fn barrier_entry(RulesId { rules_version, content_hash }: RulesId, activate: boo
 #[must_use]
 pub fn asks_for_rules(entry: &[u8]) -> bool {
     entry.starts_with(&BARRIER_PREFIX)
+}
+
+/// The rules that an activation gives to a region, or a genesis if the region `is_new`. Other entries are not decoded.
+#[must_use]
+pub fn rules_given_by(entry: &[u8], is_new: bool) -> Option<RulesId> {
+    let is_genesis = matches!(entry, [0x08, _, GENESIS_TAG, ..]);
+    if !(is_genesis && is_new || asks_for_rules(entry)) {
+        return None;
+    }
+    match RegionEntry::decode(entry).ok()?.body? {
+        region_entry::Body::Barrier(it) if it.activate => Some((it.rules_version, it.content_hash).into()),
+        region_entry::Body::Genesis(it) => Some((it.rules_version, it.content_hash).into()),
+        _ => None,
+    }
 }
 
 /// What can be told of a state without its game.

@@ -11,7 +11,7 @@ use marchland_proto::cluster::{
 use marchland_proto::patch::PatchItem;
 use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
-use marchland_region_core::{Census, Game, Region};
+use marchland_region_core::{Census, Game, Region, RulesId};
 use marchland_storage::disk::Disk;
 use marchland_types::{CharacterId, CutNumber, GroupId, NodeId, RegionId, ReplicaId, Tick};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -182,6 +182,14 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
             let bytes = self.collect(state.body).await.map_err(|fault| fault.reason)?;
             self.tries(bytes).await
         })
+    }
+
+    fn try_published(&self, rules: RulesId) -> BoxFuture<'_, Option<Result<Vec<PatchItem>, String>>> {
+        Box::pin(self.try_loaded(rules))
+    }
+
+    fn refresh_rules(&self) {
+        self.refresh_game();
     }
 }
 

@@ -3,6 +3,7 @@
 //! Such a state is stored exactly as received. If this build re-encoded it, the build with the matching rules might be
 //! unable to read it. It is loaded only when the region waits for this build, and only after a trial on a copy.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,7 +25,7 @@ const TRY_WITHIN: Duration = Duration::from_secs(4);
 impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     pub(super) fn fit_of_rules(&self) -> Fit {
         let rules = self.outlets.rules.borrow();
-        let fits = rules.state.is_some_and(|state| state.fits(&*self.game));
+        let fits = rules.state.is_some_and(|state| state.fits(&*self.game()));
         match (rules.waits, &rules.refused) {
             (true, Some(_)) => Fit::Refuses,
             (true, None) => Fit::Waits,
@@ -40,7 +41,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
 
     /// Nothing can be done with a region that has these rules.
     pub(super) fn is_misfit(&self, rules: RulesId) -> MachineFault {
-        let found = RulesId::of(&*self.game).into();
+        let found = RulesId::of(&*self.game()).into();
         self.outlets.misfits(self.group, Misfit::Rules { wanted: rules.into(), found })
     }
 
@@ -56,14 +57,14 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         *lock(&self.durable) = durable;
         *lock(&self.halted) = None;
         tracing::warn!(
-            group = %self.group, state = %rules, build = %RulesId::of(&*self.game), refused,
+            group = %self.group, state = %rules, build = %RulesId::of(&*self.game()), refused,
             "the region's rules differ from this build's; the replica waits until the region is upgraded to them"
         );
         point!("rules.left_off");
-        let empty = Region::new(self.game.clone());
+        let empty = Region::new(self.game());
         self.run(move |replica| replica.leave_off(empty)).await?;
         self.outlets.rules.send_modify(|known| {
-            let outgrown = known.outgrown || known.state.is_some_and(|state| state.fits(&*self.game));
+            let outgrown = known.outgrown || known.state.is_some_and(|state| state.fits(&*self.game()));
             *known = RulesFacts {
                 build: known.build,
                 build_behaviour: known.build_behaviour,
@@ -90,7 +91,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     pub(super) async fn look_for_rules(&self, entries: Vec<Entry>) -> Result<Vec<Bytes>, MachineFault> {
         let waits = || Err(self.fault("the region's rules differ from this build's"));
         let Some(mut whole) = lock(&self.whole).clone() else { return waits() };
-        let awaited = order_rules(RulesId::of(&*self.game), false);
+        let awaited = order_rules(RulesId::of(&*self.game()), false);
         for (at, entry) in entries.iter().enumerate() {
             match &entry.payload {
                 Payload::Blank => {}
@@ -119,7 +120,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
             self.outlets.rules.send_modify(|rules| rules.refused = Some(reason.clone()));
             return Err(self.fault(reason));
         }
-        let region = Region::decode_to_upgrade(self.game.clone(), &bytes).map_err(|error| self.fault(error))?;
+        let region = Region::decode_to_upgrade(self.game(), &bytes).map_err(|error| self.fault(error))?;
         self.run(move |replica| replica.supersede(region, applied)).await
     }
 
@@ -132,14 +133,14 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     ) -> Result<(), MachineFault> {
         self.write_at_last(|| self.write_as_it_came(bytes.clone(), facts, applied.clone())).await?;
         point!("rules.state_stored");
-        let own = RulesId::of(&*self.game);
+        let own = RulesId::of(&*self.game());
         if facts.awaited != Some(own) {
             return self.leave_off(facts.rules, applied, None).await;
         }
         if let Err(reason) = self.tries(bytes.clone()).await {
             return self.leave_off(facts.rules, applied, Some(reason)).await;
         }
-        let region = Region::decode(self.game.clone(), &bytes).map_err(|error| self.fault(error))?;
+        let region = Region::decode(self.game(), &bytes).map_err(|error| self.fault(error))?;
         *lock(&self.halted) = None;
         self.run(move |replica| replica.supersede(region, applied)).await
     }
@@ -152,8 +153,11 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
 
     /// Tries this build's rules on a copy.
     pub(super) fn tries(&self, bytes: Bytes) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
+        self.tries_with(self.game(), bytes)
+    }
+
+    pub(super) fn tries_with(&self, game: Arc<G>, bytes: Bytes) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
         let (done, result) = oneshot::channel();
-        let game = self.game.clone();
         let submitted = self.executor.submit_background(
             self.group,
             Box::new(move || {

@@ -1,5 +1,6 @@
 //! Applies committed entries, and acts on their effects.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -21,7 +22,8 @@ const CUTS_KEPT: usize = 4;
 const CHEAP_STEP: Duration = Duration::from_millis(1);
 
 impl<G: Game> Replica<G> {
-    pub(crate) fn apply(&mut self, entries: Vec<Entry>) -> Result<Vec<Bytes>, NotApplied> {
+    /// `games` are those that the entries may switch to.
+    pub(crate) fn apply(&mut self, entries: Vec<Entry>, games: &[Arc<G>]) -> Result<Vec<Bytes>, NotApplied> {
         let answers = vec![Bytes::new(); entries.len()];
         for entry in entries {
             let position = entry.position;
@@ -31,7 +33,7 @@ impl<G: Game> Replica<G> {
                     self.applied.position = Some(position);
                     self.applied.membership = membership;
                 }
-                Payload::Command(bytes) => self.apply_command(position, &bytes)?,
+                Payload::Command(bytes) => self.apply_command(position, &bytes, games)?,
             }
             self.settle_ownership();
         }
@@ -62,10 +64,11 @@ impl<G: Game> Replica<G> {
         Ok(Bytes::new())
     }
 
-    fn apply_command(&mut self, position: Position, bytes: &[u8]) -> Result<(), NotApplied> {
+    fn apply_command(&mut self, position: Position, bytes: &[u8], games: &[Arc<G>]) -> Result<(), NotApplied> {
         // The region reports a malformed entry.
         let checks = EntryChecks::decode(bytes).unwrap_or_default();
         self.check(position, &checks)?;
+        self.switch_for(bytes, games)?;
         if checks.tick.is_some() && self.outlets.agreement.withholds() {
             self.hold_for_confirmation();
         }
@@ -78,7 +81,7 @@ impl<G: Game> Replica<G> {
         }
         if is_live {
             let now = self.now.clone();
-            region.begin_profile(std::sync::Arc::new(move || now().0));
+            region.begin_profile(Arc::new(move || now().0));
         }
         let began = (self.now)().0;
         // The state is of no use after a panic; it is restored before anything else is done with it.

@@ -16,6 +16,7 @@
 //! | Module | Job |
 //! |---|---|
 //! | `pack` | compiles a game's files, and stores the result |
+//! | `published` | the same as the files that a world stores |
 //! | `api` | the one table of all that scripts can call |
 //! | `stubs`, `reference` | turn that table into GDScript for the compiler and the editor, and into a page |
 //! | `layout`, `built_in`, `codec` | how classes are stored and sent |
@@ -40,6 +41,7 @@ mod merge;
 mod mistake;
 mod names;
 mod pack;
+mod published;
 mod reference;
 mod run;
 mod stubs;
@@ -47,6 +49,7 @@ mod tests;
 
 pub use crate::mistake::Mistakes;
 pub use crate::pack::{LoadError, Pack, RULES_FOLDER, SHARED_FOLDER, Scripts, is_game_file};
+pub use crate::published::host;
 pub use crate::reference::reference;
 pub use crate::stubs::{STUBS_FOLDER, stubs};
 pub use crate::tests::{Test, TestOutcome, Tests};

@@ -125,6 +125,14 @@ impl Pack {
         &self.name
     }
 
+    pub(crate) fn has_scripts(&self) -> bool {
+        self.program.classes().any(|class| !self.program.class(class).path.starts_with(stubs::STUBS_FOLDER))
+    }
+
+    pub(crate) fn with_content(&self, content: Arc<[Content]>) -> Self {
+        Self { content, ..self.clone() }
+    }
+
     /// The same files always give the same bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
@@ -210,9 +218,14 @@ impl Scripts {
 
 impl Plugin for Scripts {
     fn build(self, app: &mut App) {
-        match Pack::compile("", self.0.iter().map(|file| (file.path, file.bytes))) {
+        let pack: Result<_, Box<dyn std::error::Error + Send + Sync>> = match Pack::of_files(app.files()) {
+            Some(published) => published.map_err(Into::into),
+            None if !app.files().is_empty() => Err("the game loads scripts, but none were published".into()),
+            None => Pack::compile("", self.0.iter().map(|file| (file.path, file.bytes))).map_err(Into::into),
+        };
+        match pack {
             Ok(pack) => pack.build(app),
-            Err(mistakes) => app.reject(mistakes.into()),
+            Err(error) => app.reject(error),
         }
     }
 }

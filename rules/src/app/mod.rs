@@ -6,6 +6,7 @@ mod error;
 mod extension;
 mod hooks;
 mod plugin;
+mod publishable;
 mod retired;
 mod routes;
 mod services;
@@ -13,15 +14,17 @@ mod types;
 
 use std::any::{Any, type_name};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_region_core::{Game, mix};
+use marchland_region_core::{Files, Game, mix};
 
 pub use self::characters::SavedCharacter;
 pub use self::error::{SetupError, SetupErrors};
 pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, Named, System};
 pub use self::plugin::Plugin;
+pub use self::publishable::Publishable;
 pub(crate) use self::retired::RETIRED_PLUGIN;
 pub use self::routes::{Call, CallKind};
 pub(crate) use self::routes::{Command, Filter, Route};
@@ -81,6 +84,9 @@ pub struct App {
     pub(crate) table_warnings: Vec<crate::TableError>,
     pub(crate) wrapped: Option<Box<dyn Wrapped>>,
     pub(crate) parameters: Bytes,
+    /// Published files, which replace the contents with the same paths.
+    pub(crate) files: Arc<Files>,
+    pub(crate) publishable: Option<Publishable>,
     pub(crate) map: Option<Content>,
     pub(crate) map_files: Vec<Content>,
     pub(crate) map_reader: Option<crate::MapReader>,
@@ -194,7 +200,9 @@ impl App {
     }
 
     pub(crate) fn load_table<R: Message>(&mut self, file: Content) -> Option<Table<R>> {
-        file.table().map_err(|errors| self.errors.extend(errors.into_iter().map(SetupError::Table))).ok()
+        Table::load(file.path, &file.read(&self.files))
+            .map_err(|errors| self.errors.extend(errors.into_iter().map(SetupError::Table)))
+            .ok()
     }
 
     pub(crate) fn add_table<R: Message>(&mut self, table: Table<R>) {

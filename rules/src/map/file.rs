@@ -5,7 +5,7 @@ use std::path::Path;
 
 use glam::Vec3;
 use marchland_maps::{LevelError, LevelFile, LevelObject, Loaded, MapError, Places, Reader, Report, Shape, TiledMap};
-use marchland_region_core::{hash, mix};
+use marchland_region_core::{Files, hash, mix};
 
 use super::{MapObject, SPAWN_LAYER, normalised};
 use crate::{Bytes, Content};
@@ -21,10 +21,14 @@ pub(crate) struct Map {
 
 impl Map {
     /// `files` are the tilesets and templates that the map names.
-    pub(crate) fn load(file: Content, files: &[Content], reader: Reader) -> Result<Self, MapError> {
+    pub(crate) fn load(file: Content, files: &[Content], published: &Files, reader: Reader) -> Result<Self, MapError> {
         let refuse = |error| MapError::of_level(file.path, error);
-        let is_level = LevelFile::is_one(file.path, file.bytes);
-        let map = if is_level { Self::of_level(file).map_err(refuse)? } else { Self::of_tiles(file, files, reader)? };
+        let bytes = file.read(published);
+        let map = if LevelFile::is_one(file.path, &bytes) {
+            Self::of_level(file, bytes).map_err(refuse)?
+        } else {
+            Self::of_tiles(file, files, published, reader)?
+        };
         let place = |spawn: &MapObject| match &map.level {
             Some(level) => level.spawn_point(spawn.name(), spawn.position_3d().into()).map(Vec3::from).map_err(refuse),
             None => Ok(spawn.position_3d()),
@@ -34,8 +38,8 @@ impl Map {
         if spawn_points.is_empty() { Err(refuse(LevelError::NoSpawn)) } else { Ok(Self { spawn_points, ..map }) }
     }
 
-    fn of_level(file: Content) -> Result<Self, LevelError> {
-        let mut level = LevelFile::read(Bytes::from_static(file.bytes))?;
+    fn of_level(file: Content, bytes: Bytes) -> Result<Self, LevelError> {
+        let mut level = LevelFile::read(bytes)?;
         let object = |LevelObject { id, name, class, layer, properties, at: [x, y, z], height, outline }| {
             let drawn = marchland_maps::MapObject { layer, name, class, at: [x, z], properties };
             MapObject {
@@ -50,13 +54,13 @@ impl Map {
         Ok(Self { path: file.path, tiled: None, level: Some(level), objects, spawn_points: Vec::new() })
     }
 
-    fn of_tiles(map: Content, files: &[Content], reader: Reader) -> Result<Self, MapError> {
+    fn of_tiles(map: Content, files: &[Content], published: &Files, reader: Reader) -> Result<Self, MapError> {
         let mut read = |path: &Path| {
             let wanted = normalised(path);
             let file = files.iter().chain([&map]).find(|file| normalised(file.path.as_ref()) == wanted);
             let missing =
                 || io::Error::other("the game does not include it; check its path, or add it with `app.map_file`");
-            file.map(|file| file.bytes.to_vec()).ok_or_else(missing)
+            file.map(|file| file.read(published).to_vec()).ok_or_else(missing)
         };
         let Loaded { map: drawn, ids, shapes, report, level, .. } =
             reader.load_with(map.path, &[Places { layer: SPAWN_LAYER, needed: true }], &mut read)?;

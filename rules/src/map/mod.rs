@@ -244,7 +244,7 @@ fn plain(name: &str) -> String {
 }
 
 /// Resolves `..` without the file system.
-fn normalised(path: &Path) -> std::path::PathBuf {
+pub(crate) fn normalised(path: &Path) -> std::path::PathBuf {
     path.components().filter(|part| *part != std::path::Component::CurDir).fold(
         std::path::PathBuf::new(),
         |mut path, part| {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use marchland_region_core::{hash, mix};
+use marchland_region_core::{Files, hash, mix};
 
 use super::areas::{Area, Areas};
 use super::blueprint::{MapEntity, Spawner};
@@ -13,11 +13,11 @@ use crate::{App, Content, Result, SetupError, code_of, refuse};
 const OPEN_SIDE_M: f32 = 200.0;
 
 /// Tiled also saves tilesets as `.json`, and a game may have other JSON files.
-fn is_map(file: &Content) -> bool {
+fn is_map(file: &Content, published: &Files) -> bool {
     match &*file.path.rsplit('.').next().unwrap_or_default().to_ascii_lowercase() {
         "tmx" | "tmj" | "level" => true,
         "json" => {
-            let text = String::from_utf8_lossy(file.bytes).replace(['\0', '\u{feff}', '\u{fffd}'], "");
+            let text = String::from_utf8_lossy(&file.read(published)).replace(['\0', '\u{feff}', '\u{fffd}'], "");
             // The reader says what is wrong with a damaged one.
             serde_json::from_str::<serde_json::Value>(&text)
                 .map_or(text.contains("\"layers\""), |json| json["layers"].is_array() && json["tilewidth"].is_number())
@@ -111,13 +111,15 @@ impl App {
         }
         let used = self.templates.plans.values().filter_map(|plan| plan.map).chain(self.map);
         let mut paths = BTreeSet::from_iter(used.map(|file| super::normalised(file.path.as_ref())));
-        for file in further.iter().filter(|file| is_map(file) && paths.insert(super::normalised(file.path.as_ref()))) {
+        let published = self.files.clone();
+        let maps = further.iter().filter(|file| is_map(file, &published));
+        for file in maps.filter(|file| paths.insert(super::normalised(file.path.as_ref()))) {
             self.add_map(*file);
         }
         self.add_map_changes();
         let (files, reader) =
             ([further, self.map_files.clone()].concat(), self.map_reader.unwrap_or(crate::MapReader::LATEST));
-        let load = |map| Map::load(map, &files, reader).map_err(SetupError::Map);
+        let load = |map| Map::load(map, &files, &published, reader).map_err(SetupError::Map);
         let map = self.map.and_then(|map| load(map).map_err(|error| self.errors.push(error)).ok());
         self.errors.extend(self.templates.load_maps(load));
         let mut world = map.map_or_else(|| Land::open(self.open_side_m.unwrap_or(OPEN_SIDE_M)), Land::drawn);

@@ -66,6 +66,10 @@ impl Game for Rules {
         self.former_content_hash
     }
 
+    fn rebuild(&self) -> Option<&dyn marchland_region_core::Rebuild<Self>> {
+        self.app.publishable.as_ref().map(|_| self as _)
+    }
+
     fn behaviour(&self) -> u32 {
         crate::BEHAVIOUR
     }

@@ -4,6 +4,7 @@
 //! that an upgrade can refuse rules that would misread it.
 
 mod change;
+mod clients;
 pub(crate) mod json;
 mod queued;
 mod sample;

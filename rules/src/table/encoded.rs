@@ -34,7 +34,7 @@ impl App {
             let plain = row.to_plain(&row.to_stored(plain)).map_err(|error| JsonError::new(error.to_string()))?;
             Ok((plain.clone().into(), plain))
         };
-        match Table::load_as(row, file.path, file.bytes, &parse) {
+        match Table::load_as(row, file.path, &file.read(&self.files), &parse) {
             Ok(table) => {
                 let rows = table.with_ids().map(|(id, row): (_, &Bytes)| (id.to_owned(), row.clone())).collect();
                 let hash = marchland_region_core::mix(row.code.into(), table.hash);

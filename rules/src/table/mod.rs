@@ -15,7 +15,7 @@ use crate::app::TypeInfo;
 use crate::limits::TABLE_MAX_BYTES;
 use crate::references::suggest;
 use crate::schema::{JsonError, Origin, Scalar, Type, Types};
-use crate::{Content, Message, OrRefuse, refuse};
+use crate::{Message, OrRefuse, refuse};
 
 /// The field by which [`Table::by_id`] finds a row.
 const ID: &str = "id";
@@ -211,12 +211,6 @@ impl<R> Table<R> {
         self.hash = hash(self.hash, &bytes);
         self.rows.push(row);
         Ok(())
-    }
-}
-
-impl Content {
-    pub(crate) fn table<R: Message>(self) -> Result<Table<R>, Vec<TableError>> {
-        Table::load(self.path, self.bytes)
     }
 }
 

@@ -13,7 +13,7 @@ use anyhow::{Context, anyhow};
 use indicatif::ProgressBar;
 use marchland_proto::storage::{RegionEntry, TickEntry, region_entry};
 use marchland_raft::{Payload, logged_entry};
-use marchland_region_core::{ApplyFault, Deed, Effects, Game, Region, skipped_by};
+use marchland_region_core::{ApplyFault, Deed, Effects, Game, Region, rules_given_by, skipped_by};
 use marchland_types::seam::Clock;
 use marchland_types::{ItemId, LogIndex, Tick};
 use prost::Message;
@@ -46,6 +46,7 @@ pub(super) struct Wanted {
 /// A replay in progress.
 pub(super) struct Engine<'a, G: Game> {
     source: &'a mut Source,
+    /// That of the build. The region may run a published one.
     game: Arc<G>,
     wanted: Wanted,
     region: Region<G>,
@@ -224,6 +225,12 @@ impl<'a, G: Game> Engine<'a, G> {
                 .with_context(|| format!("cannot skip entry {index}"))?;
             return Ok(Some("skipped"));
         }
+        if let Some(rules) = rules_given_by(bytes, self.region.genesis_entry().is_none())
+            && !rules.fits(&**self.region.game())
+            && let Some(game) = Some(self.source.game_with(rules, &self.game)).filter(|game| rules.fits(&**game))
+        {
+            self.region.change_game(game).with_context(|| format!("{rules} cannot read the state at entry {index}"))?;
+        }
         match self.region.apply_into(index, bytes, &mut self.effects) {
             Ok(()) => Ok(None),
             // As the cluster does: the first one made the region.
@@ -325,7 +332,7 @@ impl<'a, G: Game> Engine<'a, G> {
             recorded_in: format!("checkpoint {}", stored.info.path.display()),
             component: None,
         });
-        mismatch.component = match self.source.components(&stored, &self.game) {
+        mismatch.component = match self.source.components(&stored, self.region.game()) {
             Ok(components) => {
                 let differs = self.region.component_hashes().into_iter().find(|part| !components.contains(part));
                 let tick = stored.header.tick;
@@ -371,6 +378,7 @@ fn begin<G: Game>(source: &mut Source, game: &Arc<G>, from: Option<u64>) -> anyh
     let mut start = source.start(from)?;
     loop {
         let Start::Checkpoint(stored) = &start else { return Ok((Region::new(game.clone()), start)) };
+        let game = &source.game_with((stored.header.rules_version, stored.header.content_hash).into(), game);
         source.check_rules(stored, &**game)?;
         match source.load(stored, game) {
             Ok(region) => return Ok((region, start)),

@@ -26,6 +26,7 @@ use marchland_node::config::{Reader, WorldConfig};
 use marchland_node::seams::SystemClock;
 use marchland_node::served::Served;
 use marchland_region_core::{Game, Region};
+use marchland_storage::disk::ReadOnlyDisk;
 use marchland_types::ItemId;
 use marchland_types::output::eprintln;
 
@@ -123,6 +124,13 @@ fn failure(summary: &Summary) -> Option<String> {
 pub fn is_recorded_with<G: Game>(args: &ReplayArgs, serve: impl Fn(&WorldConfig) -> anyhow::Result<Served<G>>) -> bool {
     let Ok(mut source) = Source::open(&args.data, args.region) else { return false };
     game_of(args, &mut source, &serve).is_ok_and(|game| has_content(&*game, source.content_hash(args.from)))
+}
+
+/// Whether the data folder has rules that were published. False if it cannot be read.
+#[must_use]
+pub fn has_published_rules(args: &ReplayArgs) -> bool {
+    Source::open(&args.data, args.region)
+        .is_ok_and(|source| marchland_node::has_published(ReadOnlyDisk, &source.folder))
 }
 
 fn has_content(game: &impl Game, recorded: Option<u64>) -> bool {

@@ -167,6 +167,12 @@ impl Source {
         Ok(())
     }
 
+    /// The game with these rules: that of the build, or one that was published. Otherwise it is the build's too.
+    pub fn game_with<G: Game>(&self, rules: marchland_region_core::RulesId, own: &Arc<G>) -> Arc<G> {
+        let published = || marchland_node::published_game(ReadOnlyDisk, &self.folder, &**own, rules);
+        (!rules.fits(&**own)).then(published).flatten().unwrap_or_else(|| own.clone())
+    }
+
     fn decode<G: Game>(&self, stored: &Stored, game: &Arc<G>) -> anyhow::Result<Region<G>> {
         let body = self.reader.read(&stored.info)?.body()?.concat();
         Region::decode(game.clone(), &body).with_context(|| format!("checkpoint {}", stored.info.path.display()))

@@ -15,7 +15,7 @@ use toml::{Value, toml};
 
 use super::node_folder::{GAME_FILE, Template, set};
 use super::{Deployment, read};
-use crate::config::{BackupConfig, DiscoveryConfig};
+use crate::config::{BackupConfig, DiscoveryConfig, WorldConfig};
 use crate::node::ServeAny;
 use crate::seams::SystemEntropy;
 use crate::up::layout::{create_dir, write};
@@ -104,6 +104,9 @@ pub(crate) fn init(args: &InitArgs, serve: ServeAny<'_>, game_server: Option<&st
     for (feature, is_on) in frontier::Features::default().switches() {
         set(&mut settings, &format!("world.{feature}"), Some(is_on));
     }
+    // Only a GDScript game is made of nothing but files.
+    let is_published = game_server.is_some() && !serve(&WorldConfig::new(1, &world))?.game.files().is_empty();
+    set(&mut settings, "world.published", is_published.then_some(true));
     let files = shared.iter().cloned().chain([("accounts.key", secret())]);
     let files = files.chain(game_server.map(|name| (GAME_FILE, format!("{name}\n"))));
     let template = Template { settings, files: files.map(|(name, text)| (name.into(), text.into())).collect() };

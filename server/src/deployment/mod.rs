@@ -52,6 +52,9 @@ struct Written {
     helm_values: Option<PathBuf>,
     #[serde(skip)]
     game_server: Option<String>,
+    /// The stock server can run the nodes too.
+    #[serde(skip)]
+    is_published: bool,
 }
 
 #[derive(Serialize)]
@@ -70,7 +73,7 @@ fn read(path: &Path) -> anyhow::Result<String> {
 #[cfg(feature = "demo")]
 pub(crate) fn check_is_for_demo(config: &Path) -> anyhow::Result<()> {
     let marker = config.with_file_name(node_folder::GAME_FILE);
-    if !marker.exists() {
+    if !marker.exists() || crate::config::NodeConfig::load_with_environment(config)?.world.published {
         return Ok(());
     }
     let name = text::printable(read(&marker)?.trim());
@@ -147,6 +150,7 @@ impl Deployment {
     /// Writes the folders of new nodes, and what refers to them.
     fn add(&mut self, world: &str, new: Vec<(machines::Machine, NodeFolder)>) -> anyhow::Result<Written> {
         let game_server = new.iter().find_map(|(_, node)| node.game_server());
+        let is_published = new.iter().any(|(_, node)| node.config.world.published);
         let mut nodes = Vec::new();
         for (machine, node) in new {
             let (member, folder) = (machine.member(), self.profile.file(node.name()));
@@ -159,7 +163,14 @@ impl Deployment {
         }
         self.profile.save().with_context(|| format!("cannot write {}", self.profile.path.display()))?;
         let helm_values = self.write_helm_values()?.remove(world);
-        Ok(Written { profile: self.profile.path.clone(), world: world.to_owned(), nodes, helm_values, game_server })
+        Ok(Written {
+            profile: self.profile.path.clone(),
+            world: world.to_owned(),
+            nodes,
+            helm_values,
+            game_server,
+            is_published,
+        })
     }
 }
 
@@ -175,6 +186,12 @@ impl Written {
             }
             let quote = if self.profile.to_string_lossy().contains(' ') { "\"" } else { "" };
             match &self.game_server {
+                _ if self.is_published => println!(
+                    "\nCopy each folder to its machine, and run `marchland node` in it. \
+                     A new world waits for its rules:\n\n  \
+                     marchland publish --profile {quote}{}{quote}\n",
+                    self.profile.display()
+                ),
                 Some(server) => println!(
                     "\nCopy each folder to its machine with the game's server, and run `./{server} node` in it.\n\
                      {BUILD_HINT}."

@@ -1,13 +1,12 @@
-//! `marchland dev`: the game in a folder runs, and a change of it is in the running world some seconds after it is
-//! saved.
+//! `marchland dev`: runs the game in a folder, and puts each saved change into the running world.
 //!
 //! ```text
-//! save ─▶ cargo build ─▶ it compiles ─▶ the server stops, and the new one takes its world over ─▶ players resume by themselves
-//!                    └─▶ it does not ─▶ the world goes on as it is
+//! GDScript  save ─▶ compile ─▶ publish                                                   players stay connected
+//! Rust      save ─▶ cargo build ─▶ the server stops, and the new one takes its world over ─▶ players resume
 //! ```
 //!
-//! The world has one node: it stops and starts within a second, and no replica ever has other rules than another. Rules
-//! that cannot take the world over change nothing, and the server before them goes on.
+//! The world has one node, so it stops and starts within a second. A change that does not compile, or that cannot take
+//! the world over, leaves the previous rules running.
 
 mod files;
 mod project;
@@ -89,6 +88,17 @@ async fn follow(
     clock: SystemClock,
 ) -> anyhow::Result<()> {
     let since = |begun_ms: u64| clock.wall_ms().saturating_sub(begun_ms) as f64 / 1000.0;
+    #[cfg(feature = "demo")]
+    if server.runs() && crate::scripts::is_game(std::path::Path::new(".")) {
+        if publish(server).await {
+            let reloaded = saved_ms.map(since);
+            if let Some(program) = project.build().await? {
+                crate::generate::after_build(&program).await;
+            }
+            reloaded.inspect(|took| println!("reloaded {took:.1} s after the change was saved"));
+        }
+        return Ok(());
+    }
     let begun_ms = clock.wall_ms();
     let Some(program) = project.build().await? else {
         println!(
@@ -110,6 +120,21 @@ async fn follow(
         println!("reloaded {:.1} s after the change was saved; the build took {built:.1} s", since(saved_ms));
     }
     Ok(())
+}
+
+/// Returns whether the world runs the scripts as they are saved. If not, it has printed why.
+#[cfg(feature = "demo")]
+async fn publish(server: &Server) -> bool {
+    let (error, outcome) = match crate::publish::files_of(std::path::Path::new(".")) {
+        Err(error) => (error, "build failed; the previous build is still running"),
+        Ok(files) => match crate::publish::to_local_worlds(&server.ready_file(), &files).await {
+            Ok(()) => return true,
+            Err(error) => (error, "reload failed; the world is running the previous build"),
+        },
+    };
+    marchland_types::output::eprintln!("{error:#}");
+    println!("{outcome}");
+    false
 }
 
 /// Waits for a change; returns when it was saved, in milliseconds since 1970. An editor may empty a file before it writes it, and save several.

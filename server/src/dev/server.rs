@@ -43,6 +43,10 @@ impl Server {
         self.child.is_some()
     }
 
+    pub(super) fn ready_file(&self) -> PathBuf {
+        self.data.join("ready.json")
+    }
+
     /// Has the world run by this program. Returns whether it does; if not, the previous one runs if it can.
     pub(super) async fn replace(&mut self, program: &Path) -> anyhow::Result<bool> {
         // An `App` reports mistakes in its setup before it reads its arguments, so the world need not stop for them.
@@ -60,24 +64,31 @@ impl Server {
         std::fs::copy(program, &copy)
             .with_context(|| format!("cannot copy {} to {}", program.display(), copy.display()))?;
         self.stop().await?;
-        if self.start(&copy).await? {
+        if self.start(&copy, true).await? {
             let last = self.data.join(LAST);
             std::fs::write(&last, name).with_context(|| format!("cannot write {}", last.display()))?;
             self.program = Some(copy);
             return Ok(true);
         }
         let before = self.program.clone().context("the server failed to start")?;
-        self.start(&before).await.map(|_| false)
+        // The previous copy of a GDScript game is older than the rules that were published to its world since.
+        self.start(&before, Path::new("Cargo.toml").exists()).await.map(|_| false)
     }
 
     /// Returns whether the world runs: if not, the program has said why.
-    async fn start(&mut self, program: &Path) -> anyhow::Result<bool> {
-        let ready = self.data.join("ready.json");
+    async fn start(&mut self, program: &Path, upgrades: bool) -> anyhow::Result<bool> {
+        let ready = self.ready_file();
         if ready.exists() {
             os::remove_file(&ready).with_context(|| format!("cannot remove {}", ready.display()))?;
         }
         let mut command = Command::new(program);
-        command.args(["up", "--upgrade", "--data"]).arg(self.data.join("world")).arg("--ready-file").arg(&ready);
+        command
+            .arg("up")
+            .args(upgrades.then_some("--upgrade"))
+            .arg("--data")
+            .arg(self.data.join("world"))
+            .arg("--ready-file")
+            .arg(&ready);
         if !self.options.iter().any(|option| option.starts_with("--nodes")) {
             command.args(["--nodes", "1"]);
         }

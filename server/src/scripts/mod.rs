@@ -82,6 +82,11 @@ pub(crate) fn compile(game: &Path) -> anyhow::Result<Pack> {
     );
     let manifest = text::read(&game.join(MANIFEST)).with_context(|| format!("cannot read {MANIFEST}"))?;
     let Manifest { name } = toml::from_str(&manifest).with_context(|| format!("cannot parse {MANIFEST}"))?;
+    compile_as(game, &name)
+}
+
+/// Also reads the folders of a Rust game, which need not have scripts.
+pub(crate) fn compile_as(game: &Path, name: &str) -> anyhow::Result<Pack> {
     let mut files = Vec::new();
     let mut total = 0;
     for path in list(game)?.into_iter().filter(|path| !path.ends_with('/')) {
@@ -91,7 +96,7 @@ pub(crate) fn compile(game: &Path) -> anyhow::Result<Pack> {
         ensure!(total < PACK_MAX_BYTES / 2, "the scripts, maps and tables are larger than {} MiB", limit_mib / 2);
         files.push((path, bytes));
     }
-    Ok(Pack::compile(&name, files.iter().map(|(path, bytes)| (path.as_str(), &bytes[..])))?)
+    Ok(Pack::compile(name, files.iter().map(|(path, bytes)| (path.as_str(), &bytes[..])))?)
 }
 
 /// Also finds the mistakes in the game's set-up, and shows them with their sources.

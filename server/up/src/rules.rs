@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use futures::future::join_all;
 use marchland_admin::client::AdminNode;
+use marchland_admin::upgrade::publish::{self, Source};
 use marchland_admin::upgrade::{UpgradeError, upgrade};
 use marchland_proto::cluster::GroupStatus;
 use marchland_proto::role::ReplicaRole;
@@ -51,6 +52,20 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
         if let Some(summary) = Some(upgraded.patch.summary()).filter(|summary| !summary.is_empty()) {
             println!("patch: {summary}");
         }
+    }
+    publish_build(&cluster, world).await.with_context(|| format!("cannot upgrade world {world}"))
+}
+
+/// Nodes prefer published rules to their own, so a world that has some gets this build's by a publish.
+async fn publish_build(cluster: &Cluster, world: &str) -> anyhow::Result<()> {
+    let Some(version) = publish::unused_build(cluster.admin()).await? else { return Ok(()) };
+    let plan = publish::plan(cluster.admin(), Source::Version(version)).await?;
+    if let Some(failure) = plan.carry_out(cluster.admin(), true, "up --upgrade", &|_| ()).await?.failure {
+        bail!(failure);
+    }
+    println!("upgraded world {world} to rules {}", plan.rules);
+    if let Some(summary) = Some(plan.patch.summary()).filter(|summary| !summary.is_empty()) {
+        println!("patch: {summary}");
     }
     Ok(())
 }

@@ -229,6 +229,8 @@ impl State {
             | Key::Operation(_)
             | Key::OperationKey(_)
             | Key::Upkeep
+            | Key::Publications
+            | Key::File(..)
             | Key::Maintenance => {}
             Key::Skeleton(hash) => drop(self.skeletons.insert(*hash, read(key, value)?)),
             Key::Node(_) | Key::Folder(..) => return self.nodes.collect(key, value),

@@ -87,6 +87,10 @@ pub enum Key {
     Upkeep,
     /// How many characters' names have a skeleton with this hash, as a `UInt64Value`.
     Skeleton(u64),
+    /// The rules that were published last (`Publications`).
+    Publications,
+    /// A part of a published file, by the file's digest and the part's index (`FileChunk`).
+    File(u64, u32),
 }
 
 /// Bytes that are no key: rot, or a newer version's.
@@ -136,6 +140,8 @@ impl Key {
             Self::RemovedWorld(_) => 35,
             Self::Upkeep => 36,
             Self::Skeleton(_) => 37,
+            Self::Publications => 38,
+            Self::File(..) => 39,
         }
     }
 
@@ -154,6 +160,7 @@ impl Key {
             | Self::Progress
             | Self::Maintenance
             | Self::Upkeep
+            | Self::Publications
             | Self::Users => {}
             Self::Service(key) => out.put_slice(key),
             Self::Plan(group) | Self::Channel(group) => out.put_u64(group.0),
@@ -185,6 +192,10 @@ impl Key {
             }
             Self::Cut(number) => out.put_u64(number.0),
             Self::Skeleton(hash) => out.put_u64(*hash),
+            Self::File(digest, index) => {
+                out.put_u64(*digest);
+                out.put_u32(*index);
+            }
         }
         out.freeze()
     }
@@ -201,7 +212,7 @@ impl Key {
         };
         let text = |rest: &[u8]| String::from_utf8(rest.to_vec()).ok();
         let key = match ordinal {
-            1 | 2 | 3 | 12 | 21 | 25 | 28 | 31 | 34 | 36 if !rest.is_empty() => None,
+            1 | 2 | 3 | 12 | 21 | 25 | 28 | 31 | 34 | 36 | 38 if !rest.is_empty() => None,
             1 => Some(Self::Applied),
             2 => Some(Self::Counters),
             3 => Some(Self::World),
@@ -241,6 +252,8 @@ impl Key {
             35 => short(rest).map(|n| Self::RemovedWorld(WorldId(n))),
             36 => Some(Self::Upkeep),
             37 => number(rest).map(Self::Skeleton),
+            38 => Some(Self::Publications),
+            39 => rest.split_at_checked(8).and_then(|(digest, index)| Some(Self::File(number(digest)?, short(index)?))),
             _ => None,
         };
         key.ok_or_else(bad)
@@ -306,6 +319,8 @@ mod tests {
             (Key::RemovedWorld(WorldId(1)), 35),
             (Key::Upkeep, 36),
             (Key::Skeleton(1), 37),
+            (Key::Publications, 38),
+            (Key::File(1, 2), 39),
         ];
         for (key, ordinal) in all {
             assert_eq!(key.ordinal(), ordinal);
@@ -363,7 +378,7 @@ mod tests {
         #[test]
         fn bytes_are_a_key_in_one_spelling_or_refused(
             bytes in proptest::collection::vec(any::<u8>(), 0..24),
-            ordinal in 0u8..39,
+            ordinal in 0u8..41,
         ) {
             for bytes in [bytes.clone(), [&[ordinal][..], &bytes].concat()] {
                 if let Ok(key) = Key::decode(&bytes) {

@@ -7,7 +7,7 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
     DirectChange, DirectoryGenesis, DirectoryOperations, GroupCounts, Neighbour, Operation, OperationOrder,
-    OperationState, RegionMerge, ReplicaMove,
+    OperationState, Publish, RegionMerge, ReplicaMove,
 };
 use marchland_types::exact::Exact;
 use marchland_types::limits::{
@@ -41,6 +41,10 @@ pub const UPKEEP_VERSION: u32 = 9;
 pub const GROWTH_VERSION: u32 = 10;
 /// The version in which services can reach offline characters.
 pub const ERRANDS_VERSION: u32 = 10;
+/// The version in which a world stores published rules.
+pub const PUBLISH_VERSION: u32 = 10;
+/// The publications whose files the directory keeps, so that a world can go back to them.
+pub const PUBLICATIONS_KEPT: usize = 20;
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
 /// Splits, merges and changes of owner that run at a time.
@@ -102,6 +106,14 @@ pub enum Objection {
     GroupCount { what: &'static str, now: u32, most: u32 },
     #[error("the world has no {0}, so it cannot get more")]
     NoGroups(&'static str),
+    #[error("operation {0} is publishing other rules: wait for it with `operation watch {0}`, and publish again")]
+    Publishing(u64),
+    #[error("publication {0} was made in the meantime: see `publish --list`, and publish again")]
+    Published(u64),
+    #[error("operation {0} has published its rules and cannot be cancelled: let it end, then use `publish --back`")]
+    InForce(u64),
+    #[error("the new rules have {wanted} service groups, but the world must keep its {now}: `world grow` adds groups")]
+    ServiceGroups { wanted: u32, now: u32 },
 }
 
 /// What an operation was ordered to do.
@@ -117,6 +129,7 @@ pub fn version_of(order: &OperationOrder) -> u32 {
     match order.change {
         Some(Change::Replicas(_) | Change::Replica(_)) => PLACEMENT_VERSION,
         Some(Change::Groups(_)) => GROWTH_VERSION,
+        Some(Change::Publish(_)) => PUBLISH_VERSION,
         Some(Change::Balancer(wanted)) if wanted.merges_grid.is_some() => GROWTH_VERSION,
         _ if is_call || !order.command.is_empty() => 2,
         _ => 1,
@@ -131,18 +144,47 @@ pub fn running_moves(operations: &DirectoryOperations) -> impl Iterator<Item = (
     })
 }
 
-/// The running operations other than those that place or add groups, which exclude nothing.
+/// The running operations other than those that place or add groups or publish rules, which exclude nothing.
 pub fn running_reshapes(operations: &DirectoryOperations) -> impl Iterator<Item = &Operation> {
-    operations
-        .running
-        .iter()
-        .filter(|other| !matches!(change_of(other), Some(Change::Replicas(_) | Change::Replica(_) | Change::Groups(_))))
+    operations.running.iter().filter(|other| {
+        !matches!(
+            change_of(other),
+            Some(Change::Replicas(_) | Change::Replica(_) | Change::Groups(_) | Change::Publish(_))
+        )
+    })
 }
 
 /// The id of the operation that is adding groups.
 #[must_use]
 pub fn running_growth(operations: &DirectoryOperations) -> Option<u64> {
     operations.running.iter().find(|it| matches!(change_of(it), Some(Change::Groups(_)))).map(|it| it.id)
+}
+
+/// The operation that is publishing rules, by its id.
+#[must_use]
+pub fn running_publish(operations: &DirectoryOperations) -> Option<(u64, Publish)> {
+    operations.running.iter().find_map(|running| match change_of(running) {
+        Some(Change::Publish(wanted)) => Some((running.id, wanted)),
+        _ => None,
+    })
+}
+
+fn check_publish(operations: &DirectoryOperations, wanted: Publish) -> Result<(), Objection> {
+    if let Some((id, _)) = running_publish(operations) {
+        return Err(Objection::Publishing(id));
+    }
+    if wanted.after != operations.published {
+        return Err(Objection::Published(operations.published));
+    }
+    check_service_groups(operations, wanted.service_groups)
+}
+
+/// Rules without services have no groups. The stored keys wait for later rules.
+pub fn check_service_groups(operations: &DirectoryOperations, wanted: u32) -> Result<(), Objection> {
+    match operations.services.map(|setup| setup.first_groups()) {
+        Some(now) if wanted != 0 && wanted != now => Err(Objection::ServiceGroups { wanted, now }),
+        Some(_) | None => Ok(()),
+    }
 }
 
 /// The vaults, and the service groups that have their keys.
@@ -218,9 +260,11 @@ pub fn preview(
     let change = order.change.ok_or(Objection::NoChange)?;
     let is_of_nodes = |change| matches!(change, Some(Change::Nodes(_)));
     // A region that a split makes meanwhile could begin with a node that has left all others.
-    if !matches!(change, Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_) | Change::Replica(_))
-        && let Some(other) =
-            running_reshapes(operations).find(|other| is_of_nodes(Some(change)) || is_of_nodes(change_of(other)))
+    if !matches!(
+        change,
+        Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_) | Change::Replica(_) | Change::Publish(_)
+    ) && let Some(other) =
+        running_reshapes(operations).find(|other| is_of_nodes(Some(change)) || is_of_nodes(change_of(other)))
     {
         return Err(Objection::Exclusive(other.id));
     }
@@ -236,6 +280,7 @@ pub fn preview(
         }
         Change::Replica(wanted) => check_replica_move(operations, wanted).map(|()| Vec::new())?,
         Change::Groups(_) => running_growth(operations).map_or(Ok(Vec::new()), |id| Err(Objection::Growing(id)))?,
+        Change::Publish(wanted) => check_publish(operations, wanted).map(|()| Vec::new())?,
         Change::Cancel(id) if running_growth(operations) == Some(id) => return Err(Objection::Growing(id)),
         Change::Split(split) => vec![split.region],
         Change::Merge(merge) => vec![merge.region, merge.into],
@@ -246,6 +291,7 @@ pub fn preview(
             Some(other) if matches!(change_of(other), Some(Change::Replicas(_))) => {
                 return Err(Objection::CountSet(id));
             }
+            Some(other) if matches!(change_of(other), Some(Change::Publish(_))) => return Err(Objection::InForce(id)),
             Some(_) => return Err(Objection::TooLate(id)),
         },
         Change::Balancer(wanted) => {
@@ -288,6 +334,7 @@ pub fn grounds(map: &RegionMap, change: Change, spare: u32) -> Result<[Vec<Neigh
         | Change::Nodes(_)
         | Change::Direct(_)
         | Change::Groups(_)
+        | Change::Publish(_)
         | Change::Replicas(_)
         | Change::Replica(_) => (Vec::new(), Vec::new()),
     };

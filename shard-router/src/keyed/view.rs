@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::{
-    DirectoryCharacter, DirectoryFolder, DirectoryGenesis, DirectoryNode, DirectoryOperations, GroupPlan, Operation,
-    RealmGenesis, RealmWorld,
+    DirectoryCharacter, DirectoryFolder, DirectoryGenesis, DirectoryNode, DirectoryOperations, FileChunk, GroupPlan,
+    Operation, Publication, Publications, RealmGenesis, RealmWorld,
 };
 use marchland_router_core::{Key, MapCache, RegionMap};
 use marchland_storage::keyed::KeyedStore;
@@ -69,6 +69,29 @@ impl<K: KeyedStore> DirectoryView<K> {
         #[derive(prost::Message)]
         struct Version(#[prost(uint32, tag = "12")] u32);
         Ok(self.records.read::<Version>(Key::Operations).await?.map_or(0, |version| version.0))
+    }
+
+    /// The kept publications, oldest first. The last one is in force.
+    pub async fn publications(&self) -> Result<Vec<Publication>, ReadError> {
+        Ok(self.records.read::<Publications>(Key::Publications).await?.unwrap_or_default().kept)
+    }
+
+    /// As much of a published file as is stored, from its start.
+    pub async fn file(&self, digest: u64) -> Result<Vec<u8>, ReadError> {
+        let mut bytes = Vec::new();
+        for index in 0.. {
+            let Some(chunk) = self.records.read::<FileChunk>(Key::File(digest, index)).await? else { break };
+            bytes.extend_from_slice(&chunk.bytes);
+        }
+        Ok(bytes)
+    }
+
+    /// The digest and index of each stored part of a published file, in that order.
+    pub async fn file_chunks(&self) -> Result<Vec<(u64, u32)>, ReadError> {
+        let keys = self.records.find_keys(&Key::File(0, 0), |_| true).await?.into_iter();
+        Ok(keys
+            .filter_map(|key| if let Key::File(digest, index) = key { Some((digest, index)) } else { None })
+            .collect())
     }
 
     /// An operation, as long as it is remembered.

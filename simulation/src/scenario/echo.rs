@@ -12,8 +12,9 @@ use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::{
     BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece,
     DivergenceReports, GoodsCount, InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply,
-    OperateRequest, Renewal, RenewalReply, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
-    SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    OperateRequest, Renewal, RenewalReply, RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest,
+    SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply,
+    TicketRequest,
 };
 use marchland_proto::net::{
     ClusterClient, ClusterSecurity, Listener, PeerIdentity, Role, Transport, cluster_channel, peer_of, serve_cluster,
@@ -130,6 +131,10 @@ impl Admin for Echo {
     }
 
     async fn renew_certificate(&self, _request: Request<Renewal>) -> Result<Response<RenewalReply>, Status> {
+        Err(Status::unimplemented("echo"))
+    }
+
+    async fn rules(&self, _request: Request<RulesRequest>) -> Result<Response<RulesReply>, Status> {
         Err(Status::unimplemented("echo"))
     }
 

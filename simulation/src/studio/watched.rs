@@ -37,6 +37,11 @@ impl<G: Game> Watched<G> {
 impl<G: Game> Game for Watched<G> {
     type Ground = G::Ground;
 
+    /// A rebuilt game would not be watched.
+    fn rebuild(&self) -> Option<&dyn marchland_region_core::Rebuild<Self>> {
+        None
+    }
+
     fn restorable(&self, tag: u32) -> marchland_region_core::Restorable {
         self.game.restorable(tag)
     }

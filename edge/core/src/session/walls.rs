@@ -1,7 +1,7 @@
 //! Keeps a client's walls in step with the content of its world.
 //!
-//! An edge knows only the walls of its own build. While the world has other content, during an upgrade, the client is
-//! told that the walls are unknown, because predicting against wrong walls is worse than predicting against none.
+//! An edge knows the walls of one version of the game. While a region has another, the client is told that the walls
+//! are unknown, because predicting against wrong walls is worse than predicting against none.
 
 use marchland_proto::client::Walls;
 
@@ -16,6 +16,7 @@ pub(super) enum WallsSent {
     Of {
         content_hash: u64,
         template: Option<String>,
+        are_known: bool,
     },
 }
 
@@ -28,13 +29,19 @@ impl WallsSent {
 
     fn change(&mut self, content_hash: u64, template: Option<String>, config: &SessionConfig) -> Option<Walls> {
         let known = template.as_ref().map_or(Some(&config.walls), |template| config.instance_walls.get(template));
-        let new = Self::Of { content_hash, template };
-        if *self == Self::Unwanted || *self == new {
-            return None;
-        }
-        *self = new;
         let known = known
             .filter(|known| known.content_hash == content_hash || config.former_content_hash == Some(content_hash));
+        let is_news = match self {
+            Self::Unwanted => false,
+            Self::NotYet => true,
+            Self::Of { content_hash: sent, template: of, are_known } => {
+                (*sent, &*of) != (content_hash, &template) || known.is_some() && !*are_known
+            }
+        };
+        if !is_news {
+            return None;
+        }
+        *self = Self::Of { content_hash, template, are_known: known.is_some() };
         let mut walls = Walls { content_hash, ..known.cloned().unwrap_or_default() };
         if walls.level.len() > marchland_types::limits::WALLS_MAX_BYTES {
             walls.level.clear();
@@ -44,6 +51,13 @@ impl WallsSent {
 }
 
 impl Session {
+    /// The edge has other walls now. They may be the ones that this client lacks.
+    pub fn handle_walls(&mut self, config: &SessionConfig, out: &mut Vec<Effect>) {
+        if let WallsSent::Of { content_hash, .. } = self.walls {
+            self.walls.update(content_hash, config, out);
+        }
+    }
+
     /// The character is in an instance of this template now, or back in the world. Returns walls that must be sent
     /// before the next frame.
     pub fn handle_instance(&mut self, template: Option<&str>, config: &SessionConfig) -> Option<Walls> {

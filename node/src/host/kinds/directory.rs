@@ -27,7 +27,7 @@ use crate::host::sleepers::Sleepers;
 use crate::host::{Context, Hosted};
 use crate::members::Members;
 use crate::members::incarnation::{check_shape, founded};
-use crate::operations::{Operate, Operations, RecentReports};
+use crate::operations::{Operate, Operations, RecentReports, Refusals};
 use crate::seams::Seams;
 
 pub(in crate::host) struct Directories<S: Seams>(pub(in crate::host) Arc<Context<S>>);
@@ -60,7 +60,7 @@ impl<S: Seams> Kind for Directories<S> {
         // Before any region is opened: an entry in a region's log would prevent a later upgrade.
         if let Some(world) = founded(directory.view()).await? {
             let map: Vec<_> = self.0.first_map.regions().iter().map(MapRegion::record).collect();
-            check_shape(&world, &map, settings.vaults, self.0.served.can_resize())?;
+            check_shape(&world, &map, settings.vaults, self.0.library.current().can_resize)?;
         }
         let recorded = directory.view().operations().await?;
         self.0.services.follow(GroupId::directory(self.0.settings.world), &recorded);
@@ -75,15 +75,18 @@ impl<S: Seams> Kind for Directories<S> {
             members: members.clone(),
             clock: clock.clone(),
             recent: RecentReports::default(),
-            rules: self.0.served.rules(),
+            library: self.0.library.clone(),
+            refusals: Refusals::default(),
             keyed: keyed.clone(),
             has_character_orders: false.into(),
         });
+        if self.0.library.is_publishable() {
+            operations.open_library().await;
+        }
         let backend = NodeBackend {
             seams: self.0.seams.clone(),
             operations: operations.clone(),
             realm: realm.clone(),
-            game: self.0.served.game.with_services(),
             world_name: settings.world_name.clone(),
             refuses_token_key: settings.refuses_token_key,
         };
@@ -143,10 +146,15 @@ impl<S: Seams> Replica<S> {
         tasks.spawn(context.once_open(context.until_stop(operations.clone().make_way_for_rules())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().ask_for_pool())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().send_errands())));
-        if let Ok(bounds) = context.served.game.bounds(&context.served.parameters)
-            && context.served.can_resize()
-        {
-            tasks.spawn(context.once_open(context.until_stop(operations.clone().ask_to_cover(bounds.into()))));
+        if context.library.is_publishable() {
+            tasks.spawn(context.until_stop(operations.clone().follow_publications(directory.operations_changed())));
+            tasks.spawn(context.once_open(context.until_stop(operations.clone().switch_regions())));
+        }
+        if context.library.is_publishable() && context.settings.is_published {
+            tasks.spawn(context.once_open(context.until_stop(operations.clone().record_first_rules())));
+        }
+        if context.library.current().can_resize {
+            tasks.spawn(context.once_open(context.until_stop(operations.clone().keep_covered())));
         }
         tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));
     }

@@ -105,6 +105,9 @@ impl<S: Seams> Kind for Regions<S> {
             checks_determinism: settings.checks_determinism,
             divergences: self.0.divergences.clone(),
         });
+        if self.0.library.is_publishable() {
+            machine.use_library(self.0.library.clone());
+        }
         let Some(group) = open_with_state(raft, id, machine.clone(), members).await? else { return Ok(None) };
         let replica =
             Replica { region: machine.clone(), raft: raft.clone(), served_by: regions.clone(), is_from_split };

@@ -41,7 +41,7 @@ impl<S: Seams> Kind for Services<S> {
     }
 
     async fn open(&self, id: GroupId) -> Result<Option<Opened>, NodeError> {
-        let Context { seams, served, raft, members, clock, keyed, delivery, replicas, services, .. } = &*self.0;
+        let Context { seams, library, raft, members, clock, keyed, delivery, replicas, services, .. } = &*self.0;
         let group = match ServiceGroup::open(raft, id, keyed.namespace(id), clock.clone(), &members.sources(id)).await {
             Err(OpenDirectoryError::Group(OpenError::NoSnapshot { .. })) if members.is_placed() => return Ok(None),
             opened => Arc::new(opened?),
@@ -50,8 +50,8 @@ impl<S: Seams> Kind for Services<S> {
         let operations = replicas.get(directory).and_then(|hosted| hosted.operations());
         let leader = Leader::<S> {
             group: group.clone(),
-            game: served.game.with_services(),
-            rules: self.0.served.rules(),
+            rules: library.current(),
+            library: library.clone(),
             era: members.era(),
             hub: services.clone(),
             kept: watch::Sender::default(),

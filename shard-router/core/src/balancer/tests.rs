@@ -68,6 +68,7 @@ impl Model {
                 | Change::Balancer(_)
                 | Change::Nodes(_)
                 | Change::Groups(_)
+                | Change::Publish(_)
                 | Change::Replicas(_)
                 | Change::Replica(_)
                 | Change::Direct(_) => panic!("{change:?}"),

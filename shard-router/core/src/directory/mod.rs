@@ -49,6 +49,7 @@ pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transitio
             | Body::PlaceRealm(_)
             | Body::Services(_)
             | Body::Cover(_)
+            | Body::Upgraded(_)
             | Body::Pool(_),
         ) => &[Key::World, Key::Operations],
         _ => &[Key::World],
@@ -96,6 +97,7 @@ fn handle(txn: &mut Txn<'_>, body: Option<Body>) -> Result<DirectoryAnswer, Abor
         Some(Body::Placed(update)) => operation::placement::update(txn, update),
         Some(Body::PlaceRealm(_)) => operation::placement::add_realm(txn),
         Some(Body::Cover(area)) => operation::growth::cover(txn, area),
+        Some(Body::Upgraded(version)) => operation::publish::upgraded(txn, version),
         Some(Body::Services(order)) => operation::services::order(txn, order),
         Some(Body::Pool(order)) => operation::pool::order(txn, order),
         Some(Body::Characters(order)) => characters::handle(txn, order),

@@ -11,6 +11,7 @@ mod groups;
 pub(super) mod growth;
 pub(super) mod placement;
 pub(super) mod pool;
+pub(super) mod publish;
 pub(super) mod services;
 
 use marchland_proto::codes::Code;
@@ -63,6 +64,7 @@ fn gist(change: Change) -> Change {
         | Change::Nodes(_)
         | Change::Direct(_)
         | Change::Groups(_)
+        | Change::Publish(_)
         | Change::Replicas(_)
         | Change::Replica(_) => change,
     }
@@ -111,7 +113,7 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
         }
         Some(Change::Groups(_)) => operation.set_state(OperationState::HandingOff),
         Some(Change::Replica(wanted)) => desk.move_replica(wanted, by_hand),
-        Some(Change::Split(_) | Change::Merge(_) | Change::Relocate(_)) | None => {}
+        Some(Change::Split(_) | Change::Merge(_) | Change::Relocate(_) | Change::Publish(_)) | None => {}
     }
     desk.store(&mut operation);
     answer(Some(operation))
@@ -131,7 +133,20 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
     let lacks_spare = matches!(change, Change::Split(_)) && operation.spare == 0;
     let is_move = matches!(change, Change::Relocate(_));
     let is_of_nodes = matches!(change, Change::Nodes(_));
+    let is_publish = matches!(change, Change::Publish(_));
     match step {
+        // These leave the operation as it is, so that nodes are not woken for each part of a file.
+        Step::Store(chunks) if prepares && is_publish => {
+            desk.store_files(chunks);
+            return answer(None);
+        }
+        Step::Forget(chunks) if prepares && is_publish => {
+            desk.forget_files(chunks);
+            return answer(None);
+        }
+        Step::Redraw(_) if let (Change::Publish(wanted), true) = (change, prepares) => {
+            desk.publish(&mut operation, wanted)?
+        }
         Step::Redraw(_) if prepares && is_of_nodes => operation.set_state(OperationState::HandingOff),
         Step::Reuse(region) if lacks_spare && desk.is_free_spare(region) => operation.spare = region,
         Step::Create(new) if lacks_spare => operation.spare = desk.create(new, operation.before[0])?,
@@ -148,8 +163,16 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
             end(&mut operation, OperationState::Done, note);
         }
         Step::Done(note) if !prepares || is_move => end(&mut operation, OperationState::Done, note),
-        Step::Failed(note) if prepares || is_of_nodes => end(&mut operation, OperationState::Failed, note),
-        Step::Reuse(_) | Step::Create(_) | Step::Redraw(_) | Step::Done(_) | Step::Failed(_) => return answer(None),
+        Step::Failed(note) if prepares || is_of_nodes || is_publish => {
+            end(&mut operation, OperationState::Failed, note)
+        }
+        Step::Reuse(_)
+        | Step::Create(_)
+        | Step::Redraw(_)
+        | Step::Done(_)
+        | Step::Failed(_)
+        | Step::Store(_)
+        | Step::Forget(_) => return answer(None),
     }
     desk.store(&mut operation);
     answer(Some(operation))
@@ -159,7 +182,11 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
 pub(super) fn revive(txn: &mut Txn<'_>, mut roster: Roster) -> Result<(), Abort> {
     let mut desk = Desk::open(txn)?;
     for mut operation in desk.all.running.clone() {
-        if matches!(change_of(&operation), Some(Change::Nodes(_) | Change::Relocate(_) | Change::Replica(_))) {
+        let is_unpublished =
+            matches!(change_of(&operation), Some(Change::Publish(_))) && operation.state() == OperationState::Preparing;
+        if is_unpublished
+            || matches!(change_of(&operation), Some(Change::Nodes(_) | Change::Relocate(_) | Change::Replica(_)))
+        {
             end(&mut operation, OperationState::Cancelled, "the world was restored or recovered".into());
             desk.store(&mut operation);
         }

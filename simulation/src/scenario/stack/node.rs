@@ -232,6 +232,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         replicas: plot.is_placed.then_some(3),
         world_exists: false,
         awaits_rules: plot.awaits_rules,
+        is_published: false,
         checks_determinism: false,
         replaces: false,
         build: odd::executable(node),

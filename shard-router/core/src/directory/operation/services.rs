@@ -7,7 +7,7 @@ use marchland_types::{GroupId, WorldId};
 use super::{Desk, answer, refused};
 use crate::group::Abort;
 use crate::keys::Key;
-use crate::operation::SERVICES_VERSION;
+use crate::operation::{SERVICES_VERSION, check_service_groups};
 use crate::txn::Txn;
 
 pub(in crate::directory) fn order(txn: &mut Txn<'_>, order: ServiceOrder) -> Result<DirectoryAnswer, Abort> {
@@ -25,19 +25,20 @@ pub(in crate::directory) fn order(txn: &mut Txn<'_>, order: ServiceOrder) -> Res
             ServiceSetup { groups: wanted.groups, ..ServiceSetup::default() }
         }
     };
-    // Rules without services have no groups. The stored keys wait for later rules.
-    if wanted.groups != 0 && wanted.groups != known.first_groups() {
-        return Err(refused(format!(
-            "the new rules have {} service groups, but the world must keep its {}: `world grow` adds groups",
-            wanted.groups,
-            known.first_groups()
-        )));
-    }
-    let is_same = (known.rules_version, known.content_hash) == (wanted.rules_version, wanted.content_hash);
-    let rules_epoch = (known.rules_epoch + u64::from(!is_same)).max(1);
-    let ServiceSetup { rules_version, content_hash, .. } = wanted;
-    desk.all.services = Some(ServiceSetup { rules_version, content_hash, rules_epoch, ..known });
+    desk.all.services = Some(known);
+    check_service_groups(&desk.all, wanted.groups).map_err(refused)?;
+    desk.set_service_rules(wanted.rules_version, wanted.content_hash);
     desk.all.version = desk.all.version.max(SERVICES_VERSION);
     desk.txn.put(&Key::Operations, &desk.all);
     answer(None)
+}
+
+impl Desk<'_, '_> {
+    /// Has no effect in a world without services.
+    pub(super) fn set_service_rules(&mut self, rules_version: u64, content_hash: u64) {
+        let Some(known) = &mut self.all.services else { return };
+        let is_same = (known.rules_version, known.content_hash) == (rules_version, content_hash);
+        let rules_epoch = (known.rules_epoch + u64::from(!is_same)).max(1);
+        *known = ServiceSetup { rules_version, content_hash, rules_epoch, ..*known };
+    }
 }

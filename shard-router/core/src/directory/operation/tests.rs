@@ -3,7 +3,10 @@
 use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::directory_entry::Body as Entry;
 use marchland_proto::storage::region_split::Line;
-use marchland_proto::storage::{DirectChange, NodeChange, NodeState, RegionSplit, RosterNode};
+use marchland_proto::storage::{
+    DirectChange, FileChunk, FileChunks, GameVersion, NodeChange, NodeState, Publications, Publish, RegionSplit,
+    RosterNode,
+};
 use marchland_types::limits::GROUNDS_RECORDED_MAX;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -267,4 +270,52 @@ fn automatic_operations_do_not_displace_those_of_people() {
         };
         assert_eq!([0, 0, 2 * AUDIT_KEPT_MS].map(&mut apply), [[is_kept, true], [is_kept, false], [false; 2]]);
     }
+}
+
+fn version(content_hash: u64) -> GameVersion {
+    GameVersion { rules_version: 1, content_hash, files: content_hash }
+}
+
+fn publish(content_hash: u64, after: u64) -> Change {
+    let (version, former) = (Some(version(content_hash)), Some(version(1)));
+    Change::Publish(Publish { version, after, former, ..Publish::default() })
+}
+
+fn published(directory: &Directory) -> Vec<(u64, u64)> {
+    let all: Publications = directory.read(Key::Publications);
+    all.kept.iter().map(|it| (it.number, it.version.unwrap().content_hash)).collect()
+}
+
+#[test]
+fn of_two_publishes_one_is_refused_and_a_cancelled_one_changes_nothing() {
+    let mut directory = begun();
+    assert_eq!(directory.order("a", publish(7, 0)), Ok(1));
+    assert!(directory.order("b", publish(8, 0)).unwrap_err().contains("operation 1 is publishing"));
+    assert_eq!(directory.order("", Change::Cancel(1)), Ok(2));
+    directory.steps(1, &[Step::Redraw(true)]);
+    assert_eq!(directory.read::<DirectoryOperations>(Key::Operations).published, 0);
+
+    assert_eq!(directory.order("b", publish(8, 0)), Ok(3));
+    let chunk = FileChunk { digest: 8, index: 0, bytes: "list".into() };
+    directory.steps(3, &[Step::Store(FileChunks { chunks: vec![chunk.clone()] }), Step::Redraw(true)]);
+    assert_eq!(directory.read::<FileChunk>(Key::File(8, 0)), chunk);
+    assert_eq!(published(&directory), [(1, 1), (2, 8)], "the build's rules come first, to go back to");
+    assert!(directory.order("", Change::Cancel(3)).unwrap_err().contains("--back"));
+    directory.steps(3, &[Step::Done(String::new())]);
+    assert!(directory.order("c", publish(9, 0)).unwrap_err().contains("publication 2 was made in the meantime"));
+}
+
+#[test]
+fn only_the_newest_publications_are_kept_and_an_upgrade_is_one_only_after_a_publish() {
+    let mut directory = begun();
+    directory.apply(Entry::Upgraded(version(500)));
+    for after in [0].into_iter().chain(2..30) {
+        let id = directory.order("", publish(100 + after, after)).unwrap();
+        directory.steps(id, &[Step::Redraw(true), Step::Done(String::new())]);
+    }
+    for _ in 0..2 {
+        directory.apply(Entry::Upgraded(version(500)));
+    }
+    let kept = published(&directory);
+    assert_eq!((kept.len(), kept[0], kept[19]), (20, (12, 111), (31, 500)));
 }

@@ -1,0 +1,199 @@
+//! The arguments and output of `marchland publish`. The caller reads the game's files, and compares its schemas.
+
+use std::io::{IsTerminal, Write};
+use std::time::Duration;
+
+use clap::Args;
+use futures::future::LocalBoxFuture;
+use indicatif::ProgressBar;
+use marchland_proto::storage::Publication;
+use marchland_types::output::Stdout;
+use marchland_types::text::printable;
+use serde::Serialize;
+
+use super::direct::reason;
+use super::endpoint::EndpointArgs;
+use super::output::{put, table};
+use super::{CommandError, Outcome, exit_if_usage};
+use crate::client::AdminCluster;
+use crate::files::Files;
+use crate::status::timestamp;
+use crate::upgrade::Rules;
+use crate::upgrade::publish::{self, Plan, PublishError, Published, Source};
+
+/// Arguments of `marchland publish`.
+#[derive(Clone, Debug, Args)]
+#[command(after_help = "Examples:\n  \
+    marchland publish --profile ../live --reason 'cheaper potions'\n  \
+    marchland publish --profile ../live --back\n\n\
+    Run it in the game's folder, except with --list or --back.\n\
+    Exit code 0: every region has the rules. 1: nothing was changed, or some regions kept their rules.")]
+pub struct PublishArgs {
+    #[command(flatten)]
+    endpoint: EndpointArgs,
+    /// Do not ask before publishing.
+    #[arg(long, short)]
+    yes: bool,
+    /// Try the rules and print what they would change, but change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not take a backup first, although the world has a backup schedule.
+    #[arg(long)]
+    no_backup: bool,
+    /// Reason to record in the audit log.
+    #[arg(long, default_value = "", hide_default_value = true, value_parser = reason)]
+    reason: String,
+    /// List what was published, when and by whom.
+    #[arg(long, conflicts_with_all = ["back", "yes", "dry_run", "no_backup", "reason"])]
+    list: bool,
+    /// Publish the rules of an earlier publication again. [default: the one before the last]
+    #[arg(long, value_name = "NUMBER")]
+    back: Option<Option<u64>>,
+    /// Print one JSON document and nothing else.
+    #[arg(long)]
+    json: bool,
+}
+
+/// Returns what would break clients of the first schema, or why the second is of another game.
+pub type CompareSchemas = fn(&str, &str) -> Result<Vec<String>, String>;
+
+#[derive(Serialize)]
+struct Listed {
+    number: u64,
+    rules: Rules,
+    at: String,
+    by: String,
+    reason: String,
+}
+
+#[derive(Serialize)]
+struct Answer<'a> {
+    #[serde(flatten)]
+    plan: &'a Plan,
+    breaks_clients: &'a [String],
+    dry_run: bool,
+    #[serde(flatten)]
+    published: Published,
+}
+
+fn listed(Publication { number, version, at_ms, actor, reason }: Publication) -> Listed {
+    Listed { number, rules: version.unwrap_or_default().into(), at: timestamp(at_ms), by: actor, reason }
+}
+
+fn history(all: &[Listed]) -> String {
+    if all.is_empty() {
+        return "nothing was published: the world runs the rules of its server\n".into();
+    }
+    let mut rows = table(&["number", "published", "by", "rules", "reason"]);
+    for it in all {
+        rows.add_row([
+            it.number.to_string(),
+            it.at.clone(),
+            printable(&it.by),
+            it.rules.to_string(),
+            printable(&it.reason),
+        ]);
+    }
+    format!("{rows}\n")
+}
+
+fn preview(plan: &Plan, breaks_clients: &[String]) -> String {
+    let mut text = plan.patch.to_string();
+    for change in breaks_clients {
+        text += &format!("warning: this breaks clients that were generated earlier: {}\n", printable(change));
+    }
+    for region in &plan.halted {
+        text += &format!("warning: {region} is halted. It will skip that entry, and no backup is taken first\n");
+    }
+    text + &match (plan.first, plan.unchanged) {
+        (true, _) => format!("the world will start with rules {}\n", plan.rules),
+        (_, true) => format!("the world has these files already: rules {}\n", plan.rules),
+        _ => format!("{} regions will get rules {}\n", plan.regions, plan.rules),
+    }
+}
+
+fn ending(Answer { plan, dry_run, published, .. }: &Answer<'_>) -> String {
+    let backup = published.backup.map(|backup| format!("backup {backup} has the world as it was before\n"));
+    backup.unwrap_or_default()
+        + &match (&published.failure, published.operation) {
+            (Some(failure), _) => format!("{}\n", printable(failure)),
+            (None, Some(operation)) => format!("published rules {} in operation {operation}\n", plan.rules),
+            (None, None) if *dry_run => "dry run: nothing was changed\n".into(),
+            (None, None) => String::new(),
+        }
+}
+
+fn refused(why: impl Into<String>) -> CommandError {
+    PublishError::Refused(why.into()).into()
+}
+
+impl PublishArgs {
+    /// Whether it publishes the game in the current folder.
+    #[must_use]
+    pub fn needs_files(&self) -> bool {
+        !self.list && self.back.is_none()
+    }
+
+    /// Runs the command, and prints its answer to standard output.
+    pub fn print(&self, files: Files, compare: CompareSchemas) -> LocalBoxFuture<'_, Result<Outcome, CommandError>> {
+        Box::pin(async move { self.run(files, compare, &mut Stdout).await.map_err(exit_if_usage) })
+    }
+
+    async fn run(&self, files: Files, compare: CompareSchemas, out: &mut impl Write) -> Result<Outcome, CommandError> {
+        let cluster = self.endpoint.world().await?;
+        if self.list {
+            let all = Vec::from_iter(publish::list(&cluster).await?.into_iter().map(listed));
+            put(out, self.json, &all, |all| history(all))?;
+            return Ok(Outcome::Well);
+        }
+        self.endpoint.announce(cluster.name())?;
+        let (source, reason) = match self.back {
+            Some(number) => self.earlier(&cluster, number).await?,
+            None => (Source::Files(files), self.reason.clone()),
+        };
+        let plan = publish::plan(&cluster, source).await?;
+        let [old, new] = &plan.schemas;
+        let breaks_clients = if plan.first { Vec::new() } else { compare(old, new).map_err(refused)? };
+        if !self.json {
+            out.write_all(preview(&plan, &breaks_clients).as_bytes()).and_then(|()| out.flush())?;
+        }
+        let mut published = Published::default();
+        if !self.dry_run && !plan.unchanged {
+            self.confirm()?;
+            let bar = if self.json { ProgressBar::hidden() } else { ProgressBar::new_spinner() };
+            bar.enable_steady_tick(Duration::from_millis(100));
+            let seen = |note: &str| bar.set_message(printable(note));
+            let ended = plan.carry_out(&cluster, !self.no_backup, &reason, &seen).await;
+            bar.finish_and_clear();
+            published = ended?;
+        }
+        let answer = Answer { plan: &plan, breaks_clients: &breaks_clients, dry_run: self.dry_run, published };
+        put(out, self.json, &answer, ending)?;
+        Ok(if answer.published.failure.is_none() { Outcome::Well } else { Outcome::Wrong })
+    }
+
+    /// The version to go back to, and the reason to record.
+    async fn earlier(&self, cluster: &AdminCluster, number: Option<u64>) -> Result<(Source, String), CommandError> {
+        let all = publish::list(cluster).await?;
+        let found = match number {
+            Some(number) => all.iter().find(|it| it.number == number),
+            None => all.iter().rev().nth(1),
+        };
+        let found = found.ok_or_else(|| refused("the world does not keep that publication: see `publish --list`"))?;
+        let reason = if self.reason.is_empty() { format!("back to {}", found.number) } else { self.reason.clone() };
+        Ok((Source::Version(found.version.unwrap_or_default()), reason))
+    }
+
+    fn confirm(&self) -> Result<(), CommandError> {
+        if self.yes {
+            return Ok(());
+        }
+        if self.json || !std::io::stdin().is_terminal() {
+            return Err(refused("nobody can be asked to confirm: add --yes"));
+        }
+        eprint!("Publish? [y/N] ");
+        let typed = std::io::stdin().lines().next().transpose()?.unwrap_or_default();
+        let agrees = ["y", "yes"].iter().any(|yes| typed.trim().eq_ignore_ascii_case(yes));
+        if agrees { Ok(()) } else { Err(refused("it was not confirmed")) }
+    }
+}

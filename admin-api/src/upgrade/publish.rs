@@ -1,0 +1,280 @@
+//! `marchland publish`: an upgrade whose rules the nodes build from files, so that none of them is replaced.
+//!
+//! ```text
+//! plan       the nodes get the files, build the rules, and try them on a copy of every region; nothing changes
+//! carry out  a backup, then one order to the directory; the world does the rest
+//! ```
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures::future::LocalBoxFuture;
+use futures::{StreamExt, TryStreamExt};
+use marchland_proto::cluster::operate_request::What;
+use marchland_proto::cluster::rules_request::What as AboutRules;
+use marchland_proto::codes::Code;
+use marchland_proto::patch::{Patch, PatchItem};
+use marchland_proto::role::ReplicaRole;
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::{GameVersion, OperationOrder, Publication, Publish};
+use marchland_types::GroupId;
+use serde::Serialize;
+use tokio::time::{Instant, sleep};
+
+use super::upload::{self, Responding};
+use super::{CHANGED_WITHIN, LOOK_AGAIN, Look, Rules, TRIED_AT_ONCE, UpgradeError, patch, request};
+use crate::client::{AdminCluster, CallError};
+use crate::files::{BadFiles, Files, by_digest, read_list};
+use crate::operations::{self, OperateError, State};
+
+/// How long a new world may take to start its regions.
+const FOUNDED_WITHIN: Duration = Duration::from_secs(60);
+/// The directory gives up earlier.
+const PUBLISHED_WITHIN: Duration = Duration::from_mins(15);
+
+/// Why nothing was published.
+#[derive(Debug, thiserror::Error)]
+pub enum PublishError {
+    /// A node refuses this caller.
+    #[error(transparent)]
+    Call(CallError),
+    /// The files are beyond a limit.
+    #[error(transparent)]
+    Files(#[from] BadFiles),
+    /// The same may work later.
+    #[error("{0}")]
+    Unavailable(String),
+    /// A node cannot build the rules.
+    #[error("{0}")]
+    Refused(String),
+    /// The world has not started, and the node that takes its first rules is down.
+    #[error("the world has no rules yet, and node {0} must take the first ones: start it")]
+    FirstNode(u32),
+    /// Publishing keeps the behaviour, so new rules would run with an old one.
+    #[error("the world runs behaviour {0}, and its nodes have {1}: run `marchland admin world upgrade` first")]
+    Behaviour(u32, u32),
+    /// The rules cannot take a region over, or the backup failed.
+    #[error(transparent)]
+    Upgrade(#[from] UpgradeError),
+    /// The order was refused, or its outcome is unknown.
+    #[error(transparent)]
+    Operate(#[from] OperateError),
+}
+
+/// What is to be published.
+#[derive(Clone, Debug)]
+pub enum Source {
+    /// A game's own files.
+    Files(Files),
+    /// A version that the world or the nodes' build has.
+    Version(GameVersion),
+}
+
+/// A publish that was tried, and can be carried out.
+#[derive(Clone, Debug, Serialize)]
+pub struct Plan {
+    /// The new rules.
+    pub rules: Rules,
+    /// The regions that have other rules now, with those for instances.
+    pub regions: u64,
+    /// Each of these regions skips the entry at which it is halted. The rules were not tried on them.
+    pub halted: Vec<String>,
+    /// The world has exactly these files already.
+    pub unchanged: bool,
+    /// The world starts with these rules.
+    pub first: bool,
+    /// What the new rules change in the game's content.
+    #[serde(serialize_with = "patch::serialize")]
+    pub patch: Patch,
+    /// The clients' schema before and after, as JSON. The former is empty for the first rules.
+    #[serde(skip)]
+    pub schemas: [String; 2],
+    #[serde(skip)]
+    order: Publish,
+    #[serde(skip)]
+    has_backups: bool,
+}
+
+/// How a publish ended.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Published {
+    /// Its record in the audit log.
+    pub operation: Option<u64>,
+    /// The number of the backup that was taken first.
+    pub backup: Option<u32>,
+    /// Why it has not reached every region. Absent if it has.
+    pub failure: Option<String>,
+}
+
+/// The kept publications, oldest first. The last one is in force.
+pub async fn list(cluster: &AdminCluster) -> Result<Vec<Publication>, OperateError> {
+    Ok(operations::ask(cluster, What::Publications(true)).await?.publications)
+}
+
+/// The rules in the nodes' build, if the world runs published ones that differ.
+pub fn unused_build(cluster: &AdminCluster) -> LocalBoxFuture<'_, Result<Option<GameVersion>, PublishError>> {
+    Box::pin(async move {
+        let Some(in_force) = list(cluster).await?.pop().and_then(|last| last.version) else { return Ok(None) };
+        let built_in = upload::responding(cluster).await?.into_iter().find_map(|it| it.said.built_in);
+        Ok(built_in.filter(|built_in| Rules::from(*built_in) != Rules::from(in_force)))
+    })
+}
+
+/// Has the nodes build the rules and try them. The world does not change.
+pub fn plan(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_, Result<Plan, PublishError>> {
+    Box::pin(async move {
+        let (wanted, files) = match source {
+            Source::Version(version) => (version, BTreeMap::new()),
+            Source::Files(files) => {
+                let (list, files) = by_digest(&files);
+                read_list(&files[&list])?;
+                (GameVersion { files: list, ..GameVersion::default() }, files)
+            }
+        };
+        let nodes = upload::responding(cluster).await?;
+        let running = nodes.iter().map(|it| &it.said).find(|said| said.version.is_some());
+        let last = match running {
+            Some(_) => list(cluster).await?.pop(),
+            None => first_node(&nodes).map(|_| None)?,
+        };
+        let built = upload::load(&nodes, wanted, &files).await?;
+        let (version, former) = (built.version.unwrap_or_default(), running.and_then(|said| said.version));
+        let mut plan = Plan {
+            rules: version.into(),
+            regions: 0,
+            halted: Vec::new(),
+            unchanged: false,
+            first: running.is_none(),
+            patch: Patch::default(),
+            schemas: [running.map(|said| said.schema.clone()).unwrap_or_default(), built.schema],
+            order: Publish {
+                version: Some(version),
+                after: last.as_ref().map_or(0, |last| last.number),
+                former: former.filter(|_| last.is_none()),
+                service_groups: built.service_groups,
+                skips_halts: false,
+            },
+            has_backups: false,
+        };
+        if !plan.first {
+            plan.try_regions(cluster).await?;
+            plan.unchanged = plan.regions == 0 && last.map_or(former, |last| last.version) == Some(version);
+        }
+        Ok(plan)
+    })
+}
+
+/// Only one node accepts a world's first rules, so that two operators cannot start it with different ones.
+fn first_node<'a, 'b>(nodes: &'a [Responding<'b>]) -> Result<&'a Responding<'b>, PublishError> {
+    let first = nodes.iter().map(|it| it.said.first_node).max().unwrap_or_default();
+    nodes.iter().find(|it| it.said.node == first).ok_or(PublishError::FirstNode(first))
+}
+
+/// Waits until the rules of every region are known.
+async fn look_at_started(cluster: &AdminCluster, within: Duration) -> Result<Look, UpgradeError> {
+    let end = Instant::now() + within;
+    loop {
+        let look = Look::at(cluster).await;
+        let regions = look.regions();
+        let unknown = regions.iter().find(|(_, rules)| rules.is_none()).map(|(group, _)| *group);
+        match unknown.map(UpgradeError::NotStarted).or(regions.is_empty().then_some(UpgradeError::NoRegions)) {
+            None => return Ok(look),
+            Some(error) if Instant::now() >= end => return Err(error),
+            Some(_) => sleep(LOOK_AGAIN).await,
+        }
+    }
+}
+
+impl Plan {
+    async fn try_regions(&mut self, cluster: &AdminCluster) -> Result<(), PublishError> {
+        let (look, rules) = (look_at_started(cluster, CHANGED_WITHIN).await?, self.rules);
+        let in_force = look.replicas().map(|(_, replica)| replica.behaviour).fold(1, u32::max);
+        if let Some(newer) = look.said().map(|node| node.behaviour).filter(|it| *it > in_force).max() {
+            return Err(PublishError::Behaviour(in_force, newer));
+        }
+        let old = look.regions().into_iter().filter(|(_, had)| *had != Some(rules)).map(|(group, _)| group);
+        let is_halted = |group: &GroupId| look.leader(*group).is_some_and(|leader| leader.halted_index != 0);
+        let (halted, running): (Vec<_>, Vec<_>) = old.partition(is_halted);
+        self.regions = (halted.len() + running.len()) as u64;
+        self.halted = halted.iter().map(ToString::to_string).collect();
+        self.order.skips_halts = !halted.is_empty();
+        self.has_backups = look.said().any(|node| node.backup.is_some());
+        let tries = futures::stream::iter(running).map(|group| look.try_published(cluster, group, rules));
+        self.patch = Patch::from_iter(tries.buffered(TRIED_AT_ONCE).try_concat().await?);
+        patch::count_all_goods(cluster, &mut self.patch).await;
+        Ok(())
+    }
+
+    /// Orders the publish, and waits for its end. `seen` is told what it waits for. The world finishes it even if this
+    /// future is dropped.
+    pub fn carry_out<'a>(
+        &'a self,
+        cluster: &'a AdminCluster,
+        backs_up: bool,
+        reason: &'a str,
+        seen: &'a dyn Fn(&str),
+    ) -> LocalBoxFuture<'a, Result<Published, PublishError>> {
+        Box::pin(async move {
+            let mut published = Published::default();
+            if self.first {
+                seen("the world is starting");
+                let nodes = upload::responding(cluster).await?;
+                let begin = AboutRules::Begin(self.order.version.unwrap_or_default());
+                upload::ask(first_node(&nodes)?.node, begin, CHANGED_WITHIN).await?;
+                look_at_started(cluster, FOUNDED_WITHIN).await?;
+            }
+            // A halted region takes no cut, so a backup would fail.
+            if backs_up && self.has_backups && self.halted.is_empty() {
+                seen("taking a backup");
+                let made =
+                    crate::backup::request(cluster).await.map_err(|error| UpgradeError::Backup(error.to_string()))?;
+                made.flaw().map_or(Ok(()), |flaw| Err(UpgradeError::Backup(flaw)))?;
+                published.backup = Some(made.backup);
+            }
+            let order = OperationOrder {
+                key: operations::random_key().ok_or_else(|| PublishError::Unavailable("no random numbers".into()))?,
+                reason: reason.to_owned(),
+                change: Some(Change::Publish(self.order)),
+                ..OperationOrder::default()
+            };
+            let id = operations::order(cluster, order, false).await?.id;
+            let ended = operations::watch(cluster, id, PUBLISHED_WITHIN, |it| seen(&it.note)).await?;
+            Ok(Published {
+                operation: Some(id),
+                failure: (ended.state != State::Done).then_some(ended.note),
+                ..published
+            })
+        })
+    }
+}
+
+impl Look {
+    /// Asks the region's hosts in turn, its leader first.
+    async fn try_published(
+        &self,
+        cluster: &AdminCluster,
+        group: GroupId,
+        rules: Rules,
+    ) -> Result<Vec<PatchItem>, PublishError> {
+        let hosts = self.0.iter().zip(&cluster.nodes).filter_map(|(said, node)| {
+            let replica = said.as_ref()?.groups.iter().find(|it| it.group == group.0)?;
+            let has_state = replica.rules.is_some() && !replica.awaits_rules;
+            has_state.then_some(((replica.has_role(ReplicaRole::Leader), replica.applied_index), node))
+        });
+        let mut hosts = Vec::from_iter(hosts);
+        hosts.sort_by_key(|(rank, _)| std::cmp::Reverse(*rank));
+        let mut silence = format!("no reachable node can run {group}: see `health`");
+        for (_, node) in hosts {
+            match node.change_rules(request(group, rules, true)).await {
+                Ok(reply) => match Code::from_u32(reply.code) {
+                    Some(Code::Ok) => return Ok(reply.patch),
+                    Some(Code::Unavailable) => silence = reply.reason,
+                    _ => return Err(UpgradeError::Untaken { group, rules, reason: reply.reason }.into()),
+                },
+                Err(error @ CallError::Refused { .. }) => return Err(PublishError::Call(error)),
+                Err(error @ CallError::NoAnswer { .. }) => silence = error.to_string(),
+            }
+        }
+        Err(PublishError::Unavailable(silence))
+    }
+}

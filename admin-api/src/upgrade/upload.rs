@@ -1,0 +1,110 @@
+//! Gets the files of a publish to the nodes. One node takes them, and the others fetch them from it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+use marchland_proto::cluster::rules_request::What;
+use marchland_proto::cluster::{FilePiece, RulesReply};
+use marchland_proto::codes::Code;
+use marchland_proto::storage::GameVersion;
+use tokio::time::{Instant, sleep};
+
+use super::LOOK_AGAIN;
+use super::publish::PublishError;
+use crate::client::{AdminCluster, AdminNode, CallError};
+
+/// It fits the largest request that a node accepts.
+const PIECE_BYTES: usize = 192 * 1024;
+/// How long nodes may be starting.
+const STARTED_WITHIN: Duration = Duration::from_secs(10);
+/// How long a node may be busy with other rules, or wait for a peer's files.
+const LOADED_WITHIN: Duration = Duration::from_secs(60);
+
+/// A node that responds, with the rules that it has.
+pub(super) struct Responding<'a> {
+    pub(super) node: &'a AdminNode,
+    pub(super) said: RulesReply,
+}
+
+/// Repeats a request while the node is busy.
+pub(super) async fn ask(node: &AdminNode, what: What, within: Duration) -> Result<RulesReply, PublishError> {
+    let end = Instant::now() + within;
+    loop {
+        let reply = node.rules(what.clone()).await.map_err(|error| match error {
+            CallError::Refused { .. } => PublishError::Call(error),
+            CallError::NoAnswer { .. } => PublishError::Unavailable(error.to_string()),
+        })?;
+        let described = || format!("node at {}: {}", node.address(), reply.reason);
+        match Code::from_u32(reply.code) {
+            Some(Code::Ok) => return Ok(reply),
+            Some(Code::Unavailable) if Instant::now() < end => sleep(LOOK_AGAIN).await,
+            Some(Code::Unavailable) => return Err(PublishError::Unavailable(described())),
+            _ => return Err(PublishError::Refused(described())),
+        }
+    }
+}
+
+/// Leaves out the nodes that are unavailable. It fails if all are, or if one refuses.
+fn available<T>(results: impl IntoIterator<Item = Result<T, PublishError>>) -> Result<Vec<T>, PublishError> {
+    let (mut found, mut silence) = (Vec::new(), PublishError::Unavailable("there is no node".into()));
+    for result in results {
+        match result {
+            Ok(value) => found.push(value),
+            Err(error @ PublishError::Unavailable(_)) => silence = error,
+            Err(error) => return Err(error),
+        }
+    }
+    if found.is_empty() { Err(silence) } else { Ok(found) }
+}
+
+pub(super) async fn responding(cluster: &AdminCluster) -> Result<Vec<Responding<'_>>, PublishError> {
+    let end = Instant::now() + STARTED_WITHIN;
+    loop {
+        let replies = join_all(cluster.nodes.iter().map(|node| ask(node, What::Describe(true), Duration::ZERO))).await;
+        let nodes = cluster.nodes.iter().zip(replies).map(|(node, said)| said.map(|said| Responding { node, said }));
+        match available(nodes) {
+            Err(PublishError::Unavailable(_)) if Instant::now() < end => sleep(LOOK_AGAIN).await,
+            nodes => return nodes,
+        }
+    }
+}
+
+async fn put(node: &AdminNode, digest: u64, file: &Bytes) -> Result<(), PublishError> {
+    let mut piece = FilePiece { digest, size_bytes: file.len() as u64, ..FilePiece::default() };
+    loop {
+        let taken = ask(node, What::Put(piece.clone()), STARTED_WITHIN).await?.piece.unwrap_or_default().offset;
+        if taken >= piece.size_bytes {
+            return Ok(());
+        }
+        let from = taken as usize;
+        (piece.offset, piece.bytes) = (taken, file.slice(from..file.len().min(from + PIECE_BYTES)));
+    }
+}
+
+/// Has every node that responds build a version, and returns what the first one has built.
+pub(super) async fn load(
+    nodes: &[Responding<'_>],
+    version: GameVersion,
+    files: &BTreeMap<u64, Bytes>,
+) -> Result<RulesReply, PublishError> {
+    let mut first = Err(PublishError::Unavailable("there is no node".into()));
+    for Responding { node, .. } in nodes {
+        let uploaded = async {
+            for (digest, file) in files {
+                put(node, *digest, file).await?;
+            }
+            ask(node, What::Load(version), LOADED_WITHIN).await
+        };
+        first = uploaded.await;
+        if !matches!(first, Err(PublishError::Unavailable(_))) {
+            break;
+        }
+    }
+    let first = first?;
+    let built = What::Load(first.version.unwrap_or_default());
+    // A node that fails now gets the files from the others later.
+    available(join_all(nodes.iter().map(|it| ask(it.node, built.clone(), STARTED_WITHIN))).await)?;
+    Ok(first)
+}

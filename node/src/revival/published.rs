@@ -1,0 +1,92 @@
+//! The rules that a backup has, if they were published to its world.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context, anyhow, ensure};
+use bytes::Bytes;
+use marchland_admin::backup::{Manifest, Shelf};
+use marchland_admin::files::{by_digest, digest, read_list};
+use marchland_proto::storage::{FileChunk, GameVersion, Publications, RulesIndex};
+use marchland_router::chunk_records;
+use marchland_router_core::Key;
+use marchland_types::GroupKind;
+use prost::Message;
+
+use super::Stopped;
+use crate::game::folder::{Folder, RulesFolder};
+use crate::game::served::AnyServed;
+use crate::seams::{Production, Seams};
+
+fn each_record(
+    (shelf, backup): (&Shelf, &Manifest),
+    mut read: impl FnMut(Key, &[u8]) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let directory = backup.groups.iter().find(|state| state.id().kind() == Some(GroupKind::Directory));
+    for chunk in shelf.pages(directory.context("the backup has no directory")?) {
+        let (page, _) = chunk_records(chunk?)?;
+        for (key, value) in page.keys.iter().zip(&page.values) {
+            Key::decode(key).map_or(Ok(()), |key| read(key, value))?;
+        }
+    }
+    Ok(())
+}
+
+fn read_files(backup: (&Shelf, &Manifest), wanted: &BTreeSet<u64>) -> anyhow::Result<BTreeMap<u64, Bytes>> {
+    let mut chunks = BTreeMap::new();
+    each_record(backup, |key, value| {
+        if let Key::File(file, index) = key
+            && wanted.contains(&file)
+        {
+            chunks.insert((file, index), FileChunk::decode(value)?.bytes);
+        }
+        Ok(())
+    })?;
+    let whole = |file: &u64| {
+        let parts = Vec::from_iter(chunks.range((*file, 0)..=(*file, u32::MAX)).map(|(_, bytes)| &bytes[..]));
+        let bytes = Bytes::from(parts.concat());
+        ensure!(digest(&bytes) == *file, "the backup lacks the published file {file:016x}");
+        Ok((*file, bytes))
+    };
+    wanted.iter().map(whole).collect()
+}
+
+/// The game to check and restore a backup with: the rules that were published last, or else those of the build.
+pub fn game_of_backup(
+    served: AnyServed<Production>,
+    backup: (&Shelf, &Manifest),
+) -> anyhow::Result<AnyServed<Production>> {
+    if served.game.publishable().is_none() {
+        return Ok(served);
+    }
+    let mut last = GameVersion::default();
+    each_record(backup, |key, value| {
+        if key == Key::Publications {
+            last = Publications::decode(value)?.kept.pop().and_then(|it| it.version).unwrap_or_default();
+        }
+        Ok(())
+    })?;
+    if last.files == 0 {
+        ensure!(!served.game.is_blank(), "the backup has no published rules: restore it with the game's own server");
+        return Ok(served);
+    }
+    let list = read_list(&read_files(backup, &[last.files].into())?[&last.files])?;
+    let files = read_files(backup, &list.iter().map(|file| file.digest).collect())?;
+    let files = list.into_iter().map(|file| (file.path, files[&file.digest].clone())).collect();
+    served.game.with_files(files).map_err(|why| anyhow!("this server cannot build the backup's rules: {why}"))
+}
+
+impl Stopped {
+    /// Writes the published files into the data folder, because the node needs them before it opens its directory.
+    pub(super) async fn install_rules(&self, served: &AnyServed<Production>) -> anyhow::Result<()> {
+        let Some(version) = self.directory().publications().await?.pop().and_then(|last| last.version) else {
+            return Ok(());
+        };
+        let (list, files) = by_digest(&served.game.files());
+        if list == version.files {
+            let folder = RulesFolder::new(self.seams.disk(), &self.settings.data);
+            files.iter().try_for_each(|(file, bytes)| folder.write(*file, bytes))?;
+            folder.set_index(&RulesIndex { kept: vec![version], current: Some(version) })?;
+        }
+        Ok(())
+    }
+}

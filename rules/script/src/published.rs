@@ -1,0 +1,51 @@
+//! A pack as the files that `marchland publish` stores in a world, and the game that a node builds from them.
+//!
+//! Maps and tables are files of their own, so that a publish sends only what has changed.
+
+use std::sync::Arc;
+
+use marchland::engine::Files;
+use marchland::{App, Content, Publishable};
+
+use crate::names::keep;
+use crate::pack::{LoadError, Pack};
+
+/// The compiled scripts: a pack without content.
+const PROGRAM: &str = "rules.pack";
+/// The ground of a server that has no rules yet. It must have room for any grid.
+const BLANK_SIDE_M: f32 = 16_384.0;
+
+impl Pack {
+    /// The files to publish. A game without scripts has only its content.
+    #[must_use]
+    pub fn to_files(&self) -> Files {
+        let content = self.content.iter().map(|file| (file.path.to_owned(), file.bytes.into()));
+        let program =
+            self.has_scripts().then(|| (PROGRAM.to_owned(), self.with_content(Arc::default()).encode().into()));
+        content.chain(program).collect()
+    }
+
+    /// Its content has only paths, because bytes would have to live as long as the process. The app reads `files`.
+    pub(crate) fn of_files(files: &Files) -> Option<Result<Self, LoadError>> {
+        let paths = files.keys().filter(|path| *path != PROGRAM);
+        let content = paths.map(|path| Content { path: keep(path), bytes: &[] });
+        Some(Self::decode(files.get(PROGRAM)?).map(|pack| pack.with_content(content.collect())))
+    }
+}
+
+/// The game of a server that has no Rust rules. Without files, it waits for the first `marchland publish`.
+#[must_use]
+pub fn host(files: Files) -> Publishable {
+    Publishable::of_files(files, |files| {
+        let pack = Pack::of_files(files);
+        let name = pack.iter().flatten().next().map_or("", Pack::name);
+        let mut app = App::with_files(name, files);
+        match pack {
+            Some(Ok(pack)) => _ = app.plugin(pack),
+            Some(Err(error)) => app.reject(error.into()),
+            None if files.is_empty() => _ = app.open_ground(BLANK_SIDE_M),
+            None => app.reject("the world's server runs only GDScript, but the game has no scripts".into()),
+        }
+        app
+    })
+}

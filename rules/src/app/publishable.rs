@@ -1,0 +1,93 @@
+//! A game that can be set up again from other files, which is what `marchland publish` needs.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use marchland_region_core::{Files, Rebuild, TileGround};
+
+use super::{App, Plugin};
+use crate::{Content, Rules};
+
+type SetUp = dyn Fn(&Arc<Files>) -> App + Send + Sync;
+
+/// A game whose tables, maps and scripts can be published to a running world. [`App::publishable`] makes one.
+///
+/// It is not an [`App`], because anything that was added to it would be missing from the published rules.
+#[derive(Clone)]
+pub struct Publishable {
+    set_up: Arc<SetUp>,
+    files: Arc<Files>,
+    is_blank: bool,
+}
+
+impl Publishable {
+    /// For scripts. Without files, the game only stands in for rules that have yet to be published.
+    #[doc(hidden)]
+    pub fn of_files(files: Files, set_up: impl Fn(&Arc<Files>) -> App + Send + Sync + 'static) -> Self {
+        Self { set_up: Arc::new(set_up), is_blank: files.is_empty(), files: files.into() }
+    }
+
+    /// Sets the game up.
+    #[must_use]
+    pub fn app(&self) -> App {
+        let mut app = (self.set_up)(&self.files);
+        app.publishable = Some(self.clone());
+        app
+    }
+}
+
+impl App {
+    /// A game that consists of one plugin, and takes its tables, maps and scripts from `marchland publish`. The server
+    /// runs the plugin again for each publish, so it must register the same things every time.
+    pub fn publishable(name: &str, plugin: impl Plugin + Clone + Send + Sync + 'static) -> Publishable {
+        let name = name.to_owned();
+        let set_up = move |files: &Arc<Files>| {
+            let mut app = Self::with_files(&name, files);
+            app.plugin(plugin.clone());
+            app
+        };
+        Publishable { set_up: Arc::new(set_up), files: Arc::default(), is_blank: false }
+    }
+
+    /// An empty game that reads these files instead of a [`Content`] with the same path.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_files(name: &str, files: &Arc<Files>) -> Self {
+        Self { files: files.clone(), ..Self::new(name) }
+    }
+
+    /// Empty unless the game is set up for a publish.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn files(&self) -> &Arc<Files> {
+        &self.files
+    }
+}
+
+impl Content {
+    /// The published file with this path, or else the one that is compiled in.
+    pub(crate) fn read(self, published: &Files) -> Bytes {
+        let path = crate::map::normalised(self.path.as_ref());
+        let parts = Vec::from_iter(path.iter().map(|part| part.to_string_lossy()));
+        published.get(&parts.join("/")).cloned().unwrap_or_else(|| Bytes::from_static(self.bytes))
+    }
+}
+
+impl Rebuild<Self> for Rules {
+    fn files(&self) -> &Files {
+        &self.app.files
+    }
+
+    fn is_blank(&self) -> bool {
+        self.app.publishable.as_ref().is_some_and(|game| game.is_blank)
+    }
+
+    fn with_files(&self, files: Files) -> Result<Self, String> {
+        let set_up = self.app.publishable.as_ref().ok_or("the game does not use `App::publishable`")?.set_up.clone();
+        Publishable { set_up, files: files.into(), is_blank: false }.app().build().map_err(|errors| errors.to_string())
+    }
+
+    fn tiles(&self) -> Option<(&TileGround, &[u8], &[String])> {
+        self.map().map(|map| (&map.ground, &map.classes[..], &map.class_names[..]))
+    }
+}

@@ -1,0 +1,35 @@
+//! Finds the changes of a schema that break clients which were generated before them.
+
+use super::change::Reader;
+use super::{Schema, Shape};
+
+impl Schema {
+    /// Describes each route, event and component that a client of this schema can no longer use with `new`.
+    #[must_use]
+    pub fn breaks_with(&self, new: &Self) -> Vec<String> {
+        let kept = new.seen_by_clients();
+        let broken = self.seen_by_clients().into_iter().filter_map(|(what, old_type)| {
+            let Some((_, new_type)) = kept.iter().find(|(other, _)| *other == what) else {
+                return Some(format!("{what} is gone"));
+            };
+            let change = self.shape(old_type)?.check_for(Reader::Client, None, &new.shape(new_type)?).err()?;
+            Some(format!("{what}: {change}"))
+        });
+        broken.collect()
+    }
+
+    /// Each with the name of its type.
+    fn seen_by_clients(&self) -> Vec<(String, &str)> {
+        let routes = self.routes.iter().flat_map(|it| {
+            [(format!("route {}", it.name), &*it.request), (format!("the reply of route {}", it.name), &*it.reply)]
+        });
+        let events = self.events.iter().map(|it| (format!("event {}", it.name), &*it.ty));
+        let components =
+            self.components.iter().filter_map(|it| Some((format!("component {}", it.name), it.ty.as_deref()?)));
+        routes.chain(events).chain(components).collect()
+    }
+
+    fn shape(&self, root: &str) -> Option<Shape> {
+        self.types.definitions.contains_key(root).then(|| Shape { root: root.to_owned(), types: self.types.clone() })
+    }
+}
