@@ -1,0 +1,156 @@
+"""Follows docs/publishing.md with the stock server. Only the bots run the game's own."""
+
+import json
+import random
+import re
+import shutil
+import time
+
+import pytest
+from conftest import commands, eventually, http, kill
+
+EDITION = """extends MarchlandRules
+
+
+class Mark:
+\textends Component
+\tvar {field}: int
+
+
+func plugin(app: App) -> void:
+\tapp.every_character(Mark).command("edition", func(_ctx: Ctx) -> int: return {number})
+\tapp.route("{route}", func(_ctx: Ctx, _who: Entity) -> int: return {number})
+"""
+
+
+class World:
+    def __init__(self, site):
+        self.site, self.nodes, self.game = site, {}, site.folder / "mygame"
+        site.run("marchland new mygame --gdscript")
+        (site.folder / "token.key").write_text("ab" * 32)
+        self.edit(0)
+        init, self.start, self.first = commands("publishing.md", "A new world")
+        site.run(f"{init} --grid 2x2 --backup-to {site.folder}/backups", cwd=self.game)
+
+    def edit(self, number, field="seen", route="edition"):
+        (self.game / "rules/edition.gd").write_text(EDITION.format(number=number, field=field, route=route))
+
+    def node(self, number):
+        env = {"TOKEN_KEY": str(self.site.folder / "token.key"), "TOKENS_FOR": "anyone"}
+        env = {f"MARCHLAND_DEVELOPMENT__{name}": value for name, value in env.items()}
+        self.nodes[number] = self.site.node(number, f"10.0.0.{number}", self.start, **env)
+
+    def publish(self, options="--yes", code=0):
+        return self.site.run(f"marchland publish --profile ../live {options}", code, cwd=self.game)
+
+    def listed(self):
+        return json.loads(self.publish("--list --json"))
+
+    def editions(self):
+        regions = json.loads(self.site.admin("call edition --json"))["results"]
+        assert len(regions) == 4, regions
+        return {region["result"]["value"] for region in regions}
+
+    def is_idle(self):
+        operations = json.loads(self.site.admin("operation list --json"))
+        return all(it["state"] not in ("preparing", "handing_off") for it in operations if it["kind"] == "rules")
+
+
+@pytest.fixture
+def world(site):
+    world = World(site)
+    for number in (1, 2, 3):
+        world.node(number)
+    eventually(lambda: "marchland publish" in site.admin("health", code=1))
+    assert "the world will start" in site.run(f"{world.first} --yes", cwd=world.game)
+    site.until_well(3)
+    return world
+
+
+def lose_every_machine(world, edition):
+    site = world.site
+    assert site.run("cd live; marchland verify").endswith("\nsound\n")
+    for region in range(1, 5):
+        summary = json.loads(site.run(f"marchland replay --data live-1/data --region {region} --summary --json"))
+        assert summary["summary"]["agrees"] and summary["summary"]["hashes_equal"] > 0
+    site.admin("backup --out backups")
+    listed = world.listed()
+    kill(*world.nodes.values())
+    for number in world.nodes:
+        shutil.rmtree(site.folder / f"live-{number}")
+    site.run("cp -r live/node-1 live-1; cd live-1; marchland restore --from ../backups --config node.toml")
+    for number in world.nodes:
+        world.node(number)
+    site.until_well(len(world.nodes))
+    assert (world.editions(), world.listed()) == ({edition}, listed)
+    assert site.run("cd live; marchland verify").endswith("\nsound\n")
+
+
+def test_the_stock_server_runs_what_is_published(site, world):
+    ada = site.player("Ada", "10.0.0.1")
+    assert "has these files already" in world.publish("")
+    world.edit(1, route="version")
+    assert "add --yes" in world.publish("", code=1)
+    assert "route edition is gone" in world.publish("--dry-run")
+    assert world.editions() == {0}
+    assert "backup" in world.publish("--yes --reason 'the first patch'")
+    assert world.editions() == {1}
+    assert '"version"' in http("http://10.0.0.2:7201/play/game.json")
+    assert [(it["by"], it["reason"]) for it in world.listed()] == [("admin", ""), ("admin", "the first patch")]
+
+    world.edit(2, field="renamed")
+    assert "`seen` was removed or renamed" in world.publish(code=1)
+    world.edit(2)
+    manifest = world.game / "marchland.toml"
+    own = manifest.read_text()
+    manifest.write_text(own.replace("mygame", "other"))
+    assert 'the world runs the game "mygame"' in world.publish(code=1)
+    manifest.write_text(own)
+
+    kill(world.nodes[3])
+    world.publish("--yes --no-backup")
+    world.publish("--yes --no-backup --back 2")
+    world.node(3)
+    site.until_well(3)
+    site.admin("region move --region 1 --to 3")
+    assert world.editions() == {1}
+    assert ada.leave()["connections"] == 1
+    lose_every_machine(world, edition=1)
+
+
+def test_twenty_publishes_under_faults(site, world):
+    chance = random.Random(1)
+    site.run("marchland build --out ../bots", cwd=world.game)
+    edge = "--url ws://10.0.0.1:7301 --http http://10.0.0.1:7201"
+    bots = site.start("bots", f"./bots bots {edge} --count 8 --seconds 900")
+    ada = site.player("Ada", "10.0.0.1")
+    for number in range(1, 21):
+        world.edit(number)
+        if number == 4:
+            kill(world.nodes[3])
+        elif number == 9:
+            world.node(3)
+            site.until_well(3)
+        elif number == 12:
+            site.admin("node invite 10.0.0.4")
+            world.node(4)
+        elif number > 13 or number < 4:
+            command = site.start("publish", "marchland publish --profile ../live --yes --no-backup", cwd=world.game)
+            time.sleep(chance.uniform(0.5, 3))
+            victim = chance.choice([2, 3, None])
+            kill(world.nodes[victim] if victim else command)
+            command.wait()
+            if victim:
+                world.node(victim)
+            site.until_well(len(world.nodes))
+            eventually(world.is_idle)
+            # It has finished by itself, or changed nothing.
+            eventually(lambda: world.editions() in ({number - 1}, {number}))
+        world.publish("--yes --no-backup")
+        eventually(lambda: world.editions() == {number})
+    site.until_well(4)
+    assert ada.leave()["connections"] == 1
+    bots.terminate()
+    assert bots.wait() == 0
+    assert re.search(r"^ gold +[1-9]", site.run("cd live; marchland verify"), re.M)
+    lose_every_machine(world, edition=20)
