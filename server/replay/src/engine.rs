@@ -377,7 +377,10 @@ impl From<anyhow::Error> for ReplayError {
 fn begin<G: Game>(source: &mut Source, game: &Arc<G>, from: Option<u64>) -> anyhow::Result<(Region<G>, Start)> {
     let mut start = source.start(from)?;
     loop {
-        let Start::Checkpoint(stored) = &start else { return Ok((Region::new(game.clone()), start)) };
+        let Start::Checkpoint(stored) = &start else {
+            let first = source.genesis().map(|it| source.game_with((it.rules_version, it.content_hash).into(), game));
+            return Ok((Region::new(first.unwrap_or_else(|| game.clone())), start));
+        };
         let game = &source.game_with((stored.header.rules_version, stored.header.content_hash).into(), game);
         source.check_rules(stored, &**game)?;
         match source.load(stored, game) {

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
-use marchland_proto::storage::{CheckpointHeader, RegionEntry, region_entry};
+use marchland_proto::storage::{CheckpointHeader, Genesis, RegionEntry, region_entry};
 use marchland_raft::{Payload, logged_entry};
-use marchland_region_core::{Game, Region};
+use marchland_region_core::{Game, Region, RulesId};
 use marchland_storage::checkpoint::{CheckpointInfo, Checkpoints};
 use marchland_storage::disk::ReadOnlyDisk;
 use marchland_storage::folder::{FolderError, FolderOwner, checkpoints_dir, log_dir};
@@ -168,7 +168,7 @@ impl Source {
     }
 
     /// The game with these rules: that of the build, or one that was published. Otherwise it is the build's too.
-    pub fn game_with<G: Game>(&self, rules: marchland_region_core::RulesId, own: &Arc<G>) -> Arc<G> {
+    pub fn game_with<G: Game>(&self, rules: RulesId, own: &Arc<G>) -> Arc<G> {
         let published = || marchland_node::published_game(ReadOnlyDisk, &self.folder, &**own, rules);
         (!rules.fits(&**own)).then(published).flatten().unwrap_or_else(|| own.clone())
     }
@@ -254,11 +254,16 @@ impl Source {
         if let Start::Checkpoint(stored) = self.start(from).ok()? {
             return Some(stored.header.content_hash);
         }
+        self.genesis().map(|genesis| genesis.content_hash)
+    }
+
+    /// The entry that created the region, if the log still has it.
+    pub fn genesis(&mut self) -> Option<Genesis> {
         (0..=self.history.committed()?.0).find_map(|index| {
             let entry = logged_entry(&self.history.entry(LogIndex(index)).ok()??).ok()?;
             let Payload::Command(bytes) = entry.payload else { return None };
             let region_entry::Body::Genesis(genesis) = RegionEntry::decode(bytes).ok()?.body? else { return None };
-            Some(genesis.content_hash)
+            Some(genesis)
         })
     }
 
