@@ -108,6 +108,7 @@ fn preview(plan: &Plan, breaks_clients: &[String]) -> String {
     text + &match (plan.first, plan.unchanged) {
         (true, _) => format!("the world will start with rules {}\n", plan.rules),
         (_, true) => format!("the world has these files already: rules {}\n", plan.rules),
+        _ if plan.regions == 1 => format!("1 region will get rules {}\n", plan.rules),
         _ => format!("{} regions will get rules {}\n", plan.regions, plan.rules),
     }
 }
