@@ -216,6 +216,9 @@ const TESTS: &[Test] = &[
     shared(Gate, "stored_mutes: a stored world of behaviour 6 lists its mutes", |scene| Box::pin(stored::mutes(scene))),
     shared(Gate, "stored_groups: a world with added groups gets more", |scene| Box::pin(stored::groups(scene))),
     shared(Gate, "stored_scripts: a stored game in GDScript replays", |scene| Box::pin(stored::scripts(scene))),
+    shared(Gate, "stored_published: a stored world keeps its published rules", |scene| {
+        Box::pin(stored::published(scene))
+    }),
     shared(Gate, "stored_aged: parked homes wake, and a near limit is reported", |scene| Box::pin(stored::aged(scene))),
     shared(Gate, "stored_ancestry: a stored world keeps its identity", |scene| Box::pin(stored::ancestry(scene))),
     shared(Gate, "stored_scheduled: a backup with deltas is restored", |scene| Box::pin(stored::scheduled(scene))),

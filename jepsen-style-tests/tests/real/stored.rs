@@ -265,11 +265,7 @@ pub async fn groups(demo: &Scene) -> anyhow::Result<Outcome> {
 pub async fn scripts(demo: &Scene) -> anyhow::Result<Outcome> {
     let data = demo.folder.join("cluster");
     SCRIPTS.unpack(&demo.binary, &data).await?;
-    let server = demo.folder.join("server");
-    let built = demo.binary.command().args(["build", "--out"]).arg(&server).current_dir(data.join("game")).output();
-    let built = built.await?;
-    ensure!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-    let scene = &Scene { binary: Binary::at(&server.to_string_lossy())?, folder: demo.folder.clone() };
+    let scene = &with_server_of(demo, &data.join("game")).await?;
     let mut cluster = scene.cluster(&[])?;
     let desk = Desk::of(scene, &cluster);
     let replay = "replay --data ~/cluster/node-1 --region 1 --summary";
@@ -284,6 +280,42 @@ pub async fn scripts(demo: &Scene) -> anyhow::Result<Outcome> {
     SCRIPTS.is_in(scene, &cluster).await?;
     cluster.stop().await?;
     Ok(Outcome::Shown("a new compilation and the stored pack replay the log".into()))
+}
+
+/// The server is built with other rules, so the published ones can come only from the data folder or the backup.
+pub async fn published(demo: &Scene) -> anyhow::Result<Outcome> {
+    let data = demo.folder.join("cluster");
+    PUBLISHED.unpack(&demo.binary, &data).await?;
+    std::fs::rename(data.join("backups"), demo.folder.join("backups"))?;
+    let script = data.join("game/rules/edition.gd");
+    std::fs::write(&script, std::fs::read_to_string(&script)?.replace("return 2", "return 0"))?;
+    let scene = &with_server_of(demo, &data.join("game")).await?;
+    let mut cluster = scene.cluster(&[])?;
+    let (stock, desk) = (Desk::of(demo, &cluster), Desk::of(scene, &cluster));
+    let summary = stock.run("replay --data ~/cluster/node-1 --region 1 --summary").await?;
+    ensure!(summary.contains("content 0x3db6ee0eb6b150f1") && summary.contains("326 of 326 match"), "{summary}");
+    let edition = async || anyhow::Ok(desk.admin("call edition").await?["results"][0]["result"]["value"].clone());
+    for is_restored in [false, true] {
+        if is_restored {
+            std::fs::remove_dir_all(&data)?;
+            desk.run("restore --from ~/backups --data ~/cluster").await?;
+        }
+        cluster.start().await?;
+        PUBLISHED.has_all(&cluster).await?;
+        ensure!(edition().await? == 2);
+        stock.run("publish --ready-file READY --back --yes").await?;
+        ensure!(edition().await? == 1);
+        cluster.stop().await?;
+    }
+    Ok(Outcome::Shown("the log replays across two publishes, and the world can go back".into()))
+}
+
+/// Builds the server of a game in GDScript.
+async fn with_server_of(demo: &Scene, game: &Path) -> anyhow::Result<Scene> {
+    let server = demo.folder.join("server");
+    let built = demo.binary.command().args(["build", "--out"]).arg(&server).current_dir(game).output().await?;
+    ensure!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+    Ok(Scene { binary: Binary::at(&server.to_string_lossy())?, folder: demo.folder.clone() })
 }
 
 /// The stored world's own token key is gone, so the players get their tokens from a site.
@@ -590,6 +622,15 @@ const GROUPS: Stored =
 
 const SCRIPTS: Stored =
     Stored { file: "cluster-scripts.tar.zst", cluster: "dev-44959bf7", characters: 6, operations: 0, ..GROUPS };
+
+const PUBLISHED: Stored = Stored {
+    file: "cluster-published.tar.zst",
+    cluster: "dev-616be1f2",
+    characters: 2,
+    items: 0,
+    operations: 2,
+    ..MUTES
+};
 
 /// The demo with its door and inn, at behaviour 4.
 const MAPS: Stored = Stored {
