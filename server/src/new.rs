@@ -142,7 +142,7 @@ fn text_for(text: &str, template: &str, name: &str, sources: &str) -> String {
     let text = ["--bin ", "--tag ", "release/"].into_iter().fold(text.replace("\r\n", "\n"), rename);
     text.replace(&class_name(template), &class_name(name))
         .replace(&package, &format!("name = \"{name}\""))
-        .replace(&format!("App::new(\"{template}\")"), &format!("App::new(\"{name}\")"))
+        .replace(&format!("App::publishable(\"{template}\""), &format!("App::publishable(\"{name}\""))
         .replace(&format!("{template}::"), &format!("{}::", name.replace('-', "_")))
         .replace(&format!("# {template}\n"), &format!("# {name}\n"))
         .replace(SOURCES, sources)
@@ -208,7 +208,7 @@ mod tests {
         };
         assert!(
             read("Cargo.toml").contains("name = \"my-game\"")
-                && read("src/main.rs").contains("App::new(\"my-game\").plugin(my_game::game)")
+                && read("src/main.rs").contains("App::publishable(\"my-game\", my_game::game)")
         );
         for ((path, _), name) in template.files(Language::Rust) {
             assert!(!read(path).contains(SOURCES) && !read(path).contains(&format!("{name}::")), "{path}");

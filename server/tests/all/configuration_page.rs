@@ -114,7 +114,7 @@ fn every_key_is_on_the_page_and_no_other() {
     (config.world.replicas, config.edge.steer_after_s) = (Some(3), Some(60));
     config.edge.io_uring = Some(true);
     (config.world.social, config.world.instances, config.world.economy) = (true, true, true);
-    config.world.movement = true;
+    (config.world.movement, config.world.published) = (true, true);
     config.world.ground = GroundConfig::Open { side_m: 100.0 };
     keys.extend(keys_of(&config).into_keys());
     assert_eq!(page_keys().into_keys().collect::<BTreeSet<_>>(), keys);
