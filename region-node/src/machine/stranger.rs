@@ -14,7 +14,8 @@ use marchland_storage::disk::Disk;
 use marchland_types::point;
 use tokio::sync::oneshot;
 
-use super::{About, CHECKPOINT_FORMAT, MemoryBody, RegionMachine, lock, write};
+use super::checkpoint::{About, CHECKPOINT_FORMAT, write};
+use super::{MemoryBody, RegionMachine, lock};
 use crate::executor::Executor;
 use crate::misfit::Misfit;
 use crate::port::RulesFacts;
