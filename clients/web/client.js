@@ -43,6 +43,8 @@ export class Client {
   #worldGround;
   /** @type {client_Walls|undefined} the walls that the server sent for the map of `#worldGround` */
   #worldWalls;
+  /** @type {number|bigint|undefined} as of the last frame */
+  #contentHash;
   /** @type {Instance|null} */
   #instance = null;
   /** @type {Walls|undefined} */
@@ -460,6 +462,9 @@ export class Client {
     this.#calls?.flush();
     this.#checkEntered();
     if (frame.resync) this.#emit('resync');
+    const hashBefore = this.#contentHash;
+    this.#contentHash = walls?.content_hash ?? hashBefore;
+    if (hashBefore !== undefined && hashBefore !== this.#contentHash) this.#emit('content');
     this.#emit('frame');
   }
 

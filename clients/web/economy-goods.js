@@ -81,6 +81,7 @@ export class Goods {
 
   async loadAssets(from = '') {
     const page = await this.ask('assets.list', { text: '', from });
+    if (page && !from) this.assets.clear();
     for (const asset of page?.assets ?? []) this.assets.set(asset.id, asset);
     if (page?.next) await this.loadAssets(page.next);
     else this.changed();

@@ -54,6 +54,11 @@ export class Economy {
     });
     client.onOwn('Bag', page.refresh);
     client.on('resync', () => this.#root.hidden || this.#panels[this.#tab].load?.());
+    client.on('content', () => {
+      if (element('economy-toggle').hidden) return;
+      goods.loadAssets();
+      if (!this.#root.hidden) this.#panels[this.#tab].load?.();
+    });
     const timer = setInterval(() => this.#root.hidden || this.#nearby === this.#survey() || this.#draw(), SURVEY_MS);
     client.on('end', () => {
       clearInterval(timer);

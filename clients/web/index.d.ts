@@ -143,6 +143,8 @@ export interface Listeners<Components = Untyped['components']> {
   notice(text: string): void;
   /** Pushed events have begun to arrive, or some may have been missed. Fetch the state that they describe. */
   resync(): void;
+  /** A publish or an upgrade has changed the rules. Fetch tables again, such as assets and prices. */
+  content(): void;
   /**
    * The character is in another instance, or `null`: back in the world, or the session has ended. All entities of the
    * old map have left the view, and `position` and `entities` are those of the new one.

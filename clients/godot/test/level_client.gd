@@ -17,6 +17,7 @@ func _initialize() -> void:
 		_a_vector_has_its_height_last,
 		_another_version_is_reported,
 		_a_large_level_is_downloaded,
+		_each_patch_is_announced_once,
 	]
 	_run("level client", tests)
 
@@ -32,9 +33,10 @@ func _begin() -> void:
 
 
 ## Without a level, the map is open ground.
-func _send_map(level: MarchlandLevel, has_file := true, serial := 0) -> void:
+func _send_map(level: MarchlandLevel, has_file := true, serial := 0, content_hash := 0) -> void:
 	var told := MarchlandMessages.ServerMessage.new()
 	told.walls = MarchlandMessages.WallsMessage.new()
+	told.walls.content_hash = content_hash
 	if level != null:
 		told.walls.level_id = level.id()
 		told.walls.level = level.file if has_file else PackedByteArray()
@@ -214,3 +216,11 @@ func _a_large_level_is_downloaded() -> void:
 		await _until(5.0, "it loads", func() -> bool: return not _client._is_loading)
 		_check(_is_predicted() == (level == _side), "only the right file is used")
 	_check(_mismatches == [_level.id()], "%s were reported" % [_mismatches])
+
+
+func _each_patch_is_announced_once() -> void:
+	var seen: Array[int] = []
+	_client.content_changed.connect(func() -> void: seen.append(_client.walls.content_hash))
+	for content_hash: int in [7, 7, 8, 8, 7]:
+		await _send_map(null, true, 0, content_hash)
+	_check(seen == [8, 7], "the client announced the contents %s" % [seen])
