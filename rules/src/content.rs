@@ -1,5 +1,8 @@
 //! Files that are compiled into a game.
 
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
 /// A map or a table. [`content!`](crate::content) makes one.
 #[derive(Clone, Copy, Debug)]
 pub struct Content {
@@ -15,4 +18,21 @@ macro_rules! content {
     ($path:literal) => {
         $crate::Content { path: $path, bytes: include_bytes!(concat!(env!("CARGO_MANIFEST_DIR"), "/", $path)) }
     };
+}
+
+/// Keeps a file for as long as the process lives, because the API takes it as `&'static`.
+///
+/// Each distinct value is kept once, so loading a game again costs nothing. Handlers must not call this.
+pub fn keep_bytes(bytes: &[u8]) -> &'static [u8] {
+    static KEPT: Mutex<BTreeSet<&'static [u8]>> = Mutex::new(BTreeSet::new());
+    let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
+    let known = kept.get(bytes).copied().unwrap_or_else(|| bytes.to_vec().leak());
+    kept.insert(known);
+    known
+}
+
+/// The same for a name or a path.
+#[must_use]
+pub fn keep(name: &str) -> &'static str {
+    str::from_utf8(keep_bytes(name.as_bytes())).expect("it has the bytes of a string")
 }

@@ -69,6 +69,8 @@ pub use tracing;
 
 pub use crate::app::{App, Call, Plugin, Publishable, SavedCharacter, SetupError, SetupErrors};
 pub use crate::content::Content;
+#[doc(hidden)]
+pub use crate::content::{keep, keep_bytes};
 pub use crate::ctx::Ctx;
 pub use crate::ctx::mail::Postponed;
 pub use crate::data::{Bundle, Component, Message, Resource, SeenBy, code_of};

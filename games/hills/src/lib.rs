@@ -10,7 +10,7 @@ use marchland::prelude::*;
 
 /// The whole game. Each feature is a plugin.
 pub fn game(app: &mut App) {
-    app.map(content!("content/map.level")).maps(content_folder!("content"));
+    app.map(content!("content/map.level")).maps(content_folder!("content")).published_maps("content");
     app.map_object("door", Wall::of).route("door.toggle", toggle);
     app.plugin(gem::plugin);
     app.plugin(monster::plugin);

@@ -14,7 +14,7 @@ pub const REACH: f32 = 2.5;
 
 /// The whole game. Each feature is a plugin.
 pub fn game(app: &mut App) {
-    app.map(content!("content/map.tmx")).maps(content_folder!("content"));
+    app.map(content!("content/map.tmx")).maps(content_folder!("content")).published_maps("content");
     app.plugin(friends).plugin(Chat::default());
     app.plugin(drill::plugin);
     app.plugin(purse::plugin);

@@ -1,20 +1,6 @@
-//! Names and files that live as long as the process, because the rules API takes them as `&'static`.
+//! Converts and compares the names of types, fields and routes.
 
-use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
-
-/// Each distinct value is kept once, so loading a game again costs nothing. Handlers must not call this.
-pub(crate) fn keep_bytes(bytes: &[u8]) -> &'static [u8] {
-    static KEPT: Mutex<BTreeSet<&'static [u8]>> = Mutex::new(BTreeSet::new());
-    let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
-    let known = kept.get(bytes).copied().unwrap_or_else(|| bytes.to_vec().leak());
-    kept.insert(known);
-    known
-}
-
-pub(crate) fn keep(name: &str) -> &'static str {
-    str::from_utf8(keep_bytes(name.as_bytes())).expect("it has the bytes of a string")
-}
+pub(crate) use marchland::{keep, keep_bytes};
 
 /// `NOT_STARTED` gives `NotStarted`, and `well.draw` gives `WellDraw`.
 pub(crate) fn pascal_case(name: &str) -> String {

@@ -46,6 +46,7 @@ struct Stored {
     digest: u64,
     program: Bytes,
     content: BTreeMap<String, Bytes>,
+    script_list: String,
 }
 
 /// A compiled game. Pass it to [`App::plugin`].
@@ -54,6 +55,8 @@ pub struct Pack {
     name: String,
     /// Of the scripts without their comments and layout. The API is left out, so a new release keeps it.
     digest: u64,
+    /// A line for each script: its own digest, a space, and its path.
+    pub(crate) script_list: String,
     pub(crate) program: Arc<Program>,
     pub(crate) content: Arc<[Content]>,
     sources: Arc<[Source]>,
@@ -108,11 +111,13 @@ impl Pack {
         let sources = scripts.collect::<Result<Vec<_>, _>>()?;
         let program = compile(&[stubs::sources(), sources.clone()].concat())?;
         check_shared(&sources)?;
-        let texts = sources.iter().flat_map(|source| [source.path().to_owned(), source.outline()]);
+        let outlines = Vec::from_iter(sources.iter().map(|source| [source.path().to_owned(), source.outline()]));
+        let line = |[path, text]: &[String; 2]| format!("{:016x} {RULES_FOLDER}/{path}\n", hash(0, text.as_bytes()));
         let content = files.iter().filter(|(path, _)| script_path(path).is_none());
         Ok(Self {
             name: name.to_owned(),
-            digest: texts.fold(0, |sum, text| hash(sum, text.as_bytes())),
+            digest: outlines.iter().flatten().fold(0, |sum, text| hash(sum, text.as_bytes())),
+            script_list: outlines.iter().map(line).collect(),
             program: program.into(),
             content: content.map(|(path, bytes)| Content { path: keep(path), bytes: keep_bytes(bytes) }).collect(),
             sources: sources.into(),
@@ -138,7 +143,8 @@ impl Pack {
     pub fn encode(&self) -> Vec<u8> {
         let content = self.content.iter().map(|file| (file.path.to_owned(), Bytes::from_static(file.bytes))).collect();
         let program = self.program.encode().into();
-        let body = Stored { name: self.name.clone(), digest: self.digest, program, content }.encode();
+        let script_list = self.script_list.clone();
+        let body = Stored { name: self.name.clone(), digest: self.digest, program, content, script_list }.encode();
         [HEADER, &crc32fast::hash(&body).to_le_bytes(), &body].concat()
     }
 
@@ -159,6 +165,7 @@ impl Pack {
             content: content.collect(),
             name: stored.name,
             digest: stored.digest,
+            script_list: stored.script_list,
             sources: Arc::default(),
         })
     }

@@ -12,6 +12,8 @@ use crate::pack::{LoadError, Pack};
 
 /// The compiled scripts: a pack without content.
 const PROGRAM: &str = "rules.pack";
+/// Lets `marchland publish` name the scripts that have changed. Nodes ignore it.
+const SCRIPT_LIST: &str = "rules.list";
 /// The ground of a server that has no rules yet. It must have room for any grid.
 const BLANK_SIDE_M: f32 = 16_384.0;
 
@@ -20,14 +22,17 @@ impl Pack {
     #[must_use]
     pub fn to_files(&self) -> Files {
         let content = self.content.iter().map(|file| (file.path.to_owned(), file.bytes.into()));
-        let program =
-            self.has_scripts().then(|| (PROGRAM.to_owned(), self.with_content(Arc::default()).encode().into()));
-        content.chain(program).collect()
+        let mut files = Files::from_iter(content);
+        if self.has_scripts() {
+            files.insert(PROGRAM.into(), self.with_content(Arc::default()).encode().into());
+            files.insert(SCRIPT_LIST.into(), self.script_list.clone().into());
+        }
+        files
     }
 
     /// Its content has only paths, because bytes would have to live as long as the process. The app reads `files`.
     pub(crate) fn of_files(files: &Files) -> Option<Result<Self, LoadError>> {
-        let paths = files.keys().filter(|path| *path != PROGRAM);
+        let paths = files.keys().filter(|path| *path != PROGRAM && *path != SCRIPT_LIST);
         let content = paths.map(|path| Content { path: keep(path), bytes: &[] });
         Some(Self::decode(files.get(PROGRAM)?).map(|pack| pack.with_content(content.collect())))
     }

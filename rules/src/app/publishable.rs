@@ -6,6 +6,8 @@ use bytes::Bytes;
 use marchland_region_core::{Files, Rebuild, TileGround};
 
 use super::{App, Plugin};
+use crate::content::keep;
+use crate::map::normalised;
 use crate::{Content, Rules};
 
 type SetUp = dyn Fn(&Arc<Files>) -> App + Send + Sync;
@@ -31,6 +33,7 @@ impl Publishable {
     #[must_use]
     pub fn app(&self) -> App {
         let mut app = (self.set_up)(&self.files);
+        app.files = self.files.clone();
         app.publishable = Some(self.clone());
         app
     }
@@ -47,6 +50,21 @@ impl App {
             app
         };
         Publishable { set_up: Arc::new(set_up), files: Arc::default(), is_blank: false }
+    }
+
+    /// Lets a publish add and delete the maps and tilesets of a folder, such as `content`. Call it after
+    /// [`App::maps`], which gets only the files that existed when the server was compiled.
+    pub fn published_maps(&mut self, folder: &str) -> &mut Self {
+        if self.files.is_empty() {
+            return self;
+        }
+        let folder = normalised(folder.as_ref());
+        let is_inside = |path: &str| normalised(path.as_ref()).starts_with(&folder);
+        let published = self.files.keys().filter(|path| is_inside(path));
+        let maps = self.further_maps.get_or_insert_default();
+        maps.retain(|file| !is_inside(file.path));
+        maps.extend(published.map(|path| Content { path: keep(path), bytes: &[] }));
+        self
     }
 
     /// An empty game that reads these files instead of a [`Content`] with the same path.
@@ -67,7 +85,7 @@ impl App {
 impl Content {
     /// The published file with this path, or else the one that is compiled in.
     pub(crate) fn read(self, published: &Files) -> Bytes {
-        let path = crate::map::normalised(self.path.as_ref());
+        let path = normalised(self.path.as_ref());
         let parts = Vec::from_iter(path.iter().map(|part| part.to_string_lossy()));
         published.get(&parts.join("/")).cloned().unwrap_or_else(|| Bytes::from_static(self.bytes))
     }

@@ -234,3 +234,18 @@ fn a_shape_is_content_only_if_the_rules_use_it() {
     assert_eq!(hash(LAVA, false), hash(&square, false));
     assert_ne!(hash(LAVA, true), hash(&square, true));
 }
+
+#[test]
+fn a_publish_adds_and_deletes_the_maps_of_a_folder() {
+    use marchland::engine::{Game, Rebuild};
+
+    let [field, town, cave] = ["field", "town", "maps/cave"].map(|name| map(&format!("content/{name}.tmx"), &[]));
+    let compiled_with = |further: Content| {
+        let game = move |app: &mut App| _ = app.map(field).maps([field, further]).published_maps("./content/");
+        App::publishable("test", game).app().build().unwrap()
+    };
+    let files = [field, cave].map(|file| (file.path.to_owned(), file.bytes.into()));
+    let published = compiled_with(town).with_files(files.into()).unwrap();
+    assert_eq!(published.content_hash(), compiled_with(cave).content_hash());
+    assert_ne!(published.content_hash(), compiled_with(town).content_hash());
+}
