@@ -41,3 +41,8 @@ services:
     profiles: [tools]
     entrypoint: [/bin/marchland, admin, --profile, /data]
     volumes: [./live:/data]
+  publish:
+    <<: *common
+    profiles: [tools]
+    entrypoint: [/bin/marchland, publish, --profile, /data]
+    volumes: [./live:/data]

@@ -1,5 +1,5 @@
 // @ts-check
-// The Operations page: progress and the audit log.
+// The Operations page: progress, the audit log and the published rules.
 
 import { call } from './api.js';
 import { beforeAndAfter, order } from './dialog.js';
@@ -19,7 +19,8 @@ const KINDS = 'player call split merge move move_replica nodes replicas groups b
 
 const isRunning = (/** @type {Operation} */ it) => ['preparing', 'handing_off'].includes(it.state);
 /** The certificate of `up` has an address instead of a person's name. */
-const actor = (/** @type {Operation} */ it) => it.actor.replace(/^marchland:.*roles=([^&]*).*/, '$1 (unnamed)');
+const actor = (/** @type {Operation | Publication} */ it) =>
+  it.actor.replace(/^marchland:.*roles=([^&]*).*/, '$1 (unnamed)');
 
 /** @type {(operation: Operation) => Child} */
 function progress(it) {
@@ -71,6 +72,18 @@ function oneOperation({ id, operator }) {
   ], cancel(it, operator)))];
 }
 
+function publications() {
+  /** @type {import('./live.js').Live<Publication[]>} */
+  const kept = watch('publications', 5000);
+  return Boolean(kept.data?.length) && card('Published rules', shown(kept, (all) => table([...all].reverse(), {
+    Number: (it) => [`${it.number} `, it === all.at(-1) && badge('in force', 'good')],
+    Rules: (it) => h('span.long', {}, it.rules),
+    When: (it) => h('time', { title: time(it.at_ms) }, ago(it.at_ms)),
+    By: actor,
+    Reason: (it) => (it.reason ? h('span.long', {}, it.reason) : undefined),
+  })));
+}
+
 /** @type {(view: View) => Child} */
 export function operations(view) {
   if (view.id) return oneOperation(view);
@@ -97,5 +110,6 @@ export function operations(view) {
         : empty('No operations yet', 'Every change to the world is recorded here.')),
       pager(query, 'up_to', next),
     ])),
+    publications(),
   ];
 }

@@ -21,6 +21,7 @@ interface Operation {
   id: number; kind: string; what: string; state: string; note: string; actor: string; reason: string;
   ordered_ms: number; changed_ms: number; before: Ground[]; after: Ground[];
 }
+interface Publication { number: number; rules: string; at_ms: number; actor: string; reason: string }
 interface Trouble { level: 'at_risk' | 'not_served'; nodes: number[]; summary: string; cause: string; remedy: string }
 interface Vitals {
   ready: boolean; version: string; rules_version: number | null; uptime_ms: number; cpu_percent: number | null;

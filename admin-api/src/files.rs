@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use marchland_proto::storage::{FileList, ListedFile};
 use prost::Message;
 use sha2::{Digest, Sha256};
@@ -11,6 +11,9 @@ use sha2::{Digest, Sha256};
 pub const FILES_MAX_BYTES: u64 = 256 << 20;
 /// The files of one publish.
 pub const FILES_MAX: usize = 10_000;
+/// The files with their list.
+pub const BUNDLE_MAX_BYTES: u64 = FILES_MAX_BYTES + (16 << 20);
+const BUNDLE_HEADER: &[u8] = b"marchland bundle 1\n";
 
 /// A game's compiled scripts, tables and maps, by their paths.
 pub type Files = BTreeMap<String, Bytes>;
@@ -27,6 +30,12 @@ pub enum BadFiles {
     /// The bytes are not a list.
     #[error("the list of files is damaged")]
     Damaged,
+    /// The bytes are something else.
+    #[error("this is not a bundle from `marchland publish --export`, or a newer Marchland wrote it")]
+    NotBundle,
+    /// A part of it does not match its digest.
+    #[error("the bundle is damaged or incomplete: export or copy it again")]
+    DamagedBundle,
 }
 
 /// Names a file by its content. It is never 0, which stands for no files.
@@ -61,9 +70,48 @@ pub fn read_list(bytes: &[u8]) -> Result<Vec<ListedFile>, BadFiles> {
     }
 }
 
+/// All files as one: a header, the list's digest and size as little-endian `u64`, the list, and each file in its order.
+#[must_use]
+pub fn to_bundle(files: &Files) -> Vec<u8> {
+    let (name, all) = by_digest(files);
+    let list = &all[&name];
+    let mut bundle = [BUNDLE_HEADER, &name.to_le_bytes(), &(list.len() as u64).to_le_bytes(), list].concat();
+    files.values().for_each(|bytes| bundle.extend_from_slice(bytes));
+    bundle
+}
+
+/// Reads what [`to_bundle`] wrote. The bytes need not be trusted.
+pub fn read_bundle(bundle: &Bytes) -> Result<Files, BadFiles> {
+    let mut rest = bundle.slice_ref(bundle.strip_prefix(BUNDLE_HEADER).ok_or(BadFiles::NotBundle)?);
+    let name = rest.try_get_u64_le().map_err(|_| BadFiles::DamagedBundle)?;
+    let list_bytes = rest.try_get_u64_le().map_err(|_| BadFiles::DamagedBundle)?;
+    let mut take = |expected: u64, size_bytes: u64| {
+        let bytes = (size_bytes <= rest.len() as u64).then(|| rest.split_to(size_bytes as usize));
+        bytes.filter(|bytes| digest(bytes) == expected).ok_or(BadFiles::DamagedBundle)
+    };
+    let list = read_list(&take(name, list_bytes)?)?;
+    let files = list.into_iter().map(|file| Ok((file.path, take(file.digest, file.size_bytes)?)));
+    let files = files.collect::<Result<_, _>>()?;
+    // `>>` appends a new bundle to an old one, which must not be published in its place.
+    if rest.is_empty() { Ok(files) } else { Err(BadFiles::DamagedBundle) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_bundle_is_read_whole_or_refused() {
+        let files = Files::from([("a".into(), "abc".into()), ("b".into(), "abc".into()), ("c".into(), Bytes::new())]);
+        let bundle = Bytes::from(to_bundle(&files));
+        assert_eq!(read_bundle(&bundle), Ok(files));
+        assert_eq!(read_bundle(&bundle.repeat(2).into()), Err(BadFiles::DamagedBundle));
+        for at in 0..bundle.len() {
+            let mut damaged = bundle.to_vec();
+            damaged[at] ^= 1;
+            assert!(read_bundle(&damaged.into()).is_err() && read_bundle(&bundle.slice(..at)).is_err(), "byte {at}");
+        }
+    }
 
     #[test]
     fn a_list_names_its_files_by_a_digest_that_never_changes() {

@@ -129,6 +129,13 @@ class Site:
         return Player(self.start(name, line, stdin=subprocess.PIPE, **PIPES))
 
 
+def plant_a_tree(game):
+    """Changes a new game's map, and returns its number of solid tiles."""
+    file = game / "content/map.tmx"
+    file.write_text(file.read_text().replace("\n3,1,", "\n3,3,", 1))
+    return len(re.findall("[345]", re.search('"csv">([^<]*)', file.read_text())[1]))
+
+
 def kill(*processes):
     for process in processes:
         process.kill()

@@ -7,7 +7,7 @@ import time
 import urllib.error
 
 import pytest
-from conftest import BINARY, HERE, PATIENCE_S, ROOT, commands, eventually
+from conftest import BINARY, HERE, PATIENCE_S, ROOT, commands, eventually, http, plant_a_tree
 from kubelet import SERVER, TOKEN, Image, Kubelet, api
 
 UPGRADE = "helm upgrade aurora deploy/helm/marchland --reuse-values"
@@ -43,13 +43,13 @@ def control_plane(site):
 
 
 class Cluster(Kubelet):
-    def do(self, *lines):
+    def do(self, *lines, **options):
         """Runs lines of the manual, and returns the output of the last."""
         for line in lines:
             if line.startswith("kubectl exec"):
                 _, _, name, _, *words = shlex.split(line)
                 line = eventually(lambda: [it for it in self.pods("nodes") if it.name == name])[0].command(words)
-            output = self.site.run(line)
+            output = self.site.run(line, **options)
         return output
 
     def until_well(self, count=3):
@@ -168,6 +168,38 @@ def test_a_world_grows_and_is_restored(site, cluster):
 
     cluster.do("helm uninstall aurora")
     eventually(lambda: not get(site, "pods -l app.kubernetes.io/component!=backup")["items"])
+
+
+def test_the_stock_image_runs_a_published_game(site, cluster):
+    game = site.folder / "mygame"
+    export, send = commands("publishing.md", "Kubernetes and Compose")[:2]
+    send, bundle = send.replace("exec -i", "exec").split(" '<' ")
+
+    def publish():
+        site.run(export, cwd=game)
+        with open(game / bundle) as file:
+            return cluster.do(send, stdin=file, input=None)
+
+    site.run(f"rm -r live; marchland new mygame --gdscript; cd mygame; {INIT}; mv live ..")
+    cluster.do(INSTALL)
+    eventually(lambda: len(cluster.pods("nodes")) == 3)
+    assert "the world will start" in publish()
+    nodes = cluster.until_well()
+    ada = cluster.player("Ada")
+    solid_tiles = plant_a_tree(game)
+    assert "published rules" in publish()
+    pages = [f"http://{pod.address}:7201/play/map.json" for pod in nodes + cluster.pods("edges")]
+    eventually(lambda: len({http(page) for page in pages}) == 1)
+    assert cluster.until_well() == nodes
+    seen = ada.leave()
+    assert (seen["connections"], seen["solidTiles"]) == (1, solid_tiles)
+
+    backup, restore, finished, succeeded, resume = manual("Backups")
+    cluster.do(backup, "kubectl wait --for condition=complete --timeout 100s job/aurora-backup-now")
+    cluster.do(restore, finished, succeeded, resume)
+    cluster.until_well()
+    assert "has these files already" in publish()
+    assert cluster.player("Ada").entry == ada.entry
 
 
 def test_a_world_grows_after_shrinking(cluster):

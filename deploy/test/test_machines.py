@@ -3,6 +3,7 @@
 import json
 import re
 
+import pytest
 from conftest import HERE, KICKED, MAINTENANCE, ROOT, commands, eventually, http, kill, stop
 
 
@@ -98,7 +99,10 @@ def test_a_second_world_comes_and_goes(site):
     assert bystander.leave()["connections"] == 1
 
 
-def test_the_compose_file(site):
+@pytest.mark.parametrize("is_published", [False, True])
+def test_the_compose_file(site, is_published):
+    if is_published:
+        site.run("marchland new mygame --gdscript; mv mygame/* .; marchland publish --export patch.bundle")
     text = (ROOT / "deploy/compose.yaml").read_text()
     site.run(f"cp {ROOT}/deploy/compose.yaml .; " + re.search(r"marchland init.*\n.*", text)[0].replace("#", ""))
     site.run("chown -R 65532:65532 live")
@@ -112,7 +116,9 @@ def test_the_compose_file(site):
         words = (service.get("entrypoint") or ["/bin/marchland"]) + list(words or service["command"])
         return site.container(addresses[name], words, {}, mounts, f"nameserver {HERE}")
 
-    for name in services.keys() - {"admin"}:
+    for name in services.keys() - {"admin", "publish"}:
         site.start(name, container(name))
+    if is_published:
+        assert "the world will start" in site.run(container("publish", "--from", "-", "--yes") + " < patch.bundle")
     eventually(lambda: site.run(container("admin", "health")).startswith("well: 3 of 3"))
     site.player("Ada", f"{addresses['node-2']}:{services['node-2']['ports'][1]['target']}").leave()

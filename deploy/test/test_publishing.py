@@ -1,13 +1,14 @@
 """Follows docs/publishing.md with the stock server. Only the bots run the game's own."""
 
 import json
+import os
 import random
 import re
 import shutil
 import time
 
 import pytest
-from conftest import commands, eventually, http, kill
+from conftest import PATIENCE_S, commands, eventually, http, kill, plant_a_tree
 
 EDITION = """extends MarchlandRules
 
@@ -20,6 +21,47 @@ class Mark:
 func plugin(app: App) -> void:
 \tapp.every_character(Mark).command("edition", func(_ctx: Ctx) -> int: return {number})
 \tapp.route("{route}", func(_ctx: Ctx, _who: Entity) -> int: return {number})
+"""
+
+TRADERS = """extends MarchlandRules
+
+class Deals extends RegionResource:
+\tvar count: int
+
+func plugin(app: App) -> void:
+\tapp.inventory().trade(40.0).bot(trade).on_exchanged(count)
+\tapp.on_character_created(func(ctx: Ctx, who: Entity) -> void: ctx.mint(who, {"gold": 100}, "start"))
+\tapp.command("deals", func(ctx: Ctx) -> int: return ctx.resource(Deals).count)
+
+func count(ctx: Ctx, _who: Entity, _deal: Marchland.Exchange) -> void:
+\tctx.resource(Deals).count += 1
+
+func trade(bot: Bot) -> void:
+\tvar trading: Marchland.Trading = bot.component(Marchland.Trading)
+\tvar asked := bot.events(Marchland.TradeAsked)
+\tif asked:
+\t\tbot.act("trade.open", {"partner": asked[0].partner})
+\telif trading == null:
+\t\tif bot.names() and bot.random_int(0, 20) == 0:
+\t\t\tbot.act("trade.open", {"partner": bot.pick_random(bot.names().keys())})
+\telif not trading.theirs.has_joined:
+\t\tif bot.random_int(0, 20) == 0:
+\t\t\tbot.act("trade.cancel")
+\telif trading.mine.lots.is_empty():
+\t\tbot.act("trade.offer", {"gold": bot.random_int(1, 3)})
+\telif not trading.mine.has_confirmed:
+\t\tbot.act("trade.confirm", {"revision": trading.revision})
+"""
+
+SIEGE = """extends MarchlandRules
+
+class Siege extends RegionResource:
+\tvar is_on: bool
+
+func plugin(app: App) -> void:
+\tapp.command("siege", func(ctx: Ctx) -> void: ctx.resource(Siege).is_on = true)
+"""
+NOT_DURING_A_SIEGE = """\tapp.on_upgraded(func(ctx: Ctx) -> void: require(not ctx.resource(Siege).is_on, "under siege"))
 """
 
 
@@ -42,6 +84,21 @@ class World:
 
     def publish(self, options="--yes", code=0):
         return self.site.run(f"marchland publish --profile ../live {options}", code, cwd=self.game)
+
+    def ask(self, name):
+        """Starts a publish in a terminal. Once it asks, returns a function that agrees, and returns its output."""
+        keyboard, terminal = os.openpty()
+        line = "marchland publish --profile ../live --no-backup"
+        command = self.site.start(name, line, cwd=self.game, stdin=terminal)
+        log = self.site.folder / f"{name}.log"
+        eventually(lambda: "Publish?" in log.read_text())
+
+        def agree(code):
+            os.write(keyboard, b"y\n")
+            assert command.wait(PATIENCE_S) == code, log.read_text()
+            return log.read_text()
+
+        return agree
 
     def listed(self):
         return json.loads(self.publish("--list --json"))
@@ -67,20 +124,25 @@ def world(site):
     return world
 
 
-def lose_every_machine(world, edition):
+def restore_on_empty_machines(world):
     site = world.site
-    assert site.run("cd live; marchland verify").endswith("\nsound\n")
-    for region in range(1, 5):
-        summary = json.loads(site.run(f"marchland replay --data live-1/data --region {region} --summary --json"))
-        assert summary["summary"]["agrees"] and summary["summary"]["hashes_equal"] > 0
     site.admin("backup --out backups")
-    listed = world.listed()
     kill(*world.nodes.values())
     for number in world.nodes:
         shutil.rmtree(site.folder / f"live-{number}")
     site.run("cp -r live/node-1 live-1; cd live-1; marchland restore --from ../backups --config node.toml")
     for number in world.nodes:
         world.node(number)
+
+
+def lose_every_machine(world, edition):
+    site = world.site
+    assert site.run("cd live; marchland verify").endswith("\nsound\n")
+    for region in range(1, 5):
+        summary = json.loads(site.run(f"marchland replay --data live-1/data --region {region} --summary --json"))
+        assert summary["summary"]["agrees"] and summary["summary"]["hashes_equal"] > 0
+    listed = world.listed()
+    restore_on_empty_machines(world)
     site.until_well(len(world.nodes))
     assert (world.editions(), world.listed()) == ({edition}, listed)
     assert site.run("cd live; marchland verify").endswith("\nsound\n")
@@ -91,7 +153,10 @@ def test_the_stock_server_runs_what_is_published(site, world):
     assert "has these files already" in world.publish("")
     world.edit(1, route="version")
     assert "add --yes" in world.publish("", code=1)
-    assert "route edition is gone" in world.publish("--dry-run")
+    solid_tiles = plant_a_tree(world.game)
+    preview = world.publish("--dry-run")
+    assert "route edition is gone" in preview
+    assert re.findall("^script .*", preview, re.M) == ["script rules/edition.gd: changed"]
     assert world.editions() == {0}
     assert "backup" in world.publish("--yes --reason 'the first patch'")
     assert world.editions() == {1}
@@ -114,12 +179,58 @@ def test_the_stock_server_runs_what_is_published(site, world):
     site.until_well(3)
     site.admin("region move --region 1 --to 3")
     assert world.editions() == {1}
-    assert ada.leave()["connections"] == 1
+    seen = ada.leave()
+    assert (seen["connections"], seen["patches"], seen["solidTiles"]) == (1, 3, solid_tiles)
     lose_every_machine(world, edition=1)
+
+
+def test_the_world_changes_while_an_operator_reads_the_preview(site, world):
+    world.edit(1)
+    agree = world.ask("overtaken")
+    world.edit(2)
+    (world.game / "rules/siege.gd").write_text(SIEGE)
+    world.publish()
+    assert "publication 2 was made in the meantime" in agree(code=1)
+
+    world.edit(3)
+    (world.game / "rules/siege.gd").write_text(SIEGE + NOT_DURING_A_SIEGE)
+    agree = world.ask("refused")
+    site.admin("call siege --region 2")
+    assert "under siege" in agree(code=1)
+    assert world.editions() == {2, 3}
+    eventually(lambda: "region(1,2) has kept its rules" in site.admin("health", code=1))
+    restore_on_empty_machines(world)
+    eventually(lambda: len(re.findall("active", site.admin("node list"))) == 3)
+    eventually(lambda: "region(1,2) has kept its rules" in site.admin("health", code=1))
+    assert world.editions() == {2, 3}
+    world.publish("--yes --back")
+    site.until_well(3)
+    assert world.editions() == {2}
+
+
+def test_a_survivor_of_an_interrupted_publish_recovers(site, world):
+    world.edit(1)
+    command = site.start("publish", "marchland publish --profile ../live --yes --no-backup", cwd=world.game)
+    log = site.folder / "live-1.log"
+    while log.read_text().count("running published rules") < 2:
+        assert command.poll() in (None, 0)
+        time.sleep(0.001)
+    kill(*world.nodes.values(), command)
+    site.run("rm -r live-2 live-3; cd live-1; marchland recover --config node.toml --accept-loss")
+    for number in world.nodes:
+        world.node(number)
+    for number in (2, 3):
+        eventually(lambda: site.admin(f"node add {number}"))
+    site.until_well(3)
+    eventually(world.is_idle)
+    assert world.editions() == {1}
+    assert site.run("cd live; marchland verify").endswith("\nsound\n")
 
 
 def test_twenty_publishes_under_faults(site, world):
     chance = random.Random(1)
+    (world.game / "rules/traders.gd").write_text(TRADERS)
+    world.publish()
     site.run("marchland build --out ../bots", cwd=world.game)
     edge = "--url ws://10.0.0.1:7301 --http http://10.0.0.1:7201"
     bots = site.start("bots", f"./bots bots {edge} --count 8 --seconds 900")
@@ -153,4 +264,7 @@ def test_twenty_publishes_under_faults(site, world):
     bots.terminate()
     assert bots.wait() == 0
     assert re.search(r"^ gold +[1-9]", site.run("cd live; marchland verify"), re.M)
+    deals = sum(region["result"]["value"] for region in json.loads(site.admin("call deals --json"))["results"])
+    print(deals, "sides of trades;", (site.folder / "bots.log").read_text())
+    assert deals >= 20
     lose_every_machine(world, edition=20)

@@ -1320,7 +1320,7 @@ pub mod rules_request {
         /// from operators; without bytes, it only asks how much the node has
         #[prost(message, tag = "2")]
         Put(super::FilePiece),
-        /// between nodes; without bytes
+        /// without bytes
         #[prost(message, tag = "3")]
         Get(super::FilePiece),
         /// stores and builds them, without using them; `files` is enough
@@ -3270,6 +3270,8 @@ pub enum TroubleKind {
     Backup = 9,
     /// three quarters of a limit are used
     NearLimit = 10,
+    /// a node or a region cannot take the published rules
+    OldRules = 11,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3289,6 +3291,7 @@ impl TroubleKind {
             Self::Starved => "TROUBLE_KIND_STARVED",
             Self::Backup => "TROUBLE_KIND_BACKUP",
             Self::NearLimit => "TROUBLE_KIND_NEAR_LIMIT",
+            Self::OldRules => "TROUBLE_KIND_OLD_RULES",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3305,6 +3308,7 @@ impl TroubleKind {
             "TROUBLE_KIND_STARVED" => Some(Self::Starved),
             "TROUBLE_KIND_BACKUP" => Some(Self::Backup),
             "TROUBLE_KIND_NEAR_LIMIT" => Some(Self::NearLimit),
+            "TROUBLE_KIND_OLD_RULES" => Some(Self::OldRules),
             _ => None,
         }
     }

@@ -96,6 +96,8 @@ pub(crate) struct Replica<G: Game> {
     /// Shows the machine which game `region` has.
     game: Arc<Mutex<Arc<G>>>,
     twin: Option<Twin<G>>,
+    /// Only for the planted bug `rules-switched-late`: the games for the next entries, in reverse order.
+    late_games: Vec<Arc<G>>,
     genesis: Genesis,
     effects: Effects<G>,
     applied: Applied,
@@ -151,6 +153,7 @@ impl<G: Game> Replica<G> {
             region,
             game,
             twin: checks_determinism.then(Twin::new),
+            late_games: Vec::new(),
             genesis,
             effects: Effects::default(),
             applied: Applied::default(),

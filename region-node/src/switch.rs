@@ -73,6 +73,10 @@ pub async fn run_switch(machine: Arc<dyn RegionUnit>, group: Group) {
 async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts) -> bool {
     let began = Instant::now();
     while machine.ownership().borrow().owner && machine.rules().borrow().awaited == awaits.awaited {
+        // An owner that has just restarted may load published rules only after it has found the barrier.
+        if machine.try_published(awaits.awaited.unwrap_or_default()).await.is_some() {
+            return true;
+        }
         let fits = group.fits();
         for (heir, _) in fits.iter().filter(|(_, fit)| *fit == Fit::Awaited) {
             point!("rules.before_hand_over");

@@ -28,7 +28,7 @@ mod help;
 pub mod new;
 #[cfg(feature = "demo")]
 mod preview;
-#[cfg(feature = "demo")]
+#[cfg(feature = "app")]
 mod publish;
 pub mod replay;
 pub mod revive;

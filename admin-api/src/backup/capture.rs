@@ -52,7 +52,10 @@ fn keep_readable(found: &mut Survey<'_>, statuses: &[StatusReply]) -> Result<(),
     let in_use = Vec::from_iter(replicas().filter(is_region).filter(|it| it.owner).filter_map(|it| it.rules));
     let outgrown = statuses.iter().filter(|node| node.groups.iter().any(|replica| replica.outgrown));
     let outgrown = Vec::from_iter(outgrown.filter_map(|node| node.rules));
-    let newest = in_use.iter().max_by_key(|rules| !outgrown.contains(rules));
+    // After a publish, a region may still run rules that are no longer those of any node.
+    let is_of_a_node =
+        |rules: &&_| statuses.iter().any(|node| [node.rules, node.former_rules].contains(&Some(**rules)));
+    let newest = in_use.iter().filter(is_of_a_node).max_by_key(|rules| !outgrown.contains(rules));
     // The directory comes with its node's `[world]` section, which must be that of the build that can restore it.
     let has_rules = |node: &StatusReply| {
         node.rules.zip(newest).is_none_or(|(own, newest)| own == *newest || node.former_rules == Some(*newest))

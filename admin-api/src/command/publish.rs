@@ -1,6 +1,7 @@
 //! The arguments and output of `marchland publish`. The caller reads the game's files, and compares its schemas.
 
 use std::io::{IsTerminal, Write};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
@@ -25,8 +26,9 @@ use crate::upgrade::publish::{self, Plan, PublishError, Published, Source};
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:\n  \
     marchland publish --profile ../live --reason 'cheaper potions'\n  \
-    marchland publish --profile ../live --back\n\n\
-    Run it in the game's folder, except with --list or --back.\n\
+    marchland publish --profile ../live --back\n  \
+    marchland publish --export patch.bundle\n\n\
+    Run it in the game's folder, except with --list, --back or --from.\n\
     Exit code 0: every region has the rules. 1: nothing was changed, or some regions kept their rules.")]
 pub struct PublishArgs {
     #[command(flatten)]
@@ -49,6 +51,13 @@ pub struct PublishArgs {
     /// Publish the rules of an earlier publication again. [default: the one before the last]
     #[arg(long, value_name = "NUMBER")]
     back: Option<Option<u64>>,
+    /// Check the game and write it to this file instead of publishing it.
+    #[arg(long, value_name = "FILE")]
+    #[arg(conflicts_with_all = ["list", "back", "from", "yes", "dry_run", "no_backup", "reason", "json"])]
+    pub export: Option<PathBuf>,
+    /// Publish a file that --export wrote. `-` is standard input.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["list", "back"])]
+    pub from: Option<PathBuf>,
     /// Print one JSON document and nothing else.
     #[arg(long)]
     json: bool,
@@ -99,6 +108,9 @@ fn history(all: &[Listed]) -> String {
 
 fn preview(plan: &Plan, breaks_clients: &[String]) -> String {
     let mut text = plan.patch.to_string();
+    for (path, change) in &plan.scripts {
+        text += &format!("script {}: {change}\n", printable(path));
+    }
     for change in breaks_clients {
         text += &format!("warning: this breaks clients that were generated earlier: {}\n", printable(change));
     }

@@ -363,6 +363,11 @@ pub enum Finding {
         /// Its last error.
         reason: String,
     },
+    /// A node cannot load the published rules, or they cannot take over a region.
+    OldRules {
+        /// What still runs earlier rules, and why.
+        reason: String,
+    },
     /// Service groups run no handlers, because none of their running hosts has their rules.
     ServicesLackRules {
         /// Their names.
@@ -479,6 +484,7 @@ impl Finding {
             | Self::HandlerHangs { .. }
             | Self::Discovery { .. }
             | Self::TaskFails { .. }
+            | Self::OldRules { .. }
             | Self::BackupFails { .. }
             | Self::BackupsDamaged { .. }
             | Self::BackupsVanished { .. }

@@ -120,6 +120,7 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::HandlerHangs => Some(Finding::HandlerHangs { handler: trouble.name, detail: trouble.detail }),
         TroubleKind::TaskFails => Some(Finding::TaskFails { task: trouble.name, reason: trouble.detail }),
         TroubleKind::Backup => Some(Finding::BackupFails { reason: trouble.detail }),
+        TroubleKind::OldRules => Some(Finding::OldRules { reason: trouble.detail }),
         TroubleKind::LacksRules => Some(Finding::ServicesLackRules { groups: trouble.detail }),
         TroubleKind::Discovery => Some(Finding::Discovery { reason: trouble.detail }),
         TroubleKind::QueueStuck => Some(Finding::QueueStuck { from: trouble.detail, to: trouble.name }),

@@ -20,7 +20,8 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    BalancerChange, GroupCounts, NodeChange, OperationOrder, RegionMerge, RegionMove, RegionSplit, ReplicaCount,
+    BalancerChange, GroupCounts, NodeChange, OperationOrder, Publication, RegionMerge, RegionMove, RegionSplit,
+    ReplicaCount,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -207,6 +208,27 @@ pub(super) async fn list(
         return Err(malformed(format!("count must be between 1 and {PAGE_MAX}")));
     }
     ask(&*backend, &operator, What::List(OperationPage { up_to, count })).await.map(Json)
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Publication")]
+pub(super) struct PublicationView {
+    /// For `marchland publish --back`.
+    number: u64,
+    rules: String,
+    /// Unix time.
+    at_ms: u64,
+    actor: String,
+    reason: String,
+}
+
+pub(super) async fn publications(State(backend): Backend, operator: Operator) -> Answer<Vec<PublicationView>> {
+    let view = |Publication { number, version, at_ms, actor, reason }| {
+        let rules = crate::upgrade::Rules::from(version.unwrap_or_default()).to_string();
+        PublicationView { number, rules, at_ms, actor, reason }
+    };
+    let reply = operate(&*backend, &operator, What::Publications(true)).await?;
+    Ok(Json(reply.publications.into_iter().map(view).collect()))
 }
 
 pub(super) async fn show(

@@ -35,6 +35,7 @@ pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
         .get("/operations", "listOperations", api::list, "The audit log, newest first.")
         .post("/operations", "orderOperation", api::order, "Starts an operation without waiting for it to finish.")
         .get("/operations/{id}", "showOperation", api::show, "One operation with its progress.")
+        .get("/publications", "listPublications", api::publications, "The kept publications. The last is in force.")
         .post("/moderation", "moderate", api::moderate, "A game master's action. Each request is a new one.")
         .get("/game/instances", "listInstances", game::instances, "A page of the open instances.")
         .get("/game/messages", "listKeptMessages", messages::list, "A page of the kept messages. Only for admins.")

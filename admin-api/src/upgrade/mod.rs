@@ -13,6 +13,7 @@ mod behaviour;
 mod coverage;
 mod patch;
 pub mod publish;
+mod scripts;
 mod upload;
 
 use std::collections::{BTreeMap, BTreeSet};

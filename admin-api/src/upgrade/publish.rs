@@ -21,8 +21,9 @@ use marchland_types::GroupId;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use super::upload::{self, Responding};
-use super::{CHANGED_WITHIN, LOOK_AGAIN, Look, Rules, TRIED_AT_ONCE, UpgradeError, patch, request};
+pub use super::scripts::ScriptChange;
+use super::upload::{self, first_node};
+use super::{CHANGED_WITHIN, LOOK_AGAIN, Look, Rules, TRIED_AT_ONCE, UpgradeError, patch, request, scripts};
 use crate::client::{AdminCluster, CallError};
 use crate::files::{BadFiles, Files, by_digest, read_list};
 use crate::operations::{self, OperateError, State};
@@ -86,6 +87,8 @@ pub struct Plan {
     /// What the new rules change in the game's content.
     #[serde(serialize_with = "patch::serialize")]
     pub patch: Patch,
+    /// The scripts that differ, by their paths.
+    pub scripts: BTreeMap<String, ScriptChange>,
     /// The clients' schema before and after, as JSON. The former is empty for the first rules.
     #[serde(skip)]
     pub schemas: [String; 2],
@@ -132,11 +135,14 @@ pub fn plan(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_, Result
             }
         };
         let nodes = upload::responding(cluster).await?;
-        let running = nodes.iter().map(|it| &it.said).find(|said| said.version.is_some());
-        let last = match running {
+        let mut started = nodes.iter().map(|it| &it.said).filter(|said| said.version.is_some());
+        let any = started.clone().next();
+        let last = match any {
             Some(_) => list(cluster).await?.pop(),
             None => first_node(&nodes).map(|_| None)?,
         };
+        // A node that has just returned may still have the rules of an earlier publication.
+        let running = started.find(|said| said.version == last.as_ref().and_then(|last| last.version)).or(any);
         let built = upload::load(&nodes, wanted, &files).await?;
         let (version, former) = (built.version.unwrap_or_default(), running.and_then(|said| said.version));
         let mut plan = Plan {
@@ -146,6 +152,7 @@ pub fn plan(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_, Result
             unchanged: false,
             first: running.is_none(),
             patch: Patch::default(),
+            scripts: scripts::changes(&nodes, former.unwrap_or_default().files, version.files).await,
             schemas: [running.map(|said| said.schema.clone()).unwrap_or_default(), built.schema],
             order: Publish {
                 version: Some(version),
@@ -162,12 +169,6 @@ pub fn plan(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_, Result
         }
         Ok(plan)
     })
-}
-
-/// Only one node accepts a world's first rules, so that two operators cannot start it with different ones.
-fn first_node<'a, 'b>(nodes: &'a [Responding<'b>]) -> Result<&'a Responding<'b>, PublishError> {
-    let first = nodes.iter().map(|it| it.said.first_node).max().unwrap_or_default();
-    nodes.iter().find(|it| it.said.node == first).ok_or(PublishError::FirstNode(first))
 }
 
 /// Waits until the rules of every region are known.

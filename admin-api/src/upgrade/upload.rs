@@ -59,6 +59,13 @@ fn available<T>(results: impl IntoIterator<Item = Result<T, PublishError>>) -> R
     if found.is_empty() { Err(silence) } else { Ok(found) }
 }
 
+/// Only one node accepts a world's first rules, so that two operators cannot start it with different ones.
+pub(super) fn first_node<'a, 'b>(nodes: &'a [Responding<'b>]) -> Result<&'a Responding<'b>, PublishError> {
+    let first = nodes.iter().map(|it| it.said.first_node).max().unwrap_or_default();
+    nodes.iter().find(|it| it.said.node == first).ok_or(PublishError::FirstNode(first))
+}
+
+/// Waits briefly for nodes that are starting, because a world's first publish often follows their start at once.
 pub(super) async fn responding(cluster: &AdminCluster) -> Result<Vec<Responding<'_>>, PublishError> {
     let end = Instant::now() + STARTED_WITHIN;
     loop {
@@ -66,9 +73,14 @@ pub(super) async fn responding(cluster: &AdminCluster) -> Result<Vec<Responding<
         let nodes = cluster.nodes.iter().zip(replies).map(|(node, said)| said.map(|said| Responding { node, said }));
         match available(nodes) {
             Err(PublishError::Unavailable(_)) if Instant::now() < end => sleep(LOOK_AGAIN).await,
+            Ok(nodes) if lacks_first_node(&nodes) && Instant::now() < end => sleep(LOOK_AGAIN).await,
             nodes => return nodes,
         }
     }
+}
+
+fn lacks_first_node(nodes: &[Responding<'_>]) -> bool {
+    nodes.iter().all(|it| it.said.version.is_none()) && first_node(nodes).is_err()
 }
 
 async fn put(node: &AdminNode, digest: u64, file: &Bytes) -> Result<(), PublishError> {
@@ -80,6 +92,19 @@ async fn put(node: &AdminNode, digest: u64, file: &Bytes) -> Result<(), PublishE
         }
         let from = taken as usize;
         (piece.offset, piece.bytes) = (taken, file.slice(from..file.len().min(from + PIECE_BYTES)));
+    }
+}
+
+/// Downloads a file. `None` if the node does not have it, or does not respond.
+pub(super) async fn get(node: &AdminNode, digest: u64) -> Option<Vec<u8>> {
+    let mut file = Vec::new();
+    loop {
+        let wanted = FilePiece { digest, offset: file.len() as u64, ..FilePiece::default() };
+        let piece = ask(node, What::Get(wanted), Duration::ZERO).await.ok()?.piece?;
+        file.extend_from_slice(&piece.bytes);
+        if piece.bytes.is_empty() || file.len() as u64 >= piece.size_bytes {
+            return Some(file);
+        }
     }
 }
 

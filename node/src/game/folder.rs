@@ -2,10 +2,10 @@
 //!
 //! A node needs rules before it can open any group, so it cannot wait for the directory's copy. Every call blocks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use marchland_admin::files::{FILES_MAX_BYTES, digest, read_list};
@@ -23,7 +23,7 @@ pub(crate) struct RulesFolder<D> {
     path: PathBuf,
 }
 
-/// A [`RulesFolder`] on any disk.
+/// A [`RulesFolder`] on any disk, or a [`MemoryFolder`].
 pub(crate) trait Folder: Send + Sync {
     /// `None` if it is absent or damaged.
     fn read(&self, file: u64) -> Option<Bytes>;
@@ -94,6 +94,47 @@ impl<D: Disk> Folder for RulesFolder<D> {
         let wanted = BTreeSet::from_iter(wanted.into_iter().map(|file| self.path_of(file)));
         let unused = self.disk.list(&self.path)?.into_iter().filter(|it| !wanted.contains(it) && !it.ends_with(INDEX));
         unused.into_iter().try_for_each(|path| self.disk.remove(&path))
+    }
+}
+
+/// For an edge without replicas, which may have no disk. It keeps only the files of the newest version.
+#[derive(Default)]
+pub(super) struct MemoryFolder(Mutex<BTreeMap<u64, Bytes>>);
+
+impl MemoryFolder {
+    fn files(&self) -> MutexGuard<'_, BTreeMap<u64, Bytes>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Folder for MemoryFolder {
+    fn read(&self, file: u64) -> Option<Bytes> {
+        self.files().get(&file).cloned()
+    }
+
+    /// Peers fetch files only from nodes.
+    fn piece(&self, _file: u64, _offset: u64, _limit: u64) -> io::Result<FilePiece> {
+        Err(io::ErrorKind::NotFound.into())
+    }
+
+    fn write(&self, file: u64, bytes: &[u8]) -> io::Result<()> {
+        self.files().insert(file, Bytes::copy_from_slice(bytes));
+        Ok(())
+    }
+
+    fn index(&self) -> RulesIndex {
+        RulesIndex::default()
+    }
+
+    fn set_index(&self, _index: &RulesIndex) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn retain(&self, index: &RulesIndex, mut wanted: BTreeSet<u64>) -> io::Result<()> {
+        let list = index.kept.last().and_then(|newest| self.read(newest.files)).unwrap_or_default();
+        wanted.extend(read_list(&list).unwrap_or_default().iter().map(|file| file.digest));
+        self.files().retain(|file, _| wanted.contains(file));
+        Ok(())
     }
 }
 

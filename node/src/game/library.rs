@@ -18,11 +18,11 @@ use marchland_proto::storage::{GameVersion, ListedFile, RulesIndex};
 use marchland_region::{AnyRules, Executor, RulesLibrary};
 use marchland_region_core::{Files, RulesId};
 use marchland_router::Peers;
-use marchland_types::GroupId;
+use marchland_types::{GroupId, point};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep};
 
-use super::folder::{Folder, RulesFolder};
+use super::folder::{Folder, MemoryFolder, RulesFolder};
 use super::loaded::Loaded;
 use super::served::{AnyServed, NOT_PUBLISHABLE};
 pub(crate) use super::transfer::NotLoaded;
@@ -96,9 +96,13 @@ impl Library {
             is_blank: served.game.is_blank(),
             current: watch::Sender::new(built_in.clone()),
             built_in,
-            build: Arc::new(move |files, list| Ok(Loaded::new(Arc::new(served.game.with_files(files)?), list))),
+            build: Arc::new(move |files, list| Ok(Loaded::new(Arc::new(served.with_files(files)?), list))),
             transfer: Transfer {
-                folder: Arc::new(RulesFolder::new(seams.disk(), &settings.data)),
+                folder: if settings.shard {
+                    Arc::new(RulesFolder::new(seams.disk(), &settings.data))
+                } else {
+                    Arc::<MemoryFolder>::default()
+                },
                 own,
                 // A job that is not taken drops its sender.
                 background: Box::new(move |job| executor.submit_background(GroupId(0), job).unwrap_or_default()),
@@ -188,14 +192,15 @@ impl Library {
         }
     }
 
+    /// Takes the version that most peers have, because one that is cut off or was removed still has an old one.
     async fn follow_peers(&self, count: usize) -> Result<(), NotLoaded> {
-        let mut replies = self.transfer.ask_peers(What::Describe(true), count);
-        while let Some((_, reply)) = replies.next().await {
-            if let Some(version) = reply.version {
-                return if self.current().version == version { Ok(()) } else { self.follow(version).await };
-            }
+        let replies: Vec<_> = self.transfer.ask_peers(What::Describe(true), count).collect().await;
+        let versions = || replies.iter().filter_map(|(_, reply)| reply.version);
+        let own = self.current().version;
+        match versions().max_by_key(|version| (versions().filter(|other| other == version).count(), *version == own)) {
+            Some(version) if version != own => self.follow(version).await,
+            Some(_) | None => Ok(()),
         }
-        Ok(())
     }
 
     /// The directory is open, and its copy of a file can be read by its digest.
@@ -232,6 +237,7 @@ impl Library {
     async fn set_index(&self, index: RulesIndex) -> Result<(), NotLoaded> {
         let written = index.clone();
         self.transfer.blocking(move |folder| folder.set_index(&written)).await??;
+        point!("rules.index_written");
         self.shelf().index = index;
         Ok(())
     }
@@ -280,6 +286,7 @@ impl Library {
             return Ok(loaded);
         }
         let (files, digests) = self.fetch_all(list).await?;
+        point!("rules.files_stored");
         let loaded = match self.in_memory(|loaded| loaded.version.files == list) {
             Some(loaded) => loaded,
             None => {

@@ -306,6 +306,11 @@ impl<S: Seams> AnyServed<S> {
     pub fn first_map(&self, world: WorldId, cut: GridConfig) -> Result<RegionMap, String> {
         first_map(self.game.bounds(&self.parameters), world, cut)
     }
+
+    /// The same game, built from published files. A wrapped game still needs its parameters.
+    pub(crate) fn with_files(&self, files: Files) -> Result<Self, String> {
+        Ok(Self { parameters: self.parameters.clone(), ..self.game.with_files(files)? })
+    }
 }
 
 pub(super) fn first_map(

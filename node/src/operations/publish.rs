@@ -165,9 +165,10 @@ impl<S: Seams> Operations<S> {
         }
         let reasons = kept[..kept.len().min(NAMED_MAX)].join("; ");
         Ok(Step::Failed(format!(
-            "the rules are published, but {} regions have kept theirs: {reasons}. \
+            "the rules are published, but they cannot take over {} of {} regions: {reasons}. \
              Publish a fix, or use `publish --back`",
-            kept.len()
+            kept.len(),
+            all.regions
         )))
     }
 

@@ -7,15 +7,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
-use marchland_proto::cluster::OperateRequest;
 use marchland_proto::cluster::operate_request::What;
+use marchland_proto::cluster::{OperateRequest, TroubleKind};
 use marchland_proto::storage::{Cut, DirectoryOperations, RegionEntry, region_entry};
 use marchland_raft::{Group, ProposeError, Role};
 use marchland_region::{RegionPort, RulesLibrary};
 use marchland_region_core::{ENTRY_FORMAT, RulesId, order_rules, skip_entry};
 use marchland_router::ReadError;
 use marchland_router_core::operation::running_publish;
-use marchland_types::GroupId;
+use marchland_types::{GroupId, point};
 use prost::Message;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -101,8 +101,11 @@ impl<S: Seams> Operations<S> {
             if let Some(error) = error.as_ref().filter(|_| error != last_error) {
                 tracing::error!(error, "cannot load the published rules");
             }
+            let trouble = error.as_ref().map(|error| format!("the node cannot load the published rules: {error}"));
+            self.services.set_trouble(TroubleKind::OldRules, "node", trouble);
             last_error = error;
             tokio::select! {
+                biased;
                 Ok(()) = changed.changed() => {}
                 () = sleep(LOOK_EVERY), if last_error.is_some() => {}
                 else => return,
@@ -118,6 +121,7 @@ impl<S: Seams> Operations<S> {
             let mut behind = self.regions.regions();
             behind.retain(|region| is_behind(&**region, &target) && self.library.has_published());
             let pause = if behind.is_empty() { LOOK_EVERY } else { LOOK_WHILE_BEHIND_EVERY };
+            self.report_refusals(&behind, &target);
             if let Err(error) = self.switch_led(behind, &target).await {
                 tracing::warn!(%error, "cannot read the publications");
             }
@@ -128,6 +132,17 @@ impl<S: Seams> Operations<S> {
                 () = self.raft.pause(pause) => {}
             }
         }
+    }
+
+    /// The command may be gone, so `health` reports the regions that have kept their rules.
+    fn report_refusals(&self, behind: &[Arc<dyn RegionPort>], target: &Loaded) {
+        let owned = behind.iter().filter(|region| region.facts().owner).map(|region| region.group());
+        let mut refused = owned.filter_map(|group| Some((group, self.refusals.of(group, id_of(target))?.reason)));
+        let trouble = refused.next().map(|(group, reason)| match refused.count() {
+            0 => format!("{group} has kept its rules: {reason}"),
+            others => format!("{group} and {others} more have kept their rules: {reason}"),
+        });
+        self.services.set_trouble(TroubleKind::OldRules, "regions", trouble);
     }
 
     /// Writes a checkpoint of each region that has switched, so that a restart does not need its former rules.
@@ -209,6 +224,7 @@ impl<S: Seams> Operations<S> {
             let body = region_entry::Body::Cut(Cut { number: cut, now_ms: 0 });
             group.propose(RegionEntry { format: ENTRY_FORMAT, body: Some(body) }.encode_to_vec().into()).await?;
         }
+        point!("rules.ordered");
         group.propose(barrier).await?;
         let has_resumed = timeout(SWITCHED_WITHIN, rules.wait_for(|rules| rules.awaited.is_none())).await.is_ok();
         if has_resumed && let Some(Err(reason)) = region.try_published(wanted).await {

@@ -13,6 +13,7 @@ use marchland_router_core::{Key, MapRegion};
 use marchland_types::{GroupId, GroupKind, WorldId};
 use prost::Message;
 
+use super::published::earlier_game;
 use crate::config::WorldConfig;
 use crate::game::served::AnyServed;
 use crate::members::incarnation::check_shape;
@@ -81,7 +82,7 @@ pub fn check(
              in use when the backup was taken, or with the new ones if that was during an upgrade",
             state.id()
         );
-        region_to_install(served, shelf, state).with_context(|| format!("cannot restore {}", state.id()))?;
+        region_to_install(served, (shelf, backup), state).with_context(|| format!("cannot restore {}", state.id()))?;
     }
     super::accounts::pages(shelf, backup).try_for_each(|page| page.map(drop))?;
     let genesis = described.world.context("the backup has no directory")?;
@@ -112,22 +113,39 @@ fn rules_of(served: &AnyServed<Production>) -> RulesId {
     RulesId::from((served.game.rules_version(), served.game.content_hash()))
 }
 
-/// A region as it will be restored. One that an upgrade had not reached yet gets this build's rules.
+/// A region as it will be restored.
+pub(super) struct RegionToInstall {
+    pub(super) state: GroupState,
+    pub(super) bytes: Bytes,
+    /// Set if it keeps the rules of an earlier publication, as it did in the running world.
+    pub(super) game: Option<AnyServed<Production>>,
+}
+
+/// A region that an upgrade or a publish had not reached yet gets the new rules, if they can take it over.
 pub(super) fn region_to_install(
     served: &AnyServed<Production>,
-    shelf: &Shelf,
+    (shelf, backup): (&Shelf, &Manifest),
     state: &GroupState,
-) -> anyhow::Result<(GroupState, Bytes)> {
+) -> anyhow::Result<RegionToInstall> {
     let bytes = whole(shelf, state)?;
-    if fits(served, state_facts(&bytes)?.rules) {
-        return Ok((state.clone(), bytes));
+    let rules = state_facts(&bytes)?.rules;
+    if fits(served, rules) {
+        return Ok(RegionToInstall { state: state.clone(), bytes, game: None });
     }
-    let bytes = served.game.upgrade_state(&bytes).context(
-        "the backup was taken during an upgrade, and the new rules fail on this region; use the backup before it",
-    )?;
-    let mut upgraded = GroupState::new(state.id(), served.game.state_hash(&bytes)?, Vec::new());
-    upgraded.index = state.index + UPGRADE_ENTRIES;
-    Ok((upgraded, bytes.into()))
+    match served.game.upgrade_state(&bytes) {
+        Ok(bytes) => {
+            let mut upgraded = GroupState::new(state.id(), served.game.state_hash(&bytes)?, Vec::new());
+            upgraded.index = state.index + UPGRADE_ENTRIES;
+            Ok(RegionToInstall { state: upgraded, bytes: bytes.into(), game: None })
+        }
+        Err(untaken) => {
+            let game = earlier_game(served, (shelf, backup), rules)?.ok_or(untaken).context(
+                "the backup was taken during an upgrade, and the new rules fail on this region; \
+                 use the backup before it",
+            )?;
+            Ok(RegionToInstall { state: state.clone(), bytes, game: Some(game) })
+        }
+    }
 }
 
 fn records_hash(

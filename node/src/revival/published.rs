@@ -7,6 +7,7 @@ use bytes::Bytes;
 use marchland_admin::backup::{Manifest, Shelf};
 use marchland_admin::files::{by_digest, digest, read_list};
 use marchland_proto::storage::{FileChunk, GameVersion, Publications, RulesIndex};
+use marchland_region_core::RulesId;
 use marchland_router::chunk_records;
 use marchland_router_core::Key;
 use marchland_types::GroupKind;
@@ -58,21 +59,49 @@ pub fn game_of_backup(
     if served.game.publishable().is_none() {
         return Ok(served);
     }
-    let mut last = GameVersion::default();
-    each_record(backup, |key, value| {
-        if key == Key::Publications {
-            last = Publications::decode(value)?.kept.pop().and_then(|it| it.version).unwrap_or_default();
-        }
-        Ok(())
-    })?;
+    let last = versions(backup)?.pop().unwrap_or_default();
     if last.files == 0 {
         ensure!(!served.game.is_blank(), "the backup has no published rules: restore it with the game's own server");
         return Ok(served);
     }
-    let list = read_list(&read_files(backup, &[last.files].into())?[&last.files])?;
+    build(&served, backup, last)
+}
+
+/// The game of an earlier publication. `None` if none had these rules, or if they need another server.
+pub(super) fn earlier_game(
+    served: &AnyServed<Production>,
+    backup: (&Shelf, &Manifest),
+    rules: RulesId,
+) -> anyhow::Result<Option<AnyServed<Production>>> {
+    let version = versions(backup)?.into_iter().rfind(|it| RulesId::from((it.rules_version, it.content_hash)) == rules);
+    let game = version.map(|version| build(served, backup, version)).transpose()?;
+    Ok(game.filter(|game| game.rules().fit(rules.rules_version, rules.content_hash)))
+}
+
+/// Oldest first.
+fn versions(backup: (&Shelf, &Manifest)) -> anyhow::Result<Vec<GameVersion>> {
+    let mut versions = Vec::new();
+    each_record(backup, |key, value| {
+        if key == Key::Publications {
+            versions.extend(Publications::decode(value)?.kept.into_iter().filter_map(|it| it.version));
+        }
+        Ok(())
+    })?;
+    Ok(versions)
+}
+
+fn build(
+    served: &AnyServed<Production>,
+    backup: (&Shelf, &Manifest),
+    version: GameVersion,
+) -> anyhow::Result<AnyServed<Production>> {
+    let list = match version.files {
+        0 => Vec::new(),
+        list => read_list(&read_files(backup, &[list].into())?[&list])?,
+    };
     let files = read_files(backup, &list.iter().map(|file| file.digest).collect())?;
     let files = list.into_iter().map(|file| (file.path, files[&file.digest].clone())).collect();
-    served.game.with_files(files).map_err(|why| anyhow!("this server cannot build the backup's rules: {why}"))
+    served.with_files(files).map_err(|why| anyhow!("this server cannot build the backup's rules: {why}"))
 }
 
 impl Stopped {

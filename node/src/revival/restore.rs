@@ -20,7 +20,7 @@ use marchland_types::{
     CutNumber, Era, GroupId, GroupKind, Incarnation, LogIndex, NodeId, Position, RegionId, ReplicaId, Term,
 };
 
-use super::check::{check, region_to_install, same_hash};
+use super::check::{RegionToInstall, check, region_to_install, same_hash};
 use super::{FolderBefore, LastKnown, LaterChanges, Restart, Stopped, UNFINISHED, accounts};
 use crate::clocks::NodeClock;
 use crate::config::NodeConfig;
@@ -126,7 +126,10 @@ async fn fill(
     stopped.members = Members::new(&stopped.settings);
     replace_file(&RealDisk, &data.join(UNFINISHED), b"")?;
     for state in &backup.groups {
-        stopped.install(served, shelf, state).await.with_context(|| format!("cannot restore {}", state.id()))?;
+        stopped
+            .install(served, (shelf, backup), state)
+            .await
+            .with_context(|| format!("cannot restore {}", state.id()))?;
     }
     stopped.install_rules(served).await.context("cannot restore the published rules")?;
     let directory = GroupId::directory(stopped.settings.world);
@@ -234,16 +237,21 @@ impl Stopped {
         self.log(realm, LogOp::Purge(position)).await
     }
 
-    async fn install(&self, served: &AnyServed<Production>, shelf: &Shelf, state: &GroupState) -> anyhow::Result<()> {
+    async fn install(
+        &self,
+        served: &AnyServed<Production>,
+        (shelf, backup): (&Shelf, &Manifest),
+        state: &GroupState,
+    ) -> anyhow::Result<()> {
         let is_region = state.id().kind() == Some(GroupKind::Region);
-        let region = is_region.then(|| region_to_install(served, shelf, state)).transpose()?;
-        let state = region.as_ref().map_or(state, |(state, _)| state);
+        let region = is_region.then(|| region_to_install(served, (shelf, backup), state)).transpose()?;
+        let state = region.as_ref().map_or(state, |region| &region.state);
         // A cut may lie in the middle of the entry after its index.
         let (group, position) = (state.id(), Position { term: Term(1), index: LogIndex(state.index + 1) });
         let applied = Applied { position: Some(position), membership: Bytes::new() };
         let mut state_hash = 0_u64;
-        if let Some((_, bytes)) = &region {
-            let region = served.game.region(RegionMachineOptions {
+        if let Some(RegionToInstall { bytes, game, .. }) = &region {
+            let region = game.as_ref().unwrap_or(served).game.region(RegionMachineOptions {
                 group,
                 region: RegionId(group.serial()),
                 replica: ReplicaId::new(self.settings.node, Incarnation(0)),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use marchland_raft::MachineFault;
 use marchland_region_core::{Game, Region, RulesId, rules_given_by};
+use marchland_types::planted;
 
 use super::Replica;
 use crate::machine::lock;
@@ -30,15 +31,19 @@ impl<G: Game> Replica<G> {
 
     /// Switches to the game whose rules an entry gives to the region, if it is among `games`.
     pub(super) fn switch_for(&mut self, entry: &[u8], games: &[Arc<G>]) -> Result<(), MachineFault> {
+        if let Some(game) = self.late_games.pop() {
+            drop(self.change_game(game));
+        }
         if games.is_empty() {
             return Ok(());
         }
         let wanted = rules_given_by(entry, self.region.genesis_entry().is_none());
         let wanted = wanted.filter(|rules| !rules.fits(&**self.region.game()));
-        match wanted.and_then(|rules| games.iter().find(|game| rules.fits(&***game))) {
-            Some(game) => self.change_game(game.clone()),
-            None => Ok(()),
+        let Some(game) = wanted.and_then(|rules| games.iter().find(|game| rules.fits(&***game))) else { return Ok(()) };
+        if planted!("rules-switched-late") && !self.is_owner() {
+            self.late_games = vec![game.clone(), self.region.game().clone()];
         }
+        self.change_game(game.clone())
     }
 
     fn change_game(&mut self, game: Arc<G>) -> Result<(), MachineFault> {

@@ -180,6 +180,13 @@ impl Written {
             println!("{}", serde_json::to_string(self)?);
         } else if let Some(values) = &self.helm_values {
             println!("wrote {0}. Apply it with `helm upgrade --install RELEASE CHART --values {0}`", values.display());
+            if self.is_published {
+                println!(
+                    "The pods can run the stock image. A new world waits for its rules:\n\n  \
+                     marchland publish --export patch.bundle\n  \
+                     kubectl exec -i POD -- marchland publish --from - --yes < patch.bundle"
+                );
+            }
         } else {
             for WrittenNode { folder, grpc, ws, .. } in &self.nodes {
                 println!("wrote {} for {grpc}; players connect to {ws}", folder.display());

@@ -1,34 +1,53 @@
 //! The game's side of `marchland publish`: its files, and what their changes mean for clients.
 
+#[cfg(feature = "demo")]
+mod game;
+
+use std::io::{IsTerminal, Read};
 use std::path::Path;
 use std::process::ExitCode;
 
-use anyhow::{bail, ensure};
-use marchland_admin::client::{AdminEndpoint, Worlds};
+use anyhow::{Context, ensure};
 use marchland_admin::command::PublishArgs;
-use marchland_admin::files::Files;
-use marchland_admin::upgrade::publish::{Source, plan};
-use marchland_proto::net::TokioTransport;
+use marchland_admin::files::{BUNDLE_MAX_BYTES, Files, read_bundle, to_bundle};
 use marchland_rules::schema::Schema;
 use marchland_types::output::println;
+use marchland_types::text;
 
+#[cfg(feature = "demo")]
+pub(crate) use self::game::{files_of, to_local_worlds};
 use crate::command::{block_on, exit};
-use crate::scripts;
 
 pub(crate) fn run(args: &PublishArgs) -> anyhow::Result<ExitCode> {
-    let files = if args.needs_files() { files_of(Path::new("."))? } else { Files::new() };
+    let files = match &args.from {
+        Some(path) => read(path).with_context(|| format!("cannot use --from {}", path.display()))?,
+        None if args.needs_files() => files_of(Path::new("."))?,
+        None => Files::new(),
+    };
+    if let Some(path) = &args.export {
+        ensure!(path != Path::new("-"), "--export needs the name of a file");
+        std::fs::write(path, to_bundle(&files)).with_context(|| format!("cannot write {}", path.display()))?;
+        println!("wrote {}; nothing was published", path.display());
+        return Ok(ExitCode::SUCCESS);
+    }
     block_on(async { Ok(exit(args.print(files, compare).await?)) })
 }
 
-/// Only the nodes have a Rust game's code, so only they can check its set-up.
-pub(crate) fn files_of(game: &Path) -> anyhow::Result<Files> {
-    if scripts::is_game(game) {
-        return Ok(scripts::load(game)?.0.to_files());
+#[cfg(not(feature = "demo"))]
+fn files_of(_game: &Path) -> anyhow::Result<Files> {
+    anyhow::bail!("a game's own server needs --from: use the stock `marchland publish` in the game's folder")
+}
+
+fn read(path: &Path) -> anyhow::Result<Files> {
+    if path != Path::new("-") {
+        return Ok(read_bundle(&text::read_at_most(path, BUNDLE_MAX_BYTES >> 20)?.into())?);
     }
-    ensure!(game.join("Cargo.toml").is_file(), "this is not a game's folder: it has no marchland.toml or Cargo.toml");
-    let files = scripts::compile_as(game, "")?.to_files();
-    ensure!(!files.is_empty(), "there is nothing to publish: the folders `rules` and `content` have no game files");
-    Ok(files)
+    let mut bundle = Vec::new();
+    if !std::io::stdin().is_terminal() {
+        std::io::stdin().take(BUNDLE_MAX_BYTES).read_to_end(&mut bundle)?;
+    }
+    ensure!(!bundle.is_empty(), "standard input has no bundle: add `< FILE`, and give `kubectl exec` the option -i");
+    Ok(read_bundle(&bundle.into())?)
 }
 
 fn compare(old: &str, new: &str) -> Result<Vec<String>, String> {
@@ -39,23 +58,4 @@ fn compare(old: &str, new: &str) -> Result<Vec<String>, String> {
         return Err(format!("the world runs the game {:?}, but this is {:?}: check --profile", old.name, new.name));
     }
     Ok(old.breaks_with(&new))
-}
-
-/// Publishes to the worlds that `dev` runs, without asking.
-pub(crate) async fn to_local_worlds(ready_file: &Path, files: &Files) -> anyhow::Result<()> {
-    let ready: serde_json::Value = serde_json::from_str(&marchland_types::text::read(ready_file)?)?;
-    for world in ready["worlds"].as_array().into_iter().flatten().filter_map(|name| name.as_str()) {
-        let cluster = AdminEndpoint::from_ready_file(ready_file, Worlds::Named(world))?.connect(&TokioTransport)?;
-        let plan = plan(&cluster, Source::Files(files.clone())).await?;
-        if plan.unchanged {
-            continue;
-        }
-        if let Some(failure) = plan.carry_out(&cluster, false, "saved in `marchland dev`", &|_| ()).await?.failure {
-            bail!(failure);
-        }
-        if let Some(summary) = Some(plan.patch.summary()).filter(|summary| !summary.is_empty()) {
-            println!("patch: {summary}");
-        }
-    }
-    Ok(())
 }

@@ -64,6 +64,7 @@ impl Finding {
             Self::BackupsNotExpired { .. } => "old backups have not expired".into(),
             Self::BackupsAmbiguous { .. } => "another world's backups have the same name".into(),
             Self::TaskFails { .. } => "a webhook or background task is failing".into(),
+            Self::OldRules { .. } => "the published rules do not run everywhere".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
             Self::MessagesFailed { .. } => "failed messages are waiting for an operator".into(),
             Self::QueueStuck { to, .. } => format!("messages to {to} are stuck"),
@@ -178,6 +179,7 @@ impl Finding {
                 format!("the store has another world or branch with this name, up to {}", backups::numbered(backups))
             }
             Self::TaskFails { task, reason } => format!("{task} is failing: {reason}"),
+            Self::OldRules { reason } => reason.clone(),
             Self::ServicesLackRules { groups } => {
                 format!("{groups}: calls wait, because no running host has the services' rules")
             }
@@ -358,6 +360,9 @@ impl Finding {
                  attempt. Retry it now with `webhook resend {name} EVENT`, or give up on it with \
                  `webhook skip {name} EVENT`."
             ),
+            Self::OldRules { .. } => {
+                "It is retried automatically. If the rules are at fault, publish a fix or use `publish --back`.".into()
+            }
             Self::TaskFails { .. } => {
                 "Repair what it connects to. It is retried automatically, and continues where it stopped.".into()
             }
