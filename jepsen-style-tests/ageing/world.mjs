@@ -1,4 +1,5 @@
-// A world of the game in ../broken-services/ageing.rs, as `init` deploys it, and what its nodes use. Linux only.
+// A world as `init` deploys it, and what its nodes use. Linux only. Its game is ../broken-services/ageing.rs, or with
+// `isPublished` a new one in GDScript.
 import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -34,13 +35,18 @@ export class World {
   processes = new Map();
   clients = new Set();
 
-  static async create({ binary, port, nodes = 1, grid = '1x1', backupEvery = '1d', env = {}, bots = false }) {
+  static async create(options) {
+    const { binary, port, nodes = 1, grid = '1x1', backupEvery = '1d', env = {}, bots, isPublished } = options;
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'marchland-ageing-'));
     const world = Object.assign(new World(), { binary, port, folder, nodes: range(nodes).map((at) => at + 1) });
     // All players come from one address.
     world.env = { ...process.env, TEST_GAME: 'ageing', MARCHLAND_BUILT_IN_ACCOUNTS__GUESTS_PER_MINUTE: 1000, ...env };
     process.on('exit', () => world.remove());
     fs.mkdirSync(world.at('backups'));
+    if (isPublished) {
+      await world.run('new', world.at('mygame'), '--gdscript');
+      world.game = world.at('mygame');
+    }
     const hosts = world.nodes.map((node) => `127.0.0.1:${port + node}`);
     const backups = ['--backup-to', world.at('backups'), '--backup-every', backupEvery];
     await world.run('init', '--out', world.at('live'), '--hosts', hosts, '--grid', grid, ...backups);
@@ -49,7 +55,7 @@ export class World {
       world.env.MARCHLAND_DEVELOPMENT__TOKEN_KEY = world.at('token.key');
     }
     world.schema = JSON.parse(await world.run('schema'));
-    await world.startAll();
+    await Promise.all([world.startAll(), isPublished && world.publish()]);
     return world;
   }
 
@@ -59,12 +65,13 @@ export class World {
   http = (node, page) => fetch(`http://127.0.0.1:${this.port + 100 + node}/${page}`);
 
   async run(...args) {
-    const options = { env: this.env, timeout: 600_000, maxBuffer: 1 << 28 };
+    const options = { cwd: this.game, env: this.env, timeout: 600_000, maxBuffer: 1 << 28 };
     return (await promisify(execFile)(this.binary, args.map(String), options)).stdout;
   }
 
   json = (tool, args) => this.run(tool, '--profile', this.at('live/admin.toml'), '--json', ...args).then(JSON.parse);
   admin = (...args) => this.json('admin', args);
+  publish = () => this.json('publish', ['--yes', '--no-backup']);
   verify = () => this.json('verify', []);
 
   async start(node, ...args) {

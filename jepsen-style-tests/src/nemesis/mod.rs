@@ -5,6 +5,7 @@ mod host;
 mod network;
 mod operations;
 mod process;
+pub mod publish;
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use rand::{RngExt, SeedableRng};
 use rand_pcg::Pcg64Mcg;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use self::Part::{Clock, Disk, Network, Operation, Process};
+use self::Part::{Clock, Disk, Network, Operation, Process, Rules};
 use crate::testbed::Need::{self, Borders, Clocks, Disks, SpareNode, Throttling};
 use crate::testbed::{Health, Sign, Testbed};
 
@@ -31,6 +32,7 @@ enum Part {
     Disk,
     Clock,
     Operation,
+    Rules,
 }
 
 pub struct Nemesis {
@@ -53,7 +55,8 @@ nemeses! {
     "kill" process::kill, [Process], [], "kills one node, several or all";
     "pause" process::pause, [Process], [], "stops the processes of one node, several or all";
     "rolling-restart" process::rolling_restart, [Process], [], "restarts every node in turn";
-    "upgrade" process::upgrade, [Process, Operation], [], "gives every node in turn a new version of the rules";
+    "upgrade" process::upgrade, [Process, Operation, Rules], [], "gives every node in turn a new version of the rules";
+    "publish" publish::publish, [Rules], [], "publishes tables, goes back, and kills the command";
     "partition" network::partition, [Network], [Need::Network], "cuts off a node or a minority, or cuts links";
     "one-way" network::one_way, [Network], [Need::Network], "drops the packets of one direction";
     "ring" network::ring, [Network], [Need::Network], "lets each node reach only its neighbours";

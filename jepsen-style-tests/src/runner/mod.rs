@@ -121,11 +121,14 @@ fn seed_or_time(seed: Option<u64>) -> u64 {
 pub fn main() -> ExitCode {
     if std::env::args_os()
         .nth(1)
-        .is_some_and(|word| ["init", "node", "admin", "verify", "replay"].iter().any(|it| word == *it))
+        .is_some_and(|word| ["init", "node", "admin", "verify", "replay", "publish"].iter().any(|it| word == *it))
     {
         std::env::var(PLANT_VARIABLE).into_iter().for_each(marchland_types::planted::install_in_process);
         let version = std::env::var(RULES_VARIABLE).ok().and_then(|version| version.parse().ok());
-        return App::new("jepsen").version(version.unwrap_or(1)).plugin(workload::game).run();
+        let game = move |app: &mut App| {
+            app.version(version.unwrap_or(1)).plugin(workload::game).plugin(nemesis::publish::plugin);
+        };
+        return App::publishable("jepsen", game).run();
     }
     report(match Cli::parse() {
         Cli::Run(args) => block_on(run(args)),

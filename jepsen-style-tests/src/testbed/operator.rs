@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use marchland_admin::client::AdminCluster;
+use marchland_admin::files::{Files, to_bundle};
 use marchland_admin::profile::Profile;
 use marchland_proto::net::TokioTransport;
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{PATIENCE, Testbed};
 use crate::web;
@@ -62,6 +63,23 @@ impl Testbed {
         // Warnings follow the document.
         let document = serde_json::Deserializer::from_str(&output).into_iter().next();
         document.context("no output")?.with_context(|| format!("admin {line}: {output}"))
+    }
+
+    /// Publishes these files, or else goes back. Dropping the future kills the command.
+    pub async fn publish(&self, files: Option<Files>) -> anyhow::Result<Value> {
+        let mut command = self.setup.binary.command();
+        command.args(["publish", "--yes", "--json", "--profile"]).arg(&self.deployment);
+        if let Some(files) = files {
+            let bundle = self.deployment.join("patch.bundle");
+            std::fs::write(&bundle, to_bundle(&files))?;
+            command.arg("--from").arg(bundle);
+        } else {
+            command.arg("--back");
+        }
+        let output = timeout(PATIENCE, command.output()).await??;
+        let [document, errors] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+        ensure!(output.status.success(), "{} {}", document.trim(), errors.lines().last().unwrap_or_default());
+        Ok(serde_json::from_str(&document)?)
     }
 
     /// Repeats a command until it succeeds, because other faults may refuse it for a while.

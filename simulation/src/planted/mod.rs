@@ -134,6 +134,7 @@ pub const ALL: &[Bug] = &[
     ),
     bug("twin-admitted", "twin", 50, "any process with a node's certificate is believed to be that node"),
     bug("migration-skipped", "upgrade", 50, "new rules take a region over without their migration"),
+    bug("rules-switched-late", "publish", 30, "a follower applies one more entry with the rules before a publish"),
     bug("spare-keeps-entities", "rebalance", 50, "a region that was merged hands nothing off"),
     bug("order-obeyed-twice", "rebalance", 50, "an order that is given again is taken for a new one"),
     bug("leaving-leader-stays", "rebalance", 50, "a node that is drained keeps the groups that it leads"),

@@ -11,7 +11,7 @@ use marchland_economy::mail::GameLetter;
 use marchland_economy::{EconomyHooks, Way};
 use marchland_region_core::{BotPlayer, EntityId, Game, Pcg, Turn};
 use marchland_rules::prelude::*;
-use marchland_rules::{Rules, code_of};
+use marchland_rules::{Bytes, Rules, code_of};
 use marchland_types::ItemId;
 
 use super::borders::{self, Corner, SIDE_M, Wayfarer};
@@ -91,6 +91,23 @@ fn trade_and_store(bot: &mut Bot<'_>) {
     }
 }
 
+pub(super) fn app(game: Frontier, parameters: impl Into<Bytes>) -> App {
+    let mut app = Features::default().app(game, parameters);
+    // The demo has no hooks.
+    app.adjust_deals(|_, _, terms| {
+        terms.buy_back = terms.offer.starts_with("sell").then(|| terms.gives.clone());
+        Ok(())
+    });
+    app.on_exchanged(|ctx, who, exchange| match exchange.way == Way::Market {
+        true => {
+            ctx.dispatch(GameLetter::new("Market", "A receipt").with(("coin", 1), "bonus").to(ctx.character(who)?.id))
+        }
+        false => Ok(()),
+    });
+    app.keep_ledger(64).plugin(shed).bot(economy::trader).bot(trade_and_store);
+    app
+}
+
 pub(super) struct Economy;
 
 impl Studio for Economy {
@@ -101,18 +118,7 @@ impl Studio for Economy {
 
     fn served() -> anyhow::Result<Served<Rules>> {
         let parameters = open_parameters(SIDE_M, 24);
-        let mut app = Features::default().app(Frontier::new()?, parameters.clone());
-        // The demo has no hooks.
-        app.adjust_deals(|_, _, terms| {
-            terms.buy_back = terms.offer.starts_with("sell").then(|| terms.gives.clone());
-            Ok(())
-        });
-        app.on_exchanged(|ctx, who, exchange| match exchange.way == Way::Market {
-            true => ctx
-                .dispatch(GameLetter::new("Market", "A receipt").with(("coin", 1), "bonus").to(ctx.character(who)?.id)),
-            false => Ok(()),
-        });
-        Ok(Served::new(app.keep_ledger(64).plugin(shed).bot(economy::trader).bot(trade_and_store).build()?, parameters))
+        Ok(Served::new(app(Frontier::new()?, parameters.clone()).build()?, parameters))
     }
 
     fn player(number: u64) -> Self::Player {
@@ -135,7 +141,7 @@ pub(super) fn run_with_trade<S: Studio<Game = Frontier>>(
     run(seed, plan, outcome, variation)
 }
 
-struct Trading<S>(PhantomData<S>);
+pub(super) struct Trading<S>(PhantomData<S>);
 
 impl<S: Studio<Game = Frontier>> Studio for Trading<S> {
     const NAME: &'static str = S::NAME;

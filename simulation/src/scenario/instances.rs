@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use frontier::{Frontier, action, open_parameters};
 use marchland_rules::instances::{InstancePage, InstanceQuery};
 use marchland_rules::prelude::*;
-use marchland_rules::{Rules, code_of};
+use marchland_rules::{Bytes, Rules, code_of};
 use rand::RngExt;
 
 use super::borders::{self, Corner, SIDE_M, Wayfarer};
@@ -106,7 +106,13 @@ fn watch(ctx: &mut Ctx<'_>, who: Entity) -> Result {
     Ok(())
 }
 
-struct Rooms;
+pub(super) fn app(game: Frontier, parameters: impl Into<Bytes>) -> App {
+    let mut app = App::new("rooms");
+    app.wrap(game, parameters).service_groups(2).plugin(rules);
+    app
+}
+
+pub(super) struct Rooms;
 
 impl Studio for Rooms {
     const NAME: &'static str = "rooms";
@@ -116,9 +122,7 @@ impl Studio for Rooms {
 
     fn served() -> anyhow::Result<Served<Rules>> {
         let parameters = open_parameters(SIDE_M, 24);
-        let rules =
-            App::new("rooms").wrap(Frontier::new()?, parameters.clone()).service_groups(2).plugin(rules).build()?;
-        Ok(Served::new(rules, parameters))
+        Ok(Served::new(app(Frontier::new()?, parameters.clone()).build()?, parameters))
     }
 
     fn player(number: u64) -> Guest {
@@ -131,7 +135,7 @@ impl Studio for Rooms {
     }
 }
 
-struct Guest {
+pub(super) struct Guest {
     walker: Wayfarer,
     serial: Option<u64>,
     fault: Option<String>,

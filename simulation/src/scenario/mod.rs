@@ -30,6 +30,8 @@ mod owner_loses_power;
 #[cfg(feature = "demo")]
 mod placement;
 #[cfg(feature = "demo")]
+mod publish;
+#[cfg(feature = "demo")]
 mod rebalance;
 #[cfg(feature = "demo")]
 mod rough_weather;
@@ -120,6 +122,8 @@ pub static ALL: &[Scenario] = &[
     mishaps::SCENARIO,
     #[cfg(feature = "demo")]
     upgrade::SCENARIO,
+    #[cfg(feature = "demo")]
+    publish::SCENARIO,
     #[cfg(feature = "demo")]
     rebalance::SCENARIO,
     #[cfg(feature = "demo")]

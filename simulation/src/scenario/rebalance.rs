@@ -25,7 +25,7 @@ pub(super) const SCENARIO: Scenario = Scenario {
 pub(super) const VARIATION: Variation =
     Variation { grid: ONE_REGION, players: 4, borders_move: 0.0, is_rebalanced: true, ..borders::VARIATION };
 /// Room for three regions in a row.
-const SIDE_M: f32 = 200.0;
+pub(super) const SIDE_M: f32 = 200.0;
 
 fn expects() -> Vec<Expected> {
     let rare = OPERATION_POINTS.iter().map(|point| point.name).chain([

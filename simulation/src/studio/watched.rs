@@ -6,8 +6,9 @@ use bytes::Bytes;
 use marchland_node::served::Served;
 use marchland_region_core::service::Services;
 use marchland_region_core::{
-    Action, ActionName, BadParameters, BotPlayer, CharacterId, Code, Context, EntityId, Entrance, Game, GroupId, Guide,
-    Letter, Order, Record, Refusal, Registry, RulesId, Spawn, StoredState, Timer, WholeWorld, World,
+    Action, ActionName, BadParameters, BotPlayer, CharacterId, Code, Context, EntityId, Entrance, Files, Game, GroupId,
+    Guide, Letter, Order, Rebuild, Record, Refusal, Registry, RulesId, Spawn, StoredState, TileGround, Timer,
+    WholeWorld, World,
 };
 
 use super::steady_time::SteadyTime;
@@ -15,20 +16,49 @@ use super::{RegionInvariant, Seen, Studio};
 use crate::machine;
 use crate::oracle::{self, Violation};
 
+type Invariants<G> = Vec<Box<dyn RegionInvariant<G>>>;
+
 /// A studio's game, watched.
 pub(crate) struct Watched<G: Game> {
     game: Arc<G>,
-    invariants: Mutex<Vec<Box<dyn RegionInvariant<G>>>>,
+    invariants: Mutex<Invariants<G>>,
+    /// For each version that is published.
+    new_invariants: fn() -> Invariants<G>,
 }
 
 impl<G: Game> Watched<G> {
     /// What a machine of the cluster serves.
     pub(crate) fn serve<S: Studio<Game = G>>() -> anyhow::Result<Served<Self>> {
         let Served { game, parameters, map_json } = S::served()?;
-        let mut invariants = S::invariants();
+        Ok(Served { map_json, ..Served::new(Self::new(game, S::invariants), parameters) })
+    }
+
+    fn new(game: Arc<G>, new_invariants: fn() -> Invariants<G>) -> Self {
+        let mut invariants = new_invariants();
         invariants.push(Box::<SteadyTime>::default());
-        let watched = Self { game, invariants: Mutex::new(invariants) };
-        Ok(Served { map_json, ..Served::new(watched, parameters) })
+        Self { game, invariants: Mutex::new(invariants), new_invariants }
+    }
+
+    fn publishable(&self) -> &dyn Rebuild<G> {
+        self.game.rebuild().expect("`Game::rebuild` returns the wrapper only for a publishable game")
+    }
+}
+
+impl<G: Game> Rebuild<Self> for Watched<G> {
+    fn files(&self) -> &Files {
+        self.publishable().files()
+    }
+
+    fn is_blank(&self) -> bool {
+        self.publishable().is_blank()
+    }
+
+    fn with_files(&self, files: Files) -> Result<Self, String> {
+        Ok(Self::new(self.publishable().with_files(files)?.into(), self.new_invariants))
+    }
+
+    fn tiles(&self) -> Option<(&TileGround, &[u8], &[String])> {
+        self.publishable().tiles()
     }
 }
 
@@ -37,9 +67,8 @@ impl<G: Game> Watched<G> {
 impl<G: Game> Game for Watched<G> {
     type Ground = G::Ground;
 
-    /// A rebuilt game would not be watched.
-    fn rebuild(&self) -> Option<&dyn marchland_region_core::Rebuild<Self>> {
-        None
+    fn rebuild(&self) -> Option<&dyn Rebuild<Self>> {
+        self.game.rebuild().and(Some(self))
     }
 
     fn restorable(&self, tag: u32) -> marchland_region_core::Restorable {

@@ -18,6 +18,7 @@ mod operator;
 mod patrons;
 mod placing;
 mod player;
+pub(super) mod publishing;
 mod registers;
 mod reshaping;
 mod rollout;
@@ -103,6 +104,8 @@ pub(super) struct Variation {
     pub(super) is_operated: bool,
     /// An operator gives the world the next edition of the demo's rules: machine `admin`.
     pub(super) is_upgraded: bool,
+    /// Operators publish patches: machine `studio`.
+    pub(super) is_published: bool,
     /// An operator splits, merges and moves regions: machine `admin`. In half of the seeds, nodes come and go too.
     pub(super) is_rebalanced: bool,
     /// The nodes of a world that is placed, or that its operator places: machine `admin`.
@@ -161,6 +164,7 @@ impl Variation {
         nodes_serve: false,
         is_operated: false,
         is_upgraded: false,
+        is_published: false,
         is_rebalanced: false,
         fleet: None,
         has_twin: false,
@@ -243,6 +247,7 @@ pub(super) fn run_game<S: Studio>(
     }
     let (grid, doors, is_operated) = (variation.grid, variation.doors(), variation.is_operated);
     let has_accounts = variation.patrons > 0 || kind.is_app();
+    let is_published = variation.is_published;
     let plot = move |number| node::Plot {
         number,
         seed: world_seed,
@@ -251,6 +256,7 @@ pub(super) fn run_game<S: Studio>(
         doors,
         is_operated,
         awaits_rules,
+        is_published,
         fleet,
         is_placed,
         has_accounts,
@@ -313,6 +319,10 @@ pub(super) fn run_game<S: Studio>(
     if variation.is_upgraded {
         let (stage, random) = (stage.clone(), seed.stream("rollout"));
         world.add("admin", move |boot| rollout::roll_out(boot, stage.clone(), random.clone()));
+    }
+    if variation.is_published {
+        let stage = stage.clone();
+        world.add("studio", move |boot| publishing::publish(boot, stage.clone(), seed.stream("publishing")));
     }
     if variation.is_rebalanced {
         let (stage, random) = (stage.clone(), seed.stream("reshaping"));

@@ -118,7 +118,7 @@ pub(super) struct Stage {
     pub(super) has_twin: Cell<bool>,
     /// Everyone has joined, and the plan has begun.
     pub(super) is_loaded: Cell<bool>,
-    /// An upgrade is to come, or under way.
+    /// An upgrade or a publish is to come, or under way.
     pub(super) rolls_out: Cell<bool>,
     /// Operations are to come, or under way.
     pub(super) reshapes: Cell<bool>,
@@ -168,6 +168,8 @@ pub(super) struct Plot {
     pub(super) is_operated: bool,
     /// As `--await-rules`.
     pub(super) awaits_rules: bool,
+    /// As `world.published`.
+    pub(super) is_published: bool,
     pub(super) fleet: Option<Fleet>,
     pub(super) is_placed: bool,
     pub(super) has_accounts: bool,
@@ -232,7 +234,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
         replicas: plot.is_placed.then_some(3),
         world_exists: false,
         awaits_rules: plot.awaits_rules,
-        is_published: false,
+        is_published: plot.is_published,
         checks_determinism: false,
         replaces: false,
         build: odd::executable(node),

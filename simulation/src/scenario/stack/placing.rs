@@ -63,7 +63,7 @@ pub(super) async fn place(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg, fl
         }
         sleep(Duration::from_millis(random.random_range(0..600))).await;
     }
-    while !stage.is_quiet.get() || stage.is_growing.get() {
+    while !stage.is_quiet.get() || stage.is_growing.get() || stage.rolls_out.get() {
         sleep(AGAIN).await;
     }
     let table = until_still(&mut operator).await;

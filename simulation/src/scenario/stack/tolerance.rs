@@ -87,6 +87,7 @@ impl Shape {
             doors: Doors::Nodes,
             is_operated: false,
             awaits_rules: false,
+            is_published: false,
             fleet: None,
             is_placed: self.replicas.is_some(),
             has_accounts: true,

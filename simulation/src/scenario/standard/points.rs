@@ -182,6 +182,20 @@ pub(in crate::scenario) const UPGRADE_POINTS: &[CrashPoint] = &[
     rarely("checkpoint.renamed", NODES),
 ];
 
+/// Every step of a publish: on the nodes that load the files, on the directory's leader, and in the regions.
+pub(in crate::scenario) const PUBLISH_POINTS: &[CrashPoint] = &[
+    rarely("rules.files_stored", NODES),
+    rarely("rules.index_written", NODES),
+    rarely("operation.ordered", NODES),
+    rarely("operation.before_step", NODES),
+    rarely("operation.stepped", NODES),
+    rarely("rules.ordered", OWNER),
+    rarely("rules.barrier", NODES),
+    rarely("rules.before_activate", OWNER),
+    rarely("rules.activated", NODES),
+    rarely("checkpoint.renamed", NODES),
+];
+
 /// Every step of a split, a merge and a move: on the driver, the source and the target.
 pub(in crate::scenario) const OPERATION_POINTS: &[CrashPoint] = &[
     rarely("operation.ordered", NODES),
@@ -294,6 +308,7 @@ mod tests {
             BORDER_POINTS,
             SLEEP_POINTS,
             UPGRADE_POINTS,
+            PUBLISH_POINTS,
             OPERATION_POINTS,
             PLACEMENT_POINTS,
             SERVICE_POINTS,
