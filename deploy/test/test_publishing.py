@@ -200,7 +200,7 @@ def test_the_world_changes_while_an_operator_reads_the_preview(site, world):
     assert world.editions() == {2, 3}
     eventually(lambda: "region(1,2) has kept its rules" in site.admin("health", code=1))
     restore_on_empty_machines(world)
-    eventually(lambda: len(re.findall("active", site.admin("node list"))) == 3)
+    eventually(lambda: site.admin("node list --json").count('"active"') == 3)
     eventually(lambda: "region(1,2) has kept its rules" in site.admin("health", code=1))
     assert world.editions() == {2, 3}
     world.publish("--yes --back")

@@ -98,6 +98,7 @@ pub(crate) static BUILT_IN: LazyLock<BuiltIn> = LazyLock::new(|| {
         component::<BagDetails>(),
         component::<Pile>(),
         component::<Vendor>(),
+        component::<economy::trade::Trading>(),
         component::<social::party::Party>(),
     ];
     let others = [
