@@ -66,9 +66,19 @@ pub(super) async fn place(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg, fl
     while !stage.is_quiet.get() || stage.is_growing.get() || stage.rolls_out.get() {
         sleep(AGAIN).await;
     }
-    let table = until_still(&mut operator).await;
-    stage.table.replace(Some(table));
+    let (mut table, ended) = until_still(&mut operator).await;
+    ended.iter().for_each(|operation| count_outcome(&operator, operation));
     stage.reshapes.set(false);
+    // Until they rest, traders may open their first instance, which adds a region to the table.
+    if stage.has_trade.get() {
+        stage.operating.set(true);
+        while !stage.operator_rests.get() {
+            sleep(AGAIN).await;
+        }
+        (table, _) = until_still(&mut operator).await;
+        stage.operating.set(false);
+    }
+    stage.table.replace(Some(table));
     std::future::pending().await
 }
 
@@ -113,8 +123,8 @@ async fn verify_once(operator: &Operator) {
     }
 }
 
-/// Waits until every operation has ended and the table has stopped changing. Returns the table.
-async fn until_still(operator: &mut Operator) -> Placement {
+/// Waits until every operation has ended and the table has stopped changing. Returns both.
+async fn until_still(operator: &mut Operator) -> (Placement, Vec<OperationView>) {
     let (mut known, mut since) = (Placement::default(), Instant::now());
     loop {
         sleep(AGAIN).await;
@@ -129,8 +139,7 @@ async fn until_still(operator: &mut Operator) -> Placement {
             trace_line!("waiting for {:?} in {known:?}", all.iter().filter(|one| !one.has_ended()).collect::<Vec<_>>());
             since = Instant::now();
         } else if since.elapsed() >= STILL_FOR {
-            all.iter().for_each(|operation| count_outcome(operator, operation));
-            return known;
+            return (known, all);
         }
     }
 }
