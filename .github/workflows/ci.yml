@@ -42,7 +42,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        system: [ubuntu-latest, windows-latest, macos-latest]
+        system: [ubuntu-latest, ubuntu-24.04-arm, windows-latest, macos-latest]
     runs-on: ${{ matrix.system }}
     timeout-minutes: 120
     env:
@@ -58,22 +58,43 @@ jobs:
       - run: cargo test --locked -p marchland-os --features signals
       - run: cargo build --locked -p marchland-server -p marchland-launcher
       - run: python3 deploy/test/desktop.py target/debug
-      - if: github.ref_type == 'tag'
+      - if: github.ref_type == 'tag' && runner.os == 'Linux'
+        run: packaging/build
+      - if: github.ref_type == 'tag' && runner.os != 'Linux'
         run: |
-          # Static on Linux, so that the binaries do not need the runner's version of glibc.
-          static=$([ "$RUNNER_OS" != Linux ] || echo -Ctarget-feature=+crt-static)
-          cargo rustc --locked --profile dist -p marchland-server --bin marchland -- $static
-          cargo rustc --locked --profile dist -p marchland-launcher --bin marchland-launcher -- $static
+          cargo build --locked --profile dist -p marchland-server --bin marchland
+          cargo build --locked --profile dist -p marchland-launcher --bin marchland-launcher
           python3 packaging/notices marchland-server >marchland-notices.txt
           python3 packaging/notices marchland-launcher >marchland-launcher-notices.txt
           suffix=$([ "$RUNNER_OS" != Windows ] || echo .exe)
-          tar -czf marchland.tar.gz LICENSE marchland{,-launcher}-notices.txt \
-            -C target/dist "marchland$suffix" "marchland-launcher$suffix"
+          system=$(echo "$RUNNER_OS-$(uname -m)" | tr '[:upper:]' '[:lower:]')
+          mkdir target/packages
+          tar -czf "target/packages/marchland-${GITHUB_REF_NAME#v}-$system.tar.gz" \
+            LICENSE marchland{,-launcher}-notices.txt -C target/dist "marchland$suffix" "marchland-launcher$suffix"
       - if: github.ref_type == 'tag'
         uses: actions/upload-artifact@v4
         with:
           name: marchland-${{ github.ref_name }}-${{ runner.os }}-${{ runner.arch }}
-          path: marchland.tar.gz
+          path: target/packages/marchland*
+          if-no-files-found: error
+
+  release:
+    if: github.event_name == 'push' && github.ref_type == 'tag'
+    needs: [run, desktops]
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          path: target/packages
+          merge-multiple: true
+      - run: packaging/release "$GITHUB_REF_NAME" target/packages >notes.md
+      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md target/packages/*
+        env:
+          GH_TOKEN: ${{ github.token }}
 
   soak:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -82,7 +103,7 @@ jobs:
       image: rust:1.95-trixie
       # For network namespaces and loop devices.
       options: --privileged
-    timeout-minutes: 240
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v4
         with:
