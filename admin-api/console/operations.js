@@ -76,7 +76,7 @@ function publications() {
   /** @type {import('./live.js').Live<Publication[]>} */
   const kept = watch('publications', 5000);
   return Boolean(kept.data?.length) && card('Published rules', shown(kept, (all) => table([...all].reverse(), {
-    Number: (it) => [`${it.number} `, it === all.at(-1) && badge('in force', 'good')],
+    Number: (it) => [`${it.number} `, it === all.at(-1) && badge('latest', '')],
     Rules: (it) => h('span.long', {}, it.rules),
     When: (it) => h('time', { title: time(it.at_ms) }, ago(it.at_ms)),
     By: actor,

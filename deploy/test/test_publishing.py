@@ -8,7 +8,7 @@ import shutil
 import time
 
 import pytest
-from conftest import PATIENCE_S, commands, eventually, http, kill, plant_a_tree
+from conftest import PATIENCE_S, commands, eventually, http, kill, plant_a_tree, stop
 
 EDITION = """extends MarchlandRules
 
@@ -42,13 +42,15 @@ func trade(bot: Bot) -> void:
 \tif asked:
 \t\tbot.act("trade.open", {"partner": asked[0].partner})
 \telif trading == null:
-\t\tif bot.names() and bot.random_int(0, 20) == 0:
-\t\t\tbot.act("trade.open", {"partner": bot.pick_random(bot.names().keys())})
+\t\tvar number := bot.name().trim_prefix("bot-").to_int()
+\t\tvar partner = bot.names().find_key("bot-%d" % (number + 1))
+\t\tif number % 2 == 0 and partner != null:
+\t\t\tbot.act("trade.open", {"partner": partner})
 \telif not trading.theirs.has_joined:
-\t\tif bot.random_int(0, 20) == 0:
+\t\tif bot.random_int(0, 40) == 0:
 \t\t\tbot.act("trade.cancel")
 \telif trading.mine.lots.is_empty():
-\t\tbot.act("trade.offer", {"gold": bot.random_int(1, 3)})
+\t\tbot.act("trade.offer", Goods.new().plus({"gold": bot.random_int(1, 3)}))
 \telif not trading.mine.has_confirmed:
 \t\tbot.act("trade.confirm", {"revision": trading.revision})
 """
@@ -64,6 +66,13 @@ func plugin(app: App) -> void:
 NOT_DURING_A_SIEGE = """\tapp.on_upgraded(func(ctx: Ctx) -> void: require(not ctx.resource(Siege).is_on, "under siege"))
 """
 
+SLOW = """
+func spin(ctx: Ctx) -> void:
+\twhile ctx.resource(Siege).is_on:
+\t\tfor turn in 1000000:
+\t\t\tpass
+"""
+
 
 class World:
     def __init__(self, site):
@@ -77,10 +86,10 @@ class World:
     def edit(self, number, field="seen", route="edition"):
         (self.game / "rules/edition.gd").write_text(EDITION.format(number=number, field=field, route=route))
 
-    def node(self, number):
+    def node(self, number, **settings):
         env = {"TOKEN_KEY": str(self.site.folder / "token.key"), "TOKENS_FOR": "anyone"}
         env = {f"MARCHLAND_DEVELOPMENT__{name}": value for name, value in env.items()}
-        self.nodes[number] = self.site.node(number, f"10.0.0.{number}", self.start, **env)
+        self.nodes[number] = self.site.node(number, f"10.0.0.{number}", self.start, **env, **settings)
 
     def publish(self, options="--yes", code=0):
         return self.site.run(f"marchland publish --profile ../live {options}", code, cwd=self.game)
@@ -208,6 +217,40 @@ def test_the_world_changes_while_an_operator_reads_the_preview(site, world):
     assert world.editions() == {2}
 
 
+def test_a_publish_repairs_regions_that_a_slow_script_has_halted(site, world):
+    # A tick of scripts is limited, so it takes over a second only if the replicas share a core.
+    world.start = f"taskset --cpu-list {min(os.sched_getaffinity(0))} {world.start}"
+    stop(*world.nodes.values())
+    for number in world.nodes:
+        world.node(number, MARCHLAND_RULES__STUCK_AFTER_MS="1000")
+    site.until_well(3)
+    systems = "\tapp.every_tick(func(ctx: Ctx) -> void: spin(ctx))\n" * 12
+    (world.game / "rules/siege.gd").write_text(SIEGE + systems + SLOW)
+    world.publish()
+    ada = site.player("Ada", "10.0.0.1")
+    site.start("siege", "marchland admin --profile live call siege")
+    eventually(lambda: "fix it with `marchland publish`" in site.admin("health", code=1))
+    (world.game / "rules/siege.gd").write_text(SIEGE)
+    assert "is halted" in world.publish()
+    site.until_well(3)
+    assert site.run("cd live; marchland verify").endswith("\nsound\n")
+    assert ada.leave()["sessions"] == 1
+    # Another replica may have applied a slow entry, and shown it to players.
+    assert "an entry was skipped" not in site.run("cat live-?.log")
+
+
+def test_the_directory_replaces_lost_files_of_rules(site, world):
+    for number, damage in enumerate(["rm -r live-?/data/rules", "truncate --size 9 live-?/data/rules/*"], 1):
+        world.edit(number)
+        world.publish()
+        stop(*world.nodes.values())
+        site.run(damage)
+        for node in world.nodes:
+            world.node(node)
+        site.until_well(3)
+        assert world.editions() == {number}
+
+
 def test_a_survivor_of_an_interrupted_publish_recovers(site, world):
     world.edit(1)
     command = site.start("publish", "marchland publish --profile ../live --yes --no-backup", cwd=world.game)
@@ -229,7 +272,8 @@ def test_a_survivor_of_an_interrupted_publish_recovers(site, world):
 
 def test_twenty_publishes_under_faults(site, world):
     chance = random.Random(1)
-    (world.game / "rules/traders.gd").write_text(TRADERS)
+    # The miners of a new game would leave every request unanswered.
+    (world.game / "rules/drill.gd").write_text(TRADERS)
     world.publish()
     site.run("marchland build --out ../bots", cwd=world.game)
     edge = "--url ws://10.0.0.1:7301 --http http://10.0.0.1:7201"

@@ -199,4 +199,9 @@ pub trait RegionPort: Send + Sync + 'static {
 
     /// Takes up a newer copy of the rules in force, if the node has one.
     fn refresh_rules(&self) {}
+
+    /// The entry at which the replica is halted, unless that only took too long. It fails on every replica.
+    fn failed_entry(&self) -> Option<LogIndex> {
+        None
+    }
 }

@@ -30,11 +30,11 @@ const BEAT: Duration = Duration::from_millis(100);
 /// From here on, others on the same worker are served by a fresh thread.
 const SLOW_BEATS: u32 = 3;
 
-/// Waits for the end of a job that applies entries, or for one of them to take `budget.stuck`. Long before that, `slow` is called: others
-/// wait for the same worker.
+/// Waits until a job has applied its entries, or one of them has taken `stuck_after`. It calls `slow` much earlier,
+/// because other regions wait for the same worker.
 pub(crate) async fn watch<T>(
     group: GroupId,
-    budget: StepBudget,
+    stuck_after: impl Fn() -> Duration,
     doing: &Doing,
     slow: impl Fn(),
     job: impl Future<Output = T>,
@@ -60,10 +60,11 @@ pub(crate) async fn watch<T>(
         if beats == SLOW_BEATS {
             slow();
         }
-        if BEAT * beats >= budget.stuck {
-            return Err(Halt { index, reason: said(doing, tick, budget.stuck) });
+        let limit = stuck_after();
+        if BEAT * beats >= limit {
+            return Err(Halt { index, reason: said(doing, tick, limit) });
         }
-        if !told && BEAT * beats >= budget.stuck / 5 {
+        if !told && BEAT * beats >= limit / 5 {
             told = true;
             tracing::warn!(%group, entry = %index, "rules are slow: {}", said(doing, tick, BEAT * beats));
         }

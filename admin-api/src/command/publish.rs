@@ -115,13 +115,13 @@ fn preview(plan: &Plan, breaks_clients: &[String]) -> String {
         text += &format!("warning: this breaks clients that were generated earlier: {}\n", printable(change));
     }
     for region in &plan.halted {
-        text += &format!("warning: {region} is halted. It will skip that entry, and no backup is taken first\n");
+        text += &format!("warning: {region} is halted. Its entry is skipped if it fails. No backup is taken first\n");
     }
     text + &match (plan.first, plan.unchanged) {
         (true, _) => format!("the world will start with rules {}\n", plan.rules),
         (_, true) => format!("the world has these files already: rules {}\n", plan.rules),
-        _ if plan.regions == 1 => format!("1 region will get rules {}\n", plan.rules),
-        _ => format!("{} regions will get rules {}\n", plan.regions, plan.rules),
+        _ if plan.regions == 1 => format!("1 region of {} will get rules {}\n", printable(&plan.world), plan.rules),
+        _ => format!("{} regions of {} will get rules {}\n", plan.regions, printable(&plan.world), plan.rules),
     }
 }
 
@@ -164,9 +164,10 @@ impl PublishArgs {
             Some(number) => self.earlier(&cluster, number).await?,
             None => (Source::Files(files), self.reason.clone()),
         };
-        let plan = publish::plan(&cluster, source).await?;
+        let plan = publish::build(&cluster, source).await?;
         let [old, new] = &plan.schemas;
         let breaks_clients = if plan.first { Vec::new() } else { compare(old, new).map_err(refused)? };
+        let plan = plan.try_regions(&cluster).await?;
         if !self.json {
             out.write_all(preview(&plan, &breaks_clients).as_bytes()).and_then(|()| out.flush())?;
         }

@@ -74,11 +74,13 @@ pub enum Source {
 /// A publish that was tried, and can be carried out.
 #[derive(Clone, Debug, Serialize)]
 pub struct Plan {
+    /// Its name. Empty before the first rules.
+    pub world: String,
     /// The new rules.
     pub rules: Rules,
     /// The regions that have other rules now, with those for instances.
     pub regions: u64,
-    /// Each of these regions skips the entry at which it is halted. The rules were not tried on them.
+    /// The rules were not tried on these regions. Each finishes the entry at which it is halted, or skips it.
     pub halted: Vec<String>,
     /// The world has exactly these files already.
     pub unchanged: bool,
@@ -125,6 +127,11 @@ pub fn unused_build(cluster: &AdminCluster) -> LocalBoxFuture<'_, Result<Option<
 
 /// Has the nodes build the rules and try them. The world does not change.
 pub fn plan(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_, Result<Plan, PublishError>> {
+    Box::pin(async move { build(cluster, source).await?.try_regions(cluster).await })
+}
+
+/// The first half of [`plan`], after which the schemas are known.
+pub(crate) fn build(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_, Result<Plan, PublishError>> {
     Box::pin(async move {
         let (wanted, files) = match source {
             Source::Version(version) => (version, BTreeMap::new()),
@@ -145,11 +152,12 @@ pub fn plan(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_, Result
         let running = started.find(|said| said.version == last.as_ref().and_then(|last| last.version)).or(any);
         let built = upload::load(&nodes, wanted, &files).await?;
         let (version, former) = (built.version.unwrap_or_default(), running.and_then(|said| said.version));
-        let mut plan = Plan {
+        Ok(Plan {
+            world: String::new(),
             rules: version.into(),
             regions: 0,
             halted: Vec::new(),
-            unchanged: false,
+            unchanged: last.as_ref().map_or(former, |last| last.version) == Some(version),
             first: running.is_none(),
             patch: Patch::default(),
             scripts: scripts::changes(&nodes, former.unwrap_or_default().files, version.files).await,
@@ -162,12 +170,7 @@ pub fn plan(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_, Result
                 skips_halts: false,
             },
             has_backups: false,
-        };
-        if !plan.first {
-            plan.try_regions(cluster).await?;
-            plan.unchanged = plan.regions == 0 && last.map_or(former, |last| last.version) == Some(version);
-        }
-        Ok(plan)
+        })
     })
 }
 
@@ -187,23 +190,30 @@ async fn look_at_started(cluster: &AdminCluster, within: Duration) -> Result<Loo
 }
 
 impl Plan {
-    async fn try_regions(&mut self, cluster: &AdminCluster) -> Result<(), PublishError> {
+    pub(crate) async fn try_regions(mut self, cluster: &AdminCluster) -> Result<Self, PublishError> {
+        if self.first {
+            return Ok(self);
+        }
         let (look, rules) = (look_at_started(cluster, CHANGED_WITHIN).await?, self.rules);
         let in_force = look.replicas().map(|(_, replica)| replica.behaviour).fold(1, u32::max);
         if let Some(newer) = look.said().map(|node| node.behaviour).filter(|it| *it > in_force).max() {
             return Err(PublishError::Behaviour(in_force, newer));
         }
         let old = look.regions().into_iter().filter(|(_, had)| *had != Some(rules)).map(|(group, _)| group);
-        let is_halted = |group: &GroupId| look.leader(*group).is_some_and(|leader| leader.halted_index != 0);
-        let (halted, running): (Vec<_>, Vec<_>) = old.partition(is_halted);
-        self.regions = (halted.len() + running.len()) as u64;
-        self.halted = halted.iter().map(ToString::to_string).collect();
-        self.order.skips_halts = !halted.is_empty();
+        let look = &look;
+        let tries = futures::stream::iter(old).map(|group| async move {
+            look.try_unless_halted(cluster, group, rules).await.map(|items| (group, items))
+        });
+        let tried: Vec<_> = tries.buffered(TRIED_AT_ONCE).try_collect().await?;
+        self.regions = tried.len() as u64;
+        self.unchanged &= tried.is_empty();
+        self.halted = tried.iter().filter(|(_, items)| items.is_none()).map(|(group, _)| group.to_string()).collect();
+        self.order.skips_halts = !self.halted.is_empty();
+        self.world = look.said().next().map(|node| node.world_name.clone()).unwrap_or_default();
         self.has_backups = look.said().any(|node| node.backup.is_some());
-        let tries = futures::stream::iter(running).map(|group| look.try_published(cluster, group, rules));
-        self.patch = Patch::from_iter(tries.buffered(TRIED_AT_ONCE).try_concat().await?);
+        self.patch = tried.into_iter().filter_map(|(_, items)| items).flatten().collect();
         patch::count_all_goods(cluster, &mut self.patch).await;
-        Ok(())
+        Ok(self)
     }
 
     /// Orders the publish, and waits for its end. `seen` is told what it waits for. The world finishes it even if this
@@ -250,6 +260,26 @@ impl Plan {
 }
 
 impl Look {
+    fn is_halted(&self, group: GroupId) -> bool {
+        self.leader(group).is_some_and(|leader| leader.halted_index != 0)
+    }
+
+    /// `None` if the region is halted. Slow rules may also halt it during the trial.
+    async fn try_unless_halted(
+        &self,
+        cluster: &AdminCluster,
+        group: GroupId,
+        rules: Rules,
+    ) -> Result<Option<Vec<PatchItem>>, PublishError> {
+        if self.is_halted(group) {
+            return Ok(None);
+        }
+        match self.try_published(cluster, group, rules).await {
+            Err(_) if Self::at(cluster).await.is_halted(group) => Ok(None),
+            tried => tried.map(Some),
+        }
+    }
+
     /// Asks the region's hosts in turn, its leader first.
     async fn try_published(
         &self,
@@ -259,7 +289,7 @@ impl Look {
     ) -> Result<Vec<PatchItem>, PublishError> {
         let hosts = self.0.iter().zip(&cluster.nodes).filter_map(|(said, node)| {
             let replica = said.as_ref()?.groups.iter().find(|it| it.group == group.0)?;
-            let has_state = replica.rules.is_some() && !replica.awaits_rules;
+            let has_state = replica.rules.is_some() && !replica.awaits_rules && replica.halted_index == 0;
             has_state.then_some(((replica.has_role(ReplicaRole::Leader), replica.applied_index), node))
         });
         let mut hosts = Vec::from_iter(hosts);

@@ -33,8 +33,8 @@ use marchland_proto::cluster::{
 use marchland_proto::codes::Code;
 use marchland_proto::storage::Genesis;
 use marchland_raft::{Group, ProposeError, RaftNode};
-use marchland_region::{Divergences, RegionPort};
-use marchland_region_core::skip_entry;
+use marchland_region::{Divergences, RegionPort, RulesLibrary};
+use marchland_region_core::{order_rules, skip_entry};
 use marchland_router_core::{SignInToken, TokenSigner};
 use marchland_storage::log::SharedLog;
 use marchland_types::seam::Clock;
@@ -268,7 +268,12 @@ impl<C: Clock> NodeAdmin<C> {
         let Some((raft, region)) = self.region(group) else {
             return refuse(Code::NotLeader, 0, format!("this node has no replica of {group}"));
         };
-        match raft.skip(index, Bytes::from(order)).await {
+        // If a fix was published, the faulty rules must not run another tick.
+        let published = self.library.get().filter(|library| library.has_published()).map(|library| library.current());
+        let state = region.rules().borrow().state.unwrap_or_default();
+        let fix = published.filter(|it| !it.rules.fit(state.rules_version, state.content_hash)).map(|it| it.version);
+        let barrier = fix.map(|it| order_rules((it.rules_version, it.content_hash).into(), false).into());
+        match raft.skip_after(barrier, index, Bytes::from(order)).await {
             Ok(done) => SkipEntryReply {
                 order_index: done.position.index.0,
                 tick: region.facts().tick.0,

@@ -1,6 +1,6 @@
 //! The folder `rules` of a data folder: published files under their digests, and an index of their versions.
 //!
-//! A node needs rules before it can open any group, so it cannot wait for the directory's copy. Every call blocks.
+//! A node needs rules before it can open any group, and before the directory has them. Every call blocks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

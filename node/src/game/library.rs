@@ -17,7 +17,8 @@ use marchland_proto::cluster::{FilePiece, RulesReply};
 use marchland_proto::storage::{GameVersion, ListedFile, RulesIndex};
 use marchland_region::{AnyRules, Executor, RulesLibrary};
 use marchland_region_core::{Files, RulesId};
-use marchland_router::Peers;
+use marchland_router::{DirectoryView, Peers};
+use marchland_storage::keyed::KeyedStore;
 use marchland_types::{GroupId, point};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep};
@@ -155,15 +156,23 @@ impl Library {
         self.in_memory(|loaded| loaded.rules.fit(rules_version, content_hash))
     }
 
-    /// Loads the version that was current when the node stopped.
-    pub(crate) async fn open(&self) {
+    /// Loads the version that was current when the node stopped. This node's copy of the directory replaces whatever
+    /// its folder has lost.
+    pub(crate) async fn open<K: KeyedStore>(&self, directory: DirectoryView<K>) {
+        let last = directory.publications().await.unwrap_or_default().pop().and_then(|last| last.version);
+        let read: Box<ReadStored> = Box::new(move |file| {
+            let directory = directory.clone();
+            Box::pin(async move { directory.file(file).await.unwrap_or_default() })
+        });
+        self.transfer.directory.get_or_init(|| read);
         let index = self.transfer.blocking(|folder: &dyn Folder| folder.index()).await.unwrap_or_default();
         let current = index.current;
         self.shelf().index = index;
-        if let Some(version) = current
-            && let Err(error) = self.follow(version).await
-        {
-            tracing::warn!(%error, "cannot load the published rules yet");
+        for version in current.into_iter().chain(last) {
+            match self.follow(version).await {
+                Ok(()) => break,
+                Err(error) => tracing::warn!(%error, "cannot load the published rules yet"),
+            }
         }
     }
 
@@ -201,11 +210,6 @@ impl Library {
             Some(version) if version != own => self.follow(version).await,
             Some(_) | None => Ok(()),
         }
-    }
-
-    /// The directory is open, and its copy of a file can be read by its digest.
-    pub(crate) fn read_directory_with(&self, read: Box<ReadStored>) {
-        self.transfer.directory.get_or_init(|| read);
     }
 
     /// Takes the directory's publications, oldest first.

@@ -62,7 +62,7 @@ impl From<NotLoaded> for RulesReply {
 }
 
 type Job = Box<dyn FnOnce() + Send>;
-pub(crate) type ReadStored = dyn Fn(u64) -> BoxFuture<'static, Vec<u8>> + Send + Sync;
+pub(super) type ReadStored = dyn Fn(u64) -> BoxFuture<'static, Vec<u8>> + Send + Sync;
 
 pub(super) struct Transfer {
     pub(super) folder: Arc<dyn Folder>,
@@ -71,7 +71,7 @@ pub(super) struct Transfer {
     /// Runs jobs in order, where they delay no tick and no sign-in.
     pub(super) background: Box<dyn Fn(Job) + Send + Sync>,
     pub(super) peers: Box<dyn Fn() -> Vec<Channel> + Send + Sync>,
-    /// Reads this node's copy of the directory, once that is open.
+    /// Reads this node's copy of the directory. An edge has none.
     pub(super) directory: OnceLock<Box<ReadStored>>,
     pub(super) uploads: Mutex<Uploads>,
 }

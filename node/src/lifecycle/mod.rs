@@ -104,13 +104,14 @@ impl<S: Seams> Node<S> {
         if settings.shard {
             let storage = storage.insert(start.open_storage().await?);
             let incarnation = start.learn_incarnation(storage).await?;
-            start.load_rules(&library).await;
+            let keyed = start.open_keyed(storage).await?;
+            start.load_rules(&library, Some(&keyed)).await;
             let raft = raft.insert(start.start_raft(storage, incarnation)?);
-            start.open_groups(storage, raft, served, library.clone()).await?;
+            start.open_groups(storage, keyed, raft, served, library.clone()).await?;
             start.start_upkeep(storage, raft);
         } else {
             start.start_edge_upkeep();
-            start.load_rules(&library).await;
+            start.load_rules(&library, None).await;
         }
         let (edge, edge_end) = start.start_edge(&library).await?.unzip();
         start.watch_overload(edge.clone());

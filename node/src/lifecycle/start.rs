@@ -11,7 +11,7 @@ use marchland_proto::net::{ClusterSecurity, Gate, PlayersTls, Transport, serve_c
 use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot, Spool};
 use marchland_region::Executor;
 use marchland_region::{GhostPosts, RegionsService, RegionsServiceOptions};
-use marchland_router::{PeerDelivery, Peers, keep_members};
+use marchland_router::{DirectoryView, PeerDelivery, Peers, keep_members};
 use marchland_storage::disk::Disk;
 use marchland_storage::folder::{DataFolder, FolderOwner};
 use marchland_storage::keyed::KeyedNode;
@@ -191,10 +191,16 @@ impl<'a, S: Seams> Start<'a, S> {
         Arc::new(Library::new(served, self.seams, self.settings, (self.peers.clone(), self.members.clone())))
     }
 
+    pub(crate) async fn open_keyed(&self, storage: &Storage<S>) -> Result<S::KeyedNode, NodeError> {
+        let keyed = self.seams.open_keyed(&storage.folder.keyed_dir(), self.settings.keyed).await?;
+        storage.log.heed(keyed.shortage());
+        Ok(keyed)
+    }
+
     /// The stock server waits here until its world has rules. An edge alone can serve players without them.
-    pub(crate) async fn load_rules(&mut self, library: &Arc<Library>) {
-        if library.is_publishable() {
-            library.open().await;
+    pub(crate) async fn load_rules(&mut self, library: &Arc<Library>, keyed: Option<&S::KeyedNode>) {
+        if let Some(keyed) = keyed.filter(|_| library.is_publishable()) {
+            library.open(DirectoryView::new(keyed.namespace(GroupId::directory(self.settings.world)))).await;
         }
         self.source.library.get_or_init(|| library.clone());
         if library.is_publishable() && !self.settings.shard {
@@ -234,6 +240,7 @@ impl<'a, S: Seams> Start<'a, S> {
     pub(crate) async fn open_groups(
         &mut self,
         storage: &Storage<S>,
+        keyed: S::KeyedNode,
         raft: &RaftNode,
         served: Arc<AnyServed<S>>,
         library: Arc<Library>,
@@ -241,8 +248,6 @@ impl<'a, S: Seams> Start<'a, S> {
         self.source.waits(Some("its groups to open".into()));
         let Self { seams, settings, source, ref peers, ref members, .. } = *self;
         let first_map = library.current().first_map(settings.world, settings.grid).map_err(NodeError::Game)?;
-        let keyed = seams.open_keyed(&storage.folder.keyed_dir(), settings.keyed).await?;
-        storage.log.heed(keyed.shortage());
         let routes = LocalRoutes { raft: raft.clone(), members: members.clone() };
         let context = Arc::new(Context {
             seams: seams.clone(),

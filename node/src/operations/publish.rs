@@ -147,7 +147,6 @@ impl<S: Seams> Operations<S> {
         for region in 1..=all.regions {
             match reports.get(&region) {
                 Some(report) if report.rules == Some(rules) => {}
-                Some(report) if report.halted && !wanted.skips_halts => kept.push(format!("region {region} is halted")),
                 Some(report) if !report.refused_rules.is_empty() => {
                     kept.push(format!("in region {region}, {}", report.refused_rules));
                 }

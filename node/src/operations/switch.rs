@@ -78,11 +78,6 @@ impl<S: Seams> Operations<S> {
 
     /// Runs before any region is opened.
     pub(crate) async fn open_library(&self) {
-        let view = self.directory.view().clone();
-        self.library.read_directory_with(Box::new(move |file| {
-            let view = view.clone();
-            Box::pin(async move { view.file(file).await.unwrap_or_default() })
-        }));
         // `follow_publications` tries again, and logs a failure.
         drop(self.follow_directory().await);
     }
@@ -96,6 +91,7 @@ impl<S: Seams> Operations<S> {
     /// Runs until it is dropped.
     pub(crate) async fn follow_publications(self: Arc<Self>, mut changed: watch::Receiver<()>) {
         let mut last_error = None;
+        let mut saved = 0;
         loop {
             let error = self.follow_directory().await.err();
             if let Some(error) = error.as_ref().filter(|_| error != last_error) {
@@ -104,12 +100,23 @@ impl<S: Seams> Operations<S> {
             let trouble = error.as_ref().map(|error| format!("the node cannot load the published rules: {error}"));
             self.services.set_trouble(TroubleKind::OldRules, "node", trouble);
             last_error = error;
+            self.save_publications(&mut saved).await;
             tokio::select! {
                 biased;
                 Ok(()) = changed.changed() => {}
                 () = sleep(LOOK_EVERY), if last_error.is_some() => {}
                 else => return,
             }
+        }
+    }
+
+    /// A node that has lost its folder `rules` reads the stored directory, before it can replay that group's log.
+    async fn save_publications(&self, saved: &mut u64) {
+        let published = self.directory.view().operations().await.map_or(*saved, |all| all.published);
+        if published != *saved
+            && matches!(timeout(SWITCHED_WITHIN, self.directory.group().persist_now()).await, Ok(Ok(_)))
+        {
+            *saved = published;
         }
     }
 
@@ -202,7 +209,9 @@ impl<S: Seams> Operations<S> {
         let (id, wanted, mut rules) = (group.id(), id_of(target), region.rules());
         let barrier = order_rules(wanted, false).into();
         if let Some(halt) = group.status().halted {
-            if running_publish(all).is_some_and(|(_, publish)| publish.skips_halts) {
+            // Another replica may have applied an entry that is only slow. That gets more time instead.
+            let may_skip = running_publish(all).is_some_and(|(_, publish)| publish.skips_halts);
+            if may_skip && region.failed_entry() == Some(halt.index) {
                 let skip = skip_entry(halt.index, "other rules were published", actor).into();
                 group.skip_after(Some(barrier), halt.index, skip).await?;
             }

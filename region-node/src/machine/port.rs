@@ -13,7 +13,7 @@ use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatc
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
 use marchland_region_core::{Census, Game, Region, RulesId};
 use marchland_storage::disk::Disk;
-use marchland_types::{CharacterId, CutNumber, GroupId, NodeId, RegionId, ReplicaId, Tick};
+use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, NodeId, RegionId, ReplicaId, Tick};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{RegionMachine, lock};
@@ -190,6 +190,10 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
 
     fn refresh_rules(&self) {
         self.refresh_game();
+    }
+
+    fn failed_entry(&self) -> Option<LogIndex> {
+        lock(&self.halted).as_ref().filter(|halted| halted.returned.is_none()).map(|halted| halted.halt.index)
     }
 }
 

@@ -4,6 +4,7 @@
 //! before it applies a genesis or an activation.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::patch::PatchItem;
@@ -15,6 +16,9 @@ use super::{RegionMachine, lock};
 use crate::executor::Executor;
 use crate::replica::Replica;
 
+/// Far longer than the steps that scripts may take in one tick, even on a busy machine.
+const REPLACED_RULES_STUCK_AFTER: Duration = Duration::from_mins(2);
+
 impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     pub(super) fn game(&self) -> Arc<G> {
         lock(&self.game).clone()
@@ -23,6 +27,14 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     /// Whether a replica that lacks its region's rules waits for a peer's state, instead of stopping the node.
     pub(super) fn awaits_rules(&self) -> bool {
         self.awaits_rules || self.library.get().is_some_and(|library| library.has_published())
+    }
+
+    /// How long one entry may take. Rules that a publish has replaced get the time to finish their last entries,
+    /// which repairs a region that they have halted. Skipping those could undo what a faster replica has shown.
+    pub(super) fn stuck_after(&self) -> Duration {
+        let library = self.library.get().filter(|library| library.has_published());
+        let is_replaced = library.is_some_and(|library| !library.current().0.fits(&*self.game()));
+        if is_replaced { self.budget.stuck.max(REPLACED_RULES_STUCK_AFTER) } else { self.budget.stuck }
     }
 
     /// The game with these rules, or else the replica's own.

@@ -196,8 +196,9 @@ impl Written {
                 _ if self.is_published => println!(
                     "\nCopy each folder to its machine, and run `marchland node` in it. \
                      A new world waits for its rules:\n\n  \
-                     marchland publish --profile {quote}{}{quote}\n",
-                    self.profile.display()
+                     marchland publish --profile {quote}{}{quote} --world {}\n",
+                    self.profile.display(),
+                    self.world
                 ),
                 Some(server) => println!(
                     "\nCopy each folder to its machine with the game's server, and run `./{server} node` in it.\n\

@@ -44,8 +44,9 @@ fn read(path: &Path) -> anyhow::Result<Files> {
     }
     let mut bundle = Vec::new();
     if !std::io::stdin().is_terminal() {
-        std::io::stdin().take(BUNDLE_MAX_BYTES).read_to_end(&mut bundle)?;
+        std::io::stdin().take(BUNDLE_MAX_BYTES + 1).read_to_end(&mut bundle)?;
     }
+    ensure!(bundle.len() as u64 <= BUNDLE_MAX_BYTES, "it is larger than the limit of {} MiB", BUNDLE_MAX_BYTES >> 20);
     ensure!(!bundle.is_empty(), "standard input has no bundle: add `< FILE`, and give `kubectl exec` the option -i");
     Ok(read_bundle(&bundle.into())?)
 }

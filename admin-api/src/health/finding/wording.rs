@@ -222,7 +222,8 @@ impl Finding {
             Self::Halted { group, entry, .. } if group.kind() == Some(GroupKind::Region) => {
                 let region = group.serial();
                 format!(
-                    "Run a build that fixes the bug on all nodes, or skip the entry: marchland admin … region \
+                    "If a script or a table is the cause, fix it with `marchland publish`. Otherwise run a build that \
+                     fixes the bug on all nodes, or skip the entry: marchland admin … region \
                      skip-entry --region {region} --index {entry}"
                 )
             }
