@@ -66,6 +66,10 @@ impl Player for SimulatedBot {
         (self.turn.name, self.turn.entity) = (name.to_owned(), entity);
     }
 
+    fn heard(&mut self, code: u32, body: &[u8]) {
+        self.turn.events.push((code, body.to_vec().into()));
+    }
+
     fn told(&mut self, code: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String> {
         self.turn.events.extend(code.is_none().then(|| (reply.code, reply.body.clone())));
         let refusal = || String::from_utf8_lossy(&reply.body).into_owned();

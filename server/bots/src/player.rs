@@ -150,6 +150,10 @@ impl Player {
                     let events = client.view.take_area_events();
                     if let Some(script) = &mut self.script {
                         script.turn.events.extend(events.into_iter().map(|event| (event.kind, event.body)));
+                        script
+                            .turn
+                            .events
+                            .extend(client.view.take_pushes().into_iter().map(|push| (push.code, push.body)));
                     }
                 }
                 Ok(Ok(Heard::Pong { .. })) => {}

@@ -263,6 +263,7 @@ impl Session {
         self.shown_at = Instant::now();
         let (frame, replies) = (client.view.newest(), client.view.take_replies());
         self.events.extend(client.view.take_area_events().into_iter().map(|event| (event.kind, event.body)));
+        self.events.extend(client.view.take_pushes().into_iter().map(|push| (push.code, push.body)));
         let mut broken = Vec::from_iter(self.promises.shown(frame.region, frame.tick).err());
         broken.extend(self.promises.acknowledged(client.view.applied_seq(), client.next_seq()).err());
         for reply in replies {

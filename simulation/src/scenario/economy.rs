@@ -195,6 +195,10 @@ impl<P: Player> Player for Trader<P> {
         self.turn.entity = entity;
     }
 
+    fn heard(&mut self, code: u32, body: &[u8]) {
+        self.turn.events.push((code, body.to_vec().into()));
+    }
+
     fn told(&mut self, action: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String> {
         let text = || String::from_utf8_lossy(&reply.body).into_owned();
         match (action, Code::from_u32(reply.code)) {

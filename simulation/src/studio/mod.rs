@@ -92,6 +92,9 @@ pub trait Player: 'static {
     /// The server answered what it never may; that is a violation.
     fn told(&mut self, code: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String>;
 
+    /// An event that players can miss: a push from a service, or one that happened nearby.
+    fn heard(&mut self, _code: u32, _body: &[u8]) {}
+
     /// It has connected: in a new session, or in the same one again.
     fn joined(&mut self, _session_epoch: u64) {}
 

@@ -418,6 +418,8 @@ impl<P: Mind> Player<P> {
         for reply in view.take_replies() {
             self.was_told(client, &reply);
         }
+        view.take_area_events().iter().for_each(|event| self.mind.borrow_mut().heard(event.kind, &event.body));
+        view.take_pushes().iter().for_each(|push| self.mind.borrow_mut().heard(push.code, &push.body));
         if let Some(fault) = view.faults().first() {
             oracle::report(Violation::new("frames-forward", format!("{client}: {fault:?}")));
         }
