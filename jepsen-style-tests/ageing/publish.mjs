@@ -1,11 +1,12 @@
 // Measures what publishing costs: the players' pause, sign-ins next to a large map, and the growth of memory and files.
-//   node --experimental-websocket publish.mjs BINARY PORT [PUBLISHES]
+//   node --experimental-websocket publish.mjs BINARY PORT
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { World, range, sizes, sleep, sum } from './world.mjs';
 
-const [binary, port, publishes = 1000] = process.argv.slice(2);
+const [binary, port] = process.argv.slice(2);
+const PUBLISHES = 1000;
 const PLAYERS = 100;
 const LARGE_SIDE = 3000;
 /** Each version has a file of this size, so keeping all of them would show. */
@@ -81,7 +82,7 @@ players.slice(1).forEach((player) => world.leave(player));
 
 const samples = [];
 for (const fifth of range(5)) {
-  while (price < (fifth + 1) * publishes / 5) await patch();
+  while (price < (fifth + 1) * PUBLISHES / 5) await patch();
   samples.push(usage());
   console.log(`MiB for each node after ${price} publishes:`, samples.at(-1));
 }
@@ -94,7 +95,7 @@ report(`sign-in while ${(map.length / 1e6).toFixed(0)} MB are published`, await 
 await world.verify();
 
 // Caches and retentions fill in the first three fifths.
-const leakMiB = 0.4 * publishes * PADDING_BYTES / 2 ** 20;
+const leakMiB = 0.4 * PUBLISHES * PADDING_BYTES / 2 ** 20;
 for (const [name, last] of Object.entries(samples[4])) {
   assert.ok(last - samples[2][name] < leakMiB / 4, `still growing: ${name}`);
 }
