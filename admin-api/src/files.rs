@@ -101,6 +101,12 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_stored_bundle_is_read() {
+        let bundle = std::fs::read(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/rent.bundle")).unwrap();
+        assert_eq!(read_bundle(&bundle.into()), Ok([("content/rent.csv".into(), "price\n1\n".into())].into()));
+    }
+
+    #[test]
     fn a_bundle_is_read_whole_or_refused() {
         let files = Files::from([("a".into(), "abc".into()), ("b".into(), "abc".into()), ("c".into(), Bytes::new())]);
         let bundle = Bytes::from(to_bundle(&files));

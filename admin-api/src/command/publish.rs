@@ -141,7 +141,7 @@ fn refused(why: impl Into<String>) -> CommandError {
 }
 
 impl PublishArgs {
-    /// Whether it publishes the game in the current folder.
+    /// Whether it needs a game's files, from the current folder or from a bundle.
     #[must_use]
     pub fn needs_files(&self) -> bool {
         !self.list && self.back.is_none()
