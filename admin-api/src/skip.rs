@@ -8,7 +8,7 @@ use marchland_proto::codes::Code;
 use marchland_types::{GroupId, LogIndex, RegionId, ReplicaId};
 use serde::Serialize;
 
-use crate::client::{AdminCluster, CallError};
+use crate::client::{AdminCluster, CallError, ask_all};
 use crate::leader::{Given, NoLeader, give_leader};
 
 /// A region that went on.
@@ -53,6 +53,13 @@ pub async fn skip_entry(
     reason: &str,
 ) -> Result<Skipped, SkipError> {
     give_leader(cluster, region, async |node, number, group| {
+        if let Some(ahead) = node_past(cluster, group, index).await {
+            let reason = format!(
+                "node {ahead} has applied entry {index}, so it cannot be skipped; raise `rules.stuck_after_ms` if it \
+                 is slow"
+            );
+            return Err(SkipError::Refused { group, reason });
+        }
         let request = SkipEntryRequest { group: group.0, index: index.0, reason: reason.to_owned() };
         let reply = node.skip_entry(request).await.map_err(|error| match error {
             CallError::Refused { reason, .. } => SkipError::Refused { group, reason },
@@ -73,4 +80,19 @@ pub async fn skip_entry(
         }
     })
     .await
+}
+
+/// A node that has applied an entry at which another one is halted. The leader's log shows that only if the node has
+/// proposed a later entry.
+async fn node_past(cluster: &AdminCluster, group: GroupId, index: LogIndex) -> Option<u32> {
+    let all = ask_all(cluster).await;
+    let replicas = all
+        .replies()
+        .flatten()
+        .filter_map(|said| Some((said.node, said.groups.iter().find(|it| it.group == group.0)?)));
+    // A replica that lacks the rules passes over entries without applying them.
+    let replicas = Vec::from_iter(replicas.filter(|(_, replica)| !replica.awaits_rules));
+    let is_halted = replicas.iter().any(|(_, replica)| replica.halted_index == index.0);
+    let past = replicas.iter().find(|(_, replica)| replica.halted_index > index.0 || replica.applied_index >= index.0);
+    past.filter(|_| is_halted).map(|(node, _)| *node)
 }

@@ -168,6 +168,11 @@ pub trait Machine: Send + Sync + 'static {
         None
     }
 
+    /// Whether a command was proposed from a state that includes the entry at which this machine is halted.
+    fn builds_on_halted(&self, _command: &[u8]) -> bool {
+        false
+    }
+
     /// Stands in for an entry that is to be skipped. Every replica must do the same.
     fn skip(&self, group: GroupId, entry: Entry) -> BoxFuture<'_, Result<Bytes, MachineFault>> {
         let reason = format!("entry {} cannot be skipped", entry.position);

@@ -452,53 +452,6 @@ impl Group {
         self.0.commit_us.load(Ordering::Relaxed)
     }
 
-    /// Proposes a command that orders an entry to be skipped, at which this replica halts and which it leads past; returns when the
-    /// group went on here. Refused when this replica does not halt there: the outcome of an order for another entry would be that replicas
-    /// differ.
-    pub fn skip(&self, index: LogIndex, order: Bytes) -> BoxFuture<'_, Result<Committed, ProposeError>> {
-        self.skip_after(None, index, order)
-    }
-
-    /// Like [`Group::skip`], but logs another command first, which is applied before any later proposal.
-    pub fn skip_after(
-        &self,
-        first: Option<Bytes>,
-        index: LogIndex,
-        order: Bytes,
-    ) -> BoxFuture<'_, Result<Committed, ProposeError>> {
-        Box::pin(async move {
-            self.check_running()?;
-            let status = self.status();
-            if !matches!(status.role, Role::Leader(_)) {
-                return Err(ProposeError::NotLeader { group: self.id(), leader: status.leader });
-            }
-            match status.halted {
-                Some(halt) if halt.index == index => {}
-                Some(halt) => {
-                    return Err(
-                        self.refused(format!("the group is not halted at entry {index} but at entry {}", halt.index))
-                    );
-                }
-                None => {
-                    return Err(self.refused(format!(
-                        "the group is not halted; entry {} is applied",
-                        status.applied.unwrap_or_default()
-                    )));
-                }
-            }
-            let deadline = Duration::from_millis(self.0.timings.chunk_ms);
-            let write = |command: &Bytes| self.0.raft.client_write(record::command(command));
-            // The first write is not answered before the second has resumed the group.
-            let first = futures::future::OptionFuture::from(first.as_ref().map(write));
-            let both = async { futures::future::join(first, write(&order)).await.1 };
-            match tokio::time::timeout(deadline, both).await {
-                Ok(Ok(done)) => Ok(Committed { position: position(&done.log_id), answer: done.data.0 }),
-                Ok(Err(error)) => Err(self.write_error(error)),
-                Err(_) => Err(self.unknown(format!("the group did not resume within {deadline:?}"))),
-            }
-        })
-    }
-
     /// The group as it stands.
     #[must_use]
     pub fn status(&self) -> GroupStatus {

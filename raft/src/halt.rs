@@ -54,6 +54,16 @@ pub(crate) enum Way {
     Closing,
 }
 
+/// Whether a halted replica may try its entry again once the slow attempt has returned. A leader that did so while its
+/// order to skip the entry commits would publish effects that no other replica has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Retry {
+    Allowed(LogIndex),
+    Forbidden(LogIndex),
+    /// The replica is applying entries.
+    Running,
+}
+
 /// What is known of entries that are to be skipped in one group's log.
 pub(crate) struct Halts {
     group: GroupId,
@@ -62,6 +72,7 @@ pub(crate) struct Halts {
     orders: Mutex<BTreeMap<LogIndex, LogIndex>>,
     committed: watch::Sender<Option<LogIndex>>,
     halted: watch::Sender<Option<Halt>>,
+    retry: Mutex<Retry>,
     /// The entry at which this replica stands still, halted or failed.
     stuck: watch::Sender<Option<LogIndex>>,
     /// Whether it last stopped because it had diverged.
@@ -82,6 +93,7 @@ impl Halts {
             orders: Mutex::default(),
             committed: watch::Sender::new(None),
             halted: watch::Sender::new(None),
+            retry: Mutex::new(Retry::Running),
             stuck: watch::Sender::new(None),
             is_diverged: AtomicBool::new(false),
             help: Mutex::default(),
@@ -94,6 +106,27 @@ impl Halts {
 
     fn orders(&self) -> MutexGuard<'_, BTreeMap<LogIndex, LogIndex>> {
         self.orders.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn retry(&self) -> MutexGuard<'_, Retry> {
+        self.retry.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Keeps this replica from trying the entry again until the halt ends. Returns false if it has already begun.
+    pub(crate) fn forbid_retry(&self, index: LogIndex) -> bool {
+        let mut retry = self.retry();
+        if *retry == Retry::Allowed(index) {
+            *retry = Retry::Forbidden(index);
+        }
+        *retry == Retry::Forbidden(index)
+    }
+
+    fn begin_retry(&self) -> bool {
+        let mut retry = self.retry();
+        if matches!(*retry, Retry::Allowed(_)) {
+            *retry = Retry::Running;
+        }
+        *retry == Retry::Running
     }
 
     /// From here on, commands are asked for orders. `committed` is how far the log is known to be committed.
@@ -177,7 +210,14 @@ impl Halts {
     }
 
     /// Waits for the way on. A machine that failed without saying that it halts waits for a peer's state alone.
-    pub(crate) async fn park(&self, halt: &Halt, cause: Cause, mut recovered: BoxFuture<'static, ()>) -> Way {
+    pub(crate) async fn park(&self, halt: &Halt, cause: Cause, recovered: BoxFuture<'static, ()>) -> Way {
+        *self.retry() = Retry::Allowed(halt.index);
+        let mut may_retry = std::pin::pin!(async {
+            recovered.await;
+            if !self.begin_retry() {
+                std::future::pending::<()>().await;
+            }
+        });
         // A machine reports its own divergences.
         if cause != Cause::Diverged {
             let waits_for = if cause == Cause::Failed { "" } else { "a command to skip it, or for " };
@@ -223,7 +263,7 @@ impl Halts {
                 _ = superseded.changed() => {}
                 _ = committed.changed() => {}
                 () = self.helped.notified() => {}
-                () = &mut recovered => return Way::Again,
+                () = &mut may_retry => return Way::Again,
             }
         }
     }

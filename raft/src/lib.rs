@@ -30,6 +30,7 @@ mod revive;
 mod scheduler;
 mod seats;
 mod service;
+mod skip;
 mod slot;
 mod snapshots;
 mod spool;

@@ -10,7 +10,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use marchland_proto::net::{ClusterSecurity, Listener, Transport, serve_cluster};
 use marchland_storage::raft_log::RaftLog;
 use marchland_types::{GroupId, GroupKind, Incarnation, LogIndex, NodeId, ReplicaId, WorldId};
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
@@ -30,6 +30,10 @@ pub const PANIC: &[u8] = b"panic";
 pub const HALT: &[u8] = b"halt";
 /// A command that a [`Tally`] cannot apply when it meets it first.
 pub const SLOW: &[u8] = b"slow";
+/// A command that halts a [`Tally`] until it is told that the attempt has [returned](Tally::returned).
+pub const LINGERS: &[u8] = b"lingers";
+/// A command that shows a halted [`Tally`] that its entry was applied.
+pub const BUILDS_ON_HALTED: &[u8] = b"builds on it";
 /// A command that a [`Tally`] cannot apply which was told to fail [`alone`](Tally::alone). All others count it.
 pub const ALONE: &[u8] = b"alone";
 /// A command upon which such a one fails.
@@ -126,6 +130,8 @@ pub struct Tally {
     pub wants: AtomicBool,
     /// Whether it applies nothing for now.
     pub stalls: AtomicBool,
+    /// Whether the first attempt at [`LINGERS`] has returned. The next one succeeds.
+    pub returned: watch::Sender<bool>,
     /// How long it takes to make the state durable.
     pub persist_ms: AtomicU64,
     /// Whether the system refuses to make it durable.
@@ -147,6 +153,7 @@ impl Tally {
             alone: AtomicBool::new(false),
             wants: AtomicBool::new(false),
             stalls: AtomicBool::new(false),
+            returned: watch::Sender::new(false),
             persist_ms: AtomicU64::new(0),
             refused: AtomicBool::new(false),
         }
@@ -171,6 +178,7 @@ impl Tally {
         match command {
             HALT => true,
             SLOW => !self.was_slow.load(Ordering::Relaxed),
+            LINGERS => !*self.returned.borrow(),
             ALONE => self.alone.load(Ordering::Relaxed),
             _ => false,
         }
@@ -300,6 +308,10 @@ impl Machine for Tally {
         Some(LogIndex(u64::from_le_bytes(index)))
     }
 
+    fn builds_on_halted(&self, command: &[u8]) -> bool {
+        command == BUILDS_ON_HALTED
+    }
+
     fn skip(&self, _group: GroupId, entry: Entry) -> BoxFuture<'_, Result<Bytes, MachineFault>> {
         let mut live = lock(&self.live);
         assert!(live.applied.position < Some(entry.position), "skipped after it was applied: {}", entry.position);
@@ -330,6 +342,10 @@ impl Machine for Tally {
         if slow {
             self.was_slow.store(true, Ordering::Relaxed);
             return Box::pin(tokio::time::sleep(Duration::from_millis(20)));
+        }
+        if lock(&self.halted).as_ref().is_some_and(|halt| halt.reason.as_bytes() == LINGERS) {
+            let mut returned = self.returned.subscribe();
+            return Box::pin(async move { drop(returned.wait_for(|returned| *returned).await) });
         }
         Box::pin(std::future::pending())
     }

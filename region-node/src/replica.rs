@@ -54,8 +54,8 @@ pub(crate) type Now = Arc<dyn Fn() -> (Duration, Option<u64>) + Send + Sync>;
 pub(crate) enum NotApplied {
     /// The replica cannot go on.
     Fault(MachineFault),
-    /// One of them cannot be applied. The state is of no use any more.
-    Halt(Halt),
+    /// One of them, which follows this tick, cannot be applied. The state is of no use any more.
+    Halt(Halt, Tick),
     /// This one carries a hash that differs. The state is intact, and has the entries before it.
     Diverged(LogIndex),
     /// One of them gives the region rules that this build does not have.

@@ -31,14 +31,14 @@ const BEAT: Duration = Duration::from_millis(100);
 const SLOW_BEATS: u32 = 3;
 
 /// Waits until a job has applied its entries, or one of them has taken `stuck_after`. It calls `slow` much earlier,
-/// because other regions wait for the same worker.
+/// because other regions wait for the same worker. A halt comes with the last tick before its entry.
 pub(crate) async fn watch<T>(
     group: GroupId,
     stuck_after: impl Fn() -> Duration,
     doing: &Doing,
     slow: impl Fn(),
     job: impl Future<Output = T>,
-) -> Result<T, Halt> {
+) -> Result<T, (Halt, Tick)> {
     let mut job = std::pin::pin!(job);
     // Where jobs run at once there is nothing to watch, and no timer to start.
     if let Some(done) = (&mut job).now_or_never() {
@@ -62,7 +62,7 @@ pub(crate) async fn watch<T>(
         }
         let limit = stuck_after();
         if BEAT * beats >= limit {
-            return Err(Halt { index, reason: said(doing, tick, limit) });
+            return Err((Halt { index, reason: said(doing, tick, limit) }, tick));
         }
         if !told && BEAT * beats >= limit / 5 {
             told = true;

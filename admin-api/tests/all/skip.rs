@@ -22,3 +22,16 @@ async fn the_leader_is_found_and_its_answer_told() {
     let none = skip_entry(&cluster, RegionId(2), LogIndex(7), "it panics").await.unwrap_err();
     assert!(matches!(none, SkipError::NoLeader(NoLeader::NoRegion(_))), "{none}");
 }
+
+#[tokio::test]
+async fn an_entry_that_another_node_has_applied_is_not_skipped() {
+    for (applied_index, halted_index, is_refused) in [(6, 7, false), (5, 0, false), (7, 0, true), (6, 8, true)] {
+        let world = world();
+        let leader = Node { applied_index: 6, halted_index: 7, ..Node::new(1, &world) };
+        let other = Node { applied_index, halted_index, ..Node::new(2, &world) };
+        let cluster = endpoint(vec![serve_node(leader).await, serve_node(other).await]);
+        let cluster = cluster.connect(&TokioTransport).unwrap();
+        let refusal = skip_entry(&cluster, RegionId(1), LogIndex(7), "it panics").await.err().map(|it| it.to_string());
+        assert_eq!(refusal.as_ref().map(|it| it.contains("node 2 has applied entry 7")), is_refused.then_some(true));
+    }
+}

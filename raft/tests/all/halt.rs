@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::support::{Cluster, eventually, group_id, leads, propose, replica};
 use bytes::Bytes;
-use marchland_raft::testkit::{ALONE, FAULT_ALONE, HALT, SLOW, bench_group, skip_order};
-use marchland_raft::{Group, NodeOptions, ProposeError};
+use marchland_raft::testkit::{ALONE, BUILDS_ON_HALTED, FAULT_ALONE, HALT, LINGERS, SLOW, bench_group, skip_order};
+use marchland_raft::{Group, Machine, NodeOptions, ProposeError};
 use marchland_types::{LogIndex, NodeId};
 
 /// Proposals do not wait for ever, and little of the log is kept.
@@ -190,6 +190,66 @@ async fn what_was_only_slow_is_met_again() {
     propose(&leader, 0, 3).await;
     let done = leader.propose(Bytes::from_static(SLOW)).await.unwrap();
     assert_eq!(done.answer, Bytes::copy_from_slice(&4u64.to_le_bytes()), "the half that was done first is not there");
+    cluster.converge(4).await;
+}
+
+fn end_first_attempts(cluster: &Cluster) {
+    cluster.running.values().for_each(|node| _ = node.machines[&group_id()].returned.send_replace(true));
+}
+
+async fn is_refused(leader: &Group, at: LogIndex, why: &str) {
+    let refused = leader.skip(at, skip_order(at)).await.unwrap_err();
+    assert!(matches!(&refused, ProposeError::Refused { reason, .. } if reason.contains(why)), "{refused:?}");
+}
+
+/// Logs the commands at once, and returns the index of the first when every replica is halted at it.
+async fn linger(cluster: &Cluster, leader: &Group, commands: &[&'static [u8]]) -> LogIndex {
+    let at = leader.status().last.unwrap().next();
+    futures::future::join_all(commands.iter().map(|command| leader.propose(Bytes::from_static(command)))).await;
+    eventually("every replica halts there", || cluster.groups().iter().all(|group| halted_at(group) == Some(at))).await;
+    at
+}
+
+#[tokio::test]
+async fn an_entry_on_which_the_log_builds_is_not_skipped() {
+    let cluster = three().await;
+    let (_, leader) = cluster.leader().await;
+    propose(&leader, 0, 3).await;
+    let at = linger(&cluster, &leader, &[LINGERS, BUILDS_ON_HALTED]).await;
+    is_refused(&halted_leader(&cluster).await.1, at, "was applied").await;
+    end_first_attempts(&cluster);
+    cluster.converge(5).await;
+}
+
+#[tokio::test]
+async fn an_entry_is_not_skipped_during_its_retry() {
+    let cluster = three().await;
+    let (_, leader) = cluster.leader().await;
+    propose(&leader, 0, 3).await;
+    let at = linger(&cluster, &leader, &[LINGERS]).await;
+    let (node, leader) = halted_leader(&cluster).await;
+    let machine = &cluster.running[&node].machines[&group_id()];
+    machine.stalls.store(true, Ordering::Relaxed);
+    machine.returned.send_replace(true);
+    eventually("the leader has restored its state", || machine.halted().is_none()).await;
+    is_refused(&leader, at, "only slow").await;
+    machine.stalls.store(false, Ordering::Relaxed);
+    cluster.converge(4).await;
+}
+
+#[tokio::test]
+async fn a_leader_does_not_retry_an_entry_that_it_has_ordered_to_skip() {
+    let cluster = three().await;
+    let (_, leader) = cluster.leader().await;
+    propose(&leader, 0, 3).await;
+    let at = linger(&cluster, &leader, &[LINGERS]).await;
+    let (node, leader) = halted_leader(&cluster).await;
+    let machine = &cluster.running[&node].machines[&group_id()];
+    // The attempt returns after the order is proposed, and before it is committed.
+    let (skipped, _) =
+        tokio::join!(biased; leader.skip(at, skip_order(at)), async { machine.returned.send_replace(true) });
+    skipped.unwrap();
+    // The order counts, and the skipped entry does not.
     cluster.converge(4).await;
 }
 

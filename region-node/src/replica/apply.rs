@@ -8,7 +8,7 @@ use bytes::Bytes;
 use marchland_proto::storage::EntryChecks;
 use marchland_raft::{Entry, Halt, MachineFault, Payload};
 use marchland_region_core::{Applied as CoreApplied, ApplyFault, Game, RulesId};
-use marchland_types::{Position, RegionId, point};
+use marchland_types::{Position, RegionId, Tick, point};
 use prost::Message;
 
 use super::{NotApplied, Replica};
@@ -146,9 +146,10 @@ impl<G: Game> Replica<G> {
 
     fn halts(&mut self, position: Position, reason: &str) -> NotApplied {
         let index = position.index;
-        let tick = self.region.doing().entry().map_or_else(|| self.region.tick(), |(_, tick)| tick.next());
+        let begun_after = self.region.doing().entry().map(|(_, tick)| tick);
+        let tick = begun_after.map_or_else(|| self.region.tick(), Tick::next);
         self.halt(index);
-        NotApplied::Halt(Halt { index, reason: format!("tick {tick}: {reason}") })
+        NotApplied::Halt(Halt { index, reason: format!("tick {tick}: {reason}") }, begun_after.unwrap_or(tick))
     }
 
     fn time_step(&mut self, position: Position, took: Duration) {

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_proto::storage::{AdminOrder, Genesis};
+use marchland_proto::storage::{AdminOrder, EntryChecks, Genesis, StateCheck};
 use marchland_raft::{Entry, Machine, Payload, Role};
 use marchland_region::{
     GhostPosts, Misfit, RegionMachine, RegionMachineOptions, RegionPort, RegionUnit, StepBudget, ThreadExecutor,
@@ -23,6 +23,7 @@ use marchland_types::seam::Clock;
 use marchland_types::{
     CutNumber, GroupId, Incarnation, LogIndex, NodeId, Position, RegionId, ReplicaId, Term, WorldId,
 };
+use prost::Message;
 use tokio::time::timeout;
 
 /// An order that makes the next tick panic.
@@ -238,6 +239,30 @@ async fn a_rule_that_does_not_return_is_given_up_and_others_on_its_worker_go_on(
     let_go.store(true, Ordering::Relaxed);
     timeout(WITHIN, recovered).await.expect("it is told that it has returned");
     assert_eq!((stuck.facts(), hash(&stuck).await), (facts, now));
+}
+
+#[tokio::test]
+async fn later_entries_show_whether_a_halting_entry_was_applied() {
+    for (code, budget) in [(PANIC, StepBudget::default()), (WAIT, BUDGET)] {
+        let (executor, let_go) = (ThreadExecutor::start(1).unwrap(), Arc::new(AtomicBool::new(false)));
+        let (stuck, mut log) = (replica(1, &executor, &let_go, budget), Log::new());
+        stuck.restored().await.unwrap();
+        stuck.apply(log.entries(1, log.last())).await.unwrap();
+        let last_tick = stuck.facts().tick.0;
+        log.order(code);
+        let at = log.last();
+        stuck.apply(vec![log.entry(at)]).await.unwrap_err();
+        let_go.store(true, Ordering::Relaxed);
+        for (checked_tick, was_applied) in [(last_tick, false), (last_tick + 1, true)] {
+            log.0.pending().checked_tick = checked_tick;
+            log.0.tick();
+            assert_eq!(stuck.builds_on_halted(log.0.log().last().unwrap()), was_applied, "{code}");
+        }
+        for (index, was_applied) in [(at.0 - 1, false), (at.0, true)] {
+            let checks = EntryChecks { tick: None, check: Some(StateCheck { index, ..StateCheck::default() }) };
+            assert_eq!(stuck.builds_on_halted(&checks.encode_to_vec()), was_applied, "{code}");
+        }
+    }
 }
 
 #[tokio::test]

@@ -119,6 +119,8 @@ pub struct Node {
     pub mints_for_anyone: bool,
     pub origins: Vec<String>,
     pub diverged: bool,
+    pub applied_index: u64,
+    pub halted_index: u64,
     pub members: Vec<MemberPages>,
 }
 
@@ -171,6 +173,8 @@ impl Node {
             mints_for_anyone: false,
             origins: Vec::new(),
             diverged: false,
+            applied_index: 0,
+            halted_index: 0,
             members: Vec::new(),
         }
     }
@@ -198,6 +202,8 @@ impl AdminBackend for Node {
             voters: (1..=3).map(replica).collect(),
             owner: world.believed_owner == self.number,
             diverged: self.diverged,
+            applied_index: self.applied_index,
+            halted_index: self.halted_index,
             ..GroupStatus::default()
         };
         // It shows no state unless a test says so.
