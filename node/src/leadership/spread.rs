@@ -13,7 +13,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use futures::future::join_all;
-use marchland_raft::{Group, GroupStatus, RaftNode, Role};
+use marchland_raft::{Fit, Group, GroupStatus, RaftNode, Role};
 use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, ReplicaId, Term};
 use tokio::time::Instant;
 
@@ -60,7 +60,8 @@ pub(crate) async fn spread(raft: RaftNode, members: Members) {
             let to = status.voters.iter().copied().find(|voter| voter.node() == preferred);
             let leadership = watched.entry(group.id()).or_default();
             leadership.prefer(placed);
-            let looked = leadership.look(&status, Instant::now());
+            // A leader that has taken a region over for an upgrade must first activate its rules.
+            let looked = leadership.look(&status, Instant::now()) && group.fit() != Fit::Awaited;
             if let Some(to) = to.filter(|to| {
                 looked
                     && due.len() < AT_ONCE
