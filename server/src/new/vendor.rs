@@ -27,7 +27,7 @@ const FOR_SCRIPTS: [&str; 7] =
 /// Options of `marchland vendor`.
 #[derive(Args, Debug, Default)]
 pub struct VendorArgs {
-    /// Replace edited files without asking.
+    /// Replace edited files without asking, and a copy of a newer release too.
     #[arg(long)]
     force: bool,
 }
@@ -78,19 +78,30 @@ fn copy(args: &VendorArgs, files: Embedded<'_>, language: Language) -> anyhow::R
     let game = Path::new(".");
     let addon = if game.join(ADDON).is_dir() { Addon::Install } else { Addon::Skip };
     let update = plan(files, game, addon, language)?;
+    let previous = marchland_types::text::read(&game.join(FOLDER).join("VERSION")).unwrap_or_default();
+    let previous = previous.trim();
     if !args.force {
+        ensure!(
+            release(previous) <= release(VERSION),
+            "nothing was changed: the game has Marchland {previous}, which is newer than this program, {VERSION}. \
+             An older release may be unable to run its world. Update this program, or pass --force"
+        );
         confirm(update.conflicts())?;
     }
-    let previous = std::fs::read_to_string(game.join(FOLDER).join("VERSION"));
     update.apply()?;
     println!("Copied Marchland {VERSION} to {FOLDER}.");
-    if let Some(previous) = previous.iter().map(|text| text.trim()).find(|previous| *previous != VERSION) {
+    if !previous.is_empty() && previous != VERSION {
         println!("It replaces version {previous}.");
     }
     if addon == Addon::Install {
         println!("Updated {ADDON}.");
     }
     Ok(())
+}
+
+/// The numbers at the start of a version such as `0.2.0 (abc1234)`.
+fn release(version: &str) -> Vec<u32> {
+    version.split(['.', ' ', '-']).map_while(|part| part.parse().ok()).collect()
 }
 
 pub(super) fn plan(files: Embedded<'_>, game: &Path, addon: Addon, language: Language) -> anyhow::Result<Update> {

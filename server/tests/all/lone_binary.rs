@@ -48,6 +48,11 @@ fn a_game_has_its_own_sources_wherever_it_moves_and_can_replace_them() {
     assert_eq!(read(), ["mine"; 2]);
     assert!(run(home, moved, &["vendor", "--force"]).status.success());
     assert_eq!(read(), original);
+    std::fs::write(sources.join("VERSION"), "\u{feff}0.10.0 (abc1234)\r\n").unwrap();
+    let refusal = String::from_utf8(run(home, moved, &["vendor"]).stderr).unwrap();
+    assert!(refusal.contains("0.10.0 (abc1234), which is newer"), "{refusal}");
+    assert!(run(home, moved, &["vendor", "--force"]).status.success());
+    assert_eq!(std::fs::read_to_string(sources.join("VERSION")).unwrap(), version);
     std::fs::remove_dir_all(&sources).unwrap();
     let vendor = || {
         let output = run(home, moved, &["vendor"]);
