@@ -62,6 +62,19 @@ pub enum PublishError {
     Operate(#[from] OperateError),
 }
 
+impl PublishError {
+    /// Whether a node was down or starting, so that another attempt may succeed. The publish may have been ordered.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(
+            self,
+            Self::Unavailable(_)
+                | Self::Upgrade(UpgradeError::NoRegions | UpgradeError::NotStarted(_))
+                | Self::Operate(OperateError::Unknown(_) | OperateError::Call(CallError::NoAnswer { .. }))
+        )
+    }
+}
+
 /// What is to be published.
 #[derive(Clone, Debug)]
 pub enum Source {

@@ -15,6 +15,7 @@ mod clocks;
 mod copies;
 mod descriptors;
 mod desk;
+mod dev;
 mod dilation;
 mod economy;
 mod failover;
@@ -326,6 +327,9 @@ const TESTS: &[Test] = &[
     }),
     shared(Gate, "rules_in_dev: `dev` reports rules that are not deterministic", |scene| {
         Box::pin(rules_log::in_dev(scene))
+    }),
+    shared(Gate, "dev_outage: `dev` loads a script that was saved while its node was down", |scene| {
+        Box::pin(dev::saved_during_an_outage(scene))
     }),
     shared(Gate, "kept_in_services: a failed message is retried after a fix", |scene| {
         Box::pin(kept::run(scene, "gifts"))

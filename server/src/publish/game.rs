@@ -1,15 +1,21 @@
 //! Publishes from a game's folder. This needs the compiler, which only the stock `marchland` has.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use marchland_admin::client::{AdminEndpoint, Worlds};
+use marchland_admin::client::{AdminCluster, AdminEndpoint, Worlds};
 use marchland_admin::files::Files;
-use marchland_admin::upgrade::publish::{Source, plan};
+use marchland_admin::upgrade::publish::{PublishError, Source, plan};
 use marchland_proto::net::TokioTransport;
 use marchland_types::output::println;
+use tokio::time::sleep;
 
 use crate::scripts;
+
+/// With the pause, this outlasts the restart of a node.
+const ATTEMPTS_MAX: u32 = 10;
+const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// Only the nodes have a Rust game's code, so only they can check its set-up.
 pub(crate) fn files_of(game: &Path) -> anyhow::Result<Files> {
@@ -27,16 +33,33 @@ pub(crate) async fn to_local_worlds(ready_file: &Path, files: &Files) -> anyhow:
     let ready: serde_json::Value = serde_json::from_str(&marchland_types::text::read(ready_file)?)?;
     for world in ready["worlds"].as_array().into_iter().flatten().filter_map(|name| name.as_str()) {
         let cluster = AdminEndpoint::from_ready_file(ready_file, Worlds::Named(world))?.connect(&TokioTransport)?;
-        let plan = plan(&cluster, Source::Files(files.clone())).await?;
-        if plan.unchanged {
-            continue;
-        }
-        if let Some(failure) = plan.carry_out(&cluster, false, "saved in `marchland dev`", &|_| ()).await?.failure {
+        let mut attempts = 1;
+        let failure = loop {
+            match publish(&cluster, files).await {
+                // `up` restarts a node that has exited, and the developer will not save the file again.
+                Err(error) if error.is_transient() && attempts < ATTEMPTS_MAX => println!("{error}; trying again"),
+                outcome => break outcome?,
+            }
+            attempts += 1;
+            sleep(RETRY_AFTER).await;
+        };
+        if let Some(failure) = failure {
             bail!(failure);
-        }
-        if let Some(summary) = Some(plan.patch.summary()).filter(|summary| !summary.is_empty()) {
-            println!("patch: {summary}");
         }
     }
     Ok(())
+}
+
+/// Returns why the rules have not reached every region, if so.
+async fn publish(cluster: &AdminCluster, files: &Files) -> Result<Option<String>, PublishError> {
+    let plan = plan(cluster, Source::Files(files.clone())).await?;
+    if plan.unchanged {
+        return Ok(None);
+    }
+    let failure = plan.carry_out(cluster, false, "saved in `marchland dev`", &|_| ()).await?.failure;
+    let summary = plan.patch.summary();
+    if failure.is_none() && !summary.is_empty() {
+        println!("patch: {summary}");
+    }
+    Ok(failure)
 }
