@@ -261,6 +261,35 @@ pub async fn groups(demo: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("six service groups become twelve, with the same ledger".into()))
 }
 
+/// The data folders of release 0.2.0, and then their backup.
+pub async fn release_0_2(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    RELEASE_0_2.unpack(&scene.binary, &cluster.data()).await?;
+    std::fs::rename(cluster.data().join("backups"), scene.folder.join("backups"))?;
+    let desk = Desk::of(scene, &cluster);
+    for (region, hashes) in [(1, 534), (2, 535), (3, 13)] {
+        let summary = desk.run(&format!("replay --data ~/cluster/node-1 --region {region} --summary")).await?;
+        ensure!(summary.contains(&format!("hashes: {hashes} of {hashes} match")), "{summary}");
+    }
+    for is_restored in [false, true] {
+        if is_restored {
+            std::fs::remove_dir_all(cluster.data())?;
+            desk.run("restore --from ~/backups --data ~/cluster").await?;
+        }
+        cluster.start().await?;
+        desk.until_well(&cluster, 3).await?;
+        RELEASE_0_2.has_all(&cluster).await?;
+        let coins = crate::economy::coins(&cluster).await?;
+        ensure!(coins["minted"] == 3091 && coins["burned_by_cause"]["confiscated"] == 1, "{coins}");
+        let owned = desk.admin("ledger owned trader-0").await?.to_string();
+        ensure!(owned.contains("goods.grant"), "{owned}");
+        let muted = desk.admin("player list muted").await?;
+        ensure!(muted["players"][0]["name"] == "talker-0", "{muted}");
+        cluster.stop().await?;
+    }
+    Ok(Outcome::Shown("traders' goods, a waiting grant, a mute and an instance".into()))
+}
+
 /// The same scripts must give the same hashes, whichever release has compiled them.
 pub async fn scripts(demo: &Scene) -> anyhow::Result<Outcome> {
     let data = demo.folder.join("cluster");
@@ -630,6 +659,16 @@ const PUBLISHED: Stored = Stored {
     items: 0,
     operations: 2,
     ..MUTES
+};
+
+const RELEASE_0_2: Stored = Stored {
+    file: "cluster-0.2.0.tar.zst",
+    cluster: "dev-8bdf188f",
+    nodes: 3,
+    regions: 3,
+    characters: 9,
+    items: 6,
+    operations: 4,
 };
 
 /// The demo with its door and inn, at behaviour 4.

@@ -52,8 +52,8 @@ fn value(random: &mut Pcg64Mcg, ty: &str) -> Option<&'static str> {
     Some(one_of(random, options))
 }
 
-/// Text hides the last bits of a float, so they are printed too.
-fn program(statements: &str) -> String {
+/// Text hides the last bits of a float, so they are printed too. The steps in `released.tsv` include `show`.
+pub fn program(statements: &str) -> String {
     let show = "func show(r): print([r], typeof(r), ' %.25f' % r if r is float and r == r else \
         ' %.20v' % r if (r is Vector2 or r is Vector3) and r == r else str(r.is_typed()) if r is Array else '')";
     format!("{show}\nfunc test(): {statements}\n")
@@ -89,7 +89,8 @@ pub fn operation(seed: u64) -> String {
     program(&format!("var a: {a}; var b: {b}; {statement}"))
 }
 
-fn call(random: &mut Pcg64Mcg, receiver: Option<&str>, signature: &str) -> Option<String> {
+/// The statements of one call.
+pub fn call(random: &mut Pcg64Mcg, receiver: Option<&str>, signature: &str) -> Option<String> {
     let [name, parameters, result] = Vec::from_iter(signature.split(['(', ')']))[..] else { panic!("{signature}") };
     let is_in = |names: &str| names.split(' ').any(|it| it == name);
     let mut statements =
@@ -111,7 +112,7 @@ fn call(random: &mut Pcg64Mcg, receiver: Option<&str>, signature: &str) -> Optio
         _ if is_in(INEXACT) => format!("print(({call} * 37).round())"),
         _ => format!("show({call})"),
     };
-    Some(program(&(statements + receiver.filter(|ty| *ty != "Callable").map_or("", |_| "; print(it)"))))
+    Some(statements + receiver.filter(|ty| *ty != "Callable").map_or("", |_| "; print(it)"))
 }
 
 pub fn of_library(rounds: u64) -> Vec<String> {
@@ -119,5 +120,6 @@ pub fn of_library(rounds: u64) -> Vec<String> {
     let calls = (0..rounds).flat_map(|_| signatures());
     calls
         .filter_map(|(receiver, signature)| call(random, receiver.map(|it| it.to_string()).as_deref(), &signature))
+        .map(|statements| program(&statements))
         .collect()
 }

@@ -6,6 +6,7 @@ mod hosting;
 mod limits;
 mod programs;
 mod refusals;
+mod released;
 
 use marchland_gdscript::{Fault, Machine, Printed, Program, Source, compile};
 

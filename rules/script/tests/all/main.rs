@@ -5,6 +5,7 @@ mod failures;
 mod games;
 mod mistakes;
 mod references;
+mod released;
 mod upgrades;
 
 use marchland_script::Pack;
