@@ -80,7 +80,7 @@ list_skipped() {
 
 # main ARGUMENT...: runs the named steps, or all of STAGES. A failed step does not stop the others.
 main() {
-  local names stage name
+  local names stage name commit
   read -ra names <<<"${STAGES[*]//,/ }"
   if [ "$*" = --list ]; then printf '%s\n' "${names[@]}"; return; fi
   for name; do
@@ -94,6 +94,7 @@ main() {
   export logs
   trap 'rm -rf "$logs"' EXIT
   trap 'jobs -p | xargs -r kill; exit 130' INT TERM
+  commit=$(git describe --always --dirty)
   enter_cache
   # shellcheck disable=SC2086
   for stage in "${STAGES[@]}"; do run_stage $stage; done
@@ -105,6 +106,6 @@ main() {
     grep -aE -A 6 'FAILED|panicked|^error|VIOLATION| violated ' "$logs/$name" | cut -c 1-400 | head -n 60
     tail -n 20 "$logs/$name"
   done < <(awk '/FAILED/ { print $1 }' "$logs/summary")
-  printf '\n%s\n%-20s %5d s\n' "$(cat "$logs/summary")" total $SECONDS
+  printf '\n%s\n%-20s %5d s  on %s\n' "$(cat "$logs/summary")" total $SECONDS "$commit"
   ! grep -q FAILED "$logs/summary"
 }

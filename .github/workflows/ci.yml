@@ -98,6 +98,11 @@ jobs:
 
   soak:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    # The whole soak takes longer than a job may run.
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4, 5, 6]
     runs-on: ubuntu-latest
     container:
       image: rust:1.95-trixie
@@ -113,4 +118,4 @@ jobs:
         with:
           init-shell: none
       - run: rustup component add clippy rustfmt
-      - run: .ci/soak
+      - run: .ci/soak --list | sed -n '${{ matrix.part }}~${{ strategy.job-total }}p' | xargs .ci/soak
