@@ -14,6 +14,9 @@ use marchland_proto::storage::{ChannelMessage, CheckpointHeader, EntityHandoff, 
 use marchland_region_core::{Audience, Body, Identity, Inventory, Item, Record, Region};
 use marchland_storage::checkpoint::{CheckpointOptions, Checkpoints};
 use marchland_storage::disk::RealDisk;
+use marchland_storage::folder::{FolderOwner, log_dir};
+use marchland_storage::log::{LogOptions, SharedLog, Turn};
+use marchland_storage::raft_log::{LogOp, RaftLog};
 use marchland_types::{EntityId, GroupId, ItemId, MoveNumber, RegionId, WorldId};
 use prost::Message;
 
@@ -36,6 +39,16 @@ pub fn double_item(node_data: &Path, first: u64, second: u64) -> anyhow::Result<
         let here = section == INVENTORIES || section == DORMANTS;
         if here { replace(bytes, &second.to_le_bytes(), &first.to_le_bytes()) } else { 0 }
     })
+}
+
+/// Removes a group's log from a stopped node, as if the node had not opened the group yet.
+pub fn forget_log(node_data: &Path, group: GroupId) -> anyhow::Result<()> {
+    let options = LogOptions { salt: FolderOwner::read(&RealDisk, node_data)?.id.salt(), ..LogOptions::default() };
+    let (log, mut writer) = SharedLog::open(RealDisk, &log_dir(node_data), options)?;
+    let (done, result) = std::sync::mpsc::sync_channel(1);
+    log.submit(group, LogOp::Forget, Box::new(move |outcome| drop(done.send(outcome))));
+    while matches!(writer.turn(), Turn::Wrote { .. }) {}
+    Ok(result.try_recv()??)
 }
 
 /// Gives a character another name. `from` and `to` must be equally long.

@@ -3,6 +3,8 @@
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::Cluster;
+use marchland_jepsen::plant::forget_log;
+use marchland_types::{GroupId, WorldId};
 
 use crate::desk::{Desk, WITHIN};
 use crate::failover::{all_here, end_bots, start_bots};
@@ -42,6 +44,27 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.fails("restore --from ~/backups --data ~/copy", "checksum mismatch").await?;
     ensure!(!scene.folder.join("copy").exists(), "a damaged backup has left a cluster");
     Ok(Outcome::Shown(format!("{CHARACTERS} characters restored and recovered; {new_bytes} of {bytes} bytes were new")))
+}
+
+/// The survivor's directory has planned a vault, but its log has nothing of that group.
+pub async fn recover_new_group(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&["--open-ground-m", "256"])?;
+    cluster.start_by_hand().await?;
+    let desk = Desk::of(scene, &cluster);
+    desk.admin("world grow --vaults 5").await?;
+    desk.until_well(&cluster, 3).await?;
+    for node in [2, 3, 1] {
+        cluster.kill_node(node).await?;
+    }
+    forget_log(&cluster.node_data(1), GroupId::vault(WorldId(1), 5))?;
+    desk.run("recover --config ~/cluster/node-1/node.toml --accept-loss").await?;
+    cluster.start_node(1)?;
+    desk.until_well(&cluster, 1).await?;
+    desk.admin("character seed --count 100").await?;
+    let found = cluster.verify().await?;
+    ensure!(found.sound() && found.characters == 100, "verify: {found:?}");
+    cluster.stop_node(1).await?;
+    Ok(Outcome::Shown("the survivor has bootstrapped the vault alone".into()))
 }
 
 async fn restore(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow::Result<()> {

@@ -294,6 +294,9 @@ const TESTS: &[Test] = &[
     shared(Gate, "backups: a world is restored, and recovered from its last node", |scene| {
         Box::pin(backups::run(scene))
     }),
+    shared(Gate, "recover_new_group: a group that was being created does not block a recovery", |scene| {
+        Box::pin(backups::recover_new_group(scene))
+    }),
     shared(Soak, "sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),
     shared(Soak, "health: a node that serves nobody says so, and why", |scene| Box::pin(health::run(scene))),
     shared(Soak, "lost_folder: a replica that lost its folder is replaced", |scene| Box::pin(lost_folder::run(scene))),

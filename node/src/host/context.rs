@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use futures::future::BoxFuture;
 use marchland_edge::Edge;
 use marchland_proto::cluster::RulesId;
-use marchland_proto::storage::Genesis;
+use marchland_proto::storage::{Genesis, Roster};
 use marchland_raft::RaftNode;
 use marchland_region::{Divergences, GhostPosts, RegionsService};
 use marchland_router::{PeerDelivery, Peers};
@@ -98,7 +98,13 @@ impl<S: Seams> Context<S> {
     /// The replicas that bootstrap a group, as far as the directory here has recorded them.
     pub(super) async fn founders(&self, group: GroupId) -> Result<BTreeSet<ReplicaId>, NodeError> {
         let Some(directory) = self.front.directories().get(group.world()) else { return Ok(BTreeSet::new()) };
-        Ok(directory.view().plan(group).await?.unwrap_or_default().replicas.into_iter().map(ReplicaId).collect())
+        let plan = directory.view().plan(group).await?.unwrap_or_default();
+        let planned = BTreeSet::from_iter(plan.replicas.into_iter().map(ReplicaId));
+        // A recovery makes the survivor the only voter of each group in its log. One that was only planned then would
+        // wait for the lost nodes for ever.
+        let Roster { survivor, floor, .. } = *self.members.registry.roster();
+        let is_lost = |replica: &ReplicaId| replica.0 != survivor && replica.incarnation().0 < floor;
+        Ok(if planned.iter().any(is_lost) { [ReplicaId(survivor)].into() } else { planned })
     }
 
     /// Runs `work` until the node stops.

@@ -13,7 +13,7 @@ use marchland_router::{KeyedMachine, RealmView};
 use marchland_storage::folder::FolderOwner;
 use marchland_storage::keyed::{KeyedNode, KeyedStore};
 use marchland_storage::raft_log::{LogOp, RaftLog};
-use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, Term};
+use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, ReplicaId, Term};
 
 use super::Stopped;
 use crate::seams::Seams;
@@ -144,6 +144,15 @@ impl<S: Seams> Stopped<S> {
         Ok(log.last.filter(|_| has_state).map(|last| (last.term, last.index)))
     }
 
+    /// Whether this folder's replica was to bootstrap the group, and has no entry of it. The group was then planned
+    /// moments before the node stopped, so its empty log merely lags like any other.
+    async fn was_about_to_bootstrap(&self, group: GroupId) -> anyhow::Result<bool> {
+        let incarnation = FolderOwner::read(&self.seams.disk(), &self.settings.data)?.incarnation;
+        let own = incarnation.map(|incarnation| ReplicaId::new(self.settings.node, incarnation));
+        let founders = self.directory().plan(group).await?.unwrap_or_default().replicas;
+        Ok(own.is_some_and(|own| founders.contains(&own.0)) && self.storage.log.state(group).last.is_none())
+    }
+
     /// Finds the best folder for each group: this one, or one of `others`.
     pub(super) async fn choose_sources(&self, others: &[Self]) -> anyhow::Result<Sources> {
         let (mut hosts, mut epoch) = (BTreeMap::<GroupId, Vec<NodeId>>::new(), 0);
@@ -164,12 +173,15 @@ impl<S: Seams> Stopped<S> {
         let mut sources = Sources::default();
         for (group, hosts) in hosts {
             let mut found = BTreeSet::new();
+            let mut is_new = false;
             for folder in [self].into_iter().chain(others) {
                 let node = folder.settings.node;
+                is_new |= folder.was_about_to_bootstrap(group).await?;
                 found.extend(folder.reach(group).await?.map(|last| (last, node == self.settings.node, node)));
             }
             match found.last() {
                 None if group == GroupId::realm() => sources.loses_accounts = self.settings.built_in.is_some(),
+                None if is_new => sources.doubtful.push(group),
                 // Without a table, a group that has lost its state fetches it from nobody, as it always did.
                 None if epoch > 0 => drop(sources.missing.insert(group, hosts)),
                 None => {}
