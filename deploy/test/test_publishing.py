@@ -193,6 +193,29 @@ def test_the_stock_server_runs_what_is_published(site, world):
     lose_every_machine(world, edition=1)
 
 
+def test_a_published_world_is_restored_without_its_game(site, world):
+    world.edit(1)
+    world.publish()
+    site.admin("backup --out backups")
+    kill(*world.nodes.values())
+    for folder in ["mygame", "live", "live-1", "live-2", "live-3"]:
+        shutil.rmtree(site.folder / folder)
+    init = "marchland init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --grid 2x2 --out"
+    restore = "marchland restore --from backups --take-over --config"
+    site.run(f"{init} demo")
+    assert "init --published" in site.run(f"{restore} demo/node-1/node.toml", 1)
+    site.run(f"{init} live --published")
+    site.run(f"{restore} live/node-1/node.toml")
+    world.node(1)
+    world.node(2)
+    world.node(3, MARCHLAND_WORLD__PUBLISHED="false")
+    eventually(lambda: "set `published = true`" in site.admin("health", code=1))
+    stop(world.nodes[3])
+    world.node(3)
+    site.until_well(3)
+    assert world.editions() == {1}
+
+
 def test_the_world_changes_while_an_operator_reads_the_preview(site, world):
     world.edit(1)
     agree = world.ask("overtaken")

@@ -99,11 +99,19 @@ fn restore_backup(
     backup: Manifest,
 ) -> anyhow::Result<()> {
     let (mut warnings, mut nodes) = (Vec::new(), Vec::new());
-    if args.data.is_some() && WorldConfig::of_backup(&backup).is_ok_and(|world| world.published) {
+    let is_published = WorldConfig::of_backup(&backup).is_ok_and(|world| world.published);
+    if args.data.is_some() && is_published {
         let own = serve(&WorldConfig::new(1, "restored"))?;
         ensure!(
             own.game.publishable().is_some(),
             "`up` would run the demo: use --data in the game's folder, or --config"
+        );
+    }
+    if let Some(config) = config.as_ref().filter(|_| is_published) {
+        ensure!(
+            serve(&config.world)?.game.publishable().is_some(),
+            "the backup's world runs published rules, but this configuration would run the demo: create the deployment \
+             with `init --published`, or set `published = true` in [world] on every node"
         );
     }
     let serve = |world: &WorldConfig| revival::game_of_backup(serve(world)?, (shelf, &backup));
@@ -299,7 +307,8 @@ pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
     println!(
         "The world now has only node {node}, so its data is on a single disk. Removed nodes: {lost}.\n\
          1. Start node {node}, and run `marchland verify`. If the world is not sound, restore a backup.\n\
-         2. Start two nodes with empty data folders, and run `marchland admin node add` for each.\n\
+         2. Add two nodes with `marchland admin node invite`. Or start them with empty data folders, and run\n   \
+            `marchland admin node add` for each.\n\
          Never start nodes from the old data folders again: together they would form a second copy of the world.\n\
          Move the `data` folders of all removed nodes away now, especially before `marchland up`, which starts them all."
     );

@@ -110,6 +110,31 @@ impl<S: Seams> Operations<S> {
         }
     }
 
+    /// For a server that cannot load published rules. Without this, its replicas would silently wait for an upgrade.
+    pub(crate) async fn report_published_rules(self: Arc<Self>, mut changed: watch::Receiver<()>) {
+        loop {
+            let last = self.directory.view().publications().await.ok().and_then(|mut all| all.pop()?.version);
+            let published = last.map(|it| RulesId::from((it.rules_version, it.content_hash)));
+            let foreign = published.filter(|it| !self.rules().fit(it.rules_version, it.content_hash));
+            // An upgrade may have replaced them since.
+            let is_in_force = foreign.is_some() && self.rules_in_force().await == foreign;
+            let trouble = "the world runs published rules, which this node cannot load: for a game in GDScript, set \
+                           `published = true` in [world] and restart it";
+            self.services.set_trouble(TroubleKind::OldRules, "node", is_in_force.then(|| trouble.into()));
+            tokio::select! {
+                biased;
+                Ok(()) = changed.changed() => {}
+                () = sleep(LOOK_EVERY), if foreign.is_some() => {}
+                else => return,
+            }
+        }
+    }
+
+    async fn rules_in_force(&self) -> Option<RulesId> {
+        let rules = self.report(self.map().await.ok()?.entrance().region.0, false).await.rules?;
+        Some(RulesId::from((rules.rules_version, rules.content_hash)))
+    }
+
     /// A node that has lost its folder `rules` reads the stored directory, before it can replay that group's log.
     async fn save_publications(&self, saved: &mut u64) {
         let published = self.directory.view().operations().await.map_or(*saved, |all| all.published);

@@ -58,6 +58,9 @@ pub struct InitArgs {
     /// Encrypt the backups to this public key from `admin backup keygen`. Repeat it for further keys.
     #[arg(long, value_name = "KEY", requires = "backup_to")]
     backup_encrypt_to: Vec<String>,
+    /// The world runs a GDScript game that is published to it. This is the default in such a game's folder.
+    #[arg(long)]
+    published: bool,
     /// Print one JSON document and nothing else.
     #[arg(long)]
     json: bool,
@@ -105,7 +108,8 @@ pub(crate) fn init(args: &InitArgs, serve: ServeAny<'_>, game_server: Option<&st
         set(&mut settings, &format!("world.{feature}"), Some(is_on));
     }
     // Only a GDScript game is made of nothing but files.
-    let is_published = game_server.is_some() && !serve(&WorldConfig::new(1, &world))?.game.files().is_empty();
+    let is_published =
+        args.published || game_server.is_some() && !serve(&WorldConfig::new(1, &world))?.game.files().is_empty();
     set(&mut settings, "world.published", is_published.then_some(true));
     let files = shared.iter().cloned().chain([("accounts.key", secret())]);
     let files = files.chain(game_server.map(|name| (GAME_FILE, format!("{name}\n"))));

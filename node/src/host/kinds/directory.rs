@@ -149,6 +149,8 @@ impl<S: Seams> Replica<S> {
         if context.library.is_publishable() {
             tasks.spawn(context.until_stop(operations.clone().follow_publications(directory.operations_changed())));
             tasks.spawn(context.once_open(context.until_stop(operations.clone().switch_regions())));
+        } else {
+            tasks.spawn(context.until_stop(operations.clone().report_published_rules(directory.operations_changed())));
         }
         if context.library.is_publishable() && context.settings.is_published {
             tasks.spawn(context.once_open(context.until_stop(operations.clone().record_first_rules())));
