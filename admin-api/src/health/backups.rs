@@ -41,6 +41,14 @@ impl CheckedBackups {
             all.vanished.extend(&checks.vanished);
             all.checked_ms = all.checked_ms.into_iter().chain(checks.checked_ms).min();
         }
+        // Several nodes report the same backups while a world has more than one lineage.
+        let lists = merged
+            .iter_mut()
+            .flat_map(|all| [&mut all.intact, &mut all.damaged, &mut all.unchecked, &mut all.vanished]);
+        for numbers in lists {
+            numbers.sort_unstable();
+            numbers.dedup();
+        }
         merged
     }
 }
@@ -153,4 +161,19 @@ pub(super) fn odd_settings(facts: &[&NodeFacts]) -> Vec<(NodeId, Finding)> {
         findings.extend(common.map(odd).unwrap_or_default());
     }
     findings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backup_that_several_nodes_have_checked_counts_once() {
+        let schedule = |intact: &[u32]| {
+            let checks = BackupChecks { intact: intact.into(), vanished: vec![9], ..BackupChecks::default() };
+            BackupSchedule { checks: Some(checks), ..BackupSchedule::default() }
+        };
+        let merged = CheckedBackups::of([schedule(&[1, 3]), schedule(&[1, 2])].iter()).unwrap();
+        assert_eq!(merged.to_string(), "3 intact, 1 vanished");
+    }
 }

@@ -204,8 +204,8 @@ impl Finding {
     pub fn remedy(&self) -> String {
         match self {
             Self::Starts { .. } => {
-                "Start the nodes that it is waiting for. A new world needs all of its nodes to bootstrap; after \
-                 that, a majority is enough."
+                "If it is waiting for other nodes, start them. A new world needs all of its nodes to bootstrap; \
+                 after that, a majority is enough."
                     .into()
             }
             Self::NoMajority { .. } => "Start the nodes that are down, or repair the network between them.".into(),
