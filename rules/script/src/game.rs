@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 
 use marchland::dynamic::{ComponentOptions, Description, TypeInfo};
+use marchland::references::nearest;
 use marchland::schema::{self, Scalar, Shape, Types};
 use marchland::wire::DecodeError;
 use marchland::{App, Content, Ctx, Error};
 use marchland_gdscript::limits::DEPTH_MAX;
-use marchland_gdscript::{Budget, ClassId, Machine, Program, Value};
+use marchland_gdscript::{Budget, ClassId, FunctionInfo, Machine, Program, Value};
 use rustc_hash::FxHashMap;
 
 use crate::api::Setup;
@@ -243,7 +244,9 @@ impl Game {
                         .push(here(format!("`{name}` would never run, because rules are not nodes")).remedy(*remedy));
                 } else if name == "plugin" && self.program.is_file(class) && !self.extends(class, ENTRY) {
                     mistakes.push(here("`plugin` would never run".into()).remedy(NO_NODES));
-                } else if resembles(name, "plugin") && self.extends(class, ENTRY) {
+                } else if self.extends(class, ENTRY)
+                    && (resembles(name, "plugin") || self.is_misspelt_plugin(class, name))
+                {
                     mistakes.push(here(format!("`{name}` would never run")).remedy("name it `plugin`"));
                 }
             }
@@ -255,6 +258,14 @@ impl Game {
             }
         }
         mistakes
+    }
+
+    /// Otherwise `dev` would silently publish the game without this script's routes.
+    fn is_misspelt_plugin(&self, class: ClassId, name: &str) -> bool {
+        let takes_app = |function: FunctionInfo<'_>| matches!(&function.parameters[..], [only] if self.program.type_name(only.ty) == "App");
+        nearest(name, ["plugin"]).is_some_and(|(_, edits)| edits == 1)
+            && !self.program.methods(class).contains(&"plugin")
+            && self.program.method(class, name).is_some_and(takes_app)
     }
 
     fn derive_classes(&self, e: &mut Env<'_, '_, '_>, mistakes: &mut Vec<Mistake>) {

@@ -307,7 +307,8 @@ impl App {
     }
 
     /// Allows an upgrade although the component, resource or message of this name no longer exists. Stored components
-    /// and resources are kept, unread. Pending timers and messages fail as if they were refused.
+    /// and resources are kept, unread. Pending timers and messages fail as if they were refused. A service's slots
+    /// are emptied, as by [`App::retire_plugin`].
     ///
     /// It also allows the removal or change of an event, a command or character options whose values may be waiting.
     /// The refusal of the upgrade gives the name to pass. A retired class or layer of map objects may be unused.

@@ -10,7 +10,7 @@ use crate::app::{RETIRED_PLUGIN, TypeInfo};
 use crate::goods::Asset;
 use crate::map::saved::SavedObject;
 use crate::rules::record::{Record, key};
-use crate::schema::StoredType;
+use crate::schema::{Role, StoredType};
 use crate::{Rules, Vec2};
 
 /// The values of something, by their names.
@@ -18,6 +18,7 @@ type Fields = BTreeMap<String, String>;
 
 const POSITION: &str = "position";
 const RETURNS: &str = "it returns any goods that it holds; they are not counted here";
+const EMPTIES: &str = "if it is a service, the goods in its slots return to their depositors or become unclaimed";
 const TOO_LARGE: &str = "it is too large to compare in detail";
 
 pub(super) fn item(subject: Subject, name: impl Into<String>, change: Change, details: Vec<String>) -> PatchItem {
@@ -124,7 +125,15 @@ impl Rules {
         let mut old = describe(&record.types());
         old.retain(|name, _| is_live(name));
         let new = describe(&self.app.stored);
-        pairs(&old, &new).filter_map(|(name, old, new)| compare(Subject::Type, name.clone(), old, new)).collect()
+        // The record does not tell the state of a service from other messages.
+        let may_hold_goods = |ty: &&StoredType| ty.role == Role::Message && !record.assets.is_empty();
+        let holders = BTreeSet::from_iter(record.types().iter().filter(may_hold_goods).map(key));
+        let change = |(name, old, new): (&String, _, Option<_>)| {
+            let mut item = compare(Subject::Type, name.clone(), old, new)?;
+            item.details.extend((new.is_none() && holders.contains(name)).then(|| EMPTIES.into()));
+            Some(item)
+        };
+        pairs(&old, &new).filter_map(change).collect()
     }
 
     fn table_changes(&self, old: &Manifest, new: &Manifest) -> Vec<PatchItem> {

@@ -227,7 +227,7 @@ pub(crate) enum Refused {
     )]
     Missing { role: Role, name: String },
     #[error(
-        "{role} {name}: {change}. Undo the change, or keep the old definition under another name and migrate with \
+        "{role} {name}: {change}. Keep it as the world has it, or keep the old definition under another name and migrate with \
          #[{role}(from = Old)] on {name}, or in GDScript with static func migrate(old: Old)"
     )]
     Changed { role: Role, name: String, change: Incompatible },

@@ -147,11 +147,21 @@ fn a_games_own_plugin_returns_its_slots_or_leaves_them_unclaimed() {
     fn bank(app: &mut App) {
         app.serve(deposit).route("deposit", |_, who, (): ()| Ok(forward(deposit, "", ()).enclose(who, wood(5))));
     }
-    let (mut world, ada, bob) = start_with(bank);
-    [ada, bob].into_iter().for_each(|who| world.act(who, "deposit", ()).unwrap());
-    world.upgrade(|app: &mut App| _ = app.plugin(game).retire_plugin(bank)).unwrap();
-    assert_eq!([ada, bob].map(|who| has(&mut world, who)[1]), [9, 9]);
-    assert_eq!(world.service_command("goods.unclaimed", "", json!({})).unwrap()["parcels"][0]["goods"], "2 wood");
+    fn without_plugin(app: &mut App) {
+        app.plugin(game).retire_plugin(bank);
+    }
+    fn without_types(app: &mut App) {
+        app.plugin(game).retire("Bank").retire("Empty");
+    }
+    for (patched, warning) in [(without_plugin as fn(&mut App), "returns any goods"), (without_types, "its slots")] {
+        let (mut world, ada, bob) = start_with(bank);
+        [ada, bob].into_iter().for_each(|who| world.act(who, "deposit", ()).unwrap());
+        let preview = world.preview(patched).unwrap().to_string();
+        assert!(preview.contains(warning), "{preview}");
+        world.upgrade(patched).unwrap();
+        assert_eq!([ada, bob].map(|who| has(&mut world, who)[1]), [9, 9]);
+        assert_eq!(world.service_command("goods.unclaimed", "", json!({})).unwrap()["parcels"][0]["goods"], "2 wood");
+    }
 }
 
 #[test]

@@ -98,7 +98,7 @@ pub(super) const APP: &[Function] = functions! {
     /// Registers a class whose objects `tell` sends to clients.
     fn event(e, r#type: MessageClass) { e.app()?.event_of(&r#type.ty); }
     /// Allows an upgrade although the component, resource or message of this name no longer exists. Its data is
-    /// kept, unread.
+    /// kept, unread, but a service loses the goods in its slots: they return to their depositors or become unclaimed.
     fn retire(e, name: Name) { e.app()?.retire(name); }
     /// Handles the messages of one class that entities get from `send` or from a timer.
     fn on(e, handler: OnMessage) {

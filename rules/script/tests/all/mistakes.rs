@@ -44,7 +44,11 @@ fn each_mistake_has_its_line_and_a_remedy() {
     ];
     let scripts = in_plugin.map(|(code, remedy)| (format!("{START}{PLUGIN}{code}"), 3, remedy));
     let more = at_top.map(|(code, remedy)| (format!("{START}{code}\n{PLUGIN}pass"), 2, remedy));
-    let whole = [("extends Node\n".to_owned(), 1, "extends MarchlandRules"), (START.to_owned(), 1, "func plugin")];
+    let whole = [
+        ("extends Node\n".to_owned(), 1, "extends MarchlandRules"),
+        (START.to_owned(), 1, "func plugin"),
+        (format!("{START}func plugn(app: App): pass"), 2, "name it `plugin`"),
+    ];
     let wrong = scripts.iter().chain(&more).chain(&whole).filter_map(|(script, line, remedy)| {
         let told = refusal(script.as_bytes());
         let source = script.lines().nth(line - 1).unwrap().trim();
