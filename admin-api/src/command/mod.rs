@@ -369,16 +369,22 @@ impl AdminArgs {
         Box::pin(async move { self.run(&mut marchland_types::output::Stdout).await.map_err(exit_if_usage) })
     }
 
-    /// The request, if this is a [`FolderCommand`], which [`AdminArgs::run`] refuses.
-    pub fn folder_request(&self) -> Result<Option<FolderRequest<'_>>, CommandError> {
-        let command = match &self.command {
+    /// The command, if it changes a deployment's folder instead of a running cluster.
+    #[must_use]
+    pub fn folder_command(&self) -> Option<FolderCommand<'_>> {
+        Some(match &self.command {
             AdminCommand::Node(NodeCommand::Invite(args)) => FolderCommand::Invite(args),
             AdminCommand::World { command: WorldCommand::Create { name, args } } => {
                 FolderCommand::CreateWorld(name, args)
             }
             AdminCommand::Certs(CertsCommand::Renew { days }) => FolderCommand::Renew(*days),
-            _ => return Ok(None),
-        };
+            _ => return None,
+        })
+    }
+
+    /// The request, if this is a [`FolderCommand`], which [`AdminArgs::run`] refuses.
+    pub fn folder_request(&self) -> Result<Option<FolderRequest<'_>>, CommandError> {
+        let Some(command) = self.folder_command() else { return Ok(None) };
         let profile = self.endpoint.profile().map_err(|it| exit_if_usage(it.into()))?.ok_or(CommandError::NoFolder)?;
         // Without credentials, the command can still renew them.
         if let Ok(endpoint) = profile.endpoint(Vec::new()) {

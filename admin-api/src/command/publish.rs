@@ -140,6 +140,16 @@ fn refused(why: impl Into<String>) -> CommandError {
     PublishError::Refused(why.into()).into()
 }
 
+/// The publication with this number, or else the one before the last.
+async fn earlier(cluster: &AdminCluster, number: Option<u64>) -> Result<Publication, CommandError> {
+    let mut all = publish::list(cluster).await?.into_iter();
+    let found = match number {
+        Some(number) => all.find(|it| it.number == number),
+        None => all.nth_back(1),
+    };
+    found.ok_or_else(|| refused("the world does not keep that publication: see `publish --list`"))
+}
+
 impl PublishArgs {
     /// Whether it needs a game's files, from the current folder or from a bundle.
     #[must_use]
@@ -161,7 +171,14 @@ impl PublishArgs {
         }
         self.endpoint.announce(cluster.name())?;
         let (source, reason) = match self.back {
-            Some(number) => self.earlier(&cluster, number).await?,
+            Some(number) => {
+                let Publication { number, version, at_ms, .. } = earlier(&cluster, number).await?;
+                if !self.json {
+                    writeln!(out, "going back to publication {number} of {}", timestamp(at_ms))?;
+                }
+                let reason = if self.reason.is_empty() { format!("back to {number}") } else { self.reason.clone() };
+                (Source::Version(version.unwrap_or_default()), reason)
+            }
             None => (Source::Files(files), self.reason.clone()),
         };
         let plan = publish::build(&cluster, source).await?;
@@ -184,18 +201,6 @@ impl PublishArgs {
         let answer = Answer { plan: &plan, breaks_clients: &breaks_clients, dry_run: self.dry_run, published };
         put(out, self.json, &answer, ending)?;
         Ok(if answer.published.failure.is_none() { Outcome::Well } else { Outcome::Wrong })
-    }
-
-    /// The version to go back to, and the reason to record.
-    async fn earlier(&self, cluster: &AdminCluster, number: Option<u64>) -> Result<(Source, String), CommandError> {
-        let all = publish::list(cluster).await?;
-        let found = match number {
-            Some(number) => all.iter().find(|it| it.number == number),
-            None => all.iter().rev().nth(1),
-        };
-        let found = found.ok_or_else(|| refused("the world does not keep that publication: see `publish --list`"))?;
-        let reason = if self.reason.is_empty() { format!("back to {}", found.number) } else { self.reason.clone() };
-        Ok((Source::Version(found.version.unwrap_or_default()), reason))
     }
 
     fn confirm(&self) -> Result<(), CommandError> {

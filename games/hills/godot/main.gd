@@ -38,7 +38,8 @@ func _ready() -> void:
 	client.session_ended.connect(func(_code: int, reason: String) -> void: _say(reason))
 	game.score_changed.connect(_on_score_changed)
 	if await client.enter(_ask_for_token, player_name) != OK and not _has_token:
-		_say("No world answers at %s. Start one: cargo run" % PAGES)
+		_say("No development world answers at %s. Start one: cargo run" % PAGES)
+		print("For a deployed world, sign in to an account: see marchland/docs/accounts.md")
 
 
 func _unhandled_input(event: InputEvent) -> void:
@@ -94,7 +95,7 @@ func _say(text: String) -> void:
 	status.text = text
 
 
-## For development. Real players get their tokens from your own site.
+## A deployed world has no such page. Its players sign in with MarchlandAccounts, or at your site.
 func _ask_for_token() -> String:
 	var page := await _fetch("token?name=" + player_name.uri_encode())
 	_has_token = "token" in page

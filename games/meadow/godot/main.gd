@@ -28,7 +28,8 @@ func _ready() -> void:
 	if await client.enter(_ask_for_token, player_name) == OK:
 		MeadowGame.chat_say(client, MeadowGame.ChatChannel.LOCAL, "", "Hello!")
 	elif not _has_token:
-		_say("No world answers at %s. Start one: cargo run" % PAGES)
+		_say("No development world answers at %s. Start one: cargo run" % PAGES)
+		print("For a deployed world, sign in to an account: see marchland/docs/accounts.md")
 
 
 func _process(_delta: float) -> void:
@@ -70,7 +71,7 @@ func _say(text: String) -> void:
 	status.text = text + "\nArrow keys walk. Space draws gold from a well."
 
 
-## For development. Real players get their tokens from your own site.
+## A deployed world has no such page. Its players sign in with MarchlandAccounts, or at your site.
 func _ask_for_token() -> String:
 	var page := await _fetch("token?name=" + player_name.uri_encode())
 	_has_token = "token" in page

@@ -55,6 +55,8 @@ struct Written {
     /// The stock server can run the nodes too.
     #[serde(skip)]
     is_published: bool,
+    #[serde(skip)]
+    is_new_world: bool,
 }
 
 #[derive(Serialize)]
@@ -151,6 +153,7 @@ impl Deployment {
     fn add(&mut self, world: &str, new: Vec<(machines::Machine, NodeFolder)>) -> anyhow::Result<Written> {
         let game_server = new.iter().find_map(|(_, node)| node.game_server());
         let is_published = new.iter().any(|(_, node)| node.config.world.published);
+        let is_new_world = self.nodes_of(world).next().is_none();
         let mut nodes = Vec::new();
         for (machine, node) in new {
             let (member, folder) = (machine.member(), self.profile.file(node.name()));
@@ -170,6 +173,7 @@ impl Deployment {
             helm_values,
             game_server,
             is_published,
+            is_new_world,
         })
     }
 }
@@ -180,7 +184,7 @@ impl Written {
             println!("{}", serde_json::to_string(self)?);
         } else if let Some(values) = &self.helm_values {
             println!("wrote {0}. Apply it with `helm upgrade --install RELEASE CHART --values {0}`", values.display());
-            if self.is_published {
+            if self.is_published && self.is_new_world {
                 println!(
                     "The pods can run the stock image. A new world waits for its rules:\n\n  \
                      marchland publish --export patch.bundle\n  \
@@ -193,18 +197,18 @@ impl Written {
             }
             let quote = if self.profile.to_string_lossy().contains(' ') { "\"" } else { "" };
             match &self.game_server {
-                _ if self.is_published => println!(
+                _ if self.is_published && self.is_new_world => println!(
                     "\nCopy each folder to its machine, and run `marchland node` in it. \
                      A new world waits for its rules:\n\n  \
                      marchland publish --profile {quote}{}{quote} --world {}\n",
                     self.profile.display(),
                     self.world
                 ),
-                Some(server) => println!(
+                Some(server) if !self.is_published => println!(
                     "\nCopy each folder to its machine with the game's server, and run `./{server} node` in it.\n\
                      {BUILD_HINT}."
                 ),
-                None => println!("\nCopy each folder to its machine, and run `marchland node` in it."),
+                Some(_) | None => println!("\nCopy each folder to its machine, and run `marchland node` in it."),
             }
             println!(
                 "Then check the cluster:\n\n  marchland admin --profile {quote}{}{quote} health",

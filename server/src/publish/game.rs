@@ -8,6 +8,7 @@ use marchland_admin::client::{AdminCluster, AdminEndpoint, Worlds};
 use marchland_admin::files::Files;
 use marchland_admin::upgrade::publish::{PublishError, Source, plan};
 use marchland_proto::net::TokioTransport;
+use marchland_proto::patch::PatchSubject;
 use marchland_types::output::println;
 use tokio::time::sleep;
 
@@ -52,11 +53,13 @@ pub(crate) async fn to_local_worlds(ready_file: &Path, files: &Files) -> anyhow:
 
 /// Returns why the rules have not reached every region, if so.
 async fn publish(cluster: &AdminCluster, files: &Files) -> Result<Option<String>, PublishError> {
-    let plan = plan(cluster, Source::Files(files.clone())).await?;
+    let mut plan = plan(cluster, Source::Files(files.clone())).await?;
     if plan.unchanged {
         return Ok(None);
     }
     let failure = plan.carry_out(cluster, false, "saved in `marchland dev`", &|_| ()).await?.failure;
+    // The digest of the scripts is recorded as a setting, but the developer has changed none.
+    plan.patch.items.retain(|item| item.subject() != PatchSubject::Setting || item.name != "scripts");
     let summary = plan.patch.summary();
     if failure.is_none() && !summary.is_empty() {
         println!("patch: {summary}");

@@ -77,8 +77,8 @@ fn list_in(game: &Path, folders: &[&str], is_wanted: fn(&str) -> bool) -> anyhow
 pub(crate) fn compile(game: &Path) -> anyhow::Result<Pack> {
     ensure!(
         is_game(game),
-        "this is not the folder of a GDScript game: create one with `marchland new mygame --gdscript`, or use cargo for \
-         a game in Rust"
+        "there is no {MANIFEST} here: run this in the top folder of a GDScript game, or create one with `marchland new \
+         mygame --gdscript`. For a game in Rust, use cargo"
     );
     let manifest = text::read(&game.join(MANIFEST)).with_context(|| format!("cannot read {MANIFEST}"))?;
     let Manifest { name } = toml::from_str(&manifest).with_context(|| format!("cannot parse {MANIFEST}"))?;

@@ -25,6 +25,8 @@ use crate::site::{Site, WorldKind};
 
 const SIZES: [u32; 7] = [1_000, 3_000, 10_000, 30_000, 100_000, 300_000, 1_000_000];
 const CHECKED_AT_TIMES: u32 = 4;
+/// The costs are fitted to a quarter of the players, whose CPU time must stand out from that of idle nodes.
+const RELIABLE_PLAYERS_MIN: u32 = 100;
 /// The longest run of the walkers next to a game. They take no backups, so their cost is steady.
 const WALKERS_S: u64 = 10;
 /// A new world's regions are asleep after this time.
@@ -95,6 +97,9 @@ pub(super) async fn run(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Re
         tables::print_handlers(&handlers);
         tables::print(&costs, &checks, &sizes);
         println!("Extrapolated: {players_max} players fit into one world. First limit: {}.", first_limit.name());
+        if args.scale.players < RELIABLE_PLAYERS_MIN {
+            println!("Warning: with fewer than {RELIABLE_PLAYERS_MIN} --players, these figures are mostly noise.");
+        }
     }
     let ratios = checks.iter().flat_map(|(nodes, ratios)| {
         [
