@@ -85,7 +85,8 @@ pub enum OtherShape {
     /// The world's size in metres, and that of the node's map.
     #[error(
         "the world measures {} by {} m, but its map or terrain now measures {} by {} m. Open terrain and a map \
-         that --grid repeats cannot be resized: restore the size, or start a new world in another data folder",
+         that --grid repeats cannot be resized: restore the size, or start a new world in another data folder. A \
+         node of a published game in GDScript needs `published = true` in [world]",
         .0[0], .0[1], .1[0], .1[1]
     )]
     Size([f32; 2], [f32; 2]),

@@ -9,7 +9,7 @@ use marchland::schema::{self, Scalar, Shape, Types};
 use marchland::wire::DecodeError;
 use marchland::{App, Content, Ctx, Error};
 use marchland_gdscript::limits::DEPTH_MAX;
-use marchland_gdscript::{Budget, ClassId, FunctionInfo, Machine, Program, Value};
+use marchland_gdscript::{Budget, ClassId, Machine, Program, Value, Variable};
 use rustc_hash::FxHashMap;
 
 use crate::api::Setup;
@@ -262,10 +262,10 @@ impl Game {
 
     /// Otherwise `dev` would silently publish the game without this script's routes.
     fn is_misspelt_plugin(&self, class: ClassId, name: &str) -> bool {
-        let takes_app = |function: FunctionInfo<'_>| matches!(&function.parameters[..], [only] if self.program.type_name(only.ty) == "App");
+        let is_app = |parameter: &Variable<'_>| self.program.type_name(parameter.ty) == "App";
         nearest(name, ["plugin"]).is_some_and(|(_, edits)| edits == 1)
             && !self.program.methods(class).contains(&"plugin")
-            && self.program.method(class, name).is_some_and(takes_app)
+            && self.program.method(class, name).is_some_and(|it| it.parameters.first().is_some_and(is_app))
     }
 
     fn derive_classes(&self, e: &mut Env<'_, '_, '_>, mistakes: &mut Vec<Mistake>) {

@@ -99,14 +99,13 @@ impl Rules {
         let types = Vec::from_iter(stored.chain(queued));
         // A type of item data that is missing has its own refusal.
         let holds_goods = !record.assets.is_empty() && refused.is_empty();
-        refused.extend(types.iter().map(Refused::to_string));
-        if types.iter().any(|it| matches!(it, Refused::Missing { role: Role::Message, .. })) {
-            refused.push("a message also counts as missing if it has lost its handler".into());
-            if holds_goods {
-                refused
-                    .push("retiring a service empties its slots; for a whole plugin, use `app.retire_plugin`".into());
-            }
+        let lacks_message = types.iter().any(|it| matches!(it, Refused::Missing { role: Role::Message, .. }));
+        // It comes first, because a long refusal is cut.
+        if holds_goods && lacks_message {
+            refused.push("if you removed a plugin, `app.retire_plugin` will empty its slots first".into());
         }
+        refused.extend(types.iter().map(Refused::to_string));
+        refused.extend(lacks_message.then(|| "a message is also missing if it has lost its handler".into()));
         if record.level_bounds.is_empty() == self.land.level_3d().is_some() {
             refused.push("a world's main map cannot change between 2D and 3D; start a new world".into());
         }

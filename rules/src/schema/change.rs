@@ -227,8 +227,8 @@ pub(crate) enum Refused {
     )]
     Missing { role: Role, name: String },
     #[error(
-        "{role} {name}: {change}. Keep it as the world has it, or keep the old definition under another name and migrate with \
-         #[{role}(from = Old)] on {name}, or in GDScript with static func migrate(old: Old)"
+        "{role} {name}: {change}. Keep it as the world has it, or keep the old definition under another name and \
+         migrate with #[{role}(from = Old)] on {name}, or in GDScript with static func migrate(old: Old)"
     )]
     Changed { role: Role, name: String, change: Incompatible },
     #[error(
