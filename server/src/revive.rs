@@ -281,6 +281,12 @@ pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
             ),
         }
     }
+    for group in &sources.empty {
+        eprintln!(
+            "warning: {group} starts empty. It was being created, and no given folder has any of its log. If another \
+             node's folder survives, add it with --survivor."
+        );
+    }
     if sources.loses_accounts {
         eprintln!(
             "warning: no given folder has the realm, so all built-in accounts are lost. Add the folder of one of its \

@@ -77,8 +77,8 @@ impl Refusal {
 }
 
 pub(super) const KEEP_ONE: &str = "Otherwise choose the lineage to keep, then stop the nodes of the others, clear them \
-    with marchland node --config FILE --rejoin, and start them again. A restore belongs on one node only. Keep the \
-    restored lineage: `original` is the world from before the restore, or an empty one.";
+    with marchland node --config FILE --rejoin, and start them again. A restore belongs on one node only. \
+    `original` is the world from before the restore, or an empty one: keep it only if the restore was a mistake.";
 
 impl From<&RefusalStatus> for Refusal {
     fn from(said: &RefusalStatus) -> Self {

@@ -56,8 +56,11 @@ pub async fn recover_new_group(scene: &Scene) -> anyhow::Result<Outcome> {
     for node in [2, 3, 1] {
         cluster.kill_node(node).await?;
     }
-    forget_log(&cluster.node_data(1), GroupId::vault(WorldId(1), 5))?;
-    desk.run("recover --config ~/cluster/node-1/node.toml --accept-loss").await?;
+    let (vault, order) = (GroupId::vault(WorldId(1), 5), "recover --config ~/cluster/node-1/node.toml");
+    forget_log(&cluster.node_data(1), vault)?;
+    desk.fails(order, &format!("{vault} starts empty")).await?;
+    desk.fails(&format!("{order} --survivor ~/cluster/node-2"), &format!("{vault}: from node 2")).await?;
+    desk.run(&format!("{order} --accept-loss")).await?;
     cluster.start_node(1)?;
     desk.until_well(&cluster, 1).await?;
     desk.admin("character seed --count 100").await?;

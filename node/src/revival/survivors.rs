@@ -29,6 +29,8 @@ pub struct Sources {
     pub copied: BTreeMap<GroupId, NodeId>,
     /// Groups of which no majority survives, so that their last changes may be lost.
     pub doubtful: Vec<GroupId>,
+    /// Those of the doubtful groups that were being created. No survivor has any of their log, so they start empty.
+    pub empty: Vec<GroupId>,
     /// Groups that no survivor has, with the nodes that hosted them.
     pub missing: BTreeMap<GroupId, Vec<NodeId>>,
     /// No survivor hosted the realm, so the world goes on without its built-in accounts.
@@ -181,7 +183,10 @@ impl<S: Seams> Stopped<S> {
             }
             match found.last() {
                 None if group == GroupId::realm() => sources.loses_accounts = self.settings.built_in.is_some(),
-                None if is_new => sources.doubtful.push(group),
+                None if is_new => {
+                    sources.doubtful.push(group);
+                    sources.empty.push(group);
+                }
                 // Without a table, a group that has lost its state fetches it from nobody, as it always did.
                 None if epoch > 0 => drop(sources.missing.insert(group, hosts)),
                 None => {}
