@@ -8,8 +8,8 @@ use marchland_jepsen::cluster::Cluster;
 use serde_json::{Value, json};
 
 use crate::desk::Desk;
+use crate::fixtures::APP;
 use crate::scene::{Outcome, Scene};
-use crate::stored::APP;
 
 pub async fn running(scene: &Scene) -> anyhow::Result<Outcome> {
     let scene = &scene.with_game("meadow")?;

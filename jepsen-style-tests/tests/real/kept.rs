@@ -14,8 +14,8 @@ use marchland_server::drill::session::Session;
 use serde_json::{Value, json};
 
 use crate::desk::Desk;
+use crate::fixtures::KEPT;
 use crate::scene::{Outcome, Scene};
-use crate::stored::KEPT;
 
 #[derive(Message)]
 struct Give {

@@ -20,6 +20,7 @@ mod dilation;
 mod economy;
 mod failover;
 mod first_start;
+mod fixtures;
 mod flood;
 mod full_disk;
 mod game_commands;

@@ -13,10 +13,11 @@ use tokio::time::timeout;
 use crate::attempt::Client;
 use crate::desk::{Desk, WITHIN};
 use crate::failover::{all_here, end_bots, start_bots};
+use crate::fixtures::{FIRST_SEASON, SECOND_SEASON};
 use crate::maps::{enter, place, sign_out, until};
 use crate::moving_borders::judge;
 use crate::scene::{Outcome, Scene};
-use crate::stored::{FIRST_SEASON, SECOND_SEASON, start_four_bots};
+use crate::stored::start_four_bots;
 
 const BOTS: usize = 4;
 const WELL: (&str, f32, f32) = ("world", 40.0, 25.0);

@@ -10,9 +10,9 @@ use tokio::time::sleep;
 
 use crate::desk::Desk;
 use crate::failover::{all_here, end_bots, start_bots};
+use crate::fixtures::GROWN;
 use crate::moving_borders::judge;
 use crate::scene::{Outcome, Scene, setting};
-use crate::stored::GROWN;
 
 const KILL_EVERY: Duration = Duration::from_secs(10);
 

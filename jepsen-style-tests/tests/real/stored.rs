@@ -1,28 +1,25 @@
-//! What an earlier version left on disk is opened whole, with everybody and everything in it, and nothing is put aside.
-//!
-//! Such folders are kept in `fixtures/`. They hold no keys: those are made anew, as an operator would make them.
+//! The data folders and backups of earlier versions open with all their contents, and nothing is set aside.
 
 use std::path::Path;
 use std::process::Stdio;
-use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{Binary, Cluster};
 use marchland_proto::codes::Code;
-use ruzstd::decoding::StreamingDecoder;
 use serde_json::{Value, json};
 use tokio::process::Child;
 
 use crate::accounts::serve_site;
 use crate::desk::Desk;
 use crate::failover::{all_here, end_bots};
+use crate::fixtures::{
+    ACCOUNTS, AGED, ANCESTRY, ECONOMY, GROUPS, GROWN, INSTANCES, MAINTENANCE, MAPS, MUTES, PLACED, PUBLISHED,
+    RELEASE_0_2, REPORTS, RESTORED, SCRIPTS, SERVICES, Stored, V1, unpack,
+};
 use crate::moving_borders::judge;
 use crate::patron::{PASSWORD, Patron, credentials};
 use crate::placement::until_even;
 use crate::scene::{Outcome, Scene};
-
-/// Longest time for one call of `marchland certs`.
-const CERTIFICATE_WITHIN: Duration = Duration::from_secs(20);
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     open(scene, &V1, scene.cluster(&["--grid", "2x2", "--animals", "10"])?).await
@@ -393,7 +390,7 @@ async fn open(scene: &Scene, stored: &Stored, mut cluster: Cluster) -> anyhow::R
         }
     }
 
-    // Nobody can sign in: the world knows the key of its tokens, and that one is not kept with it. It goes on by itself, and comes back.
+    // Nobody can sign in, because the fixture lacks the world's token key. So only a restart is tested.
     cluster.stop().await?;
     cluster.start().await?;
     stored.is_in(scene, &cluster).await?;
@@ -466,299 +463,4 @@ async fn damage_is_refused(scene: &Scene) -> anyhow::Result<()> {
         ensure!(!scene.folder.join("cluster").exists(), "a refused restore has left a cluster");
     }
     Ok(std::fs::write(&path, whole)?)
-}
-
-fn unpack(fixture: &str, data: &Path) -> anyhow::Result<()> {
-    ensure!(!data.exists(), "{} exists", data.display());
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(fixture);
-    let packed = std::fs::File::open(&path).with_context(|| path.display().to_string())?;
-    let above = data.with_extension("unpacked");
-    tar::Archive::new(StreamingDecoder::new(packed)?).unpack(&above)?;
-    std::fs::rename(above.join("data"), data)?;
-    Ok(std::fs::remove_dir(&above)?)
-}
-
-/// A stored cluster.
-pub struct Stored {
-    /// Name of its file.
-    pub file: &'static str,
-    /// Name of the cluster, for its certificates.
-    pub cluster: &'static str,
-    /// Its nodes, which are numbered from 1.
-    pub nodes: u32,
-    /// What its world had when it stopped. Spare regions count.
-    regions: u64,
-    characters: u64,
-    items: u64,
-    operations: usize,
-}
-
-/// Made by commit `dba58c0`: one world, `aurora`, of 2x2 regions.
-pub const V1: Stored = Stored {
-    file: "cluster-v1.tar.zst",
-    cluster: "dev-6804693c",
-    nodes: 3,
-    regions: 4,
-    characters: 12,
-    items: 9,
-    operations: 0,
-};
-
-/// Made by commit `44cf2fd`: the same world after splits and a merge.
-pub const GROWN: Stored = Stored {
-    file: "cluster-44cf2fd.tar.zst",
-    cluster: "dev-2f23e74e",
-    nodes: 5,
-    regions: 6,
-    characters: 12,
-    items: 5,
-    operations: 4,
-};
-
-/// Made by commit `15d66ca`: a placed world, to which a node was added and in which a region was split.
-const RESTORED: Stored = Stored {
-    file: "cluster-restored.tar.zst",
-    cluster: "dev-34f95a8b",
-    nodes: 3,
-    regions: 1,
-    characters: 2,
-    items: 2,
-    operations: 20,
-};
-const PLACED: Stored = Stored {
-    file: "cluster-placed.tar.zst",
-    cluster: "dev-539a61ba",
-    nodes: 4,
-    regions: 5,
-    characters: 12,
-    items: 25,
-    operations: 8,
-};
-
-/// Made by commit `5336a5f`: a world with services, after a run of social bots.
-const SERVICES: Stored = Stored {
-    file: "cluster-services.tar.zst",
-    cluster: "dev-159a0b21",
-    nodes: 3,
-    regions: 2,
-    characters: 12,
-    items: 5,
-    operations: 0,
-};
-
-/// Made by commit `587aa1d`: a world with built-in accounts.
-const ACCOUNTS: Stored = Stored {
-    file: "cluster-accounts.tar.zst",
-    cluster: "dev-6c52b03d",
-    nodes: 3,
-    regions: 1,
-    characters: 2,
-    items: 0,
-    operations: 4,
-};
-
-/// Made by commit `d31d469`: a world with two open instances.
-const INSTANCES: Stored = Stored {
-    file: "cluster-instances.tar.zst",
-    cluster: "dev-4a459470",
-    nodes: 3,
-    regions: 3,
-    characters: 2,
-    items: 2,
-    operations: 0,
-};
-
-/// In the formats of commit `021a1dc`: a world in maintenance.
-const MAINTENANCE: Stored = Stored {
-    file: "cluster-maintenance.tar.zst",
-    cluster: "dev-f167cd13",
-    nodes: 3,
-    regions: 1,
-    characters: 2,
-    items: 0,
-    operations: 3,
-};
-
-/// Made by commit `2e1813f`: the game in `games/released-app`, killed while it was being played.
-pub const APP: Stored = Stored {
-    file: "cluster-app.tar.zst",
-    cluster: "dev-4e1ddb45",
-    nodes: 3,
-    regions: 2,
-    characters: 6,
-    items: 0,
-    operations: 0,
-};
-
-/// The game of gifts at behaviour 2, with two kept messages.
-pub const KEPT: Stored = Stored {
-    file: "cluster-kept.tar.zst",
-    cluster: "dev-a1808dae",
-    nodes: 3,
-    regions: 1,
-    characters: 2,
-    items: 0,
-    operations: 0,
-};
-
-/// The demo at behaviour 3, with version 9 of operations.
-const REPORTS: Stored = Stored {
-    file: "cluster-reports.tar.zst",
-    cluster: "dev-a45b89dd",
-    nodes: 1,
-    regions: 1,
-    characters: 2,
-    items: 0,
-    operations: 2,
-};
-
-/// The demo with its economy, at version 1 of goods.
-const ECONOMY: Stored = Stored {
-    file: "cluster-economy.tar.zst",
-    cluster: "dev-3646536c",
-    nodes: 1,
-    regions: 2,
-    characters: 4,
-    items: 6,
-    operations: 2,
-};
-
-const ANCESTRY: Stored = Stored {
-    file: "cluster-ancestry.tar.zst",
-    cluster: "dev-a639cf33",
-    nodes: 1,
-    regions: 1,
-    characters: 2,
-    items: 0,
-    operations: 0,
-};
-
-const MUTES: Stored = Stored {
-    file: "cluster-mutes.tar.zst",
-    cluster: "dev-c9cd71f6",
-    nodes: 1,
-    regions: 1,
-    characters: 1,
-    items: 1,
-    operations: 6,
-};
-
-const AGED: Stored =
-    Stored { file: "cluster-aged.tar.zst", cluster: "dev-bae3f660", regions: 4, items: 5, operations: 0, ..MUTES };
-
-const GROUPS: Stored =
-    Stored { file: "cluster-groups.tar.zst", cluster: "dev-22a1172c", regions: 2, items: 0, operations: 1, ..MUTES };
-
-const SCRIPTS: Stored =
-    Stored { file: "cluster-scripts.tar.zst", cluster: "dev-44959bf7", characters: 6, operations: 0, ..GROUPS };
-
-const PUBLISHED: Stored = Stored {
-    file: "cluster-published.tar.zst",
-    cluster: "dev-616be1f2",
-    characters: 2,
-    items: 0,
-    operations: 2,
-    ..MUTES
-};
-
-const RELEASE_0_2: Stored = Stored {
-    file: "cluster-0.2.0.tar.zst",
-    cluster: "dev-8bdf188f",
-    nodes: 3,
-    regions: 3,
-    characters: 9,
-    items: 6,
-    operations: 4,
-};
-
-/// The demo with its door and inn, at behaviour 4.
-const MAPS: Stored = Stored {
-    file: "cluster-maps.tar.zst",
-    cluster: "dev-81c3c5ef",
-    nodes: 1,
-    regions: 3,
-    characters: 1,
-    items: 0,
-    operations: 1,
-};
-
-/// Made by commit `76ea886`. Its one character is in the cellar.
-pub const FIRST_SEASON: Stored = Stored {
-    file: "cluster-season.tar.zst",
-    cluster: "dev-3b079714",
-    nodes: 3,
-    regions: 5,
-    characters: 1,
-    items: 0,
-    operations: 0,
-};
-
-/// The same world after its patch.
-pub const SECOND_SEASON: Stored = Stored { file: "cluster-patched.tar.zst", characters: 5, ..FIRST_SEASON };
-
-impl Stored {
-    /// Unpacks it into `data`, which must not exist, and makes its certificates.
-    pub async fn unpack(&self, binary: &Binary, data: &Path) -> anyhow::Result<()> {
-        unpack(self.file, data)?;
-        self.certificates(binary, data).await
-    }
-
-    pub async fn has_all(&self, cluster: &Cluster) -> anyhow::Result<()> {
-        let found = cluster.verify().await?;
-        let counts = (found.regions, found.characters, found.items);
-        ensure!(found.sound() && counts == (self.regions, self.characters, self.items), "verify: {found:?}");
-        Ok(())
-    }
-
-    async fn is_in(&self, scene: &Scene, cluster: &Cluster) -> anyhow::Result<()> {
-        self.has_all(cluster).await?;
-        let operations = Desk::of(scene, cluster).admin("operation list").await?;
-        ensure!(operations.as_array().map(Vec::len) == Some(self.operations), "{operations}");
-        Ok(())
-    }
-
-    async fn certificates(&self, binary: &Binary, data: &Path) -> anyhow::Result<()> {
-        let certs = async |arguments: &[&str]| {
-            let arguments = [&["certs"], arguments, &["--cluster", self.cluster]].concat();
-            let (status, text) = binary.run(&arguments, CERTIFICATE_WITHIN).await?;
-            ensure!(status.success(), "{arguments:?} ended with {status}: {text}");
-            anyhow::Ok(())
-        };
-        let authority = data.to_str().context("a path that is not UTF-8")?;
-        certs(&["authority", "--out", authority]).await?;
-        // An operator's certificate is that of no node.
-        let admin = format!("{authority}/admin");
-        certs(&[
-            "node",
-            "--node",
-            "0",
-            "--roles",
-            "admin",
-            "--worlds",
-            "all",
-            "--authority",
-            authority,
-            "--out",
-            &admin,
-        ])
-        .await?;
-        for node in 1..=self.nodes {
-            let (node, out) = (node.to_string(), format!("{authority}/node-{node}/node"));
-            certs(&[
-                "node",
-                "--node",
-                &node,
-                "--roles",
-                "shard,edge",
-                "--worlds",
-                "1",
-                "--authority",
-                authority,
-                "--out",
-                &out,
-            ])
-            .await?;
-        }
-        Ok(())
-    }
 }

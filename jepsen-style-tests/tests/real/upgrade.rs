@@ -15,9 +15,9 @@ use marchland_storage::checkpoint::Checkpoints;
 use marchland_storage::disk::RealDisk;
 use serde_json::Value;
 
+use crate::fixtures::V1;
 use crate::rules;
 use crate::scene::{Load, Outcome, Scene};
-use crate::stored::V1;
 
 const UPGRADE_WITHIN: Duration = Duration::from_secs(90);
 const NEW: u64 = 2;
