@@ -34,6 +34,8 @@ mod publish;
 #[cfg(feature = "demo")]
 mod rebalance;
 #[cfg(feature = "demo")]
+mod relays;
+#[cfg(feature = "demo")]
 mod rough_weather;
 #[cfg(feature = "demo")]
 mod services;
@@ -138,6 +140,8 @@ pub static ALL: &[Scenario] = &[
     economy::SCENARIO,
     #[cfg(feature = "demo")]
     economy::GROWTH,
+    #[cfg(feature = "demo")]
+    relays::SCENARIO,
     #[cfg(feature = "demo")]
     maps::SCENARIO,
     #[cfg(feature = "demo")]
