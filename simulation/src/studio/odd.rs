@@ -10,8 +10,11 @@ use crate::{interpose, trace_line};
 
 /// What a tick with a flipped bit spawns. No game has rules for it.
 const KIND: u32 = u32::MAX;
-/// One in so many commands has another outcome on other replicas.
+/// In one of so many ticks, commands have another outcome on other replicas.
 const EVERY: u64 = 4;
+/// If no command has met such a tick by this one, the next command is affected anyway. The scenario plans its power
+/// loss for after the first divergence.
+const FIRST_BY: u64 = 60;
 
 /// Why replicas differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +34,7 @@ thread_local! {
     static MISTAKE: Cell<Option<Mistake>> = const { Cell::new(None) };
     static NEXT: RefCell<Option<MachineName>> = const { RefCell::new(None) };
     static COMMANDS: Cell<u64> = const { Cell::new(0) };
+    static FIRST_AFFECTED: Cell<Option<u64>> = const { Cell::new(None) };
 }
 
 /// Sets the mistake of this thread's run.
@@ -38,6 +42,7 @@ thread_local! {
 pub(crate) fn make(mistake: Option<Mistake>) {
     MISTAKE.set(mistake);
     COMMANDS.set(0);
+    FIRST_AFFECTED.set(None);
 }
 
 pub(crate) fn mistake() -> Option<Mistake> {
@@ -54,10 +59,17 @@ pub(crate) fn go_wrong(machine: MachineName) {
     NEXT.with(|next| *next.borrow_mut() = Some(machine));
 }
 
+fn is_affected(tick: u64) -> bool {
+    let is_regular = tick.is_multiple_of(EVERY);
+    if FIRST_AFFECTED.get().is_none() && (is_regular || tick >= FIRST_BY) {
+        FIRST_AFFECTED.set(Some(tick));
+    }
+    is_regular || FIRST_AFFECTED.get() == Some(tick)
+}
+
 /// Called before every command.
 pub(super) fn before_command<G: Game>(ctx: &Context<'_, G>) -> Result<(), Refusal> {
-    let is_affected = ctx.tick().0.is_multiple_of(EVERY);
-    match mistake().filter(|_| is_affected) {
+    match mistake().filter(|_| is_affected(ctx.tick().0)) {
         Some(Mistake::OtherExecutable(odd)) if machine::current_name().node() != Some(odd) => {
             Err(Refusal::because("the bag is full"))
         }
