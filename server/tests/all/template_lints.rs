@@ -11,7 +11,8 @@ const RULES: &str = "pub fn rule(x: f32) -> String {
 }";
 
 #[test]
-fn clippy_rejects_hash_order_clocks_and_platform_math() {
+#[ignore = "needs Clippy"]
+fn with_clippy_hash_order_clocks_and_platform_math_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let game = folder.path().join("game");
     assert!(marchland(&["new", game.to_str().unwrap()]).output().unwrap().status.success());

@@ -71,7 +71,8 @@ mod tests {
     }
 
     #[test]
-    fn a_checkout_reports_its_head_and_the_files_to_watch() {
+    #[ignore = "needs Git"]
+    fn with_git_a_checkout_reports_its_head_and_the_files_to_watch() {
         let (checkout, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let (checkout, copy) = (checkout.path(), copy.path());
         let first = commit(checkout);
@@ -89,7 +90,8 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_reports_its_own_origin_and_never_the_commit_of_its_game() {
+    #[ignore = "needs Git"]
+    fn with_git_a_copy_reports_its_own_origin_and_never_the_commit_of_its_game() {
         let game = tempfile::tempdir().unwrap();
         let copy = game.path().join("marchland");
         commit(game.path());

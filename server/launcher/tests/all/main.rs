@@ -132,7 +132,8 @@ fn manifests_and_installations_of_earlier_releases_work() {
 }
 
 #[test]
-fn a_launcher_with_a_key_accepts_only_its_signature() {
+#[ignore = "needs OpenSSL"]
+fn with_openssl_a_launcher_with_a_key_accepts_only_its_signature() {
     let studio = Studio::new();
     for command in ["genrsa -out ours 2048", "genrsa -out theirs 2048", "rsa -in ours -pubout -out public"] {
         studio.run("openssl", command).expect("openssl is installed");
