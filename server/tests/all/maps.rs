@@ -17,9 +17,11 @@ fn town() -> &'static str {
     page.split("```xml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("the page has a map")
 }
 
+/// Runs an `up` that should be refused. The timeout stops one that starts a world instead.
 fn up(folder: &Path, arguments: &[&str]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_marchland"));
-    command.current_dir(folder).arg("up").args(arguments).stdin(Stdio::null()).output().expect("runs")
+    let mut command = Command::new("timeout");
+    command.args(["120", env!("CARGO_BIN_EXE_marchland"), "up"]).args(arguments);
+    command.current_dir(folder).stdin(Stdio::null()).output().expect("runs")
 }
 
 #[test]
@@ -95,11 +97,6 @@ fn a_world_keeps_the_walls_of_its_map_reader_until_it_is_upgraded() {
         assert!(!wall && printed.contains("warning: ") && printed.contains("version 2 finds 2 solid"), "{printed}");
     }
     assert!(replays(&old));
-    // A refused resize must leave the world ready for the next upgrade.
-    std::fs::write(old.join("larger.tmx"), town().replace("value=\"2\"", "value=\"3\"")).unwrap();
-    let refused = up(&old, &["--data", "cluster", "--upgrade", "--map", "larger.tmx"]);
-    let told = String::from_utf8_lossy(&refused.stderr);
-    assert!(told.contains("measures 8 by 6 m, but its map or terrain now measures 12 by 9 m"), "{told}");
     for options in [&["--upgrade"][..], &[]] {
         let (wall, printed) = has_wall(&old, options, || {});
         assert!(wall && printed.contains("4x3 tiles, 2 solid, from the property `collides`"), "{printed}");
@@ -113,4 +110,23 @@ fn a_world_keeps_the_walls_of_its_map_reader_until_it_is_upgraded() {
     assert!(has_wall(&new, &["--nodes", "1", "--map", map], backup).0 && replays(&new));
     run(&["restore", "--from", "backups", "--data", "restored/cluster"]);
     assert!(has_wall(&restored, &[], || {}).0);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_repeated_map_cannot_be_resized_and_the_next_upgrade_works() {
+    let folder = tempfile::tempdir().unwrap();
+    let write = |name: &str, map: &str| {
+        std::fs::write(folder.path().join(name), map).unwrap();
+        folder.path().join(name).to_str().unwrap().to_owned()
+    };
+    let open = write("open.tmx", &town().replace("1,1,2,1", "1,1,1,1"));
+    assert!(!has_wall(folder.path(), &["--nodes", "1", "--grid", "2x1", "--map", &open], || {}).0);
+
+    let larger = write("larger.tmx", &town().replace("value=\"2\"", "value=\"3\""));
+    let refused = up(folder.path(), &["--data", "cluster", "--upgrade", "--map", &larger]);
+    let told = String::from_utf8_lossy(&refused.stderr);
+    assert!(told.contains("measures 16 by 6 m, but its map or terrain now measures 24 by 9 m"), "{told}");
+
+    assert!(has_wall(folder.path(), &["--upgrade", "--map", &write("town.tmx", town())], || {}).0);
 }
