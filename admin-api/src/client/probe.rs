@@ -3,6 +3,7 @@
 //! In TLS 1.3 the client's handshake ends before the server has checked the certificate. A gRPC client writes at once,
 //! so it often sees only a broken pipe. This connection reads instead: an accepting node sends HTTP/2 settings.
 
+use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,7 +22,9 @@ pub(super) fn probe<T: Transport>(transport: &T, security: &ClusterSecurity, add
         let (transport, security, address) = parts.clone();
         let rejection = async move {
             let mut stream = security.connect(transport.connect(&address).await.ok()?, Callee::AnyNode).await.ok()?;
-            stream.read_u8().await.err().map(|error| format!("it rejected the client certificate: {error}"))
+            // A rejection is a TLS alert. A node closes without one when it exits, or when the handshake was too slow.
+            let alert = stream.read_u8().await.err().filter(|error| error.kind() == ErrorKind::InvalidData)?;
+            Some(format!("it rejected the client certificate: {alert}"))
         };
         Box::pin(async { tokio::time::timeout(WITHIN, rejection).await.ok()? })
     })

@@ -4,6 +4,7 @@
 mod audit;
 mod discovery;
 mod fake;
+mod handshakes;
 mod health;
 mod map;
 mod margins;
