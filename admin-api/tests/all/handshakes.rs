@@ -9,7 +9,7 @@ use marchland_proto::net::{
 use crate::fake::endpoint;
 
 fn security(trusted: &Authority, issuer: &Authority, role: &str) -> ClusterSecurity {
-    let identity = format!("marchland://dev/node/1?roles={role}").parse().unwrap();
+    let identity = format!("marchland://dev/node/1?roles={role}&worlds=*").parse().unwrap();
     let (certificate, key) = make_node_certificate(issuer, &identity).unwrap();
     ClusterSecurity::from_pem(trusted.certificate_pem.as_bytes(), certificate.as_bytes(), key.as_bytes()).unwrap()
 }
