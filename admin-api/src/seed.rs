@@ -24,6 +24,8 @@ const PAUSE: Duration = Duration::from_millis(250);
 pub struct Seeded {
     /// Id of the first one.
     pub first: u64,
+    /// Id of the last one. Characters that players created meanwhile have ids in between.
+    pub last: u64,
     /// How many.
     pub count: u64,
     /// Character n is called this, with n behind it; so is its account.
@@ -84,8 +86,8 @@ pub async fn seed(
         let reply = give(cluster, &request).await?;
         match Code::from_u32(reply.code) {
             Some(Code::Ok) => {}
-            // It says with which id to begin.
-            Some(Code::Refused) if reply.next_character > first && begin.is_none() => {
+            // It names the next free id. Players can take ids before any part.
+            Some(Code::Refused) if reply.next_character > first => {
                 first = reply.next_character;
                 continue;
             }
@@ -104,7 +106,7 @@ pub async fn seed(
         first += u64::from(part);
         made(done);
     }
-    Ok(Seeded { first: begin.unwrap_or(first), count: done, prefix: prefix.to_owned() })
+    Ok(Seeded { first: begin.unwrap_or(first), last: first.saturating_sub(1), count: done, prefix: prefix.to_owned() })
 }
 
 /// The directory and the vaults, as any node knows them.

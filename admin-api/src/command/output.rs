@@ -42,8 +42,8 @@ pub(super) fn put<T: Serialize>(
 
 /// Characters that were made, for people.
 pub(super) fn made(seeded: &Seeded) -> String {
-    let Seeded { first, count, prefix } = seeded;
-    format!("{count} characters are in the vaults: {prefix}{first} to {prefix}{}\n", first + count - 1)
+    let Seeded { first, last, count, prefix } = seeded;
+    format!("{count} characters are in the vaults: {prefix}{first} to {prefix}{last}\n")
 }
 
 /// A world that got other rules, for people.

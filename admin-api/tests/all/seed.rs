@@ -27,12 +27,22 @@ async fn every_vault_is_told_every_part_and_the_directory_says_where_it_begins()
     let cluster = cluster(&world).await;
     let mut told = Vec::new();
     let made = seed(&cluster, 2_500, "sleeper", |made| told.push(made)).await.unwrap();
-    assert_eq!(made, Seeded { first: 42, count: 2_500, prefix: "sleeper".into() });
+    assert_eq!(made, Seeded { first: 42, last: 2_541, count: 2_500, prefix: "sleeper".into() });
     assert_eq!(told, [1_000, 2_000, 2_500]);
     let world = world.lock().unwrap();
     for vault in vaults {
         assert_eq!(world.seeded[&vault], [(42, 1_000), (1_042, 1_000), (2_042, 500)]);
     }
+}
+
+#[tokio::test]
+async fn ids_that_players_take_between_parts_are_skipped() {
+    let (world, vault) = (world(), GroupId::vault(WorldId(1), 1));
+    world.lock().unwrap().more.insert(vault, (0, InspectReply::default()));
+    let sign_up = |_| world.lock().unwrap().next_character += 8;
+    let made = seed(&cluster(&world).await, 2_500, "sleeper", sign_up).await.unwrap();
+    assert_eq!(made, Seeded { first: 42, last: 2_557, count: 2_500, prefix: "sleeper".into() });
+    assert_eq!(world.lock().unwrap().seeded[&vault], [(42, 1_000), (1_050, 1_000), (2_058, 500)]);
 }
 
 #[tokio::test]
