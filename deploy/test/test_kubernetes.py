@@ -77,13 +77,19 @@ class Cluster(Kubelet):
 @pytest.fixture
 def cluster(site, control_plane):
     site.coredns(". {\nkubernetes cluster.local {\nkubeconfig .kube/config test\n}\n}")
-    # Another map gives the same binary different rules.
-    site.run(f"""cp -r {ROOT}/games/frontier/content .; chmod -R a+rX content
-        sed -i '/<object id="1" type="ore"/d' content/aurora.tmx""")
-    cluster, content = Cluster(site), (site.folder / "content", "/content", "ro")
-    cluster.images[NEW] = Image(env={"MARCHLAND_WORLD__MAP": "/content/aurora.tmx"}, mounts=[content])
+    cluster = Cluster(site)
     yield cluster
     cluster.stop()
+
+
+@pytest.fixture
+def two_rules(site, cluster):
+    """Two maps give one binary different rules. Neither is the built-in map, whose inn an upgrade cannot remove."""
+    site.run(f"""cp -r {ROOT}/games/frontier/content .
+        sed '/<object id="1" type="ore"/d' content/aurora.tmx > content/mined.tmx; chmod -R a+rX content""")
+    mounts = [(site.folder / "content", "/content", "ro")]
+    for image, name in [(OLD, "aurora"), (NEW, "mined")]:
+        cluster.images[image] = Image(env={"MARCHLAND_WORLD__MAP": f"/content/{name}.tmx"}, mounts=mounts)
 
 
 def get(site, what):
@@ -241,7 +247,7 @@ def test_a_rollout_waits_while_another_pod_is_down(site, cluster):
 
 
 @pytest.mark.parametrize("partition", [1, 0])
-def test_old_rules_run_until_the_world_is_upgraded(cluster, partition):
+def test_old_rules_run_until_the_world_is_upgraded(cluster, two_rules, partition):
     cluster.do(INSTALL)
     first = cluster.until_well()[0]
     eventually(lambda: can_evict("aurora-1"))
@@ -259,7 +265,7 @@ def test_old_rules_run_until_the_world_is_upgraded(cluster, partition):
     assert cluster.node_images() == [NEW] * 3 and ada.leave()["sessions"] == 1
 
 
-def test_new_rules_can_be_withdrawn(cluster):
+def test_new_rules_can_be_withdrawn(cluster, two_rules):
     cluster.do(INSTALL)
     cluster.until_well()
     begin, _, finish, *_ = manual("New rules")
@@ -272,7 +278,7 @@ def test_new_rules_can_be_withdrawn(cluster):
     cluster.player("Ada").leave()
 
 
-def test_new_rules_on_four_nodes(cluster):
+def test_new_rules_on_four_nodes(cluster, two_rules):
     cluster.do(f"rm -r live; {INIT} --grid 2x2", INSTALL)
     cluster.until_well()
     cluster.do(*manual("Adding a node"))
