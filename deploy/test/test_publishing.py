@@ -243,8 +243,8 @@ def test_the_world_changes_while_an_operator_reads_the_preview(site, world):
 
 
 def test_a_publish_repairs_regions_that_a_slow_script_has_halted(site, world):
-    # A tick of scripts is limited, so it takes over a second only if the replicas share a core.
-    world.start = f"taskset --cpu-list {min(os.sched_getaffinity(0))} {world.start}"
+    one_core = f"taskset --cpu-list {min(os.sched_getaffinity(0))}"
+    world.start = f"{one_core} {world.start}"
     stop(*world.nodes.values())
     for number in world.nodes:
         world.node(number, MARCHLAND_RULES__STUCK_AFTER_MS="1000")
@@ -253,10 +253,13 @@ def test_a_publish_repairs_regions_that_a_slow_script_has_halted(site, world):
     (world.game / "rules/siege.gd").write_text(SIEGE + systems + SLOW)
     world.publish()
     ada = site.player("Ada", "10.0.0.1")
+    # The steps of a tick are limited, and a fast core runs them in 0.3 s. Sharing it makes that six times longer.
+    busy = [site.start("busy", f"{one_core} sh -c 'while :; do :; done'") for _ in range(3)]
     site.start("siege", "marchland admin --profile live call siege")
     eventually(lambda: "fix it with `marchland publish`" in site.admin("health", code=1))
     (world.game / "rules/siege.gd").write_text(SIEGE)
     assert "is halted" in world.publish()
+    kill(*busy)
     site.until_well(3)
     assert site.run("cd live; marchland verify").endswith("\nsound\n")
     assert ada.leave()["sessions"] == 1
