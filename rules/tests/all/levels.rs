@@ -1,8 +1,9 @@
 //! Rules in 3D levels and side views. `marchland_maps::samples::yard` describes the level.
 
+use marchland::engine::Pcg;
 use marchland::engine::level::Parts;
 use marchland::{Content, LevelFile, LevelObject, Vec3, Wall};
-use marchland_maps::samples::{area, marker, yard};
+use marchland_maps::samples::{ACROBAT, area, hills, marker, yard};
 
 use super::*;
 
@@ -179,6 +180,41 @@ fn monsters_take_stairs_and_doors_across_borders() {
 }
 
 #[test]
+fn a_capsule_does_not_slip_off_its_path_between_two_strides() {
+    let mut random = Pcg::new(1, 2);
+    let mut rough = hills([-40.0; 2], 16, 0.0);
+    rough.heights.fill_with(|| random.below(384) as f32 / 256.0);
+    let (mut parts, objects) = yard();
+    parts.height_maps.push(rough);
+    let level = Content { path: "rough.level", bytes: LevelFile::write_with(&parts, ACROBAT, &objects).leak() };
+    let mut world = TestWorld::new(move |app: &mut App| _ = app.plugin(game).map(level));
+    let ada = world.join("Ada");
+    let mut place = || {
+        let [x, z] = [(); 2].map(|()| random.between(-39.0, -25.0));
+        Vec3::new(x, 1.5, z)
+    };
+    let errands = [(); 60].map(|()| [place(), place()]);
+    let spawn = move |ctx: &mut Ctx| {
+        for [from, to] in errands {
+            let level = ctx.engine().level().unwrap();
+            let from = level.floor_near(from.into(), &[]);
+            if let Some(from) = from.filter(|from| level.path(*from, to.into(), &[], 2_000).0.is_some()) {
+                ctx.spawn_3d(Vec3::from(from), (seeks(to), Diary::default()))?;
+            }
+        }
+        Ok(())
+    };
+    world.run(ada, spawn).unwrap();
+    world.advance(10 * SECOND);
+    let monsters = world.all::<Seeks>();
+    assert!(monsters.len() >= 30, "only {} errands have a path", monsters.len());
+    for monster in monsters {
+        let (outcome, landings) = (&*world.get::<Seeks>(monster).outcome, &*world.get::<Diary>(monster).text);
+        assert_eq!((outcome, landings), ("Arrived", ""), "at {}", world.position_3d(monster));
+    }
+}
+
+#[test]
 fn a_wall_blocks_its_own_storey_and_can_be_stood_on() {
     let (mut world, ada) = start(game);
     let walls = [BELOW_DECK, SPAWN - Vec3::X * 0.2].map(|at| world.spawn_3d(at, Wall::new(Vec2::splat(2.0))));
@@ -261,7 +297,7 @@ fn an_upgrade_of_the_level_leaves_everyone_on_a_floor() {
 fn a_patch_changes_the_shape_and_jumps_of_characters_who_stand_fall_or_are_offline() {
     let capsules = |app: &mut App| {
         let (parts, objects) = yard();
-        let bytes = LevelFile::write_with(&parts, marchland_maps::samples::ACROBAT, &objects).leak();
+        let bytes = LevelFile::write_with(&parts, ACROBAT, &objects).leak();
         app.plugin(game).map(Content { path: "yard.level", bytes });
     };
     let (mut world, ada) = start(game);

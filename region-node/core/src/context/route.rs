@@ -52,6 +52,11 @@ fn cost_ms(shifts: u32) -> u64 {
 }
 
 impl Route {
+    /// The end of the stride that an entity at this position is in the middle of.
+    pub(crate) fn stride_from(&self, position: [f32; 3]) -> Option<[f32; 3]> {
+        (position == self.at && position != self.stride).then_some(self.stride)
+    }
+
     pub(super) fn set_path(&mut self, path: Option<Vec<[f32; 3]>>, target: [f32; 3], shifts: u32, now_ms: u64) {
         self.corners = path.filter(|path| path.len() <= CORNERS_MAX).into_iter().flatten().rev().collect();
         self.target = target;

@@ -81,7 +81,7 @@ impl Level {
         Ok(Self { radius, height, step, slope, gravity, jump_speed, movement, bounds, is_side_view, index, id, file })
     }
 
-    fn is_capsule(&self) -> bool {
+    pub(crate) fn is_capsule(&self) -> bool {
         self.movement.shape == Shape::Capsule
     }
 

@@ -245,6 +245,13 @@ impl Run<'_> {
         self.settle(0.01);
     }
 
+    /// Whether a capsule is in a stride that ends on a floor. The straight line to that end can cut across a ledge or a
+    /// steep face, from which the capsule would slip off its path. Cylinders are exempt, so that old logs replay.
+    fn is_held_by(&self, stride_end: [f32; 3]) -> bool {
+        let end = Pose { position: stride_end, rise: None };
+        self.level.is_capsule() && self.level.step(end, [0.0; 2], 0.0, STEP_MS, false, &self.blocks).rise.is_none()
+    }
+
     /// A teleport, an upgrade or a trapdoor may have taken the floor away from one that has not moved.
     fn settle(&mut self, tolerance_m: f32) {
         if self.used_ms == 0 && self.flight.rise.is_none() {
@@ -274,6 +281,7 @@ impl<G: Game> Region<G> {
         slots.dedup();
         let run = |slot| {
             self.run(slot, MOVE_CREDIT_MAX_MS, dashes.get(&slot).copied().unwrap_or_default(), |run, world| {
+                let stride_end = world.get_at::<Route>(slot).and_then(|route| route.stride_from(run.body.position));
                 let (tick, movers) = (world.tick(), &mut world.state.movers);
                 let credit_ms = movers.get(slot).map(|mover| mover.credit_at(tick));
                 match (dashes.get(&slot), credit_ms) {
@@ -282,8 +290,10 @@ impl<G: Game> Region<G> {
                     }
                     (None, None) => {
                         run.coast(TICK);
-                        // One that follows a path is between two strides, so its height is not exact.
-                        run.settle(f32::INFINITY);
+                        if !stride_end.is_some_and(|end| run.is_held_by(end)) {
+                            // One that follows a path is between two strides, so its height is not exact.
+                            run.settle(f32::INFINITY);
+                        }
                         run.flight.ahead_ms = 0;
                     }
                     (None, Some(credit_ms)) => {
