@@ -215,6 +215,22 @@ fn a_capsule_does_not_slip_off_its_path_between_two_strides() {
 }
 
 #[test]
+fn a_capsule_between_two_strides_falls_when_its_floor_is_gone() {
+    let (parts, objects) = yard();
+    let level = Content { path: "yard.level", bytes: LevelFile::write_with(&parts, ACROBAT, &objects).leak() };
+    let mut world = TestWorld::new(move |app: &mut App| _ = app.plugin(game).map(level));
+    let top = SPAWN + Vec3::Y * 2.5;
+    let wall = world.spawn_3d(SPAWN, Wall::new(Vec2::splat(4.0)));
+    let monster = world.spawn_3d(top, Sign::default());
+    assert_eq!(world.run(monster, move |ctx| ctx.walk_towards_3d(monster, top + Vec3::X, 2.0)), Ok(Walk::Walking));
+    world.advance(SECOND);
+    assert_at(&world, monster, top + Vec3::X * 0.1);
+    world.run(wall, move |ctx| ctx.despawn(wall)).unwrap();
+    world.advance(SECOND);
+    assert_at(&world, monster, SPAWN + Vec3::X * 0.1);
+}
+
+#[test]
 fn a_wall_blocks_its_own_storey_and_can_be_stood_on() {
     let (mut world, ada) = start(game);
     let walls = [BELOW_DECK, SPAWN - Vec3::X * 0.2].map(|at| world.spawn_3d(at, Wall::new(Vec2::splat(2.0))));
