@@ -4,7 +4,7 @@
 //! behaviour. Only this file knows which behaviour brings which change. A release adds at most one behaviour.
 
 /// The behaviour that new worlds get.
-pub const LATEST: u32 = 6;
+pub const LATEST: u32 = 7;
 
 /// A change that is in force from some behaviour on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,6 +86,27 @@ pub enum Change {
     PathBudget,
     /// Friends learn of a crossing from one push.
     PushedCrossings,
+
+    /// Random numbers come from a secret key, and stay drawn when their handler fails.
+    SecretChance,
+    /// Delays pause during an outage in sleeping regions and parked instances too.
+    PausedDowntime,
+    /// A periodic system that has missed its turn runs once when it can.
+    MissedTurns,
+    /// A query fails if its result could depend on the borders.
+    BoundedQueries,
+    /// A neighbour is shown every entity near the border, however many there are.
+    AllGhosts,
+    /// A merge keeps the resources of both regions, and a message can go to every region.
+    MergedResources,
+    /// A forwarded call that is refused returns the goods that its route burned.
+    RefundedFees,
+    /// A price is charged only if the request names it or the server has shown it.
+    AgreedPrices,
+    /// Requests and table rows pass through the setters of their script classes.
+    RequestSetters,
+    /// Players are not sent the text of an internal error.
+    PrivateErrors,
 }
 
 impl Change {
@@ -127,6 +148,16 @@ impl Change {
             | Self::GhostChanges
             | Self::PathBudget
             | Self::PushedCrossings => 6,
+            Self::SecretChance
+            | Self::PausedDowntime
+            | Self::MissedTurns
+            | Self::BoundedQueries
+            | Self::AllGhosts
+            | Self::MergedResources
+            | Self::RefundedFees
+            | Self::AgreedPrices
+            | Self::RequestSetters
+            | Self::PrivateErrors => 7,
         }
     }
 
