@@ -10,8 +10,8 @@ use futures::stream::BoxStream;
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{
     BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
-    GoodsCount, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, RulesReply,
-    RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    DivergenceReports, GoodsCount, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest,
+    RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
 };
 use marchland_proto::storage::{NodeCard, NodeState};
 use marchland_types::{CutNumber, GroupId, LogIndex, NodeId, WorldId};
@@ -109,7 +109,7 @@ pub trait AdminBackend: Send + Sync + 'static {
     }
 
     /// Removes these findings from the node, and returns those that remain.
-    fn acknowledge_divergences(&self, _seen: &[DivergenceReport]) -> Vec<DivergenceReport> {
+    fn acknowledge_divergences(&self, _seen: &DivergenceReports) -> Vec<DivergenceReport> {
         Vec::new()
     }
 

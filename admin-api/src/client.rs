@@ -19,10 +19,10 @@ use marchland_proto::cluster::admin_client::AdminClient as Grpc;
 use marchland_proto::cluster::operations_client::OperationsClient;
 use marchland_proto::cluster::rules_request::What as AboutRules;
 use marchland_proto::cluster::{
-    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
-    DivergenceReports, InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest,
-    Renewal, RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest,
-    StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReports,
+    InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal, RulesReply,
+    RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply,
+    StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{
     CALL_TIMEOUT, ClusterClient, ClusterSecurity, SecurityError, TlsFiles, Transport, cluster_channel,
@@ -403,10 +403,10 @@ impl AdminNode {
         })
     }
 
-    /// Removes findings about divergences that an operator has seen.
-    pub fn acknowledge_divergences(&self, reports: Vec<DivergenceReport>) -> BoxFuture<'_, Result<(), CallError>> {
+    /// Removes findings about divergences that an operator has seen, or accepts their loss.
+    pub fn acknowledge_divergences(&self, seen: DivergenceReports) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(async move {
-            let request = self.request(DivergenceReports { reports });
+            let request = self.request(seen);
             self.within(CALL_TIMEOUT, self.grpc.clone().acknowledge_divergences(request)).await.map(drop)
         })
     }

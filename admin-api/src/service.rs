@@ -173,12 +173,17 @@ impl Admin for AdminService {
         request: Request<DivergenceReports>,
     ) -> Result<Response<DivergenceReports>, Status> {
         let operator = self.commander(&request, "acknowledging a divergence")?;
-        let seen = &request.get_ref().reports;
-        for report in seen {
-            let group = GroupId(report.group);
-            tracing::warn!(%operator, %group, tick = report.tick, "audit: divergence acknowledged");
+        let seen = request.get_ref();
+        for report in &seen.reports {
+            let (group, tick) = (GroupId(report.group), report.tick);
+            if seen.accepts_loss {
+                tracing::warn!(%operator, %group, tick, "audit: loss of a published state accepted");
+            } else {
+                tracing::warn!(%operator, %group, tick, "audit: divergence acknowledged");
+            }
         }
-        Ok(Response::new(DivergenceReports { reports: self.backend.acknowledge_divergences(seen) }))
+        let reports = self.backend.acknowledge_divergences(seen);
+        Ok(Response::new(DivergenceReports { reports, accepts_loss: false }))
     }
 
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {

@@ -12,7 +12,7 @@ from kubelet import SERVER, TOKEN, Image, Kubelet, api
 
 UPGRADE = "helm upgrade aurora deploy/helm/marchland --reuse-values"
 OLD, NEW = "example.com/mygame:1", "example.com/mygame:2"
-RELEASED = "2e1813f"
+RELEASED = "ed9004f"
 # Longer than an unchecked rollout takes to delete its next pod.
 WAIT_S = 20
 

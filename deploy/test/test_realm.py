@@ -1,6 +1,5 @@
 """The realm moves like any other group, and `health` covers it and the edges."""
 
-import os
 import urllib.error
 
 import pytest
@@ -62,25 +61,3 @@ def test_health_names_a_node_with_another_accounts_key(site):
     site.run("openssl rand -hex 32 > live-2/accounts.key")
     site.node(2, "10.0.0.2")
     eventually(lambda: "node 2: sign-ins from other nodes are refused" in site.admin("health", 1))
-
-
-@pytest.mark.skipif("MARCHLAND_RELEASED_BIN" not in os.environ, reason="needs a build of commit 2e1813f")
-def test_the_realm_spreads_after_a_rolling_update(site):
-    nodes = launch(site, 6, ZONES, os.environ["MARCHLAND_RELEASED_BIN"])
-    second = second_world(site, os.environ["MARCHLAND_RELEASED_BIN"])
-    players = [site.player(name, f"10.0.0.{number}") for number, name in [(1, "Ada"), (3, "Bob"), (6, "Cyd")]]
-    for number in nodes:
-        site.admin(f"node safe-to-stop {number} --wait 60")
-        stop(nodes[number])
-        nodes[number] = site.node(number, f"10.0.0.{number}")
-        site.until_well(7)
-    site.player("Dee", "10.0.0.21").leave()
-    site.run("marchland verify --profile live")
-    assert realm_hosts(site) == {1, 2, 3}, "the second world could not follow it"
-    stop(second)
-    site.node(1001, "10.0.0.21")
-    eventually(lambda: is_spread(site))
-    site.run("marchland verify --profile live")
-    lose_first_zone(site, nodes)
-    assert [player.leave()["sessions"] for player in players] == [1, 1, 1]
-    eventually(lambda: account("10.0.0.21", "ada"))

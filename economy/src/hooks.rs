@@ -85,8 +85,8 @@ pub trait EconomyHooks {
         hook: impl Fn(&Ctx<'_>, Entity, Entity) -> bool + Send + Sync + 'static,
     ) -> &mut Self;
 
-    /// Sets how far apart two characters may be when they offer or confirm, instead of the trade's `reach_m`. A region
-    /// sees 40 m beyond its borders, so use at most that, or [`f32::INFINITY`] for no limit.
+    /// Sets how far apart two characters may be when they offer or confirm, instead of the trade's `reach_m`. It
+    /// counts up to [`Ctx::search_max_m`]. With [`f32::INFINITY`] there is no limit.
     fn trade_range_m(&mut self, metres: f32) -> &mut Self;
 }
 

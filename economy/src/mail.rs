@@ -169,7 +169,7 @@ fn send(ctx: &mut Ctx<'_>, who: Entity, MailSend { to, text, lots, price }: Mail
     (price == 0 || !goods.is_empty()).or_refuse("cash on delivery needs goods")?;
     (!text.is_empty() || !goods.is_empty()).or_refuse("the letter is empty")?;
     let post = Post { text, price: Goods::of(currency, product(price, 1)?), postage: Goods::of(currency, postage) };
-    quotes::check(ctx, who, postage_quote(currency, postage))?;
+    quotes::check(ctx, who, postage_quote(currency, postage), (postage > 0).then_some("mail.terms"))?;
     check_none_waiting(ctx, who, |lot| price > 0 && lot.asset == currency)?;
     Exchange::new(Way::Mail, &goods, &post.price).about(&to).check(ctx, who)?;
     let goods = goods.and(&post.postage);

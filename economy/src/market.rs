@@ -126,7 +126,8 @@ impl Plugin for Market {
         app.route("market.terms", move |ctx, who, (): ()| quotes::remember(ctx, who, [fees]).map(|()| terms.clone()));
         app.route("market.sell", move |ctx, who, MarketSell { lot, price }| {
             let open = checked(ctx, tradable(ctx, who, lot)?, price)?;
-            quotes::check(ctx, who, fees).and(check_none_waiting(ctx, who, |lot| lot.asset == currency))?;
+            quotes::check(ctx, who, fees, (listing_fee > 0 || fee_percent > 0).then_some("market.terms"))?;
+            check_none_waiting(ctx, who, |lot| lot.asset == currency)?;
             Exchange::new(Way::Market, open.lot.clone(), (currency, price * open.lot.count)).check(ctx, who)?;
             let goods = Goods::of(currency, listing_fee).and(open.lot.clone());
             Ok(forward(book::admit, ctx.character(who)?.id, open).enclose(who, goods))

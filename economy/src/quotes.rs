@@ -68,10 +68,16 @@ pub(crate) fn remember(ctx: &mut Ctx<'_>, who: Entity, quotes: impl IntoIterator
     ctx.insert(who, Quotes { shown })
 }
 
-/// Refuses if the player last saw another price. A program that has never asked for one accepts any.
-pub(crate) fn check(ctx: &Ctx<'_>, who: Entity, quote: Quote) -> Result {
-    let Ok(Quotes { shown }) = ctx.get(who) else { return Ok(()) };
+/// Refuses unless the player last saw this price. `route` shows it, or is `None` if there is nothing to pay.
+pub(crate) fn check(ctx: &Ctx<'_>, who: Entity, quote: Quote, route: Option<&str>) -> Result {
+    let shown = ctx.get(who).map_or(&[][..], |Quotes { shown }| shown);
     let is_same = |quote: Quote| shown.iter().find(|it| quote.is_about(**it)).map(|it| *it == quote.0);
+    if let Some(route) = route
+        && is_same(quote).is_none()
+        && ctx.in_force(marchland::Change::AgreedPrices)
+    {
+        return refuse(format!("look at the price first, with `{route}`"));
+    }
     // A forgotten price is known to be the same only if neither a patch nor a hook can have changed it.
     is_same(quote)
         .or_else(|| Some(is_same(of_rules(ctx))? && ctx.setting::<AdjustDeal>().is_err()))

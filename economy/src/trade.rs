@@ -203,7 +203,8 @@ fn check_exchange(ctx: &Ctx<'_>, who: Entity, more: &Goods) -> Result {
     check_not_ending(ctx, who)?;
     let Trading { partner, mine, theirs, .. } = ctx.get(who)?;
     let range_m = ctx.setting::<TradeRange>().map_or(ctx.setting::<Trade>()?.reach_m, |range| range.0);
-    let near = ctx.near_3d(ctx.position_3d(who)?, if range_m.is_finite() { range_m } else { 0.0 });
+    let radius_m = if range_m.is_finite() { range_m.exact_min(ctx.search_max_m()) } else { 0.0 };
+    let near = ctx.near_3d(ctx.position_3d(who)?, radius_m);
     let entity = near.into_iter().find(|it| ctx.character_id(*it) == Some(*partner));
     (!range_m.is_finite() || entity.is_some_and(|it| reach::is_in_sight(ctx, who, it)))
         .or_refuse("the other player is not within reach")?;

@@ -240,7 +240,8 @@ fn accept(
 fn deal(ctx: &mut Ctx<'_>, who: Entity, request: VendorDeal) -> Result {
     let assets = ctx.assets()?;
     let Terms { offer, vendor, times, takes, gives, stock, buy_back } = Terms::of_request(ctx, who, &request)?;
-    quotes::check(ctx, who, Quote::of_deal(&offer, times, [&takes.lots, &gives.lots]))?;
+    let shown_by = (!takes.is_empty()).then_some("vendor.quote");
+    quotes::check(ctx, who, Quote::of_deal(&offer, times, [&takes.lots, &gives.lots]), shown_by)?;
     match stock {
         Some(0) => return refuse("it is sold out"),
         Some(left) if left < times => return refuse(format!("the vendor has only {left} left")),

@@ -17,6 +17,7 @@ await each(async (player, at) => {
   await player.call('kit.claim');
   await player.call('guild.create', { name: `Guild ${at}` });
   await player.call('friends.block', { name: names[next(at)] });
+  await player.call('vendor.offers');
   await player.call('vendor.deal', { offer: 'buy_plank', times: 1 });
   await player.call('mail.send', { to: names[next(next(at))], text: 'A gift', lots: [{ asset: 'plank', count: 1 }] });
   for (let turn = 0; turn < 100; turn++) await until('room', () => player.call('loot', { items: 20 }));

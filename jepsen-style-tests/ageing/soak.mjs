@@ -45,8 +45,14 @@ async function visit(player, route, request) {
 
 const PASTIMES = [
   (player) => call(player, 'chat.say', { channel: 'World', text: `It is ${Date.now()}` }),
-  (player) => call(player, 'vendor.deal', { offer: 'buy_plank', times: 1 }),
-  (player) => call(player, 'market.sell', { lot: { asset: 'plank', count: 1 }, price: 2 }),
+  async (player) => {
+    await call(player, 'vendor.offers');
+    await call(player, 'vendor.deal', { offer: 'buy_plank', times: 1 });
+  },
+  async (player) => {
+    await call(player, 'market.terms');
+    await call(player, 'market.sell', { lot: { asset: 'plank', count: 1 }, price: 2 });
+  },
   (player, turn) => visit(player, 'home.enter', { number: (turn * 7 + signUps * 31) % HOMES }),
   async (player) => {
     const { listings } = await call(player, 'market.search', { asset: 'plank' });

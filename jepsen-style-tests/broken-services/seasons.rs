@@ -75,7 +75,10 @@ fn trader(bot: &mut Bot<'_>) {
     match roll {
         0 => bot.call("mail.send", MailSend { to, lots: vec![lot], ..MailSend::default() }),
         1 => bot.call("mail.list", MailBrowse::default()),
-        2 | 3 => bot.call("market.sell", MarketSell { lot, price: 3 }),
+        2 | 3 => {
+            bot.call("market.terms", ());
+            bot.call("market.sell", MarketSell { lot, price: 3 });
+        }
         4 => bot.call("market.search", MarketSearch { asset: lot.asset, ..MarketSearch::default() }),
         _ => {}
     }

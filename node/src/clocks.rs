@@ -7,6 +7,7 @@
 //! answer, and carries their greetings, because no other polls all nodes continuously.
 
 mod agreement;
+pub(crate) mod uptime;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,6 +25,7 @@ use tokio::time::{sleep, timeout};
 use tonic::{Request, Response, Status};
 
 use self::agreement::{Agreement, Heard};
+use self::uptime::WorldUptime;
 use crate::members::Members;
 use crate::metrics::history::History;
 use crate::metrics::node_events::NodeEvents;
@@ -47,7 +49,8 @@ pub struct NodeClock<C> {
     agreement: Arc<Mutex<Agreement>>,
     /// When each of the others last answered; at first, when they began to be asked.
     answered_at: Arc<Mutex<BTreeMap<NodeId, Duration>>>,
-    /// These three travel with the clocks' replies.
+    /// These four travel with the clocks' replies.
+    pub(crate) uptime: WorldUptime,
     pub(crate) history: History,
     pub(crate) events: NodeEvents,
     pub(crate) overload: Overload,
@@ -60,6 +63,7 @@ impl<C: Clock> NodeClock<C> {
             own,
             agreement: Arc::new(Mutex::new(Agreement::new(0, false))),
             answered_at: Arc::default(),
+            uptime: WorldUptime::default(),
             history: History::default(),
             events: NodeEvents::default(),
             overload: Overload::default(),
@@ -107,8 +111,12 @@ impl<C: Clock> NodeClock<C> {
         ClocksServer::new(OwnClock(self.clone(), members))
     }
 
-    fn settle(&self) {
-        self.agreement().settle(self.own.monotonic(), self.own.wall_ms());
+    /// Ends a round of questions that began at `began`.
+    fn settle(&self, began: Duration) {
+        let now = self.own.monotonic();
+        self.agreement().settle(now, self.own.wall_ms());
+        let has_majority = self.agreement().has_majority_since(began);
+        self.uptime.end_round(now, if has_majority { self.agreed_ms() } else { None });
     }
 
     /// Asks one node, and notes what it says. Returns whether it has answered.
@@ -124,7 +132,8 @@ impl<C: Clock> NodeClock<C> {
                 let ahead_ms = (reply.get_ref().wall_ms as i64).saturating_sub(at.as_millis() as i64);
                 let heard = Heard { at, ahead_ms, uncertainty_ms: took.as_millis() as u64 / 2 };
                 self.agreement().answered(node, now, Some(heard));
-                let ClockReply { load, replicas, started, greeting, overload, .. } = reply.into_inner();
+                let ClockReply { load, replicas, started, greeting, overload, uptime, .. } = reply.into_inner();
+                self.uptime.hear(uptime);
                 self.history.hear(node, load, replicas);
                 self.overload.hear(now, node, overload);
                 started.into_iter().for_each(|start| self.events.hear(start));
@@ -153,8 +162,9 @@ impl<C: Clock> NodeClock<C> {
         };
         loop {
             let nodes = &self.count(&members) | &members.remembered();
+            let began = self.own.monotonic();
             futures::future::join_all(members.addresses(nodes).into_iter().map(&reach)).await;
-            self.settle();
+            self.settle(began);
             sleep(AT_FIRST).await;
             if let Some(offset_ms) = self.offset_ms() {
                 warning.look(offset_ms, self.own.monotonic());
@@ -179,6 +189,10 @@ impl<C: Clock> Clock for NodeClock<C> {
         let ahead_ms = self.agreement().ahead_ms()?;
         Some((self.own.monotonic().as_millis() as u64).saturating_add_signed(ahead_ms))
     }
+
+    fn downtime_ms(&self) -> Option<u64> {
+        self.uptime.downtime_ms(self.own.monotonic())
+    }
 }
 
 /// Answers other nodes.
@@ -194,6 +208,7 @@ impl<C: Clock> Clocks for OwnClock<C> {
             load,
             replicas,
             overload: self.0.overload.own(),
+            uptime: self.0.uptime.last(),
             started: self.0.events.start_of(self.1.own()),
             greeting: self.1.called(&peer, request.into_inner().greeting),
         }))

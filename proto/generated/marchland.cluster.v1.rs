@@ -60,7 +60,10 @@ pub struct RaftEnvelope {
     /// matches an answer to its request, within one stream
     #[prost(uint64, tag = "2")]
     pub request: u64,
-    #[prost(oneof = "raft_envelope::Body", tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12")]
+    #[prost(
+        oneof = "raft_envelope::Body",
+        tags = "3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14"
+    )]
     pub body: ::core::option::Option<raft_envelope::Body>,
 }
 /// Nested message and enum types in `RaftEnvelope`.
@@ -88,6 +91,10 @@ pub mod raft_envelope {
         /// answered by another; stands for all groups at rest that the two nodes share
         #[prost(message, tag = "12")]
         Pulse(super::RaftPulse),
+        #[prost(message, tag = "13")]
+        Attest(super::RaftAttest),
+        #[prost(message, tag = "14")]
+        AttestAnswer(super::RaftAttestAnswer),
     }
 }
 /// A leader asks its voters to let the group rest: no heartbeats, no election timers. Or a member tells the others that it wakes.
@@ -176,6 +183,30 @@ pub struct RaftAppendAnswer {
     /// the follower has seen its own executable compute different states
     #[prost(bool, tag = "101")]
     pub has_doubts: bool,
+}
+/// Asks a follower to apply entries now, and to store the leader's state hash if it gets the same one.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RaftAttest {
+    #[prost(message, optional, tag = "1")]
+    pub vote: ::core::option::Option<RaftVoteId>,
+    #[prost(message, optional, tag = "2")]
+    pub committed: ::core::option::Option<RaftLogId>,
+    /// the hash is of the state after this entry; 0 only asks for what is stored
+    #[prost(uint64, tag = "3")]
+    pub index: u64,
+    #[prost(fixed64, tag = "4")]
+    pub hash: u64,
+}
+/// The hash that the follower has now made durable, or for index 0 the last one that it has stored.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RaftAttestAnswer {
+    /// of the leader that asked for it; 0: there is none
+    #[prost(uint64, tag = "1")]
+    pub term: u64,
+    #[prost(uint64, tag = "2")]
+    pub index: u64,
+    #[prost(fixed64, tag = "3")]
+    pub hash: u64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RaftVote {
@@ -361,6 +392,18 @@ pub struct ClockReply {
     /// the level that its own threads call for; 0 while they keep up
     #[prost(uint32, tag = "6")]
     pub overload: u32,
+    #[prost(message, optional, tag = "7")]
+    pub uptime: ::core::option::Option<Uptime>,
+}
+/// Also the content of the file `uptime` in a data folder.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Uptime {
+    /// when the node last heard a majority of the world's nodes, since 1970
+    #[prost(uint64, tag = "1")]
+    pub seen_ms: u64,
+    /// the sum of the world's outages until then
+    #[prost(uint64, tag = "2")]
+    pub downtime_ms: u64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReplicaLoad {
@@ -495,6 +538,9 @@ pub struct ReplicaReport {
     /// the last command in the state that it loaded from a checkpoint or a peer
     #[prost(uint64, tag = "7")]
     pub loaded: u64,
+    /// the last entry that its log had when it started
+    #[prost(uint64, tag = "8")]
+    pub logged: u64,
 }
 /// Replicas of a region computed different states. A node keeps this until an operator acknowledges it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -521,12 +567,18 @@ pub struct DivergenceReport {
     /// that reports; the region's other voters keep copies
     #[prost(uint32, tag = "8")]
     pub node: u32,
+    /// the region waits for a state that players may have seen. Never stored
+    #[prost(bool, tag = "9")]
+    pub is_halted: bool,
 }
 /// Also the content of the file `divergences` in a data folder.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct DivergenceReports {
     #[prost(message, repeated, tag = "1")]
     pub reports: ::prost::alloc::vec::Vec<DivergenceReport>,
+    /// in a request: these halted regions go on, and no finding is cleared
+    #[prost(bool, tag = "2")]
+    pub accepts_loss: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct GhostRequest {
@@ -1571,6 +1623,9 @@ pub struct RegionCensus {
     pub leaving: u64,
     #[prost(bool, tag = "6")]
     pub has_timers: bool,
+    /// why a merge would lose some of its state; empty if it would not
+    #[prost(string, tag = "7")]
+    pub unmergeable: ::prost::alloc::string::String,
 }
 /// Runs an admin command of the game in one region. A caller may repeat the request: the command runs at most once.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

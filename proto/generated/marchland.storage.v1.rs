@@ -70,7 +70,7 @@ pub struct Genesis {
     pub world: u32,
     #[prost(uint32, tag = "2")]
     pub region: u32,
-    /// of the state's random streams
+    /// of the state's random streams before behaviour 7, and in tests
     #[prost(uint64, tag = "3")]
     pub seed: u64,
     #[prost(uint64, tag = "4")]
@@ -103,6 +103,9 @@ pub struct Genesis {
     /// 0: as many as the rules ask for
     #[prost(uint32, tag = "14")]
     pub service_groups: u32,
+    /// as in TickEntry. Not kept in the state's genesis
+    #[prost(bytes = "bytes", tag = "15")]
+    pub secret: ::prost::bytes::Bytes,
 }
 /// One use of a pooled region.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -159,6 +162,12 @@ pub struct TickEntry {
     /// checksum of the proposer's executable; 0 is unknown. It does not affect the state
     #[prost(fixed32, tag = "12")]
     pub build: u32,
+    /// 16 random bytes, the key of this tick's random numbers; empty: the last ones stay
+    #[prost(bytes = "bytes", tag = "13")]
+    pub secret: ::prost::bytes::Bytes,
+    /// how long the world has been down in all; absent: unchanged or unknown
+    #[prost(uint64, optional, tag = "14")]
+    pub downtime_ms: ::core::option::Option<u64>,
 }
 /// What a neighbour has within 40 m of the common border. Outside the channels: the newest counts, and none is promised.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -308,6 +317,12 @@ pub struct Barrier {
     /// with `activate`: raises the version of the framework's behaviour to this
     #[prost(uint32, tag = "4")]
     pub behaviour: u32,
+    /// with `activate`: the time at which a sleeping region wakes for it; 0 is unknown
+    #[prost(uint64, tag = "5")]
+    pub now_ms: u64,
+    /// as in TickEntry
+    #[prost(uint64, optional, tag = "6")]
+    pub downtime_ms: ::core::option::Option<u64>,
 }
 /// Taken by the receiver at last + 1 only.
 #[derive(Clone, PartialEq, ::prost::Message)]

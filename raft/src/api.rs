@@ -218,6 +218,11 @@ pub trait Machine: Send + Sync + 'static {
         Determinism::default()
     }
 
+    /// The hash of the state after an entry, once that is applied. `None` if this replica will not have it.
+    fn hash_after(&self, _index: LogIndex) -> BoxFuture<'_, Option<u64>> {
+        Box::pin(std::future::ready(None))
+    }
+
     /// Resolves when what made the machine halt is over although nobody did anything: it was only slow.
     fn recovered(&self) -> BoxFuture<'static, ()> {
         Box::pin(std::future::pending())

@@ -2,6 +2,7 @@
 
 mod agreement;
 mod api;
+mod attest;
 mod beat;
 mod commits;
 mod descriptors;
@@ -48,6 +49,7 @@ pub use api::{
     Applied, BoxFuture, Committed, Determinism, Entry, Fit, GroupStatus, Halt, Machine, MachineFault, Payload,
     PersistError, ProposeError, Role, Snapshot, SnapshotBody,
 };
+pub use attest::Attestation;
 pub use folders::FolderTag;
 pub use group::Group;
 pub use lag::Lag;

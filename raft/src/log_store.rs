@@ -9,7 +9,7 @@
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, Range, RangeBounds};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use marchland_storage::raft_log::{Done, GroupLogState, LogEntry, LogError, LogOp, RaftLog};
@@ -19,6 +19,7 @@ use openraft::{EntryPayload, OptionalSend, RaftLogReader};
 use tokio::sync::{oneshot, watch};
 
 use crate::api::Machine;
+use crate::attest::Attestation;
 use crate::halt::Halts;
 use crate::lag::Behind;
 use crate::record;
@@ -128,6 +129,8 @@ pub(crate) struct LogStore {
     behind: Arc<Behind>,
     /// Operations for which the library's core has been waiting for [`LONG`].
     held_up: Arc<watch::Sender<u32>>,
+    /// Held while the record with the vote and the attestation is read and replaced.
+    voting: Arc<Mutex<()>>,
 }
 
 impl LogStore {
@@ -141,6 +144,7 @@ impl LogStore {
             halts,
             behind: Arc::new(Behind::new()),
             held_up: Arc::new(watch::Sender::new(0)),
+            voting: Arc::default(),
         }
     }
 
@@ -195,20 +199,43 @@ impl LogStore {
         self.log.submit(self.group, op, done);
     }
 
-    /// Submits and waits until it is complete.
-    pub(crate) async fn perform(&self, op: LogOp) -> io::Result<()> {
+    /// Submits at once. The future waits until the operation is complete.
+    pub(crate) fn perform(&self, op: LogOp) -> impl Future<Output = io::Result<()>> {
         let (done, mut wait) = oneshot::channel();
         self.submit(op, move |result| drop(done.send(result)));
-        let result = match tokio::time::timeout(LONG, &mut wait).await {
-            Ok(result) => result,
-            Err(_) => {
-                self.held_up.send_modify(|count| *count += 1);
-                let result = wait.await;
-                self.held_up.send_modify(|count| *count -= 1);
-                result
+        async move {
+            let result = match tokio::time::timeout(LONG, &mut wait).await {
+                Ok(result) => result,
+                Err(_) => {
+                    self.held_up.send_modify(|count| *count += 1);
+                    let result = wait.await;
+                    self.held_up.send_modify(|count| *count -= 1);
+                    result
+                }
+            };
+            result.unwrap_or(Err(LogError::Closed)).map_err(io::Error::other)
+        }
+    }
+
+    /// Stores a hash beside the vote. Returns false if the vote is of another term, or a later hash is stored.
+    pub(crate) async fn attest(&self, attestation: Attestation) -> bool {
+        let (done, result) = oneshot::channel();
+        {
+            let _voting = self.voting.lock().unwrap_or_else(PoisonError::into_inner);
+            let stored = self.state().vote.unwrap_or_default();
+            let Ok(vote) = record::to_vote(&stored) else { return false };
+            if vote.leader_id.term != attestation.term.0 || record::to_attestation(&stored) > Some(attestation) {
+                return false;
             }
-        };
-        result.unwrap_or(Err(LogError::Closed)).map_err(io::Error::other)
+            // Not counted as progress: raft does not depend on it, and must survive its refusal.
+            let op = LogOp::Vote(record::of_attested_vote(&vote, Some(attestation)));
+            self.log.submit(self.group, op, Box::new(move |result| _ = done.send(result.is_ok())));
+        }
+        result.await.unwrap_or(false)
+    }
+
+    pub(crate) fn attestation(&self) -> Option<Attestation> {
+        record::to_attestation(&self.state().vote?)
     }
 
     pub(crate) fn state(&self) -> GroupLogState {
@@ -301,7 +328,11 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
-        self.perform(LogOp::Vote(record::of_vote(vote))).await?;
+        let saved = {
+            let _voting = self.voting.lock().unwrap_or_else(PoisonError::into_inner);
+            self.perform(LogOp::Vote(record::of_attested_vote(vote, self.attestation())))
+        };
+        saved.await?;
         point!("raft.vote_saved");
         Ok(())
     }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::task::Poll;
 use std::time::Duration;
 
 use futures::{Stream, StreamExt};
@@ -107,7 +108,7 @@ impl Links {
         !warned_at.contains_key(&to) && warned_at.insert(to, Instant::now()).is_none()
     }
 
-    fn link(&self, to: ReplicaId, lane: Lane) -> Result<Link, LinkError> {
+    pub(crate) fn link(&self, to: ReplicaId, lane: Lane) -> Result<Link, LinkError> {
         let mut peers = self.peers();
         if peers.closed {
             return Err(LinkError::Unreachable("node is stopping".into()));
@@ -285,8 +286,15 @@ impl NetStreamAppend<TypeConfig> for Network {
         let this: &'s Self = self;
         Box::pin(async move {
             let link = link?;
-            let hurry = WatchStream::from_changes(this.standby.hurry.subscribe());
-            let answers = commits::thin(input, hurry, || this.standby.is_cheap.load(Ordering::Relaxed))
+            let is_cheap = || this.standby.is_cheap.load(Ordering::Relaxed);
+            let mut announced = WatchStream::from_changes(this.standby.hurry.subscribe());
+            let hurry = futures::stream::poll_fn(move |cx| {
+                if this.standby.attests.load(Ordering::Relaxed) && !is_cheap() {
+                    return Poll::Ready(Some(()));
+                }
+                announced.poll_next_unpin(cx)
+            });
+            let answers = commits::thin(input, hurry, is_cheap)
                 .map(move |request| {
                     let (standby, probe, sent) = (standby.clone(), probe.clone(), Instant::now());
                     let keeps_still = beats && !probe.may_send(sent);

@@ -3,6 +3,7 @@
 //! ```text
 //! entry       format and kind u8 · payload       0x10 blank · 0x11 command · 0x12 membership (RaftMembership)
 //! vote        format u8 = 1 · committed u8 · term u64 · replica u64        little-endian
+//!             format u8 = 2 · the same · the term, index and hash of an attestation, u64 each
 //! membership  format u8 = 1 · RaftMembership with the id of its entry      Applied::membership
 //! ```
 //!
@@ -11,14 +12,15 @@
 
 use std::collections::BTreeSet;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use marchland_proto::cluster::{RaftLogId, RaftMembership, raft_membership::Config};
 use marchland_storage::raft_log::LogEntry;
-use marchland_types::Position;
+use marchland_types::{LogIndex, Position, Term};
 use openraft::EntryPayload;
 use openraft::entry::RaftEntry as _;
 use prost::Message;
 
+use crate::attest::Attestation;
 use crate::types::{Command, LogId, Membership, RaftEntry, StoredMembership, Vote, log_id, position, vote};
 
 const BLANK: u8 = 0x10;
@@ -26,6 +28,8 @@ const COMMAND: u8 = 0x11;
 const MEMBERSHIP: u8 = 0x12;
 const VOTE_FORMAT: u8 = 1;
 const VOTE_BYTES: usize = 18;
+const ATTESTED_VOTE_FORMAT: u8 = 2;
+const ATTESTED_VOTE_BYTES: usize = VOTE_BYTES + 24;
 const MEMBERSHIP_FORMAT: u8 = 1;
 /// Members that a group may have. Far more than makes sense; bounds what a damaged record can ask for.
 const MEMBERS_MAX: usize = 64;
@@ -108,13 +112,31 @@ pub(crate) fn of_vote(vote: &Vote) -> Bytes {
 
 /// The vote of a record.
 pub(crate) fn to_vote(record: &[u8]) -> Result<Vote, BadRecord> {
-    let number = |at: usize| record[at..at + 8].iter().rev().fold(0u64, |n, b| n << 8 | u64::from(*b));
-    match record {
-        [VOTE_FORMAT, committed @ (0 | 1), rest @ ..] if rest.len() == VOTE_BYTES - 2 => {
-            Ok(vote(number(2), number(10), *committed == 1))
+    match (record, record.len()) {
+        ([VOTE_FORMAT, committed @ (0 | 1), ..], VOTE_BYTES)
+        | ([ATTESTED_VOTE_FORMAT, committed @ (0 | 1), ..], ATTESTED_VOTE_BYTES) => {
+            let mut numbers = &record[2..];
+            Ok(vote(numbers.get_u64_le(), numbers.get_u64_le(), *committed == 1))
         }
         _ => Err(bad(format!("vote of {} bytes, format {:?}", record.len(), record.first()))),
     }
+}
+
+pub(crate) fn of_attested_vote(vote: &Vote, attestation: Option<Attestation>) -> Bytes {
+    let Some(Attestation { term, index, hash }) = attestation else { return of_vote(vote) };
+    let mut record = BytesMut::with_capacity(ATTESTED_VOTE_BYTES);
+    record.put_u8(ATTESTED_VOTE_FORMAT);
+    record.extend_from_slice(&of_vote(vote)[1..]);
+    for number in [term.0, index.0, hash] {
+        record.put_u64_le(number);
+    }
+    record.freeze()
+}
+
+pub(crate) fn to_attestation(vote: &[u8]) -> Option<Attestation> {
+    let mut numbers = vote.get(VOTE_BYTES..ATTESTED_VOTE_BYTES)?;
+    let (term, index) = (Term(numbers.get_u64_le()), LogIndex(numbers.get_u64_le()));
+    Some(Attestation { term, index, hash: numbers.get_u64_le() })
 }
 
 /// [`crate::Applied::membership`].
@@ -197,6 +219,16 @@ mod tests {
         assert!(to_vote(&[2; VOTE_BYTES]).is_err());
         assert!(to_membership(&Bytes::from_static(&[9, 9])).is_err());
         assert_eq!(to_membership(&Bytes::new()).unwrap(), StoredMembership::default());
+    }
+
+    #[test]
+    fn a_vote_with_an_attestation_has_these_bytes() {
+        let stored: Vec<u8> =
+            [2, 1].into_iter().chain([5, 6, 4, 9, 77].into_iter().flat_map(u64::to_le_bytes)).collect();
+        let attestation = Attestation { term: Term(4), index: LogIndex(9), hash: 77 };
+        assert_eq!(of_attested_vote(&vote(5, 6, true), Some(attestation)), stored);
+        assert_eq!((to_vote(&stored).unwrap(), to_attestation(&stored)), (vote(5, 6, true), Some(attestation)));
+        assert_eq!(to_attestation(&of_vote(&vote(5, 6, true))), None);
     }
 
     proptest! {

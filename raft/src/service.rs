@@ -134,6 +134,7 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
             }
             Ok(Body::AppendAnswer(wire::append_answer_out(&answer, group.word())))
         }
+        Some(Body::Attest(request)) => crate::attest::answer(group, request).await.map(Body::AttestAnswer),
         Some(Body::Vote(vote)) => {
             let request = wire::vote_request_in(&vote)?;
             let rest = group.rest();
@@ -172,6 +173,7 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
             | Body::VoteAnswer(_)
             | Body::TransferAnswer(_)
             | Body::RestAnswer(_)
+            | Body::AttestAnswer(_)
             | Body::Pulse(_)
             | Body::Error(_),
         )

@@ -4,7 +4,7 @@
 //! apply what it missed. Whoever proposes can therefore ask how far behind the majority is, and propose less.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Mutex, PoisonError};
 
 use marchland_types::{LogIndex, ReplicaId};
@@ -35,6 +35,10 @@ pub(crate) struct Standby {
     pub(crate) is_cheap: AtomicBool,
     /// Changes when followers should learn of the latest commit at once.
     pub(crate) hurry: watch::Sender<()>,
+    /// See [`Group::expect_attestations`](crate::Group::expect_attestations).
+    pub(crate) attests: AtomicBool,
+    /// The replica that last attested a hash in time, and is asked first.
+    pub(crate) attester: AtomicU64,
 }
 
 impl Standby {

@@ -7,11 +7,14 @@ use bytes::Bytes;
 use marchland_proto::cluster::{EdgePlayers, GhostPost};
 use marchland_proto::storage::GhostBatch;
 use marchland_region_core::{shrink_ghosts, whole_ghosts};
+use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use marchland_types::{GroupId, level};
 use tokio::sync::Notify;
 
 /// Neighbours whose ghosts wait for the next tick. More than any region borders on; a peer cannot make it larger.
 pub(crate) const SHOWING_MAX: usize = 64;
+/// The ghosts in one message to another node.
+const SENT_MAX_BYTES: usize = CLUSTER_MESSAGE_MAX_BYTES * 3 / 4;
 
 /// Clones share it.
 #[derive(Clone, Default)]
@@ -115,16 +118,27 @@ pub struct SentGhosts {
 }
 
 impl SentGhosts {
-    /// Replaces ghosts by their changes. The posts must then be sent, in order.
-    pub fn shrink(&mut self, posts: &mut [GhostPost]) {
-        for GhostPost { to_group, batch, .. } in posts {
-            let Some(batch) = batch else { continue };
+    /// Replaces ghosts by their changes, and drops the posts that do not fit into one message. They fit into a later
+    /// one, when the others have shrunk. The posts must then be sent, in order.
+    pub fn shrink(&mut self, posts: &mut Vec<GhostPost>) {
+        let mut size_bytes = 0;
+        posts.retain_mut(|GhostPost { to_group, batch, .. }| {
+            let Some(batch) = batch else { return true };
             let pair = (*to_group, batch.from_group);
-            let previous = self.in_this_call.insert(pair, batch.ghosts.clone());
-            if let Some(base) = self.in_last_call.as_mut().and_then(|last| previous.or(last.remove(&pair))) {
-                shrink_ghosts(batch, &base);
+            let whole = batch.ghosts.clone();
+            if let Some(last) = &self.in_last_call
+                && let Some(base) = self.in_this_call.get(&pair).or(last.get(&pair))
+            {
+                shrink_ghosts(batch, base);
             }
-        }
+            let batch_bytes = batch.ghosts.len() + batch.changes.len();
+            if size_bytes + batch_bytes > SENT_MAX_BYTES {
+                return false;
+            }
+            size_bytes += batch_bytes;
+            self.in_this_call.insert(pair, whole);
+            true
+        });
     }
 
     /// Unless the node has kept all batches of a call, the next call has whole ones.
@@ -142,7 +156,7 @@ mod tests {
     fn changes_are_sent_only_while_the_receiver_confirms_its_bases() {
         let whole = GhostBatch { ghosts: vec![1; 590].into(), ..GhostBatch::default() };
         let send = |sent: &mut SentGhosts| {
-            let mut posts = [GhostPost { batch: Some(whole.clone()), ..GhostPost::default() }];
+            let mut posts = vec![GhostPost { batch: Some(whole.clone()), ..GhostPost::default() }];
             sent.shrink(&mut posts);
             posts[0].batch.take().unwrap()
         };

@@ -39,6 +39,7 @@ use crate::outlets::{Outlets, Ownership};
 use crate::port::{RegionFacts, RulesFacts, SkippedFact};
 use crate::rate::TickRate;
 use crate::region_time::RegionTime;
+use crate::secrets::Secrets;
 use crate::slot::Fence;
 use crate::twin::Twin;
 use crate::usage::Usage;
@@ -48,6 +49,9 @@ type TellTaken = oneshot::Sender<(u64, CutNumber)>;
 
 /// Monotonic time, and the clock of the world in milliseconds once that is known.
 pub(crate) type Now = Arc<dyn Fn() -> (Duration, Option<u64>) + Send + Sync>;
+
+/// See [`Clock::downtime_ms`](marchland_types::seam::Clock::downtime_ms).
+pub(crate) type Downtime = Arc<dyn Fn() -> Option<u64> + Send + Sync>;
 
 /// Why entries were not applied.
 #[derive(Debug)]
@@ -81,6 +85,8 @@ pub(crate) struct ReplicaOptions {
     pub(crate) me: ReplicaId,
     pub(crate) genesis: Genesis,
     pub(crate) now: Now,
+    pub(crate) downtime: Downtime,
+    pub(crate) secrets: Secrets,
     /// Longer than this, and an entry is counted as one that took too long.
     pub(crate) step: Duration,
     /// What it shows its neighbours goes there.
@@ -102,6 +108,10 @@ pub(crate) struct Replica<G: Game> {
     effects: Effects<G>,
     applied: Applied,
     now: Now,
+    downtime: Downtime,
+    /// Since when this owner has waited to learn the world's downtime.
+    awaits_downtime_since: Option<Duration>,
+    secrets: Secrets,
     role: Role,
     hub: Hub,
     backlog: Backlog,
@@ -143,8 +153,19 @@ pub(crate) struct Replica<G: Game> {
 impl<G: Game> Replica<G> {
     /// Before its first entry; in another one's place if the outlets are that one's.
     pub(crate) fn new(options: ReplicaOptions, game: Arc<Mutex<Arc<G>>>, outlets: Outlets) -> Self {
-        let ReplicaOptions { group, region: id, me, genesis, now, step, ghosts, provenance, checks_determinism } =
-            options;
+        let ReplicaOptions {
+            group,
+            region: id,
+            me,
+            genesis,
+            now,
+            downtime,
+            secrets,
+            step,
+            ghosts,
+            provenance,
+            checks_determinism,
+        } = options;
         let role = *outlets.roles.borrow();
         let region = Region::new(crate::machine::lock(&game).clone());
         Self {
@@ -158,6 +179,9 @@ impl<G: Game> Replica<G> {
             effects: Effects::default(),
             applied: Applied::default(),
             now,
+            downtime,
+            awaits_downtime_since: None,
+            secrets,
             role,
             hub: Hub::new(group, id),
             arrivals: outlets.arrivals.clone(),

@@ -12,9 +12,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use marchland_raft::{Fit, Group};
-use marchland_region_core::{RulesId, activate_rules};
+use marchland_region_core::RulesId;
 use marchland_types::point;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -47,14 +46,14 @@ pub async fn run_switch(machine: Arc<dyn RegionUnit>, group: Group) {
         };
         let Ok(awaits) = awaits else { return };
         if awaits.awaited == Some(awaits.build) {
-            lift(&group, awaits.build, awaits.build_behaviour).await;
+            lift(&*machine, &group, awaits.build, awaits.build_behaviour).await;
             continue;
         }
         let awaited = awaits.awaited.unwrap_or_default();
         let keeps_rules = match machine.try_published(awaited).await {
             Some(Ok(_)) => {
                 // Only an upgrade raises the behaviour, because that needs every node.
-                lift(&group, awaited, awaits.behaviour).await;
+                lift(&*machine, &group, awaited, awaits.behaviour).await;
                 false
             }
             Some(Err(reason)) => {
@@ -64,7 +63,7 @@ pub async fn run_switch(machine: Arc<dyn RegionUnit>, group: Group) {
             None => !hand_over(&*machine, &group, &awaits).await,
         };
         if keeps_rules {
-            lift(&group, awaits.state.unwrap_or_default(), awaits.behaviour).await;
+            lift(&*machine, &group, awaits.state.unwrap_or_default(), awaits.behaviour).await;
         }
     }
 }
@@ -108,9 +107,9 @@ async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts)
     true
 }
 
-async fn lift(group: &Group, to: RulesId, behaviour: u32) {
+async fn lift(machine: &dyn RegionUnit, group: &Group, to: RulesId, behaviour: u32) {
     point!("rules.before_activate");
-    match group.propose(Bytes::from(activate_rules(to, behaviour))).await {
+    match group.propose(machine.activation(to, behaviour)).await {
         Ok(_) => tracing::info!(group = %group.id(), rules = %to, "region resumed"),
         Err(error) => {
             tracing::warn!(group = %group.id(), rules = %to, %error, "the region is still waiting for its rules");

@@ -6,12 +6,14 @@ use glam::Vec2;
 use marchland_region_core::InventoryError;
 
 use crate::Entity;
+use crate::limits::SEARCH_MAX_M;
 use crate::wire::DecodeError;
 
 /// The result of a handler.
 pub type Result<T = (), E = Error> = std::result::Result<T, E>;
 
-/// Fails a handler and undoes everything that it did. The caller of a route receives the text.
+/// Fails a handler and undoes everything that it did. The caller of a route receives the text, unless that
+/// describes the server's internals.
 ///
 /// [`Error::Refused`] is a normal outcome. The other variants usually mean a mistake in the rules, so they are logged.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
@@ -65,6 +67,15 @@ pub enum Error {
     Misused(&'static str),
     #[error("{registered} handles this state and message, not {wanted}; give each its own type of message")]
     OtherHandler { wanted: &'static str, registered: &'static str },
+    #[error(
+        "a search reaches {reach_m} m from its handler's entity, but the limit is {SEARCH_MAX_M} m on a map that can be \
+         split; to search farther, send a message to `To.regions()`"
+    )]
+    TooFar { reach_m: u32 },
+    #[error("this region does not see all of the place that is searched")]
+    Unseen,
+    #[error("the entity is crossing a border; try again")]
+    Crossing,
 }
 
 impl Error {
@@ -73,9 +84,41 @@ impl Error {
         matches!(self, Self::Refused(_) | Self::Undeliverable(_) | Self::MailboxFull)
     }
 
-    /// Whether it ends when a queue drains or an upgrade finishes.
+    /// Whether it ends when a queue drains, an upgrade finishes or an entity has crossed.
     pub(crate) fn is_temporary(&self) -> bool {
-        matches!(self, Self::Congested | Self::NoHandler)
+        matches!(self, Self::Congested | Self::NoHandler | Self::Unseen | Self::Crossing)
+    }
+
+    /// The same outcome without the names of types, handlers and limits, which only developers should see.
+    pub(crate) fn without_details(self) -> Self {
+        match self {
+            Self::NoComponent { .. } => Self::Refused("that is not possible".into()),
+            Self::Limit { .. } => Self::Refused("that would exceed a limit of the server".into()),
+            Self::NotRegistered { .. }
+            | Self::Unreadable { .. }
+            | Self::Misused(_)
+            | Self::OtherHandler { .. }
+            | Self::TooFar { .. } => Self::Misused("the server's rules have an error"),
+            Self::Refused(_)
+            | Self::Malformed(_)
+            | Self::NoEntity(_)
+            | Self::Remote(_)
+            | Self::NotACharacter(_)
+            | Self::IsACharacter(_)
+            | Self::Blocked(_)
+            | Self::Congested
+            | Self::Item(_)
+            | Self::Panicked
+            | Self::Script(_)
+            | Self::Hung
+            | Self::NoHandler
+            | Self::NotLoaded
+            | Self::Skipped
+            | Self::Undeliverable(_)
+            | Self::MailboxFull
+            | Self::Unseen
+            | Self::Crossing => self,
+        }
     }
 
     pub(crate) fn check_limit(found: usize, limit: usize, what: impl FnOnce() -> String) -> Result {

@@ -25,6 +25,11 @@ pub const ENTITY_MAX_BYTES: usize = 32 * 1024;
 pub const ENTITY_TIMERS_MAX: usize = 256;
 /// One resource. It is copied and hashed whenever it changes.
 pub const RESOURCE_MAX_BYTES: usize = 1024 * 1024;
+/// A resource that a merge hands to another region. If its hook fails, it is kept in a row.
+pub const MERGED_MAX_BYTES: usize = 24 * 1024;
+/// How far from its handler's entity a search may reach on a map that can be split. A region sees 40 m beyond its
+/// borders, and keeps its entities until they are 4 m beyond them.
+pub const SEARCH_MAX_M: f32 = marchland_region_core::GHOST_BAND_M - marchland_region_core::HYSTERESIS_M;
 /// Messages to entities that one route, timer or tick may cause. It ends handlers that answer each other forever.
 pub const MESSAGES_MAX: usize = 65_536;
 /// All refunds of one message, over all its hops.

@@ -156,7 +156,7 @@ impl Default for Chat {
 }
 
 impl Chat {
-    /// Sets how far local chat carries, which is 30 m by default.
+    /// Sets how far local chat carries, which is 30 m by default, and at most [`Ctx::search_max_m`].
     #[must_use]
     pub fn radius(self, radius_m: f32) -> Self {
         Self { radius_m, ..self }
@@ -266,7 +266,8 @@ fn say(ctx: &mut Ctx<'_>, who: Entity, ChatSay { channel, to, text }: ChatSay) -
     let (chat, id) = (ctx.setting::<Chat>()?, line.from);
     Ok(match channel {
         ChatChannel::Local => {
-            let near = ctx.near_3d(ctx.position_3d(who)?, chat.radius_m).into_iter().filter(|it| ctx.notices(*it, who));
+            let radius_m = chat.radius_m.exact_min(ctx.search_max_m());
+            let near = ctx.near_3d(ctx.position_3d(who)?, radius_m).into_iter().filter(|it| ctx.notices(*it, who));
             let near = near.filter_map(|it| ctx.character_id(it));
             let others = near.filter(|other| *other != id).take(marchland::limits::PUSH_RECIPIENTS_MAX - 1);
             forward(relay, id, Relay { line, nearby: others.chain([id]).collect() })

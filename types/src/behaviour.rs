@@ -107,6 +107,8 @@ pub enum Change {
     RequestSetters,
     /// Players are not sent the text of an internal error.
     PrivateErrors,
+    /// Where a game's own Rust runs, a majority stores each tick's state hash before its effects are published.
+    AttestedTicks,
 }
 
 impl Change {
@@ -157,7 +159,8 @@ impl Change {
             | Self::RefundedFees
             | Self::AgreedPrices
             | Self::RequestSetters
-            | Self::PrivateErrors => 7,
+            | Self::PrivateErrors
+            | Self::AttestedTicks => 7,
         }
     }
 

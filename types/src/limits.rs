@@ -29,6 +29,8 @@ pub const VISIBLE_DEFAULT: usize = 32;
 pub const VIEW_RADIUS_M: f32 = 50.0;
 /// A region knows the regions within this distance of its area. It is farther than authority and ghosts reach.
 pub const NEIGHBOURS_WITHIN_M: f32 = 64.0;
+/// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
+pub const SIDE_MIN_M: f32 = 64.0;
 
 /// Largest WebSocket message that a client may send, except for `Hello`.
 pub const CLIENT_MESSAGE_MAX_BYTES: usize = 4 * 1024;

@@ -19,6 +19,12 @@ pub trait Clock: Clone + Send + Sync + 'static {
     fn agreed_ms(&self) -> Option<u64> {
         Some(self.wall_ms())
     }
+
+    /// How long this machine's world has been down in all, in milliseconds. `None` until a majority of its nodes has
+    /// been heard, also after an outage.
+    fn downtime_ms(&self) -> Option<u64> {
+        Some(0)
+    }
 }
 
 /// A source of unpredictable bytes: secrets, ids of data folders, jitter.

@@ -17,7 +17,7 @@ impl AdminCommand {
     /// It lists those that only read, so that a new subcommand counts as a change.
     pub(super) fn may_change(&self) -> bool {
         match self {
-            Self::Health { acknowledge } => *acknowledge,
+            Self::Health { acknowledge, accept_loss } => *acknowledge || *accept_loss,
             Self::Maps { close, open } => close.is_some() || open.is_some(),
             Self::Cluster { .. } | Self::Events(_) | Self::Backup(_) => false,
             Self::Character { .. } | Self::Certs(_) | Self::Dashboard(_) => true,

@@ -178,6 +178,10 @@ enum AdminCommand {
         /// Clear the findings about replicas that have diverged. Requires the admin role.
         #[arg(long)]
         acknowledge: bool,
+        /// Resume the regions that have halted because no replica has the state that players saw. This undoes some of
+        /// their commands. Requires the admin role.
+        #[arg(long, conflicts_with = "acknowledge")]
+        accept_loss: bool,
     },
     /// Inspect the cluster.
     Cluster {
@@ -452,12 +456,17 @@ impl AdminArgs {
                     .order(Change::Relocate(RegionMove { region: *region, to: to.unwrap_or(0), from: 0 }), order)
                     .await
             }
-            AdminCommand::Health { acknowledge: true } => {
+            AdminCommand::Health { accept_loss: true, .. } => {
+                let result = divergences::accept_loss(&cluster).await?;
+                put(out, self.json, &result, divergences::describe_loss)?;
+                Ok(Outcome::Well)
+            }
+            AdminCommand::Health { acknowledge: true, .. } => {
                 let result = divergences::acknowledge(&cluster).await?;
                 put(out, self.json, &result, divergences::describe)?;
                 Ok(if result.health.well { Outcome::Well } else { Outcome::Wrong })
             }
-            AdminCommand::Health { acknowledge: false } => {
+            AdminCommand::Health { .. } => {
                 let health = ask_all(&cluster).await.health();
                 put(out, self.json, &health, wellness)?;
                 Ok(if health.well { Outcome::Well } else { Outcome::Wrong })

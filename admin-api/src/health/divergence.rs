@@ -35,6 +35,8 @@ pub struct Divergence {
     pub times: u64,
     /// Whether the region went on without the state that players had seen.
     pub may_have_undone: bool,
+    /// Whether the region waits for that state, or for an operator who accepts its loss.
+    pub is_halted: bool,
     /// The node that has found it. Others keep copies.
     #[serde(skip)]
     pub(crate) node: NodeId,
@@ -52,6 +54,7 @@ impl From<&DivergenceReport> for Divergence {
             },
             times: report.times,
             may_have_undone: report.may_have_undone,
+            is_halted: report.is_halted,
             node: NodeId(report.node),
         }
     }
@@ -60,6 +63,12 @@ impl From<&DivergenceReport> for Divergence {
 impl Divergence {
     pub(super) fn cause(&self) -> String {
         let Self { group, tick, times, .. } = self;
+        if self.is_halted {
+            return format!(
+                "{group} is HALTED: no running replica has the state that players saw after tick {tick}. The rules are \
+                 not deterministic, were changed without a new version, or a machine is faulty"
+            );
+        }
         let parts =
             if self.components.is_empty() { String::new() } else { format!(" in {}", self.components.join(", ")) };
         let again = if *times > 1 { format!(", and at least {times} times in all") } else { String::new() };
@@ -75,6 +84,11 @@ impl Divergence {
     }
 
     pub(super) fn remedy(&self) -> String {
+        if self.is_halted {
+            return "Start every node that is down, with the executable that it ran before. If that does not help, run \
+                    `marchland admin health --accept-loss`, which undoes some commands."
+                .into();
+        }
         let check = if self.may_have_undone { "Run `marchland verify`. " } else { "" };
         let fix = match self.likely_cause {
             LikelyCause::DifferentExecutables => {
@@ -82,7 +96,7 @@ impl Divergence {
             }
             LikelyCause::NondeterministicRules => {
                 "Look for a rule or a setting that reads the clock, a file, the environment or a static, or iterates a \
-                 HashMap; `marchland dev` finds most. Until then, every tick waits for a second replica, which slows \
+                 HashMap; `marchland dev` finds most. Until then, every tick takes a second commit, which slows \
                  commands."
             }
         };
@@ -91,7 +105,7 @@ impl Divergence {
 
     /// Merges another node's report, and returns whether it is about the same region and cause.
     pub(crate) fn absorb(&mut self, other: &Self) -> bool {
-        if self.group != other.group || self.likely_cause != other.likely_cause {
+        if self.group != other.group || self.likely_cause != other.likely_cause || self.is_halted != other.is_halted {
             return false;
         }
         if self.components.is_empty() || (other.tick < self.tick && !other.components.is_empty()) {
@@ -159,6 +173,7 @@ mod tests {
             other_executable: 2,
             times: 1,
             may_have_undone: false,
+            is_halted: false,
             node,
         }
     }

@@ -27,6 +27,7 @@ export async function spreadCoins(edge, admin, total) {
     await admin(`ledger grant Cheat coin ${total} --reason exploit`);
     await admin('ledger grant Fence plank 1 --reason bait');
     await until(() => fence.own.Wallet?.amounts.size && cheat.own.Wallet?.amounts.size);
+    await fence.call('market.terms');
     const listing = await fence.call('market.sell', { lot: { asset: 'plank', count: 1 }, price: total / 5 });
     [fence, mule].forEach((it) => it.leave());
 

@@ -95,6 +95,7 @@ fn of_two_players_at_a_border_one_picks_a_pile_up() {
 #[test]
 fn a_short_stack_cannot_be_used_many_times_at_once() {
     let (mut world, ada, _) = start();
+    world.act(ada, "vendor.quote", deal("carve", 1)).unwrap();
     let calls = [(); 8].map(|()| world.begin(ada, "vendor.deal", deal("carve", 1)));
     assert_eq!(calls.into_iter().filter_map(|call| world.outcome(call).ok()).count(), 2);
     assert_eq!((has(&mut world, ada), world.supply("sword").minted["vendor"]), ([98, 2], 2));

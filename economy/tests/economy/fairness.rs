@@ -68,7 +68,7 @@ fn a_closed_door_is_in_the_way_but_a_vendors_own_body_is_not() {
     for is_open in [false, true] {
         world.insert(door, Wall { is_open, ..wall });
         settle(&mut world);
-        assert_eq!(world.act(ada, "vendor.deal", deal("buy", &[])).is_ok(), is_open);
+        assert_eq!(crate::make_deal(&mut world, ada, "buy", &[]).is_ok(), is_open);
         assert_eq!(world.act(ada, "trade.open", TradeOpen { partner: bob }).is_ok(), is_open);
         assert_eq!(world.act(ada, "bag.pick_up", BagPickUp::default()).is_ok(), is_open);
     }
@@ -184,7 +184,7 @@ fn a_quote_keeps_the_item_that_the_server_chose() {
 }
 
 #[test]
-fn a_forgotten_price_that_a_hook_sets_needs_a_quote() {
+fn a_forgotten_price_needs_a_quote() {
     let deals = String::from_iter((0..300).map(|id| format!("\nd{id},3 gold,1 wood")));
     let mut world = TestWorld::new(|app: &mut App| {
         app.assets(csv(ASSETS)).plugin(Vendors::new(csv(&format!("id,takes,gives{deals}"))));
@@ -197,7 +197,7 @@ fn a_forgotten_price_that_a_hook_sets_needs_a_quote() {
         next = Some(page.next).filter(|it| !it.is_empty());
     }
     world.mint(ada, ("gold", 90));
-    refused(world.act(ada, "vendor.deal", deal("d0", &[])), "the price has changed");
+    refused(world.act(ada, "vendor.deal", deal("d0", &[])), "look at the price first");
     world.act(ada, "vendor.quote", deal("d0", &[])).unwrap();
     world.act(ada, "vendor.deal", deal("d0", &[])).unwrap();
 }
@@ -209,7 +209,7 @@ fn a_vendor_in_a_solid_block_is_not_reached_through_another_wall() {
     for (x, is_reached) in [(97.0, true), (98.0, false)] {
         world.spawn(Vec2::new(x, 100.0), Wall::new(Vec2::splat(0.6)));
         settle(&mut world);
-        assert_eq!(world.act(ada, "vendor.deal", deal("buy", &[])).is_ok(), is_reached);
+        assert_eq!(crate::make_deal(&mut world, ada, "buy", &[]).is_ok(), is_reached);
     }
 }
 

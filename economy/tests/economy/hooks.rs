@@ -70,7 +70,9 @@ fn two_buyers_across_a_border_share_one_stock() {
     });
     let vendor = smith(&mut world);
     world.insert(vendor, Stock { left: 1 });
-    assert_eq!(world.call::<VendorOffers>(bob, "vendor.offers", VendorBrowse::default()).unwrap().offers.len(), 2);
+    for who in [bob, ada] {
+        assert_eq!(world.call::<VendorOffers>(who, "vendor.offers", VendorBrowse::default()).unwrap().offers.len(), 2);
+    }
     let [first, second] = [ada, bob].map(|who| world.begin(who, "vendor.deal", deal("buy", &[])));
     world.outcome(first).unwrap();
     refused(world.outcome(second), "sold out");
@@ -88,7 +90,7 @@ fn a_sold_item_comes_back_as_it_was_for_the_price_that_the_rules_set() {
     smith(&mut world);
     let items = [0, 9].map(|level| rune_sword(&mut world, ada, level));
     let best = world.goods(ada).select(items[1]);
-    items.into_iter().for_each(|item| world.act(ada, "vendor.deal", deal("sell", &[item])).unwrap());
+    items.into_iter().for_each(|item| crate::make_deal(&mut world, ada, "sell", &[item]).unwrap());
     let sale = world.call::<VendorSales>(ada, "vendor.sold", ()).unwrap().sales.remove(0);
     refused(world.act(ada, "vendor.buy_back", VendorSale { price: Vec::new(), ..sale.clone() }), "not enough");
     refused(world.act(ada, "vendor.buy_back", VendorSale { vendor: String::new(), ..sale.clone() }), "no longer");

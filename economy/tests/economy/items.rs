@@ -31,7 +31,7 @@ fn every_source_gives_an_item_its_initial_data() {
         app.on_new_item(|ctx, who, _, runes: &mut Runes| ctx.name(who).map(|name| runes.maker = name.repeat(40)));
     });
     world.mint(ada, ("sword", 1));
-    world.act(ada, "vendor.deal", deal("carve", &[])).unwrap();
+    crate::make_deal(&mut world, ada, "carve", &[]).unwrap();
     world.character_command("goods.grant", "Ada", json!({ "asset": "sword", "count": 1, "reason": "x" })).unwrap();
     let BagDetails { items } = world.seen_by(ada, ada).unwrap();
     let expected = json!({ "level": 3, "maker": "Ada".repeat(40) }).to_string();

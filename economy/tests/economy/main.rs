@@ -6,6 +6,7 @@ extern crate marchland_rules as marchland;
 mod bag;
 mod custody;
 mod fairness;
+mod fees;
 mod game_mail;
 mod guild_bank;
 mod hooks;
@@ -82,6 +83,15 @@ fn deal(offer: &str, items: &[ItemId]) -> marchland_economy::vendors::VendorDeal
     marchland_economy::vendors::VendorDeal { offer: offer.into(), times: 1, items: items.to_vec() }
 }
 
+/// Asks for the price, as a client must, and makes the deal.
+fn make_deal(world: &mut TestWorld, who: Entity, offer: &str, items: &[ItemId]) -> Result<(), Refused> {
+    world.act(who, "vendor.quote", deal(offer, items)).and_then(|()| world.act(who, "vendor.deal", deal(offer, items)))
+}
+
+fn ask_for_terms(world: &mut TestWorld, who: Entity) {
+    ["mail.terms", "market.terms"].into_iter().for_each(|route| world.act(who, route, ()).unwrap());
+}
+
 fn start() -> (TestWorld, Entity, Entity) {
     start_with(|_| {})
 }
@@ -93,6 +103,7 @@ fn start_with(more: fn(&mut App)) -> (TestWorld, Entity, Entity) {
         let who = world.join(name);
         [10.0, 1.0].into_iter().for_each(|far| world.place(who, Vec2::new(100.0 + side * far, 100.0)));
         world.mint(who, Goods::of("gold", 100).and(("wood", 10)));
+        ask_for_terms(&mut world, who);
         who
     });
     assert_ne!(world.region_of(ada), world.region_of(bob));

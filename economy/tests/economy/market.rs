@@ -175,6 +175,7 @@ fn browsing_finds_the_lowest_prices_by_category_and_name() {
     let assets = csv(&format!("id,form,name,category\n{filler}{rows}"));
     let mut world = TestWorld::new(|app: &mut App| _ = app.assets(assets).plugin(Market::new("gold")));
     let ada = world.join("Ada");
+    world.act(ada, "market.terms", ()).unwrap();
     let [cheap, ..] = [("axe", 3), ("axe", 5), ("mace", 7), ("oil", 9)].map(|(asset, price)| {
         world.mint(ada, (asset, 1));
         world.call::<MarketListing>(ada, "market.sell", MarketSell { lot: Lot::new(asset, 1), price }).unwrap()

@@ -39,7 +39,7 @@ fn loot_pushes_out_no_other_class_and_each_expires_in_its_time() {
     });
     world.restart_after_each_tick(false);
     smith(&mut world);
-    world.act(ada, "vendor.deal", deal("buy", &[])).unwrap();
+    crate::make_deal(&mut world, ada, "buy", &[]).unwrap();
     world.website_command("shop", "Ada", json!({}), "order 1").unwrap();
     world.run(ada, move |ctx| ctx.mint(ada, ("gem", 1), "raid")).unwrap();
     let to = world.character_id(bob);

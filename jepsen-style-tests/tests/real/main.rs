@@ -16,6 +16,7 @@ mod copies;
 mod descriptors;
 mod desk;
 mod dev;
+mod dice;
 mod dilation;
 mod economy;
 mod failover;
@@ -218,6 +219,9 @@ const TESTS: &[Test] = &[
     shared(Gate, "stored_mutes: a stored world of behaviour 6 lists its mutes", |scene| Box::pin(stored::mutes(scene))),
     shared(Gate, "stored_groups: a world with added groups gets more", |scene| Box::pin(stored::groups(scene))),
     shared(Gate, "stored_scripts: a stored game in GDScript replays", |scene| Box::pin(stored::scripts(scene))),
+    shared(Gate, "dice: rolls are independent across worlds, regions, instances, refusals and a restore", |scene| {
+        Box::pin(dice::run(scene))
+    }),
     shared(Gate, "stored_published: a stored world keeps its published rules", |scene| {
         Box::pin(stored::published(scene))
     }),

@@ -337,7 +337,7 @@ pub async fn published(demo: &Scene) -> anyhow::Result<Outcome> {
 }
 
 /// Builds the server of a game in GDScript.
-async fn with_server_of(demo: &Scene, game: &Path) -> anyhow::Result<Scene> {
+pub async fn with_server_of(demo: &Scene, game: &Path) -> anyhow::Result<Scene> {
     let server = demo.folder.join("server");
     let built = demo.binary.command().args(["build", "--out"]).arg(&server).current_dir(game).output().await?;
     ensure!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));

@@ -27,8 +27,9 @@ use marchland_admin::{
 use marchland_edge::Edge;
 use marchland_proto::cluster::{
     BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReport,
-    InspectCode, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply, OperateRequest, RealmStatus,
-    RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply,
+    DivergenceReports, InspectCode, InspectReply, InspectRequest, Journal, MoveOwnerReply, OperateReply,
+    OperateRequest, RealmStatus, RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply,
+    StatusReply, TakeCutReply,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::storage::Genesis;
@@ -337,8 +338,12 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
         }
     }
 
-    fn acknowledge_divergences(&self, seen: &[DivergenceReport]) -> Vec<DivergenceReport> {
-        self.divergences.acknowledge(seen);
+    fn acknowledge_divergences(&self, seen: &DivergenceReports) -> Vec<DivergenceReport> {
+        if seen.accepts_loss {
+            self.divergences.accept_loss(&seen.reports);
+        } else {
+            self.divergences.acknowledge(&seen.reports);
+        }
         self.divergences.all()
     }
 

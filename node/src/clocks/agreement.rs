@@ -99,6 +99,12 @@ impl Agreement {
         });
     }
 
+    /// Whether a majority of the nodes has answered at or after `since`, counting this one.
+    pub(super) fn has_majority_since(&self, since: Duration) -> bool {
+        let answered = self.peers.values().filter(|peer| peer.answered_at >= since).count();
+        (answered + usize::from(self.is_one)) * 2 > self.nodes
+    }
+
     /// The agreed time less this node's monotonic time, in milliseconds; `None` until a majority was heard.
     pub(super) fn ahead_ms(&self) -> Option<i64> {
         self.ahead_ms

@@ -69,9 +69,12 @@ pub fn guide_json(guide: Option<&Guide>) -> String {
 
 /// [`guide_json`], with the game's schema in the field `schema` if it has one.
 pub fn game_json(guide: Option<&Guide>, schema: Option<&str>) -> String {
-    let Some(schema) = schema.and_then(|schema| serde_json::from_str::<Value>(schema).ok()) else {
+    let Some(mut schema) = schema.and_then(|schema| serde_json::from_str::<Value>(schema).ok()) else {
         return guide.map_or(Value::Null, guide_value).to_string();
     };
+    if let Some(components) = schema.get_mut("components").and_then(Value::as_array_mut) {
+        components.retain(|component| component["seen_by"] != "server");
+    }
     let mut game = guide_value(guide.unwrap_or(&Guide::default()));
     game["schema"] = schema;
     game.to_string()

@@ -115,6 +115,7 @@ impl<'a, S: Seams> Start<'a, S> {
     pub(crate) async fn serve_port(&mut self) -> Result<oneshot::Sender<()>, NodeError> {
         let Self { seams, settings, source, ref front, ref regions, .. } = *self;
         let clock = source.clock.clone();
+        self.watchers.spawn(clock.uptime.keep(seams.disk(), seams.executor(), &settings.data).boxed());
         self.watchers.spawn(clock.clone().compare(self.peers.clone(), self.members.clone()).boxed());
         let mut routes = tonic::service::Routes::builder();
         routes.add_service(

@@ -41,6 +41,7 @@ fn on_wire(census: Census) -> RegionCensus {
         entities: census.entities.concat(),
         leaving: census.leaving as u64,
         has_timers: census.has_timers,
+        unmergeable: census.unmergeable.unwrap_or_default(),
     }
 }
 

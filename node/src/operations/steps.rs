@@ -62,7 +62,7 @@ impl<S: Seams> Operations<S> {
     async fn find_spare(&self, region: u32, all: &DirectoryOperations) -> Result<Step, String> {
         let model = self.running(region).await?.model;
         for spare in &all.spares {
-            let is_unused = |census: Census| census.leaving == 0 && !census.has_timers;
+            let is_unused = |census: Census| census.leaving == 0 && !census.has_timers && census.unmergeable.is_empty();
             if !all.running.iter().any(|other| holds(other, spare.region))
                 && self.running(spare.region).await.is_ok_and(is_unused)
             {
@@ -91,6 +91,10 @@ impl<S: Seams> Operations<S> {
             return Ok(Step::Failed(format!(
                 "{players} players and {entities} entities do not fit: a region holds {SESSIONS_PER_REGION_MAX} and {ENTITIES_MAX}"
             )));
+        }
+        let Census { unmergeable, .. } = self.running(region).await?;
+        if !unmergeable.is_empty() {
+            return Ok(Step::Failed(format!("region {region} {unmergeable}")));
         }
         self.redraw([region, into]).await
     }

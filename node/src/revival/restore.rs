@@ -107,7 +107,7 @@ pub fn restore_with<'a>(
             Err(error) => return Err(before.undo(error)),
         };
         // A node that was started here, and never became part of a world, has left these.
-        before.overwrites(&["node", "members", "log", "checkpoints", "keyed", crate::game::folder::FOLDER]);
+        before.overwrites(&["node", "members", "log", "checkpoints", "keyed", "uptime", crate::game::folder::FOLDER]);
         let filled = fill(&mut stopped, config, served, (shelf, backup), plan).await;
         stopped.storage.close().await;
         drop(stopped.keyed);
@@ -125,12 +125,16 @@ async fn fill(
     let data = &config.data;
     stopped.members = Members::new(&stopped.settings);
     replace_file(&RealDisk, &data.join(UNFINISHED), b"")?;
+    // The time since the backup counts as an outage.
+    let mut uptime = marchland_proto::cluster::Uptime { seen_ms: backup.taken_ms, downtime_ms: 0 };
     for state in &backup.groups {
-        stopped
+        let downtime_ms = stopped
             .install(served, (shelf, backup), state)
             .await
             .with_context(|| format!("cannot restore {}", state.id()))?;
+        uptime.downtime_ms = uptime.downtime_ms.max(downtime_ms);
     }
+    crate::clocks::uptime::write(&RealDisk, data, uptime)?;
     stopped.install_rules(served).await.context("cannot restore the published rules")?;
     let directory = GroupId::directory(stopped.settings.world);
     let orders =
@@ -237,12 +241,13 @@ impl Stopped {
         self.log(realm, LogOp::Purge(position)).await
     }
 
+    /// Returns the world's downtime as far as the group knows it, in milliseconds.
     async fn install(
         &self,
         served: &AnyServed<Production>,
         (shelf, backup): (&Shelf, &Manifest),
         state: &GroupState,
-    ) -> anyhow::Result<()> {
+    ) -> anyhow::Result<u64> {
         let is_region = state.id().kind() == Some(GroupKind::Region);
         let region = is_region.then(|| region_to_install(served, (shelf, backup), state)).transpose()?;
         let state = region.as_ref().map_or(state, |region| &region.state);
@@ -250,6 +255,7 @@ impl Stopped {
         let (group, position) = (state.id(), Position { term: Term(1), index: LogIndex(state.index + 1) });
         let applied = Applied { position: Some(position), membership: Bytes::new() };
         let mut state_hash = 0_u64;
+        let mut downtime_ms = 0;
         if let Some(RegionToInstall { bytes, game, .. }) = &region {
             let region = game.as_ref().unwrap_or(served).game.region(RegionMachineOptions {
                 group,
@@ -259,6 +265,7 @@ impl Stopped {
                 checkpoints: self.storage.checkpoints.clone(),
                 executor: self.seams.executor(),
                 clock: NodeClock::new(self.seams.clock(), &self.members),
+                secrets: marchland_region::Secrets::fixed(),
                 build: env!("CARGO_PKG_VERSION").to_owned(),
                 budget: self.settings.budget,
                 awaits_rules: false,
@@ -271,6 +278,7 @@ impl Stopped {
             // From the checkpoint, as the node will.
             region.restored().await?;
             state_hash = region.inspect(CutNumber(0)).await.state_hash;
+            downtime_ms = marchland_region_core::state_facts(bytes)?.downtime_ms;
         } else {
             let store = self.keyed.namespace(group);
             for chunk in shelf.pages(state) {
@@ -279,6 +287,7 @@ impl Stopped {
             store.persist().await?;
         }
         same_hash(state, state_hash)?;
-        self.log(group, LogOp::Purge(position)).await
+        self.log(group, LogOp::Purge(position)).await?;
+        Ok(downtime_ms)
     }
 }

@@ -276,7 +276,9 @@ impl<'a, S: Seams> Batch<'a, S> {
                 return Ok(self.writes.merge(from..to, *limit, stored));
             }
             Query::Random => {
-                return Ok(vec![(self.leader.entropy.next_u64().to_le_bytes().to_vec().into(), Bytes::new())]);
+                let mut key = vec![0; 32];
+                self.leader.entropy.fill(&mut key);
+                return Ok(vec![(key.into(), Bytes::new())]);
             }
             Query::Region(id) => {
                 let region = directory.character(*id).await?.map_or(0, |it| it.region);

@@ -38,7 +38,7 @@ pub(crate) fn keep<D: Disk, X: Executor>(
     async move {
         let mut known = divergences.watch();
         while let Ok(reports) = known.wait_for(|known| *known != written.reports).await.map(|known| known.clone()) {
-            let changed = DivergenceReports { reports };
+            let changed = DivergenceReports { reports, accepts_loss: false };
             let (done, result) = oneshot::channel();
             let write = {
                 let (disk, path, bytes) = (disk.clone(), path.clone(), changed.encode_to_vec());

@@ -2,14 +2,16 @@
 
 use crate::audience::Groups;
 use crate::behaviour::Behaviour;
+use crate::chance::Secret;
 use crate::component::{Component, OnGhosts, Registry};
 use crate::context::{PathWanted, PathWork, Route, SearchLanes, Searches};
+use crate::downtime::{Downtime, SleptSince};
 use crate::game::Game;
 use crate::muted::Muted;
 use crate::step::{Dash, Flight};
 use crate::wall::{ForeignWalls, Solid};
 
-const OPTIONAL: [&str; 11] = [
+const OPTIONAL: [&str; 14] = [
     Muted::NAME,
     Dash::NAME,
     Solid::NAME,
@@ -21,6 +23,9 @@ const OPTIONAL: [&str; 11] = [
     PathWork::NAME,
     PathWanted::NAME,
     SearchLanes::NAME,
+    Secret::NAME,
+    Downtime::NAME,
+    SleptSince::NAME,
 ];
 
 impl Registry {
@@ -40,14 +45,21 @@ impl Registry {
         if !registry.on_ghosts.is_empty() && registry.typed::<Groups>().is_some() {
             registry.on_ghosts.insert(Groups::TAG, OnGhosts::Value);
         }
-        if !registry.resources.contains_key(&Behaviour::TAG) {
-            registry.add_lasting_resource::<Behaviour>();
-        }
+        registry.add_lasting_resource_if_free::<Behaviour>();
+        registry.add_lasting_resource_if_free::<Secret>();
+        registry.add_lasting_resource_if_free::<Downtime>();
+        registry.add_lasting_resource_if_free::<SleptSince>();
         registry.add_resource_if_free::<ForeignWalls>();
         registry.add_resource_if_free::<Searches>();
         registry.add_resource_if_free::<PathWork>();
         registry.add_resource_if_free::<SearchLanes>();
         registry
+    }
+
+    fn add_lasting_resource_if_free<R: Component>(&mut self) {
+        if !self.resources.contains_key(&R::TAG) {
+            self.add_lasting_resource::<R>();
+        }
     }
 
     fn add_resource_if_free<R: Component>(&mut self) {

@@ -29,6 +29,8 @@ pub struct Census {
     pub leaving: usize,
     /// Whether any timer runs.
     pub has_timers: bool,
+    /// See [`Game::check_merge`].
+    pub unmergeable: Option<String>,
 }
 
 impl<G: Game> Region<G> {
@@ -67,6 +69,7 @@ impl<G: Game> Region<G> {
             entities: sample(world.entity_count(), false),
             leaving: self.left_behind() + under_way.count(),
             has_timers: self.next_due_ms().is_some(),
+            unmergeable: self.game.check_merge(world).err(),
         })
     }
 

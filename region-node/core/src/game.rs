@@ -179,6 +179,13 @@ pub trait Game: Send + Sync + Sized + 'static {
         None
     }
 
+    /// Whether only scripts and Marchland's own code run, which cannot be nondeterministic. Otherwise a majority of the
+    /// replicas confirms each tick's state before players see it.
+    #[doc(hidden)]
+    fn is_sandboxed(&self) -> bool {
+        false
+    }
+
     /// Makes the game's components known.
     fn components(&self, registry: &mut Registry);
 
@@ -315,6 +322,11 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// by handoff. What belongs to the region as a whole, such as a repeating timer, is started here when `before` is
     /// `None`: a region that a split makes has no [`Game::genesis`]. See also [`World::is_spare`].
     fn redrawn(&self, _ctx: &mut Context<'_, Self>, _before: Option<[[f32; 2]; 2]>) {}
+
+    /// Decides whether this region can be merged into another without loss. The error is shown to the operator.
+    fn check_merge(&self, _world: &World) -> Result<(), String> {
+        Ok(())
+    }
 
     /// The entity of a character that enters for the first time. A place in a wall is moved to the nearest free one.
     fn enter(&self, ctx: &mut Context<'_, Self>, character: CharacterId, name: &str) -> Spawn;

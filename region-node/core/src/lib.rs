@@ -5,13 +5,14 @@
 //! rules are a [`Game`] that acts through a [`Context`].
 //!
 //! What is deliberately absent: threads, clocks, entropy, files, sockets, and the platform's mathematics. Time is the
-//! tick's number and the time in its entry; chance comes from generators in the state ([`Pcg`]); whatever is iterated
+//! tick's number and the time in its entry; chance comes from a secret in that entry ([`Pcg`]); whatever is iterated
 //! is in an order that the state alone decides.
 
 mod audience;
 mod behaviour;
 mod built_in;
 mod census;
+mod chance;
 mod channel;
 mod checkpoint;
 mod codec;
@@ -22,6 +23,7 @@ mod deed;
 mod doing;
 mod dormant;
 mod dossier;
+mod downtime;
 mod drill;
 mod effects;
 mod entity;
@@ -60,6 +62,7 @@ pub use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, Ite
 pub use crate::audience::GROUPS_MAX;
 pub use crate::behaviour::{NewerBehaviour, entry_format};
 pub use crate::census::Census;
+pub use crate::chance::SECRET_BYTES;
 pub use crate::channel::PostError;
 pub use crate::checkpoint::{DecodeError, StoredState};
 pub use crate::codec::{CodecError, Reader, Row, Writer};
@@ -77,7 +80,7 @@ pub use crate::effects::{
 pub use crate::entity::{AUDIENCE_MAX, Audience, Body, ENTITIES_MAX, Identity, LOOK_MAX_BYTES, POSITION_MAX_M, Spawn};
 pub use crate::game::{Action, ActionName, BadParameters, Entrance, Game, LINGER_DEFAULT_MS, Letter, Order, Refusal};
 pub use crate::ghost::{
-    GHOST_BAND_M, GHOSTS_MAX, Ghost, LoggedGhosts, NEIGHBOUR_SILENT_MS, shrink_ghosts, whole_ghosts,
+    GHOST_BAND_M, GHOSTS_MAX_BYTES, Ghost, LoggedGhosts, NEIGHBOUR_SILENT_MS, shrink_ghosts, whole_ghosts,
 };
 pub use crate::goods::{Destruction, GoodsChange, GoodsCounter};
 pub use crate::ground::{Ground, Obstacles, OpenGround, TileGround, WALKER_RADIUS_M, boxes};
@@ -98,8 +101,8 @@ pub use crate::stub::Stub;
 pub use crate::template::{NoTemplate, character_template};
 pub use crate::timer::{TIMERS_MAX, Timer, TimerId};
 pub use crate::upgrade::{
-    RulesId, StateFacts, Untaken, activate_rules, asks_for_rules, order_rules, preview_rules, rules_given_by,
-    state_facts, try_rules, upgrade_state,
+    RulesId, StateFacts, Untaken, activate_rules, activate_rules_at, asks_for_rules, order_rules, preview_rules,
+    rules_given_by, state_facts, try_rules, upgrade_state,
 };
 pub use crate::view::RegionView;
 pub use crate::wall::{WALL_SIDE_MAX_M, WALLS_MAX};

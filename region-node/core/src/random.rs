@@ -1,28 +1,37 @@
-//! Randomness that is part of the state: one small generator per system, seeded from the region's genesis.
+//! The random generator that rules draw from.
 //!
-//! PCG-XSH-RR 64/32, written out here because its state must be stored, hashed and restored exactly; a test compares it
-//! with the `rand_pcg` crate. Nothing in `step` may draw from anywhere else.
+//! Handlers get ChaCha12 under a secret key, so no roll reveals another. Bots, tests and worlds before behaviour 7 get
+//! PCG-XSH-RR 64/32. That is written out here because its state must be stored, hashed and restored exactly; a test
+//! compares it with the `rand_pcg` crate.
+
+use rand_chacha::ChaCha12Rng;
+use rand_chacha::rand_core::{RngCore, SeedableRng};
 
 use crate::codec::{CodecError, Reader, Writer};
 use crate::hash::mix;
 
-/// A generator of the state. Its stream is a function of the region's seed and the system's number alone.
+/// A deterministic random generator. The one that a handler gets has a secret key, and cannot be predicted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Pcg {
-    state: u64,
-    increment: u64,
+pub struct Pcg(Source);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Source {
+    Seeded { state: u64, increment: u64 },
+    Keyed(Box<ChaCha12Rng>),
 }
 
 const MULTIPLIER: u64 = 6_364_136_223_846_793_005;
 
+fn advance(state: u64, increment: u64) -> u64 {
+    state.wrapping_mul(MULTIPLIER).wrapping_add(increment)
+}
+
 impl Pcg {
-    /// The generator with this state and stream, as in the reference implementation.
+    /// The PCG with this state and stream, as in the reference implementation. A few of its numbers reveal the rest.
     #[must_use]
     pub fn new(seed: u64, stream: u64) -> Self {
         let increment = (stream << 1) | 1;
-        let mut pcg = Self { state: seed.wrapping_add(increment), increment };
-        pcg.advance();
-        pcg
+        Self(Source::Seeded { state: advance(seed.wrapping_add(increment), increment), increment })
     }
 
     /// The generator of `system` in a region that was made with `seed`.
@@ -31,16 +40,25 @@ impl Pcg {
         Self::new(mix(seed, u64::from(system)), u64::from(system))
     }
 
-    fn advance(&mut self) {
-        self.state = self.state.wrapping_mul(MULTIPLIER).wrapping_add(self.increment);
+    /// A cryptographic generator. The streams of one key are independent.
+    #[must_use]
+    pub fn keyed(key: [u8; 32], stream: u64) -> Self {
+        let mut generator = ChaCha12Rng::from_seed(key);
+        generator.set_stream(stream);
+        Self(Source::Keyed(Box::new(generator)))
     }
 
     /// 32 random bits.
     pub fn next_u32(&mut self) -> u32 {
-        let old = self.state;
-        self.advance();
-        let shifted = (((old >> 18) ^ old) >> 27) as u32;
-        shifted.rotate_right((old >> 59) as u32)
+        match &mut self.0 {
+            Source::Keyed(generator) => generator.next_u32(),
+            Source::Seeded { state, increment } => {
+                let old = *state;
+                *state = advance(old, *increment);
+                let shifted = (((old >> 18) ^ old) >> 27) as u32;
+                shifted.rotate_right((old >> 59) as u32)
+            }
+        }
     }
 
     /// 64 random bits.
@@ -64,8 +82,9 @@ impl Pcg {
     }
 
     pub(crate) fn put(&self, out: &mut Writer) {
-        out.u64(self.state);
-        out.u64(self.increment);
+        let Source::Seeded { state, increment } = self.0 else { unreachable!("a keyed generator lasts for one entry") };
+        out.u64(state);
+        out.u64(increment);
     }
 
     pub(crate) fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -73,7 +92,7 @@ impl Pcg {
         if increment & 1 == 0 {
             return Err(CodecError::Invalid("a random stream's increment is even"));
         }
-        Ok(Self { state, increment })
+        Ok(Self(Source::Seeded { state, increment }))
     }
 }
 

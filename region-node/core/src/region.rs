@@ -323,6 +323,7 @@ impl<G: Game> Region<G> {
     }
 
     fn settle(&mut self) {
+        self.world.chance = None;
         self.world.settle();
         let mut scratch = std::mem::take(&mut self.world.scratch);
         self.state_hash = self.world.state.hash(false, &mut scratch);

@@ -138,7 +138,7 @@ pub enum Query {
     Standing(CharacterId),
     /// The answer's key is the region in which the directory last saw a character, big-endian, or 0.
     Region(CharacterId),
-    /// The answer has eight random bytes as its key.
+    /// The answer has 32 random bytes as its key.
     Random,
 }
 

@@ -20,6 +20,7 @@ use prost::Message as _;
 use crate::checkpoint::{DecodeError, StoredState};
 use crate::codec::Writer;
 use crate::component::Registry;
+use crate::downtime::Downtime;
 use crate::game::Game;
 use crate::invariants;
 use crate::region::{ENTRY_FORMAT, Region};
@@ -86,17 +87,23 @@ impl std::fmt::Display for RulesId {
 /// The entry after which a region waits for these rules, or with `activate` the one by which it has them.
 #[must_use]
 pub fn order_rules(rules: RulesId, activate: bool) -> Vec<u8> {
-    barrier_entry(rules, activate, 0)
+    barrier_entry(rules, Barrier { activate, ..Barrier::default() })
 }
 
 /// The entry that gives a region these rules, and at least this [behaviour](Game::behaviour).
 #[must_use]
 pub fn activate_rules(rules: RulesId, behaviour: u32) -> Vec<u8> {
-    barrier_entry(rules, true, behaviour)
+    activate_rules_at(rules, behaviour, 0, None)
 }
 
-fn barrier_entry(RulesId { rules_version, content_hash }: RulesId, activate: bool, behaviour: u32) -> Vec<u8> {
-    let barrier = Barrier { rules_version, content_hash, activate, behaviour };
+/// Like [`activate_rules`], with the world's time and the sum of its outages, by which a sleeping region wakes.
+#[must_use]
+pub fn activate_rules_at(rules: RulesId, behaviour: u32, now_ms: u64, downtime_ms: Option<u64>) -> Vec<u8> {
+    barrier_entry(rules, Barrier { activate: true, behaviour, now_ms, downtime_ms, ..Barrier::default() })
+}
+
+fn barrier_entry(RulesId { rules_version, content_hash }: RulesId, rest: Barrier) -> Vec<u8> {
+    let barrier = Barrier { rules_version, content_hash, ..rest };
     RegionEntry { format: ENTRY_FORMAT, body: Some(region_entry::Body::Barrier(barrier)) }.encode_to_vec()
 }
 
@@ -129,6 +136,8 @@ pub struct StateFacts {
     pub awaited: Option<RulesId>,
     /// Number of its last tick.
     pub tick: Tick,
+    /// See [`World::downtime_ms`](crate::World::downtime_ms).
+    pub downtime_ms: u64,
     /// The same as every replica with its game has.
     pub state_hash: u64,
 }
@@ -145,6 +154,7 @@ pub fn state_facts(bytes: &[u8]) -> Result<StateFacts, DecodeError> {
         rules: core.rules(),
         awaited: core.barrier,
         tick: core.tick,
+        downtime_ms: StoredState(bytes).resource::<Downtime>().map_or(0, |downtime| downtime.0),
         state_hash: state.hash(true, &mut Writer::new()),
     })
 }

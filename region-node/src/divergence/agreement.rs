@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use marchland_proto::cluster::{CompareReply, CompareRequest};
 use marchland_proto::storage::StateCheck;
-use marchland_types::{Position, Term};
+use marchland_types::{LogIndex, Position};
 use tokio::sync::watch;
 
 use super::{History, Point};
@@ -19,8 +19,8 @@ pub enum Duty {
     None,
     /// It has become the owner, and publishes nothing until it knows that it has the right state.
     TakeOver {
-        /// The term that it leads.
-        term: Term,
+        /// Its last applied entry, which is of the term that it leads.
+        applied: Position,
         /// Its state.
         point: Point,
         /// Whether the region sleeps, and so has nothing to publish.
@@ -28,8 +28,8 @@ pub enum Duty {
     },
     /// It owns the region, and publishes nothing until a majority has its state.
     Confirm {
-        /// The term that it leads.
-        term: Term,
+        /// Its last applied entry, which is of the term that it leads.
+        applied: Position,
         /// Its state.
         point: Point,
         /// Whether a majority has confirmed everything that it published before.
@@ -68,6 +68,9 @@ struct Shared {
     duty: watch::Sender<Duty>,
     is_exposed: watch::Sender<bool>,
     withholds: AtomicBool,
+    attests: AtomicBool,
+    /// Changes with the history, and when the replica stops.
+    progress: watch::Sender<()>,
     is_disputed: AtomicBool,
 }
 
@@ -87,8 +90,38 @@ impl Agreement {
     }
 
     pub(crate) fn assign(&self, duty: Duty) {
-        self.history().is_stopped = matches!(duty, Duty::Repair(_));
+        let is_stopped = matches!(duty, Duty::Repair(_));
+        self.history().is_stopped = is_stopped;
+        self.0.progress.send_if_modified(|()| is_stopped);
         self.0.duty.send_if_modified(|now| std::mem::replace(now, duty) != duty);
+    }
+
+    pub(crate) fn record(&self, point: Point, parts: &[(&'static str, u64)]) {
+        self.history().record(point, parts);
+        self.0.progress.send_replace(());
+    }
+
+    /// The hash after an entry, once that is applied. `None` if the replica has stopped before it, or has forgotten it.
+    pub(crate) async fn hash_after(&self, index: LogIndex) -> Option<u64> {
+        let mut progress = self.0.progress.subscribe();
+        loop {
+            {
+                let history = self.history();
+                if history.is_stopped || history.latest().index >= index {
+                    return history.at_index(index).map(|point| point.hash);
+                }
+            }
+            progress.changed().await.ok()?;
+        }
+    }
+
+    /// Whether the region's rules need a majority to confirm every tick, even while its replicas seem to agree.
+    pub(crate) fn attests(&self) -> bool {
+        self.0.attests.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_attests(&self, attests: bool) {
+        self.0.attests.store(attests, Ordering::Relaxed);
     }
 
     pub(crate) fn mismatch(&self) -> Option<Mismatch> {

@@ -13,6 +13,7 @@ use marchland_region_core::ENTRY_FORMAT;
 use marchland_types::{LogIndex, ReplicaId, Tick};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::reports::Loss;
 use super::{Agreement, Divergences, Duty, with_check};
 use crate::unit::RegionUnit;
 
@@ -118,8 +119,8 @@ impl Arbiter {
         match duty {
             Duty::None => return,
             Duty::Repair(mismatch) => return self.repair(mismatch).await,
-            Duty::TakeOver { term, point, is_asleep } => self.take_over(term, point, is_asleep).await,
-            Duty::Confirm { term, point, is_unpublished } => self.confirm(term, point, is_unpublished).await,
+            Duty::TakeOver { applied, point, is_asleep } => self.take_over(applied, point, is_asleep).await,
+            Duty::Confirm { applied, point, is_unpublished } => self.confirm(applied, point, is_unpublished).await,
         }
         self.machine.release(duty);
     }
@@ -206,6 +207,23 @@ impl Arbiter {
         sleep(RETRY_PAUSE).await;
     }
 
+    fn finding(&self, tick: Tick, other_executable: u32) -> DivergenceReport {
+        DivergenceReport {
+            group: self.group.id().0,
+            tick: tick.0,
+            executable: self.executable,
+            other_executable,
+            times: 1,
+            node: self.me.node().0,
+            ..DivergenceReport::default()
+        }
+    }
+
+    /// The decision to go on without the state after `tick`, which players may have seen.
+    pub(super) fn loss(&self, tick: Tick, other_executable: u32) -> Loss {
+        self.divergences.loss(self.finding(tick, other_executable))
+    }
+
     /// Keeps a finding for operators. Returns whether it is the region's first.
     pub(super) fn report(
         &self,
@@ -216,14 +234,9 @@ impl Arbiter {
     ) -> bool {
         let group = self.group.id();
         let report = DivergenceReport {
-            group: group.0,
-            tick: tick.0,
             components: components.clone(),
-            executable: self.executable,
-            other_executable,
-            times: 1,
             may_have_undone,
-            node: self.me.node().0,
+            ..self.finding(tick, other_executable)
         };
         metrics::counter!("marchland_replicas_odd_total", "group" => group.to_string()).increment(1);
         let is_new = self.divergences.record(report.clone());

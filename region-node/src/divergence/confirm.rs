@@ -1,19 +1,23 @@
 //! An owner makes sure that a majority has its state before it publishes a tick.
 //!
+//! While the replicas seem to agree, it has its hash [attested](marchland_raft::Group::attest), which takes no log
+//! entry. If they may differ, or that fails, the hash goes through the log, where it makes the others repair themselves:
+//!
 //! ```text
 //! owner      apply tick -- commit its hash -- ask ------------- publish -- next tick
 //! follower   apply tick ------- check: equal ------- answer --^
 //! follower   apply tick ------- check: differs -- repair -- answer
 //! ```
 //!
-//! The hash goes through the log, so that every later owner has to pass it. The majority makes sure that one of the
-//! voters that elect such an owner can supply the state.
+//! Either way, every later owner finds the hash. The majority makes sure that one of the voters that elect such an owner
+//! can supply the state.
 
 use std::time::Duration;
 
 use marchland_proto::cluster::Authority;
 use marchland_proto::storage::StateCheck;
-use marchland_types::{ReplicaId, Term};
+use marchland_raft::Attestation;
+use marchland_types::{Position, ReplicaId, Term};
 
 use super::arbiter::{Answer, Answers, is_majority};
 use super::{Arbiter, Point};
@@ -32,7 +36,22 @@ enum Verdict {
 
 impl Arbiter {
     /// Returns when a majority has the state at `point`.
-    pub(super) async fn confirm(&self, term: Term, point: Point, is_unpublished: bool) {
+    pub(super) async fn confirm(&self, applied: Position, point: Point, is_unpublished: bool) {
+        let attestation = Attestation { term: applied.term, index: point.index, hash: point.hash };
+        let tries_attestation = self.agreement.attests() && !self.group.may_diverge();
+        if !(tries_attestation && self.group.attest(applied, attestation).await) {
+            // Boxed, because every tick would allocate the memory for it.
+            Box::pin(self.confirm_by_log(applied.term, point, is_unpublished)).await;
+        }
+        // A repaired replica has a checkpoint. This one needs its own, because a replay may not give the same state.
+        if self.agreement.take_dispute()
+            && let Err(error) = self.group.persist_now().await
+        {
+            tracing::warn!(group = %self.group.id(), %error, "cannot write a checkpoint after a divergence");
+        }
+    }
+
+    async fn confirm_by_log(&self, term: Term, point: Point, is_unpublished: bool) {
         let tick = self.agreement.history().at_tick(point.tick);
         loop {
             let check = StateCheck { index: point.index.0, hash: point.hash, build: self.executable, is_unpublished };
@@ -49,12 +68,6 @@ impl Arbiter {
                     self.hand_over(heir, "the other replicas cannot adopt this replica's state").await;
                 }
             }
-        }
-        // A repaired replica has a checkpoint. This one needs its own, because a replay may not give the same state.
-        if self.agreement.take_dispute()
-            && let Err(error) = self.group.persist_now().await
-        {
-            tracing::warn!(group = %self.group.id(), %error, "cannot write a checkpoint after a divergence");
         }
     }
 }

@@ -32,6 +32,8 @@ pub(crate) struct History {
     digests: VecDeque<Digest>,
     names: Vec<&'static str>,
     loaded: LogIndex,
+    /// See [`Provenance::logged`](crate::Provenance::logged).
+    pub(crate) logged: LogIndex,
     /// It shares a lock with the hashes, so that an answer is true for the term that it names.
     pub(crate) term: Term,
     pub(crate) authority: Authority,
@@ -41,7 +43,7 @@ pub(crate) struct History {
 impl History {
     /// Starts again from a state that was loaded.
     pub(crate) fn restart(&mut self, loaded: LogIndex) {
-        *self = Self { loaded, term: self.term, ..Self::default() };
+        *self = Self { loaded, logged: self.logged, term: self.term, ..Self::default() };
     }
 
     pub(crate) fn record(&mut self, point: Point, parts: &[(&'static str, u64)]) {
@@ -83,9 +85,12 @@ impl History {
     pub(crate) fn answer(&self, request: &CompareRequest, executable: u32) -> CompareReply {
         let latest = self.latest();
         let (point, is_ahead) = match LogIndex(request.index) {
-            // An earlier release lets the majority outvote an owner. A replica that awaits repair must not be counted.
+            // An owner of 0.1.0 would give up its published state for the majority's, so it hears only agreement.
             LogIndex(0) if self.is_stopped => (None, false),
-            LogIndex(0) => (self.at_tick(Tick(request.tick)), Tick(request.tick) > latest.tick),
+            LogIndex(0) => {
+                let tick = Tick(request.tick);
+                (self.at_tick(tick).filter(|point| point.hash == request.hash), tick > latest.tick)
+            }
             index => (self.at_index(index), index > latest.index),
         };
         let code = match point {
@@ -97,6 +102,7 @@ impl History {
             term: self.term.0,
             applied: latest.index.0,
             loaded: self.loaded.0,
+            logged: self.logged.0,
             is_stopped: self.is_stopped,
             authority: self.authority.into(),
             executable,
@@ -120,7 +126,7 @@ mod tests {
     }
 
     fn ask(history: &History, tick: u64, index: u64) -> (CompareCode, u64) {
-        let reply = history.answer(&CompareRequest { tick, index, ..CompareRequest::default() }, 1);
+        let reply = history.answer(&CompareRequest { tick, index, hash: tick * 7, ..CompareRequest::default() }, 1);
         (reply.code(), reply.hash)
     }
 
@@ -134,7 +140,9 @@ mod tests {
     }
 
     #[test]
-    fn a_stopped_replica_has_no_voice_in_an_earlier_release() {
+    fn a_replica_that_differs_or_has_stopped_has_no_voice_in_an_earlier_release() {
+        let other = CompareRequest { tick: 3, hash: 1, ..CompareRequest::default() };
+        assert_eq!(history(3).answer(&other, 1).code(), CompareCode::Forgotten);
         let history = History { is_stopped: true, ..history(3) };
         assert_eq!(ask(&history, 3, 0), (CompareCode::Forgotten, 0));
         assert_eq!(ask(&history, 0, 13), (CompareCode::Known, 21));

@@ -6,13 +6,14 @@
 //! | Duty | When | What it ensures |
 //! |---|---|---|
 //! | `take_over` | a replica becomes the owner | it continues from the state that the previous owner published |
-//! | `confirm` | replicas may diverge | a majority has a tick's state before its effects are published |
-//! | `repair` | a hash in the log differs | the replica gets the right state, or the group goes on without it |
+//! | `confirm` | a game's own Rust runs, or replicas may diverge | a majority has a tick's state before its effects are published |
+//! | `repair` | a hash in the log differs | the replica gets the right state, or the region halts |
 //!
 //! `docs/design/regions.md` has the reasons, and the faults that this does not cover.
 
 mod agreement;
 mod arbiter;
+mod attested;
 mod confirm;
 mod history;
 mod repair;

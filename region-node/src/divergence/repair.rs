@@ -1,7 +1,7 @@
 //! A diverged replica takes the state of a voter that has passed the check.
 //!
 //! If no voter has it, the replica that got furthest goes on with its own state, and the others are repaired from that
-//! one. This is the only step that can undo what players saw, so it waits for silent voters first, and is reported.
+//! one. If players may have seen the missing state, the region halts instead, until an operator accepts the loss.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,6 +26,8 @@ struct Stopped<'a> {
     me: ReplicaId,
     applied: u64,
     term: Term,
+    /// The last entry that its log had when it started.
+    logged: u64,
     leader: Option<ReplicaId>,
     is_voter: bool,
     /// Voters whose states this executable cannot decode.
@@ -38,6 +40,8 @@ struct Stopped<'a> {
 enum Step {
     Fetch(ReplicaId),
     KeepOwnState,
+    /// The same, although players may have seen the other state.
+    AcceptLoss,
     HandOver(ReplicaId),
 }
 
@@ -53,8 +57,15 @@ impl Arbiter {
             return self.machine.waive(mismatch, self.group.status().last.unwrap_or(entry.index));
         }
         for failures in 0.. {
+            let loss = self.loss(own.tick, mismatch.other_executable);
             let decide = |answers: &Answers, waited| {
-                let step = next_step(&self.stopped(mismatch, &unusable, failures), answers, waited)?;
+                let stopped = self.stopped(mismatch, &unusable, failures);
+                let step = match next_step(&stopped, answers, waited)? {
+                    Step::KeepOwnState if !mismatch.is_history && may_be_published(&stopped, answers) => {
+                        loss.is_accepted().then_some(Step::AcceptLoss)?
+                    }
+                    step => step,
+                };
                 Some((step, differing(&own_parts, check.hash, answers)))
             };
             match self.poll(question.clone(), decide).await {
@@ -74,10 +85,10 @@ impl Arbiter {
                     }
                 },
                 (Step::HandOver(heir), _) => self.hand_over(heir, "this replica cannot be repaired").await,
-                (Step::KeepOwnState, components) => {
+                (step @ (Step::KeepOwnState | Step::AcceptLoss), components) => {
                     // Otherwise the replica refuses the entry, and nothing has changed.
                     if !mismatch.is_history {
-                        self.report(own.tick, components, mismatch.other_executable, !check.is_unpublished);
+                        self.report(own.tick, components, mismatch.other_executable, step == Step::AcceptLoss);
                     }
                     return self.machine.waive(mismatch, self.group.status().last.unwrap_or(entry.index));
                 }
@@ -102,6 +113,7 @@ impl Arbiter {
             mismatch,
             me: self.me,
             applied: history.latest().index.0,
+            logged: history.logged.0,
             term: history.term,
             leader: status.leader,
             is_voter: status.voters.contains(&self.me),
@@ -174,6 +186,18 @@ fn may_keep_own_state(own: &Stopped<'_>, answers: &Answers) -> bool {
         && !answers.iter().any(is_further)
 }
 
+/// Whether the missing state may have been confirmed. A replica that has restarted since may have done that and lost it.
+fn may_be_published(own: &Stopped<'_>, answers: &Answers) -> bool {
+    let Mismatch { entry, check, .. } = own.mismatch;
+    let never_had_it = |answer: &&Answer| match answer {
+        Answer::Report(_, report) => report.applied.max(report.logged) < entry.index.0,
+        Answer::Waits => true,
+        Answer::Pending | Answer::Silent | Answer::Earlier(_) => false,
+    };
+    let witnesses = answers.values().filter(never_had_it).count() + usize::from(own.logged < entry.index.0);
+    !check.is_unpublished || 2 * witnesses < answers.len() + 1
+}
+
 /// The parts in which this replica differs from the state with `hash`, or else from any other.
 fn differing(own: &[ComponentHash], hash: u64, answers: &Answers) -> Vec<String> {
     let against = |answer: &Answer| {
@@ -215,6 +239,7 @@ mod tests {
             mismatch,
             me: ME,
             applied: 9,
+            logged: 0,
             term: Term(5),
             leader: Some(ME),
             is_voter: true,
@@ -255,6 +280,15 @@ mod tests {
         let follower = Stopped { leader: Some(ReplicaId(3)), ..leader(true) };
         assert_eq!(step(&follower, [Answer::Silent, stopped(9)]), None);
         assert_eq!(step(&follower, [Answer::Silent, stopped(8)]), Some(Step::KeepOwnState));
+    }
+
+    #[test]
+    fn only_replicas_that_never_restarted_prove_that_a_state_was_not_published() {
+        let restarted = Answer::Report(None, ReplicaReport { logged: 10, ..report(9, Authority::Restored) });
+        assert!(!may_be_published(&leader(true), &answers([Answer::Silent, stopped(9)])));
+        assert!(may_be_published(&leader(false), &answers([stopped(9), stopped(9)])));
+        assert!(may_be_published(&leader(true), &answers([Answer::Silent, restarted])));
+        assert!(may_be_published(&Stopped { logged: 10, ..leader(true) }, &answers([Answer::Silent, stopped(9)])));
     }
 
     #[test]

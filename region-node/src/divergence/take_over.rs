@@ -1,15 +1,16 @@
 //! A new owner makes sure that it continues from the state that players have seen.
 //!
-//! The log has no hash for the previous owner's last ticks, but their effects may be published. So the new owner asks
-//! the voters for their hashes. If a replica with more authority has another one, it writes that hash to the log, stops
-//! there like any diverged replica, and is repaired.
+//! The log has no hash for the previous owner's last ticks, but their effects may be published. If one was attested,
+//! that decides. Otherwise the new owner asks the voters for their hashes, and trusts the replica with most authority.
+//! If the right hash is not its own, it writes that hash to the log, stops there like any diverged replica, and is
+//! repaired.
 
 use std::pin::pin;
 use std::time::Duration;
 
 use marchland_proto::cluster::Authority;
 use marchland_proto::storage::StateCheck;
-use marchland_types::{LogIndex, Term, planted};
+use marchland_types::{LogIndex, Position, planted};
 use tokio::time::timeout;
 
 use super::arbiter::{Answer, Answers, is_majority};
@@ -37,10 +38,24 @@ struct Choice {
 }
 
 impl Arbiter {
-    pub(super) async fn take_over(&self, term: Term, point: Point, is_asleep: bool) {
+    pub(super) async fn take_over(&self, applied: Position, point: Point, is_asleep: bool) {
+        // Planted: a new owner goes on from its own state.
+        let keeps_own = planted!("new-owner-asks-nobody") || planted!("majority-overrules-owner");
+        // The entry by which a region falls asleep carries a check.
+        let attests = self.agreement.attests() && !is_asleep;
+        if attests && !keeps_own && self.has_attested_state(applied, point).await {
+            return self.confirm(applied, point, false).await;
+        }
         let authority = self.agreement.history().authority;
         let own = Candidate { hash: point.hash, authority, executable: self.executable };
-        let decide = |answers: &Answers, waited| choose(own, point.index, answers, waited);
+        let may_diverge = self.group.may_diverge();
+        // Otherwise the previous owner has published nothing that the log or an attestation does not name.
+        let may_be_exposed = !self.agreement.attests() && !may_diverge;
+        let loss = self.loss(point.tick, self.executable);
+        let decide = |answers: &Answers, waited| {
+            let choice = choose(own, point.index, answers, waited)?;
+            (!(choice.is_guess && may_be_exposed) || loss.is_accepted()).then_some(choice)
+        };
         let mut asking = pin!(self.poll(self.question(point.index, None), decide));
         let choice = match timeout(PATIENCE, &mut asking).await {
             Ok(choice) => choice,
@@ -49,21 +64,25 @@ impl Arbiter {
                 asking.await
             }
         };
-        // Planted: a new owner goes on from its own state.
-        let keeps_own = planted!("new-owner-asks-nobody") || planted!("majority-overrules-owner");
-        if choice.best.hash != own.hash && !keeps_own {
-            let Candidate { hash, executable: build, .. } = choice.best;
-            self.commit_check(StateCheck { index: point.index.0, hash, build, is_unpublished: false }).await;
-            // The repair replaces this duty.
-            return std::future::pending().await;
-        }
-        let may_diverge = self.group.may_diverge();
-        if let Some(rival) = choice.rival.filter(|_| choice.is_guess && !may_diverge) {
+        if let Some(rival) = choice.rival
+            && choice.is_guess
+            && may_be_exposed
+        {
             self.report(point.tick, Vec::new(), rival.executable, true);
         }
-        if choice.rival.is_some() || (may_diverge && !is_asleep) {
-            self.confirm(term, point, false).await;
+        if choice.best.hash != own.hash && !keeps_own {
+            let Candidate { hash, executable: build, .. } = choice.best;
+            return self.adopt(StateCheck { index: point.index.0, hash, build, is_unpublished: attests }).await;
         }
+        if choice.rival.is_some() || attests || (may_diverge && !is_asleep) {
+            self.confirm(applied, point, attests).await;
+        }
+    }
+
+    /// Makes this replica stop at a hash that it lacks. It never returns, because the repair replaces the duty.
+    pub(super) async fn adopt(&self, check: StateCheck) {
+        self.commit_check(check).await;
+        std::future::pending().await
     }
 }
 

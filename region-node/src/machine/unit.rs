@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
-use marchland_region_core::{Game, Region, state_facts};
+use marchland_region_core::{Game, Region, RulesId, activate_rules_at, state_facts};
 use marchland_storage::disk::Disk;
 use marchland_types::{GroupId, LogIndex, RegionId};
 use tokio::sync::watch;
@@ -31,6 +32,11 @@ impl<G: Game, D: Disk, X: Executor> RegionUnit for RegionMachine<G, D, X> {
     fn wall_ms(&self) -> u64 {
         let (now, clock_ms) = (self.options.now)();
         clock_ms.unwrap_or(now.as_millis() as u64)
+    }
+
+    fn activation(&self, rules: RulesId, behaviour: u32) -> Bytes {
+        let (_, clock_ms) = (self.options.now)();
+        activate_rules_at(rules, behaviour, clock_ms.unwrap_or(0), (self.options.downtime)()).into()
     }
 
     fn ownership(&self) -> watch::Receiver<Ownership> {

@@ -3,6 +3,7 @@
 use marchland_proto::cluster::Authority;
 use marchland_proto::storage::{EntryChecks, StateCheck};
 use marchland_region_core::{Applied as CoreApplied, Game, RegionView, RulesId};
+use marchland_types::behaviour::Change;
 use marchland_types::{LogIndex, Position, Term, Tick, planted};
 
 use super::{NotApplied, Replica};
@@ -104,7 +105,11 @@ impl<G: Game> Replica<G> {
         let region = &self.region;
         let point = Point { index: region.applied(), hash: region.state_hash(), tick: region.tick(), is_tick };
         let parts = region.component_hashes();
-        self.outlets.agreement.history().record(point, &parts);
+        let game = region.game();
+        // A bare game has no behaviours, so it has no upgrade to wait for.
+        let is_in_force = Change::AttestedTicks.is_in(region.world().behaviour()) || game.behaviour() == 1;
+        self.outlets.agreement.set_attests(is_in_force && !game.is_sandboxed());
+        self.outlets.agreement.record(point, &parts);
     }
 
     /// Called when the region has another state.

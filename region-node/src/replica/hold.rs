@@ -90,12 +90,14 @@ impl<G: Game> Replica<G> {
     }
 
     fn ask_for_release(&self) {
-        let (Some(hold), Role::Leader(term)) = (&self.hold, self.role) else { return };
+        let (Some(hold), Role::Leader(_), Some(applied)) = (&self.hold, self.role, self.applied.position) else {
+            return;
+        };
         let agreement = &self.outlets.agreement;
         let point = agreement.history().latest();
         agreement.assign(match hold.is_take_over {
-            true => Duty::TakeOver { term, point, is_asleep: self.region.asleep_until_ms().is_some() },
-            false => Duty::Confirm { term, point, is_unpublished: !agreement.is_exposed() },
+            true => Duty::TakeOver { applied, point, is_asleep: self.region.asleep_until_ms().is_some() },
+            false => Duty::Confirm { applied, point, is_unpublished: !agreement.is_exposed() },
         });
     }
 

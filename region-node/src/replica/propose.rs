@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use marchland_proto::cluster::CallAnswer;
-use marchland_proto::storage::{AdminOrder, RegionEntry, Sleep, StateCheck, TickEntry, region_entry};
+use marchland_proto::storage::{AdminOrder, Genesis, RegionEntry, Sleep, StateCheck, TickEntry, region_entry};
 use marchland_region_core::{Game, entry_format};
+use marchland_types::behaviour::Change;
 use marchland_types::{Tick, planted};
 use tokio::sync::oneshot;
 
@@ -20,6 +22,8 @@ const SOON: Duration = Duration::from_millis(500);
 const REST_MAX_MS: u64 = 10_000;
 /// Rest of one that does not know the clock of the world yet.
 const REST_UNKNOWN: Duration = Duration::from_secs(1);
+/// How long a region waits for the world's downtime before it wakes without. The nodes compare it every two seconds.
+const DOWNTIME_WITHIN: Duration = Duration::from_secs(3);
 
 impl<G: Game> Replica<G> {
     /// What the ticker does next.
@@ -29,7 +33,8 @@ impl<G: Game> Replica<G> {
             return Next::NotOwner;
         }
         if self.region.genesis_entry().is_none() {
-            return self.propose(region_entry::Body::Genesis(self.genesis.clone()), TICK);
+            let genesis = Genesis { secret: self.secret(self.genesis.behaviour), ..self.genesis.clone() };
+            return self.propose(region_entry::Body::Genesis(genesis), TICK);
         }
         if self.region.awaited_rules().is_some() {
             // It has no effect, and its members tell with their answers how they are. What came in waits.
@@ -55,12 +60,25 @@ impl<G: Game> Replica<G> {
                 Some(_) => wanted = true,
             }
         }
+        let behaviour = self.region.world().behaviour();
+        let known_downtime_ms = self.region.world().downtime_ms();
+        let downtime_ms = if Change::PausedDowntime.is_in(behaviour) { (self.downtime)() } else { Some(0) };
+        if downtime_ms.is_some() {
+            self.awaits_downtime_since = None;
+        } else if asleep_until_ms.is_some() && now < *self.awaits_downtime_since.get_or_insert(now) + DOWNTIME_WITHIN {
+            return Next::Wait;
+        }
+        // An outage that it has leapt over must be on record before it sleeps, or its waking would count it again.
+        let is_outdated = downtime_ms != Some(known_downtime_ms);
         if wanted {
             self.wanted_at = Some(now);
         } else if self.falls_asleep {
             // Its entry is on its way.
             return Next::Wait;
-        } else if asleep_until_ms.is_none() && region_ms > 0 && self.time.leaps(region_ms, clock_ms, late) {
+        } else if asleep_until_ms.is_none()
+            && region_ms > 0
+            && (is_outdated || self.time.leaps(region_ms, clock_ms, late))
+        {
             // A tick first: deadlines do not count the leap, and would count the sleep.
         } else if self.wanted_at.is_none() && now < self.owner_since + SOON {
             // It need not tick for nobody: edges that served players here come soon.
@@ -93,6 +111,10 @@ impl<G: Game> Replica<G> {
         if let Some(clock_ms) = clock_ms.filter(|_| planted!("time-chases-clock")) {
             (tick.now_ms, tick.leap_ms) = (clock_ms, 0);
         }
+        if is_outdated {
+            tick.downtime_ms = downtime_ms;
+        }
+        tick.secret = self.secret(behaviour);
         tick.ghosts = self.outlets.ghosts.take();
         self.logged_ghosts.shrink(self.region.world(), &mut tick);
         // The hash after that tick, not of now: a cut may have come since. None is remembered after a restart: then 0, unchecked.
@@ -109,6 +131,10 @@ impl<G: Game> Replica<G> {
         let then = if slow { WATCHED } else { TICK };
         self.time.comes_after(then.as_millis() as u64);
         self.propose(region_entry::Body::Tick(tick), then)
+    }
+
+    fn secret(&self, behaviour: u32) -> Bytes {
+        if Change::SecretChance.is_in(behaviour) { self.secrets.next() } else { Bytes::new() }
     }
 
     fn propose(&self, body: region_entry::Body, then: Duration) -> Next {

@@ -90,6 +90,7 @@ fn replica<G: Game>(disk: &SimDisk, game: G, build: u32, logged: usize) -> Regio
         budget: StepBudget::default(),
         awaits_rules: true,
         ghosts: GhostPosts::default(),
+        secrets: marchland_region::Secrets::fixed(),
         checks_determinism: false,
         divergences: marchland_region::Divergences::default(),
     };

@@ -60,7 +60,7 @@ impl Owner {
 #[tokio::test]
 async fn a_new_owner_does_not_tick_before_it_has_taken_over() {
     let mut owner = Owner::new().await;
-    assert!(matches!(owner.replica.agreement().duty(), Duty::TakeOver { term: Term(2), .. }));
+    assert!(matches!(owner.replica.agreement().duty(), Duty::TakeOver { applied, .. } if applied.term == Term(2)));
     assert!(matches!(owner.replica.next().await, Next::Wait));
     owner.release();
     owner.tick().await;

@@ -86,6 +86,7 @@ fn replica(disk: &SimDisk, rules: u64) -> Arc<Replica> {
             budget: StepBudget::default(),
             awaits_rules: true,
             ghosts: GhostPosts::default(),
+            secrets: marchland_region::Secrets::fixed(),
             checks_determinism: false,
             divergences: marchland_region::Divergences::default(),
             provenance: marchland_region::Provenance::default(),

@@ -146,6 +146,7 @@ impl Owner {
                 budget: StepBudget::default(),
                 awaits_rules: false,
                 ghosts: GhostPosts::default(),
+                secrets: marchland_region::Secrets::fixed(),
                 checks_determinism: false,
                 divergences: marchland_region::Divergences::default(),
                 provenance: marchland_region::Provenance::default(),

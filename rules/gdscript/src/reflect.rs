@@ -31,6 +31,8 @@ pub struct Variable<'a> {
     pub has_value: bool,
     /// Whether it is a property with `get`.
     pub has_getter: bool,
+    /// Whether it is a property with `set`.
+    pub has_setter: bool,
     /// Of the file that declares it.
     pub path: &'a str,
     /// From 1.
@@ -99,6 +101,7 @@ impl Program {
             ty: field.ty,
             has_value: field.initial.is_some(),
             has_getter: field.getter.is_some(),
+            has_setter: field.setter.is_some(),
             path: &tree[class.path],
             line: field.line,
             doc: &field.doc,
@@ -138,6 +141,7 @@ impl Program {
             name: &tree[it.name],
             ty: it.ty,
             has_getter: false,
+            has_setter: false,
             has_value: it.default.is_some(),
             path,
             line,

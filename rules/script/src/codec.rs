@@ -1,5 +1,6 @@
 //! Converts between a script's values and protobuf. Equal values give the bytes that the derives in Rust give.
 
+use marchland::Change;
 use marchland::schema::{Kind, Scalar};
 use marchland::wire::{self, DecodeError, Input, Key, Source, WireType, write_key, write_varint};
 use marchland_gdscript::limits::BYTES_PER_STEP;
@@ -286,8 +287,37 @@ impl Env<'_, '_, '_> {
     pub(crate) fn read_object(&mut self, layout: &Layout, input: Input<'_>) -> Outcome<Value> {
         let values = self.read_fields(layout, input)?;
         let Some(class) = layout.class else { return misuse(format!("these scripts have no class {}", layout.name)) };
+        if self.host.session.calls_setters && layout.fields.iter().any(|field| field.has_setter) {
+            return self.assign_all(layout, class, &values);
+        }
         let object = self.values.allocate(class)?;
         self.fill(object, &values).map(|()| object)
+    }
+
+    /// Runs `read` for input that no script has made. Stored values have passed through their setters before.
+    pub(crate) fn through_setters<T>(&mut self, read: impl FnOnce(&mut Self) -> Outcome<T>) -> Outcome<T> {
+        let is_in_force = self.host.scope.region().is_none_or(|ctx| ctx.in_force(Change::RequestSetters));
+        let outer = std::mem::replace(&mut self.host.session.calls_setters, is_in_force);
+        let result = read(self);
+        self.host.session.calls_setters = outer;
+        result
+    }
+
+    /// As when Godot loads a resource, a setter finds the initial value of its variable. Setters run last, so that the
+    /// input cannot overwrite what they derive.
+    fn assign_all(&mut self, layout: &Layout, class: gd::ClassId, values: &[Value]) -> Outcome<Value> {
+        let object = self.values.with_initial_values(self.host, class)?;
+        for (at, field) in layout.fields.iter().enumerate() {
+            if !field.has_setter {
+                self.values.set_field(object, at as u32, values[at])?;
+            }
+        }
+        for (field, value) in layout.fields.iter().zip(values) {
+            if field.has_setter {
+                self.values.assign(self.host, object, &field.name, *value)?;
+            }
+        }
+        Ok(object)
     }
 
     pub(crate) fn fill(&mut self, object: Value, values: &[Value]) -> Outcome<()> {

@@ -100,7 +100,8 @@ pub(crate) enum Role {
     Message,
     Component(ComponentOptions),
     BuiltInComponent(Register),
-    Resource,
+    /// With the stored form of its initial values.
+    Resource(marchland::Bytes),
 }
 
 impl Class {
@@ -113,7 +114,7 @@ impl Class {
             Role::Message => {}
             Role::Component(options) => _ = app.component_of(&self.ty, options),
             Role::BuiltInComponent(register) => register(app),
-            Role::Resource => _ = app.resource_of(&self.ty),
+            Role::Resource(ref default) => _ = app.resource_of(&self.ty, default.clone()),
         }
     }
 }
@@ -282,7 +283,9 @@ impl Game {
             let class = layouts.of_class(e, id).and_then(|layout| {
                 let role = match (self.extends(id, "Component"), self.extends(id, "RegionResource")) {
                     (true, _) => Role::Component(component_options(&mut e.values, id, &layout)?),
-                    (_, true) => Role::Resource,
+                    (_, true) => {
+                        Role::Resource(e.default_of_layout(&layout).map_err(|failure| e.mistake(failure, id))?)
+                    }
                     _ => Role::Message,
                 };
                 Ok(self.new_class(layout, role))

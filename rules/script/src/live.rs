@@ -136,9 +136,13 @@ impl<'w> Env<'_, '_, 'w> {
 
     /// The stored form of `Class.new()`, without a call of `_init`.
     pub(crate) fn default_of(&mut self, class: &Class) -> Outcome<Bytes> {
-        let Some(id) = class.layout.class else { return Ok(Bytes::new()) };
+        self.default_of_layout(&class.layout)
+    }
+
+    pub(crate) fn default_of_layout(&mut self, layout: &crate::layout::Layout) -> Outcome<Bytes> {
+        let Some(id) = layout.class else { return Ok(Bytes::new()) };
         let object = self.values.with_initial_values(self.host, id)?;
-        Ok(self.encode(&class.layout, object)?.into())
+        Ok(self.encode(layout, object)?.into())
     }
 
     /// A component, or without an entity a resource.

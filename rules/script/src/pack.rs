@@ -175,7 +175,7 @@ impl Pack {
     /// # Errors
     /// The mistakes in its set-up, with their sources.
     pub fn rules(&self) -> Result<Rules, Mistakes> {
-        App::new(&self.name).plugin(self.clone()).build().map_err(|errors| locate(errors, &self.sources))
+        App::new(&self.name).sandboxed().plugin(self.clone()).build().map_err(|errors| locate(errors, &self.sources))
     }
 
     /// Runs the function `plugin` of each script.

@@ -45,6 +45,7 @@ pub fn host(files: Files) -> Publishable {
         let pack = Pack::of_files(files);
         let name = pack.iter().flatten().next().map_or("", Pack::name);
         let mut app = App::with_files(name, files);
+        app.sandboxed();
         match pack {
             Some(Ok(pack)) => _ = app.plugin(pack),
             Some(Err(error)) => app.reject(error.into()),

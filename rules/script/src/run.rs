@@ -172,6 +172,8 @@ pub(crate) struct Session {
     pub(crate) live: Live,
     /// The Rust values behind objects such as a `Schedule`, by their objects.
     held: Vec<(Value, Option<Box<dyn Any + Send>>)>,
+    /// See [`Env::through_setters`].
+    pub(crate) calls_setters: bool,
     /// Why the last call of the host has failed.
     failure: Option<Failure>,
     printed: Vec<String>,
@@ -219,12 +221,13 @@ impl Worker {
     }
 
     fn reset(&mut self) {
-        let Session { ids, live, held, failure, printed } = &mut self.session;
+        let Session { ids, live, held, calls_setters, failure, printed } = &mut self.session;
         self.machine.reset(0);
         ids.clear();
         live.clear();
         held.clear();
         printed.clear();
+        *calls_setters = false;
         *failure = None;
     }
 
@@ -342,7 +345,9 @@ impl Env<'_, '_, '_> {
             other => Some(other),
         };
         match cause {
-            Some(Failure::Rules(Error::Remote(_) | Error::NotLoaded | Error::Script(_))) => Err(failure),
+            Some(Failure::Rules(Error::Remote(_) | Error::NotLoaded | Error::Script(_) | Error::TooFar { .. })) => {
+                Err(failure)
+            }
             Some(Failure::Rules(error)) => Ok(error.clone()),
             _ => Err(failure),
         }

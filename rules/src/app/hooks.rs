@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{App, SetupError, TypeInfo};
 use crate::delivery::target::Encoded;
 use crate::schema::Role;
-use crate::{Component, Ctx, Entity, Error, Message, Result, wire};
+use crate::{Change, Component, Ctx, Entity, Error, Message, Resource, Result, wire};
 
 /// A hook, with its function's name for the log.
 pub(crate) struct Named<F: ?Sized> {
@@ -19,6 +19,7 @@ pub(crate) type System = Named<dyn Fn(&mut Ctx<'_>) -> Result + Send + Sync>;
 pub(crate) type EntityHook = Named<dyn Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync>;
 type LandingHook = Named<dyn Fn(&mut Ctx<'_>, Entity, f32) -> Result + Send + Sync>;
 pub(crate) type Receiver = Named<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync>;
+pub(crate) type RegionReceiver = Named<dyn Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync>;
 
 impl System {
     /// Without a name, it has that of its function.
@@ -46,6 +47,12 @@ impl Receiver {
     }
 }
 
+impl RegionReceiver {
+    pub(crate) fn new<M: Message, F: Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static>(run: F) -> Self {
+        Self { name: type_name::<F>(), run: Box::new(move |ctx, bytes| run(ctx, crate::service::decode(bytes)?)) }
+    }
+}
+
 pub(crate) struct MessageHandler {
     pub(crate) name: &'static str,
     /// Each with the plugin that registered it.
@@ -62,6 +69,9 @@ pub(crate) struct Hooks {
     pub(crate) world_created: Vec<System>,
     pub(crate) upgraded: Vec<System>,
     pub(crate) redrawn: Vec<System>,
+    /// By the code of their message or resource.
+    pub(crate) region_messages: BTreeMap<u32, RegionReceiver>,
+    pub(crate) merged: BTreeMap<u32, RegionReceiver>,
     pub(crate) character_created: Vec<EntityHook>,
     pub(crate) entered: Vec<EntityHook>,
     pub(crate) left: Vec<EntityHook>,
@@ -155,7 +165,8 @@ impl App {
         self
     }
 
-    /// Like [`App::every_tick`], but once per `period`. Use a timer for work that must also happen without players.
+    /// Like [`App::every_tick`], but once per `period`. If its turn came while the region slept or the world was down, it
+    /// runs once in the next tick. Use a timer for work that must also happen without players.
     ///
     /// ```
     /// # use marchland_rules::examples::*;
@@ -173,7 +184,12 @@ impl App {
         let number = move |ms: u64| ms / crate::time::millis(period).max(1);
         let run = move |ctx: &mut Ctx<'_>| {
             let now_ms = ctx.now().unix_ms();
-            if number(now_ms) == number(now_ms.saturating_sub(ctx.raw.passed_ms())) { Ok(()) } else { system(ctx) }
+            let before_ms = if ctx.in_force(Change::MissedTurns) {
+                ctx.raw.previous_tick_ms()
+            } else {
+                now_ms.saturating_sub(ctx.raw.passed_ms())
+            };
+            if number(now_ms) == number(before_ms) { Ok(()) } else { system(ctx) }
         };
         self.hooks.systems.push(System { name: self.name_of::<F>(), run: Box::new(run) });
         self
@@ -265,6 +281,92 @@ impl App {
     /// Runs in a region whose [area](Ctx::area) has changed by a split, a merge or a moved border.
     pub fn on_redrawn(&mut self, hook: impl Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static) -> &mut Self {
         self.hooks.redrawn.push(System::new(self.handler_name, hook));
+        self
+    }
+
+    /// Runs in a region into which another one was merged, with the other one's value of a resource. Without this
+    /// hook, a merge is refused unless that value is the default. It can run several times for one merge, each time with
+    /// what has been added since.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// #[derive(Resource, Default)]
+    /// struct Jackpot {
+    ///     gold: u64,
+    /// }
+    /// # with_app(|app| {
+    /// app.on_merged(|ctx, other: Jackpot| {
+    ///     ctx.resource_mut::<Jackpot>()?.gold += other.gold;
+    ///     Ok(())
+    /// });
+    /// # });
+    /// ```
+    pub fn on_merged<R: Resource>(
+        &mut self,
+        hook: impl Fn(&mut Ctx<'_>, R) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.resource::<R>().add_merge_hook(&TypeInfo::of::<R>(), RegionReceiver::new(hook))
+    }
+
+    /// Like [`App::on_merged`], but the caller registers the resource, and the hook gets its stored form.
+    #[doc(hidden)]
+    pub fn on_merged_encoded<F>(&mut self, resource: &TypeInfo, hook: F) -> &mut Self
+    where
+        F: Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static,
+    {
+        self.add_merge_hook(resource, Named { name: self.name_of::<F>(), run: Box::new(hook) })
+    }
+
+    fn add_merge_hook(&mut self, ty: &TypeInfo, hook: RegionReceiver) -> &mut Self {
+        let second = hook.name;
+        if let Some(Named { name: first, .. }) = self.hooks.merged.insert(ty.code, hook) {
+            self.errors.push(SetupError::Duplicate { what: "the `on_merged` hook of", name: ty.name, first, second });
+        }
+        self
+    }
+
+    /// Handles a message that is sent to [`To::regions`](crate::To::regions), once in each region of the main map and
+    /// on each further map.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// #[derive(Message)]
+    /// struct FullMoon;
+    /// # with_app(|app| {
+    /// app.route("ritual", |ctx, _, (): ()| ctx.send(To::regions(), FullMoon));
+    /// app.on_region(|ctx, FullMoon| {
+    ///     let wolves: Vec<_> = ctx.iter::<Wolf>().map(|(wolf, _)| wolf).collect();
+    ///     wolves.into_iter().try_for_each(|wolf| ctx.tell(To::near(wolf), Howl))
+    /// });
+    /// # });
+    /// ```
+    pub fn on_region<M: Message>(
+        &mut self,
+        handler: impl Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.add_region_receiver(&TypeInfo::of::<M>(), RegionReceiver::new(handler))
+    }
+
+    /// Like [`App::on_region`]. The handler gets the message in its stored form.
+    #[doc(hidden)]
+    pub fn on_region_encoded<F>(&mut self, message: &TypeInfo, handler: F) -> &mut Self
+    where
+        F: Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static,
+    {
+        self.add_region_receiver(message, Named { name: self.name_of::<F>(), run: Box::new(handler) })
+    }
+
+    fn add_region_receiver(&mut self, ty: &TypeInfo, receiver: RegionReceiver) -> &mut Self {
+        self.store_type(ty, Role::Message);
+        let second = receiver.name;
+        if let Some(Named { name: first, .. }) = self.hooks.region_messages.insert(ty.code, receiver) {
+            self.errors.push(SetupError::Duplicate {
+                what: "the `on_region` handler of",
+                name: ty.name,
+                first,
+                second,
+            });
+        }
         self
     }
 

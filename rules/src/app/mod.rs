@@ -22,7 +22,7 @@ use marchland_region_core::{Files, Game, mix};
 
 pub use self::characters::SavedCharacter;
 pub use self::error::{SetupError, SetupErrors};
-pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, Named, System};
+pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, Named, RegionReceiver, System};
 pub use self::plugin::Plugin;
 pub use self::publishable::Publishable;
 pub(crate) use self::retired::RETIRED_PLUGIN;
@@ -47,6 +47,7 @@ pub struct App {
     pub(crate) max_speed: Option<f32>,
     pub(crate) linger: Option<Duration>,
     pub(crate) entities_max: Option<usize>,
+    pub(crate) is_sandboxed: bool,
     pub(crate) components: BTreeMap<u32, ComponentInfo>,
     pub(crate) resources: BTreeMap<u32, ResourceInfo>,
     pub(crate) events: BTreeMap<u32, TypeInfo>,
@@ -322,6 +323,13 @@ impl App {
     pub fn wrap<G: Game>(&mut self, game: G, parameters: impl Into<Bytes>) -> &mut Self {
         self.wrapped = Some(Box::new(Wrapper(game)));
         self.parameters = parameters.into();
+        self
+    }
+
+    /// For a game that has only scripts. See [`Game::is_sandboxed`].
+    #[doc(hidden)]
+    pub fn sandboxed(&mut self) -> &mut Self {
+        self.is_sandboxed = true;
         self
     }
 

@@ -14,9 +14,9 @@ use crate::ctx::transaction::{Settle, settle_encoded, settle_encoded_resource, s
 use crate::data::Stored;
 use crate::patch::values::{Follow, follow, follow_encoded};
 use crate::schema::{Role, Shape, StoredType, Type, Types};
-use crate::service::decode;
+use crate::service::{decode, encode};
 use crate::wire::{self, DecodeError};
-use crate::{Component, Error, Message, Resource, Result, SeenBy, code_of};
+use crate::{Bytes, Component, Error, Message, Resource, Result, SeenBy, code_of};
 
 /// A type that is known only at run time.
 pub trait Description: Send + Sync {
@@ -208,6 +208,7 @@ impl ComponentInfo {
 pub(crate) struct ResourceInfo {
     pub(crate) ty: TypeInfo,
     pub(crate) default: AnyValue,
+    pub(crate) stored_default: Bytes,
     pub(crate) decode: fn(&[u8]) -> Option<AnyValue>,
     pub(crate) register: Register,
     pub(crate) settle: Option<Settle>,
@@ -218,6 +219,7 @@ impl ResourceInfo {
         Self {
             ty: TypeInfo::of::<R>(),
             default: Box::new(R::default()),
+            stored_default: encode(&R::default()).into(),
             decode: |bytes| Some(Box::new(decode::<R>(bytes).ok()?)),
             register: Box::new(Registry::add_resource::<Stored<R>>),
             settle: settle_resource_of::<R>(),
@@ -244,11 +246,12 @@ impl App {
 
     /// Like [`App::resource`].
     #[doc(hidden)]
-    pub fn resource_of(&mut self, ty: &TypeInfo) -> &mut Self {
+    pub fn resource_of(&mut self, ty: &TypeInfo, stored_default: Bytes) -> &mut Self {
         let (code, name, loader) = (ty.code, ty.name, ty.loader());
         self.add_resource(ResourceInfo {
             ty: ty.clone(),
             default: Box::new(()),
+            stored_default,
             decode: |_| None,
             register: Box::new(move |registry| registry.add_encoded_resource(code, name, loader.clone())),
             settle: Some(settle_encoded_resource),

@@ -18,7 +18,8 @@ use marchland_types::{RegionId, planted};
 
 use super::Ctx;
 use crate::data::{FRAMEWORK_CODE, Stored};
-use crate::delivery::target::{Encoded, Terms};
+use crate::delivery::target::{Destination, Encoded, Terms};
+use crate::delivery::to_region::ToRegion;
 use crate::delivery::{Carrier, Fallback, Sender};
 use crate::instances::parking::Notice;
 use crate::limits::{MESSAGE_MAX_BYTES, MESSAGES_MAX};
@@ -65,6 +66,8 @@ pub(crate) struct Envelope {
     pub(crate) expires: Option<Time>,
     pub(crate) fallback: Option<Fallback>,
     pub(crate) search: Option<Search>,
+    /// If this is set, `to` means nothing.
+    pub(crate) to_region: Option<ToRegion>,
 }
 
 /// A breadth-first search of regions, from the one in which an entity was last seen.
@@ -89,7 +92,7 @@ impl Search {
 
 impl Envelope {
     pub(crate) fn new(to: Address, kind: Kind, code: u32, body: Bytes) -> Self {
-        Self { to, from: None, kind, code, body, expires: None, fallback: None, search: None }
+        Self { to, from: None, kind, code, body, expires: None, fallback: None, search: None, to_region: None }
     }
 
     /// The same message as a letter, if it is for a character.
@@ -126,9 +129,9 @@ impl Held {
 }
 
 impl Ctx<'_> {
-    /// Sends a message to an entity, a character, a service's key or an instance; see [`Target`]. Its handler runs
-    /// exactly once, in a transaction of its own, after the current handler has succeeded. For an entity of this region
-    /// that is within the same tick. A message to a character waits while the character is offline.
+    /// Sends a message to an entity, a character, a service's key, an instance or every region; see [`Target`]. Its
+    /// handler runs exactly once, in a transaction of its own, after the current handler has succeeded. For an entity
+    /// of this region that is within the same tick. A message to a character waits while the character is offline.
     ///
     /// If the handler fails or the receiver is gone, the sender gets the refund that it attached with
     /// [`Message::or_undo`]. A message without one is kept for operators.
@@ -151,8 +154,9 @@ impl Ctx<'_> {
     #[doc(hidden)]
     pub fn send_encoded(&mut self, to: Target<Encoded>, Outgoing { message, terms }: Outgoing<Encoded>) -> Result {
         match to.draft(&message) {
-            Ok(draft) => self.send_draft(draft, terms),
-            Err(entity) => self.enclosing((self.party(entity), message.name), terms, |ctx, terms| {
+            Destination::Group(draft) => self.send_draft(*draft, terms),
+            Destination::Regions => self.send_to_all_regions(message, terms),
+            Destination::Entity(entity) => self.enclosing((self.party(entity), message.name), terms, |ctx, terms| {
                 ctx.post(entity, Kind::Message, message.code, ctx.checked_message(&message)?, terms)
             }),
         }
@@ -230,6 +234,9 @@ impl Ctx<'_> {
     }
 
     pub(super) fn deliver(&mut self, envelope: Envelope) {
+        if let Some(to) = envelope.to_region {
+            return self.deliver_to_region(envelope, to);
+        }
         let Envelope { to: Address { entity, .. }, kind, code, ref body, .. } = envelope;
         if self.raw.slot_of(entity).is_none() {
             if self.raw.send(entity, FRAMEWORK_CODE, envelope.encode()).is_err() {
@@ -250,7 +257,7 @@ impl Ctx<'_> {
     }
 
     /// Runs the handler of a message. This can happen in a tick, where a panic would halt the region every time.
-    pub(super) fn handle(&mut self, entity: Entity, code: u32, body: &[u8], is_returned: bool) -> Result {
+    pub(crate) fn handle(&mut self, entity: Entity, code: u32, body: &[u8], is_returned: bool) -> Result {
         let receiver = self.rules.app.receiver(code, is_returned).ok_or_else(|| self.rules.unhandled(code))?;
         let result =
             self.timed(receiver.name, |ctx| ctx.attempt_guarded(entity, |ctx| (receiver.run)(ctx, entity, body)));
@@ -258,7 +265,7 @@ impl Ctx<'_> {
     }
 
     /// Returns whether the channel had room.
-    fn pass_to_region(&mut self, region: u32, envelope: &Envelope) -> bool {
+    pub(crate) fn pass_to_region(&mut self, region: u32, envelope: &Envelope) -> bool {
         let message = GameMessage { code: FRAMEWORK_CODE, body: envelope.encode().into(), ..GameMessage::default() };
         self.raw.post(GroupId::region(self.raw.world(), RegionId(region)), message).is_ok()
     }

@@ -16,6 +16,7 @@ use super::transaction::settle_component;
 use crate::data::Stored;
 use crate::delivery::Carrier;
 use crate::delivery::target::Terms;
+use crate::goods::fee::wrap_refunds;
 use crate::goods::line::Party;
 use crate::limits::{MESSAGE_MAX_BYTES, OPEN_CALLS_MAX};
 use crate::service::home::{Home, Report, Snapshot, WINDOW};
@@ -102,7 +103,7 @@ impl Ctx<'_> {
     }
 
     /// Attaches a refund to the call of the running route, like [`Forward::or_undo`](crate::Forward::or_undo). It is
-    /// for a filter that takes a fee for a route which another plugin forwards, such as `guild.create`.
+    /// for a filter that uses up something other than goods for a route which another plugin forwards.
     pub fn or_undo(&mut self, refund: impl Message) -> Result {
         if self.route.is_none() {
             return Err(Error::Misused("`ctx.or_undo` is for routes and filters; use `message.or_undo` elsewhere"));
@@ -112,21 +113,29 @@ impl Ctx<'_> {
         Ok(())
     }
 
-    /// Adds those refunds to the route's call. It is posted before the last filters run, to keep the order of messages.
-    pub(crate) fn attach_refunds(&mut self, who: Entity) -> Result {
-        let refunds = std::mem::take(&mut self.refunds);
+    /// Adds those refunds to the route's call, and one for what the route has burned since the ledger's `first_line`.
+    /// The call is posted before the last filters run, to keep the order of messages.
+    pub(crate) fn attach_refunds(&mut self, who: Entity, first_line: usize) -> Result {
+        let mut refunds = std::mem::take(&mut self.refunds);
+        if self.is_forwarded && self.in_force(Change::RefundedFees) {
+            refunds.extend(self.fees(first_line)?);
+        }
         if refunds.is_empty() || !self.is_forwarded {
             return Ok(());
         }
+        let attach = |mail: &mut Mail| {
+            let fallback = mail.fallback.get_or_insert_default();
+            fallback.add(refunds).map(|()| wrap_refunds(&mut fallback.refunds))
+        };
         // Other calls of this handler have the number 0.
         let is_call = |mail: &Mail| matches!(mail.reply_to, ReplyTo::Session { seq: 1.., .. });
         for posted in self.raw.posted_mut().filter(|posted| posted.code == MESSAGE_CODE) {
             if let Some(mut mail) = Mail::decode(&posted.body).ok().filter(is_call) {
-                return mail.fallback.get_or_insert_default().add(refunds).map(|()| posted.body = mail.encode().into());
+                return attach(&mut mail).map(|()| posted.body = mail.encode().into());
             }
         }
         let mail = self.mailbox_mut(who).waiting.iter_mut().rfind(|mail| is_call(mail));
-        mail.expect("a call is posted or waits").fallback.get_or_insert_default().add(refunds)?;
+        attach(mail.expect("a call is posted or waits"))?;
         settle_component::<Mailbox>(self, who)
     }
 

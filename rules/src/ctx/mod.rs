@@ -11,6 +11,7 @@ pub(crate) mod mail;
 pub(crate) mod mailbox;
 pub(crate) mod replicate;
 pub(crate) mod restore;
+mod search;
 pub(crate) mod services;
 mod space;
 mod space_3d;
@@ -62,11 +63,13 @@ pub struct Ctx<'a> {
     /// An operator has skipped this entry, so the handlers of messages fail without running.
     pub(crate) is_skipping: bool,
     /// See [`MESSAGES_MAX`](crate::limits::MESSAGES_MAX).
-    sent: usize,
+    pub(crate) sent: usize,
     /// Counts removed components and entities, so that a loop can tell whether its list is still current.
     pub(crate) removals: u64,
     /// The last ghost that the handler could not read or change.
     pub(crate) needed: Cell<Option<Entity>>,
+    /// Why a search of the running transaction may have missed an entity. Boxed, because each transaction moves it.
+    failed_search: Cell<Option<Box<Error>>>,
     /// The running route has passed its call on to a service.
     pub(crate) is_forwarded: bool,
     /// The hooks for an arrival are running.
@@ -94,6 +97,7 @@ impl<'a> Ctx<'a> {
             sent: 0,
             removals: 0,
             needed,
+            failed_search: Cell::new(None),
             is_forwarded: false,
             is_arriving: false,
             moves,
@@ -141,7 +145,8 @@ impl<'a> Ctx<'a> {
         marchland_region_core::Game::content_hash(self.rules)
     }
 
-    /// The region's random generator, which is the same on every replica.
+    /// The region's random generator. Its key is secret and the same on every replica. A number stays drawn even if
+    /// its handler fails.
     ///
     /// ```
     /// # use marchland_rules::examples::*;

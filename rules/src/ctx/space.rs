@@ -1,4 +1,4 @@
-//! Positions, movement and spatial queries. Positions are in metres: `x` is east, and `y` is south.
+//! Positions, walls and movement. Positions are in metres: `x` is east, and `y` is south.
 //!
 //! In a level, each method finds the height of its positions, and continues in `space_3d.rs`.
 
@@ -6,11 +6,9 @@ use std::f32::consts::TAU;
 
 use glam::Vec2;
 use marchland_region_core::Ground;
-use marchland_types::exact::Exact;
 
 use super::Ctx;
-use crate::data::Stored;
-use crate::{Change, Component, Entity, Error, MapObject, Result, Walk};
+use crate::{Change, Entity, Error, MapObject, Result, Walk};
 
 /// How far [`Ctx::walk_towards`] looks for a path.
 const PATH_WITHIN_M: f32 = 50.0;
@@ -98,59 +96,6 @@ impl<'a> Ctx<'a> {
             && self.is_on_map(to)
             && self.raw.ground().sight(from.into(), to.into()) >= 1.0
             && self.raw.obstacles().sight(from.into(), to.into()) >= 1.0
-    }
-
-    /// The entities and ghosts within a radius, nearest first.
-    #[must_use]
-    pub fn near(&self, centre: Vec2, radius: f32) -> Vec<Entity> {
-        self.near_3d(self.best_guess(centre), radius)
-    }
-
-    /// The nearest other entity or ghost within a radius that has a component.
-    ///
-    /// ```
-    /// # use marchland_rules::examples::*;
-    /// # with_ctx(|ctx, who, wolf| {
-    /// let target = ctx.nearest_with::<Wolf>(who, 3.0).or_refuse("no wolf is near")?;
-    /// ctx.send(target, Bite { damage: 10 })?;
-    /// # Ok(()) });
-    /// ```
-    #[must_use]
-    pub fn nearest_with<C: Component>(&self, to: Entity, radius: f32) -> Option<Entity> {
-        self.raw.nearest_with::<Stored<C>>(self.raw.position(to)?, radius, |near, _| near != to)
-    }
-
-    /// The nearest other entity or ghost within a radius whose component passes a test.
-    ///
-    /// The component must be [`Component::ON_GHOSTS`], or the result would depend on where the borders are.
-    ///
-    /// ```
-    /// # use marchland_rules::examples::*;
-    /// # with_ctx(|ctx, who, _| {
-    /// let patient = ctx.nearest_where(who, 10.0, |health: &Health| health.left < 50);
-    /// ctx.send(patient.or_refuse("nobody is wounded")?, Heal)?;
-    /// # Ok(()) });
-    /// ```
-    #[must_use]
-    pub fn nearest_where<C: Component>(&self, to: Entity, radius: f32, test: impl Fn(&C) -> bool) -> Option<Entity> {
-        const { assert!(C::ON_GHOSTS, "`nearest_where` reads across borders; add `#[component(on_ghosts)]`") };
-        let passes = |near, value: Option<&Stored<C>>| near != to && value.is_some_and(|value| test(&value.0));
-        self.raw.nearest_with(self.raw.position(to)?, radius, passes)
-    }
-
-    /// The entities and ghosts within `radius` of a line, up to the first wall, nearest first.
-    #[must_use]
-    pub fn raycast(&self, from: Vec2, to: Vec2, radius: f32) -> Vec<Entity> {
-        if self.raw.level().is_some() {
-            return self.raycast_3d(self.at_chest(from), self.at_chest(to), radius);
-        }
-        if !self.is_on_map(from) {
-            return Vec::new();
-        }
-        let [low, high] = self.raw.ground().bounds().map(Vec2::from);
-        let (start, length) = ([from.x, 0.0, from.y], from.distance(to).exact_min(low.distance(high)));
-        let hits = self.raw.along_ray(self.raw.ground(), start, (to - from).into(), length, radius);
-        hits.into_iter().map(|hit| hit.entity).collect()
     }
 
     /// Moves an entity at once to a free position anywhere in the world, or anywhere in its instance.

@@ -150,24 +150,6 @@ impl Ctx<'_> {
         Ok(self.line_of_sight_3d(self.chest(a)?, self.chest(b)?))
     }
 
-    /// Like [`Ctx::near`], by the measure of [`Ctx::distance`].
-    #[must_use]
-    pub fn near_3d(&self, centre: Vec3, radius: f32) -> Vec<Entity> {
-        let mut found = Vec::new();
-        self.raw.each_near(centre.into(), radius, |near| found.push((near.distance_sq, near.entity)));
-        found.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
-        found.into_iter().map(|(_, entity)| entity).collect()
-    }
-
-    /// Like [`Ctx::raycast`]. In a level, each entity counts as an upright line as tall as a character.
-    #[must_use]
-    pub fn raycast_3d(&self, from: Vec3, to: Vec3, radius: f32) -> Vec<Entity> {
-        if self.raw.level().is_none() {
-            return self.raycast(from.xz(), to.xz(), radius);
-        }
-        self.raw.along_ray_3d(from.into(), to.into(), radius).into_iter().map(|hit| hit.entity).collect()
-    }
-
     /// Like [`Ctx::teleport`]. A character falls from a position in the air.
     pub fn teleport_3d(&mut self, entity: Entity, to: Vec3) -> Result {
         self.local(entity)?;

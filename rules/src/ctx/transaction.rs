@@ -83,7 +83,11 @@ impl Ctx<'_> {
         let (savepoint, touched, unsent, outbox) =
             (self.raw.savepoint(), self.touched.len(), self.unsent.len(), self.outbox.len());
         let (untold, refunds, moves) = (self.untold.len(), self.refunds.len(), self.moves.savepoint());
+        let outer_search = self.failed_search.take();
         let mut result = work(self);
+        if let Some(error) = self.failed_search.replace(outer_search) {
+            result = Err(*error);
+        }
         if self.touched.len() > touched && result.is_ok() {
             result = self.commit(touched).and(result);
         }
@@ -184,6 +188,7 @@ impl Ctx<'_> {
             self.record_engine_changes();
             self.deliver_all();
         }
+        self.hand_over_resources();
         self.store_lines();
         self.store_kept();
         self.store_untold();

@@ -9,6 +9,7 @@
 //! | `parcel.rs` | one view of the messages to entities, characters, keys and instances |
 //! | `kept.rs` | kept messages, and what operators do with them |
 //! | `region.rs`, `service.rs` | the two carriers, and where each stores kept messages |
+//! | `to_region.rs` | messages to every region, and the resources of one that was merged away |
 //! | `version_1.rs` | what worlds of behaviour 1 do instead |
 
 pub(crate) mod kept;
@@ -16,6 +17,7 @@ mod parcel;
 pub(crate) mod region;
 pub(crate) mod service;
 pub(crate) mod target;
+pub(crate) mod to_region;
 mod version_1;
 
 use bytes::Bytes;
@@ -29,7 +31,7 @@ use crate::limits::{MESSAGE_MAX_BYTES, REFUND_ATTEMPTS_MAX, REFUNDS_MAX_BYTES};
 use crate::service::mail::{Address, Mail, ReplyTo, returned};
 use crate::service::run::refusal;
 use crate::service::{Selector, outside};
-use crate::{Error, Message, Result, Rules, Time, code_of};
+use crate::{Change, Error, Message, Result, Rules, Time, code_of};
 
 /// A message that meets a full queue or an unfinished upgrade is retried for about three minutes.
 const TEMPORARY_ATTEMPTS_MAX: u32 = 10;
@@ -223,8 +225,12 @@ fn fate(parcel: &Parcel, fallback: &Fallback, caller: &ReplyTo, error: &Error) -
 
 /// A region or a service's key, while it holds a message.
 pub(crate) trait Carrier: Sized {
+    fn world_behaviour(&self) -> u32;
+
     /// Whether the rule of this module is in force, rather than behaviour 1.
-    fn keeps_messages(&self) -> bool;
+    fn keeps_messages(&self) -> bool {
+        Change::KeptMessages.is_in(self.world_behaviour())
+    }
 
     fn rules_and_time(&self) -> (&Rules, Time);
 
@@ -262,6 +268,10 @@ pub(crate) trait Carrier: Sized {
     }
 
     fn reply(&mut self, caller: &ReplyTo, result: Result<Bytes>) {
+        let result = result.map_err(|error| match caller {
+            ReplyTo::Session { .. } => self.rules_and_time().0.for_player(error, self.world_behaviour()),
+            ReplyTo::Outside { .. } | ReplyTo::Nobody => error,
+        });
         caller.mail(result.map_err(refusal)).into_iter().for_each(|mail| self.pass(mail));
     }
 }

@@ -143,6 +143,7 @@ impl Parcel {
 
     pub(super) fn describe_receiver(&self, rules: &Rules) -> String {
         match self {
+            Self::Envelope(Envelope { to_region: Some(to), .. }) => format!("region {}", to.region),
             Self::Envelope(envelope) => Sender::Entity { address: envelope.to, region: None }.describe(rules),
             Self::Mail(mail) => match registry::unwrap(mail) {
                 Some(relay) => format!("instance {:?} of {}", relay.name.id, rules.name_of(relay.name.template)),

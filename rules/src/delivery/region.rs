@@ -15,7 +15,7 @@ use crate::ctx::services::Room;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::limits::{REGION_KEPT_MAX, RESOURCE_MAX_BYTES};
 use crate::service::decode;
-use crate::{App, Change, Ctx, Entity, Error, Message, Result, Rules, Time};
+use crate::{App, Ctx, Entity, Error, Message, Result, Rules, Time};
 
 /// Wakes a sleeping region when a held or kept message is due.
 pub(crate) const ALARM: Timer = Timer { entity: None, code: FRAMEWORK_CODE, argument: 1 };
@@ -75,8 +75,8 @@ pub(crate) fn register(app: &mut App) {
 }
 
 impl Carrier for Ctx<'_> {
-    fn keeps_messages(&self) -> bool {
-        self.in_force(Change::KeptMessages)
+    fn world_behaviour(&self) -> u32 {
+        self.behaviour()
     }
 
     fn rules_and_time(&self) -> (&Rules, Time) {

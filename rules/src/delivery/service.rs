@@ -4,9 +4,7 @@ use super::kept::{self, Discard, Index, Kept, KeptMessage, KeptState, List, Page
 use super::{Carrier, Parcel};
 use crate::limits::{KEPT_REFUSED_MAX, KEPT_REFUSED_MAX_BYTES};
 use crate::service::mail::{Content, Draft, Mail};
-use crate::{
-    App, Change, CharacterEvent, CharacterId, Fate, Forward, Message, Result, Rules, Schedule, ServiceCtx, Time,
-};
+use crate::{App, CharacterEvent, CharacterId, Fate, Forward, Message, Result, Rules, Schedule, ServiceCtx, Time};
 
 /// The commands take any key, and pass themselves on to the store's.
 #[derive(Message, Default)]
@@ -109,8 +107,8 @@ impl Kept {
 }
 
 impl Carrier for ServiceCtx<'_> {
-    fn keeps_messages(&self) -> bool {
-        self.in_force(Change::KeptMessages)
+    fn world_behaviour(&self) -> u32 {
+        self.behaviour()
     }
 
     fn rules_and_time(&self) -> (&Rules, Time) {

@@ -18,7 +18,7 @@ use crate::service::{HandlerId, encode};
 use crate::{Answer, CharacterId, Entity, Handler, Message, To};
 
 /// The receiver of a message `M`. These convert to it: an [`Entity`], a character's id or name, [`To::if_online`],
-/// [`To::key`] and [`To::instance`].
+/// [`To::key`], [`To::instance`] and [`To::regions`].
 pub struct Target<M>(Place, PhantomData<M>);
 
 enum Place {
@@ -26,6 +26,15 @@ enum Place {
     Character(To),
     Key(Address, Option<HandlerId>),
     Instance(Name),
+    Regions,
+}
+
+/// Where a message goes first.
+pub(crate) enum Destination {
+    Group(Box<Draft>),
+    /// Only its region can reach it.
+    Entity(Entity),
+    Regions,
 }
 
 /// See [`To::instance`].
@@ -52,6 +61,12 @@ impl To {
     /// The open instance with this id, of the template whose parameters are `P`.
     pub fn instance<P: Message>(id: impl Display) -> InstanceTarget {
         InstanceTarget(Name::of::<P>(id))
+    }
+
+    /// Every region of the main map, and every further map. See [`App::on_region`](crate::App::on_region).
+    #[must_use]
+    pub fn regions<M>() -> Target<M> {
+        Target(Place::Regions, PhantomData)
     }
 
     /// The connected players who see the place of an entity. Only regions know them.
@@ -127,15 +142,16 @@ impl Target<Encoded> {
         Self(Place::Instance(Name { template, id: id.to_owned() }), PhantomData)
     }
 
-    /// The message for a service group, or else the entity, which only its region can reach.
-    pub(crate) fn draft(self, message: &Encoded) -> Result<Draft, Entity> {
+    pub(crate) fn draft(self, message: &Encoded) -> Destination {
         let Encoded { name, code, ref body, .. } = *message;
-        match self.0 {
-            Place::Entity(entity) => Err(entity),
-            Place::Character(to) => Ok(Draft::message(to, message)),
-            Place::Key(to, handler) => Ok(Draft::ToKey(Mail::encoded(to, code, body.clone()), name, handler)),
-            Place::Instance(to) => Ok(Draft::ToKey(Relay { name: to, code, body: body.clone() }.mail(), name, None)),
-        }
+        let draft = match self.0 {
+            Place::Entity(entity) => return Destination::Entity(entity),
+            Place::Regions => return Destination::Regions,
+            Place::Character(to) => Draft::message(to, message),
+            Place::Key(to, handler) => Draft::ToKey(Mail::encoded(to, code, body.clone()), name, handler),
+            Place::Instance(to) => Draft::ToKey(Relay { name: to, code, body: body.clone() }.mail(), name, None),
+        };
+        Destination::Group(draft.into())
     }
 }
 

@@ -9,6 +9,7 @@ pub(crate) mod count;
 pub(crate) mod custody;
 mod depot;
 pub(crate) mod enclosure;
+pub(crate) mod fee;
 pub(crate) mod history;
 pub(crate) mod holdings;
 mod item_data;

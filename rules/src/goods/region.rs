@@ -29,6 +29,10 @@ impl Moves {
         [self.lines.len(), self.enclosed.len()]
     }
 
+    pub(crate) fn line_count(&self) -> usize {
+        self.lines.len()
+    }
+
     pub(crate) fn roll_back_to(&mut self, [lines, enclosed]: [usize; 2]) {
         self.lines.truncate(lines);
         self.enclosed.truncate(enclosed);
@@ -93,7 +97,8 @@ impl Ctx<'_> {
         self.grant_with_note(to, self.mintable(goods)?, cause, "")
     }
 
-    /// Destroys goods. It is a refusal if any are missing.
+    /// Destroys goods. It is a refusal if any are missing. If a route burns them and its forwarded call fails, they come
+    /// back.
     ///
     /// ```
     /// # use marchland_rules::examples::*;

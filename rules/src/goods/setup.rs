@@ -5,7 +5,7 @@ use std::any::type_name;
 use marchland_region_core::{hash, mix};
 
 use super::assets::AssetRow;
-use super::{Assets, Goods, Lot, Wallet, custody, depot, item_data, ledger, orders, trail, unclaimed, waiting};
+use super::{Assets, Goods, Lot, Wallet, custody, depot, fee, item_data, ledger, orders, trail, unclaimed, waiting};
 use crate::app::EntityHook;
 use crate::service::queued;
 use crate::{App, Change, Component, Content, Ctx, Entity, Error, OrRefuse, Result, Rules, SetupError};
@@ -58,6 +58,7 @@ impl App {
         self.extend(unclaimed::register).plugin(waiting::register).extend_with(Change::Custody, |app| {
             app.plugin(custody::register).plugin(queued::register).plugin(trail::register);
         });
+        self.extend_with(Change::RefundedFees, fee::register);
         self.services().component::<Wallet>().plugin(depot::register).plugin(ledger::register).plugin(orders::register)
     }
 

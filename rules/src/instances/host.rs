@@ -12,8 +12,9 @@ use marchland_types::planted;
 use super::packing::ParkedTemplates;
 use super::parking::Luggage;
 use super::registry::{Name, News, Relay, Request};
-use super::template::{Plan, Receiver};
+use super::template::Plan;
 use super::{InstanceChange, InstanceEvent, InstanceInfo, InstanceState};
+use crate::app::RegionReceiver;
 use crate::ctx::mail::{Envelope, Held};
 use crate::ctx::mailbox::Departures;
 use crate::ctx::services::Room;
@@ -216,6 +217,13 @@ impl<'a> Ctx<'a> {
                 if self.can_park() {
                     self.hosted_mut().empty_since = None;
                 }
+                if self.hosts(serial)
+                    && self.is_further_map()
+                    && self.rules.app.hooks.region_messages.contains_key(&code)
+                {
+                    self.take_on_map(code, body);
+                    return self.reply(&reply_to, Ok(Bytes::new()));
+                }
                 let handler = self.plan().and_then(|plan| plan.messages.get(&code));
                 let result = (self.is_open(serial).or_refuse("the instance has closed"))
                     .and(handler.ok_or(Error::NoHandler))
@@ -233,7 +241,7 @@ impl<'a> Ctx<'a> {
         }
     }
 
-    fn receive_guarded(&mut self, receiver: &Receiver, body: &[u8]) -> Result {
+    pub(crate) fn receive_guarded(&mut self, receiver: &RegionReceiver, body: &[u8]) -> Result {
         let result = self.timed(receiver.name, |ctx| ctx.attempt_guarded(None, |ctx| (receiver.run)(ctx, body)));
         result.inspect_err(|error| self.log_failure(receiver.name, error))
     }

@@ -120,6 +120,7 @@ struct Waking {
 
 #[derive(Message)]
 #[message(name = "MarchlandParkingNotice")]
+#[expect(clippy::large_enum_variant, reason = "it is encoded at once")]
 pub(crate) enum Notice {
     /// The registry's own timer.
     Tick,

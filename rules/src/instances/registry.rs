@@ -235,7 +235,7 @@ pub(super) fn order(cx: &mut ServiceCtx<'_>, region: u32, order: &Order) {
 
 pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: Request) -> Result {
     if !cx.moves.enclosed.is_empty() {
-        return Err(Error::Misused("an entry to an instance cannot enclose goods; burn the fee, and use `or_undo`"));
+        return Err(Error::Misused("an entry to an instance cannot enclose goods; burn the fee instead"));
     }
     let (reply_to, fallback) = cx.defer_reply();
     let mut request = Request { reply_to, fallback, ..request };

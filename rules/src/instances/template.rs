@@ -8,7 +8,7 @@ use glam::Vec3;
 use marchland_region_core::{hash, mix};
 
 use super::{EntryRefused, InstanceEvent, InstanceReady, queries, registry, visit};
-use crate::app::{EntityHook, Named, System, TypeInfo};
+use crate::app::{EntityHook, RegionReceiver, System, TypeInfo};
 use crate::delivery::target::Encoded;
 use crate::limits::{INSTANCE_PLAYERS_MAX, INSTANCES_DEFAULT, INSTANCES_PER_CHARACTER_DEFAULT, STANDBYS_DEFAULT};
 use crate::map::blueprint::encoded_spawner;
@@ -24,7 +24,6 @@ const EMPTY_FOR: Duration = Duration::from_secs(60);
 
 type Register = Box<dyn FnOnce(&mut App) + Send + Sync>;
 
-pub(crate) type Receiver = Named<dyn Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync>;
 type Check = Box<dyn Fn(&[u8]) -> Result + Send + Sync>;
 
 /// A [`Template`] without its type.
@@ -38,13 +37,13 @@ pub(crate) struct Plan {
     pub(crate) parameters: TypeInfo,
     pub(crate) store: Store,
     pub(crate) check: Check,
-    pub(crate) opened: Vec<Receiver>,
+    pub(crate) opened: Vec<RegionReceiver>,
     pub(crate) entered: Vec<EntityHook>,
     pub(crate) ready: Vec<EntityHook>,
     pub(crate) left: Vec<EntityHook>,
     pub(crate) closed: Vec<System>,
     pub(crate) systems: Vec<System>,
-    pub(crate) messages: BTreeMap<u32, Receiver>,
+    pub(crate) messages: BTreeMap<u32, RegionReceiver>,
     pub(crate) admit: Vec<EntityHook>,
     pub(crate) rejoin_within: Option<Duration>,
     pub(crate) is_exclusive: bool,
@@ -155,7 +154,7 @@ impl<P: Message> Template<P> {
 
     /// Fills a new instance. If it fails, the instance closes, and the caller gets the error.
     pub fn on_opened(mut self, hook: impl Fn(&mut Ctx<'_>, P) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.opened.push(receiver(hook));
+        self.plan.opened.push(RegionReceiver::new(hook));
         self
     }
 }
@@ -173,7 +172,7 @@ impl Template<Encoded> {
     }
 
     pub fn on_opened_encoded(mut self, hook: impl Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.opened.push(Named { name: self.handler_name.unwrap_or_default(), run: Box::new(hook) });
+        self.plan.opened.push(RegionReceiver { name: self.handler_name.unwrap_or_default(), run: Box::new(hook) });
         self
     }
 
@@ -182,7 +181,7 @@ impl Template<Encoded> {
         message: TypeInfo,
         handler: impl Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static,
     ) -> Self {
-        let receiver = Receiver { name: self.handler_name.unwrap_or_default(), run: Box::new(handler) };
+        let receiver = RegionReceiver { name: self.handler_name.unwrap_or_default(), run: Box::new(handler) };
         self.plan.messages.insert(message.code, receiver);
         self.register.push(Box::new(move |app| _ = app.store_type(&message, Role::Message)));
         self
@@ -339,14 +338,10 @@ impl<P> Template<P> {
 
     /// Handles a message to [`To::instance`](crate::To::instance), or a call of [`send`](super::send).
     pub fn on<M: Message>(mut self, handler: impl Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.messages.insert(M::CODE, receiver(handler));
+        self.plan.messages.insert(M::CODE, RegionReceiver::new(handler));
         self.register.push(Box::new(|app| _ = app.store::<M>(Role::Message)));
         self
     }
-}
-
-fn receiver<M: Message, F: Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static>(run: F) -> Receiver {
-    Named { name: std::any::type_name::<F>(), run: Box::new(move |ctx, bytes| run(ctx, decode(bytes)?)) }
 }
 
 fn map_code(name: &str) -> u32 {

@@ -163,7 +163,8 @@ impl Ctx<'_> {
     }
 
     pub(crate) fn tell_refusal(&mut self, who: Entity, error: &Error) {
-        self.run_logged("refusing an entry", None, |ctx| ctx.tell(who, EntryRefused { reason: error.to_string() }));
+        let reason = self.rules.for_player(error.clone(), self.behaviour()).to_string();
+        self.run_logged("refusing an entry", None, |ctx| ctx.tell(who, EntryRefused { reason }));
     }
 
     /// A world region's part of a tick.

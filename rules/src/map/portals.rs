@@ -77,7 +77,7 @@ impl Ctx<'_> {
         }
         let app = &self.rules.app;
         let mut doors = self.map_entities().iter().filter(|it| it.object.id == portal.id && it.is_wall(app));
-        doors.any(|door| !self.near_3d(door.place(app), DOOR_WITHIN_M).into_iter().any(|it| self.has::<Wall>(it)))
+        doors.any(|door| !self.known_near(door.place(app), DOOR_WITHIN_M).into_iter().any(|it| self.has::<Wall>(it)))
     }
 
     fn is_door_between(&self, at: Vec3, ahead: Vec2) -> bool {

@@ -50,9 +50,11 @@ impl From<Error> for Refusal {
         match error {
             Error::Refused(Cow::Borrowed(reason)) if reason.len() <= MESSAGE_MAX_BYTES => Self::because(reason),
             Error::Malformed(_) => refusal(Code::Malformed, error),
-            Error::NotRegistered { .. } | Error::OtherHandler { .. } | Error::Misused(_) | Error::Script(_) => {
-                refusal(Code::Internal, error)
-            }
+            Error::NotRegistered { .. }
+            | Error::OtherHandler { .. }
+            | Error::Misused(_)
+            | Error::Script(_)
+            | Error::TooFar { .. } => refusal(Code::Internal, error),
             _ => refusal(Code::Refused, error),
         }
     }
@@ -71,6 +73,11 @@ fn request_move(ctx: &mut Ctx<'_>, who: Entity, ghost: Entity) -> Option<Moves> 
 }
 
 impl Rules {
+    /// What a player is told of an error. Tests get all of it.
+    pub(crate) fn for_player(&self, error: Error, behaviour: u32) -> Error {
+        if Change::PrivateErrors.is_in(behaviour) && !self.is_under_test { error.without_details() } else { error }
+    }
+
     pub(super) fn call_route(
         &self,
         ctx: &mut Ctx<'_>,
@@ -80,6 +87,7 @@ impl Rules {
     ) -> Result<Bytes, Refusal> {
         ctx.route = Some(route.name);
         let timing = ctx.raw.begin_timing();
+        let first_line = ctx.moves.line_count();
         let result = ctx.attempt_as(Some(who), |ctx| {
             let old = route.variant_of.and_then(|code| self.app.routes.get(&code));
             let prepared = old.map(|_| (route.handler)(ctx, who, request)).transpose()?;
@@ -93,7 +101,7 @@ impl Rules {
             filter(ctx, &call, true)?;
             call.reply = Some((route.handler)(ctx, who, request)?).filter(|_| !ctx.is_forwarded);
             filter(ctx, &call, false)?;
-            ctx.attach_refunds(who)?;
+            ctx.attach_refunds(who, first_line)?;
             // A handler that ignored a ghost's error would otherwise give another result near a border.
             if let Some(ghost) = ctx.needed.get().filter(|ghost| request_move(ctx, who, *ghost).is_some()) {
                 return Err(Error::Remote(ghost));
@@ -113,10 +121,10 @@ impl Rules {
         };
         if let Some(moves) = ctx.needed.get().and_then(|ghost| request_move(ctx, who, ghost)) {
             ctx.raw.set(who, Stored(moves));
-            return Ok(Refusal::from(error).body);
+            return Ok(Refusal::from(self.for_player(error, ctx.behaviour())).body);
         }
         self.log.route_failure(route.name, &error, ctx.now());
-        Err(error.into())
+        Err(self.for_player(error, ctx.behaviour()).into())
     }
 
     pub(super) fn call_command(&self, ctx: &mut Ctx<'_>, body: &[u8], operator: &str) -> Result<Bytes, Refusal> {

@@ -21,6 +21,7 @@ use crate::ctx::services::Pinned;
 use crate::ctx::timers::Pending;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::region::{ALARM, Store};
+use crate::delivery::to_region::Post;
 use crate::goods::history::Minted;
 use crate::goods::holdings::Holdings;
 use crate::goods::journal::Journal;
@@ -74,6 +75,15 @@ impl Game for Rules {
         crate::BEHAVIOUR
     }
 
+    fn is_sandboxed(&self) -> bool {
+        self.app.is_sandboxed
+    }
+
+    fn check_merge(&self, world: &World) -> Result<(), String> {
+        self.wrapped().map_or(Ok(()), |game| game.check_merge(world))?;
+        self.check_resources(world)
+    }
+
     fn kept(&self, world: &World) -> KeptCounts {
         Store::of(world).map(|store| store.index.counts()).unwrap_or_default()
     }
@@ -112,7 +122,8 @@ impl Game for Rules {
         registry.add_lasting_resource::<Stored<Minted>>();
         registry.add_resource::<Stored<ParkedTemplates>>();
         registry.omit_while_empty(&[Entered::NAME, Journey::NAME, Link::NAME, MovesHeld::NAME, Stamp::NAME]);
-        registry.omit_while_empty(&[StoredManifest::NAME, Minted::NAME, ParkedTemplates::NAME]);
+        registry.add_resource::<Stored<Post>>();
+        registry.omit_while_empty(&[StoredManifest::NAME, Minted::NAME, ParkedTemplates::NAME, Post::NAME]);
         let added = self.app.extensions.codes.keys().filter_map(|code| self.app.components.get(code));
         added.for_each(|component| registry.omit_while_empty(&[component.ty.name]));
         if !self.app.has_areas {
@@ -346,7 +357,8 @@ impl Game for Rules {
                     self.app.speech.get(&action.code).filter(|_| Change::ScreenedText.is_in(raw.behaviour())) =>
             {
                 let filter = |ctx: &mut Ctx<'_>| Ok((filter(ctx, who, action.body)?, ctx.muting(who)?));
-                let (body, muting) = self.with_ctx(raw, |ctx| ctx.attempt_as(Some(who), filter))?;
+                let filtered = self.with_ctx(raw, |ctx| ctx.attempt_as(Some(who), filter));
+                let (body, muting) = filtered.map_err(|error| self.for_player(error, raw.behaviour()))?;
                 raw.hiding_from(&muting, |raw| game.command(raw, who, Action { code: action.code, body: &body }))
             }
             (None, Some(game)) => {

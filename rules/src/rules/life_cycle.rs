@@ -125,6 +125,7 @@ impl Rules {
             self.record_schema(ctx);
             ctx.record_map_objects();
         }
+        ctx.find_heir(before);
         ctx.retry_waiting();
         run_systems(ctx, &self.app.hooks.redrawn);
     }

@@ -47,14 +47,14 @@ impl Log {
     pub(crate) fn route_failure(&self, route: &'static str, error: &Error, now: Time) {
         match error {
             Error::Malformed(_) => {}
-            Error::Panicked | Error::Script(_) => self.failure(route, error, now),
+            Error::Panicked | Error::Script(_) | Error::TooFar { .. } => self.failure(route, error, now),
             _ => drop(self.write(route, error, now)),
         }
     }
 
     fn write(&self, handler: &'static str, error: &Error, now: Time) -> Option<String> {
         let details = take_details(error);
-        if error.is_refusal() {
+        if error.is_refusal() || *error == Error::Crossing {
             tracing::debug!(target: "marchland_rules", "{handler} refused: {error}");
             return None;
         }

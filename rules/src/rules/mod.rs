@@ -4,6 +4,7 @@ mod calls;
 mod game;
 mod life_cycle;
 pub(crate) mod log;
+mod merge;
 pub(crate) mod record;
 mod wrapped;
 
@@ -36,6 +37,7 @@ pub struct Rules {
     pub(crate) log: Log,
     /// Code that a [`TestWorld`](crate::testing::TestWorld) runs through an admin command. A server never sets it.
     pub(crate) test_code: Mutex<Option<TestCode>>,
+    pub(crate) is_under_test: bool,
     pub(crate) map_entities: Vec<MapEntity>,
     schema: Schema,
     content_hash: u64,
@@ -72,7 +74,19 @@ impl Rules {
         };
         let (public, owned) = (seen(&[SeenBy::Everyone]), seen(&[SeenBy::Everyone, SeenBy::Owner]));
         let (log, test_code) = Default::default();
-        Self { app, land, public, owned, log, test_code, map_entities, schema, content_hash, former_content_hash }
+        Self {
+            app,
+            land,
+            public,
+            owned,
+            log,
+            test_code,
+            is_under_test: false,
+            map_entities,
+            schema,
+            content_hash,
+            former_content_hash,
+        }
     }
 
     /// What clients can know about the game.

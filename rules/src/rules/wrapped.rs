@@ -134,6 +134,7 @@ forward! {
         fn describe_answer(action: u32, code: Code, body: &[u8]) -> Option<String>;
         fn resumes(state: StoredState<'_>) -> Result<(), String>;
         fn accepts(state: StoredState<'_>) -> Result<(), String>;
+        fn check_merge(world: &World) -> Result<(), String>;
         fn may_cross(world: &World, who: Entity) -> bool;
         fn attached(world: &World, who: Entity) -> Vec<Entity>;
         fn carrier(world: &World, who: Entity) -> Option<Entity>;

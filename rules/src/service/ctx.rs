@@ -12,7 +12,7 @@ use super::mail::{Content, Draft, Letter, Mail, ReplyTo};
 use super::topics::Listeners;
 use super::{Character, Forward, To, decode, encode};
 use crate::delivery::target::Encoded;
-use crate::delivery::target::{Players, Terms};
+use crate::delivery::target::{Destination, Players, Terms};
 use crate::delivery::{Carrier, Fallback, Parcel, Sender};
 use crate::goods::line::Shipment;
 use crate::goods::slots::Moves;
@@ -101,13 +101,13 @@ impl<'a> ServiceCtx<'a> {
         Time::from_unix_ms(self.conditions.now_ms)
     }
 
-    /// A random generator that is seeded for this message. Only the handler's effects are replicated.
+    /// A random generator with a secret key of its own for this message. Only the handler's effects are replicated.
     pub fn random(&mut self) -> &mut Pcg {
         self.random.get_or_insert_with(|| {
             let seed = self.reads.get(&Query::Random).and_then(|answer| answer.first()?.0.first_chunk().copied());
             // Without the seed, this run of the handler is discarded.
             self.missing.borrow_mut().extend(seed.is_none().then_some(Query::Random));
-            Pcg::new(seed.map_or(0, u64::from_le_bytes), 0)
+            Pcg::keyed(seed.unwrap_or_default(), 0)
         })
     }
 
@@ -154,8 +154,9 @@ impl<'a> ServiceCtx<'a> {
         }))
     }
 
-    /// Sends a message to a character, a key of any service or an instance. See [`Ctx::send`](crate::Ctx::send). One to
-    /// the caller arrives before the reply. The only entity that a service can reach is its caller's.
+    /// Sends a message to a character, a key of any service, an instance or every region. See
+    /// [`Ctx::send`](crate::Ctx::send). One to the caller arrives before the reply. The only entity that a service can
+    /// reach is its caller's.
     pub fn send<M: Message>(&mut self, to: impl Into<Target<M>>, message: impl Sendable<M>) -> Result {
         self.send_encoded(to.into().untyped(), message.into_outgoing().untyped())
     }
@@ -163,8 +164,16 @@ impl<'a> ServiceCtx<'a> {
     #[doc(hidden)]
     pub fn send_encoded(&mut self, to: Target<Encoded>, Outgoing { message, terms }: Outgoing<Encoded>) -> Result {
         let draft = match to.draft(&message) {
-            Ok(draft) => draft,
-            Err(entity) => Draft::message(self.character_of(entity)?.into(), &message),
+            Destination::Group(draft) => *draft,
+            Destination::Entity(entity) => Draft::message(self.character_of(entity)?.into(), &message),
+            Destination::Regions => {
+                let envelope = self.rules.for_all_regions(message, terms, self.behaviour())?;
+                Error::check_limit(self.out.posts.len() + 1, SERVICE_SENDS_MAX, || {
+                    "the messages of one handler".into()
+                })?;
+                self.pass(envelope);
+                return Ok(());
+            }
         };
         self.enclosing(draft, terms, Self::post)
     }

@@ -96,7 +96,9 @@ pub struct TestWorld {
 }
 
 fn build(game: impl Plugin) -> Arc<Rules> {
-    Arc::new(App::new("test").plugin(game).build().unwrap_or_else(|errors| panic!("{errors}")))
+    let mut rules = App::new("test").plugin(game).build().unwrap_or_else(|errors| panic!("{errors}"));
+    rules.is_under_test = true;
+    Arc::new(rules)
 }
 
 /// The corner of a grid, and the size of its cells.
@@ -195,6 +197,12 @@ impl TestWorld {
         }
     }
 
+    /// Lets all regions sleep until the next tick, as those without players do.
+    #[doc(hidden)]
+    pub fn fall_asleep(&mut self) {
+        self.country.sleep(self.country.now_ms());
+    }
+
     /// Stops the whole world for a while, and restarts it from its checkpoints.
     pub fn restart(&mut self, downtime: Duration) {
         (1..=self.regions).for_each(|region| self.country.restore(region));
@@ -214,7 +222,14 @@ impl TestWorld {
     }
 
     /// Moves the borders to another grid, as splits and merges do. It can have at most as many regions as the first.
+    ///
+    /// # Panics
+    /// If a server would refuse to merge a region away, because of its resources.
     pub fn redraw(&mut self, columns: u32, rows: u32) {
+        for number in columns * rows + 1..=self.founded {
+            let verdict = self.rules.check_merge(self.country.region(number).world());
+            verdict.unwrap_or_else(|why| panic!("region {number} {why}"));
+        }
         let (origin, size) = cell(&self.rules, columns, rows);
         self.country.redraw([columns, rows], origin, size);
         self.settle();

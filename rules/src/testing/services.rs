@@ -153,7 +153,7 @@ impl TestWorld {
             Query::Range(from, to, limit) => {
                 return records.flat_map(|all| all.range(from.clone()..to.clone())).take(limit).map(pair).collect();
             }
-            Query::Random => return vec![(mix(1, self.services.jobs).to_le_bytes().to_vec().into(), Bytes::new())],
+            Query::Random => return vec![(mix(1, self.services.jobs).to_le_bytes().repeat(4).into(), Bytes::new())],
             Query::Region(id) => {
                 let region = self.country.place_of(id.0).unwrap_or(0);
                 return vec![(region.to_be_bytes().to_vec().into(), Bytes::new())];

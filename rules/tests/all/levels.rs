@@ -144,12 +144,9 @@ fn positions_from_clients_cannot_break_a_query() {
     let sign = world.spawn_3d(SPAWN, Sign::default());
     for bad in [Vec3::NAN, Vec3::MAX, Vec3::Y * 1e9, Vec3::NEG_INFINITY, Vec3::X * 1e6, Vec3::ZERO.with_y(f32::NAN)] {
         let accepted = world.run(ada, move |ctx| {
-            let _ = (
-                ctx.raycast_3d(SPAWN, bad, 1.0),
-                ctx.near_3d(bad, 5.0),
-                ctx.first_hit(bad, SPAWN),
-                ctx.launch(sign, bad.y),
-            );
+            // A search that reaches too far fails its transaction.
+            let _ = ctx.attempt(|ctx| Ok((ctx.raycast_3d(SPAWN, bad, 1.0), ctx.near_3d(bad, 5.0))));
+            let _ = (ctx.first_hit(bad, SPAWN), ctx.launch(sign, bad.y));
             let walks = ctx.walk_towards_3d(sign, bad, 5.0)? != Walk::NoPath;
             Ok([
                 walks,

@@ -3,10 +3,12 @@
 extern crate marchland_rules as marchland;
 
 mod borders;
+mod chance;
 mod characters;
 mod codec;
 mod conservation;
 mod delivery;
+mod downtime;
 mod drill;
 mod flights;
 mod handlers;
@@ -17,8 +19,11 @@ mod maps;
 mod movement;
 mod patches;
 mod paths;
+mod private;
+mod redrawing;
 mod restore;
 mod schema_changes;
+mod searches;
 mod services;
 mod setup;
 mod stored;

@@ -93,3 +93,27 @@ fn so_do_queued_searches() {
     let stored = Region::decode(level_rules(), include_bytes!("stored_searches.state")).unwrap();
     assert_eq!(stored.state_hash(), region.state_hash());
 }
+
+/// It has a secret, an outage and the numbers of messages to all regions. Its log changes until it is released.
+#[test]
+fn a_checkpoint_of_behaviour_7_opens() {
+    let rules = || {
+        let mut app = App::new("stored");
+        app.plugin(base).resource::<Visits>().route("all", |ctx, _, ()| ctx.send(To::regions(), Gold { gold: 3 }));
+        app.on_region(|ctx, Gold { gold }| ctx.resource_mut::<Visits>().map(|visits| visits.count += gold));
+        Arc::new(app.build().unwrap())
+    };
+    if std::env::var_os("MARCHLAND_WRITE_VECTORS").is_some() {
+        let mut country = Country::with_behaviour(rules(), &[], [1, 1], [[0.0; 2], [320.0; 2]], 7);
+        country.enter(1, 1, "Ada");
+        country.ticks(2);
+        country.leap(60_000);
+        country.act(1, marchland::code_of("all"), vec![]);
+        country.pending(1).secret = vec![7; marchland::engine::SECRET_BYTES].into();
+        country.tick();
+        std::fs::write("tests/all/stored_7.state", country.region(1).view().encode()).unwrap();
+    }
+    let stored = Region::decode(rules(), &std::fs::read("tests/all/stored_7.state").unwrap()).unwrap();
+    assert_eq!((stored.world().behaviour(), stored.world().downtime_ms()), (7, 60_000));
+    assert_eq!(stored.world().encoded_resource(Visits::CODE).unwrap(), Visits { count: 3 }.encode());
+}

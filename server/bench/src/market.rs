@@ -109,6 +109,7 @@ async fn measure(args: &MarketArgs, servers: &LocalCluster) -> anyhow::Result<Ou
 
 async fn open_stall(number: usize, mut client: Client) -> anyhow::Result<Player> {
     call(&mut client, code_of("kit.claim"), Vec::new()).await?;
+    call(&mut client, code_of("market.terms"), Vec::new()).await?;
     let sell = MarketSell { lot: Lot::new("plank", 100), price: 5 };
     let listing = MarketListing::decode(&call(&mut client, code_of("market.sell"), sell.encode()).await?)?.id;
     Ok(Player { client, random: SmallRng::seed_from_u64(number as u64), listing })

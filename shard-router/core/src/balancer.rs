@@ -12,10 +12,11 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{DirectoryOperations, RegionMerge, RegionMove, RegionSplit};
 use marchland_types::NodeId;
+use marchland_types::limits::SIDE_MIN_M;
 use marchland_types::limits::TICK_MS;
 
 use crate::map::MapRegion;
-use crate::operation::{SIDE_MIN_M, joined, room};
+use crate::operation::{joined, room};
 
 /// A region's load is 100 % with so many players, unless an operator sets another number.
 pub const PLAYERS_MAX_DEFAULT: u32 = 500;
@@ -46,6 +47,8 @@ pub struct RegionLoad {
     pub division: Option<Division>,
     /// Whether it may be merged with any such neighbour.
     pub is_mergeable: bool,
+    /// Whether its game refuses to have it merged away, because a resource would be lost.
+    pub must_stay: bool,
 }
 
 /// A line through a region.
@@ -145,7 +148,10 @@ fn merge(regions: &[RegionLoad], undo: &[RegionMerge]) -> Option<Advice> {
 
 fn advise_merge(kept: &RegionLoad, gone: &RegionLoad) -> Option<Advice> {
     let percent = gone.percent + kept.percent;
-    joined(&kept.ground, &gone.ground).filter(|_| percent < MERGE_BELOW_PERCENT)?;
+    if gone.must_stay || percent >= MERGE_BELOW_PERCENT {
+        return None;
+    }
+    joined(&kept.ground, &gone.ground)?;
     let merge = RegionMerge { region: gone.ground.region.0, into: kept.ground.region.0 };
     let why = format!("regions {} and {} are at {percent} % together", merge.into, merge.region);
     Some(Advice { change: Some(Change::Merge(merge)), why })

@@ -10,6 +10,7 @@ use marchland_proto::storage::{
     OperationState, Publish, RegionMerge, ReplicaMove,
 };
 use marchland_types::exact::Exact;
+use marchland_types::limits::SIDE_MIN_M;
 use marchland_types::limits::{
     GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES, SERVICE_GROUPS_MAX, SESSIONS_PER_REGION_MAX,
 };
@@ -45,8 +46,6 @@ pub const ERRANDS_VERSION: u32 = 10;
 pub const PUBLISH_VERSION: u32 = 10;
 /// The publications whose files the directory keeps, so that a world can go back to them.
 pub const PUBLICATIONS_KEPT: usize = 20;
-/// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
-pub const SIDE_MIN_M: f32 = 64.0;
 /// Splits, merges and changes of owner that run at a time.
 pub const RUNNING_MAX: usize = 16;
 /// The version in which automatic operations no longer displace those of people.

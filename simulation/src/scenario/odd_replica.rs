@@ -1,14 +1,14 @@
 //! Replicas compute different states from the same log, while owners move. Every invariant must still hold.
 //!
-//! A node with another executable meets all standard faults. Rules that are not deterministic, and a flipped bit, meet
-//! one power loss. It does not coincide with the first divergence, because the README lists that as a limit.
+//! Machines crash or lose power at the first divergence, and a node with another executable also meets all standard
+//! faults. One outcome is excused: see [`is_state_lost`].
 
 use marchland_types::NodeId;
 use rand::RngExt;
 
 use super::stack::{GoesWrong, LOAD_MS, SHARDS, Variation, region, run, run_game};
 use super::{Expected, Outcome, Scenario, borders, economy, expected, standard};
-use crate::fault::{Fault, PassOn, PowerLoss};
+use crate::fault::{Fault, Kill, PassOn, PowerLoss};
 use crate::oracle::Violation;
 use crate::plan::{Plan, Planned, Target, When};
 use crate::seed::Seed;
@@ -22,10 +22,8 @@ pub(super) const SCENARIO: Scenario = Scenario {
     expects,
 };
 
-/// By then, a divergence has been repaired.
-const REPAIRED_WITHIN_MS: u64 = 1_500;
-/// By then, rules that are not deterministic have diverged once.
-const NOTICED_BY_MS: u64 = 5_000;
+/// From a divergence to a crash. The first values hit the tick before a majority has its hash, and the last its repair.
+const DELAYS_MS: [u64; 8] = [0, 1, 3, 8, 20, 60, 150, 400];
 
 fn expects() -> Vec<Expected> {
     let often =
@@ -53,6 +51,7 @@ fn run_with_mistake(seed: Seed, plan: Plan, outcome: &mut Outcome) -> Result<(),
     let mistake = mistake(seed);
     odd::make(Some(mistake));
     crate::trace::world("mistake", format_args!("{mistake:?}"));
+    let crashes = plan.0.iter().filter(|it| matches!(it.fault, Fault::Kill(_) | Fault::PowerLoss(_))).count();
     let one_goes_wrong = mistake == Mistake::FlippedBit;
     let result = if trades(seed) {
         let variation =
@@ -61,8 +60,20 @@ fn run_with_mistake(seed: Seed, plan: Plan, outcome: &mut Outcome) -> Result<(),
     } else {
         run(seed, plan, outcome, &Variation { one_goes_wrong, ..Variation::SMALL })
     };
+    let is_excused = result.as_ref().is_err_and(|violation| is_state_lost(mistake, crashes, violation));
     odd::make(None);
+    if is_excused {
+        outcome.sometimes.insert("halted for a lost state".into(), 1);
+        return Ok(());
+    }
     result
+}
+
+/// Nondeterministic rules have agreed by chance on a majority, and all of those replicas have crashed. Nothing can
+/// compute that state again, so the region must halt, and say so. Its players then wait, but nothing is taken back.
+fn is_state_lost(mistake: Mistake, crashes: usize, violation: &Violation) -> bool {
+    let only_waits = ["served-again", "served-at-end", "commands-answered"].contains(&violation.invariant.as_str());
+    mistake == Mistake::HashMap && 2 * crashes > SHARDS as usize && odd::has_halted() && only_waits
 }
 
 fn draw(seed: Seed, faults: Option<usize>) -> Plan {
@@ -71,9 +82,9 @@ fn draw(seed: Seed, faults: Option<usize>) -> Plan {
     let mut plan = match mistake(seed) {
         Mistake::OtherExecutable(_) if regions == 4 => (economy::SCENARIO.draw)(seed, faults),
         Mistake::OtherExecutable(_) => standard::draw(seed, faults),
-        Mistake::FlippedBit => power_loss(seed, faults, GoesWrong::draw(seed).at_ms + REPAIRED_WITHIN_MS),
-        Mistake::HashMap | Mistake::Clock => power_loss(seed, faults, NOTICED_BY_MS),
+        Mistake::FlippedBit | Mistake::HashMap | Mistake::Clock => Plan::default(),
     };
+    plan.0.extend(crashes(seed).into_iter().take(faults.unwrap_or(usize::MAX)));
     let moves = (0..faults.unwrap_or(6)).map(|_| Planned {
         when: When::AtMs(stream.random_range(0..LOAD_MS - 500)),
         target: Target::leader_of(region(stream.random_range(1..=regions))),
@@ -84,14 +95,25 @@ fn draw(seed: Seed, faults: Option<usize>) -> Plan {
     plan
 }
 
-fn power_loss(seed: Seed, faults: Option<usize>, from_ms: u64) -> Plan {
-    let mut stream = seed.stream("plan");
-    let few = stream.random_range(0..=2_usize);
-    let loss = |_| Planned {
-        when: When::AtMs(stream.random_range(from_ms..LOAD_MS)),
-        target: Target::Machine(format!("n{}", stream.random_range(1..=SHARDS))),
-        fault: Fault::PowerLoss(PowerLoss),
-        lasts_ms: [20, 300, 1_500][stream.random_range(0..3)],
+/// Of one, two or all three replicas.
+fn crashes(seed: Seed) -> Vec<Planned> {
+    let mut stream = seed.stream("crashes");
+    let first = stream.random_range(0..SHARDS);
+    let count = [1, 1, 2, SHARDS][stream.random_range(0..4)];
+    let crash = |number: u32| {
+        let delay_ms = DELAYS_MS[stream.random_range(0..DELAYS_MS.len())];
+        let at_point = When::AfterPoint { point: odd::DIVERGES.into(), hit: 1, after_ms: 0, delay_ms };
+        let machine = Target::Machine(format!("n{}", (first + number) % SHARDS + 1));
+        let (when, target) = match mistake(seed) {
+            // Only one machine meets the point.
+            Mistake::FlippedBit if number > 0 => (When::AtMs(GoesWrong::draw(seed).at_ms + 50 + delay_ms), machine),
+            Mistake::FlippedBit => (at_point, Target::Whoever),
+            // That is usually the owner.
+            _ if count == 1 => (at_point, Target::Whoever),
+            Mistake::OtherExecutable(_) | Mistake::HashMap | Mistake::Clock => (at_point, machine),
+        };
+        let fault = if stream.random_bool(0.5) { Fault::Kill(Kill) } else { Fault::PowerLoss(PowerLoss) };
+        Planned { when, target, fault, lasts_ms: [20, 300, 1_500][stream.random_range(0..3)] }
     };
-    Plan((0..faults.unwrap_or(few).min(1)).map(loss).collect())
+    (0..count).map(crash).collect()
 }

@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 
 use marchland_region_core::{Context, Game, Refusal, Spawn};
-use marchland_types::NodeId;
+use marchland_types::{NodeId, point};
 
 use crate::machine::{self, MachineName};
 use crate::{interpose, trace_line};
@@ -12,9 +12,12 @@ use crate::{interpose, trace_line};
 const KIND: u32 = u32::MAX;
 /// In one of so many ticks, commands have another outcome on other replicas.
 const EVERY: u64 = 4;
-/// If no command has met such a tick by this one, the next command is affected anyway. The scenario plans its power
-/// loss for after the first divergence.
+/// If no command has met such a tick by this one, the next command is affected anyway.
 const FIRST_BY: u64 = 60;
+
+/// The crash point that a replica meets in each tick on which it may differ from the others.
+#[cfg(feature = "demo")]
+pub(crate) const DIVERGES: &str = "odd.diverges";
 
 /// Why replicas differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +38,7 @@ thread_local! {
     static NEXT: RefCell<Option<MachineName>> = const { RefCell::new(None) };
     static COMMANDS: Cell<u64> = const { Cell::new(0) };
     static FIRST_AFFECTED: Cell<Option<u64>> = const { Cell::new(None) };
+    static HAS_HALTED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Sets the mistake of this thread's run.
@@ -43,6 +47,17 @@ pub(crate) fn make(mistake: Option<Mistake>) {
     MISTAKE.set(mistake);
     COMMANDS.set(0);
     FIRST_AFFECTED.set(None);
+    HAS_HALTED.set(false);
+}
+
+/// A region reports that it has halted, because no running replica has the state that players saw.
+pub(crate) fn note_halt() {
+    HAS_HALTED.set(true);
+}
+
+#[cfg(feature = "demo")]
+pub(crate) fn has_halted() -> bool {
+    HAS_HALTED.get()
 }
 
 pub(crate) fn mistake() -> Option<Mistake> {
@@ -69,7 +84,11 @@ fn is_affected(tick: u64) -> bool {
 
 /// Called before every command.
 pub(super) fn before_command<G: Game>(ctx: &Context<'_, G>) -> Result<(), Refusal> {
-    match mistake().filter(|_| is_affected(ctx.tick().0)) {
+    if mistake().is_none_or(|mistake| mistake == Mistake::FlippedBit) || !is_affected(ctx.tick().0) {
+        return Ok(());
+    }
+    point!("odd.diverges");
+    match mistake() {
         Some(Mistake::OtherExecutable(odd)) if machine::current_name().node() != Some(odd) => {
             Err(Refusal::because("the bag is full"))
         }
@@ -90,5 +109,6 @@ pub(super) fn end_of_tick<G: Game>(ctx: &mut Context<'_, G>) {
     if NEXT.with(|next| next.borrow_mut().take_if(|name| *name == here)).is_some() {
         trace_line!("ODD STATE: tick {} does on {here} what it does nowhere else", ctx.tick());
         ctx.spawn(Spawn::new(KIND));
+        point!("odd.diverges");
     }
 }

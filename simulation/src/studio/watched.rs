@@ -113,6 +113,14 @@ impl<G: Game> Game for Watched<G> {
         self.game.goods_changed(&mut ctx.lend());
     }
 
+    fn is_sandboxed(&self) -> bool {
+        self.game.is_sandboxed()
+    }
+
+    fn check_merge(&self, world: &World) -> Result<(), String> {
+        self.game.check_merge(world)
+    }
+
     fn kept(&self, world: &World) -> marchland_region_core::service::KeptCounts {
         self.game.kept(world)
     }

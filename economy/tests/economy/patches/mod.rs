@@ -65,6 +65,7 @@ fn worn_bound_and_offline_goods_follow_their_assets() {
 fn listings_of_both_ids_are_found_and_bought() {
     let (mut world, ada, bob, buy) = market::listed();
     patch(&mut world);
+    world.act(ada, "market.terms", ()).unwrap();
     let _: MarketListing = world.call(ada, "market.sell", MarketSell { lot: Lot::new("timber", 1), price: 9 }).unwrap();
     for asset in ["timber", "wood"] {
         let search = MarketSearch { asset: asset.into(), ..MarketSearch::default() };

@@ -9,7 +9,7 @@ use marchland_economy::market::{
     MarketBrowse, MarketBuy, MarketCancel, MarketPage, MarketSearch, MarketSell, MarketWares,
 };
 use marchland_economy::trade::{TradeAsked, TradeConfirm, TradeOpen, Trading};
-use marchland_economy::vendors::{VendorDeal, VendorQuote, VendorSales};
+use marchland_economy::vendors::{VendorBrowse, VendorDeal, VendorQuote, VendorSales};
 use marchland_social::ByName;
 
 use super::COIN;
@@ -50,11 +50,15 @@ pub fn trader(bot: &mut Bot<'_>) {
         }
         22 => {
             let offer = ["buy_plank", "buy_plank", "sell_plank", "make_torches"][price as usize].to_owned();
+            bot.call("vendor.offers", VendorBrowse::default());
             bot.call("vendor.deal", VendorDeal { offer, times: 1, items: Vec::new() });
         }
         23 | 24 => bot.call("mail.send", MailSend { to, text: "For you".into(), lots: vec![lot], price }),
         25 | 26 => bot.call("mail.list", MailBrowse::default()),
-        27 | 28 => bot.call("market.sell", MarketSell { lot, price: 1 + 4 * price }),
+        27 | 28 => {
+            bot.call("market.terms", ());
+            bot.call("market.sell", MarketSell { lot, price: 1 + 4 * price });
+        }
         29..32 => bot.call("market.search", MarketSearch { asset: lot.asset, ..MarketSearch::default() }),
         32 => bot.call("market.mine", ()),
         33 => bot.call("guild_bank.deposit", Goods::from(lot)),

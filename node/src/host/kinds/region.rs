@@ -17,7 +17,7 @@ use marchland_proto::cluster::{
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{Cut, DirectoryOperations, Genesis, RegionEntry, region_entry};
 use marchland_raft::{BoxFuture, ProposeError, RaftNode};
-use marchland_region::{Provenance, RegionMachineOptions, RegionPort, RegionsService};
+use marchland_region::{Provenance, RegionMachineOptions, RegionPort, RegionsService, Secrets};
 use marchland_region_core::{ENTRY_FORMAT, RulesId};
 use marchland_router::Audited;
 use marchland_types::{CutNumber, GroupId, NodeId, RegionId, ReplicaId, point};
@@ -97,6 +97,7 @@ impl<S: Seams> Kind for Regions<S> {
             checkpoints: self.0.checkpoints.clone(),
             executor: seams.executor(),
             clock: self.0.clock.clone(),
+            secrets: Secrets::new(seams.entropy()),
             build: env!("CARGO_PKG_VERSION").to_owned(),
             provenance: Provenance { build: settings.build, logged: raft.last_index(id) },
             budget: settings.budget,

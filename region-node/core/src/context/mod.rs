@@ -127,7 +127,7 @@ impl<'a, G: Game> Context<'a, G> {
         Context { world: self.world, outputs: self.outputs, ground }
     }
 
-    /// The random stream of one of the game's systems, by any number that the game gives it.
+    /// The region's random generator. Before behaviour 7, each `system` has a stream of its own.
     pub fn random(&mut self, system: u32) -> &mut Pcg {
         self.world.stream(system)
     }

@@ -11,12 +11,16 @@ use crate::step::Reuse;
 use crate::timer::Timer;
 
 const FORMAT: u8 = 1;
+/// Also has [`Packed::downtime_ms`]. Logs of behaviour 6 must replay to the same bytes, so 0 is stored in format 1.
+const FORMAT_WITH_DOWNTIME: u8 = 2;
 
 /// The content of an instance that has no region.
 #[derive(Clone, Debug, Default)]
 pub struct Packed {
     /// Timers count from this time.
     pub now_ms: u64,
+    /// The sum of the world's outages at that time.
+    pub downtime_ms: u64,
     /// None of them is a character.
     pub entities: Vec<Record>,
     /// By tag, without the lasting ones.
@@ -37,7 +41,12 @@ impl Packed {
     #[must_use]
     pub fn put(&self) -> Bytes {
         let mut out = Writer::new();
-        out.u8(FORMAT);
+        if self.downtime_ms == 0 {
+            out.u8(FORMAT);
+        } else {
+            out.u8(FORMAT_WITH_DOWNTIME);
+            out.u64(self.downtime_ms);
+        }
         out.u64(self.now_ms);
         out.count(self.entities.len());
         self.entities.iter().for_each(|record| out.bytes(&record.put()));
@@ -57,10 +66,12 @@ impl Packed {
     /// Reads what [`Packed::put`] wrote.
     pub fn take(bytes: &[u8]) -> Result<Self, CodecError> {
         let mut input = Reader::new(bytes);
-        if input.u8()? != FORMAT {
-            return Err(CodecError::Invalid("an instance of unknown format"));
-        }
-        let mut packed = Self { now_ms: input.u64()?, ..Self::default() };
+        let downtime_ms = match input.u8()? {
+            FORMAT => 0,
+            FORMAT_WITH_DOWNTIME => input.u64()?,
+            _ => return Err(CodecError::Invalid("an instance of unknown format")),
+        };
+        let mut packed = Self { now_ms: input.u64()?, downtime_ms, ..Self::default() };
         for _ in 0..input.count(4)? {
             packed.entities.push(Record::take(input.bytes()?)?);
         }
@@ -89,6 +100,7 @@ impl<G: Game> Context<'_, G> {
         let timers = state.timers.iter().filter(|(_, timer)| timer.entity.is_none());
         Packed {
             now_ms,
+            downtime_ms: self.downtime_ms(),
             entities: others.filter_map(|view| Record::of(self.world, view.slot, false)).collect(),
             resources: resources.collect(),
             timers: timers.map(|(id, timer)| (id.due_ms.saturating_sub(now_ms), *timer)).collect(),
@@ -100,10 +112,13 @@ impl<G: Game> Context<'_, G> {
         self.outputs.reuse = Some(Reuse::Park);
     }
 
-    /// Fills an instance that has just been opened. Time has passed for its timers. After an error, the caller must
-    /// roll back and end the instance, because the resources are not rolled back.
+    /// Fills an instance that has just been opened. Time has passed for its timers, except during outages. After an
+    /// error, the caller must roll back and end the instance, because the resources are not rolled back.
     pub fn unpack_instance(&mut self, packed: Packed) -> Result<(), CodecError> {
-        let passed_ms = self.now_ms().saturating_sub(packed.now_ms);
+        let paused_ms = self.downtime_ms().saturating_sub(packed.downtime_ms);
+        let passed_ms = self.now_ms().saturating_sub(packed.now_ms).saturating_sub(paused_ms);
+        self.world.leapt |= paused_ms > 0;
+        self.world.previous_tick_ms = packed.now_ms;
         for (tag, bytes) in &packed.resources {
             self.world.state.components.resource_column(*tag).take_row(RESOURCE_SLOT, bytes)?;
         }
@@ -122,5 +137,20 @@ impl<G: Game> Context<'_, G> {
         }
         self.world.obstacles.take();
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_instance_that_was_parked_after_an_outage_has_format_2() {
+        let first = Packed { now_ms: 9, ..Packed::default() }.put();
+        assert_eq!(first[..9], [1, 9, 0, 0, 0, 0, 0, 0, 0]);
+        let second = [&[2, 7, 0, 0, 0, 0, 0, 0, 0], &first[1..]].concat();
+        let packed = Packed::take(&second).unwrap();
+        assert_eq!((packed.now_ms, packed.downtime_ms), (9, 7));
+        assert_eq!(packed.put(), second);
     }
 }

@@ -10,7 +10,7 @@ use marchland_types::GroupId;
 use marchland_types::behaviour::Change;
 use marchland_types::limits::TICKS_IN_FLIGHT;
 
-use super::{is_silent, shrink_ghosts, whole_ghosts};
+use super::{GHOSTS_MAX_BYTES, is_silent, shrink_ghosts, whole_ghosts};
 use crate::world::World;
 
 const _: () = assert!(TICKS_IN_FLIGHT <= 2, "only one earlier tick is remembered");
@@ -27,10 +27,11 @@ impl LoggedGhosts {
             return;
         }
         let ghosts = &world.state.borders.ghosts;
-        for batch in &mut tick.ghosts {
+        let (now_ms, mut size_bytes) = (tick.now_ms, 0);
+        tick.ghosts.retain_mut(|batch| {
             let from = GroupId(batch.from_group);
             // The tick in flight may expire them.
-            let shown = ghosts.0.get(&from).filter(|shown| !is_silent(shown, tick.now_ms));
+            let shown = ghosts.0.get(&from).filter(|shown| !is_silent(shown, now_ms));
             let applied = shown.map(|shown| shown.bytes.clone()).unwrap_or_default();
             let in_flight = previous.remove(&from).filter(|it| ghosts.is_new(from, it.tick));
             if in_flight.as_ref().is_none_or(|it| it.walls.is_empty()) && world.knows_walls(from, &batch.walls) {
@@ -39,7 +40,14 @@ impl LoggedGhosts {
             if let Some(base) = in_flight.map_or(Some(applied.clone()), |it| whole_ghosts(&it, &applied)) {
                 shrink_ghosts(batch, &base);
             }
+            // A large batch is small once its base is known, so the ones that are left out fit into a later tick.
+            let batch_bytes = batch.ghosts.len() + batch.changes.len();
+            if size_bytes > 0 && size_bytes + batch_bytes > GHOSTS_MAX_BYTES {
+                return false;
+            }
+            size_bytes += batch_bytes;
             self.0.insert(from, batch.clone());
-        }
+            true
+        });
     }
 }

@@ -5,7 +5,7 @@
 //! handed to it.
 //!
 //! A batch is a list of ghosts of a fixed size. If the game shows components on ghosts, the batch starts with
-//! [`DETAILED`], and each ghost is followed by its [`Details`].
+//! [`DETAILED`], and each ghost is followed by its [`Details`]. A batch that is too large ends with [`TRUNCATED`].
 
 mod changes;
 mod details;
@@ -15,6 +15,8 @@ mod shown;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use marchland_types::behaviour::Change;
+use marchland_types::limits::LOG_ENTRY_MAX_BYTES;
 use marchland_types::{CharacterId, EntityId, GroupId};
 
 pub use self::changes::{shrink_ghosts, whole_ghosts};
@@ -31,29 +33,40 @@ use crate::world::EntityView;
 pub const GHOST_BAND_M: f32 = 40.0;
 /// Region time after which a neighbour that shows nothing counts as one without an owner, in milliseconds.
 pub const NEIGHBOUR_SILENT_MS: u64 = 1_500;
-/// Ghosts that one neighbour shows; more are not taken, and not sent.
-pub const GHOSTS_MAX: usize = 4_096;
+/// Ghosts that one neighbour shows before behaviour 7.
+pub(crate) const GHOSTS_MAX: usize = 4_096;
+/// A batch ends at this size, which is about 50,000 ghosts with a few components each. Half a log entry stays free.
+pub const GHOSTS_MAX_BYTES: usize = LOG_ENTRY_MAX_BYTES / 2;
 /// Bytes of one ghost, packed.
 const GHOST_BYTES: usize = 8 + 4 + 8 + 8 + 12 + 12 + 1 + 2 + 4;
 
 /// Starts a batch with details. A plain batch starts with an entity id, which is never 0.
 const DETAILED: [u8; 8] = [0; 8];
-/// Once a batch has this size, further ghosts show which components they have but not the values. The batches of all
-/// neighbours must fit into one log entry.
+/// Ends a batch that lacks some entities. It is shorter than any ghost.
+const TRUNCATED: [u8; 1] = [0];
+/// Before behaviour 7, once a batch has this size, further ghosts show which components they have but not the values.
 const VALUES_MAX_BYTES: usize = 512 * 1024;
 
 /// Encodes a batch. `entities` must be in the order of their ids.
-pub(crate) fn pack(entities: &[EntityView<'_>], components: &Registry) -> Bytes {
+pub(crate) fn pack(mut entities: &[EntityView<'_>], components: &Registry) -> Bytes {
+    let shows_all = Change::AllGhosts.is_in(components.behaviour());
+    if !shows_all {
+        entities = &entities[..entities.len().min(GHOSTS_MAX)];
+    }
     let mut out = Writer::new();
-    out.as_mut_vec().reserve(entities.len() * GHOST_BYTES);
+    out.as_mut_vec().reserve((entities.len() * GHOST_BYTES).min(GHOSTS_MAX_BYTES));
     let detailed = !components.on_ghosts.is_empty() && !entities.is_empty();
     if detailed {
         out.as_mut_vec().extend_from_slice(&DETAILED);
     }
     for view in entities {
+        if out.as_slice().len() >= GHOSTS_MAX_BYTES {
+            out.as_mut_vec().extend_from_slice(&TRUNCATED);
+            break;
+        }
         Ghost::put(view.identity, view.body, &mut out);
         if detailed {
-            let with_values = out.as_slice().len() < VALUES_MAX_BYTES;
+            let with_values = shows_all || out.as_slice().len() < VALUES_MAX_BYTES;
             out.bytes(view.identity.name.as_bytes());
             out.nested(|out| Details::put(components, view, with_values, out));
         }
@@ -144,6 +157,11 @@ impl Ghosts {
     /// Whether any neighbour shows somebody, or something that moves.
     pub(crate) fn are_lively(&self) -> bool {
         self.0.values().any(|shown| shown.is_lively)
+    }
+
+    /// Whether a neighbour has more near the border than it can show.
+    pub(crate) fn is_truncated(&self, from: GroupId) -> bool {
+        self.0.get(&from).is_some_and(|shown| shown.is_truncated)
     }
 
     /// Whether a neighbour shows anything.
@@ -283,7 +301,7 @@ mod tests {
         assert_eq!(copy.sum(1), ghosts.sum(1));
         let good = packed(&[(4, 1.0, 2)]);
         assert!(ghosts.show(GroupId(1), 9, 0, &good[1..]).is_err());
-        assert!(ghosts.show(GroupId(1), 9, 0, &vec![0; GHOST_BYTES * (GHOSTS_MAX + 1)]).is_err());
+        assert!(ghosts.show(GroupId(1), 9, 0, &[0; GHOST_BYTES * 3]).is_err());
         assert!(ghosts.show(GroupId(1), 9, 0, &packed(&[(5, 1.0, 2), (4, 1.0, 2)])).is_err());
         let far = packed(&[(4, f32::NAN, 2)]);
         assert!(ghosts.show(GroupId(1), 9, 0, &far).is_err());

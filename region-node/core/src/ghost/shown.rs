@@ -10,7 +10,7 @@ use marchland_types::exact::Exact;
 use marchland_types::{CharacterId, EntityId, MoveNumber};
 
 use super::details::{Details, components_in};
-use super::{DETAILED, GHOSTS_MAX, Ghost};
+use super::{DETAILED, Ghost, TRUNCATED};
 use crate::codec::{CodecError, Reader, Row as _};
 use crate::entity::{Audience, Body, Identity};
 use crate::hash::hash;
@@ -26,6 +26,7 @@ pub(crate) struct Shown {
     pub(super) sum: u64,
     pub(crate) count: usize,
     pub(super) is_lively: bool,
+    pub(crate) is_truncated: bool,
     /// The corners of the bounding rectangle, as (east, south).
     low: [f32; 2],
     high: [f32; 2],
@@ -47,13 +48,15 @@ struct Packed<'a> {
     body: Body,
     /// The name and the components.
     details: Option<(&'a str, &'a [u8])>,
+    /// The bytes of the batch that follow it.
+    left: usize,
 }
 
 fn unpack(bytes: &[u8]) -> impl Iterator<Item = Result<Packed<'_>, CodecError>> {
     let detailed = bytes.strip_prefix(&DETAILED);
     let mut input = Reader::new(detailed.unwrap_or(bytes));
     std::iter::from_fn(move || {
-        (input.left() > 0).then(|| {
+        (input.left() > TRUNCATED.len()).then(|| {
             Ok(Packed {
                 entity: EntityId(input.u64()?),
                 kind: input.u32()?,
@@ -61,6 +64,7 @@ fn unpack(bytes: &[u8]) -> impl Iterator<Item = Result<Packed<'_>, CodecError>> 
                 move_number: MoveNumber(input.u64()?),
                 body: Body::take(&mut input)?,
                 details: if detailed.is_some() { Some((input.text()?, input.bytes()?)) } else { None },
+                left: input.left(),
             })
         })
     })
@@ -77,6 +81,7 @@ impl Shown {
             sum,
             count: 0,
             is_lively: false,
+            is_truncated: false,
             low,
             high,
             decoded: OnceLock::new(),
@@ -87,10 +92,8 @@ impl Shown {
     pub(super) fn read(tick: u64, heard_ms: u64, bytes: &[u8]) -> Result<Self, CodecError> {
         let (mut shown, mut previous) = (Self::new(tick, heard_ms, Bytes::copy_from_slice(bytes)), None);
         for ghost in unpack(bytes) {
-            let Packed { entity, character, body, .. } = ghost?;
-            if shown.count == GHOSTS_MAX {
-                return Err(CodecError::Invalid("too many ghosts"));
-            }
+            let Packed { entity, character, body, left, .. } = ghost?;
+            shown.is_truncated = left == TRUNCATED.len();
             if previous.replace(entity) >= Some(entity) {
                 return Err(CodecError::Invalid("ghosts that are out of order"));
             }
@@ -108,7 +111,7 @@ impl Shown {
         self.decoded.get_or_init(|| {
             let (mut ghosts, mut all_details, no_name) = (Vec::with_capacity(self.count), Vec::new(), Arc::from(""));
             for packed in unpack(&self.bytes).map_while(Result::ok) {
-                let Packed { entity, kind, character, move_number, body, details } = packed;
+                let Packed { entity, kind, character, move_number, body, details, .. } = packed;
                 let name = match details {
                     Some((name, _)) if !name.is_empty() => name.into(),
                     _ => Arc::clone(&no_name),

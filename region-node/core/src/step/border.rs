@@ -19,7 +19,7 @@ use marchland_types::{EntityId, GroupId, planted};
 use crate::effects::Effects;
 use crate::entity::Body;
 use crate::game::Game;
-use crate::ghost::{self, GHOST_BAND_M, GHOSTS_MAX, is_lively};
+use crate::ghost::{self, GHOST_BAND_M, is_lively};
 use crate::region::Region;
 use crate::step::presence::free_place;
 use crate::world::{AUTHORITY_MAX_M, EntityView, World};
@@ -200,7 +200,7 @@ impl<G: Game> Region<G> {
         found.sort_unstable_by_key(|view| view.identity.entity);
         let comes = |view: &EntityView<'_>| self.world.reach().outside_by(view.body.position) >= HYSTERESIS_M;
         let lively = found.iter().any(|view| is_lively(view.identity.character, view.body) || comes(view));
-        let ghosts = ghost::pack(&found[..found.len().min(GHOSTS_MAX)], &self.world.state.components);
+        let ghosts = ghost::pack(&found, &self.world.state.components);
         Some(GhostBatch {
             from_group: self.world.group().0,
             tick: self.tick().0,

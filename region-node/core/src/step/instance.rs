@@ -79,6 +79,7 @@ impl<G: Game> Region<G> {
         // It has grown to the size of the largest resource, which a standby does not have.
         self.world.scratch = crate::Writer::new();
         self.report_destroyed(holders, Destruction::Cleared, effects);
+        self.world.forget_missed_turns();
         if let Some(body) = opening {
             let _ = self.handle(effects, Handler::Genesis, |game, ctx| {
                 game.instance_opened(ctx, &body);

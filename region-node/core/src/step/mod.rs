@@ -1,7 +1,7 @@
 //! What entries do to the state, in a fixed order.
 //!
 //! ```text
-//! tick entry:  leap, clock, number → ghosts → messages (a higher cut first) → acknowledgements → attaches → detaches → orders
+//! tick entry:  secret, leap, clock, number → ghosts → messages (a higher cut first) → acknowledgements → attaches → detaches → orders
 //!              → inputs of sessions → timers → the game's tick → path searches → journeys → dashes, movement → borders
 //!              → lingering sessions → locations → changes, hashes
 //! ```
@@ -62,8 +62,8 @@ impl<G: Game> Region<G> {
             return Ok(());
         }
         effects.divergence = self.compare(entry);
-        self.leap(entry.leap_ms, entry.now_ms);
-        self.advance_clock(entry.now_ms, 1);
+        self.world.rekey(&entry.secret);
+        self.begin_tick(entry);
         let core = &mut self.world.state.core;
         core.asleep_until_ms = None;
         core.tick = core.tick.next();

@@ -14,7 +14,9 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use marchland_proto::storage::{Barrier, TickEntry};
 use marchland_types::Tick;
+use marchland_types::behaviour::Change;
 
 use crate::game::Game;
 use crate::region::Region;
@@ -25,6 +27,32 @@ use crate::session::Presence;
 const NOW_STEP_MAX_MS: u64 = 1000;
 
 impl<G: Game> Region<G> {
+    /// Moves region time to that of a tick.
+    pub(crate) fn begin_tick(&mut self, entry: &TickEntry) {
+        let before_ms = self.world.state.core.now_ms;
+        let missed_ms = self.world.take_downtime(entry.downtime_ms);
+        self.leap(entry.leap_ms.saturating_add(missed_ms), entry.now_ms);
+        self.advance_clock(entry.now_ms, 1);
+        self.world.previous_tick_ms = self.world.take_slept_since().unwrap_or(before_ms);
+        if self.world.tick() == Tick(0) || self.world.is_spare() {
+            self.world.forget_missed_turns();
+        }
+    }
+
+    /// New rules take over a sleeping region. Without this, its next tick would take the sleep for an outage.
+    pub(crate) fn wake_for_rules(&mut self, barrier: &Barrier) {
+        let core = &self.world.state.core;
+        if core.asleep_until_ms.is_none() || !Change::PausedDowntime.is_in(self.world.behaviour()) {
+            return;
+        }
+        self.world.note_slept_since();
+        if barrier.now_ms != 0 {
+            let missed_ms = self.world.take_downtime(barrier.downtime_ms);
+            self.leap(missed_ms, barrier.now_ms);
+            self.advance_clock(barrier.now_ms, 0);
+        }
+    }
+
     /// Region time grows towards what the entry says, by at least `least_ms`, and by no more than a second unless the region slept or has
     /// just begun.
     pub(crate) fn advance_clock(&mut self, proposed_ms: u64, least_ms: u64) {

@@ -5,6 +5,7 @@
 
 use std::convert::Infallible;
 
+use marchland_proto::storage::Barrier;
 use marchland_types::{LogIndex, planted};
 
 use super::Failure;
@@ -23,11 +24,11 @@ impl<G: Game> Region<G> {
     pub(super) fn activate(
         &mut self,
         index: LogIndex,
-        to: RulesId,
-        behaviour: u32,
+        barrier: &Barrier,
         effects: &mut Effects<G>,
     ) -> Result<(), ApplyFault> {
-        let is_corrected = self.world.raise_behaviour(behaviour);
+        let to = RulesId { rules_version: barrier.rules_version, content_hash: barrier.content_hash };
+        let is_corrected = self.world.raise_behaviour(barrier.behaviour);
         let core = &mut self.world.state.core;
         let from = core.rules();
         core.barrier = None;
@@ -36,8 +37,10 @@ impl<G: Game> Region<G> {
             return Ok(());
         }
         (core.rules_version, core.content_hash) = (to.rules_version, to.content_hash);
+        self.world.key_upgrade();
+        self.wake_for_rules(barrier);
         // The new rules may want something at once.
-        core.asleep_until_ms = None;
+        self.world.state.core.asleep_until_ms = None;
         let upgraded = self.handle(effects, Handler::Upgraded, |game, ctx| {
             free_walkers(ctx);
             if !planted!("migration-skipped") {

@@ -48,6 +48,7 @@ impl<G: Game> Region<G> {
         core.map_epoch = MapEpoch(genesis.map_epoch);
         self.world.state.map = Arc::new(std::mem::take(&mut genesis.map));
         self.world.raise_behaviour(std::mem::take(&mut genesis.behaviour));
+        self.world.rekey(&std::mem::take(&mut genesis.secret));
         self.world.begin_era(Era(std::mem::take(&mut genesis.era)));
         self.world.state.genesis = Some(Arc::new(genesis));
         self.world.map_changed = true;
@@ -106,7 +107,7 @@ impl<G: Game> Region<G> {
         if barrier.activate {
             self.check_rules(index, to.rules_version, to.content_hash)?;
             NewerBehaviour::check(&*self.game, barrier.behaviour)?;
-            return self.activate(index, to, barrier.behaviour, effects);
+            return self.activate(index, barrier, effects);
         }
         self.world.state.core.barrier = Some(to);
         effects.applied = Applied::Barrier;

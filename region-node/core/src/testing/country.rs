@@ -25,7 +25,7 @@ use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::Game;
 use crate::region::{ENTRY_FORMAT, Region};
-use crate::upgrade::{RulesId, Untaken, activate_rules, order_rules, preview_rules};
+use crate::upgrade::{RulesId, Untaken, activate_rules_at, order_rules, preview_rules};
 
 /// Entries between two restores of a second replica.
 const RESTORE_EVERY: u64 = 64;
@@ -102,6 +102,7 @@ pub struct Country<G: Game> {
     parts: BTreeMap<RegionId, Part<G>>,
     clients: BTreeMap<u64, Client>,
     now_ms: u64,
+    downtime_ms: u64,
     /// What each region did in the last tick.
     pub effects: BTreeMap<RegionId, Effects<G>>,
 }
@@ -139,6 +140,7 @@ impl<G: Game> Country<G> {
             parts: BTreeMap::new(),
             clients: BTreeMap::new(),
             now_ms: BEGIN_MS,
+            downtime_ms: 0,
             effects: BTreeMap::new(),
             map,
             game,
@@ -245,7 +247,7 @@ impl<G: Game> Country<G> {
             let load = || Region::decode(game.clone(), &state).map_err(|error| Untaken(error.to_string()));
             part.region = load()?;
             part.replica = part.replica.as_ref().map(|_| load()).transpose()?;
-            part.apply(&activate_rules(RulesId::of(&**game), game.behaviour()));
+            part.apply(&activate_rules_at(RulesId::of(&**game), game.behaviour(), self.now_ms, Some(self.downtime_ms)));
         }
         Ok(())
     }
@@ -389,6 +391,7 @@ impl<G: Game> Country<G> {
         for (number, part) in self.parts.iter_mut().filter(|(_, part)| !part.stopped) {
             let mut tick = std::mem::take(&mut part.next);
             tick.now_ms = self.now_ms;
+            tick.downtime_ms = Some(self.downtime_ms);
             crate::LoggedGhosts::default().shrink(part.region.world(), &mut tick);
             self.effects.insert(*number, part.apply(&entry(region_entry::Body::Tick(tick))));
             part.region.check().unwrap_or_else(|violation| panic!("region {number}: {violation}"));
@@ -401,7 +404,10 @@ impl<G: Game> Country<G> {
     /// Region time leaps before the next tick, in every region: the world was down.
     pub fn leap(&mut self, leap_ms: u64) {
         self.now_ms += leap_ms;
-        self.parts.values_mut().for_each(|part| part.next.leap_ms += leap_ms);
+        self.downtime_ms += leap_ms;
+        for part in self.parts.values_mut().filter(|part| part.region.asleep_until_ms().is_none()) {
+            part.next.leap_ms += leap_ms;
+        }
     }
 
     /// `count` ticks.

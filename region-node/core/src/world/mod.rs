@@ -68,6 +68,10 @@ pub struct World {
     pub(crate) passed_ms: u64,
     /// Whether region time leapt before the running tick. Like `jumped`, it lasts for one entry.
     pub(crate) leapt: bool,
+    /// See [`World::previous_tick_ms`].
+    pub(crate) previous_tick_ms: u64,
+    /// The generator of the running entry, once a handler has drawn from it.
+    pub(crate) chance: Option<crate::random::Pcg>,
     /// Entities that [`crate::Context::jump`] moved in the running entry.
     pub(crate) jumped: BTreeSet<EntityId>,
     /// Slots whose wall or groups have changed in the running entry.
@@ -162,6 +166,8 @@ impl World {
             map_changed: true,
             passed_ms: 0,
             leapt: false,
+            previous_tick_ms: 0,
+            chance: None,
             jumped: BTreeSet::new(),
             reported: BTreeSet::new(),
             obstacles: OnceLock::new(),
@@ -434,6 +440,12 @@ impl World {
     #[must_use]
     pub fn character_of(&self, entity: EntityId) -> Option<CharacterId> {
         self.entity(entity)?.identity.character
+    }
+
+    /// When this place last ran its systems. That is long ago after a sleep, an outage, or the parking of an instance.
+    #[must_use]
+    pub fn previous_tick_ms(&self) -> u64 {
+        self.previous_tick_ms
     }
 
     /// Whether region time leapt just before this tick, because the world was down. Timers were postponed by the leap.

@@ -1,11 +1,15 @@
 //! Spatial queries. Their answers come in an order that is a function of the state alone.
 
-use marchland_types::exact::Exact;
-use marchland_types::{CellId, EntityId};
+use marchland_proto::storage::Neighbour;
+use marchland_types::behaviour::Change;
+use marchland_types::exact::{Exact, hypot};
+use marchland_types::{CellId, EntityId, GroupId};
 
 use super::{GHOST_SLOT, World};
+use crate::ghost::GHOST_BAND_M;
 use crate::ground::Ground;
 use crate::level::{THROUGH_FLOOR_M, distance};
+use crate::step::HYSTERESIS_M;
 
 /// An entity found around a place.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -39,6 +43,31 @@ fn all() -> Among<impl Fn(u32) -> bool> {
 }
 
 impl World {
+    /// Whether this region has every entity within `radius_m` of a place, as its own or as a ghost.
+    #[must_use]
+    pub fn sees_all_within(&self, [x, z]: [f32; 2], radius_m: f32) -> bool {
+        if self.is_spare() {
+            return false;
+        }
+        let Some(own) = self.reach().0 else { return true };
+        let distance_to = |[low, high]: [[f32; 2]; 2]| {
+            let by = |axis: usize, at: f32| (low[axis] - at).exact_max(at - high[axis]).exact_max(0.0);
+            hypot(by(0, x), by(1, z)) as f32
+        };
+        let is_cut_off = |neighbour: &Neighbour| {
+            let area = [[neighbour.min_x, neighbour.min_z], [neighbour.max_x, neighbour.max_z]];
+            // Its entities may stand a little beyond its border.
+            distance_to(area) <= radius_m + HYSTERESIS_M
+                && self.state.borders.ghosts.is_truncated(GroupId(neighbour.group))
+        };
+        distance_to(own) + radius_m <= GHOST_BAND_M && !self.state.map.iter().any(is_cut_off)
+    }
+
+    /// Orders entities that are equally near. Slots differ from region to region, so from behaviour 7 only ids count.
+    fn tie_break(&self, slot: u32, entity: EntityId) -> (u32, EntityId) {
+        (if Change::BoundedQueries.is_in(self.behaviour()) { 0 } else { slot }, entity)
+    }
+
     /// Calls `each` with every entity within `radius_m` of `center`, by cell and slot, and then with the ghosts, by
     /// neighbour and entity. Height counts only in a level, as in [`separation`](crate::level::Level::separation).
     pub fn each_near(&self, center: [f32; 3], radius_m: f32, mut each: impl FnMut(Near)) {
@@ -102,7 +131,7 @@ impl World {
         }
     }
 
-    /// The nearest entity within `radius_m` of `center` that `wanted` accepts; of two equally near ones, the lower slot.
+    /// The nearest entity within `radius_m` of `center` that `wanted` accepts; of two equally near ones, the lower id.
     #[must_use]
     pub fn nearest(
         &self,
@@ -122,8 +151,13 @@ impl World {
     ) -> Option<EntityId> {
         let mut best: Option<Near> = None;
         self.each_among(among, center, radius_m, |near| {
-            let key = |near: &Near| (near.distance_sq, near.slot, near.entity);
-            let is_better = |near: &Near| best.is_none_or(|best| key(near) < key(&best));
+            let is_better = |near: &Near| match best {
+                Some(best) if near.distance_sq == best.distance_sq => {
+                    self.tie_break(near.slot, near.entity) < self.tie_break(best.slot, best.entity)
+                }
+                Some(best) => near.distance_sq < best.distance_sq,
+                None => true,
+            };
             if is_better(&near) && wanted(near) {
                 best = self.separated(center, radius_m, near).filter(is_better).or(best);
             }
@@ -168,9 +202,9 @@ impl World {
                 hits.push((near.slot, RayHit { entity: near.entity, distance_m: along }));
             }
         });
-        let key = |slot: u32, hit: &RayHit| (slot, hit.entity);
+        let key = |slot: u32, hit: &RayHit| self.tie_break(slot, hit.entity);
         hits.sort_by(|(slot_a, a), (slot_b, b)| {
-            a.distance_m.total_cmp(&b.distance_m).then(key(*slot_a, a).cmp(&key(*slot_b, b)))
+            a.distance_m.total_cmp(&b.distance_m).then_with(|| key(*slot_a, a).cmp(&key(*slot_b, b)))
         });
         hits.into_iter().map(|(_, hit)| hit).collect()
     }

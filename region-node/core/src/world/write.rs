@@ -244,6 +244,12 @@ impl World {
         table.get_mut(RESOURCE_SLOT).map(|row| &mut row.0)
     }
 
+    pub(crate) fn set_resource<R: Component>(&mut self, value: R) {
+        if let Some(stored) = self.resource_mut(|| value.clone()) {
+            *stored = value;
+        }
+    }
+
     pub(crate) fn put_timer(&mut self, id: TimerId, timer: Option<Timer>) -> bool {
         match timer {
             Some(timer) => {
@@ -263,6 +269,10 @@ impl World {
 
     /// The random stream of a system, to be drawn from.
     pub(crate) fn stream(&mut self, system: u32) -> &mut Pcg {
+        // The first test spares a handler that draws many numbers the lookup.
+        if self.chance.is_some() || Change::SecretChance.is_in(self.behaviour()) {
+            return self.chance();
+        }
         let seed = self.state.genesis.as_ref().map_or(0, |genesis| genesis.seed);
         if self.journal.is_some() {
             let old = self.state.streams.get(&system).cloned();

@@ -203,7 +203,7 @@ fn a_cut_is_taken_before_the_message_that_carries_it() {
 fn ticks_wait_behind_a_barrier() {
     let mut play = Play::new();
     let barrier = |activate| {
-        region_entry::Body::Barrier(Barrier { rules_version: 3, content_hash: 0xfeed, activate, behaviour: 0 })
+        region_entry::Body::Barrier(Barrier { rules_version: 3, content_hash: 0xfeed, activate, ..Barrier::default() })
     };
     assert_eq!(play.entry(barrier(false)).applied, Applied::Barrier);
     let tick = play.region.tick();

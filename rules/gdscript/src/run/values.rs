@@ -147,6 +147,16 @@ impl<'a> Values<'a> {
         self.evaluator().set_field(object, index, value).map(drop)
     }
 
+    /// Writes a field as a script's assignment does, through its setter.
+    pub fn assign(&mut self, host: &mut dyn Host, object: Value, name: &str, value: Value) -> Outcome<()> {
+        let symbol = self.program.symbol(name);
+        let mut evaluator = Evaluator::new(self.program, self.machine, host);
+        match symbol {
+            Some(symbol) => evaluator.set_member(object, symbol, value).map(drop),
+            None => evaluator.no_member(object, name),
+        }
+    }
+
     /// From now on, a write to this object, array or dictionary notifies `watcher`, which must not be 0. The values
     /// within it are not watched.
     pub fn watch(&mut self, value: Value, watcher: u32) {

@@ -8,10 +8,10 @@ use marchland::instances::Template;
 use marchland::{App, Content, Error, Rules};
 use marchland_gdscript::Value;
 
-use super::convert::{ComponentClass, MessageClass, Name, Sent, Stored};
+use super::convert::{Assigned, ComponentClass, MessageClass, Name, Stored};
 use super::plugins::Plugins;
 use super::{Answer, Argument, Function};
-use crate::game::Registered;
+use crate::game::{Registered, Role};
 use crate::handler::{Handler, OnEntity, OnRegion, signatures, with_details};
 use crate::layout::Layouts;
 use crate::run::{Env, Outcome, Scope, misuse};
@@ -68,6 +68,7 @@ impl Env<'_, '_, '_> {
 
 signatures! {
     OnMessage: "func(ctx: Ctx, entity: Entity, message: *)";
+    OnValue: "func(ctx: Ctx, value: *)";
     OnLanded: "func(ctx: Ctx, entity: Entity, speed: float)";
     CheckData: "func(data: GameData)";
     CheckName: "func(name: String)";
@@ -111,7 +112,7 @@ pub(super) const APP: &[Function] = functions! {
     }
     /// Runs in every region on every tick, twenty times a second.
     fn every_tick(e, system: OnRegion) { e.add(system.0, |app, it| app.every_tick(it.on_region()))?; }
-    /// Runs in every region once per period.
+    /// Runs in every region once per period. After a sleep or an outage that included its turn, it runs once.
     fn every(e, seconds: Duration, system: OnRegion) { e.add(system.0, |app, it| app.every(seconds, it.on_region()))?; }
     /// Runs on every tick for each entity that has a component, in a transaction of its own.
     fn each(e, r#type: ComponentClass, system: OnEntity) {
@@ -129,6 +130,28 @@ pub(super) const APP: &[Function] = functions! {
     fn on_upgraded(e, hook: OnRegion) { e.add(hook.0, |app, it| app.on_upgraded(it.on_region()))?; }
     /// Runs in a region whose area has changed by a split, a merge or a moved border.
     fn on_redrawn(e, hook: OnRegion) { e.add(hook.0, |app, it| app.on_redrawn(it.on_region()))?; }
+    /// Runs in a region into which another one was merged, with the other one's object of a `RegionResource`. Without
+    /// this hook, a merge is refused unless that object has its initial values.
+    fn on_merged(e, hook: OnValue) {
+        let class = hook.0.classes[0].clone();
+        if !matches!(class.role, Role::Resource(_)) {
+            return misuse(format!("{} must extend `RegionResource`", class.ty.name));
+        }
+        e.add(hook.0, |app, hook| {
+            app.on_merged_encoded(&class.ty.clone(), move |ctx, stored| {
+                hook.call(Scope::Region(ctx), (Stored(class.clone(), stored),))
+            })
+        })?;
+    }
+    /// Handles the messages of one class that are sent to `To.regions()`, once in each region.
+    fn on_region(e, handler: OnValue) {
+        let class = handler.0.classes[0].clone();
+        e.add(handler.0, |app, handler| {
+            app.on_region_encoded(&class.ty.clone(), move |ctx, stored| {
+                handler.call(Scope::Region(ctx), (Stored(class.clone(), stored),))
+            })
+        })?;
+    }
     /// Runs when a character enters the world for the first time, before `on_entered`.
     fn on_character_created(e, hook: OnEntity) { e.add(hook.0, |app, it| app.on_character_created(it.on_entity()))?; }
     /// Runs each time that a character enters the world.
@@ -163,7 +186,7 @@ pub(super) const APP: &[Function] = functions! {
             check.call_in(e, [vec![name], options].concat()).map(drop)
         });
         e.add(apply.0, |app, apply| app.character_options_encoded(&class.ty.clone(), check, move |ctx, who, plain| {
-            apply.call(Scope::Region(ctx), (who, Sent(class.clone(), plain.to_vec().into())))
+            apply.call(Scope::Region(ctx), (who, Assigned(class.clone(), plain.to_vec().into())))
         }))?;
     }
     /// Says what the selection screen shows of a character, such as its level.

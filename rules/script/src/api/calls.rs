@@ -103,7 +103,8 @@ impl<'e> Env<'e, '_, '_> {
             return Err(mistake.remedy("write its type after the parameters, as in `-> int`").into());
         }
         let may_forward = self.host.game.api.class("Forward").is_some_and(|it| ty.base == Plain::Class(it));
-        let value = Variable { name: "value", ty, has_value: false, has_getter: false, path, line, doc: "" };
+        let value =
+            Variable { name: "value", ty, has_value: false, has_getter: false, has_setter: false, path, line, doc: "" };
         let class = match (forwarded, name) {
             (Some(class), _) if may_forward => class,
             (Some(_), _) => return misuse("`reply` is only for a handler that returns a `Forward`"),
@@ -119,10 +120,10 @@ impl<'e> Env<'e, '_, '_> {
     /// The arguments for a handler.
     pub(super) fn read_request(&mut self, class: &Class, plain: &[u8]) -> Outcome<Vec<Value>> {
         let input = Input::new(plain, Source::Client);
-        match class.layout.class {
-            Some(_) => Ok(vec![self.read_object(&class.layout, input)?]),
-            None => Ok(self.read_fields(&class.layout, input)?.into_vec()),
-        }
+        self.through_setters(|e| match class.layout.class {
+            Some(_) => Ok(vec![e.read_object(&class.layout, input)?]),
+            None => Ok(e.read_fields(&class.layout, input)?.into_vec()),
+        })
     }
 
     pub(super) fn answer(&mut self, Reply { class, may_forward }: &Reply, result: Value) -> Outcome<Forward<Encoded>> {

@@ -4,7 +4,7 @@ use marchland::dynamic::Encoded;
 use marchland::{Error, Outgoing, Pcg, Rules, Time, To};
 use marchland_gdscript::Value;
 
-use super::convert::{MessageClass, Sent};
+use super::convert::{Assigned, MessageClass};
 use super::messages::{Key, Passed};
 use super::{Argument, Function};
 use crate::run::{Env, Outcome, Scope, misuse};
@@ -131,11 +131,11 @@ pub(super) const RANDOM: &[Function] = functions! {
 
 pub(super) const TABLES: &[Function] = functions! {
     /// Copies of all rows of a table that `app.table` has loaded.
-    fn table(e, r#type: MessageClass) -> Vec<Sent> {
-        e.rules()?.encoded_rows(&r#type.ty)?.into_iter().map(|row| Sent(r#type.clone(), row)).collect()
+    fn table(e, r#type: MessageClass) -> Vec<Assigned> {
+        e.rules()?.encoded_rows(&r#type.ty)?.into_iter().map(|row| Assigned(r#type.clone(), row)).collect()
     }
     /// A copy of the row with this value in its column `id`, or null.
-    fn table_row(e, r#type: MessageClass, id: Key) -> Option<Sent> {
-        e.rules()?.encoded_row(&r#type.ty, &id.0)?.map(|row| Sent(r#type, row))
+    fn table_row(e, r#type: MessageClass, id: Key) -> Option<Assigned> {
+        e.rules()?.encoded_row(&r#type.ty, &id.0)?.map(|row| Assigned(r#type, row))
     }
 };

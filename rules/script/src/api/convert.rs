@@ -282,8 +282,12 @@ impl<B: AsRef<[u8]>> Answer for Stored<B> {
 /// Like [`Stored`], for a value that a client or a table has, which is plain protobuf.
 pub(super) struct Sent(pub(super) Arc<Class>, pub(super) Bytes);
 
+/// Like [`Sent`], for a table's row or a character's options, which no script has made.
+pub(super) struct Assigned(pub(super) Arc<Class>, pub(super) Bytes);
+
 answers! {
     Sent: "Variant", |e, Sent(class, bytes)| e.decode_plain(&class.layout, &bytes);
+    Assigned: "Variant", |e, Assigned(class, bytes)| e.through_setters(|e| e.decode_plain(&class.layout, &bytes));
 }
 
 macro_rules! built_in_answers {

@@ -33,8 +33,13 @@ fn at_most(metres: f32, limit: f32) -> f32 {
 }
 
 impl<'w> Env<'_, '_, 'w> {
-    /// Charges for looking at the entities around a place.
+    /// Checks a search around a place, and charges for it.
     pub(super) fn scan(&mut self, centre: Vec2, radius: f32) -> Outcome<&mut Self> {
+        self.view()?.check_search(&[centre], radius)?;
+        self.charge_area(centre, radius)
+    }
+
+    fn charge_area(&mut self, centre: Vec2, radius: f32) -> Outcome<&mut Self> {
         let entities = self.view()?.world().search_size(centre.into(), radius);
         let side = 2.0 * at_most(radius.abs(), RADIUS_MAX_M);
         self.values.spend(entities / ENTITIES_PER_STEP + (side * side / SQUARE_METRES_PER_STEP) as usize)?;
@@ -48,9 +53,10 @@ impl<'w> Env<'_, '_, 'w> {
         Ok(self)
     }
 
-    /// Charges for a ray, and for the entities along it.
-    pub(super) fn cast(&mut self, from: Vec2, metres: f32, radius: f32) -> Outcome<&mut Self> {
-        self.sweep(RAY, metres)?.scan(from, metres + radius)
+    /// Checks a search along a ray, and charges for it. `metres` includes the height.
+    pub(super) fn cast(&mut self, [from, to]: [Vec2; 2], metres: f32, radius: f32) -> Outcome<&mut Self> {
+        self.view()?.check_search(&[from, to], radius)?;
+        self.sweep(RAY, metres)?.charge_area(from, metres + radius)
     }
 
     /// Charges for one tick's walk. Searches for a path have their own budget.

@@ -84,7 +84,7 @@ pub(super) const CTX: &[Function] = functions! {
     fn all(e, r#type: ComponentClass) -> Vec<Entity> { e.view()?.world().with_tag(r#type.0.ty.code) }
     /// This region's object of a class that extends `RegionResource`, which you can change.
     fn resource(e, r#type: MessageClass) -> Value {
-        if !matches!(r#type.role, Role::Resource) {
+        if !matches!(r#type.role, Role::Resource(_)) {
             return misuse(format!("{} must extend `RegionResource`", r#type.ty.name));
         }
         e.live(None, &r#type)?

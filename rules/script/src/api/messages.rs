@@ -36,6 +36,7 @@ enum Receiver {
     Character(To),
     Key(u32, String),
     Instance(u32, String),
+    Regions,
     Near(Entity),
     Online(Vec<CharacterId>),
     Topic(Text),
@@ -68,6 +69,7 @@ arguments! {
         Receiver::Character(to) => Ok(to.into()),
         Receiver::Key(service, key) => Ok(Self::key(service, &key)),
         Receiver::Instance(template, id) => Ok(Self::instance(template, &id)),
+        Receiver::Regions => Ok(To::regions()),
         Receiver::Near(_) | Receiver::Online(_) | Receiver::Topic(_) | Receiver::Subscribers | Receiver::Everyone => {
             misuse("a message has one receiver; use `tell` to reach several players")
         }
@@ -80,7 +82,9 @@ arguments! {
         Receiver::Topic(name) => Ok(To::topic(name)),
         Receiver::Subscribers => Ok(To::subscribers()),
         Receiver::Everyone => Ok(To::everyone()),
-        Receiver::Key(..) | Receiver::Instance(..) => misuse("events are for players; use `send` to reach this"),
+        Receiver::Key(..) | Receiver::Instance(..) | Receiver::Regions => {
+            misuse("events are for players; use `send` to reach this")
+        }
     };
     Outgoing<Encoded>: "Variant", |e, value| {
         if e.is_a(value, "Outgoing") { e.take_held(value, "Outgoing") } else { Encoded::take(e, value).map(Self::new) }
@@ -101,6 +105,8 @@ pub(super) const TO: &[Function] = functions! {
     fn key(_e, service: MessageClass, key: Key) -> Receiver { Receiver::Key(service.ty.code, key.0) }
     /// For `send`: an open instance of the template that has these parameters.
     fn instance(_e, parameters: MessageClass, id: Key) -> Receiver { Receiver::Instance(parameters.ty.code, id.0) }
+    /// For `send`: every region of the main map, and every further map. The message's class needs `app.on_region`.
+    fn regions(_e) -> Receiver { Receiver::Regions }
     /// For `send`: a character, but the message is dropped or returned if it is offline.
     fn if_online(_e, character: To) -> Receiver { Receiver::Character(To::if_online(character)) }
     /// For `tell`: the players who see the place of an entity.

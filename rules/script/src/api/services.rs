@@ -74,7 +74,9 @@ impl<'w> Env<'_, '_, 'w> {
                 cx.with_encoded_state(&default, |cx, stored| {
                     handler.run(Scope::Service(cx), |e| {
                         let object = e.decode(&state.layout, stored)?;
-                        let result = handler.call_in(e, (object, Stored(message.clone(), body)))?;
+                        let read = |e: &mut Env<'_, '_, '_>| e.decode(&message.layout, body);
+                        let request = if command.is_some() { e.through_setters(read)? } else { read(e)? };
+                        let result = handler.call_in(e, (object, request))?;
                         Ok((e.encode(&state.layout, object)?.into(), e.answer(&reply, result)?))
                     })
                 })

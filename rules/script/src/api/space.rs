@@ -29,11 +29,12 @@ pub(super) const CTX: &[Function] = functions! {
     fn line_of_sight(e, from: Vec2, to: Vec2) -> bool {
         e.sweep(RAY, from.distance(to))?.search()?.line_of_sight(from, to)
     }
-    /// The entities and ghosts within a radius, nearest first.
+    /// The entities and ghosts within a radius, nearest first. On a map that can be split, any search fails if it
+    /// reaches more than 36 m from the handler's entity.
     fn near(e, centre: Vec2, radius: f32) -> Vec<Entity> { e.scan(centre, radius)?.search()?.near(centre, radius) }
     /// The entities and ghosts within `radius` of a line, up to the first wall, nearest first.
     fn raycast(e, from: Vec2, to: Vec2, radius: f32) -> Vec<Entity> {
-        e.cast(from, from.distance(to), radius)?.search()?.raycast(from, to, radius)
+        e.cast([from, to], from.distance(to), radius)?.search()?.raycast(from, to, radius)
     }
     /// Moves an entity at once to a free position anywhere in the world, or in its instance.
     fn teleport(e, entity: Entity, to: Vec2) { e.sweep(BODY, 0.0)?.region()?.teleport(entity, to)?; }
@@ -90,7 +91,7 @@ pub(super) const CTX: &[Function] = functions! {
     }
     /// Like `raycast`, with the height.
     fn raycast_3d(e, from: Vec3, to: Vec3, radius: f32) -> Vec<Entity> {
-        e.cast(flat(from), from.distance(to), radius)?.search()?.raycast_3d(from, to, radius)
+        e.cast([from, to].map(flat), from.distance(to), radius)?.search()?.raycast_3d(from, to, radius)
     }
     /// Like `teleport`, with the height.
     fn teleport_3d(e, entity: Entity, to: Vec3) { e.sweep(BODY, 0.0)?.region()?.teleport_3d(entity, to)?; }

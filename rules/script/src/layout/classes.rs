@@ -87,7 +87,13 @@ impl Layouts {
                 Form::One(_) | Form::Optional(_) | Form::List(_) | Form::Map(..) => None,
             };
             let field = Field::new(variable.name, number, form, variable.ty);
-            fields.push(Field { doc: variable.doc.to_owned(), bar: options.bar, default, ..field });
+            fields.push(Field {
+                doc: variable.doc.to_owned(),
+                bar: options.bar,
+                default,
+                has_setter: variable.has_setter,
+                ..field
+            });
         }
         let migration = self.migration(e, class)?;
         let version = migration.as_ref().map_or(1, |(previous, _)| previous.version + 1);

@@ -42,6 +42,7 @@ pub(crate) struct Field {
     pub(crate) ty: gd::Type,
     /// The encoded value that it has while it is absent. With one, it is always written.
     pub(crate) default: Option<Vec<u8>>,
+    pub(crate) has_setter: bool,
 }
 
 #[derive(Clone)]
@@ -68,7 +69,16 @@ pub(crate) struct Enum {
 
 impl Field {
     pub(crate) fn new(name: &str, number: u32, form: Form, ty: gd::Type) -> Self {
-        Self { name: name.to_owned(), doc: String::new(), number, bar: None, form, ty, default: None }
+        Self {
+            name: name.to_owned(),
+            doc: String::new(),
+            number,
+            bar: None,
+            form,
+            ty,
+            default: None,
+            has_setter: false,
+        }
     }
 
     /// Whether a client that leaves a zero out would be misunderstood.

@@ -29,7 +29,7 @@ fn a_failure_undoes_the_handler() {
     const OVER: &str = "the script has exceeded a limit";
     for (code, expected) in [
         ("while true: pass", OVER),
-        ("while true: ctx.near(Vector2(), 100)", OVER),
+        ("while true: ctx.near(ctx.position(who), 36)", OVER),
         ("while true: Schedule.after(1)", OVER),
         ("var s := 'x'\n\twhile true: s += s", OVER),
         ("recurse(ctx)", OVER),
@@ -159,7 +159,7 @@ fn a_search_costs_in_proportion_to_its_crowd() {
     let script = "class Rock extends Component: pass
 class Gem extends Component: pass
 func plugin(app: App) -> void:
-	app.route('fill', fill).route('look', look).route('filter', filter)
+	app.open_ground(100).route('fill', fill).route('look', look).route('filter', filter)
 func fill(ctx: Ctx, who: Entity) -> void:
 	for i in 4000: ctx.spawn(ctx.position(who), Rock.new())
 func look(ctx: Ctx, who: Entity) -> void:

@@ -93,7 +93,7 @@ func run(ctx: Ctx, who: Entity) -> void:
     );
     let (scripts, spent) = (pack(&script), Arc::new(AtomicU64::new(0)));
     let seen = spent.clone();
-    let mut world = TestWorld::new(move |app: &mut App| {
+    let game = move |app: &mut App| {
         let seen = seen.clone();
         app.assets(marchland::Content { path: "assets.csv", bytes: b"id,form\ngold,currency" });
         app.plugin(scripts.clone()).every_tick(move |ctx: &mut Ctx| {
@@ -101,7 +101,8 @@ func run(ctx: Ctx, who: Entity) -> void:
             seen.fetch_max(all, Ordering::Relaxed);
             Ok(())
         });
-    });
+    };
+    let mut world = TestWorld::with_behaviour(game, 1, 1, 6);
     let ada = world.join("Ada");
     world.act(ada, "fill", ()).unwrap();
     spent.store(0, Ordering::Relaxed);

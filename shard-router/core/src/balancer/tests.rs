@@ -36,6 +36,7 @@ impl Model {
                 percent: load_percent(crowd.len() as u32, PLAYERS_MAX, 0, 0),
                 division: divide(ground, &crowd),
                 is_mergeable: self.merges_grid && !crowd.is_empty(),
+                must_stay: false,
             }
         };
         self.map.regions().iter().map(load).collect()
@@ -108,6 +109,14 @@ fn a_wide_crowd_is_split_and_spread_and_a_tight_one_is_explained() {
     assert!(model.settle(&square(2.0), &NODES).starts_with("region 1 is at 288 %, but no line"));
     assert_eq!(model.settle(&square(20.0), &NODES), "the busiest region is at 72 %, and no move helps");
     assert_eq!(node_loads(&model.loads(&square(20.0)), &NODES).into_values().collect::<Vec<_>>(), [144, 72, 72]);
+}
+
+#[test]
+fn a_region_that_must_stay_is_not_merged_away() {
+    let (mut loads, undo) = (Model::new().loads(&[]), [RegionMerge { region: 2, into: 1 }]);
+    assert_eq!(plan(&loads, &NODES, &undo).change, Some(Change::Merge(undo[0])));
+    loads[1].must_stay = true;
+    assert_eq!(plan(&loads, &NODES, &undo).change, None);
 }
 
 #[test]

@@ -468,6 +468,9 @@ fn check_divergences(status: &StatusReply, stage: &Stage) -> anyhow::Result<()> 
         anyhow::ensure!(odd::mistake().is_some(), "{group} has diverged: {report:?}");
         anyhow::ensure!(!report.may_have_undone, "{group} has given up a published state: {report:?}");
         stage.happened.borrow_mut().insert("odd state noticed", 1);
+        if report.is_halted {
+            odd::note_halt();
+        }
     }
     Ok(())
 }

@@ -151,7 +151,7 @@ fn write(script: &mut Script, event: Event) {
             script.entry(region_entry::Body::Sleep(Sleep { wake_at_ms: now_ms + ms, now_ms }));
         }
         Event::Barrier(activate) => {
-            let to = Barrier { rules_version: 3, content_hash: 0xfeed, activate, behaviour: 0 };
+            let to = Barrier { rules_version: 3, content_hash: 0xfeed, activate, ..Barrier::default() };
             script.entry(region_entry::Body::Barrier(to));
         }
         Event::Skip => script.entry(region_entry::Body::Skip(SkipEntry { index: u64::MAX, ..SkipEntry::default() })),
