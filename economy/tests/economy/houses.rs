@@ -175,6 +175,18 @@ fn timers_run_once_in_parked_houses() {
 }
 
 #[test]
+fn timers_pause_during_an_outage_in_parked_and_in_open_houses() {
+    let (mut world, ada) = street(8);
+    world.leave(ada);
+    world.advance(Duration::from_mins(30));
+    world.restart(Duration::from_hours(5));
+    world.advance(Duration::from_mins(29));
+    assert!(!world.supply("gem").minted.contains_key("interest"));
+    world.advance(Duration::from_mins(5));
+    assert_eq!(world.supply("gem").minted["interest"], 8);
+}
+
+#[test]
 fn a_despawned_house_burns_its_goods_and_frees_its_name_at_once() {
     let (mut world, ada) = street(3);
     world.restart_after_each_tick(true);

@@ -323,6 +323,9 @@ const TESTS: &[Test] = &[
         Box::pin(patches::after_a_crash(scene))
     }),
     shared(Soak, "planted_divergence: three different states become one", |scene| Box::pin(plants::divergence(scene))),
+    shared(Gate, "planted_loss: a region that has lost its state halts until the loss is accepted", |scene| {
+        Box::pin(plants::lost_state(scene))
+    }),
     shared(Soak, "planted_duplicate: verify finds an item that is there twice", |scene| {
         Box::pin(plants::duplicate(scene))
     }),

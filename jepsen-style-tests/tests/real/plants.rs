@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use marchland_admin::client::ask_all;
-use marchland_admin::health::Finding;
+use marchland_admin::health::{Divergence, Finding};
 use marchland_admin::verify::VerifyReport;
 use marchland_jepsen::cluster::{Cluster, REGION};
 use marchland_jepsen::plant;
@@ -17,6 +17,7 @@ use marchland_proto::net::{ClusterClient, Role, TokioTransport, cluster_channel}
 use tokio::time::{sleep, timeout};
 
 use crate::certificates::peer;
+use crate::desk::Desk;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 6;
@@ -53,23 +54,54 @@ async fn verdict(scene: &Scene, cluster: &Cluster, code: i32) -> anyhow::Result<
     serde_json::from_str(&text).with_context(|| format!("not one JSON document:\n{text}"))
 }
 
-/// A character has another name on each node. Nothing says which is right, so the owner's wins, and `health` warns.
+/// A character has another name on each node. Only node 1 has the state that a majority has confirmed, so it wins.
 pub async fn divergence(scene: &Scene) -> anyhow::Result<Outcome> {
     let (mut cluster, _) = lived_in(scene).await?;
     plant::rename(&cluster.node_data(2), "demo-3", "dumo-3")?;
     plant::rename(&cluster.node_data(3), "demo-3", "dimo-3")?;
     cluster.start().await?;
     ensure!(verdict(scene, &cluster, 0).await?.sound());
-    let health = ask_all(&cluster.admin()?).await.health();
-    let found = health.findings.iter().find_map(|told| match &told.finding {
+    Desk::of(scene, &cluster).admin("player show demo-3").await?;
+    let found = divergences(&cluster).await?;
+    let names_part = |part: &String| part == "identities" || part == "dormant characters";
+    ensure!(found.iter().any(|it| it.components.iter().any(names_part)), "{found:?}");
+    ensure!(found.iter().all(|it| !it.may_have_undone), "{found:?}");
+    cluster.stop().await?;
+    Ok(Outcome::Shown(format!("three names for one character became the right one: {found:?}")))
+}
+
+/// No node has the state that players saw. The region halts until the operator accepts the loss.
+pub async fn lost_state(scene: &Scene) -> anyhow::Result<Outcome> {
+    let (mut cluster, _) = lived_in(scene).await?;
+    cluster.make().await?;
+    for (node, name) in [(1, "damo-3"), (2, "dumo-3"), (3, "dimo-3")] {
+        plant::rename(&cluster.node_data(node), "demo-3", name)?;
+        cluster.start_node(node)?;
+    }
+    let desk = Desk::of(scene, &cluster);
+    let has_halted = async || desk.refuses("health", "is HALTED").await.map(|()| true);
+    cluster.until("the region halts", has_halted).await?;
+    desk.refuses("health --acknowledge", "is HALTED").await?;
+
+    let accepted = desk.admin("health --accept-loss").await?;
+    ensure!(accepted["resumed"].as_array().is_some_and(|regions| regions.len() == 1), "{accepted}");
+    for node in 1..=3 {
+        cluster.node_ready(node).await?;
+    }
+    ensure!(verdict(scene, &cluster, 0).await?.sound());
+    let found = divergences(&cluster).await?;
+    ensure!(found.iter().any(|it| it.may_have_undone) && found.iter().all(|it| !it.is_halted), "{found:?}");
+    cluster.stop_all().await?;
+    Ok(Outcome::Shown(format!("the region halted, and resumed when told to: {found:?}")))
+}
+
+async fn divergences(cluster: &Cluster) -> anyhow::Result<Vec<Divergence>> {
+    let findings = ask_all(&cluster.admin()?).await.health().findings.into_iter();
+    let divergences = findings.filter_map(|told| match told.finding {
         Finding::Divergence(divergence) => Some(divergence),
         _ => None,
     });
-    let found = found.with_context(|| format!("{health:?}"))?;
-    let names_part = found.components.iter().any(|part| part == "identities" || part == "dormant characters");
-    ensure!(found.may_have_undone && names_part, "{found:?}");
-    cluster.stop().await?;
-    Ok(Outcome::Shown(format!("three names for one character became one: {}", health.line)))
+    Ok(divergences.collect())
 }
 
 /// An item is there twice. In a stored state that contradicts itself: refused by name. Sent by a peer, in good form: found.

@@ -249,3 +249,26 @@ fn a_publish_adds_and_deletes_the_maps_of_a_folder() {
     assert_eq!(published.content_hash(), compiled_with(cave).content_hash());
     assert_ne!(published.content_hash(), compiled_with(town).content_hash());
 }
+
+#[test]
+fn a_message_to_every_region_reaches_each_map_that_has_been_entered_once() {
+    fn with_rain(app: &mut App) {
+        app.plugin(game).route("rain", |ctx, _, gold: Gold| ctx.send(To::regions(), gold));
+        app.on_region(|ctx, Gold { .. }| {
+            let map = format!("{} ", ctx.map_name());
+            ctx.all::<Diary>().into_iter().try_for_each(|it| ctx.get_mut::<Diary>(it).map(|diary| diary.text += &map))
+        });
+    }
+    let mut world = TestWorld::with_grid(with_rain, 2, 1);
+    let [ada, bob, cyd] = ["Ada", "Bob", "Cyd"].map(|name| world.join(name));
+    travel(&mut world, bob, "Town", None);
+    world.act(cyd, "cave", ()).unwrap();
+    world.settle();
+    for sender in [ada, bob, cyd] {
+        world.act(sender, "rain", Gold { gold: 1 }).unwrap();
+    }
+    world.advance(SECOND);
+    let diaries = [ada, bob, cyd].map(|who| world.get::<Diary>(who).text.clone());
+    assert_eq!(diaries, ["world ".repeat(3), "Town ".repeat(3), String::new()]);
+    assert_eq!(world.kept(), []);
+}
