@@ -8,6 +8,8 @@ use crate::hooks::AdjustDeal;
 
 /// Each takes 8 bytes of the character.
 const QUOTES_MAX: usize = 256;
+/// A page of offers leaves room for the postage and the market's fees.
+pub(crate) const PAGE_MAX: usize = 240;
 /// Stands for all prices that were forgotten.
 const FORGOTTEN: &str = "";
 
@@ -40,6 +42,19 @@ impl Quote {
             price.push(b';');
         }
         Self::new(&format!("deal {offer}"), &price)
+    }
+
+    /// A discount can make several units cheaper. Their price must not replace the one that a list has shown.
+    pub(crate) fn of_several(self, ctx: &Ctx<'_>, times: u64) -> Self {
+        let is_apart = times > 1 && ctx.in_force(marchland::Change::AgreedPrices);
+        if is_apart { Self(self.0 ^ 1 << 63) } else { self }
+    }
+
+    /// Chooses between the list's price and that of several units.
+    pub(crate) fn last_shown(self, ctx: &Ctx<'_>, who: Entity, times: u64) -> Self {
+        let both = [self, self.of_several(ctx, times)];
+        let shown = ctx.get(who).map_or(&[][..], |Quotes { shown }| shown);
+        shown.iter().rev().find_map(|it| both.into_iter().find(|quote| quote.is_about(*it))).unwrap_or(self)
     }
 
     fn is_about(self, other: u64) -> bool {

@@ -210,14 +210,15 @@ fn offers(ctx: &mut Ctx<'_>, who: Entity, VendorBrowse { from }: VendorBrowse) -
         })
     };
     let deals = ctx.table::<Deal>()?.iter().skip_while(|deal| !from.is_empty() && deal.id != from);
-    let (offers, next) = crate::page(deals.filter_map(show), usize::MAX);
+    let limit = if ctx.in_force(marchland::Change::AgreedPrices) { quotes::PAGE_MAX } else { usize::MAX };
+    let (offers, next) = crate::page(deals.filter_map(show), limit);
     quotes::remember(ctx, who, offers.iter().map(|it| Quote::of_deal(&it.id, 1, [&it.takes, &it.gives])))?;
     Ok(VendorOffers { offers, next: next.map(|offer| offer.id).unwrap_or_default() })
 }
 
 fn quote(ctx: &mut Ctx<'_>, who: Entity, request: VendorDeal) -> Result<VendorQuote> {
     let Terms { offer, times, takes, gives, stock, .. } = Terms::of_request(ctx, who, &request)?;
-    quotes::remember(ctx, who, [Quote::of_deal(&offer, times, [&takes.lots, &gives.lots])])?;
+    quotes::remember(ctx, who, [Quote::of_deal(&offer, times, [&takes.lots, &gives.lots]).of_several(ctx, times)])?;
     // The quote must fit a request, so a long one has only the ids that the player has chosen.
     let is_short = takes.lots.len() + gives.lots.len() <= crate::mail::LOTS_MAX / 2;
     let is_named = |lot: &Lot| lot.item.is_some_and(|item| is_short || request.items.contains(&item));
@@ -234,14 +235,16 @@ fn accept(
     let request = VendorDeal { offer, times, items: takes.iter().filter_map(|lot| lot.item).collect() };
     let takes = ctx.assets()?.current(Goods { lots: takes });
     let gives = ctx.assets()?.current(Goods { lots: gives });
-    quotes::remember(ctx, who, [Quote::of_deal(&request.offer, times, [&takes.lots, &gives.lots])]).map(|()| request)
+    let price = Quote::of_deal(&request.offer, times, [&takes.lots, &gives.lots]).of_several(ctx, times);
+    quotes::remember(ctx, who, [price]).map(|()| request)
 }
 
 fn deal(ctx: &mut Ctx<'_>, who: Entity, request: VendorDeal) -> Result {
     let assets = ctx.assets()?;
     let Terms { offer, vendor, times, takes, gives, stock, buy_back } = Terms::of_request(ctx, who, &request)?;
     let shown_by = (!takes.is_empty()).then_some("vendor.quote");
-    quotes::check(ctx, who, Quote::of_deal(&offer, times, [&takes.lots, &gives.lots]), shown_by)?;
+    let price = Quote::of_deal(&offer, times, [&takes.lots, &gives.lots]);
+    quotes::check(ctx, who, price.last_shown(ctx, who, times), shown_by)?;
     match stock {
         Some(0) => return refuse("it is sold out"),
         Some(left) if left < times => return refuse(format!("the vendor has only {left} left")),

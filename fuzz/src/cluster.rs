@@ -37,6 +37,7 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
         ghosts: Bytes::from_static(&[1; 48]),
         lively: true,
         changes: Bytes::new(),
+        asks: false,
     };
     let batch = RegionBatch { tick: 1, index: 1, cells: vec![Default::default()], ..RegionBatch::default() };
     let tagged = |kind: u8, message: Vec<u8>| [vec![kind], message].concat();

@@ -3327,6 +3327,8 @@ pub enum TroubleKind {
     NearLimit = 10,
     /// a node or a region cannot take the published rules
     OldRules = 11,
+    /// a region's hooks or map objects have failed, and wait for other rules
+    WorkFailed = 12,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3347,6 +3349,7 @@ impl TroubleKind {
             Self::Backup => "TROUBLE_KIND_BACKUP",
             Self::NearLimit => "TROUBLE_KIND_NEAR_LIMIT",
             Self::OldRules => "TROUBLE_KIND_OLD_RULES",
+            Self::WorkFailed => "TROUBLE_KIND_WORK_FAILED",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3364,6 +3367,7 @@ impl TroubleKind {
             "TROUBLE_KIND_BACKUP" => Some(Self::Backup),
             "TROUBLE_KIND_NEAR_LIMIT" => Some(Self::NearLimit),
             "TROUBLE_KIND_OLD_RULES" => Some(Self::OldRules),
+            "TROUBLE_KIND_WORK_FAILED" => Some(Self::WorkFailed),
             _ => None,
         }
     }

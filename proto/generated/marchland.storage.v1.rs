@@ -189,6 +189,9 @@ pub struct GhostBatch {
     /// if present, it replaces `ghosts`: their changes against an earlier batch
     #[prost(bytes = "bytes", tag = "6")]
     pub changes: ::prost::bytes::Bytes,
+    /// the sender has not heard the receiver lately, which answers even if it sleeps or shows nothing
+    #[prost(bool, tag = "7")]
+    pub asks: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SessionInputs {

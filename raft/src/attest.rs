@@ -6,8 +6,8 @@
 //! ```
 //!
 //! The request travels with the appends of all groups, and the hash shares their sync. A replica stores the hash beside
-//! its vote, and only while that vote is for the leader that asks. So once a later leader has heard a majority, it knows
-//! every hash that can ever be attested in an earlier term.
+//! its vote, and only while that vote is for the leader that asks. So once a later leader has heard a majority, it
+//! knows every hash that can ever be attested in an earlier term.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -90,8 +90,8 @@ impl Group {
         self.0.store.attestation()
     }
 
-    /// For a leader: the last hash that a voter has stored, or `None` if it does not answer. The voter stores none of an
-    /// earlier term afterwards.
+    /// For a leader: the last hash that a voter has stored, or `None` if it does not answer. The voter stores none of
+    /// an earlier term afterwards.
     pub async fn attestation_of(&self, voter: ReplicaId, applied: Position) -> Option<Option<Attestation>> {
         self.ask_to_attest(voter, applied, LogIndex(0), 0).await
     }

@@ -127,7 +127,8 @@ async fn handle(group: &Arc<GroupInner>, from: ReplicaId, body: Option<Body>) ->
             let request = wire::append_in(append)?;
             let wakes = !request.entries.is_empty() || group.is_other_vote(&request.vote);
             let _open = group.unanswered.take(Instant::now())?;
-            let answer = raft.append_entries(request).await.map_err(|e| stopped(&e))?;
+            // If this yielded for lack of tokio's budget, the next append would overtake it, and meet a conflict.
+            let answer = tokio::task::unconstrained(raft.append_entries(request)).await.map_err(|e| stopped(&e))?;
             // Its leader was heard: its timer begins now.
             if wakes {
                 group.wake(Duration::ZERO);

@@ -141,9 +141,10 @@ impl Backlog {
         self.waiting.orders.push(order);
     }
 
-    /// Takes what the next tick carries. What would make its entry too large stays, in order; so does for a while an attach that
-    /// `awaits` its admission, unless that may be among the messages.
-    pub fn take(&mut self, awaits: impl Fn(&AttachOrder) -> bool) -> TickEntry {
+    /// Takes what the next tick carries. What would make its entry too large stays, in order, and so do the inputs of a
+    /// character that `must_wait`. An attach that `awaits` its admission stays for a while, unless that may be among
+    /// the messages.
+    pub fn take(&mut self, awaits: impl Fn(&AttachOrder) -> bool, must_wait: impl Fn(u64) -> bool) -> TickEntry {
         let mut taken = std::mem::take(&mut self.waiting);
         self.messages.clear();
         for (order, ticks) in std::mem::take(&mut self.attaches) {
@@ -156,8 +157,8 @@ impl Backlog {
                 taken.attaches.push(order);
             }
         }
-        let mut left = TickEntry::default();
-        let mut count_left = self.attaches.len();
+        let held = taken.sessions.extract_if(.., |inputs| must_wait(inputs.character)).collect();
+        let mut left = TickEntry { sessions: held, ..TickEntry::default() };
         if self.count > INPUTS_PER_TICK_MAX || taken.encoded_len() > LOG_ENTRY_MAX_BYTES - 1024 {
             // Sessions are what is many and large; the rest is bounded by other limits far below.
             let (mut inputs, mut size_bytes) =
@@ -171,9 +172,9 @@ impl Backlog {
                     inputs <= INPUTS_PER_TICK_MAX && size_bytes <= LOG_ENTRY_MAX_BYTES - 1024
                 })
                 .count();
-            left.sessions = taken.sessions.split_off(fits.max(1).min(taken.sessions.len()));
-            count_left += left.sessions.iter().map(|s| s.inputs.len().max(1)).sum::<usize>();
+            left.sessions.extend(taken.sessions.split_off(fits.max(1).min(taken.sessions.len())));
         }
+        let count_left = self.attaches.len() + left.sessions.iter().map(|s| s.inputs.len().max(1)).sum::<usize>();
         self.waiting = left;
         self.counted(count_left);
         taken
@@ -209,15 +210,27 @@ mod tests {
             backlog.session(inputs(character, 64, 1000));
         }
         assert_eq!(backlog.len(), 200 * 64);
-        let first = backlog.take(|_| false);
+        let first = backlog.take(|_| false, |_| false);
         assert!(first.encoded_len() <= LOG_ENTRY_MAX_BYTES);
         assert!(!first.sessions.is_empty() && first.sessions.len() < 200);
         let mut seen: Vec<u64> = first.sessions.iter().map(|s| s.character).collect();
         while !backlog.is_empty() {
-            seen.extend(backlog.take(|_| false).sessions.iter().map(|s| s.character));
+            seen.extend(backlog.take(|_| false, |_| false).sessions.iter().map(|s| s.character));
         }
         assert_eq!(seen, (1..=200).collect::<Vec<_>>());
         assert!(!gauge.is_long());
+    }
+
+    #[test]
+    fn the_inputs_of_a_player_who_must_wait_stay_in_order() {
+        let mut backlog = Backlog::default();
+        [(1, 2), (2, 1), (1, 3)]
+            .into_iter()
+            .for_each(|(character, count)| backlog.session(inputs(character, count, 0)));
+        assert_eq!(backlog.take(|_| false, |character| character == 1).sessions, [inputs(2, 1, 0)]);
+        assert_eq!(backlog.len(), 5);
+        backlog.session(inputs(1, 4, 0));
+        assert_eq!(backlog.take(|_| false, |_| false).sessions, [2, 3, 4].map(|count| inputs(1, count, 0)));
     }
 
     fn attach(character: u64) -> AttachOrder {
@@ -233,7 +246,7 @@ mod tests {
     fn an_attach_waits_for_its_admission_and_not_for_ever() {
         let mut backlog = Backlog::default();
         let taken = |backlog: &mut Backlog| -> Vec<u64> {
-            backlog.take(|order| order.character != 9).attaches.iter().map(|order| order.character).collect()
+            backlog.take(|order| order.character != 9, |_| false).attaches.iter().map(|order| order.character).collect()
         };
         (7..10).for_each(|character| backlog.attach(attach(character)));
         assert_eq!((taken(&mut backlog), backlog.len()), (vec![9], 2), "who is there is let in");
@@ -257,7 +270,7 @@ mod tests {
         let mut backlog = Backlog::default();
         let message = |from_group, seq| ChannelMessage { from_group, seq, ..ChannelMessage::default() };
         let taken = |backlog: &mut Backlog| -> Vec<(u64, u64)> {
-            backlog.take(|_| false).messages.iter().map(|m| (m.from_group, m.seq)).collect()
+            backlog.take(|_| false, |_| false).messages.iter().map(|m| (m.from_group, m.seq)).collect()
         };
         for (from, seq) in [(1, 5), (1, 6), (2, 6), (1, 5), (1, 6), (1, 7)] {
             backlog.message(message(from, seq));

@@ -28,6 +28,8 @@ struct Told {
     players: BTreeMap<u64, Vec<EdgePlayers>>,
     /// The ghosts that arrived last, as the base of the next changes.
     bases: BTreeMap<u64, Bytes>,
+    /// The region waits for its neighbours before it wakes.
+    are_awaited: bool,
 }
 
 impl GhostsShown {
@@ -68,9 +70,26 @@ impl GhostsShown {
         self.told().ghosts.values().any(|batch| batch.lively)
     }
 
+    /// Forgets the batches that came while the region slept. Lively ones are recent, because they wake it.
+    pub(crate) fn await_answers(&self) {
+        let told = &mut *self.told();
+        told.ghosts.retain(|_, batch| batch.lively);
+        told.are_awaited = true;
+    }
+
+    pub(crate) fn are_awaited(&self) -> bool {
+        self.told().are_awaited
+    }
+
+    pub(crate) fn has(&self, from_group: u64) -> bool {
+        self.told().ghosts.contains_key(&from_group)
+    }
+
     /// Takes all of them, by sender.
     pub(crate) fn take(&self) -> Vec<GhostBatch> {
-        std::mem::take(&mut self.told().ghosts).into_values().collect()
+        let told = &mut *self.told();
+        told.are_awaited = false;
+        std::mem::take(&mut told.ghosts).into_values().collect()
     }
 
     /// Takes who plays next door, by group.

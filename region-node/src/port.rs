@@ -77,6 +77,8 @@ pub struct RegionFacts {
     pub usage: Usage,
     /// Undelivered messages that wait here.
     pub kept: KeptCounts,
+    /// Describes the hooks and map objects that have failed here.
+    pub failed_work: Option<String>,
 }
 
 /// An entry that was skipped, as every replica remembers it.

@@ -10,6 +10,7 @@ mod checks;
 mod edges;
 mod game;
 mod hold;
+mod neighbours;
 mod propose;
 mod publish;
 mod results;
@@ -40,6 +41,7 @@ use crate::port::{RegionFacts, RulesFacts, SkippedFact};
 use crate::rate::TickRate;
 use crate::region_time::RegionTime;
 use crate::secrets::Secrets;
+use crate::shares::Shares;
 use crate::slot::Fence;
 use crate::twin::Twin;
 use crate::usage::Usage;
@@ -115,6 +117,7 @@ pub(crate) struct Replica<G: Game> {
     role: Role,
     hub: Hub,
     backlog: Backlog,
+    shares: Shares,
     calls: Calls,
     arrivals: Arrivals,
     rate: TickRate,
@@ -147,6 +150,10 @@ pub(crate) struct Replica<G: Game> {
     /// Ticks since the neighbours were last sent ghosts.
     unshown_ticks: u64,
     logged_ghosts: LoggedGhosts,
+    /// The neighbours that have asked for ghosts while a tick was withheld.
+    askers: std::collections::BTreeSet<u64>,
+    /// When the region asked its neighbours, while it waits for them to wake.
+    asked_at: Option<Duration>,
     usage: Usage,
 }
 
@@ -186,6 +193,7 @@ impl<G: Game> Replica<G> {
             hub: Hub::new(group, id),
             arrivals: outlets.arrivals.clone(),
             backlog: Backlog::with_gauge(outlets.gauge.clone()),
+            shares: Shares::default(),
             calls: Calls::default(),
             rate: TickRate::default(),
             results: results::Results::default(),
@@ -209,6 +217,8 @@ impl<G: Game> Replica<G> {
             step_time: Duration::ZERO,
             unshown_ticks: 0,
             logged_ghosts: LoggedGhosts::default(),
+            askers: Default::default(),
+            asked_at: None,
             usage: Usage::default(),
         }
     }
@@ -333,6 +343,7 @@ impl<G: Game> Replica<G> {
             overruns,
             usage: self.usage,
             kept: self.region.game().kept(world),
+            failed_work: self.region.game().failed_work(world),
             tick: world.tick(),
             ticked_at: self.ticked_at,
             ticks: self.results.ticks.count(),

@@ -68,14 +68,18 @@ pub enum Error {
     #[error("{registered} handles this state and message, not {wanted}; give each its own type of message")]
     OtherHandler { wanted: &'static str, registered: &'static str },
     #[error(
-        "a search reaches {reach_m} m from its handler's entity, but the limit is {SEARCH_MAX_M} m on a map that can be \
-         split; to search farther, send a message to `To.regions()`"
+        "a search reaches {reach_m} m from where its handler began, but the limit is {SEARCH_MAX_M} m on a map that \
+         can be split; to search farther, send a message to `To.regions()` and use `ctx.all` there"
     )]
     TooFar { reach_m: u32 },
     #[error("this region does not see all of the place that is searched")]
     Unseen,
-    #[error("the entity is crossing a border; try again")]
+    #[error("the world is busy near this place; try again")]
     Crossing,
+    #[error("scripts have used up their steps for this tick")]
+    OutOfSteps,
+    #[error("the rules no longer have {0}; give its replacement that name, or add an empty hook with it")]
+    NoHook(String),
 }
 
 impl Error {
@@ -84,9 +88,9 @@ impl Error {
         matches!(self, Self::Refused(_) | Self::Undeliverable(_) | Self::MailboxFull)
     }
 
-    /// Whether it ends when a queue drains, an upgrade finishes or an entity has crossed.
+    /// Whether it ends when a queue drains, an upgrade finishes, an entity has crossed or the next tick begins.
     pub(crate) fn is_temporary(&self) -> bool {
-        matches!(self, Self::Congested | Self::NoHandler | Self::Unseen | Self::Crossing)
+        matches!(self, Self::Congested | Self::NoHandler | Self::Unseen | Self::Crossing | Self::OutOfSteps)
     }
 
     /// The same outcome without the names of types, handlers and limits, which only developers should see.
@@ -98,6 +102,8 @@ impl Error {
             | Self::Unreadable { .. }
             | Self::Misused(_)
             | Self::OtherHandler { .. }
+            | Self::NoHook(_)
+            | Self::Unseen
             | Self::TooFar { .. } => Self::Misused("the server's rules have an error"),
             Self::Refused(_)
             | Self::Malformed(_)
@@ -116,8 +122,8 @@ impl Error {
             | Self::Skipped
             | Self::Undeliverable(_)
             | Self::MailboxFull
-            | Self::Unseen
-            | Self::Crossing => self,
+            | Self::Crossing
+            | Self::OutOfSteps => self,
         }
     }
 

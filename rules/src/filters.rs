@@ -1,4 +1,4 @@
-//! Filters that limit how often a player can call routes. They use only the public API, so a game can copy them.
+//! Filters that limit how often a player can call routes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,8 +20,8 @@ pub fn cooldown(pattern: &'static str, wait: Duration) -> impl Plugin {
 
 /// Allows each character a burst of `calls` to the routes that match `pattern`, and that many per `period` after it.
 ///
-/// A refused call does not count, because the filter's write is rolled back with it. The limit follows the character
-/// across borders and sign-ins.
+/// A refused call does not count. One on which the rules fail does, because it may have been expensive. The limit
+/// follows the character across borders and sign-ins.
 ///
 /// # Panics
 /// If `calls` is 0.
@@ -30,7 +30,7 @@ pub fn rate_limit(pattern: &'static str, calls: u32, period: Duration) -> impl P
     let (key, cost) = (format!("{pattern} {calls}/{}", period.as_millis()), period / calls);
     move |app: &mut App| {
         app.track_setting(&format!("rate limit of {pattern}"), format!("{calls} in {} s", period.as_secs_f64()));
-        app.every_character::<RateLimits>().before(pattern, move |ctx, who, _| {
+        app.every_character::<RateLimits>().limit(pattern, move |ctx, who, _| {
             let now = ctx.now();
             let full_at = &mut ctx.get_mut::<RateLimits>(who)?.full_at;
             full_at.retain(|_, at| *at > now);

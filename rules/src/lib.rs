@@ -51,6 +51,7 @@ pub mod testing;
 mod time;
 #[doc(hidden)]
 pub mod wire;
+mod work;
 
 pub use bytes::Bytes;
 pub use glam::{self, Vec2, Vec3};

@@ -32,6 +32,17 @@ pub const MERGED_MAX_BYTES: usize = 24 * 1024;
 pub const SEARCH_MAX_M: f32 = marchland_region_core::GHOST_BAND_M - marchland_region_core::HYSTERESIS_M;
 /// Messages to entities that one route, timer or tick may cause. It ends handlers that answer each other forever.
 pub const MESSAGES_MAX: usize = 65_536;
+/// The steps of scripts that timers take in one tick of a region. Further ones wait for the next tick. Messages have as
+/// many, and so have map objects together with the hooks for a new world, a new character and a sign-in.
+pub const LANE_TICK_STEPS_MAX: u64 = 10_000_000;
+/// The steps of one player's calls in one tick. Further calls of that tick are refused.
+pub const CALLER_TICK_STEPS_MAX: u64 = 5_000_000;
+/// The same for all players together.
+pub const CALLS_TICK_STEPS_MAX: u64 = 30_000_000;
+/// The steps of all runs of one system or other hook in one tick. Its further runs in that tick fail at once.
+pub const HANDLER_TICK_STEPS_MAX: u64 = 15_000_000;
+/// The same for all of them together. The sum of these limits keeps a tick below the node's watchdog.
+pub const SYSTEMS_TICK_STEPS_MAX: u64 = 30_000_000;
 /// All refunds of one message, over all its hops.
 pub const REFUNDS_MAX_BYTES: usize = 16 * 1024;
 /// The pause between two attempts to deliver a message doubles from one second up to this.

@@ -109,6 +109,14 @@ pub enum Change {
     PrivateErrors,
     /// Where a game's own Rust runs, a majority stores each tick's state hash before its effects are published.
     AttestedTicks,
+    /// Timers, messages, map objects and hooks wait for steps instead of failing, and failed ones run after a patch.
+    OwedWork,
+    /// Each caller has a share of the tick, and a call that fails counts against rate limits.
+    CallerShares,
+    /// A script pays for the timers that a call copies, and for the runs that a service's reads repeat.
+    RealCosts,
+    /// Inputs that follow a lost one are ignored until the edge repeats them, instead of ending the attach.
+    RepeatedInputs,
 }
 
 impl Change {
@@ -160,7 +168,11 @@ impl Change {
             | Self::AgreedPrices
             | Self::RequestSetters
             | Self::PrivateErrors
-            | Self::AttestedTicks => 7,
+            | Self::AttestedTicks
+            | Self::OwedWork
+            | Self::CallerShares
+            | Self::RealCosts
+            | Self::RepeatedInputs => 7,
         }
     }
 

@@ -8,7 +8,7 @@
 //! backup is made without them.
 //!
 //! The hash of what was read must be the majority's. Groups are read one after the other, because writing blocks this
-//! thread, and another group's reader could be holding its state machine's lock.
+//! thread.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -378,6 +378,13 @@ pub enum Finding {
         /// How many.
         count: u64,
     },
+    /// Hooks or map objects have failed, and wait for other rules.
+    WorkFailed {
+        /// The names of the regions.
+        groups: String,
+        /// What has failed in the first of them, and why.
+        detail: String,
+    },
     /// The oldest messages of some channels have not been taken for a long time.
     QueueStuck {
         /// The names of the sending groups.
@@ -494,6 +501,7 @@ impl Finding {
             | Self::BackupsAmbiguous { .. }
             | Self::ServicesLackRules { .. }
             | Self::MessagesFailed { .. }
+            | Self::WorkFailed { .. }
             | Self::QueueStuck { .. }
             | Self::SlowTicks { .. }
             | Self::QueueBehind { .. }

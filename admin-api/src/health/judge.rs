@@ -118,6 +118,7 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
 fn judge_trouble(trouble: Trouble) -> Option<Finding> {
     match trouble.kind() {
         TroubleKind::HandlerHangs => Some(Finding::HandlerHangs { handler: trouble.name, detail: trouble.detail }),
+        TroubleKind::WorkFailed => Some(Finding::WorkFailed { groups: trouble.name, detail: trouble.detail }),
         TroubleKind::TaskFails => Some(Finding::TaskFails { task: trouble.name, reason: trouble.detail }),
         TroubleKind::Backup => Some(Finding::BackupFails { reason: trouble.detail }),
         TroubleKind::OldRules => Some(Finding::OldRules { reason: trouble.detail }),

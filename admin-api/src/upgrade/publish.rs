@@ -51,9 +51,9 @@ pub enum PublishError {
     /// The world has not started, and the node that takes its first rules is down.
     #[error("the world has no rules yet, and node {0} must take the first ones: start it")]
     FirstNode(u32),
-    /// Publishing keeps the behaviour, so new rules would run with an old one.
-    #[error("the world runs behaviour {0}, and its nodes have {1}: run `marchland admin world upgrade` first")]
-    Behaviour(u32, u32),
+    /// The scripts could use a function that the earlier release lacks, and replicas would diverge.
+    #[error("node {0} runs an earlier release than the others: update it first")]
+    EarlierRelease(u32),
     /// The rules cannot take a region over, or the backup failed.
     #[error(transparent)]
     Upgrade(#[from] UpgradeError),
@@ -208,9 +208,9 @@ impl Plan {
             return Ok(self);
         }
         let (look, rules) = (look_at_started(cluster, CHANGED_WITHIN).await?, self.rules);
-        let in_force = look.replicas().map(|(_, replica)| replica.behaviour).fold(1, u32::max);
-        if let Some(newer) = look.said().map(|node| node.behaviour).filter(|it| *it > in_force).max() {
-            return Err(PublishError::Behaviour(in_force, newer));
+        let newest = look.said().map(|node| node.behaviour).max().unwrap_or(0);
+        if let Some(node) = look.said().find(|node| (1..newest).contains(&node.behaviour)) {
+            return Err(PublishError::EarlierRelease(node.node));
         }
         let old = look.regions().into_iter().filter(|(_, had)| *had != Some(rules)).map(|(group, _)| group);
         let look = &look;

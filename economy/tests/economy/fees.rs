@@ -15,6 +15,8 @@ struct Order {
     undo: Option<u64>,
     gives_key: bool,
     burns_sword: bool,
+    /// It gets 90 gold of the fee.
+    host: Option<Entity>,
 }
 
 #[derive(Message)]
@@ -43,6 +45,9 @@ fn shop(app: &mut App) {
         }
         if order.burns_sword {
             ctx.burn(who, ("sword", 1), "fee")?;
+        }
+        if let Some(host) = order.host {
+            ctx.mint(host, ("gold", 90), "commission")?;
         }
         let undo = order.undo;
         let call = forward(desk, "", order);
@@ -87,6 +92,23 @@ fn a_refusal_is_no_free_purchase() {
     let (mut world, ada) = customer();
     world.act(ada, "order", Order { is_refused: true, gives_key: true, ..Order::default() }).unwrap_err();
     assert_eq!([world.balance(ada, "gold"), world.balance(ada, "gem")], [500, 0]);
+}
+
+#[test]
+fn a_commission_is_taken_back_or_else_deducted() {
+    let (mut world, ada) = customer();
+    let bob = world.join("Bob");
+    let order = || Order { is_refused: true, host: Some(bob), ..Order::default() };
+    world.act(ada, "order", order()).unwrap_err();
+    assert_eq!([ada, bob].map(|who| world.balance(who, "gold")), [500, 0]);
+
+    world.hold_messages(1, true);
+    let call = world.begin(ada, "order", order());
+    world.tick();
+    world.run(bob, move |ctx| ctx.burn(bob, ("gold", 90), "spent")).unwrap();
+    world.hold_messages(1, false);
+    world.outcome(call).unwrap_err();
+    assert_eq!([ada, bob].map(|who| world.balance(who, "gold")), [410, 0]);
 }
 
 #[test]

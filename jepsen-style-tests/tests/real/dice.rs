@@ -64,7 +64,7 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
     std::fs::write(game.join("marchland.toml"), "name = \"dice\"\n")?;
     std::fs::write(game.join("rules/main.gd"), RULES)?;
     let scene = &with_server_of(demo, &game).await?;
-    let mut cluster = scene.cluster(&["--nodes", "1", "--grid", "2x1"])?;
+    let mut cluster = scene.cluster(&["--grid", "2x1"])?;
     let desk = Desk::of(scene, &cluster);
     let mut samples = Vec::new();
     for world in ["the first world", "the second world", "its restore"] {
@@ -72,7 +72,7 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
             desk.run("restore --from ~/backups --data ~/cluster").await?;
         }
         cluster.start().await?;
-        desk.until_well(&cluster, 1).await?;
+        desk.until_well(&cluster, 3).await?;
         if world == "the second world" {
             desk.admin("backup --out ~/backups").await?;
         }

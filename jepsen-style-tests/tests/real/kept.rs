@@ -43,6 +43,7 @@ pub async fn run(scene: &Scene, game: &'static str) -> anyhow::Result<Outcome> {
     let operate = async {
         let ids = find(&desk, &cluster).await?;
         retry_too_early(&desk, &mut cluster, &ids[0]).await?;
+        desk.admin(&format!("message discard {}", ids[1])).await?;
         fix(&desk, &mut cluster).await?;
         settle(&desk, &mut cluster, &ids).await
     };
@@ -53,7 +54,7 @@ pub async fn run(scene: &Scene, game: &'static str) -> anyhow::Result<Outcome> {
     }
     ensure!(cluster.verify().await?.sound(), "the replicas differ");
     cluster.stop_all().await?;
-    Ok(Outcome::Shown("of three failed gifts, two were retried and arrived once, and one was discarded".into()))
+    Ok(Outcome::Shown("of three failed gifts, one was discarded, and two arrived once after the fix".into()))
 }
 
 pub async fn drilled(scene: &Scene) -> anyhow::Result<Outcome> {
@@ -105,7 +106,7 @@ async fn find(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<Vec<String>>
 
 /// The message returns with its id, and outlives the death of all nodes.
 async fn retry_too_early(desk: &Desk<'_>, cluster: &mut Cluster, id: &str) -> anyhow::Result<()> {
-    let before = desk.admin(&format!("message retry {id}")).await?["messages"][0]["attempts"].as_u64();
+    let before = desk.admin(&format!("message retry {id} --reason early")).await?["messages"][0]["attempts"].as_u64();
     for node in 1..=3 {
         cluster.kill_node(node).await?;
     }
@@ -133,27 +134,22 @@ async fn fix(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow::Result<()> {
 }
 
 async fn settle(desk: &Desk<'_>, cluster: &mut Cluster, ids: &[String]) -> anyhow::Result<()> {
-    let retry = format!("message retry {} --reason fixed", ids[0]);
-    let twice = tokio::join!(desk.admin(&retry), desk.admin(&retry));
-    ensure!(twice.0.is_ok() != twice.1.is_ok(), "{twice:?}");
     let owner = cluster.leader(marchland_jepsen::cluster::REGION).await?;
     cluster.kill_node(owner).await?;
-    desk.refuses(&retry, "refused").await?;
     start_fixed(cluster, owner).await?;
-    desk.admin(&format!("message discard {}", ids[1])).await?;
-    desk.admin("message retry --all --state failed").await?;
 
     let balance = async || {
         anyhow::Ok(desk.admin("call balance --character player-1").await?["results"][0]["result"]["gold"].as_u64())
     };
-    cluster.until("the last gift has arrived", async || Ok(balance().await? >= Some(100))).await?;
+    cluster.until("both gifts have arrived", async || Ok(balance().await? >= Some(101))).await?;
+    desk.refuses(&format!("message retry {}", ids[0]), "refused").await?;
     desk.until_well(cluster, 3).await?;
     let (gold, health) = (balance().await?, desk.admin("health").await?);
     ensure!(gold == Some(101), "the player has {gold:?}");
     ensure!(health["kept_messages"] == json!({ "refused": 1, "retrying": 0, "failed": 0 }), "{health}");
     let records = desk.admin("operation list").await?;
     let what = format!(r#"call marchland.kept.retry {{"id":"{}"}}"#, ids[0]);
-    let is_retry = |it: &Value| it["what"] == what && it["reason"] == "fixed";
+    let is_retry = |it: &Value| it["what"] == what && it["reason"] == "early";
     ensure!(records.as_array().is_some_and(|all| all.iter().any(is_retry)), "{records}");
     Ok(())
 }

@@ -25,6 +25,7 @@ impl<C: Clock> NodeAdmin<C> {
         let troubles = self.services.troubles().into_iter().chain(groups.and_then(stuck_queues));
         let troubles =
             troubles.chain(self.backup_trouble()).chain(groups.map(|it| self.near_limits(it)).unwrap_or_default());
+        let troubles = troubles.chain(groups.and_then(|it| self.failed_work(it)));
         NodeFacts {
             node: self.node,
             is_outside,
@@ -87,6 +88,18 @@ impl<C: Clock> NodeAdmin<C> {
             detail: format!("{used} of {limit} in {id}"),
         };
         all.filter(|(id, _)| leads(groups, *id)).map(trouble).collect()
+    }
+
+    /// The failed work of the regions that this node leads. One mistake usually fails in all of them.
+    fn failed_work(&self, groups: &Groups) -> Option<Trouble> {
+        let led = self.replicas.all().into_iter().filter(|(id, _)| leads(groups, *id));
+        let mut failed = led.filter_map(|(id, it)| Some((id, it.region()?.facts().failed_work?)));
+        let (first, detail) = failed.next()?;
+        let name = match failed.count() {
+            0 => first.to_string(),
+            others => format!("{first} and {others} more"),
+        };
+        Some(Trouble { kind: TroubleKind::WorkFailed.into(), name, detail })
     }
 
     /// The players on this node's edge, or those in its replicas if they are more.

@@ -75,7 +75,17 @@ impl WorldUptime {
         Some(self.last()?.downtime_ms)
     }
 
-    /// Reads the data folder's record at once. The future keeps it up to date until it is dropped.
+    /// Reads the data folder's record, if there is one.
+    pub(crate) fn load(&self, disk: &impl Disk, data: &Path) {
+        match read(disk, data) {
+            Ok(stored) => _ = self.own.send_replace(Some(stored)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            // Other nodes have the same sum.
+            Err(error) => tracing::error!(%error, "cannot read the file `{FILE}`"),
+        }
+    }
+
+    /// Keeps that record up to date until it is dropped. The folder must be open, or it would no longer count as empty.
     pub(crate) fn keep<D: Disk, X: Executor>(
         &self,
         disk: D,
@@ -83,12 +93,6 @@ impl WorldUptime {
         data: &Path,
     ) -> impl Future<Output = ()> + use<D, X> {
         let data = data.to_owned();
-        match read(&disk, &data) {
-            Ok(stored) => _ = self.own.send_replace(Some(stored)),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            // Other nodes have the same sum.
-            Err(error) => tracing::error!(%error, "cannot read the file `{FILE}`"),
-        }
         let mut own = self.own.subscribe();
         async move {
             while own.changed().await.is_ok() {

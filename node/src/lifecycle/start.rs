@@ -115,7 +115,7 @@ impl<'a, S: Seams> Start<'a, S> {
     pub(crate) async fn serve_port(&mut self) -> Result<oneshot::Sender<()>, NodeError> {
         let Self { seams, settings, source, ref front, ref regions, .. } = *self;
         let clock = source.clock.clone();
-        self.watchers.spawn(clock.uptime.keep(seams.disk(), seams.executor(), &settings.data).boxed());
+        clock.uptime.load(&seams.disk(), &settings.data);
         self.watchers.spawn(clock.clone().compare(self.peers.clone(), self.members.clone()).boxed());
         let mut routes = tonic::service::Routes::builder();
         routes.add_service(
@@ -143,8 +143,8 @@ impl<'a, S: Seams> Start<'a, S> {
         Ok(stop)
     }
 
-    pub(crate) async fn open_storage(&self) -> Result<Storage<S>, NodeError> {
-        let Self { seams, settings, source, peers, front, .. } = self;
+    pub(crate) async fn open_storage(&mut self) -> Result<Storage<S>, NodeError> {
+        let Self { seams, settings, source, peers, front, .. } = &*self;
         let disk = seams.disk();
         if disk.exists(&settings.data.join(UNFINISHED))? {
             return Err(NodeError::HalfRestored(settings.data.clone()));
@@ -171,6 +171,8 @@ impl<'a, S: Seams> Start<'a, S> {
         let storage = Storage::open(*seams, settings, folder)?;
         let directory = storage.log.state(GroupId::directory(settings.world));
         front.knows_its_past(directory.last.is_some_and(|last| last.index > FOUNDERS_AT).then_some(settings.world));
+        let uptime = source.clock.uptime.keep(disk, seams.executor(), &settings.data).boxed();
+        self.watchers.spawn(uptime);
         Ok(storage)
     }
 

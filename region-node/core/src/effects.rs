@@ -173,6 +173,8 @@ pub struct Effects<G: Game> {
     pub arrived: Vec<CharacterId>,
     /// Characters that joined or left the group of an audience.
     pub regrouped: Vec<CharacterId>,
+    /// The steps that each player's calls have taken.
+    pub work: Vec<(CharacterId, u64)>,
     /// Whether anything was posted or trimmed.
     pub outbox_changed: bool,
     /// Messages that came after a gap: group and the number expected.
@@ -203,6 +205,7 @@ impl<G: Game> Default for Effects<G> {
             sessions_moved: Vec::new(),
             arrived: Vec::new(),
             regrouped: Vec::new(),
+            work: Vec::new(),
             outbox_changed: false,
             gaps: Vec::new(),
             cuts: Vec::new(),
@@ -231,6 +234,7 @@ impl<G: Game> Effects<G> {
         self.sessions_moved.clear();
         self.arrived.clear();
         self.regrouped.clear();
+        self.work.clear();
         self.outbox_changed = false;
         self.gaps.clear();
         self.cuts.clear();

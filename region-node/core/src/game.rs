@@ -218,6 +218,11 @@ pub trait Game: Send + Sync + Sized + 'static {
         crate::service::KeptCounts::default()
     }
 
+    /// Describes the work that has failed in a region and waits for other rules, for health checks.
+    fn failed_work(&self, _world: &World) -> Option<String> {
+        None
+    }
+
     /// The region time of the oldest line that has not been sent to the ledger, for health checks.
     fn unsent_since_ms(&self, _world: &World) -> Option<u64> {
         None
@@ -376,12 +381,23 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// A player's command. What is returned is the body of the answer, at most 8 KiB.
     fn command(&self, ctx: &mut Context<'_, Self>, who: EntityId, action: Action<'_>) -> Result<Bytes, Refusal>;
 
+    /// A command has panicked, or was refused with [`Code::Internal`]. Its writes are undone, but those of this stay.
+    fn command_failed(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _action: Action<'_>) {}
+
+    /// Whether another timer may run in this tick. If not, the due ones wait for the next, in order.
+    fn takes_timers(&self, _world: &World) -> bool {
+        true
+    }
+
     /// A timer has run down.
     fn timer(&self, _ctx: &mut Context<'_, Self>, _timer: Timer) {}
 
     /// Once every tick, after commands and timers and before movement. It answers to nobody, so a panic here halts the region until an
     /// operator has the entry skipped.
     fn tick(&self, _ctx: &mut Context<'_, Self>) {}
+
+    /// Takes the place of [`Game::tick`] in a region that was merged away, which ticks until its entities have left.
+    fn spare_tick(&self, _ctx: &mut Context<'_, Self>) {}
 
     /// Whether an entity that is outside of this region's ground may go to the neighbour now. Asked every tick; what a game holds, because it
     /// fights or belongs to a group, stays with its region up to 30 m outside.

@@ -101,13 +101,13 @@ pub use crate::stub::Stub;
 pub use crate::template::{NoTemplate, character_template};
 pub use crate::timer::{TIMERS_MAX, Timer, TimerId};
 pub use crate::upgrade::{
-    RulesId, StateFacts, Untaken, activate_rules, activate_rules_at, asks_for_rules, order_rules, preview_rules,
-    rules_given_by, state_facts, try_rules, upgrade_state,
+    RulesId, StateFacts, Untaken, activate_rules, activate_rules_at, asks_for_rules, order_rules, preview_publish,
+    preview_rules, rules_given_by, state_facts, try_rules, upgrade_state,
 };
 pub use crate::view::RegionView;
 pub use crate::wall::{WALL_SIDE_MAX_M, WALLS_MAX};
 pub use crate::world::core::ORDERS_REMEMBERED;
-pub use crate::world::{AUTHORITY_MAX_M, Counters, EntityView, GHOST_SLOT, Near, RayHit, World};
+pub use crate::world::{AUTHORITY_MAX_M, Counters, EntityView, GHOST_SLOT, Lane, Near, RayHit, Sight, World};
 
 /// The name of each `tracing` event that reports a failed handler. Nodes collect these for the console.
 pub const HANDLER_FAILED: &str = "handler failed";

@@ -310,6 +310,7 @@ impl<G: Game> Region<G> {
         effects.now_ms = self.world.now_ms();
         effects.outbox_changed |= self.world.channels_changed;
         self.collect_changes(effects);
+        effects.work.extend(self.world.take_work_of_callers());
         self.settle();
         if effects.tick.is_some() {
             self.hashes.push_back((self.world.tick(), self.state_hash));

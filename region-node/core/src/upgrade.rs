@@ -177,8 +177,20 @@ pub fn try_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
 /// # Errors
 /// The rules cannot take the state over.
 pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
+    preview(game, state, game.behaviour())
+}
+
+/// Like [`preview_rules`] for a publish, which leaves the region's behaviour as it is.
+///
+/// # Errors
+/// The rules cannot take the state over.
+pub fn preview_publish<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
+    preview(game, state, 0)
+}
+
+fn preview<G: Game>(game: &Arc<G>, state: &[u8], behaviour_min: u32) -> Result<Vec<PatchItem>, Untaken> {
     catch_panic(|| {
-        let (region, plan) = take_over(game, state)?;
+        let (region, plan) = take_over(game, state, behaviour_min)?;
         try_tick(region).map(|()| plan)
     })
 }
@@ -189,7 +201,7 @@ pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchIt
 /// The rules cannot take the state over.
 pub fn upgrade_state<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<u8>, Untaken> {
     catch_panic(|| {
-        let (region, _) = take_over(game, state)?;
+        let (region, _) = take_over(game, state, game.behaviour())?;
         let upgraded = region.view().encode();
         try_tick(region).map(|()| upgraded)
     })
@@ -202,7 +214,7 @@ fn catch_panic<T>(run: impl FnOnce() -> Result<T, Untaken>) -> Result<T, Untaken
     })
 }
 
-fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(Region<G>, Vec<PatchItem>), Untaken> {
+fn take_over<G: Game>(game: &Arc<G>, state: &[u8], behaviour_min: u32) -> Result<(Region<G>, Vec<PatchItem>), Untaken> {
     game.accepts(StoredState(state)).map_err(Untaken)?;
     let read = Region::decode_to_upgrade(game.clone(), state);
     if let Err(DecodeError::Parameters(reason)) = read {
@@ -211,7 +223,7 @@ fn take_over<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(Region<G>, Vec<Pat
     let mut region = read.map_err(|error| Untaken(format!("they cannot read the world: {error}")))?;
     let plan = game.plan_upgrade(&region.world, region.world.state.core.rules()).map_err(Untaken)?;
     let own = RulesId::of(&**game);
-    for entry in [order_rules(own, false), activate_rules(own, game.behaviour())] {
+    for entry in [order_rules(own, false), activate_rules(own, behaviour_min)] {
         apply_whole(&mut region, &entry)?;
     }
     region.check().map_err(|wrong| Untaken(format!("the world is not one of theirs: {wrong}")))?;

@@ -1,7 +1,8 @@
 //! An owner makes sure that a majority has its state before it publishes a tick.
 //!
 //! While the replicas seem to agree, it has its hash [attested](marchland_raft::Group::attest), which takes no log
-//! entry. If they may differ, or that fails, the hash goes through the log, where it makes the others repair themselves:
+//! entry. If they may differ, or that fails, the hash goes through the log, where it makes the others repair
+//! themselves:
 //!
 //! ```text
 //! owner      apply tick -- commit its hash -- ask ------------- publish -- next tick
@@ -9,8 +10,8 @@
 //! follower   apply tick ------- check: differs -- repair -- answer
 //! ```
 //!
-//! Either way, every later owner finds the hash. The majority makes sure that one of the voters that elect such an owner
-//! can supply the state.
+//! Either way, every later owner finds the hash. The majority makes sure that one of the voters that elect such an
+//! owner can supply the state.
 
 use std::time::Duration;
 

@@ -6,7 +6,7 @@
 //! | Duty | When | What it ensures |
 //! |---|---|---|
 //! | `take_over` | a replica becomes the owner | it continues from the state that the previous owner published |
-//! | `confirm` | a game's own Rust runs, or replicas may diverge | a majority has a tick's state before its effects are published |
+//! | `confirm` | own Rust runs, or replicas may diverge | a majority has a tick before it is published |
 //! | `repair` | a hash in the log differs | the replica gets the right state, or the region halts |
 //!
 //! `docs/design/regions.md` has the reasons, and the faults that this does not cover.

@@ -186,7 +186,8 @@ fn may_keep_own_state(own: &Stopped<'_>, answers: &Answers) -> bool {
         && !answers.iter().any(is_further)
 }
 
-/// Whether the missing state may have been confirmed. A replica that has restarted since may have done that and lost it.
+/// Whether the missing state may have been confirmed. A replica that has restarted since may have done that and lost
+/// it.
 fn may_be_published(own: &Stopped<'_>, answers: &Answers) -> bool {
     let Mismatch { entry, check, .. } = own.mismatch;
     let never_had_it = |answer: &&Answer| match answer {

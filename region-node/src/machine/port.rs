@@ -105,9 +105,12 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
         if self.outlets.ownership.borrow().owner {
             // The refusal ends the call, so the sender starts again with a whole batch.
             let ghosts = self.outlets.ghosts.restore(ghosts).ok_or(None)?;
-            let wakes = ghosts.lively;
+            let GhostBatch { from_group, lively, asks, .. } = ghosts;
             self.outlets.ghosts.put(ghosts, players);
-            if wakes {
+            if asks {
+                self.post(move |replica| replica.answer_neighbour(from_group));
+            }
+            if lively || self.outlets.ghosts.are_awaited() {
                 self.outlets.demand.notify_one();
             }
             return Ok(());

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_proto::patch::PatchItem;
 use marchland_raft::{Entry, Payload};
-use marchland_region_core::{Game, RulesId, rules_given_by};
+use marchland_region_core::{Game, RulesId, preview_publish, rules_given_by};
 use marchland_storage::disk::Disk;
 
 use super::{RegionMachine, lock};
@@ -59,13 +59,13 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     /// Tries loaded rules on a copy of this replica's state. `None` unless they are published rules that it lacks.
     pub(super) async fn try_loaded(&self, rules: RulesId) -> Option<Result<Vec<PatchItem>, String>> {
         let library = self.library.get().filter(|_| !self.is_strange() && !rules.fits(&*self.game()))?;
-        let game = library.loaded(rules)?.downcast().ok()?;
+        let game = library.loaded(rules)?.downcast::<G>().ok()?;
         let state = async {
             let (view, _) = self.run(|replica| replica.view()).await?;
             self.in_background(move || Bytes::from(view.encode())).await
         };
         Some(match state.await {
-            Ok(state) => self.tries_with(game, state).await,
+            Ok(state) => self.run_trial(move || preview_publish(&game, &state)).await,
             Err(fault) => Err(fault.reason),
         })
     }

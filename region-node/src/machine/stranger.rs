@@ -3,13 +3,12 @@
 //! Such a state is stored exactly as received. If this build re-encoded it, the build with the matching rules might be
 //! unable to read it. It is loaded only when the region waits for this build, and only after a trial on a copy.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::patch::PatchItem;
 use marchland_raft::{Applied, BoxFuture, Entry, Fit, Machine as _, MachineFault, Payload, PersistError, Snapshot};
-use marchland_region_core::{Game, Region, RulesId, StateFacts, order_rules, preview_rules};
+use marchland_region_core::{Game, Region, RulesId, StateFacts, Untaken, order_rules, preview_rules};
 use marchland_storage::disk::Disk;
 use marchland_types::point;
 use tokio::sync::oneshot;
@@ -154,16 +153,20 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
 
     /// Tries this build's rules on a copy.
     pub(super) fn tries(&self, bytes: Bytes) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
-        self.tries_with(self.game(), bytes)
+        let game = self.game();
+        self.run_trial(move || preview_rules(&game, &bytes))
     }
 
-    pub(super) fn tries_with(&self, game: Arc<G>, bytes: Bytes) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
+    pub(super) fn run_trial(
+        &self,
+        trial: impl FnOnce() -> Result<Vec<PatchItem>, Untaken> + Send + 'static,
+    ) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
         let (done, result) = oneshot::channel();
         let submitted = self.executor.submit_background(
             self.group,
             Box::new(move || {
                 // Whoever asked may have given up.
-                let _ = done.send(preview_rules(&game, &bytes).map_err(|untaken| untaken.0));
+                let _ = done.send(trial().map_err(|untaken| untaken.0));
             }),
         );
         Box::pin(async move {

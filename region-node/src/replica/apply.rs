@@ -169,6 +169,7 @@ impl<G: Game> Replica<G> {
         self.applied.position = Some(position);
         if self.effects.tick.is_some() {
             self.ticked_at = Some((self.now)().0);
+            self.shares.tick(&self.effects.work);
         }
         self.measure_results();
         point!("region.applied");

@@ -7,7 +7,7 @@ use marchland_proto::cluster::CallAnswer;
 use marchland_proto::storage::{AdminOrder, Genesis, RegionEntry, Sleep, StateCheck, TickEntry, region_entry};
 use marchland_region_core::{Game, entry_format};
 use marchland_types::behaviour::Change;
-use marchland_types::{Tick, planted};
+use marchland_types::{CharacterId, Tick, planted};
 use tokio::sync::oneshot;
 
 use super::Replica;
@@ -68,6 +68,11 @@ impl<G: Game> Replica<G> {
         } else if asleep_until_ms.is_some() && now < *self.awaits_downtime_since.get_or_insert(now) + DOWNTIME_WITHIN {
             return Next::Wait;
         }
+        if asleep_until_ms.is_none() {
+            self.asked_at = None;
+        } else if !self.has_heard_neighbours(now) {
+            return Next::Wait;
+        }
         // An outage that it has leapt over must be on record before it sleeps, or its waking would count it again.
         let is_outdated = downtime_ms != Some(known_downtime_ms);
         if wanted {
@@ -101,7 +106,8 @@ impl<G: Game> Replica<G> {
             self.backlog.order(order);
         }
         let region = &self.region;
-        let mut tick = self.backlog.take(|order| region.awaits_admission(order));
+        let must_wait = |character| self.shares.must_wait(CharacterId(character));
+        let mut tick = self.backlog.take(|order| region.awaits_admission(order), must_wait);
         let time = match asleep_until_ms {
             None if region_ms > 0 => self.time.next(region_ms, clock_ms, late),
             _ => self.time.wake(region_ms, clock_ms),

@@ -2,17 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use marchland_proto::cluster::{self, EntityRecord, GhostPost, SessionBatch, SessionMoved, StoredReply};
+use marchland_proto::cluster::{self, EntityRecord, SessionBatch, SessionMoved, StoredReply};
 use marchland_proto::records::OwnState;
 use marchland_region_core::{Game, HandedOff, Region};
-use marchland_types::limits::TICK_MS;
 use marchland_types::{CellId, CharacterId, GroupId, point};
 
 use super::Replica;
 use crate::hub::{TickChanges, ViewSource};
-
-/// Ticks between two showings of ghosts.
-const SHOW_EVERY_TICKS: u64 = 2;
 
 impl<G: Game> Replica<G> {
     /// The one way out of a region.
@@ -26,26 +22,6 @@ impl<G: Game> Replica<G> {
         self.hub.publish(stamp, changes, &Source(&self.region));
         point!("region.published");
         self.show_neighbours();
-    }
-
-    /// What is near a border is shown to who is behind it, ten times a second.
-    fn show_neighbours(&mut self) {
-        let world = self.region.world();
-        let (_, map) = world.map();
-        // The clock chooses the tick, so that the ghosts of all regions share one message. A tick may be a little early.
-        let is_turn = (self.now)().1.is_none_or(|ms| ((ms + TICK_MS / 10) / TICK_MS).is_multiple_of(SHOW_EVERY_TICKS));
-        self.unshown_ticks += 1;
-        if map.len() < 2 || world.is_spare() || !(is_turn || self.unshown_ticks >= SHOW_EVERY_TICKS) {
-            return;
-        }
-        self.unshown_ticks = 0;
-        let mut players = None;
-        for neighbour in map.iter().filter(|neighbour| neighbour.region != world.region().0) {
-            if let Some(batch) = self.region.ghosts_for(neighbour) {
-                let players = players.get_or_insert_with(|| self.hub.players(&Source(&self.region))).clone();
-                self.ghosts.put(GhostPost { to_group: neighbour.group, batch: Some(batch), players });
-            }
-        }
     }
 
     fn changes(&mut self) -> TickChanges {

@@ -1,13 +1,13 @@
 //! A loaded program: its stored classes, its registrations, and the machines that run it.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use marchland::dynamic::{ComponentOptions, Description, TypeInfo};
 use marchland::references::nearest;
 use marchland::schema::{self, Scalar, Shape, Types};
 use marchland::wire::DecodeError;
-use marchland::{App, Content, Ctx, Error};
+use marchland::{App, Content, Error};
 use marchland_gdscript::limits::DEPTH_MAX;
 use marchland_gdscript::{Budget, ClassId, Machine, Program, Value, Variable};
 use rustc_hash::FxHashMap;
@@ -17,6 +17,7 @@ use crate::built_in::{BUILT_IN, Register};
 use crate::layout::{Layout, Layouts, component_options};
 use crate::mistake::{Mistake, NO_NODES};
 use crate::names::{keep, resembles};
+use crate::output::Output;
 use crate::pack::{Pack, RULES_FOLDER};
 use crate::run::{Env, Pool, Scope, Worker};
 use crate::stubs::{ENTRY, STUBS_FOLDER};
@@ -128,30 +129,6 @@ pub(crate) struct Registered {
     pub(crate) replies: BTreeMap<[u32; 2], TypeInfo>,
 }
 
-/// Where `print` writes.
-#[derive(Clone)]
-pub(crate) enum Output {
-    Log,
-    Test(Arc<Mutex<TestOutput>>),
-}
-
-#[derive(Default)]
-pub(crate) struct TestOutput {
-    pub(crate) lines: Vec<String>,
-    /// The replica of each region that printed first in a tick. The second one would repeat it.
-    speakers: BTreeMap<(u32, u64), usize>,
-}
-
-impl TestOutput {
-    pub(crate) fn add(&mut self, ctx: Option<&Ctx<'_>>, lines: Vec<String>) {
-        let is_first = ctx.map(Ctx::world).is_none_or(|world| {
-            let replica = std::ptr::from_ref(world).addr();
-            *self.speakers.entry((world.region().0, world.tick().0)).or_insert(replica) == replica
-        });
-        self.lines.extend(lines.into_iter().filter(|_| is_first));
-    }
-}
-
 pub(crate) struct Game {
     pub(crate) program: Arc<Program>,
     pub(crate) api: Api,
@@ -172,6 +149,22 @@ struct Described {
     layout: Arc<Layout>,
 }
 
+/// Reading a value can take more steps and memory than writing it did, because equal parts were one object then. What
+/// was stored must load, so the budget grows with it. Only a `migrate` that does not end can exhaust it.
+fn load_budget(stored_bytes: usize) -> Budget {
+    /// An empty object takes two bytes, and can have hundreds of fields.
+    const STEPS_PER_BYTE: u64 = 1024;
+    const MEMORY_PER_BYTE: usize = 4096;
+    /// One handler has written the value, and has taken a step for each of its fields.
+    const TIMES_MAX: usize = 16;
+    let full = Budget::FULL;
+    Budget {
+        steps: (full.steps + STEPS_PER_BYTE * stored_bytes as u64).min(TIMES_MAX as u64 * full.steps),
+        memory_bytes: (full.memory_bytes + MEMORY_PER_BYTE * stored_bytes).min(TIMES_MAX * full.memory_bytes),
+        depth: DEPTH_MAX / 4,
+    }
+}
+
 impl Description for Described {
     fn describe(&self, types: &mut Types) -> schema::Type {
         self.layout.describe(types)
@@ -184,7 +177,7 @@ impl Description for Described {
     fn load(&self, stored: &[u8]) -> Result<Vec<u8>, DecodeError> {
         let game = self.game.upgrade().ok_or(DecodeError::Invalid)?;
         // It can run within a handler on one replica, and outside it on another, so it has a budget of its own.
-        let budget = Budget { depth: DEPTH_MAX / 4, ..Budget::FULL };
+        let budget = load_budget(stored.len());
         let loaded =
             game.plain.with(|worker| worker.run(&game, Scope::None, budget, |e| e.reencode(&self.layout, stored)));
         loaded.map_err(|stop| match stop.error {
@@ -352,19 +345,6 @@ impl Game {
         worker.machine.freeze();
         self.handlers.get_or_init(|| Pool::new(worker.machine));
         if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }
-    }
-
-    pub(crate) fn print(&self, scope: &Scope<'_, '_>, lines: Vec<String>) {
-        match (&self.output, scope) {
-            (Output::Test(_), Scope::Setup(..)) => {}
-            (Output::Test(output), _) => {
-                output.lock().unwrap_or_else(PoisonError::into_inner).add(scope.region(), lines)
-            }
-            (Output::Log, Scope::Service(_)) => {
-                lines.iter().for_each(|line| tracing::info!(target: "marchland_service", "{line}"));
-            }
-            (Output::Log, _) => lines.iter().for_each(|line| tracing::info!(target: "marchland_script", "{line}")),
-        }
     }
 }
 

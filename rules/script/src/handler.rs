@@ -11,11 +11,11 @@ use marchland_gdscript::{Budget, FunctionInfo, Plain, Value, Variable};
 use crate::api::{Answer, Argument};
 use crate::codec::Fields;
 use crate::game::{Class, Game};
-use crate::limits::{HANDLER_TICK_STEPS_MAX, TEST_STEPS_MAX, TICK_STEPS_MAX};
+use crate::limits::TEST_STEPS_MAX;
 use crate::mistake::Mistake;
 use crate::names::keep;
 use crate::pack::RULES_FOLDER;
-use crate::run::{Env, OVER_LIMIT, Outcome, Scope, charge_outer_budget, misuse, outer_budget};
+use crate::run::{Env, Outcome, Scope, charge_outer_budget, misuse, outer_budget};
 
 /// What the engine's own stack frames count as, when a handler causes a hook.
 const HOOK_DEPTH: u32 = DEPTH_MAX / 16;
@@ -130,10 +130,8 @@ impl Handler {
             (None, Scope::Snapshot(_) | Scope::Rules(_)) => Budget { steps: TEST_STEPS_MAX, ..Budget::FULL },
             (None, _) => Budget::FULL,
         };
-        let spent = scope.region().filter(|_| outer.is_none()).map(|ctx| ctx.world().add_work(self.code, 0));
-        if spent.is_some_and(|[own, all]| own >= HANDLER_TICK_STEPS_MAX || all >= TICK_STEPS_MAX) {
-            add_details(&OVER_LIMIT, "scripts have used up their steps for this tick".into());
-            return Err(OVER_LIMIT);
+        if let (None, Some(ctx)) = (outer, scope.region()) {
+            ctx.check_steps(self.code)?;
         }
         let is_logged = self.is_logged || matches!(scope, Scope::Service(_));
         let is_in_region = scope.region().is_some();
@@ -144,7 +142,9 @@ impl Handler {
                 let result = e.finish(result);
                 let steps = budget.steps - e.values.machine.budget().steps;
                 charge_outer_budget(steps);
-                e.host.scope.region().filter(|_| outer.is_none()).map(|ctx| ctx.world().add_work(self.code, steps));
+                if let (None, Some(ctx)) = (outer, e.host.scope.region()) {
+                    ctx.charge_steps(self.code, steps);
+                }
                 result
             })
         });

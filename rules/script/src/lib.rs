@@ -40,6 +40,7 @@ mod live;
 mod merge;
 mod mistake;
 mod names;
+mod output;
 mod pack;
 mod published;
 mod reference;

@@ -3,10 +3,9 @@
 
 use marchland_gdscript::limits::STEPS_MAX;
 
-/// The steps of all runs of one handler in one tick of a region. Its further runs in that tick fail at once.
-pub const HANDLER_TICK_STEPS_MAX: u64 = 3 * STEPS_MAX;
-/// The same for all handlers together. It keeps a tick well below the node's watchdog.
-pub const TICK_STEPS_MAX: u64 = 12 * STEPS_MAX;
+/// A service's handler runs again after each read that misses its cache. These are the steps that it has taken before
+/// each of its reads, in sum.
+pub const REPEATED_STEPS_MAX: u64 = 10 * STEPS_MAX;
 /// The steps of a call that searches or changes the world.
 pub const WORK_STEPS: usize = 100;
 /// A script cannot spawn more. Each entity has a limited size, so this bounds what a runaway system can allocate.
@@ -20,6 +19,10 @@ pub const TEST_STEPS_MAX: u64 = 100 * STEPS_MAX;
 pub const CLASS_NESTING_MAX: usize = 32;
 /// The lines that one run of a handler prints. Further ones are dropped.
 pub const PRINTED_LINES_MAX: usize = 100;
+/// What all scripts of a node print in a second, on average. Further lines are dropped and counted.
+pub const PRINTED_BYTES_PER_SECOND: usize = 16 * 1024;
+/// What they can print at once after a pause.
+pub const PRINTED_BURST_BYTES: usize = 1024 * 1024;
 /// A longer line is cut.
 pub const PRINTED_LINE_MAX_BYTES: usize = 4096;
 /// A compiled game with its maps and tables.

@@ -9,10 +9,11 @@ use marchland::engine::hash;
 use marchland::{App, Bytes, Content, Message, Plugin, Rules};
 use marchland_gdscript::{Program, Source, compile};
 
-use crate::game::{Game, Output};
+use crate::game::Game;
 use crate::limits::{ARRIVED_ENTITIES_MAX, PACK_MAX_BYTES};
 use crate::mistake::{Mistake, Mistakes, locate};
 use crate::names::{keep, keep_bytes};
+use crate::output::Output;
 use crate::stubs;
 
 /// The Godot project with a game's scripts.
@@ -209,7 +210,7 @@ fn check_shared(sources: &[Source]) -> Result<(), Mistakes> {
 
 impl Plugin for Pack {
     fn build(self, app: &mut App) {
-        self.add_or_reject(app, Output::Log);
+        self.add_or_reject(app, Output::log());
     }
 }
 

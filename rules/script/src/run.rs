@@ -25,7 +25,7 @@ use crate::tests::Trial;
 
 /// Replies and kept messages store these texts, so they cannot change.
 const FAILED: Error = Error::Script("the script has an error");
-pub(crate) const OVER_LIMIT: Error = Error::Script("the script has exceeded a limit");
+const OVER_LIMIT: Error = Error::Script("the script has exceeded a limit");
 
 thread_local! {
     /// What is left to the handler that has called into Rust on this thread.
@@ -174,6 +174,8 @@ pub(crate) struct Session {
     held: Vec<(Value, Option<Box<dyn Any + Send>>)>,
     /// See [`Env::through_setters`].
     pub(crate) calls_setters: bool,
+    /// See [`REPEATED_STEPS_MAX`](crate::limits::REPEATED_STEPS_MAX).
+    pub(crate) repeated_steps: u64,
     /// Why the last call of the host has failed.
     failure: Option<Failure>,
     printed: Vec<String>,
@@ -221,13 +223,14 @@ impl Worker {
     }
 
     fn reset(&mut self) {
-        let Session { ids, live, held, calls_setters, failure, printed } = &mut self.session;
+        let Session { ids, live, held, calls_setters, repeated_steps, failure, printed } = &mut self.session;
         self.machine.reset(0);
         ids.clear();
         live.clear();
         held.clear();
         printed.clear();
         *calls_setters = false;
+        *repeated_steps = 0;
         *failure = None;
     }
 
@@ -329,7 +332,7 @@ impl Env<'_, '_, '_> {
 
     pub(crate) fn print_all(&mut self) {
         if !self.host.session.printed.is_empty() {
-            self.host.game.print(&self.host.scope, std::mem::take(&mut self.host.session.printed));
+            self.host.game.output.print(&self.host.scope, std::mem::take(&mut self.host.session.printed));
         }
     }
 
@@ -345,9 +348,9 @@ impl Env<'_, '_, '_> {
             other => Some(other),
         };
         match cause {
-            Some(Failure::Rules(Error::Remote(_) | Error::NotLoaded | Error::Script(_) | Error::TooFar { .. })) => {
-                Err(failure)
-            }
+            Some(Failure::Rules(Error::Remote(_) | Error::NotLoaded | Error::Script(_))) => Err(failure),
+            // A script that went on would give another result near a border.
+            Some(Failure::Rules(Error::TooFar { .. } | Error::Unseen | Error::Crossing)) => Err(failure),
             Some(Failure::Rules(error)) => Ok(error.clone()),
             _ => Err(failure),
         }

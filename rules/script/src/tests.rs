@@ -7,9 +7,10 @@ use marchland::testing::TestWorld;
 use marchland::{App, Entity, Error};
 use marchland_gdscript::{Budget, ClassId, Value};
 
-use crate::game::{Game, Output, TestOutput};
+use crate::game::Game;
 use crate::limits::TEST_STEPS_MAX;
 use crate::mistake::Mistakes;
+use crate::output::{Output, TestOutput};
 use crate::pack::{Pack, RULES_FOLDER};
 use crate::run::{Env, Outcome, Scope, Worker, misuse};
 

@@ -165,8 +165,8 @@ impl App {
         self
     }
 
-    /// Like [`App::every_tick`], but once per `period`. If its turn came while the region slept or the world was down, it
-    /// runs once in the next tick. Use a timer for work that must also happen without players.
+    /// Like [`App::every_tick`], but once per `period`. If its turn came while the region slept or the world was down,
+    /// it runs once in the next tick. Use a timer for work that must also happen without players.
     ///
     /// ```
     /// # use marchland_rules::examples::*;
@@ -285,8 +285,7 @@ impl App {
     }
 
     /// Runs in a region into which another one was merged, with the other one's value of a resource. Without this
-    /// hook, a merge is refused unless that value is the default. It can run several times for one merge, each time with
-    /// what has been added since.
+    /// hook, a merge is refused unless that value is the default. It runs when the other region's entities have left.
     ///
     /// ```
     /// # use marchland_rules::examples::*;

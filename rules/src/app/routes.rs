@@ -35,6 +35,8 @@ pub(crate) struct Route {
 
 pub(crate) struct Filter {
     pub(crate) is_before: bool,
+    /// See [`App::limit`].
+    pub(crate) is_limit: bool,
     pub(crate) run: Box<FilterFn>,
     pub(super) pattern: &'static str,
 }
@@ -211,7 +213,17 @@ impl App {
         pattern: &'static str,
         filter: impl Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.filters.push(Filter { is_before: true, run: Box::new(filter), pattern });
+        self.filters.push(Filter { is_before: true, is_limit: false, run: Box::new(filter), pattern });
+        self
+    }
+
+    /// Like [`App::before`], but the filter's writes stay if the rules fail on the call.
+    pub(crate) fn limit(
+        &mut self,
+        pattern: &'static str,
+        filter: impl Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.filters.push(Filter { is_before: true, is_limit: true, run: Box::new(filter), pattern });
         self
     }
 
@@ -221,7 +233,7 @@ impl App {
         pattern: &'static str,
         filter: impl Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.filters.push(Filter { is_before: false, run: Box::new(filter), pattern });
+        self.filters.push(Filter { is_before: false, is_limit: false, run: Box::new(filter), pattern });
         self
     }
 

@@ -233,7 +233,7 @@ impl Ctx<'_> {
         }
     }
 
-    pub(super) fn deliver(&mut self, envelope: Envelope) {
+    pub(crate) fn deliver(&mut self, envelope: Envelope) {
         if let Some(to) = envelope.to_region {
             return self.deliver_to_region(envelope, to);
         }

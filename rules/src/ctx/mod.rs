@@ -24,7 +24,7 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use marchland_region_core::{Context, Writer};
+use marchland_region_core::{Context, Lane, Writer};
 
 use self::mail::Envelope;
 
@@ -64,12 +64,19 @@ pub struct Ctx<'a> {
     pub(crate) is_skipping: bool,
     /// See [`MESSAGES_MAX`](crate::limits::MESSAGES_MAX).
     pub(crate) sent: usize,
+    /// Which steps the running handler uses, and the player whose call has caused it. See [`crate::work`].
+    pub(crate) lane: Option<Lane>,
+    pub(crate) caller: Option<CharacterId>,
     /// Counts removed components and entities, so that a loop can tell whether its list is still current.
     pub(crate) removals: u64,
     /// The last ghost that the handler could not read or change.
     pub(crate) needed: Cell<Option<Entity>>,
     /// Why a search of the running transaction may have missed an entity. Boxed, because each transaction moves it.
     failed_search: Cell<Option<Box<Error>>>,
+    /// Where `subject` was before the running handler teleported it.
+    began_at: Option<crate::Vec2>,
+    /// The entity for whose sake the running call has moved its character to this region.
+    pub(crate) moved_for: Option<Entity>,
     /// The running route has passed its call on to a service.
     pub(crate) is_forwarded: bool,
     /// The hooks for an arrival are running.
@@ -95,9 +102,13 @@ impl<'a> Ctx<'a> {
             route: None,
             is_skipping: false,
             sent: 0,
+            lane: None,
+            caller: None,
             removals: 0,
             needed,
             failed_search: Cell::new(None),
+            began_at: None,
+            moved_for: None,
             is_forwarded: false,
             is_arriving: false,
             moves,
@@ -136,6 +147,13 @@ impl<'a> Ctx<'a> {
     #[must_use]
     pub fn in_force(&self, change: Change) -> bool {
         change.is_in(self.behaviour())
+    }
+
+    /// For scripts: the text of an error that may reach a player.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn text_for_player(&self, error: Error) -> String {
+        self.rules.for_player(error, self.behaviour()).to_string()
     }
 
     /// For Marchland's own plugins: it changes with every patch of types, tables or settings.

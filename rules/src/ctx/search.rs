@@ -6,7 +6,7 @@
 //! ```
 
 use glam::{Vec2, Vec3, Vec3Swizzles};
-use marchland_region_core::Ground;
+use marchland_region_core::{Ground, Sight};
 use marchland_types::exact::Exact;
 use marchland_types::limits::SIDE_MIN_M;
 
@@ -31,10 +31,26 @@ impl Ctx<'_> {
     /// Checks a search within `radius` of a point, or of the line between two.
     #[doc(hidden)]
     pub fn check_search(&self, points: &[Vec2], radius: f32) -> Result {
+        self.check_reach_and_sight(points, radius, radius)
+    }
+
+    /// Checks a search for the nearest entity. Nothing beyond the one that it has found could have changed the result.
+    #[doc(hidden)]
+    pub fn check_nearest(&self, centre: Vec3, radius: f32, found: Option<Entity>) -> Result {
+        // The call's first run has found it too, in a region that saw all around the character.
+        let is_known = found.is_some() && found == self.moved_for;
+        let distance = found.and_then(|found| self.raw.position(found)).map(|at| centre.distance(at.into()));
+        let needed_m = if is_known { 0.0 } else { distance.map_or(radius, |distance| distance.exact_min(radius)) };
+        self.check_reach_and_sight(&[centre.xz()], radius, needed_m)
+    }
+
+    /// The result depends on the entities within `needed_m`.
+    fn check_reach_and_sight(&self, points: &[Vec2], radius: f32, needed_m: f32) -> Result {
         if self.raw.is_pooled() || !self.in_force(Change::BoundedQueries) {
             return Ok(());
         }
-        let own = self.subject.and_then(|own| self.position(own).ok());
+        // After a teleport, the region may see nothing of the new place.
+        let own = self.began_at.or_else(|| self.position(self.subject?).ok());
         let origin = own.unwrap_or(points[0]);
         for point in points {
             let reach_m = origin.distance(*point) + radius;
@@ -46,18 +62,23 @@ impl Ctx<'_> {
                 return Err(Error::TooFar { reach_m: libm::ceilf(reach_m) as u32 });
             }
         }
-        if points.iter().all(|point| self.raw.sees_all_within((*point).into(), radius - TOLERANCE_M)) {
-            return Ok(());
-        }
         let is_outside = |own: Vec2| self.area().is_none_or(|[low, high]| own.clamp(low, high) != own);
-        Err(if own.is_some_and(is_outside) { Error::Crossing } else { Error::Unseen })
+        points.iter().try_for_each(|point| match self.raw.sight((*point).into(), needed_m - TOLERANCE_M) {
+            Sight::Whole => Ok(()),
+            Sight::OutOfRange if !own.is_some_and(is_outside) => Err(Error::Unseen),
+            Sight::OutOfRange | Sight::Unheard => Err(Error::Crossing),
+        })
     }
 
     /// A search has no `Result`, so its failure is kept for the end of the transaction.
-    fn note_search(&self, points: &[Vec2], radius: f32) {
-        if let Err(error) = self.check_search(points, radius) {
+    fn note_failure(&self, checked: Result) {
+        if let Err(error) = checked {
             self.failed_search.set(Some(error.into()));
         }
+    }
+
+    fn note_search(&self, points: &[Vec2], radius: f32) {
+        self.note_failure(self.check_search(points, radius));
     }
 
     /// The entities and ghosts within a radius, nearest first.
@@ -83,10 +104,11 @@ impl Ctx<'_> {
         found.into_iter().map(|(_, entity)| entity).collect()
     }
 
-    fn search_around(&self, entity: Entity, radius: f32) -> Option<[f32; 3]> {
-        let centre = self.raw.position(entity)?;
-        self.note_search(&[Vec3::from(centre).xz()], radius);
-        Some(centre)
+    fn nearest(&self, to: Entity, radius: f32, find: impl FnOnce([f32; 3]) -> Option<Entity>) -> Option<Entity> {
+        let centre = self.raw.position(to)?;
+        let found = find(centre);
+        self.note_failure(self.check_nearest(centre.into(), radius, found));
+        found
     }
 
     /// The nearest other entity or ghost within a radius that has a component.
@@ -100,7 +122,7 @@ impl Ctx<'_> {
     /// ```
     #[must_use]
     pub fn nearest_with<C: Component>(&self, to: Entity, radius: f32) -> Option<Entity> {
-        self.raw.nearest_with::<Stored<C>>(self.search_around(to, radius)?, radius, |near, _| near != to)
+        self.nearest(to, radius, |centre| self.raw.nearest_with::<Stored<C>>(centre, radius, |near, _| near != to))
     }
 
     /// The nearest other entity or ghost within a radius whose component passes a test.
@@ -118,7 +140,7 @@ impl Ctx<'_> {
     pub fn nearest_where<C: Component>(&self, to: Entity, radius: f32, test: impl Fn(&C) -> bool) -> Option<Entity> {
         const { assert!(C::ON_GHOSTS, "`nearest_where` reads across borders; add `#[component(on_ghosts)]`") };
         let passes = |near, value: Option<&Stored<C>>| near != to && value.is_some_and(|value| test(&value.0));
-        self.raw.nearest_with(self.search_around(to, radius)?, radius, passes)
+        self.nearest(to, radius, |centre| self.raw.nearest_with(centre, radius, passes))
     }
 
     /// The entities and ghosts within `radius` of a line, up to the first wall, nearest first.

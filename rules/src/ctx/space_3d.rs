@@ -159,6 +159,9 @@ impl Ctx<'_> {
         let to = self.on_map(to)?;
         let fitted =
             self.raw.level().and_then(|level| level.fit(to.into(), &[])).map_or(to.into(), |pose| pose.position);
+        if self.subject == Some(entity) && self.began_at.is_none() {
+            self.began_at = self.position(entity).ok();
+        }
         if !self.is_free_3d(to) || !self.raw.jump(entity, fitted) {
             return Err(Error::Blocked(to.xz()));
         }

@@ -21,10 +21,14 @@ use crate::limits::ENTITY_TIMERS_MAX;
 use crate::schedule::Running;
 use crate::service::mail::check_key;
 use crate::time::millis;
-use crate::{Entity, Error, Message, Result, Schedule, Time};
+use crate::{Change, Entity, Error, Message, Result, Schedule, Time};
 
 /// The top byte of a timer's argument is this, or else the length of the message in the other bytes.
 const KEYED: u64 = 0xff << 56;
+
+/// A change of one timer copies its entity's [`Pending`] up to three times. This also bounds the memory of the copies.
+const STEPS_PER_TIMER: usize = 40;
+const BODY_BYTES_PER_STEP: usize = 8;
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandTimers")]
@@ -184,12 +188,25 @@ impl Ctx<'_> {
         }
     }
 
+    /// The steps that starting, stopping or firing one of an entity's timers takes, beyond a flat price.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn timer_steps(&self, entity: Entity) -> usize {
+        if !self.in_force(Change::RealCosts) {
+            return 0;
+        }
+        let entries = self.raw.get::<Stored<Pending>>(entity).into_iter().flat_map(|it| it.0.by_key.values());
+        let copies = entries.map(|entry| STEPS_PER_TIMER + entry.body.len() / BODY_BYTES_PER_STEP);
+        2 * self.raw.timer_count(entity) + copies.sum::<usize>()
+    }
+
     fn entry(&self, timer: &Timer) -> Option<&Entry> {
         self.raw.get::<Stored<Pending>>(timer.entity?)?.0.by_key.get(&key_of(timer)?)
     }
 
     pub(crate) fn fire(&mut self, entity: Entity, timer: &Timer) {
         let Some(body) = Pending::body(self.raw.get::<Stored<Pending>>(entity).map(|it| &it.0), timer) else { return };
+        self.charge_lane(self.timer_steps(entity));
         // Before the handler, which may stop or replace it.
         let repeats = self.repeat(entity, timer).is_some();
         if !repeats && key_of(timer).is_some() {
@@ -199,9 +216,13 @@ impl Ctx<'_> {
             let Some(receiver) = self.rules.app.receiver(timer.code, false) else { return };
             return self.run_logged(receiver.name, Some(entity), |ctx| (receiver.run)(ctx, entity, &body));
         }
+        // A timer that repeats has its next run, unless this one has failed only for the moment.
+        let is_owed = |ctx: &Self, error: &Error| !repeats || error.is_temporary() && ctx.in_force(Change::OwedWork);
         // Planted: the message of a timer whose handler fails is dropped.
         if let Err(error) = self.handle(entity, timer.code, &body, false)
-            && let Some(to) = self.address(entity).filter(|_| !repeats && !planted!("timer-not-kept"))
+            && is_owed(self, &error)
+            && !planted!("timer-not-kept")
+            && let Some(to) = self.address(entity)
         {
             self.fail(Envelope::new(to, Kind::Message, timer.code, body), &error);
         }

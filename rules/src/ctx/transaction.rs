@@ -112,8 +112,10 @@ impl Ctx<'_> {
         work: impl FnOnce(&mut Self) -> Result<T>,
     ) -> Result<T> {
         let outer = (std::mem::replace(&mut self.subject, subject), self.speaker.take());
+        let began_at = self.began_at.take();
         let result = self.attempt(work);
         (self.subject, self.speaker) = outer;
+        self.began_at = began_at;
         result
     }
 
@@ -173,12 +175,6 @@ impl Ctx<'_> {
         touched.truncate(first);
         self.touched = touched;
         result
-    }
-
-    pub(crate) fn deliver_all(&mut self) {
-        while let Some(envelope) = self.outbox.pop_front() {
-            self.deliver(envelope);
-        }
     }
 
     /// Delivers the messages that committed handlers sent within this region, and sends owners their changes.

@@ -75,6 +75,8 @@ pub(crate) struct History {
     number: u64,
     since: Time,
     pub(super) attempts: u32,
+    /// The [identity](Rules::identity) of the rules that have failed on it, if other rules should try it again.
+    failed_under: Option<u64>,
 }
 
 #[derive(Message, Clone)]
@@ -102,6 +104,15 @@ impl Kept {
         history.attempts = history.attempts.saturating_add(1);
         let code = parcel.payload(rules).map_or(0, |(code, _)| code);
         Self { parcel, state, reason: cut(error.to_string()), history, due, code }
+    }
+
+    /// Lets other rules than these try it again.
+    pub(super) fn blame(&mut self, rules: Option<&Rules>) {
+        self.history.failed_under = rules.map(Rules::identity);
+    }
+
+    pub(super) fn awaits_other_rules_than(&self, rules: u64) -> bool {
+        self.state == KeptState::Failed && self.history.failed_under.is_some_and(|failed| failed != rules)
     }
 
     pub(super) fn slot(&self) -> u64 {
@@ -201,6 +212,8 @@ pub(crate) struct Index {
     dropped: u64,
     /// The messages that cannot be evicted, by the code of their type.
     pub(super) pinned: BTreeMap<u32, u64>,
+    /// The last patch, in the service's store.
+    pub(super) patch: Option<super::service::Patched>,
 }
 
 impl Index {

@@ -252,7 +252,11 @@ pub(crate) trait Carrier: Sized {
                 // Like a stack, the last step is undone first.
                 Fate::Return => fallback.refunds.into_iter().rev().map(|it| it.parcel(parcel.hops() + 1)).collect(),
                 Fate::Keep(state) => {
-                    self.keep(Kept::new(rules, parcel, state, error, now));
+                    let mut kept = Kept::new(rules, parcel, state, error, now);
+                    // A handler that has hung could halt its group again, so only an operator retries it.
+                    let has_hung = matches!(error, Error::Skipped | Error::Hung);
+                    kept.blame((Change::OwedWork.is_in(self.world_behaviour()) && !has_hung).then_some(rules));
+                    self.keep(kept);
                     if let ReplyTo::Outside { key } = &caller {
                         self.pass(outside::queued(key));
                     }

@@ -9,12 +9,14 @@ use bytes::Bytes;
 use marchland_region_core::{Timer, World};
 
 use super::kept::{self, Discard, Index, Kept, KeptState, Retry, Slots};
+use super::service::Patched;
 use super::{Carrier, Parcel};
 use crate::ctx::mail::Search;
 use crate::ctx::services::Room;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::limits::{REGION_KEPT_MAX, RESOURCE_MAX_BYTES};
 use crate::service::decode;
+use crate::service::mail::Mail;
 use crate::{App, Ctx, Entity, Error, Message, Result, Rules, Time};
 
 /// Wakes a sleeping region when a held or kept message is due.
@@ -161,6 +163,27 @@ impl Ctx<'_> {
         self.retry_held();
         if is_due || !self.gathers_lines() {
             self.send_lines();
+        }
+    }
+
+    /// Gives the messages on which earlier rules have failed to these.
+    pub(crate) fn retry_failed_messages(&mut self) {
+        let rules = self.rules.identity();
+        if self.rules.has_services() {
+            if self.raw.region().0 == 1 {
+                self.pass(Mail::new::<Index, _>("", &Patched { rules, at: None, from: KeptState::Failed.slot(0) }));
+            }
+            return;
+        }
+        let all = Store::of(&self.raw).into_iter().flat_map(|store| store.iter(KeptState::Failed));
+        let failed = Vec::from_iter(all.filter(|kept| kept.awaits_other_rules_than(rules)));
+        if failed.is_empty() {
+            return;
+        }
+        let Store { index, slots, .. } = self.store_mut();
+        failed.iter().for_each(|kept| index.remove(slots, kept).expect("removing from a map cannot fail"));
+        for kept in failed {
+            kept.retry(self);
         }
     }
 

@@ -1,5 +1,7 @@
 //! Service groups as carriers, and the built-in key that keeps a world's undelivered messages on disk.
 
+use std::time::Duration;
+
 use super::kept::{self, Discard, Index, Kept, KeptMessage, KeptState, List, Page, Retry, Slots};
 use super::{Carrier, Parcel};
 use crate::limits::{KEPT_REFUSED_MAX, KEPT_REFUSED_MAX_BYTES};
@@ -19,11 +21,26 @@ struct Party {
     slot: u64,
 }
 
+/// The first region has got other rules, which the failed messages may suit.
+#[derive(Message, Clone, Copy)]
+#[message(name = "MarchlandKeptPatched")]
+pub(super) struct Patched {
+    /// Their [identity](Rules::identity).
+    pub(super) rules: u64,
+    /// When the store has heard of it.
+    pub(super) at: Option<Time>,
+    /// The first slot that it has not looked at.
+    pub(super) from: u64,
+}
+
 /// Each takes a read.
 const PURGED_AT_ONCE: usize = 16;
+const RETRIED_AT_ONCE: usize = 16;
+/// The other groups have usually followed by then.
+const PATCH_TAKES: Duration = Duration::from_mins(10);
 
 pub(crate) fn register(app: &mut App) {
-    app.services.built_in(purge).rows.insert(Party::CODE);
+    app.services.built_in(purge).built_in(retry_failed).rows.insert(Party::CODE);
     app.services.built_in(add).built_in(list).built_in(retry).built_in(discard).rows.insert(Kept::CODE);
     app.built_in_command(kept::LIST, true, pass_on::<List, Page>);
     app.built_in_command(kept::RETRY, false, pass_on::<Retry, KeptMessage>);
@@ -34,8 +51,34 @@ fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command
     Ok(Forward::to(Draft::to_key::<Index, M>("", &command)))
 }
 
-fn add(cx: &mut ServiceCtx<'_>, index: &mut Index, kept: Kept) -> Result {
+fn add(cx: &mut ServiceCtx<'_>, index: &mut Index, mut kept: Kept) -> Result {
+    // Its receiver did not have the patch yet.
+    if let Some(Patched { rules, at: Some(at), .. }) = index.patch
+        && kept.awaits_other_rules_than(rules)
+        && cx.now() < at + PATCH_TAKES
+    {
+        kept.state = KeptState::Retrying;
+    }
     index.add(cx, 0, kept)
+}
+
+fn retry_failed(cx: &mut ServiceCtx<'_>, index: &mut Index, mut patch: Patched) -> Result {
+    if patch.at.is_none() {
+        patch.at = Some(cx.now());
+        index.patch = Some(patch);
+    } else if index.patch.is_some_and(|newest| newest.rules != patch.rules) {
+        return Ok(());
+    }
+    let mut page = cx.rows::<Kept>(patch.from, RETRIED_AT_ONCE)?;
+    page.retain(|kept| kept.state == KeptState::Failed);
+    if let Some(last) = page.get(RETRIED_AT_ONCE - 1) {
+        cx.post_always(&Mail::new::<Index, _>("", &Patched { from: last.slot() + 1, ..patch }));
+    }
+    for kept in page.into_iter().filter(|kept| kept.awaits_other_rules_than(patch.rules)) {
+        index.remove(cx, &kept)?;
+        kept.retry(cx);
+    }
+    Ok(())
 }
 
 /// Drops the events from or to an erased character. Other messages may carry goods, so they only lose its name.

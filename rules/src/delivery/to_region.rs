@@ -8,7 +8,7 @@
 //!                         └── registry ─▶ further maps
 //! ```
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use marchland_region_core::GroupId;
@@ -26,8 +26,8 @@ use crate::{Change, Ctx, Entity, Error, Message, Result, Rules};
 
 /// The region that numbers the messages. Every world has it.
 const FIRST: u32 = 1;
-/// Numbers arrive out of order only around a change of borders.
-const SEEN_MAX: usize = 1024;
+/// A gap stays for good only if the region had no area at the time. Beyond this many, the oldest counts as seen.
+const GAPS_MAX: usize = 16 * 1024;
 
 #[derive(Message, Clone, Copy)]
 pub(crate) struct ToRegion {
@@ -46,10 +46,30 @@ enum Step {
 #[derive(Message, Default)]
 #[message(name = "MarchlandRegionPost")]
 pub(crate) struct Post {
-    /// The newest numbers of messages for all.
-    seen: BTreeSet<u64>,
+    /// The numbers of the messages for all that it has seen: the last of each run, by its first.
+    seen: BTreeMap<u64, u64>,
     /// The region that took this one's area when it was last merged.
     heir: Option<u32>,
+}
+
+impl Post {
+    /// Returns whether the number is new. After a full channel, they arrive in any order.
+    fn see(&mut self, number: u64) -> bool {
+        let earlier = self.seen.range(..=number).next_back().map(|(first, last)| (*first, *last));
+        let first = match earlier {
+            Some((_, last)) if number <= last => return false,
+            Some((first, last)) if number == last + 1 => first,
+            Some(_) | None => number,
+        };
+        let last = self.seen.remove(&(number + 1)).unwrap_or(number);
+        self.seen.insert(first, last);
+        if self.seen.len() > GAPS_MAX
+            && let Some(((first, _), (_, last))) = self.seen.pop_first().zip(self.seen.pop_first())
+        {
+            self.seen.insert(first, last);
+        }
+        true
+    }
 }
 
 impl Envelope {
@@ -142,18 +162,22 @@ impl Ctx<'_> {
         }
         let handler = match step {
             Step::Number => {
-                let number = self.region_post().seen.last().map_or(1, |last| last + 1);
+                let number = self.region_post().seen.last_key_value().map_or(1, |(_, last)| last + 1);
                 self.relay_to_maps(&envelope);
                 return self.spread(&envelope, number);
             }
             Step::Spread { number } => return self.spread(&envelope, number),
-            // The region that has its area handles the message.
-            Step::Handle if self.raw.is_spare() || self.instance().is_some() => return,
-            Step::Handle => hooks.region_messages.get(&envelope.code),
-            Step::Merge if self.raw.is_spare() => {
-                let heir = self.region_post().heir.unwrap_or(self.raw.map().1[0].region);
-                return self.outbox.push_back(envelope.at_step(heir, step));
+            Step::Handle | Step::Merge if self.raw.is_spare() => {
+                // The region that has its area has got a new message too, but not one that has failed here before.
+                let was_kept = envelope.fallback.as_ref().is_some_and(|fallback| fallback.history.is_some());
+                if was_kept || matches!(step, Step::Merge) {
+                    let heir = self.region_post().heir.unwrap_or(self.raw.map().1[0].region);
+                    self.outbox.push_back(envelope.at_step(heir, step));
+                }
+                return;
             }
+            Step::Handle if self.instance().is_some() => return,
+            Step::Handle => hooks.region_messages.get(&envelope.code),
             Step::Merge => hooks.merged.get(&envelope.code),
         };
         let result = match handler {
@@ -166,13 +190,8 @@ impl Ctx<'_> {
     }
 
     fn spread(&mut self, envelope: &Envelope, number: u64) {
-        let seen = &mut self.region_post().seen;
-        let is_forgotten = seen.len() == SEEN_MAX && seen.first().is_some_and(|oldest| number < *oldest);
-        if is_forgotten || !seen.insert(number) {
+        if !self.region_post().see(number) {
             return;
-        }
-        if seen.len() > SEEN_MAX {
-            seen.pop_first();
         }
         // Attempts to get here do not count against the next hop or the handler.
         let fallback = envelope.fallback.as_ref().map(|it| Fallback { may_drop: it.may_drop, ..Fallback::default() });

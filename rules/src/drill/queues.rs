@@ -77,6 +77,7 @@ pub(crate) trait Visitor {
 
     fn visit_region(&mut self, region: &World) {
         self.waiting(region.resource::<Stored<Held>>().into_iter().flat_map(|held| held.0.envelopes.clone()));
+        self.waiting(crate::work::overdue::Overdue::envelopes(region));
         self.requests(region.resource::<Stored<Hosted>>().map_or(&[], |hosted| &hosted.0.requests));
         self.kept(Store::of(region).into_iter().flat_map(|store| store.iter(KeptState::Failed)));
         self.waiting(Journal::unsent(region));

@@ -1,8 +1,8 @@
 //! Returns the goods that a route has burned, if the call that it has forwarded fails.
 //!
 //! A route and its service are two transactions, so the first cannot be rolled back. Its burns become a refund instead.
-//! That takes back what the route has minted for the payer, or a refusal would be a free purchase. It also contains the
-//! game's own refunds, so that goods which they return are not returned twice.
+//! That takes back what the route has minted, or a refusal would be a free purchase. It also contains the game's own
+//! refunds, so that goods which they return are not returned twice.
 
 use super::line::{Line, Party, Shipment};
 use super::{Goods, Lot};
@@ -18,6 +18,8 @@ struct Fee {
     minted: Goods,
     /// The payer's refunds from `or_undo`, oldest first.
     undo: Vec<Undo>,
+    /// What the route has minted for entities that have paid nothing, such as a commission.
+    shares: Vec<Share>,
 }
 
 #[derive(Message)]
@@ -25,6 +27,13 @@ struct Fee {
 struct Undo {
     code: u32,
     body: Bytes,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandFeeShare")]
+struct Share {
+    holder: Entity,
+    goods: Goods,
 }
 
 pub(super) fn register(app: &mut App) {
@@ -35,21 +44,36 @@ fn minted_for(lines: &[Line], party: &Party) -> Goods {
     lines.iter().filter(|line| line.is_mint() && line.to == *party).map(|line| line.lot.brief()).collect()
 }
 
-fn refund(ctx: &mut Ctx<'_>, who: Entity, Fee { burned, minted, undo }: Fee) -> Result {
+/// What is left of `minted` after the burns of these lines.
+fn not_burned(ctx: &Ctx<'_>, minted: Goods, holder: Entity, first_line: usize) -> Result<Goods> {
+    let (mut left, party) = (ctx.assets()?.current(minted), ctx.party(holder));
+    let burns = ctx.moves.lines[first_line..].iter().filter(|line| line.is_burn() && line.from == party);
+    left.take_available(&mut burns.map(|line| line.lot.brief()).collect())?;
+    Ok(left)
+}
+
+fn amounts(goods: &Goods) -> Goods {
+    goods.lots.iter().map(|lot| Lot::new(&lot.asset, lot.count)).collect()
+}
+
+fn refund(ctx: &mut Ctx<'_>, who: Entity, Fee { burned, minted, undo, shares }: Fee) -> Result {
     let first = ctx.moves.lines.len();
     for Undo { code, body } in undo.into_iter().rev() {
         ctx.handle(who, code, &body, false)?;
     }
-    let (assets, lines) = (ctx.assets()?, &ctx.moves.lines[first..]);
-    let returned = minted_for(lines, &ctx.party(who));
-    let mut missing = assets.current(burned);
-    missing.take_available(&mut returned.lots.iter().map(|lot| Lot::new(&lot.asset, lot.count)).collect())?;
+    let mut missing = ctx.assets()?.current(burned);
+    missing.take_available(&mut amounts(&minted_for(&ctx.moves.lines[first..], &ctx.party(who))))?;
     if missing.is_empty() {
         return Ok(());
     }
-    let mut to_take = assets.current(minted);
-    to_take.take_available(&mut lines.iter().filter(|line| line.is_burn()).map(|line| line.lot.brief()).collect())?;
-    ctx.burn(who, to_take, CAUSE)?;
+    ctx.burn(who, not_burned(ctx, minted, who, first)?, CAUSE)?;
+    for Share { holder, goods } in shares {
+        let goods = not_burned(ctx, goods, holder, first)?;
+        // If it has left or has spent them, the payer gets that much less, so that a refusal never creates goods.
+        if ctx.attempt(|ctx| ctx.burn(holder, goods.clone(), CAUSE)).is_err() {
+            missing.take_available(&mut amounts(&goods))?;
+        }
+    }
     ctx.moving(|ctx| {
         // The ledger has closed the history of a burned item, so its equal gets a new id.
         for lot in missing.lots.iter_mut().filter(|lot| lot.item.is_some()) {
@@ -60,28 +84,31 @@ fn refund(ctx: &mut Ctx<'_>, who: Entity, Fee { burned, minted, undo }: Fee) -> 
 }
 
 impl Ctx<'_> {
-    /// The entities whose goods were burned from this line on.
-    fn payers(&self, first_line: usize) -> Vec<Entity> {
-        let burns = self.moves.lines[first_line..].iter().filter(|line| line.is_burn() && !line.by_engine);
-        let mut payers = Vec::from_iter(burns.filter_map(|line| match line.from {
+    fn holders<'a>(&self, parties: impl Iterator<Item = &'a Party>) -> Vec<Entity> {
+        let mut holders = Vec::from_iter(parties.filter_map(|party| match *party {
             Party::Character { id } => self.raw.entity_of(id),
             Party::Entity { id } => Some(id),
             Party::Nowhere | Party::Key { .. } | Party::Named => None,
         }));
-        payers.sort_unstable();
-        payers.dedup();
-        payers
+        holders.sort_unstable();
+        holders.dedup();
+        holders
     }
 
     /// The refund for each payer, without its `undo`. See [`wrap_refunds`].
     pub(crate) fn fees(&self, first_line: usize) -> Result<Vec<Refund>> {
         let lines = &self.moves.lines[first_line..];
         let mut refunds = Vec::new();
-        for payer in self.payers(first_line) {
+        let own = || lines.iter().filter(|line| !line.by_engine);
+        let payers = self.holders(own().filter(|line| line.is_burn()).map(|line| &line.from));
+        let mut others = self.holders(own().filter(|line| line.is_mint()).map(|line| &line.to));
+        others.retain(|holder| !payers.contains(holder));
+        for payer in payers {
             let Some(address) = self.address(payer) else { continue };
             let party = self.party(payer);
             let burns = lines.iter().filter(|line| line.is_burn() && !line.by_engine && line.from == party);
-            let mut fee = Fee { minted: minted_for(lines, &party), ..Fee::default() };
+            let shares = others.drain(..).map(|holder| Share { holder, goods: minted_for(lines, &self.party(holder)) });
+            let mut fee = Fee { minted: minted_for(lines, &party), shares: shares.collect(), ..Fee::default() };
             for line in burns {
                 fee.burned.add(line.lot.clone().into())?;
             }

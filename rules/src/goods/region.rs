@@ -97,8 +97,8 @@ impl Ctx<'_> {
         self.grant_with_note(to, self.mintable(goods)?, cause, "")
     }
 
-    /// Destroys goods. It is a refusal if any are missing. If a route burns them and its forwarded call fails, they come
-    /// back.
+    /// Destroys goods. It is a refusal if any are missing. If a route burns them and its forwarded call fails, they
+    /// come back.
     ///
     /// ```
     /// # use marchland_rules::examples::*;

@@ -24,6 +24,7 @@ use crate::limits::{PROPERTIES_MAX, PROPERTY_MAX_BYTES};
 use crate::rules::run_systems;
 use crate::service::mail::{Address, Mail, ReplyTo};
 use crate::service::{decode, encode};
+use crate::work::overdue::Overdue;
 use crate::{Change, CharacterId, Ctx, Error, Message, OrRefuse, Result, Time};
 
 /// From the registry to a region.
@@ -122,7 +123,10 @@ impl<'a> Ctx<'a> {
     pub fn encoded_parameters(&self, code: u32) -> Result<&Bytes> {
         let template = self.rules.app.templates.get(code)?.name;
         let hosted = self.hosted().filter(|hosted| hosted.info.template == template);
-        let elsewhere = || Error::Refused(format!("you are not in an instance of {template}").into());
+        let elsewhere = || match self.rules.hides_details(self.behaviour()) {
+            true => Error::Refused("that is not possible here".into()),
+            false => Error::Refused(format!("you are not in an instance of {template}").into()),
+        };
         hosted.map(|hosted| &hosted.parameters).ok_or_else(elsewhere)
     }
 
@@ -255,7 +259,7 @@ impl<'a> Ctx<'a> {
         let (Ok(Order::Open { info, parameters, requests }), Some(plan)) = (order, self.plan()) else { return };
         let (info, opened_at) = (InstanceInfo { state: InstanceState::Open, ..info }, self.now());
         *self.hosted_mut() = Hosted { info, parameters: parameters.clone(), opened_at, ..Hosted::zero() };
-        self.spawn_map_objects(None, |ctx, _, error| ctx.log_failure("spawning a map object", &error));
+        self.spawn_map_objects(None, |_, _, _| {});
         if let Err(error) = plan.opened.iter().try_for_each(|hook| self.receive_guarded(hook, &parameters)) {
             self.hosted_mut().phase = Phase::Closing;
             self.report_closing();
@@ -341,6 +345,7 @@ impl<'a> Ctx<'a> {
     /// Whether clearing the region would lose nothing that is owed to a character.
     pub(super) fn is_drained(&self) -> bool {
         self.raw.session_count() == 0
+            && Overdue::is_empty(&self.raw)
             && self.raw.resource::<Stored<Held>>().is_none_or(|held| held.0.is_empty())
             && self.raw.resource::<Stored<Departures>>().is_none_or(|departures| departures.0.is_empty())
     }
@@ -357,7 +362,7 @@ impl<'a> Ctx<'a> {
         self.pass(standby);
         if self.keeps_messages() {
             // What `on_closed` has sent can still change resources.
-            self.deliver_all();
+            self.deliver_at_once();
             self.archive_resources();
         }
         self.raw.end_instance();

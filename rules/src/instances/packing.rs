@@ -77,6 +77,7 @@ impl Ctx<'_> {
     /// Nothing in the region is about to need the instance.
     fn is_settled(&self) -> bool {
         self.is_drained()
+            && !crate::work::tasks::Owed::is_waiting(&self.raw)
             && self.hosted().is_some_and(|hosted| hosted.requests.is_empty() && hosted.seats.is_empty())
             && Store::of(&self.raw).is_none_or(|store| store.index.counts().retrying == 0)
             && Journal::unsent(&self.raw).next().is_none()
@@ -160,7 +161,7 @@ impl Ctx<'_> {
 
 impl crate::Rules {
     /// It changes with every upgrade of the game.
-    pub(super) fn identity(&self) -> u64 {
+    pub(crate) fn identity(&self) -> u64 {
         marchland_region_core::mix(self.rules_version(), self.content_hash())
     }
 }

@@ -187,8 +187,8 @@ impl Request {
 
     /// Fails the request, and tells its other members why.
     pub(super) fn refuse(&self, carrier: &mut impl Carrier, error: &Error) {
-        let event =
-            Letter::new(Content::Event, EntryRefused::CODE, EntryRefused { reason: error.to_string() }.encode().into());
+        let reason = carrier.rules_and_time().0.for_player(error.clone(), carrier.world_behaviour()).to_string();
+        let event = Letter::new(Content::Event, EntryRefused::CODE, EntryRefused { reason }.encode().into());
         let is_caller =
             |id: &CharacterId| matches!(self.reply_to, ReplyTo::Session { character, .. } if character == *id);
         self.ids().filter(|id| !is_caller(id)).for_each(|id| carrier.pass(event.clone().mail(To::if_online(id))));

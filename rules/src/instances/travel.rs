@@ -143,7 +143,11 @@ impl Ctx<'_> {
     /// its player gets [`EntryRefused`](super::EntryRefused).
     pub fn travel(&mut self, character: Entity, map: &str, point: Option<&str>) -> Result {
         let atlas = self.rules.atlas();
-        let to = atlas.destination(atlas.code(map)?, point)?;
+        let to = match atlas.code(map).and_then(|map| atlas.destination(map, point)) {
+            // The text lists the game's maps or points.
+            Err(_) if self.rules.hides_details(self.behaviour()) => return refuse("there is no such place"),
+            found => found?,
+        };
         self.attempt(|ctx| ctx.go(character, to))
     }
 

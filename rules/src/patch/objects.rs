@@ -12,6 +12,7 @@ use crate::map::blueprint::MapEntity;
 use crate::map::saved::SavedObject;
 use crate::rules::record::record;
 use crate::service::encode;
+use crate::work::tasks::Task;
 use crate::{App, Bytes, Change, Ctx, Entity, Error, MapObject, Message, OrRefuse, Result, WallHeight};
 
 /// Marks the recorded key of an object outside its map. It is spawned once the map has grown around it.
@@ -120,20 +121,43 @@ impl<'a> Ctx<'a> {
             .collect()
     }
 
+    /// Spawns the new objects in an area. `failed` learns of each one that fails now, which is also logged.
     pub(crate) fn spawn_map_objects(
         &mut self,
         area: Option<[Vec2; 2]>,
         mut failed: impl FnMut(&Self, &MapObject, Error),
     ) {
-        for wanted in self.record_map_objects() {
+        let mut new = self.record_map_objects();
+        new.retain(|wanted| {
             let position = wanted.object.position;
-            if (self.raw.is_pooled() || self.owns(area, position)) && (!wanted.is_added || self.is_on_map(position)) {
-                match wanted.spawn(self) {
-                    Ok(entity) => self.link(entity, wanted),
-                    Err(error) => failed(self, &wanted.object, error),
+            (self.raw.is_pooled() || self.owns(area, position)) && (!wanted.is_added || self.is_on_map(position))
+        });
+        if self.in_force(Change::OwedWork) {
+            let tasks = new.iter().map(|wanted| Task::MapObject { key: wanted.key });
+            return self.start_checked_tasks(None, tasks, |ctx, task, error| {
+                if let Task::MapObject { key } = task
+                    && let Some(wanted) = ctx.map_entity(*key)
+                {
+                    failed(ctx, &wanted.object, error);
+                }
+            });
+        }
+        for wanted in new {
+            match wanted.spawn(self) {
+                Ok(entity) => self.link(entity, wanted),
+                Err(error) => {
+                    self.log_failure("spawning a map object", &error);
+                    failed(self, &wanted.object, error);
                 }
             }
         }
+    }
+
+    pub(crate) fn spawn_map_object(&mut self, key: u64) -> Result {
+        let Some(wanted) = self.map_entity(key) else { return Ok(()) };
+        let entity = wanted.spawn(self)?;
+        self.link(entity, wanted);
+        Ok(())
     }
 
     /// The area in which an upgrade spawns new objects.

@@ -28,6 +28,8 @@ const MOVES_MAX: u32 = 2;
 pub(super) struct Moves {
     seq: u64,
     count: u32,
+    /// The ghost that the call needed.
+    ghost: Option<Entity>,
 }
 
 /// The body of an admin command.
@@ -69,13 +71,18 @@ fn request_move(ctx: &mut Ctx<'_>, who: Entity, ghost: Entity) -> Option<Moves> 
     let seq = ctx.raw.command_seq(who)?.0;
     let count = ctx.raw.get::<Stored<Moves>>(who).filter(|moves| moves.0.seq == seq).map_or(0, |moves| moves.0.count);
     let group = ctx.raw.ghost_of(ghost)?;
-    (count < MOVES_MAX && ctx.raw.retry_in(who, group)).then_some(Moves { seq, count: count + 1 })
+    let ghost = ctx.in_force(Change::BoundedQueries).then_some(ghost);
+    (count < MOVES_MAX && ctx.raw.retry_in(who, group)).then_some(Moves { seq, count: count + 1, ghost })
 }
 
 impl Rules {
     /// What a player is told of an error. Tests get all of it.
     pub(crate) fn for_player(&self, error: Error, behaviour: u32) -> Error {
-        if Change::PrivateErrors.is_in(behaviour) && !self.is_under_test { error.without_details() } else { error }
+        if self.hides_details(behaviour) { error.without_details() } else { error }
+    }
+
+    pub(crate) fn hides_details(&self, behaviour: u32) -> bool {
+        Change::PrivateErrors.is_in(behaviour) && !self.is_under_test
     }
 
     pub(super) fn call_route(
@@ -86,6 +93,11 @@ impl Rules {
         request: &[u8],
     ) -> Result<Bytes, Refusal> {
         ctx.route = Some(route.name);
+        if let Some(Stored(moves)) = ctx.raw.get::<Stored<Moves>>(who)
+            && ctx.raw.command_seq(who).is_some_and(|seq| seq.0 == moves.seq)
+        {
+            ctx.moved_for = moves.ghost;
+        }
         let timing = ctx.raw.begin_timing();
         let first_line = ctx.moves.line_count();
         let result = ctx.attempt_as(Some(who), |ctx| {
@@ -110,6 +122,7 @@ impl Rules {
         });
         ctx.raw.end_timing(route.name, timing);
         ctx.route = None;
+        ctx.moved_for = None;
         let error = match result {
             Ok(reply) => {
                 if ctx.is_forwarded {
@@ -125,6 +138,16 @@ impl Rules {
         }
         self.log.route_failure(route.name, &error, ctx.now());
         Err(self.for_player(error, ctx.behaviour()).into())
+    }
+
+    /// Runs a route's rate limits again, because the failure of the call has undone their count.
+    pub(super) fn count_failed_call(&self, ctx: &mut Ctx<'_>, who: Entity, route: &Route, request: &[u8]) {
+        let route = route.variant_of.and_then(|code| self.app.routes.get(&code)).unwrap_or(route);
+        let call = Call { route, request, reply: None };
+        for limit in route.filters.iter().map(|at| &self.app.filters[*at]).filter(|filter| filter.is_limit) {
+            // A limit that refuses has counted enough calls.
+            let _ = ctx.attempt_as(Some(who), |ctx| (limit.run)(ctx, who, &call));
+        }
     }
 
     pub(super) fn call_command(&self, ctx: &mut Ctx<'_>, body: &[u8], operator: &str) -> Result<Bytes, Refusal> {

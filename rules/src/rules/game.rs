@@ -4,8 +4,8 @@ use bytes::Bytes;
 use marchland_region_core::service::{KeptCounts, MESSAGE_CODE, Services};
 use marchland_region_core::{
     Action, ActionName, BadParameters, BotPlayer, CharacterId, Code, Context, Entrance, Game, Ground, GroupId, Guide,
-    LINGER_DEFAULT_MS, Letter, Order, Refusal, Registry, Restorable, RulesId, Spawn, StoredState, Timer, WholeWorld,
-    World,
+    LINGER_DEFAULT_MS, Lane, Letter, Order, Refusal, Registry, Restorable, RulesId, Spawn, StoredState, Timer,
+    WholeWorld, World,
 };
 
 use super::calls::Moves;
@@ -36,6 +36,9 @@ use crate::patch::manifest::StoredManifest;
 use crate::patch::objects::Link;
 use crate::patch::stamp::Stamp;
 use crate::service::to_json;
+use crate::work::has_steps;
+use crate::work::overdue::Overdue;
+use crate::work::tasks::{Owed, Task};
 use crate::{Change, Ctx, Entity, Message, SavedCharacter};
 
 const MAX_SPEED: f32 = 5.0;
@@ -81,7 +84,12 @@ impl Game for Rules {
 
     fn check_merge(&self, world: &World) -> Result<(), String> {
         self.wrapped().map_or(Ok(()), |game| game.check_merge(world))?;
+        Owed::check_merge(world)?;
         self.check_resources(world)
+    }
+
+    fn failed_work(&self, world: &World) -> Option<String> {
+        Owed::describe_failures(world)
     }
 
     fn kept(&self, world: &World) -> KeptCounts {
@@ -123,6 +131,10 @@ impl Game for Rules {
         registry.add_resource::<Stored<ParkedTemplates>>();
         registry.omit_while_empty(&[Entered::NAME, Journey::NAME, Link::NAME, MovesHeld::NAME, Stamp::NAME]);
         registry.add_resource::<Stored<Post>>();
+        registry.add::<Stored<Owed>>();
+        registry.add_resource::<Stored<Owed>>();
+        registry.add_resource::<Stored<Overdue>>();
+        registry.omit_while_empty(&[Owed::NAME, Overdue::NAME]);
         registry.omit_while_empty(&[StoredManifest::NAME, Minted::NAME, ParkedTemplates::NAME, Post::NAME]);
         let added = self.app.extensions.codes.keys().filter_map(|code| self.app.components.get(code));
         added.for_each(|component| registry.omit_while_empty(&[component.ty.name]));
@@ -276,6 +288,9 @@ impl Game for Rules {
         match (&self.app.creation, self.wrapped()) {
             (Some(creation), _) => self.with_ctx(raw, |ctx| {
                 run_hooks(ctx, &self.app.hooks.equip, who);
+                if ctx.in_force(Change::OwedWork) {
+                    return ctx.start_tasks(Some(who), [Task::Options { json: options.to_owned() }]);
+                }
                 ctx.run_logged("applying a character's options", Some(who), |ctx| (creation.apply)(ctx, who, options));
             }),
             (None, Some(game)) => game.created(raw, who, options),
@@ -351,7 +366,10 @@ impl Game for Rules {
     fn command(&self, raw: &mut Context<'_, Self>, who: Entity, action: Action<'_>) -> Result<Bytes, Refusal> {
         let exists = self.app.extensions.needed(action.code, raw.behaviour()).is_none();
         match (self.app.routes.get(&action.code).filter(|_| exists), self.wrapped()) {
-            (Some(route), _) => self.with_ctx(raw, |ctx| self.call_route(ctx, who, route, action.body)),
+            (Some(route), _) => self.with_ctx(raw, |ctx| {
+                ctx.admit_call(who)?;
+                ctx.in_lane(Lane::Calls, |ctx| self.call_route(ctx, who, route, action.body))
+            }),
             (None, Some(game))
                 if let Some(filter) =
                     self.app.speech.get(&action.code).filter(|_| Change::ScreenedText.is_in(raw.behaviour())) =>
@@ -372,6 +390,16 @@ impl Game for Rules {
         }
     }
 
+    fn command_failed(&self, raw: &mut Context<'_, Self>, who: Entity, action: Action<'_>) {
+        if let Some(route) = self.app.routes.get(&action.code) {
+            self.with_ctx(raw, |ctx| self.count_failed_call(ctx, who, route, action.body));
+        }
+    }
+
+    fn takes_timers(&self, world: &World) -> bool {
+        has_steps(world, Lane::Timers) && !Overdue::is_long(world)
+    }
+
     fn timer(&self, raw: &mut Context<'_, Self>, timer: Timer) {
         match (timer.entity, self.wrapped()) {
             _ if timer == ALARM => self.with_ctx(raw, |ctx| ctx.retry_waiting()),
@@ -379,7 +407,7 @@ impl Game for Rules {
             (None, _) if timer.code == FRAMEWORK_CODE && raw.is_pooled() => {}
             (None, _) if timer.code == FRAMEWORK_CODE => self.with_ctx(raw, |ctx| self.create(ctx, ctx.area())),
             (_, Some(game)) if !self.app.messages.contains_key(&timer.code) => game.timer(raw, timer),
-            (Some(entity), _) => self.with_ctx(raw, |ctx| ctx.fire(entity, &timer)),
+            (Some(entity), _) => self.with_ctx(raw, |ctx| ctx.in_lane(Lane::Timers, |ctx| ctx.fire(entity, &timer))),
             (None, _) => {}
         }
     }
@@ -387,6 +415,10 @@ impl Game for Rules {
     fn tick(&self, raw: &mut Context<'_, Self>) {
         let is_standby = raw.is_pooled() && raw.instance().is_none();
         self.wrapped().filter(|_| !raw.is_pooled()).inspect(|game| game.tick(raw));
+        if Change::OwedWork.is_in(raw.behaviour()) {
+            self.with_ctx(raw, |ctx| ctx.deliver_overdue());
+            self.with_ctx(raw, |ctx| ctx.resume_tasks());
+        }
         self.with_ctx(raw, |ctx| {
             ctx.date_stamp();
             if ctx.raw.has_leapt() {
@@ -416,6 +448,13 @@ impl Game for Rules {
             }
             ctx.cancel_held_moves();
         });
+    }
+
+    fn spare_tick(&self, raw: &mut Context<'_, Self>) {
+        // The end of the call also hands over its resources.
+        if Change::MergedResources.is_in(raw.behaviour()) {
+            self.with_ctx(raw, |ctx| ctx.deliver_overdue());
+        }
     }
 
     fn may_cross(&self, world: &World, who: Entity) -> bool {

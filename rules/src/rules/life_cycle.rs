@@ -6,6 +6,7 @@ use marchland_region_core::Entrance;
 use super::Rules;
 use super::record::record;
 use crate::app::{EntityHook, System};
+use crate::work::tasks::{HookName, Task};
 use crate::{Change, Ctx, Entity, Message, Wall};
 
 pub(crate) fn run_systems(ctx: &mut Ctx<'_>, systems: &[System]) {
@@ -31,12 +32,17 @@ impl Rules {
             ctx.announce_behaviour();
         }
         ctx.greet_registry();
-        ctx.spawn_map_objects(area, |ctx, _, error| ctx.log_failure("spawning a map object", &error));
+        ctx.spawn_map_objects(area, |_, _, _| {});
         if ctx.owns(area, self.land.spawn_points[0].xz()) {
             if !announces_first {
                 ctx.announce_behaviour();
             }
-            run_systems(ctx, &self.app.hooks.world_created);
+            let hooks = &self.app.hooks.world_created;
+            if ctx.in_force(Change::OwedWork) {
+                ctx.start_tasks(None, HookName::all(hooks).map(|hook| Task::WorldCreated { hook }));
+            } else {
+                run_systems(ctx, hooks);
+            }
         }
     }
 
@@ -80,6 +86,9 @@ impl Rules {
         for hook in self.app.hooks.upgraded.iter().filter(|_| has_new_rules && !is_standby) {
             ctx.attempt(|ctx| (hook.run)(ctx)).unwrap_or_else(|error| panic!("{} failed: {error}", hook.name));
         }
+        if has_new_rules && ctx.in_force(Change::OwedWork) {
+            ctx.retry_failed_messages();
+        }
     }
 
     /// An instance has slept through an upgrade. It is too late to refuse that, so a step that fails is only logged.
@@ -93,7 +102,7 @@ impl Rules {
         ctx.stamp_region(true);
         entities(ctx).into_iter().for_each(|entity| step(ctx, "following a patch", &|ctx| ctx.follow_patch(entity)));
         step(ctx, "spawning a map object", &|ctx| {
-            ctx.spawn_map_objects(None, |ctx, _, error| ctx.log_failure("spawning a map object", &error));
+            ctx.spawn_map_objects(None, |_, _, _| {});
             Ok(())
         });
         for entity in entities(ctx) {
@@ -133,10 +142,17 @@ impl Rules {
     pub(super) fn enter_world(&self, ctx: &mut Ctx<'_>, who: Entity, entrance: Entrance) {
         ctx.begin_sign_in(who);
         self.catch_up(ctx, who);
-        if entrance == Entrance::First {
-            run_hooks(ctx, &self.app.hooks.character_created, who);
+        let hooks = &self.app.hooks;
+        let created = if entrance == Entrance::First { &hooks.character_created[..] } else { &[] };
+        if ctx.in_force(Change::OwedWork) {
+            ctx.renew_tasks(who);
+            let created = HookName::all(created).map(|hook| Task::CharacterCreated { hook });
+            let entered = HookName::all(&hooks.entered).map(|hook| Task::Entered { hook });
+            ctx.start_tasks(Some(who), created.chain(entered));
+        } else {
+            run_hooks(ctx, created, who);
+            run_hooks(ctx, &hooks.entered, who);
         }
-        run_hooks(ctx, &self.app.hooks.entered, who);
         ctx.end_sign_in(who);
     }
 

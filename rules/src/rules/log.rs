@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -33,6 +34,8 @@ pub(crate) struct Log {
     logged: Mutex<BTreeMap<&'static str, Time>>,
     /// The first panic of a service, or failure of a handler without a caller, since a test last looked.
     unseen: Mutex<Option<String>>,
+    /// Whether a test also fails on a route's error, unless that is a refusal.
+    pub(crate) is_strict: AtomicBool,
 }
 
 impl Log {
@@ -48,6 +51,8 @@ impl Log {
         match error {
             Error::Malformed(_) => {}
             Error::Panicked | Error::Script(_) | Error::TooFar { .. } => self.failure(route, error, now),
+            Error::Congested => drop(self.write(route, error, now)),
+            _ if self.is_strict.load(Ordering::Relaxed) => self.failure(route, error, now),
             _ => drop(self.write(route, error, now)),
         }
     }

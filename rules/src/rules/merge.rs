@@ -1,7 +1,7 @@
 //! What becomes of a region's resources when it is merged into another.
 //!
-//! Its players stay for a few more ticks and can still change them. So it hands over whatever differs from the default
-//! after every handler, until it has an area again.
+//! Its entities stay for a few more ticks and can still change them, so it waits until they are gone. It then hands
+//! over whatever differs from the default, also after any later handler, until it has an area again.
 
 use bytes::Bytes;
 use glam::Vec2;
@@ -52,8 +52,13 @@ impl Ctx<'_> {
         }
     }
 
+    /// It was merged away and its entities have left, so it has no further ticks.
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.raw.is_spare() && self.raw.entity_count() == 0
+    }
+
     pub(crate) fn hand_over_resources(&mut self) {
-        if self.rules.app.resources.is_empty() || !self.raw.is_spare() {
+        if self.rules.app.resources.is_empty() || !self.is_abandoned() {
             return;
         }
         for (resource, stored) in self.rules.changed_resources(&self.raw) {

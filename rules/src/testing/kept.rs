@@ -6,6 +6,7 @@ use super::{Refused, TestWorld};
 use crate::delivery::kept::{DISCARD, LIST, Page, RETRY};
 use crate::delivery::region::Store;
 use crate::schema::Types;
+use crate::work::tasks::Owed;
 use crate::{KeptMessage, Message};
 
 impl TestWorld {
@@ -32,6 +33,12 @@ impl TestWorld {
             }
         }
         messages
+    }
+
+    /// What `marchland admin health` says of the hooks and map objects that have failed, for each region that has any.
+    #[must_use]
+    pub fn failed_work(&self) -> Vec<String> {
+        self.each_region().filter_map(|region| Owed::describe_failures(region.world())).collect()
     }
 
     /// Sends a kept message again.

@@ -129,8 +129,13 @@ impl TestWorld {
     /// Sends a call without running a tick, so that several calls can race. Pass the result to [`TestWorld::outcome`].
     #[track_caller]
     pub fn begin(&mut self, who: Entity, route: &str, request: impl Message) -> Pending {
-        let (code, body) = (self.route_code(route, &request), request.encode().into());
-        Pending { who, seq: self.client(who).input(0, What::Action(StoredAction { code, body })) }
+        self.begin_code(who, self.route_code(route, &request), request.encode())
+    }
+
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn begin_code(&mut self, who: Entity, code: u32, body: Vec<u8>) -> Pending {
+        Pending { who, seq: self.client(who).input(0, What::Action(StoredAction { code, body: body.into() })) }
     }
 
     /// Runs ticks until a call that was begun has its reply.
@@ -157,8 +162,8 @@ impl TestWorld {
         Error::check_limit(body.len(), REQUEST_MAX_BYTES, || "the bytes of the request".into())
             .map_err(Refusal::from)?;
         self.wait_for(who);
-        let seq = self.client(who).input(0, What::Action(StoredAction { code, body: body.into() }));
-        self.await_reply(Pending { who, seq })
+        let call = self.begin_code(who, code, body);
+        self.await_reply(call)
     }
 
     #[track_caller]

@@ -1,6 +1,7 @@
 //! Players who do everything at random, and the invariants that must hold whatever they do.
 
 use std::f32::consts::TAU;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use glam::Vec2;
@@ -19,12 +20,13 @@ impl TestWorld {
         results.into_iter().try_for_each(|(name, result)| result.map_err(|why| Refused(format!("{name}: {why}"))))
     }
 
-    /// Lets six players walk, call every route with random requests, and sign out and in. This finds panics, failing
-    /// systems and non-determinism. `check` runs after every tick; the same seed gives the same game.
+    /// Lets six players walk, call every route with random requests, and sign out and in. It panics on non-determinism,
+    /// and on every error that is not a refusal. `check` runs after every tick; the same seed gives the same game.
     pub fn play_randomly(&mut self, seed: u64, duration: Duration, mut check: impl FnMut(&Self)) {
         let (mut random, end) = (Pcg::new(seed, 0), self.now() + duration);
         let players: Vec<Entity> = (1..=PLAYERS).map(|number| self.join(&format!("Random {number}"))).collect();
         let mut headings = [Vec2::ZERO; PLAYERS];
+        self.rules.log.is_strict.store(true, Ordering::Relaxed);
         while self.now() < end {
             for (&who, heading) in players.iter().zip(&mut headings) {
                 let is_offline = self.client(who).kept_in.is_some();
@@ -46,6 +48,7 @@ impl TestWorld {
             self.tick();
             check(self);
         }
+        self.rules.log.is_strict.store(false, Ordering::Relaxed);
     }
 
     fn call_randomly(&mut self, who: Entity, random: &mut Pcg) {

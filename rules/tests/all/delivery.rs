@@ -170,7 +170,7 @@ fn a_refund_finds_an_object_that_has_moved_far_away() {
 }
 
 #[test]
-fn an_operator_retries_a_failed_message_after_a_fix_and_it_is_handled_once() {
+fn a_failed_message_runs_again_after_each_patch_and_is_handled_once() {
     for game in [game, regions_only] {
         let (mut world, ada) = start(game);
         world.act(ada, "keep", Gold { gold: CURSED }).unwrap();
@@ -180,8 +180,12 @@ fn an_operator_retries_a_failed_message_after_a_fix_and_it_is_handled_once() {
         world.retry_kept(&kept.id).unwrap();
         assert_eq!(Vec::from_iter(world.kept().into_iter().map(|it| (it.id, it.attempts))), [(kept.id.clone(), 2)]);
         world.redraw(1, 1);
+        world.upgrade(move |app: &mut App| _ = app.plugin(game).version(7)).unwrap();
+        world.advance(60 * SECOND);
+        let again = world.kept().remove(0);
+        assert_eq!((again.state, again.attempts), (KeptState::Failed, 3), "the patch has not fixed it");
         world.upgrade(fixed(game)).unwrap();
-        world.retry_kept(&kept.id).unwrap();
+        world.settle();
         assert_contains(world.retry_kept(&kept.id).unwrap_err(), "no message");
         assert_eq!((gold(&mut world, ada), states(&mut world)), (CURSED, vec![]));
     }
@@ -219,8 +223,9 @@ fn a_queued_order_that_fails_stays_open_until_an_operator_decides() {
     world.join("Ada");
     assert_eq!(order(&mut world, "while online").unwrap_err(), "the handler panicked");
     assert_eq!((order(&mut world, "a"), &*world.kept()[0].from), (Ok(None), r#"test, with the idempotency key "a""#));
+    world.discard_kept("2").unwrap();
     world.upgrade(fixed(game)).unwrap();
-    world.retry_kept("1").and(world.discard_kept("2")).unwrap();
+    world.settle();
     assert_eq!((order(&mut world, "a"), gold(&mut world, ada)), (Ok(Some(json!({}))), CURSED));
     assert_contains(order(&mut world, "b").unwrap_err(), "an operator discarded it");
 }
@@ -346,7 +351,7 @@ fn a_retry_waits_for_a_character_that_was_online_at_the_first_attempt() {
     world.advance(SECOND);
     world.leave(ada);
     world.upgrade(fixed(game)).unwrap();
-    world.retry_kept("1").unwrap();
+    world.settle();
     world.join("Ada");
     assert_eq!(gold(&mut world, ada), CURSED);
 }

@@ -165,3 +165,56 @@ fn a_message_reaches_every_region_once_although_some_are_down_and_all_crash() {
     world.advance(SECOND);
     assert_eq!(world.kept().len(), 16, "each region keeps the copy that it has refused");
 }
+
+#[test]
+fn messages_that_a_full_channel_has_put_out_of_order_all_arrive() {
+    let flood = |app: &mut App| {
+        app.plugin(game).route("flood", |ctx, _, (): ()| (0..1500).try_for_each(|_| ctx.send(To::regions(), Sky)));
+        app.on_region(|ctx, Sky| ctx.resource_mut::<Jackpot>().map(|pot| pot.gold += 1)).services();
+    };
+    let mut world = TestWorld::with_grid(flood, 2, 1);
+    let ada = world.join("Ada");
+    world.place(ada, Vec2::new(50.0, 50.0));
+    world.act(ada, "flood", ()).unwrap();
+    world.leave(ada);
+    world.advance(200 * SECOND);
+    assert_eq!((jackpot(&mut world), world.kept()), (3000, vec![]));
+}
+
+#[test]
+fn a_message_that_has_failed_in_a_region_follows_its_merge() {
+    let rules = |version: u64| {
+        move |app: &mut App| {
+            app.plugin(game).version(version).route("bonus", |ctx, _, (): ()| ctx.send(To::regions(), Sky));
+            app.on_region(move |ctx, Sky| {
+                assert!(version > 1, "planted");
+                ctx.resource_mut::<Jackpot>().map(|pot| pot.gold += 5)
+            });
+        }
+    };
+    let mut world = TestWorld::with_grid(rules(1), 2, 1);
+    world.allow_failures();
+    let ada = world.join("Ada");
+    world.act(ada, "bonus", ()).unwrap();
+    world.settle();
+    world.redraw(1, 1);
+    world.upgrade(rules(2)).unwrap();
+    world.advance(SECOND);
+    assert_eq!((jackpot(&mut world), world.kept()), (10, vec![]));
+}
+
+#[test]
+fn a_resource_that_players_change_during_a_merge_is_handed_over_once() {
+    let counting = |app: &mut App| {
+        app.plugin(without_hook)
+            .on_merged(|ctx, other: Jackpot| ctx.resource_mut::<Jackpot>().map(|pot| pot.gold += 1000 + other.gold));
+    };
+    let mut world = TestWorld::with_grid(counting, 2, 1);
+    let ada = world.join("Ada");
+    world.place(ada, Vec2::new(300.0, 50.0));
+    world.act(ada, "bet", Gold { gold: 1 }).unwrap();
+    let bet = world.begin(ada, "bet", Gold { gold: 2 });
+    world.redraw(1, 1);
+    world.outcome(bet).unwrap();
+    assert_eq!(jackpot(&mut world), 1003);
+}

@@ -87,3 +87,62 @@ fn a_crowded_border_hides_nothing() {
     world.settle();
     assert_eq!(world.call(ada, "count", Search { east: 0.0, radius: 36.0 }), Ok(Gold { gold: CROWD }));
 }
+
+fn hunt(app: &mut App) {
+    app.plugin(base).plugin(searches).route("strike", |ctx, who, Search { radius, .. }| {
+        let prey = ctx.nearest_with::<Prey>(who, radius).or_refuse("nothing")?;
+        ctx.get_mut::<Prey>(prey).map(|prey| prey.wounds += 1)
+    });
+    app.component::<Prey>().route("blink", |ctx, who, Search { east, radius }| {
+        let to = ctx.position(who)? + Vec2::X * east;
+        ctx.teleport(who, to).map(|()| Gold { gold: ctx.near(to, radius).len() as u32 })
+    });
+    app.on(|ctx, it, Gold { .. }| {
+        let gold = ctx.near(ctx.position(it)?, 20.0).len() as u32;
+        ctx.insert(it, Purse { gold })
+    });
+}
+
+#[derive(Component, Default)]
+struct Prey {
+    wounds: u32,
+}
+
+#[test]
+fn a_call_that_moves_to_its_target_finds_it_again() {
+    // The border is at 160 m.
+    for (hunter, prey) in [(140.0, 165.0), (137.0, 161.0), (157.0, 165.0)] {
+        let mut world = TestWorld::with_grid(hunt, 2, 1);
+        let (ada, prey) = (world.join("Ada"), world.spawn(Vec2::new(prey, 50.0), Prey::default()));
+        world.place(ada, Vec2::new(hunter, 50.0));
+        world.act(ada, "strike", Search { east: 0.0, radius: 36.0 }).unwrap();
+        assert_eq!(world.get::<Prey>(prey).wounds, 1);
+    }
+}
+
+#[test]
+fn a_teleport_does_not_carry_a_search_beyond_the_ghosts() {
+    let mut world = TestWorld::new(hunt);
+    world.allow_failures();
+    let ada = world.join("Ada");
+    world.place(ada, Vec2::new(50.0, 50.0));
+    world.act(ada, "blink", Search { east: 20.0, radius: 5.0 }).unwrap();
+    assert_contains(world.act(ada, "blink", Search { east: 100.0, radius: 5.0 }).unwrap_err(), "reaches 105 m");
+}
+
+#[test]
+fn a_search_waits_for_a_neighbour_that_is_down_instead_of_missing_its_entities() {
+    let mut world = TestWorld::with_grid(hunt, 2, 1);
+    let ada = world.join("Ada");
+    let net = world.spawn(Vec2::new(150.0, 50.0), Diary::default());
+    world.spawn(Vec2::new(166.0, 50.0), Prey::default());
+    world.place(ada, Vec2::new(150.0, 200.0));
+    world.pause_region(2, true);
+    world.advance(2 * crate::SECOND);
+    assert_contains(world.act(ada, "count", Search { east: 0.0, radius: 20.0 }).unwrap_err(), "try again");
+    world.act(ada, "count", Search { east: 0.0, radius: 5.0 }).unwrap();
+    world.run(net, move |ctx| ctx.send(net, Gold { gold: 0 })).unwrap();
+    world.pause_region(2, false);
+    world.advance(3 * crate::SECOND);
+    assert_eq!(world.get::<Purse>(net).gold, 2);
+}

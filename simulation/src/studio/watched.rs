@@ -125,6 +125,22 @@ impl<G: Game> Game for Watched<G> {
         self.game.kept(world)
     }
 
+    fn failed_work(&self, world: &World) -> Option<String> {
+        self.game.failed_work(world)
+    }
+
+    fn spare_tick(&self, ctx: &mut Context<'_, Self>) {
+        self.game.spare_tick(&mut ctx.lend());
+    }
+
+    fn takes_timers(&self, world: &World) -> bool {
+        self.game.takes_timers(world)
+    }
+
+    fn command_failed(&self, ctx: &mut Context<'_, Self>, who: EntityId, action: Action<'_>) {
+        self.game.command_failed(&mut ctx.lend(), who, action);
+    }
+
     fn unsent_since_ms(&self, world: &World) -> Option<u64> {
         self.game.unsent_since_ms(world)
     }

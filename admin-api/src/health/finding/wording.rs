@@ -66,6 +66,7 @@ impl Finding {
             Self::TaskFails { .. } => "a webhook or background task is failing".into(),
             Self::OldRules { .. } => "the published rules do not run everywhere".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
+            Self::WorkFailed { .. } => "failed hooks or map objects are waiting for a fix".into(),
             Self::MessagesFailed { .. } => "failed messages are waiting for an operator".into(),
             Self::QueueStuck { to, .. } => format!("messages to {to} are stuck"),
             Self::SlowTicks { groups, .. } => format!("ticks are slow: {groups}"),
@@ -183,6 +184,7 @@ impl Finding {
             Self::ServicesLackRules { groups } => {
                 format!("{groups}: calls wait, because no running host has the services' rules")
             }
+            Self::WorkFailed { groups, detail } => format!("in {groups}, {detail}"),
             Self::MessagesFailed { count: 1 } => "1 message is kept because the rules failed on it".into(),
             Self::MessagesFailed { count } => format!("{count} messages are kept because the rules failed on them"),
             Self::QueueStuck { from, to } => format!("messages from {from} to {to} have waited for more than 30 s"),
@@ -370,6 +372,11 @@ impl Finding {
             Self::ServicesLackRules { .. } => {
                 "Start the build of the last upgrade on one of their hosts, or give them the rules of a running node: \
                  marchland admin … world upgrade --like NODE"
+                    .into()
+            }
+            Self::WorkFailed { .. } => {
+                "The nodes' logs have the file and the line. Fix the rule or the map, and publish it or upgrade the \
+                 world. The work then runs again by itself."
                     .into()
             }
             Self::MessagesFailed { .. } => {

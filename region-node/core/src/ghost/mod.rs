@@ -10,6 +10,7 @@
 mod changes;
 mod details;
 mod logged;
+mod showing;
 mod shown;
 
 use std::collections::BTreeMap;
@@ -33,6 +34,8 @@ use crate::world::EntityView;
 pub const GHOST_BAND_M: f32 = 40.0;
 /// Region time after which a neighbour that shows nothing counts as one without an owner, in milliseconds.
 pub const NEIGHBOUR_SILENT_MS: u64 = 1_500;
+/// A region asks a neighbour that it has not heard for this long, so that the answer comes before the ghosts expire.
+pub(crate) const ASK_AFTER_MS: u64 = 500;
 /// Ghosts that one neighbour shows before behaviour 7.
 pub(crate) const GHOSTS_MAX: usize = 4_096;
 /// A batch ends at this size, which is about 50,000 ghosts with a few components each. Half a log entry stays free.
@@ -147,6 +150,18 @@ impl Ghosts {
     /// Whether the batch of this tick would replace what a neighbour shows.
     pub(crate) fn is_new(&self, from: GroupId, tick: u64) -> bool {
         self.0.get(&from).is_none_or(|shown| shown.tick < tick)
+    }
+
+    /// Lets a sleeping neighbour repeat the batch of its last tick.
+    pub(crate) fn allow_repetition(&mut self, from: GroupId, tick: u64) {
+        if let Some(shown) = self.0.get_mut(&from).filter(|shown| shown.tick == tick) {
+            shown.tick = tick.saturating_sub(1);
+        }
+    }
+
+    /// When a neighbour was last heard, in region time.
+    pub(crate) fn heard_ms(&self, from: GroupId) -> Option<u64> {
+        self.0.get(&from).map(|shown| shown.heard_ms)
     }
 
     /// Whether a neighbour was heard lately.

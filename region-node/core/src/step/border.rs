@@ -12,14 +12,14 @@
 //! they are. Until then they stay in place: the wall stops them from going farther but does not pull them back.
 
 use marchland_proto::storage::{GhostBatch, Neighbour};
+use marchland_types::behaviour::Change;
 use marchland_types::exact::{Exact, hypot};
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{EntityId, GroupId, planted};
 
 use crate::effects::Effects;
-use crate::entity::Body;
 use crate::game::Game;
-use crate::ghost::{self, GHOST_BAND_M, is_lively};
+use crate::ghost;
 use crate::region::Region;
 use crate::step::presence::free_place;
 use crate::world::{AUTHORITY_MAX_M, EntityView, World};
@@ -48,6 +48,9 @@ impl<G: Game> Region<G> {
             return;
         }
         let now_ms = self.world.now_ms();
+        if Change::AllGhosts.is_in(self.world.behaviour()) {
+            self.world.state.borders.ghosts.allow_repetition(from, batch.tick);
+        }
         if self.world.state.borders.ghosts.is_new(from, batch.tick) {
             self.world.take_walls(from, &batch.walls);
         }
@@ -124,7 +127,7 @@ impl<G: Game> Region<G> {
     }
 
     /// Where an entity goes that cannot stay.
-    fn next_stop(&self, position: [f32; 3]) -> Option<Neighbour> {
+    pub(crate) fn next_stop(&self, position: [f32; 3]) -> Option<Neighbour> {
         self.ground_of(position).or_else(|| self.way_to(position))
     }
 
@@ -176,38 +179,5 @@ impl<G: Game> Region<G> {
         body.velocity = [0.0; 3];
         body.discontinuity = body.discontinuity.wrapping_add(1);
         self.world.put_body(slot, Some(body));
-    }
-
-    /// What a neighbour is to be shown now: everything within 40 m of its ground. `None`: it need not hear of us, for nothing is there and
-    /// it shows nothing either. Reads the state alone.
-    #[must_use]
-    pub fn ghosts_for(&self, neighbour: &Neighbour) -> Option<GhostBatch> {
-        let near = |position: [f32; 3]| {
-            let by = |low: f32, high: f32, at: f32| (low - at).exact_max(at - high).exact_max(0.0);
-            let (x, z) =
-                (by(neighbour.min_x, neighbour.max_x, position[0]), by(neighbour.min_z, neighbour.max_z, position[2]));
-            x * x + z * z <= GHOST_BAND_M * GHOST_BAND_M
-        };
-        // A border opens when the neighbour answers, so it is also shown what only passes through it.
-        let passes =
-            |body: &Body| self.world.reach().is_far_out(body) && self.next_stop(body.position) == Some(*neighbour);
-        let mut found: Vec<_> =
-            self.world.entities().filter(|view| near(view.body.position) || passes(view.body)).collect();
-        let walls = self.world.walls_for(neighbour);
-        if found.is_empty() && walls.is_none() && !self.world.state.borders.ghosts.shows(GroupId(neighbour.group)) {
-            return None;
-        }
-        found.sort_unstable_by_key(|view| view.identity.entity);
-        let comes = |view: &EntityView<'_>| self.world.reach().outside_by(view.body.position) >= HYSTERESIS_M;
-        let lively = found.iter().any(|view| is_lively(view.identity.character, view.body) || comes(view));
-        let ghosts = ghost::pack(&found, &self.world.state.components);
-        Some(GhostBatch {
-            from_group: self.world.group().0,
-            tick: self.tick().0,
-            ghosts,
-            lively,
-            walls: walls.unwrap_or_default(),
-            ..GhostBatch::default()
-        })
     }
 }

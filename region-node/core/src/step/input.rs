@@ -1,16 +1,17 @@
 //! Applies players' inputs in sequence, each once: only the number last + 1 is accepted.
 //!
-//! An older input is answered from the kept replies. An input is rejected if it follows a gap, or if its reply cannot
-//! be kept because the client acknowledges nothing. That ends the attach. The client then resumes, which acknowledges
-//! the replies that it has, and learns the next number. So no number is skipped, no reply is lost, and memory is
-//! bounded.
+//! An older input is answered from the kept replies. One that follows a gap is ignored: the tick with the missing input
+//! was not committed, and the edge sends both again. An input is rejected if its reply cannot be kept because the
+//! client acknowledges nothing. That ends the attach. The client then resumes, which acknowledges the replies that it
+//! has, and learns the next number. So no number is skipped, no reply is lost, and memory is bounded.
 
 use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{SessionInputs, StoredInput, StoredMove, stored_input};
+use marchland_types::behaviour::Change;
 use marchland_types::limits::{ACTION_MAX_BYTES, JUMP, QUEUED_MOVES_MAX, RELEASE_JUMP};
 use marchland_types::prefetch::prefetch;
-use marchland_types::{CharacterId, CommandSeq, planted};
+use marchland_types::{CharacterId, CommandSeq, EntityId, planted};
 
 use super::Failure;
 use crate::doing::Handler;
@@ -82,7 +83,7 @@ impl<G: Game> Region<G> {
         }
         // Planted: what is missing is passed over.
         if input.seq > expected.0 && !planted!("command-gap-accepted") {
-            return Err(Code::SequenceGap);
+            return self.after_gap();
         }
         let expected = CommandSeq(input.seq);
         match &input.what {
@@ -131,6 +132,10 @@ impl<G: Game> Region<G> {
         Ok(())
     }
 
+    pub(crate) fn after_gap(&self) -> Result<(), Code> {
+        if Change::RepeatedInputs.is_in(self.world.behaviour()) { Ok(()) } else { Err(Code::SequenceGap) }
+    }
+
     pub(crate) fn pass(&mut self, slot: u32, seq: CommandSeq) {
         if let Some(mover) = self.world.mover_mut(slot) {
             mover.applied_seq = seq;
@@ -150,6 +155,9 @@ impl<G: Game> Region<G> {
             game.command(ctx, who, action)
                 .and_then(|body| if body.len() <= REPLY_MAX_BYTES { Ok(body) } else { Err(too_long) })
         });
+        if matches!(result, Err(Failure::Panicked | Failure::Refused(Refusal { code: Code::Internal, .. }))) {
+            self.report_failure(who, action, effects);
+        }
         match result {
             Ok(body) => (Code::Ok as u32, body),
             Err(Failure::Refused(refusal)) if refusal.body.len() <= REPLY_MAX_BYTES => {
@@ -158,6 +166,19 @@ impl<G: Game> Region<G> {
             Err(Failure::Refused(refusal)) => (refusal.code as u32, Bytes::new()),
             Err(Failure::Panicked) => (Code::Internal as u32, Bytes::new()),
         }
+    }
+
+    fn report_failure(&mut self, who: EntityId, action: Action<'_>, effects: &mut Effects<G>) {
+        if !Change::CallerShares.is_in(self.world.behaviour()) {
+            return;
+        }
+        // A replay shows the command once, with its failure.
+        let deeds = self.deeds.take();
+        let _ = self.handle(effects, Handler::Command(who, action.code), |game, ctx| {
+            game.command_failed(ctx, who, action);
+            Ok::<_, std::convert::Infallible>(())
+        });
+        self.deeds = deeds;
     }
 
     pub(crate) fn reply(&mut self, slot: u32, command: CommandSeq, code: u32, body: Bytes, effects: &mut Effects<G>) {

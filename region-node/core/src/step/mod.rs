@@ -96,11 +96,13 @@ impl<G: Game> Region<G> {
             self.take_inputs(inputs, &mut left, effects);
         }
         self.run_timers(index, effects);
-        self.run_for_tick(index, effects, |game, ctx| {
-            if !ctx.is_spare() {
-                game.tick(ctx);
-            }
-        })?;
+        self.run_for_tick(
+            index,
+            effects,
+            |game, ctx| {
+                if ctx.is_spare() { game.spare_tick(ctx) } else { game.tick(ctx) }
+            },
+        )?;
         if self.world.has_queued_searches() {
             self.run_for_tick(index, effects, |_, ctx| ctx.run_searches())?;
         }
@@ -151,7 +153,9 @@ impl<G: Game> Region<G> {
     /// Runs every timer that is due. Those that are started meanwhile wait for the next tick.
     fn run_timers(&mut self, index: LogIndex, effects: &mut Effects<G>) {
         let below = self.world.state.core.next_timer + 1;
-        while let Some(id) = self.due_timer(below) {
+        while let Some(id) = self.due_timer(below)
+            && self.game.takes_timers(&self.world)
+        {
             let timer = self.world.state.timers.remove(id).expect("a timer that is due is there");
             let ran = self.handle(effects, Handler::Timer(timer.code), |game, ctx| {
                 game.timer(ctx, timer);

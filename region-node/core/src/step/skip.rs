@@ -201,7 +201,7 @@ impl<G: Game> Region<G> {
             return Ok(0);
         }
         if input.seq > expected.0 {
-            return Err(Code::SequenceGap);
+            return self.after_gap().map(|()| 0);
         }
         if !matches!(input.what, Some(stored_input::What::Action(_))) {
             self.pass(slot, expected);

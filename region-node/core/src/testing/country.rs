@@ -388,6 +388,7 @@ impl<G: Game> Country<G> {
     pub fn tick(&mut self) {
         self.now_ms += TICK_MS;
         self.effects.clear();
+        self.answer_neighbours();
         for (number, part) in self.parts.iter_mut().filter(|(_, part)| !part.stopped) {
             let mut tick = std::mem::take(&mut part.next);
             tick.now_ms = self.now_ms;
@@ -454,6 +455,26 @@ impl<G: Game> Country<G> {
         if let Some(part) = self.parts.get_mut(&sender) {
             part.next.acks.retain(|ack| ack.from_group != receiver.0);
             part.next.acks.push(ChannelAck { from_group: receiver.0, seq, cut: 0 });
+        }
+    }
+
+    /// Gives each region the answers of the neighbours that it asks.
+    fn answer_neighbours(&mut self) {
+        let mut answers = Vec::new();
+        for (number, part) in self.parts.iter().filter(|(_, part)| !part.stopped) {
+            let is_waiting = |from: u64| part.next.ghosts.iter().any(|batch| batch.from_group == from);
+            for asked in
+                part.region.neighbours().filter(|it| part.region.asks(it, self.now_ms) && !is_waiting(it.group))
+            {
+                if let Some(other) = self.parts.get(&RegionId(asked.region)).filter(|other| !other.stopped)
+                    && let Some(asker) = other.region.neighbours().find(|it| it.region == number.0)
+                {
+                    answers.push((number.0, other.region.answer_to(asker)));
+                }
+            }
+        }
+        for (number, batch) in answers {
+            self.pending(number).ghosts.push(batch);
         }
     }
 

@@ -1,8 +1,5 @@
 //! Components and resources by their tags, for rules whose types are known only at run time.
 
-use std::collections::BTreeMap;
-use std::sync::PoisonError;
-
 use bytes::Bytes;
 use marchland_types::{CellId, EntityId};
 
@@ -12,12 +9,6 @@ use super::write::Undo;
 use crate::codec::Writer;
 use crate::component::{Column, OldRow, Opaque, RESOURCE_SLOT, Typed};
 use crate::{Context, Game};
-
-#[derive(Default)]
-pub(super) struct Work {
-    by_handler: BTreeMap<u32, u64>,
-    total: u64,
-}
 
 /// A column without a Rust type trusts the rules' own bytes. `None` if a typed one cannot decode them.
 fn replace(column: &mut dyn Column, slot: u32, bytes: Bytes) -> Option<OldRow> {
@@ -107,17 +98,6 @@ impl World {
             Undo::Slot(_) | Undo::Identity(..) | Undo::Body(..) | Undo::Mover(..) | Undo::Session(..) => None,
             Undo::Inventory(..) | Undo::TimerStarted(_) | Undo::TimerStopped(..) | Undo::Stream(..) => None,
         })
-    }
-
-    /// Counts a handler's work, in the rules' own unit. Returns the sums of this handler and of all handlers in the
-    /// running entry. A rollback does not reduce them.
-    pub fn add_work(&self, handler: u32, amount: u64) -> [u64; 2] {
-        let mut work = self.work.lock().unwrap_or_else(PoisonError::into_inner);
-        work.total += amount;
-        let total = work.total;
-        let own = work.by_handler.entry(handler).or_default();
-        *own += amount;
-        [*own, total]
     }
 }
 

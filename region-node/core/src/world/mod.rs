@@ -12,6 +12,7 @@ mod query;
 mod reach;
 pub(crate) mod slots;
 pub(crate) mod state;
+mod work;
 mod write;
 
 use std::collections::BTreeSet;
@@ -28,10 +29,11 @@ use rustc_hash::FxHashMap;
 use self::core::Core;
 pub use self::core::Counters;
 use self::index::CellIndex;
-pub use self::query::{Near, RayHit};
+pub use self::query::{Near, RayHit, Sight};
 pub use self::reach::AUTHORITY_MAX_M;
 pub(crate) use self::reach::Reach;
 use self::state::State;
+pub use self::work::Lane;
 pub(crate) use self::write::{Undo, within_reach};
 use crate::codec::Writer;
 use crate::entity::{Body, Identity};
@@ -85,7 +87,7 @@ pub struct World {
     pub(crate) searched_tiles: [u32; 3],
     pub(crate) quick_shifts: u32,
     /// See [`World::add_work`].
-    work: std::sync::Mutex<encoded::Work>,
+    work: std::sync::Mutex<work::Work>,
     pub(crate) profile: crate::profile::Profile,
 }
 

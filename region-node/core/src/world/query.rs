@@ -1,6 +1,5 @@
 //! Spatial queries. Their answers come in an order that is a function of the state alone.
 
-use marchland_proto::storage::Neighbour;
 use marchland_types::behaviour::Change;
 use marchland_types::exact::{Exact, hypot};
 use marchland_types::{CellId, EntityId, GroupId};
@@ -42,25 +41,47 @@ fn all() -> Among<impl Fn(u32) -> bool> {
     Among { has_slot: |_| true, tag: None }
 }
 
+/// What a region knows of the entities around a place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sight {
+    /// It has all of them.
+    Whole,
+    /// A neighbour that may have some has not been heard lately.
+    Unheard,
+    /// Its neighbours do not show that much.
+    OutOfRange,
+}
+
 impl World {
     /// Whether this region has every entity within `radius_m` of a place, as its own or as a ghost.
     #[must_use]
-    pub fn sees_all_within(&self, [x, z]: [f32; 2], radius_m: f32) -> bool {
+    pub fn sight(&self, [x, z]: [f32; 2], radius_m: f32) -> Sight {
         if self.is_spare() {
-            return false;
+            return Sight::OutOfRange;
         }
-        let Some(own) = self.reach().0 else { return true };
+        let Some(own) = self.reach().0 else { return Sight::Whole };
         let distance_to = |[low, high]: [[f32; 2]; 2]| {
             let by = |axis: usize, at: f32| (low[axis] - at).exact_max(at - high[axis]).exact_max(0.0);
             hypot(by(0, x), by(1, z)) as f32
         };
-        let is_cut_off = |neighbour: &Neighbour| {
+        if distance_to(own) + radius_m > GHOST_BAND_M {
+            return Sight::OutOfRange;
+        }
+        let ghosts = &self.state.borders.ghosts;
+        for neighbour in self.state.map.iter().filter(|neighbour| neighbour.region != self.region().0) {
             let area = [[neighbour.min_x, neighbour.min_z], [neighbour.max_x, neighbour.max_z]];
             // Its entities may stand a little beyond its border.
-            distance_to(area) <= radius_m + HYSTERESIS_M
-                && self.state.borders.ghosts.is_truncated(GroupId(neighbour.group))
-        };
-        distance_to(own) + radius_m <= GHOST_BAND_M && !self.state.map.iter().any(is_cut_off)
+            if distance_to(area) > radius_m + HYSTERESIS_M {
+                continue;
+            }
+            if !ghosts.is_heard(GroupId(neighbour.group), self.now_ms()) {
+                return Sight::Unheard;
+            }
+            if ghosts.is_truncated(GroupId(neighbour.group)) {
+                return Sight::OutOfRange;
+            }
+        }
+        Sight::Whole
     }
 
     /// Orders entities that are equally near. Slots differ from region to region, so from behaviour 7 only ids count.

@@ -70,6 +70,8 @@ pub(crate) struct Heap {
     pub(super) savepoints: Vec<Savepoint>,
     frozen: Counts,
     pub(super) used_bytes: usize,
+    /// What its budget has beyond [`MEMORY_MAX_BYTES`].
+    pub(super) extra_bytes: usize,
 }
 
 /// The contents that watched values had before their first write.
@@ -124,6 +126,7 @@ impl Heap {
         self.notified.clear();
         self.savepoints.clear();
         self.used_bytes = 0;
+        self.extra_bytes = 0;
     }
 
     pub(super) fn release_savepoint(&mut self) {
@@ -164,9 +167,9 @@ impl Heap {
 
 impl Evaluator<'_> {
     pub(crate) fn reserve(&mut self, count: usize, each_bytes: usize) -> Outcome<()> {
-        let used_bytes = &mut self.machine.heap.used_bytes;
-        *used_bytes = used_bytes.saturating_add(count.saturating_mul(each_bytes));
-        if *used_bytes <= MEMORY_MAX_BYTES { Ok(()) } else { Err(Error::Memory.into()) }
+        let heap = &mut self.machine.heap;
+        heap.used_bytes = heap.used_bytes.saturating_add(count.saturating_mul(each_bytes));
+        if heap.used_bytes <= MEMORY_MAX_BYTES + heap.extra_bytes { Ok(()) } else { Err(Error::Memory.into()) }
     }
 
     /// Text that is still being built is bounded by its steps.

@@ -62,7 +62,7 @@ pub struct Budget {
     pub steps: u64,
     /// Up to [`DEPTH_MAX`].
     pub depth: u32,
-    /// Up to [`MEMORY_MAX_BYTES`].
+    /// See [`MEMORY_MAX_BYTES`].
     pub memory_bytes: usize,
 }
 
@@ -114,7 +114,7 @@ impl Machine {
         Budget {
             steps: self.steps_left,
             depth: DEPTH_MAX - self.depth,
-            memory_bytes: MEMORY_MAX_BYTES.saturating_sub(self.heap.used_bytes),
+            memory_bytes: (MEMORY_MAX_BYTES + self.heap.extra_bytes).saturating_sub(self.heap.used_bytes),
         }
     }
 
@@ -129,6 +129,7 @@ impl Machine {
         self.steps_left = budget.steps;
         self.depth = DEPTH_MAX.saturating_sub(budget.depth);
         self.heap.used_bytes = MEMORY_MAX_BYTES.saturating_sub(budget.memory_bytes);
+        self.heap.extra_bytes = budget.memory_bytes.saturating_sub(MEMORY_MAX_BYTES);
     }
 
     /// Of the budget that the last reset gave.

@@ -1,4 +1,4 @@
-//! The steps of calls whose time grows with a distance or a crowd.
+//! The steps of calls whose time grows with a distance, a crowd or an entity's timers.
 //!
 //! With a flat price, an endless loop around such a call could run until the node's watchdog halts the region. Prices
 //! depend only on the arguments and the region's state, so all replicas stop a handler at the same call.
@@ -39,7 +39,7 @@ impl<'w> Env<'_, '_, 'w> {
         self.charge_area(centre, radius)
     }
 
-    fn charge_area(&mut self, centre: Vec2, radius: f32) -> Outcome<&mut Self> {
+    pub(super) fn charge_area(&mut self, centre: Vec2, radius: f32) -> Outcome<&mut Self> {
         let entities = self.view()?.world().search_size(centre.into(), radius);
         let side = 2.0 * at_most(radius.abs(), RADIUS_MAX_M);
         self.values.spend(entities / ENTITIES_PER_STEP + (side * side / SQUARE_METRES_PER_STEP) as usize)?;
@@ -69,6 +69,13 @@ impl<'w> Env<'_, '_, 'w> {
     /// Like [`Env::region`], for a call that changes goods.
     pub(super) fn bank(&mut self) -> Outcome<&mut Ctx<'w>> {
         self.values.spend(GOODS_STEPS)?;
+        self.region()
+    }
+
+    /// Like [`Env::region`], for a call that changes an entity's timers.
+    pub(super) fn timers_of(&mut self, entity: Entity) -> Outcome<&mut Ctx<'w>> {
+        let steps = self.view()?.timer_steps(entity);
+        self.values.spend(steps)?;
         self.region()
     }
 }

@@ -23,11 +23,18 @@ impl<'w> Env<'_, '_, 'w> {
         self.region()
     }
 
-    /// Charges for a search around an entity, and returns its centre if the entity exists.
-    fn around(&mut self, entity: Entity, radius: f32) -> Outcome<Option<[f32; 3]>> {
+    /// Charges for a search around an entity, and checks its result.
+    fn nearest(
+        &mut self,
+        to: Entity,
+        radius: f32,
+        find: impl FnOnce(&mut Self, [f32; 3]) -> Outcome<Option<Entity>>,
+    ) -> Outcome<Option<Entity>> {
         self.values.spend(WORK_STEPS)?;
-        let Ok(centre) = self.view()?.position_3d(entity) else { return Ok(None) };
-        self.scan(flat(centre), radius).map(|_| Some(centre.into()))
+        let Ok(centre) = self.view()?.position_3d(to) else { return Ok(None) };
+        let found = find(self.charge_area(flat(centre), radius)?, centre.into())?;
+        self.view()?.check_nearest(centre, radius, found)?;
+        Ok(found)
     }
 
     fn nearest_where(&mut self, to: Entity, radius: f32, test: Value) -> Outcome<Option<Entity>> {
@@ -37,16 +44,17 @@ impl<'w> Env<'_, '_, 'w> {
             let name = class.ty.name;
             return misuse(format!("a search reads across borders, so {name} needs `const ON_GHOSTS := true`"));
         }
-        let Some(centre) = self.around(to, radius)? else { return Ok(None) };
-        let found = self.view()?.world().near_with_tag(class.ty.code, centre, radius);
-        self.values.spend(SORT_STEPS * found.len())?;
-        for near in found.into_iter().filter(|near| *near != to) {
-            let component = self.live(Some(near), &class)?;
-            if self.passes(test, component)? {
-                return Ok(Some(near));
+        self.nearest(to, radius, |e, centre| {
+            let found = e.view()?.world().near_with_tag(class.ty.code, centre, radius);
+            e.values.spend(SORT_STEPS * found.len())?;
+            for near in found.into_iter().filter(|near| *near != to) {
+                let component = e.live(Some(near), &class)?;
+                if e.passes(test, component)? {
+                    return Ok(Some(near));
+                }
             }
-        }
-        Ok(None)
+            Ok(None)
+        })
     }
 }
 
@@ -91,9 +99,8 @@ pub(super) const CTX: &[Function] = functions! {
     }
     /// The nearest other entity or ghost within a radius that has a component, or null.
     fn nearest_with(e, to: Entity, radius: f32, r#type: ComponentClass) -> Option<Entity> {
-        let centre = e.around(to, radius)?;
-        let world = e.view()?.world();
-        centre.and_then(|centre| world.nearest_with_tag(r#type.0.ty.code, centre, radius, |near| near != to))
+        let tag = r#type.0.ty.code;
+        e.nearest(to, radius, |e, centre| Ok(e.view()?.world().nearest_with_tag(tag, centre, radius, |it| it != to)))?
     }
     /// The nearest one whose component passes a test such as `func(it: Well) -> bool: return it.gold > 0`, or null.
     fn nearest_where(e, to: Entity, radius: f32, test: Lambda) -> Option<Entity> {
@@ -102,7 +109,9 @@ pub(super) const CTX: &[Function] = functions! {
     /// Runs `work` as a nested transaction. If it is refused, its changes are undone and the reason is returned.
     /// Otherwise the result is empty.
     fn attempt(e, work: Lambda) -> String {
-        let reason = e.attempt(work.0)?.map(|error| error.to_string());
+        let failure = e.attempt(work.0)?;
+        let ctx = e.view()?;
+        let reason = failure.map(|error| ctx.text_for_player(error));
         reason.map(|reason| if reason.is_empty() { "refused".into() } else { reason }).unwrap_or_default()
     }
     /// The seconds since the previous tick: normally 0.05, and at most 1.

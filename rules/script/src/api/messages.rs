@@ -188,20 +188,24 @@ pub(super) const SENDING: &[Function] = functions! {
 pub(super) const CTX: &[Function] = functions! {
     /// Delivers a message to an entity after a delay of game time, which is paused while the entity is offline.
     fn after(e, seconds: Duration, entity: Entity, message: Encoded) {
-        e.region()?.after_encoded(seconds, entity, &message)?;
+        e.timers_of(entity)?.after_encoded(seconds, entity, &message)?;
     }
     /// Delivers a message to an entity at a point in real time.
-    fn at(e, time: Time, entity: Entity, message: Encoded) { e.region()?.at_encoded(time, entity, &message)?; }
+    fn at(e, time: Time, entity: Entity, message: Encoded) {
+        e.timers_of(entity)?.at_encoded(time, entity, &message)?;
+    }
     /// Delivers a message to an entity on a schedule. It replaces a timer with the same key and class of message.
     fn start_timer(e, entity: Entity, key: Key, schedule: Schedule, message: Encoded) {
-        e.region()?.start_encoded_timer(entity, key.0, schedule, &message)?;
+        e.timers_of(entity)?.start_encoded_timer(entity, key.0, schedule, &message)?;
     }
     /// Stops an entity's timer with this key and class of message, if there is one.
     fn stop_timer(e, entity: Entity, key: Key, r#type: MessageClass) {
-        e.region()?.stop_timers(entity, r#type.ty.code, Some(&key.0))?;
+        e.timers_of(entity)?.stop_timers(entity, r#type.ty.code, Some(&key.0))?;
     }
     /// Stops all of an entity's timers with messages of this class.
-    fn cancel(e, entity: Entity, r#type: MessageClass) { e.region()?.stop_timers(entity, r#type.ty.code, None)?; }
+    fn cancel(e, entity: Entity, r#type: MessageClass) {
+        e.timers_of(entity)?.stop_timers(entity, r#type.ty.code, None)?;
+    }
     /// Subscribes a character to a topic, also across borders and sign-ins.
     fn subscribe(e, character: Entity, topic: Text) { e.region()?.subscribe(character, &topic)?; }
     /// Ends a subscription.

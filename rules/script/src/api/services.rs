@@ -2,8 +2,9 @@
 
 use marchland::dynamic::Encoded;
 use marchland::goods::{Goods, Place};
-use marchland::{Character, CharacterId, Entity, RowKey, Schedule, ServiceCtx};
+use marchland::{Change, Character, CharacterId, Entity, Error, RowKey, Schedule, ServiceCtx};
 use marchland_gdscript::Value;
+use marchland_gdscript::limits::STEPS_MAX;
 
 use super::Function;
 use super::convert::{MessageClass, NULL, Name, Pairs, Stored, Text, arguments};
@@ -11,7 +12,7 @@ use super::messages::Key;
 use crate::built_in::Standing;
 use crate::codec::{to_millis, to_seconds};
 use crate::handler::{Handler, signatures};
-use crate::limits::WORK_STEPS;
+use crate::limits::{REPEATED_STEPS_MAX, WORK_STEPS};
 use crate::run::{Env, Outcome, Scope, misuse};
 
 signatures! {
@@ -52,6 +53,19 @@ impl<'w> Env<'_, '_, 'w> {
     fn service(&mut self) -> Outcome<&mut ServiceCtx<'w>> {
         self.values.spend(WORK_STEPS)?;
         let Scope::Service(cx) = &mut self.host.scope else { return misuse("this is not the handler of a service") };
+        Ok(cx)
+    }
+
+    /// Like [`Env::service`], for a read. Whether it misses the cache must not decide whether a handler fails, so each
+    /// counts as if it did.
+    fn reading(&mut self) -> Outcome<&mut ServiceCtx<'w>> {
+        self.host.session.repeated_steps += STEPS_MAX.saturating_sub(self.values.machine.budget().steps);
+        let (found, limit) = (self.host.session.repeated_steps as usize, REPEATED_STEPS_MAX as usize);
+        let cx = self.service()?;
+        if found > limit && cx.in_force(Change::RealCosts) {
+            let what = "the steps that this handler's reads repeat; read first, or many rows at once. They".into();
+            return Err(Error::Limit { what, found, limit }.into());
+        }
         Ok(cx)
     }
 
@@ -129,30 +143,30 @@ pub(super) const CTX: &[Function] = functions! {
     /// The entity of the caller, by which regions and clients know it.
     fn caller_entity(e) -> Entity { e.service()?.caller_entity()? }
     /// The character with this name, or null.
-    fn find(e, name: Text) -> Option<Character> { e.service()?.find(&name)? }
+    fn find(e, name: Text) -> Option<Character> { e.reading()?.find(&name)? }
     /// The character with this id, or null.
-    fn character(e, id: CharacterId) -> Option<Character> { e.service()?.character(id)? }
+    fn character(e, id: CharacterId) -> Option<Character> { e.reading()?.character(id)? }
     /// The character that the key of a command names, by its name or as `id:7`.
-    fn named_character(e) -> CharacterId { e.service()?.named_character()? }
+    fn named_character(e) -> CharacterId { e.reading()?.named_character()? }
     /// What the directory knows about a character, or null if it has never had it.
     fn standing(e, id: CharacterId) -> Option<Standing> {
-        e.service()?.standing(id)?.map(|marchland::Standing { name, is_deleted, account, siblings, created, .. }| {
+        e.reading()?.standing(id)?.map(|marchland::Standing { name, is_deleted, account, siblings, created, .. }| {
             Standing { name, is_deleted, account, siblings, created }
         })
     }
     /// Whether a character or its account is deleted or erased.
-    fn is_deleted(e, id: CharacterId) -> bool { e.service()?.is_deleted(id)? }
+    fn is_deleted(e, id: CharacterId) -> bool { e.reading()?.is_deleted(id)? }
     /// Notes that this key stores something about a character, so that it gets its `CharacterEvent`s and exports.
     fn track(e, id: CharacterId) { e.service()?.track(id)?; }
     /// Undoes `track`.
     fn untrack(e, id: CharacterId) { e.service()?.untrack(id); }
     /// A copy of one of this key's rows, or null. `at` is an int, a time, a text, an id, or an array of these.
     fn row(e, r#type: MessageClass, at: At) -> Option<Stored> {
-        e.service()?.encoded_row(&r#type.ty, &at.0)?.map(|row| Stored(r#type, row))
+        e.reading()?.encoded_row(&r#type.ty, &at.0)?.map(|row| Stored(r#type, row))
     }
     /// Copies of this key's first rows of a class, in order, starting at `from`. With null, it starts at the first.
     fn rows(e, r#type: MessageClass, from: At, limit: usize) -> Vec<Stored> {
-        let rows = e.service()?.encoded_rows(&r#type.ty, &from.0, limit)?;
+        let rows = e.reading()?.encoded_rows(&r#type.ty, &from.0, limit)?;
         rows.into_iter().map(|row| Stored(r#type.clone(), row)).collect()
     }
     /// Adds or replaces a row.
@@ -164,7 +178,7 @@ pub(super) const CTX: &[Function] = functions! {
         e.service()?.replace_encoded_row(r#type.ty.code, r#type.ty.name, &at.0, None)?;
     }
     /// The `Goods` of this key's first slots by their names, starting at `from`.
-    fn slots(e, from: Text, limit: usize) -> Pairs<String, Goods> { Pairs(e.service()?.slots(&from, limit)?) }
+    fn slots(e, from: Text, limit: usize) -> Pairs<String, Goods> { Pairs(e.reading()?.slots(&from, limit)?) }
     /// Moves goods from a slot, or from `ENCLOSED`, into a slot.
     fn transfer(e, from: Place, slot: Text, goods: Goods, cause: Text) {
         e.service()?.transfer(from, &slot, goods, &cause)?;
@@ -177,14 +191,14 @@ pub(super) const CTX: &[Function] = functions! {
     fn stop_timer(e, name: Key, r#type: MessageClass) { e.service()?.stop_timer_of(r#type.ty.code, &name.0)?; }
     /// The message of a timer, or null if it is not running.
     fn timer(e, name: Key, r#type: MessageClass) -> Option<Stored> {
-        e.service()?.encoded_timer(r#type.ty.code, &name.0)?.map(|message| Stored(r#type, message))
+        e.reading()?.encoded_timer(r#type.ty.code, &name.0)?.map(|message| Stored(r#type, message))
     }
     /// Subscribes a character to this key's topic, and returns whether that is new.
-    fn subscribe(e, character: CharacterId) -> bool { e.service()?.subscribe(character)? }
+    fn subscribe(e, character: CharacterId) -> bool { e.reading()?.subscribe(character)? }
     /// Ends a subscription, and returns whether there was one.
-    fn unsubscribe(e, character: CharacterId) -> bool { e.service()?.unsubscribe(character)? }
+    fn unsubscribe(e, character: CharacterId) -> bool { e.reading()?.unsubscribe(character)? }
     /// Whether a character is subscribed to this key's topic.
-    fn is_subscribed(e, character: CharacterId) -> bool { e.service()?.is_subscribed(character)? }
+    fn is_subscribed(e, character: CharacterId) -> bool { e.reading()?.is_subscribed(character)? }
     /// Marks this handler's further events as a character's words, so that blocks apply to them.
     fn speak_for(e, speaker: CharacterId) { e.service()?.speak_for(speaker); }
     /// Hides the words of a speaker from a listener, or shows them again.

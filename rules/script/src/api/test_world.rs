@@ -172,6 +172,7 @@ pub(super) const WORLD: &[Function] = functions! {
     }
     /// Fails unless the game's invariants hold, and its goods add up.
     fn check_invariants(e) { e.world()?.check_invariants()?; }
-    /// Lets six players walk, call every route with random requests, and sign out and in. A script's error fails it.
+    /// Lets six players walk, call every route with random requests, and sign out and in. Any error but a refusal
+    /// fails it.
     fn play_randomly(e, seed_number: u64, seconds: Duration) { e.world()?.play_randomly(seed_number, seconds, |_| {}); }
 };

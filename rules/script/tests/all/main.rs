@@ -8,6 +8,7 @@ mod mistakes;
 mod references;
 mod released;
 mod upgrades;
+mod work;
 
 use marchland_script::Pack;
 

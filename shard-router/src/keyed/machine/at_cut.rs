@@ -212,9 +212,13 @@ impl<K: KeyedStore> AtCut for KeyedMachine<K> {
             Reader { machine: self, undo, awaits: Some(cut), delta, from, read: BTreeMap::new(), state_hash: 0 };
         let pieces = stream::unfold(Some(reader), |reader| async move {
             let mut reader = reader?;
-            let piece = reader.next().await;
-            let goes_on = matches!(piece, Ok(Piece::Chunk(_)));
-            Some((piece, goes_on.then_some(reader)))
+            let machine = reader.machine.clone();
+            // A stream whose receiver is busy is not polled. Suspended within a read, it would hold the machine's gate.
+            match tokio::spawn(async move { (reader.next().await, reader) }).await {
+                Ok((piece @ Ok(Piece::Chunk(_)), reader)) => Some((piece, Some(reader))),
+                Ok((last, _)) => Some((last, None)),
+                Err(error) => Some((Err(machine.fault(error)), None)),
+            }
         });
         stream::iter(changes.map(Piece::Changes).map(Ok)).chain(pieces).boxed()
     }

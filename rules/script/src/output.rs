@@ -1,0 +1,113 @@
+//! Where `print` writes.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use marchland::Ctx;
+
+use crate::limits::{PRINTED_BURST_BYTES, PRINTED_BYTES_PER_SECOND};
+use crate::run::Scope;
+
+/// The time, level, target and region that the log adds to a line.
+const PREFIX_BYTES: usize = 128;
+const REPORT_EVERY: Duration = Duration::from_secs(10);
+
+#[derive(Clone)]
+pub(crate) enum Output {
+    Log(Arc<Mutex<Allowance>>),
+    Test(Arc<Mutex<TestOutput>>),
+}
+
+impl Output {
+    pub(crate) fn log() -> Self {
+        Self::Log(Arc::default())
+    }
+
+    pub(crate) fn print(&self, scope: &Scope<'_, '_>, mut lines: Vec<String>) {
+        match (self, scope) {
+            (Self::Test(_), Scope::Setup(..)) => {}
+            (Self::Test(output), _) => output.lock().unwrap_or_else(PoisonError::into_inner).add(scope.region(), lines),
+            (Self::Log(allowance), _) => {
+                allowance.lock().unwrap_or_else(PoisonError::into_inner).limit(clock(), &mut lines);
+                for line in lines {
+                    match scope {
+                        Scope::Service(_) => tracing::info!(target: "marchland_service", "{line}"),
+                        _ => tracing::info!(target: "marchland_script", "{line}"),
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[allow(clippy::disallowed_methods, reason = "it decides only what is logged")]
+fn clock() -> Instant {
+    Instant::now()
+}
+
+/// Keeps a `print` that was left in a system from filling the disk.
+#[derive(Default)]
+pub(crate) struct Allowance {
+    /// When the whole burst is available again.
+    full_at: Option<Instant>,
+    dropped: u64,
+    reported_at: Option<Instant>,
+}
+
+impl Allowance {
+    /// Drops the lines that exceed it, and now and then adds one that counts them.
+    fn limit(&mut self, now: Instant, lines: &mut Vec<String>) {
+        let time_for = |bytes: usize| Duration::from_secs_f64(bytes as f64 / PRINTED_BYTES_PER_SECOND as f64);
+        lines.retain(|line| {
+            let full_at = self.full_at.unwrap_or(now).max(now) + time_for(PREFIX_BYTES + line.len());
+            let fits = full_at <= now + time_for(PRINTED_BURST_BYTES);
+            if fits {
+                self.full_at = Some(full_at);
+            } else {
+                self.dropped += 1;
+            }
+            fits
+        });
+        if self.dropped > 0 && self.reported_at.is_none_or(|at| now >= at + REPORT_EVERY) {
+            let dropped = std::mem::take(&mut self.dropped);
+            lines.push(format!("scripts print more than a node logs; {dropped} lines were dropped"));
+            self.reported_at = Some(now);
+        }
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct TestOutput {
+    pub(crate) lines: Vec<String>,
+    /// The replica of each region that printed first in a tick. The second one would repeat it.
+    speakers: BTreeMap<(u32, u64), usize>,
+}
+
+impl TestOutput {
+    pub(crate) fn add(&mut self, ctx: Option<&Ctx<'_>>, lines: Vec<String>) {
+        let is_first = ctx.map(Ctx::world).is_none_or(|world| {
+            let replica = std::ptr::from_ref(world).addr();
+            *self.speakers.entry((world.region().0, world.tick().0)).or_insert(replica) == replica
+        });
+        self.lines.extend(lines.into_iter().filter(|_| is_first));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_is_cut_to_the_rate_and_counted() {
+        let (mut allowance, start) = (Allowance::default(), clock());
+        let mut logged = Vec::new();
+        for tick in 0..=1200 {
+            let mut lines = vec!["x".repeat(1024 - PREFIX_BYTES); 100];
+            allowance.limit(start + Duration::from_millis(50 * tick), &mut lines);
+            logged.extend(lines);
+        }
+        let reports = logged.iter().filter(|line| line.ends_with("lines were dropped")).count();
+        assert_eq!((logged.len() - reports, reports), (1024 + 60 * 16, 6));
+    }
+}

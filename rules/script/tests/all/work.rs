@@ -1,0 +1,284 @@
+//! Work that the engine starts is never dropped, and one player cannot use up the steps of others.
+
+use marchland::prelude::*;
+use marchland::{KeptState, code_of};
+
+use crate::pack;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+#[derive(Message)]
+struct Number {
+    value: i64,
+}
+
+/// `toil` takes its steps in few operations, which keeps an unoptimised build quick.
+const COMMON: &str = "
+class Diary extends Component:
+	var text: String
+class Note extends Message:
+	var value: int
+func toil(millions: int) -> void:
+	for i in millions:
+		var text := 'x'.repeat(4_000_000)
+func write(ctx: Ctx, who: Entity, text: String) -> void:
+	ctx.component(who, Diary).text += text
+func read(ctx: Ctx, who: Entity) -> String:
+	return ctx.component(who, Diary).text
+func common(app: App) -> App:
+	return app.open_ground(200.0).every_character(Diary).route('read', read)
+";
+
+fn game(script: &str) -> marchland_script::Pack {
+    pack(&format!("{COMMON}{script}"))
+}
+
+fn diary(world: &mut TestWorld, who: Entity) -> String {
+    #[derive(Message)]
+    struct Text {
+        value: String,
+    }
+    Text::decode(&world.call_code(who, code_of("read"), Vec::new()).unwrap()).unwrap().value
+}
+
+fn call(world: &mut TestWorld, who: Entity, route: &str, value: i64) -> Result<(), String> {
+    world.call_code(who, code_of(route), Number { value }.encode()).map(drop).map_err(|refused| refused.0)
+}
+
+const NOTES: &str = "
+func plugin(app: App) -> void:
+	common(app).on(take).route('timers', timers).route('messages', messages)
+func note(value: int) -> Note:
+	var it := Note.new()
+	it.value = value
+	return it
+func timers(ctx: Ctx, who: Entity, count: int) -> void:
+	for i in count: ctx.after(0.1, who, note(i))
+func messages(ctx: Ctx, who: Entity, count: int) -> void:
+	for i in count: ctx.send(who, note(i))
+func take(ctx: Ctx, who: Entity, it: Note) -> void:
+	toil(4)
+	write(ctx, who, str(it.value))
+";
+
+#[test]
+fn timers_and_messages_beyond_the_steps_of_a_tick_wait_in_order() {
+    for route in ["timers", "messages"] {
+        let mut world = TestWorld::new(game(NOTES));
+        let ada = world.join("Ada");
+        world.restart_after_each_tick(true);
+        call(&mut world, ada, route, 10).unwrap();
+        call(&mut world, ada, route, 2).unwrap();
+        assert!(diary(&mut world, ada).len() < 12, "all {route} ran at once");
+        world.advance(SECOND);
+        assert_eq!((&*diary(&mut world, ada), world.kept()), ("012345678901", vec![]), "{route}");
+    }
+}
+
+#[test]
+fn waiting_messages_survive_a_merge() {
+    let mut world = TestWorld::with_grid(game(NOTES), 2, 1);
+    let ada = world.join("Ada");
+    world.place(ada, Vec2::new(150.0, 50.0));
+    call(&mut world, ada, "messages", 9).unwrap();
+    world.redraw(1, 1);
+    world.advance(10 * SECOND);
+    assert_eq!((&*diary(&mut world, ada), world.kept()), ("012345678", vec![]));
+}
+
+fn chests(divisor: &str) -> marchland_script::Pack {
+    game(&format!(
+        "
+class Chest extends Component:
+	pass
+func plugin(app: App) -> void:
+	common(app).map_object('chests', Chest).on_add(Chest, stock).on_world_created(census).route('count', count)
+	for i in 12: app.add_map_object(i + 1, 'chests', Vector2(5 + i, 5), Vector2.ONE)
+class Census extends RegionResource:
+	var chests: int
+func stock(ctx: Ctx, chest: Entity) -> void:
+	toil(4)
+	var share: int = 1 / ({divisor})
+func census(ctx: Ctx) -> void:
+	ctx.resource(Census).chests = ctx.all(Chest).size()
+func count(ctx: Ctx, who: Entity) -> void:
+	ctx.component(who, Diary).text = '%d, %d' % [ctx.resource(Census).chests, ctx.all(Chest).size()]"
+    ))
+}
+
+fn chest_counts(world: &mut TestWorld, who: Entity) -> String {
+    world.advance(SECOND);
+    world.act(who, "count", ()).unwrap();
+    diary(world, who)
+}
+
+#[test]
+fn map_objects_are_spawned_over_several_ticks_before_the_hook_of_the_world() {
+    let mut world = TestWorld::new(chests("1"));
+    let ada = world.join("Ada");
+    assert_eq!(chest_counts(&mut world, ada), "12, 12");
+}
+
+#[test]
+fn a_map_object_that_has_failed_is_spawned_after_a_fix() {
+    let mut world = TestWorld::new(chests("0 if ctx.position(chest).x > 14.9 else 1"));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    assert_eq!(chest_counts(&mut world, ada), "10, 10");
+    assert_eq!(world.failed_work(), ["spawning a map object has failed: the script has an error; 1 more have failed"]);
+    world.upgrade(chests("1")).unwrap();
+    assert_eq!((&*chest_counts(&mut world, ada), world.failed_work()), ("10, 12", vec![]));
+}
+
+fn kits(name: &str, divisor: u32) -> marchland_script::Pack {
+    game(&format!(
+        "
+func plugin(app: App) -> void:
+	common(app).on_character_created(welcome).on_character_created({name}).on_entered(greet)
+func welcome(ctx: Ctx, who: Entity) -> void:
+	write(ctx, who, 'welcome ')
+func {name}(ctx: Ctx, who: Entity) -> void:
+	var divisor := {divisor}
+	write(ctx, who, 'kit%d ' % (1 / divisor))
+func greet(ctx: Ctx, who: Entity) -> void:
+	var divisor := {divisor}
+	write(ctx, who, 'hello%d ' % (1 / divisor))"
+    ))
+}
+
+#[test]
+fn a_failed_hook_of_a_character_runs_once_after_a_fix_whether_it_is_online_or_not() {
+    let mut world = TestWorld::new(kits("kit", 0));
+    world.allow_failures();
+    let [ada, bob] = ["Ada", "Bob"].map(|name| world.join(name));
+    world.leave(ada);
+    world.join("Ada");
+    world.leave(bob);
+    assert_eq!(world.failed_work(), ["rules/main.gd::greet has failed: the script has an error; 1 more have failed"]);
+
+    world.upgrade(kits("outfit", 1)).unwrap();
+    world.tick();
+    assert!(world.failed_work()[0].contains("no longer have rules/main.gd::kit"), "{:?}", world.failed_work());
+    world.upgrade(kits("kit", 1)).unwrap();
+    world.join("Bob");
+    assert_eq!([ada, bob].map(|who| diary(&mut world, who)), ["welcome hello1 kit1 ", "welcome kit1 hello1 "]);
+    assert_eq!(world.failed_work(), [""; 0]);
+}
+
+#[test]
+fn a_failed_timer_runs_after_a_fix() {
+    for services in ["", ".services()"] {
+        let script = NOTES.replace("common(app)", &format!("common(app){services}"));
+        let mut world = TestWorld::new(game(&script.replace("toil(4)", "toil(6)")));
+        world.allow_failures();
+        let ada = world.join("Ada");
+        call(&mut world, ada, "timers", 2).unwrap();
+        world.advance(SECOND);
+        assert_eq!(Vec::from_iter(world.kept().iter().map(|it| it.state)), [KeptState::Failed; 2]);
+        world.upgrade(game(&script)).unwrap();
+        world.advance(SECOND);
+        assert_eq!((&*diary(&mut world, ada), world.kept()), ("01", vec![]));
+    }
+}
+
+const FORGE: &str = "
+func plugin(app: App) -> void:
+	common(app).route('smelt', smelt).route('cook', smelt).cooldown('cook', 60.0)
+func smelt(ctx: Ctx, who: Entity, count: int) -> void:
+	if count == 0: refuse('nothing to smelt')
+	toil(count)
+	write(ctx, who, 'bar ')
+";
+
+#[test]
+fn the_calls_of_one_player_leave_steps_for_the_others() {
+    let mut world = TestWorld::new(game(FORGE));
+    world.allow_failures();
+    let [cheat, ada] = ["Cheat", "Ada"].map(|name| world.join(name));
+    let mut begin = |who, value| world.begin_code(who, code_of("smelt"), Number { value }.encode());
+    let calls = Vec::from_iter([cheat; 20].map(|who| begin(who, 1000)).into_iter().chain([begin(ada, 4)]));
+    let outcomes = Vec::from_iter(calls.into_iter().map(|call| world.outcome(call).map_err(|refused| refused.0)));
+    assert_eq!(outcomes[0], Err("the script has exceeded a limit".into()));
+    assert_eq!(outcomes[19..], [Err("too many expensive calls at once".into()), Ok(())]);
+}
+
+#[test]
+fn a_failed_call_counts_against_a_rate_limit_and_a_refused_one_does_not() {
+    let mut world = TestWorld::new(game(FORGE));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    assert_eq!(call(&mut world, ada, "cook", 0), Err("nothing to smelt".into()));
+    assert_eq!(call(&mut world, ada, "cook", 1000), Err("the script has exceeded a limit".into()));
+    assert!(call(&mut world, ada, "cook", 1).unwrap_err().starts_with("wait "));
+}
+
+#[test]
+fn restarting_a_timer_costs_more_on_an_entity_with_many() {
+    let mut world = TestWorld::new(game(
+        "
+func plugin(app: App) -> void:
+	common(app).on(func(_ctx: Ctx, _who: Entity, _it: Note) -> void: pass).route('start', start).route('again', again)
+func start(ctx: Ctx, who: Entity, count: int) -> void:
+	for i in count: ctx.start_timer(who, i, Schedule.every(600.0), Note.new())
+func again(ctx: Ctx, who: Entity, count: int) -> void:
+	for i in count: ctx.start_timer(who, 0, Schedule.every(600.0), Note.new())",
+    ));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    call(&mut world, ada, "again", 1000).unwrap();
+    call(&mut world, ada, "start", 256).unwrap();
+    assert_eq!(call(&mut world, ada, "again", 1000), Err("the script has exceeded a limit".into()));
+}
+
+#[test]
+fn a_value_loads_although_reading_it_takes_more_than_a_handler_has() {
+    let mut world = TestWorld::new(game(
+        "
+class Tile extends Message:
+	var kind: String
+	var owner: String
+	var crop: String
+	var label: String
+class Farm extends RegionResource:
+	var tiles: Array[Tile]
+func plugin(app: App) -> void:
+	common(app).route('farm', farm)
+func farm(ctx: Ctx, _who: Entity, count: int) -> void:
+	var it: Farm = ctx.resource(Farm)
+	it.tiles.resize(count)
+	it.tiles.fill(Tile.new())",
+    ));
+    let ada = world.join("Ada");
+    call(&mut world, ada, "farm", 512 * 512).unwrap();
+    world.restart(SECOND);
+    assert_eq!(diary(&mut world, ada), "");
+}
+
+#[test]
+fn a_service_pays_for_the_work_that_its_reads_repeat() {
+    let mut world = TestWorld::new(game(
+        "
+class Guild extends Message:
+	pass
+func plugin(app: App) -> void:
+	common(app).rows(Note).service_command('review', review)
+func review(cx: ServiceCtx, _guild: Guild, it: Note) -> void:
+	toil(4)
+	for i in it.value: cx.row(Note, i)",
+    ));
+    world.allow_failures();
+    world.service_command("review", "miners", marchland::json!({ "value": 10 })).unwrap();
+    let refusal = world.service_command("review", "miners", marchland::json!({ "value": 250 })).unwrap_err();
+    assert!(refusal.0.contains("read first"), "{refusal}");
+}
+
+#[test]
+#[should_panic = "has no Ore"]
+fn random_play_fails_on_an_error_that_is_no_refusal() {
+    let script = "
+class Ore extends Component:
+	var left: int
+func plugin(app: App) -> void:
+	common(app).route('mine', func(ctx: Ctx, who: Entity) -> void: ctx.component(who, Ore).left -= 1)";
+    TestWorld::new(game(script)).play_randomly(1, 5 * SECOND, |_| {});
+}
