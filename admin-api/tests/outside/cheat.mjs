@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { schema } from '../../../clients/web/demo-schema.js';
 import { Accounts, Client } from '../../../clients/web/index.js';
 
-async function until(probe) {
+export async function until(probe) {
   for (const end = Date.now() + 30_000; !await probe(); await sleep(100)) {
     if (Date.now() > end) throw new Error(`timed out: ${probe}`);
   }

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { schema } from '../../../clients/web/demo-schema.js';
 import { Accounts, Client } from '../../../clients/web/index.js';
 import { launch } from '../../../clients/web/test/browser.mjs';
-import { spreadCoins } from './cheat.mjs';
+import { spreadCoins, until } from './cheat.mjs';
 import { binary, up } from './cluster.mjs';
 
 const pictures = process.env.MARCHLAND_PICTURES;
@@ -103,6 +103,11 @@ async function settleGifts(game) {
     await page.click('.tiles a[href$=messages]');
     await shows('tbody', `${NAME} is worth nothing`);
     await inspect(game);
+    for (const [verb, gold] of [['Discard', 70], ['Retry', 5]]) {
+      await page.locator('tr', { hasText: `"gold":${gold}` }).getByRole('button', { name: verb }).click();
+      await confirm(verb, 'before the fix');
+    }
+    await shows('main', /1 failed, 0 retrying, 1 refused/);
     for (const path of ['reports', 'ledger', 'game/guilds', 'game/leaderboards', 'game/webhooks']) {
       await page.goto(`${world.origin}/#/${path}`);
       await shows('.empty', `no ${path.split('/').pop()}`);
@@ -121,12 +126,8 @@ async function settleGifts(game) {
 
     await page.goto(`${world.origin}/#/game/messages`);
     await page.getByLabel('State').selectOption('Failed');
-    for (const [verb, gold] of [['Retry', 5], ['Discard', 70]]) {
-      await page.locator('tr', { hasText: `"gold":${gold}` }).getByRole('button', { name: verb }).click();
-      await confirm(verb, 'the rule is fixed');
-    }
     await shows('main', /0 failed, 0 retrying, 1 refused.*No kept messages/);
-    assert.deepEqual(await command({ command: 'balance', character: 'Bo' }), { gold: 5 });
+    await until(async () => (await command({ command: 'balance', character: 'Bo' })).gold === 5);
   } finally {
     players.forEach((it) => it.leave());
     if (fixed?.kill('SIGKILL')) await once(fixed, 'exit');

@@ -24,7 +24,8 @@ struct Rent {
 
 /// The part of the test game that reads the table.
 pub fn plugin(app: &mut App) {
-    app.table::<Rate>(Content { path: TABLE, bytes: b"price\n1\n" }).resource::<Rent>();
+    app.table::<Rate>(Content { path: TABLE, bytes: b"price\n1\n" });
+    app.on_merged(|ctx, other: Rent| ctx.resource_mut::<Rent>().map(|rent| rent.total += other.total));
     app.every(Duration::from_millis(1), |ctx| {
         let price = ctx.table::<Rate>()?[0].price;
         ctx.resource_mut::<Rent>().map(|rent| rent.total += price)

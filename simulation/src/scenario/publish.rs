@@ -93,7 +93,8 @@ fn set_up(setting: Setting, mut map: FrontierMap, Patch { edition, price }: Patc
         Setting::Trade | Setting::Splits => economy::app(Frontier::on(map), setting.parameters()),
         Setting::Instances => instances::app(Frontier::on(map), setting.parameters()),
     };
-    app.version(edition).track_setting("price", price).resource::<Rent>();
+    app.version(edition).track_setting("price", price);
+    app.on_merged(|ctx, other: Rent| ctx.resource_mut::<Rent>().map(|rent| rent.total += other.total));
     app.every(Duration::from_millis(1), move |ctx| ctx.resource_mut::<Rent>().map(|rent| rent.total += price));
     app
 }
