@@ -59,6 +59,8 @@ const MAP_WITHIN: Duration = Duration::from_secs(10);
 /// Longest time for a region to be tried by another build: the node itself gives its rules 4 s, and has to fetch the
 /// state.
 const RULES_WITHIN: Duration = Duration::from_secs(20);
+/// What a node allows for an entity of the greatest size.
+const TRIAL_PER_ENTITY: Duration = Duration::from_millis(16);
 /// Longest time for a region to be handed over: the node itself tries for 3 s.
 const MOVE_WITHIN: Duration = Duration::from_secs(6);
 /// Longest time for a request about operations: the node itself gives the leader 3 s.
@@ -470,9 +472,18 @@ impl AdminNode {
 
     /// Has it try whether its build can take a region over, or have a region that it owns wait for other rules.
     pub fn change_rules(&self, request: ChangeRulesRequest) -> BoxFuture<'_, Result<ChangeRulesReply, CallError>> {
+        self.change_rules_of(0, request)
+    }
+
+    /// The same, with the time that a trial on so many entities may take.
+    pub(crate) fn change_rules_of(
+        &self,
+        entities: u32,
+        request: ChangeRulesRequest,
+    ) -> BoxFuture<'_, Result<ChangeRulesReply, CallError>> {
         Box::pin(async move {
             let request = self.request(request);
-            self.within(RULES_WITHIN, self.grpc.clone().change_rules(request)).await
+            self.within(RULES_WITHIN + TRIAL_PER_ENTITY * entities, self.grpc.clone().change_rules(request)).await
         })
     }
 

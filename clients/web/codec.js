@@ -92,6 +92,8 @@ export const Code = Object.freeze({
   NoCharacter: 35,
   // The world is closed for maintenance, or was removed.
   Maintenance: 36,
+  // The game's rules cannot load the character.
+  Unloadable: 37,
 });
 
 // Why a message could not be read or written. Nothing else is thrown by this module.

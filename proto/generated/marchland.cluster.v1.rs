@@ -2289,6 +2289,9 @@ pub struct TickCount {
     pub due: u32,
     #[prost(uint32, tag = "3")]
     pub window_ms: u32,
+    /// by how much its ticks have fallen behind in the last minute
+    #[prost(uint32, tag = "4")]
+    pub lost_ms: u32,
 }
 /// The oldest message in any queue of a group.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3329,6 +3332,12 @@ pub enum TroubleKind {
     OldRules = 11,
     /// a region's hooks or map objects have failed, and wait for other rules
     WorkFailed = 12,
+    /// a handler keeps failing
+    HandlerFails = 13,
+    /// the rules cannot load characters that have signed in
+    LockedOut = 14,
+    /// a patch has left goods without an owner
+    UnclaimedGoods = 15,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3350,6 +3359,9 @@ impl TroubleKind {
             Self::NearLimit => "TROUBLE_KIND_NEAR_LIMIT",
             Self::OldRules => "TROUBLE_KIND_OLD_RULES",
             Self::WorkFailed => "TROUBLE_KIND_WORK_FAILED",
+            Self::HandlerFails => "TROUBLE_KIND_HANDLER_FAILS",
+            Self::LockedOut => "TROUBLE_KIND_LOCKED_OUT",
+            Self::UnclaimedGoods => "TROUBLE_KIND_UNCLAIMED_GOODS",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3368,6 +3380,9 @@ impl TroubleKind {
             "TROUBLE_KIND_NEAR_LIMIT" => Some(Self::NearLimit),
             "TROUBLE_KIND_OLD_RULES" => Some(Self::OldRules),
             "TROUBLE_KIND_WORK_FAILED" => Some(Self::WorkFailed),
+            "TROUBLE_KIND_HANDLER_FAILS" => Some(Self::HandlerFails),
+            "TROUBLE_KIND_LOCKED_OUT" => Some(Self::LockedOut),
+            "TROUBLE_KIND_UNCLAIMED_GOODS" => Some(Self::UnclaimedGoods),
             _ => None,
         }
     }

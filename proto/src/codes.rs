@@ -83,11 +83,13 @@ pub enum Code {
     NoCharacter = 35,
     /// The world is closed for maintenance, or was removed. Remedy: show the reason, and sign in later.
     Maintenance = 36,
+    /// The game's rules cannot load the character. Remedy: show the reason; the game's developers must fix the rules.
+    Unloadable = 37,
 }
 
 impl Code {
     /// Every code, for documentation and tests.
-    pub const ALL: [Code; 37] = [
+    pub const ALL: [Code; 38] = [
         Code::Ok,
         Code::WrongState,
         Code::Malformed,
@@ -125,6 +127,7 @@ impl Code {
         Code::Kicked,
         Code::NoCharacter,
         Code::Maintenance,
+        Code::Unloadable,
     ];
 
     /// The code to send in the `code` field. Older peers and clients do not know the specific token errors, so those are
@@ -180,7 +183,8 @@ mod tests {
         for code in Code::ALL {
             let (outer, cause) = (code.outer() as u32, code.cause());
             // Older clients stop at a code that they do not know, and show its reason. That is right for these.
-            let is_final = matches!(code, Code::Banned | Code::Kicked | Code::NoCharacter | Code::Maintenance);
+            let is_final =
+                matches!(code, Code::Banned | Code::Kicked | Code::NoCharacter | Code::Maintenance | Code::Unloadable);
             assert!(
                 outer <= Code::TooManyCharacters as u32 || is_final,
                 "{code:?} would be sent to older clients that do not know it"

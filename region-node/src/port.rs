@@ -79,6 +79,8 @@ pub struct RegionFacts {
     pub kept: KeptCounts,
     /// Describes the hooks and map objects that have failed here.
     pub failed_work: Option<String>,
+    /// Describes the characters that could not be loaded here.
+    pub locked_out: Option<String>,
 }
 
 /// An entry that was skipped, as every replica remembers it.

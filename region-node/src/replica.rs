@@ -344,6 +344,7 @@ impl<G: Game> Replica<G> {
             usage: self.usage,
             kept: self.region.game().kept(world),
             failed_work: self.region.game().failed_work(world),
+            locked_out: world.describe_locked_out(),
             tick: world.tick(),
             ticked_at: self.ticked_at,
             ticks: self.results.ticks.count(),

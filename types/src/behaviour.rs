@@ -117,6 +117,10 @@ pub enum Change {
     RealCosts,
     /// Inputs that follow a lost one are ignored until the edge repeats them, instead of ending the attach.
     RepeatedInputs,
+    /// A region records the characters that it cannot load, and tells their players so.
+    LockedOut,
+    /// An entity or a resource that is over its limit can be changed, as long as it does not grow.
+    Shrinking,
 }
 
 impl Change {
@@ -172,7 +176,9 @@ impl Change {
             | Self::OwedWork
             | Self::CallerShares
             | Self::RealCosts
-            | Self::RepeatedInputs => 7,
+            | Self::RepeatedInputs
+            | Self::LockedOut
+            | Self::Shrinking => 7,
         }
     }
 

@@ -385,6 +385,23 @@ pub enum Finding {
         /// What has failed in the first of them, and why.
         detail: String,
     },
+    /// A handler of the game keeps failing.
+    HandlerFails {
+        /// Its last failure, with its name, and for a script the file and the line.
+        detail: String,
+        /// The part that stays the same.
+        #[serde(skip)]
+        subject: String,
+    },
+    /// Players cannot enter, because the rules cannot load their characters.
+    LockedOut {
+        /// The names of the regions.
+        groups: String,
+        /// The characters of the first of them, and why.
+        detail: String,
+    },
+    /// A patch has left goods without an owner.
+    UnclaimedGoods,
     /// The oldest messages of some channels have not been taken for a long time.
     QueueStuck {
         /// The names of the sending groups.
@@ -392,7 +409,7 @@ pub enum Finding {
         /// The names of the receiving groups.
         to: String,
     },
-    /// Awake regions tick far less often than they should.
+    /// Awake regions tick less often than they should.
     SlowTicks {
         /// Which regions.
         groups: Groups,
@@ -502,6 +519,9 @@ impl Finding {
             | Self::ServicesLackRules { .. }
             | Self::MessagesFailed { .. }
             | Self::WorkFailed { .. }
+            | Self::HandlerFails { .. }
+            | Self::LockedOut { .. }
+            | Self::UnclaimedGoods
             | Self::QueueStuck { .. }
             | Self::SlowTicks { .. }
             | Self::QueueBehind { .. }
@@ -535,6 +555,7 @@ impl Finding {
                 *for_ms = (*for_ms).max(*other);
             }
             (Self::Divergence(own), Self::Divergence(other)) => return own.absorb(other),
+            (Self::HandlerFails { subject, .. }, Self::HandlerFails { subject: other, .. }) => return subject == other,
             (Self::MessagesFailed { count }, Self::MessagesFailed { count: other }) => *count += other,
             (
                 Self::CallsFail { calls, congested, unanswered },

@@ -119,6 +119,9 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
     match trouble.kind() {
         TroubleKind::HandlerHangs => Some(Finding::HandlerHangs { handler: trouble.name, detail: trouble.detail }),
         TroubleKind::WorkFailed => Some(Finding::WorkFailed { groups: trouble.name, detail: trouble.detail }),
+        TroubleKind::HandlerFails => Some(Finding::HandlerFails { subject: trouble.name, detail: trouble.detail }),
+        TroubleKind::LockedOut => Some(Finding::LockedOut { groups: trouble.name, detail: trouble.detail }),
+        TroubleKind::UnclaimedGoods => Some(Finding::UnclaimedGoods),
         TroubleKind::TaskFails => Some(Finding::TaskFails { task: trouble.name, reason: trouble.detail }),
         TroubleKind::Backup => Some(Finding::BackupFails { reason: trouble.detail }),
         TroubleKind::OldRules => Some(Finding::OldRules { reason: trouble.detail }),

@@ -13,9 +13,11 @@ use serde::Serialize;
 use super::facts::{NodeFacts, ReplicaFacts, ReplicaState, Seen};
 use super::{Finding, Groups, TICK_WITHIN};
 
-/// A region with a smaller share of its due ticks is slow. It leaves room for an overloaded node, which has a finding
-/// of its own, to halve the rate on purpose.
+/// A region with a smaller share of its due ticks is slow at once. It leaves room for a failover.
 const TICKS_MIN_PERCENT: u32 = 40;
+/// Below this share it is slow once it has lost a tenth of a minute. An unoptimised build is that slow by itself.
+const LASTING_TICKS_MIN_PERCENT: u32 = if cfg!(debug_assertions) && !cfg!(test) { TICKS_MIN_PERCENT } else { 90 };
+const LOST_MAX_MS: u32 = 6_000;
 /// Longer than a failover of the receiver and the retries after it.
 const QUEUED_MAX: Duration = Duration::from_secs(20);
 /// The share of an edge's calls that may be congested or unanswered.
@@ -52,7 +54,7 @@ impl Queue {
 /// The results of the groups that a node leads, and of its edge.
 pub(super) fn judge_results(node: &NodeFacts) -> Vec<Finding> {
     let led = || node.groups.iter().filter(|replica| replica.leads);
-    let ticks = judge_ticks(led().filter_map(|replica| Some((replica.group, tick_percent(replica)?))));
+    let ticks = judge_ticks(led().filter_map(|replica| Some((replica.group, Pace::of(replica)?))));
     let queues = Vec::from_iter(led().filter_map(|replica| Some((replica.group, replica.queue?))));
     let kinds = [QueueKind::Ledger, QueueKind::Service, QueueKind::Channel];
     let calls = node.edge.and_then(|edge| judge_calls(edge.calls?));
@@ -63,32 +65,46 @@ pub(super) fn judge_results(node: &NodeFacts) -> Vec<Finding> {
 /// that the followers take for the owner.
 pub(super) fn judge_followed_ticks(facts: &[&NodeFacts]) -> Vec<(Option<NodeId>, Finding)> {
     // A follower can be slower than its region, but not faster for long.
-    let mut best = BTreeMap::<GroupId, (u32, &ReplicaFacts)>::new();
+    let mut best = BTreeMap::<GroupId, (Pace, &ReplicaFacts)>::new();
     let mut led = BTreeSet::new();
     for replica in facts.iter().flat_map(|node| &node.groups) {
-        let Some(percent) = tick_percent(replica) else { continue };
+        let Some(pace) = Pace::of(replica) else { continue };
         led.extend(replica.leads.then_some(replica.group));
-        if best.get(&replica.group).is_none_or(|(known, _)| percent > *known) {
-            best.insert(replica.group, (percent, replica));
+        if best.get(&replica.group).is_none_or(|(known, _)| pace.percent > known.percent) {
+            best.insert(replica.group, (pace, replica));
         }
     }
     let mut by_owner = BTreeMap::<_, Vec<_>>::new();
-    for (group, (percent, replica)) in best.into_iter().filter(|(group, _)| !led.contains(group)) {
-        by_owner.entry(replica.leader.map(|leader| leader.node())).or_default().push((group, percent));
+    for (group, (pace, replica)) in best.into_iter().filter(|(group, _)| !led.contains(group)) {
+        by_owner.entry(replica.leader.map(|leader| leader.node())).or_default().push((group, pace));
     }
     by_owner.into_iter().filter_map(|(owner, regions)| Some((owner, judge_ticks(regions.into_iter())?))).collect()
 }
 
-/// `None` also for a region that has stalled, which is a finding of its own.
-fn tick_percent(replica: &ReplicaFacts) -> Option<u32> {
-    let is_ticking = matches!(replica.tick, Seen::Ago(ago) if ago <= TICK_WITHIN);
-    let is_current = is_ticking && !replica.is_asleep && replica.state == ReplicaState::Runs;
-    let TickCount { applied, due, .. } = replica.ticks.filter(|_| is_current)?;
-    applied.saturating_mul(100).checked_div(due)
+#[derive(Clone, Copy)]
+struct Pace {
+    percent: u32,
+    lost_ms: u32,
 }
 
-fn judge_ticks(regions: impl Iterator<Item = (GroupId, u32)>) -> Option<Finding> {
-    let slow = BTreeMap::from_iter(regions.filter(|(_, percent)| *percent < TICKS_MIN_PERCENT));
+impl Pace {
+    /// `None` also for a region that has stalled, which is a finding of its own.
+    fn of(replica: &ReplicaFacts) -> Option<Self> {
+        let is_ticking = matches!(replica.tick, Seen::Ago(ago) if ago <= TICK_WITHIN);
+        if !is_ticking || replica.is_asleep || replica.state != ReplicaState::Runs {
+            return None;
+        }
+        let TickCount { applied, due, lost_ms, .. } = replica.ticks?;
+        Some(Self { percent: applied.saturating_mul(100).checked_div(due)?, lost_ms })
+    }
+
+    fn is_slow(self) -> bool {
+        self.percent < if self.lost_ms > LOST_MAX_MS { LASTING_TICKS_MIN_PERCENT } else { TICKS_MIN_PERCENT }
+    }
+}
+
+fn judge_ticks(regions: impl Iterator<Item = (GroupId, Pace)>) -> Option<Finding> {
+    let slow = BTreeMap::from_iter(regions.filter(|(_, pace)| pace.is_slow()).map(|(id, pace)| (id, pace.percent)));
     let percent = slow.values().copied().min()?;
     Some(Finding::SlowTicks { groups: Groups(slow.into_keys().collect()), percent })
 }
@@ -127,4 +143,17 @@ pub(super) fn describe_calls(calls: u64, congested: u64, unanswered: u64) -> Str
         _ => format!("{refused}, and {waiting}"),
     };
     format!("of players' last {calls} calls, {outcomes}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_small_shortfall_counts_only_while_it_lasts() {
+        let is_slow = |percent, lost_ms| Pace { percent, lost_ms }.is_slow();
+        assert!(is_slow(54, 11_000) && is_slow(89, 6_600) && is_slow(39, 0));
+        assert!(!is_slow(80, 2_000), "one failover");
+        assert!(!is_slow(100, 20_000), "it has recovered");
+    }
 }

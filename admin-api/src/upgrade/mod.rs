@@ -403,10 +403,13 @@ async fn try_all(cluster: &AdminCluster, look: &Look, groups: &[GroupId], rules:
     let triers = triers.collect::<Result<Vec<_>, _>>()?;
     let tries = triers.into_iter().map(|(group, node)| async move {
         let untaken = |reason: String| UpgradeError::Untaken { group, rules, reason };
-        let reply = node.change_rules(request(group, rules, true)).await.map_err(|error| match error {
-            CallError::Refused { .. } => UpgradeError::Call(error),
-            CallError::NoAnswer { .. } => untaken(error.to_string()),
-        })?;
+        let reply =
+            node.change_rules_of(look.entities(group), request(group, rules, true)).await.map_err(
+                |error| match error {
+                    CallError::Refused { .. } => UpgradeError::Call(error),
+                    CallError::NoAnswer { .. } => untaken(error.to_string()),
+                },
+            )?;
         if Code::from_u32(reply.code) == Some(Code::Ok) { Ok(reply.patch) } else { Err(untaken(reply.reason)) }
     });
     futures::stream::iter(tries).buffered(TRIED_AT_ONCE).try_concat().await.map(Patch::from_iter)

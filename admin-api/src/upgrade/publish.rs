@@ -273,6 +273,10 @@ impl Plan {
 }
 
 impl Look {
+    pub(super) fn entities(&self, group: GroupId) -> u32 {
+        self.leader(group).map_or(0, |leader| leader.entities)
+    }
+
     fn is_halted(&self, group: GroupId) -> bool {
         self.leader(group).is_some_and(|leader| leader.halted_index != 0)
     }
@@ -309,7 +313,7 @@ impl Look {
         hosts.sort_by_key(|(rank, _)| std::cmp::Reverse(*rank));
         let mut silence = format!("no reachable node can run {group}: see `health`");
         for (_, node) in hosts {
-            match node.change_rules(request(group, rules, true)).await {
+            match node.change_rules_of(self.entities(group), request(group, rules, true)).await {
                 Ok(reply) => match Code::from_u32(reply.code) {
                     Some(Code::Ok) => return Ok(reply.patch),
                     Some(Code::Unavailable) => silence = reply.reason,

@@ -17,7 +17,7 @@ const RECEIVER: GroupId = GroupId::region(WorldId(1), RegionId(2));
 fn ticking(node: u32, applied: u32, due: u32) -> NodeFacts {
     let mut facts = well(node);
     facts.groups[2].leads = node == 1;
-    facts.groups[2].ticks = Some(TickCount { applied, due, window_ms: 10_000 });
+    facts.groups[2].ticks = Some(TickCount { applied, due, window_ms: 10_000, lost_ms: 0 });
     facts
 }
 

@@ -436,6 +436,10 @@ fn detach_order(key: SessionKey, goodbye: bool) -> DetachOrder {
 fn refusal_of(code: u32, reason: &str) -> Refusal {
     match Code::from_u32(code) {
         Some(Code::Goodbye) => Refusal::new(Code::Goodbye, "goodbye"),
+        Some(Code::Unloadable) => Refusal::new(
+            Code::Unloadable,
+            "this character cannot be loaded because of an error in the game; it is safe, and can enter after a fix",
+        ),
         Some(known) if known != Code::Ok => Refusal::new(known, reason),
         _ => Refusal::new(Code::Internal, format!("{reason}, code {code}")),
     }

@@ -6,6 +6,7 @@ use marchland_admin::health;
 use marchland_admin::health::facts::{DiskFacts, EdgeFacts, NodeFacts, ReplicaFacts, ReplicaState, Seen};
 use marchland_proto::cluster::{Trouble, TroubleKind};
 use marchland_raft::{Group, Role, Standing};
+use marchland_region::RegionFacts;
 use marchland_types::headroom::Headroom;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, LogIndex};
@@ -25,7 +26,7 @@ impl<C: Clock> NodeAdmin<C> {
         let troubles = self.services.troubles().into_iter().chain(groups.and_then(stuck_queues));
         let troubles =
             troubles.chain(self.backup_trouble()).chain(groups.map(|it| self.near_limits(it)).unwrap_or_default());
-        let troubles = troubles.chain(groups.and_then(|it| self.failed_work(it)));
+        let troubles = troubles.chain(groups.map(|it| self.game_troubles(it)).unwrap_or_default());
         NodeFacts {
             node: self.node,
             is_outside,
@@ -90,16 +91,32 @@ impl<C: Clock> NodeAdmin<C> {
         all.filter(|(id, _)| leads(groups, *id)).map(trouble).collect()
     }
 
-    /// The failed work of the regions that this node leads. One mistake usually fails in all of them.
-    fn failed_work(&self, groups: &Groups) -> Option<Trouble> {
+    /// What the game's developers or its game masters must deal with.
+    fn game_troubles(&self, groups: &Groups) -> Vec<Trouble> {
+        let mut all = self.failures.troubles();
+        all.extend(self.in_led_regions(groups, TroubleKind::WorkFailed, |facts| facts.failed_work));
+        all.extend(self.in_led_regions(groups, TroubleKind::LockedOut, |facts| facts.locked_out));
+        if self.services.with_unclaimed_goods().into_iter().any(|id| leads(groups, id)) {
+            all.push(Trouble { kind: TroubleKind::UnclaimedGoods.into(), ..Trouble::default() });
+        }
+        all
+    }
+
+    /// One trouble for all regions that this node leads, because one mistake usually shows in all of them.
+    fn in_led_regions(
+        &self,
+        groups: &Groups,
+        kind: TroubleKind,
+        describe: fn(RegionFacts) -> Option<String>,
+    ) -> Option<Trouble> {
         let led = self.replicas.all().into_iter().filter(|(id, _)| leads(groups, *id));
-        let mut failed = led.filter_map(|(id, it)| Some((id, it.region()?.facts().failed_work?)));
+        let mut failed = led.filter_map(|(id, it)| Some((id, describe(it.region()?.facts())?)));
         let (first, detail) = failed.next()?;
         let name = match failed.count() {
             0 => first.to_string(),
             others => format!("{first} and {others} more"),
         };
-        Some(Trouble { kind: TroubleKind::WorkFailed.into(), name, detail })
+        Some(Trouble { kind: kind.into(), name, detail })
     }
 
     /// The players on this node's edge, or those in its replicas if they are more.

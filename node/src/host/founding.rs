@@ -293,7 +293,8 @@ pub(crate) async fn found_later(
 
 /// Initialises groups, and waits for each to be led.
 async fn initialise_all(groups: Vec<(Group, BTreeSet<ReplicaId>)>) -> Result<(), Unfounded> {
-    let others_wait = groups.len() > FOUNDED_AT_ONCE;
+    // A group with one member needs no votes.
+    let others_wait = groups.len() > FOUNDED_AT_ONCE && groups.iter().any(|(_, members)| members.len() > 1);
     let founded = futures::stream::iter(groups).map(|(group, members)| async move {
         let mut status = group.watch();
         initialise(group.clone(), members).await?;

@@ -1,9 +1,9 @@
-//! Collects the failures of the game's handlers from the log, for the console.
+//! Collects the failures of the game's handlers from the log, for the console and for `health`.
 
 use std::fmt::Debug;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use marchland_proto::cluster::HandlerFailure;
+use marchland_proto::cluster::{HandlerFailure, Trouble, TroubleKind};
 use marchland_region_core::HANDLER_FAILED;
 use tracing::field::Field;
 use tracing::{Event, Subscriber};
@@ -13,13 +13,89 @@ use tracing_subscriber::layer::Context;
 const KEPT_MAX: usize = 50;
 const TEXT_MAX_BYTES: usize = 1024;
 
-/// The newest distinct failures, newest first. Clones share them.
+/// A handler keeps failing if it has failed so often, over at least so long. A replay fails often, but not for long.
+const STREAK_MIN: u64 = 3;
+const STREAK_MIN_MS: u64 = 5_000;
+/// A longer pause ends a streak. Hourly systems are within it.
+const PAUSE_MAX_MS: u64 = 70 * 60_000;
+/// The rules log each handler at most every ten seconds.
+const QUIET_MIN_MS: u64 = 30_000;
+
+/// Clones share them.
 #[derive(Clone, Default)]
-pub(crate) struct Failures(Arc<Mutex<Vec<HandlerFailure>>>);
+pub(crate) struct Failures(Arc<Mutex<Recent>>);
+
+/// Both lists have the newest first.
+#[derive(Default)]
+struct Recent {
+    distinct: Vec<HandlerFailure>,
+    streaks: Vec<Streak>,
+}
+
+/// The failures of one handler.
+struct Streak {
+    /// Of the last one.
+    text: String,
+    times: u64,
+    first_ms: u64,
+    last_ms: u64,
+    /// Before the last one.
+    pause_ms: u64,
+}
+
+fn subject(text: &str) -> &str {
+    text.split_once(": ").map_or(text, |(subject, _)| subject)
+}
+
+fn wall_ms() -> u64 {
+    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
+}
+
+impl Recent {
+    fn add(&mut self, text: String, times: Option<u64>, now_ms: u64) {
+        if let Some(times) = times {
+            let mut streak = Streak { text: text.clone(), times, first_ms: now_ms, last_ms: now_ms, pause_ms: 0 };
+            for known in self.streaks.extract_if(.., |known| subject(&known.text) == subject(&text)) {
+                let pause_ms = now_ms.saturating_sub(known.last_ms);
+                if pause_ms <= PAUSE_MAX_MS {
+                    streak = Streak { times: times + known.times, first_ms: known.first_ms, pause_ms, ..streak };
+                }
+            }
+            self.streaks.insert(0, streak);
+            self.streaks.truncate(KEPT_MAX);
+        }
+        let count = 1 + self.distinct.extract_if(.., |known| known.text == text).map(|known| known.count).sum::<u64>();
+        self.distinct.insert(0, HandlerFailure { text, last_ms: now_ms, count });
+        self.distinct.truncate(KEPT_MAX);
+    }
+
+    fn troubles(&self, now_ms: u64) -> Vec<Trouble> {
+        let keeps_failing = |streak: &&Streak| {
+            streak.times >= STREAK_MIN
+                && streak.last_ms >= streak.first_ms + STREAK_MIN_MS
+                && now_ms <= streak.last_ms + QUIET_MIN_MS.max(2 * streak.pause_ms)
+        };
+        let trouble = |Streak { text, .. }: &Streak| Trouble {
+            kind: TroubleKind::HandlerFails.into(),
+            name: subject(text).to_owned(),
+            detail: text.clone(),
+        };
+        self.streaks.iter().filter(keeps_failing).map(trouble).collect()
+    }
+}
 
 impl Failures {
+    fn recent(&self) -> MutexGuard<'_, Recent> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(crate) fn all(&self) -> Vec<HandlerFailure> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.recent().distinct.clone()
+    }
+
+    /// The handlers that keep failing.
+    pub(crate) fn troubles(&self) -> Vec<Trouble> {
+        self.recent().troubles(wall_ms())
     }
 }
 
@@ -28,20 +104,17 @@ impl<S: Subscriber> Layer<S> for Failures {
         if event.metadata().name() != HANDLER_FAILED {
             return;
         }
-        let mut parts = Vec::new();
+        let (mut parts, mut times) = (Vec::new(), None);
         event.record(&mut |field: &Field, value: &dyn Debug| match field.name() {
             "message" => parts.push(format!("{value:?}")),
             name @ ("handler" | "panic") => parts.push(format!("{name}: {value:?}")),
+            "times" => times = format!("{value:?}").parse().ok(),
             // The place and the tick would make every repetition a new failure.
             _ => {}
         });
         let mut text = parts.join("; ");
         text.truncate(text.floor_char_boundary(TEXT_MAX_BYTES));
-        let last_ms = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let count = 1 + all.extract_if(.., |known| known.text == text).map(|known| known.count).sum::<u64>();
-        all.insert(0, HandlerFailure { text, last_ms, count });
-        all.truncate(KEPT_MAX);
+        self.recent().add(text, times, wall_ms());
     }
 }
 
@@ -56,10 +129,32 @@ mod tests {
         let failures = Failures::default();
         tracing::subscriber::with_default(tracing_subscriber::registry().with(failures.clone()), || {
             (0..99).for_each(|number| tracing::warn!(name: HANDLER_FAILED, "failure {number}"));
-            (0..3).for_each(|tick| tracing::error!(name: HANDLER_FAILED, tick, panic = "no ore", "rules panicked"));
+            (0..3).for_each(
+                |tick| tracing::error!(name: HANDLER_FAILED, tick, panic = "no ore", times = 2, "rules panicked"),
+            );
             tracing::error!("something else");
         });
         let all = failures.all();
         assert_eq!((all.len(), all[0].count, &*all[0].text), (KEPT_MAX, 3, r#"rules panicked; panic: "no ore""#));
+        assert_eq!(Vec::from_iter(failures.recent().streaks.iter().map(|streak| streak.times)), [6]);
+    }
+
+    /// The last second at which a handler that fails at these seconds is reported.
+    fn reported_until(seconds: &[u64], times: Option<u64>) -> Option<u64> {
+        let mut recent = Recent::default();
+        for second in seconds {
+            recent.add(format!("patrol failed: entity {second} has no Home"), times, second * 1000);
+        }
+        (seconds[seconds.len() - 1]..20_000).take_while(|now| recent.troubles(now * 1000).len() == 1).last()
+    }
+
+    #[test]
+    fn a_handler_is_reported_while_it_keeps_failing() {
+        assert_eq!(reported_until(&[0, 10], Some(200)), Some(40), "a system");
+        assert_eq!(reported_until(&[0, 3600, 7200], Some(1)), Some(14_400), "an hourly one");
+        assert_eq!(reported_until(&[0, 10], Some(1)), None, "only twice");
+        assert_eq!(reported_until(&[0, 1, 2], Some(200)), None, "a replay");
+        assert_eq!(reported_until(&[0, 5000, 10_000], Some(1)), None, "unrelated failures");
+        assert_eq!(reported_until(&[0, 10, 20], None), None, "a player's wrong arguments");
     }
 }

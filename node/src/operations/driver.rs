@@ -28,8 +28,9 @@ const STEP_EVERY: Duration = Duration::from_millis(50);
 const BALANCE_EVERY: Duration = Duration::from_secs(1);
 /// An operation ends when one leader has waited so long in one state. It must not hold its regions for ever.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Nodes may have hundreds of megabytes to load, and a world thousands of regions to switch.
+/// Nodes may have hundreds of megabytes to load.
 const PUBLISH_PATIENCE: Duration = Duration::from_mins(2);
+const PATIENCE_PER_REGION: Duration = Duration::from_millis(150);
 /// A new node may have gigabytes to fetch.
 const NODES_PATIENCE: Duration = Duration::from_mins(30);
 /// Each look asks every node about all of its groups.
@@ -122,7 +123,8 @@ impl<S: Seams> Operations<S> {
             Some(Change::Replicas(_) | Change::Groups(_)) => (Duration::MAX, false),
             Some(Change::Nodes(_)) if !prepares && all.placement.is_some() => (Duration::MAX, false),
             Some(Change::Nodes(_) | Change::Replica(_)) => (NODES_PATIENCE, true),
-            Some(Change::Publish(_)) => (PUBLISH_PATIENCE, prepares),
+            Some(Change::Publish(_)) if prepares => (PUBLISH_PATIENCE, true),
+            Some(Change::Publish(_)) => (PUBLISH_PATIENCE + PATIENCE_PER_REGION * all.regions, false),
             _ => (PATIENCE, prepares),
         };
         let is_late = waited > patience;

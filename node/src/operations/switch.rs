@@ -25,7 +25,10 @@ use crate::game::loaded::Loaded;
 use crate::seams::Seams;
 
 /// Each switch decodes its region's state twice, and more of them would lengthen each other's pauses.
-const AT_ONCE: usize = 2;
+const BUSY_AT_ONCE: usize = 2;
+/// The switch of a small region without players mostly waits for its group to wake and to commit.
+const QUIET_AT_ONCE: usize = 64;
+const QUIET_ENTITIES_MAX: u32 = 500;
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const LOOK_WHILE_BEHIND_EVERY: Duration = Duration::from_millis(100);
 /// A region's owner lifts a barrier after 5 s at the latest.
@@ -63,6 +66,11 @@ impl Refusals {
 
 fn id_of(loaded: &Loaded) -> RulesId {
     RulesId::from((loaded.version.rules_version, loaded.version.content_hash))
+}
+
+fn is_quiet(region: &dyn RegionPort) -> bool {
+    let facts = region.facts();
+    facts.sessions == 0 && facts.entities <= QUIET_ENTITIES_MAX
 }
 
 fn is_behind(region: &dyn RegionPort, target: &Loaded) -> bool {
@@ -220,7 +228,9 @@ impl<S: Seams> Operations<S> {
                 tracing::debug!(group = %group.id(), %error, "the region has not switched yet");
             }
         };
-        stream::iter(led).for_each_concurrent(AT_ONCE, switch).await;
+        let (quiet, busy): (Vec<_>, Vec<_>) = led.into_iter().partition(|(_, region)| is_quiet(&**region));
+        stream::iter(busy).for_each_concurrent(BUSY_AT_ONCE, switch).await;
+        stream::iter(quiet).for_each_concurrent(QUIET_AT_ONCE, switch).await;
         Ok(())
     }
 

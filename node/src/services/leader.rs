@@ -283,7 +283,7 @@ impl<S: Seams> Leader<S> {
             if Instant::now() >= heartbeat_at {
                 raft.majority_ago().filter(|ago| *ago <= MAJORITY_WITHIN).ok_or(Interrupted::NoMajority)?;
                 term.listeners.heartbeat();
-                self.read_headroom(&term).await?;
+                self.read_gauges(&term).await?;
                 let unacknowledged: u64 = self.outboxes(setup.groups).await?.iter().map(|(_, count)| count).sum();
                 backlog.set(inbox.len() as u64 + unacknowledged);
                 heartbeat_at = Instant::now() + HEARTBEAT_EVERY;
@@ -395,11 +395,16 @@ impl<S: Seams> Leader<S> {
         if has_other_keys { Err(Interrupted::Split) } else { Ok(()) }
     }
 
-    async fn read_headroom(&self, term: &Term) -> Result<(), Interrupted> {
+    async fn read_gauges(&self, term: &Term) -> Result<(), Interrupted> {
         let services = self.services()?;
         let keys = if term.has_keys() { services.headroom_keys() } else { Vec::new() };
         let records = keys.iter().zip(self.get_many(&term.split, &keys).await?);
         self.hub.set_headroom(self.group.group().id(), records.filter_map(|(key, it)| services.headroom(key, &it?)));
+        let has_unclaimed = match services.unclaimed_keys() {
+            Some(keys) if term.has_keys() => !self.range(&term.split, &keys.start..&keys.end, 1).await?.is_empty(),
+            Some(_) | None => false,
+        };
+        self.hub.set_unclaimed_goods(self.group.group().id(), has_unclaimed);
         Ok(())
     }
 

@@ -108,6 +108,7 @@ struct Tables {
     /// For each handler, the abandoned threads that still run it.
     hung: BTreeMap<&'static str, usize>,
     headroom: BTreeMap<GroupId, Vec<Headroom>>,
+    has_unclaimed_goods: BTreeMap<GroupId, bool>,
     streams: u64,
     newest_group: u32,
     errands: VecDeque<(CharacterId, Bytes)>,
@@ -217,6 +218,15 @@ impl ServiceHub {
     /// It is out of date for a group that this node does not lead.
     pub(crate) fn low_headroom(&self) -> BTreeMap<GroupId, Vec<Headroom>> {
         self.tables().headroom.clone()
+    }
+
+    fn set_unclaimed_goods(&self, group: GroupId, has_any: bool) {
+        self.tables().has_unclaimed_goods.insert(group, has_any);
+    }
+
+    /// It is out of date for a group that this node does not lead.
+    pub(crate) fn with_unclaimed_goods(&self) -> Vec<GroupId> {
+        self.tables().has_unclaimed_goods.iter().filter(|(_, has_any)| **has_any).map(|(group, _)| *group).collect()
     }
 
     pub(crate) fn troubles(&self) -> Vec<Trouble> {

@@ -7,11 +7,12 @@ use crate::component::{Component, OnGhosts, Registry};
 use crate::context::{PathWanted, PathWork, Route, SearchLanes, Searches};
 use crate::downtime::{Downtime, SleptSince};
 use crate::game::Game;
+use crate::locked_out::LockedOut;
 use crate::muted::Muted;
 use crate::step::{Dash, Flight};
 use crate::wall::{ForeignWalls, Solid};
 
-const OPTIONAL: [&str; 14] = [
+const OPTIONAL: [&str; 15] = [
     Muted::NAME,
     Dash::NAME,
     Solid::NAME,
@@ -26,6 +27,7 @@ const OPTIONAL: [&str; 14] = [
     Secret::NAME,
     Downtime::NAME,
     SleptSince::NAME,
+    LockedOut::NAME,
 ];
 
 impl Registry {
@@ -49,6 +51,7 @@ impl Registry {
         registry.add_lasting_resource_if_free::<Secret>();
         registry.add_lasting_resource_if_free::<Downtime>();
         registry.add_lasting_resource_if_free::<SleptSince>();
+        registry.add_lasting_resource_if_free::<LockedOut>();
         registry.add_resource_if_free::<ForeignWalls>();
         registry.add_resource_if_free::<Searches>();
         registry.add_resource_if_free::<PathWork>();

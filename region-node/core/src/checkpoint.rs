@@ -172,6 +172,7 @@ impl State {
 
     fn take_section(&mut self, section: u64, input: &mut Reader<'_>) -> Result<(), CodecError> {
         let slots = self.slots.end;
+        let (tag, is_current) = (section as u32, self.components.unchanged.contains(&(section as u32)));
         match section {
             1 => self.core = Core::take(input)?,
             2 => self.genesis = take_messages::<Genesis>(input)?.pop().map(Arc::new),
@@ -209,8 +210,8 @@ impl State {
                 self.dead_letters = DeadLetters::take(stored)?;
             }
             BORDERS => self.borders = Borders::take(input)?,
-            RESOURCES.. => self.components.resource_column(section as u32).take(RESOURCE_SLOT + 1, input)?,
-            component => self.components.column((component - COMPONENTS) as u32).take(slots, input)?,
+            RESOURCES.. => self.components.resource_column(tag).take(RESOURCE_SLOT + 1, is_current, input)?,
+            _ => self.components.column(tag).take(slots, is_current, input)?,
         }
         Ok(())
     }
@@ -294,7 +295,10 @@ impl<G: Game> Region<G> {
 
     #[inline(never)]
     fn decode_as(game: Arc<G>, bytes: &[u8], any_rules: bool) -> Result<Self, DecodeError> {
-        let state = State::decode(Registry::of(&*game), bytes)?;
+        let state = State::decode(
+            Registry { unchanged: game.unchanged_types(StoredState(bytes)), ..Registry::of(&*game) },
+            bytes,
+        )?;
         let mut ground = None;
         if let Some(genesis) = &state.genesis {
             let (wanted, found) = (state.core.rules(), RulesId::of(&*game));
@@ -338,7 +342,7 @@ impl<'a> StoredState<'a> {
         let (_, _, bytes) = sections.find(|(section, _, _)| *section == RESOURCES + u64::from(R::TAG))?;
         let mut registry = Registry::default();
         registry.add_resource::<R>();
-        registry.resource_column(R::TAG).take(RESOURCE_SLOT + 1, &mut Reader::new(bytes)).ok()?;
+        registry.resource_column(R::TAG).take(RESOURCE_SLOT + 1, false, &mut Reader::new(bytes)).ok()?;
         registry.resource().cloned()
     }
 }

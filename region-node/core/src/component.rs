@@ -5,6 +5,7 @@
 
 use std::any::Any;
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -129,6 +130,10 @@ pub(crate) trait Column: Send + Sync {
     fn take_row(&mut self, slot: u32, bytes: &[u8]) -> Result<OldRow, CodecError>;
     /// Decodes a row without storing it.
     fn decode_row(&self, bytes: &[u8]) -> OldRow;
+    /// Whether [`Column::take_row`] would succeed.
+    fn can_load(&self, bytes: &[u8]) -> bool;
+    /// The encoded size of a row that this column has had.
+    fn old_row_len(&self, old: &OldRow) -> usize;
     fn has_row(&self, slot: u32) -> bool;
     fn shift_ms(&mut self, slot: u32, later_ms: i64);
     /// The same, as a whole or, if the component panics, not at all.
@@ -139,7 +144,8 @@ pub(crate) trait Column: Send + Sync {
     fn sum(&self) -> u64;
     fn full_sum(&self) -> u64;
     fn put(&self, out: &mut Writer);
-    fn take(&mut self, slots: u32, input: &mut Reader<'_>) -> Result<(), CodecError>;
+    /// `is_current` skips the [`Loader`].
+    fn take(&mut self, slots: u32, is_current: bool, input: &mut Reader<'_>) -> Result<(), CodecError>;
     /// Slots with a row, ascending.
     fn slots(&self) -> Vec<u32>;
 }
@@ -163,7 +169,11 @@ impl<T: Row> Typed<T> {
     fn load(&self, bytes: &[u8]) -> Result<T, CodecError> {
         let unreadable = CodecError::Invalid("they were written for another definition of the type");
         let loaded = self.loader.as_ref().map(|load| load(bytes).ok_or(unreadable)).transpose()?;
-        let mut input = Reader::new(loaded.as_deref().unwrap_or(bytes));
+        Self::read(loaded.as_deref().unwrap_or(bytes))
+    }
+
+    fn read(bytes: &[u8]) -> Result<T, CodecError> {
+        let mut input = Reader::new(bytes);
         let row = T::take(&mut input)?;
         input.finish().map(|()| row)
     }
@@ -209,6 +219,17 @@ impl<T: Row> Column for Typed<T> {
         Self::boxed(T::take(&mut Reader::new(bytes)).ok())
     }
 
+    fn can_load(&self, bytes: &[u8]) -> bool {
+        // The decoder is the game's code.
+        catch_unwind(AssertUnwindSafe(|| self.load(bytes).is_ok())).unwrap_or(false)
+    }
+
+    fn old_row_len(&self, old: &OldRow) -> usize {
+        let mut out = Writer::new();
+        old.as_ref().and_then(|old| old.downcast_ref::<T>()).inspect(|row| row.put(&mut out));
+        out.as_slice().len()
+    }
+
     fn has_row(&self, slot: u32) -> bool {
         self.table.get(slot).is_some()
     }
@@ -252,8 +273,9 @@ impl<T: Row> Column for Typed<T> {
         self.table.put(out);
     }
 
-    fn take(&mut self, slots: u32, input: &mut Reader<'_>) -> Result<(), CodecError> {
-        self.table = Table::take_with(self.seed, slots, input, |bytes| self.load(bytes))?;
+    fn take(&mut self, slots: u32, is_current: bool, input: &mut Reader<'_>) -> Result<(), CodecError> {
+        let load = |bytes: &[u8]| if is_current { Self::read(bytes) } else { self.load(bytes) };
+        self.table = Table::take_with(self.seed, slots, input, load)?;
         Ok(())
     }
 
@@ -288,6 +310,8 @@ pub struct Registry {
     pub(crate) goods: Option<u32>,
     /// See [`Registry::omit_while_empty`].
     pub(crate) optional: Vec<&'static str>,
+    /// See [`Game::unchanged_types`](crate::Game::unchanged_types). It counts only while a state is decoded.
+    pub(crate) unchanged: Vec<u32>,
 }
 
 impl Registry {
@@ -381,6 +405,7 @@ impl Registry {
         let (on_ghosts, lasting) = (self.on_ghosts.clone(), self.lasting.clone());
         Self {
             optional: self.optional.clone(),
+            unchanged: Vec::new(),
             columns: share(&self.columns),
             resources: share(&self.resources),
             on_ghosts,

@@ -307,6 +307,12 @@ pub trait Game: Send + Sync + Sized + 'static {
         Ok(())
     }
 
+    /// The tags of the [encoded](Registry::add_encoded) components and resources that a state has in the form that
+    /// these rules write. Their values are read without their loaders.
+    fn unchanged_types(&self, _state: StoredState<'_>) -> Vec<u32> {
+        Vec::new()
+    }
+
     /// Like [`Game::accepts`], once the region is decoded. Returns what the upgrade would change, for operators.
     fn plan_upgrade(&self, _world: &World, _from: RulesId) -> Result<Vec<PatchItem>, String> {
         Ok(Vec::new())

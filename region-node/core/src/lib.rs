@@ -36,6 +36,7 @@ mod hash;
 mod invariants;
 mod inventory;
 pub mod level;
+mod locked_out;
 mod muted;
 mod profile;
 mod random;
@@ -107,7 +108,10 @@ pub use crate::upgrade::{
 pub use crate::view::RegionView;
 pub use crate::wall::{WALL_SIDE_MAX_M, WALLS_MAX};
 pub use crate::world::core::ORDERS_REMEMBERED;
-pub use crate::world::{AUTHORITY_MAX_M, Counters, EntityView, GHOST_SLOT, Lane, Near, RayHit, Sight, World};
+pub use crate::world::{AUTHORITY_MAX_M, Counters, EntityView, GHOST_SLOT, Lane, Measured, Near, RayHit, Sight, World};
 
 /// The name of each `tracing` event that reports a failed handler. Nodes collect these for the console.
+///
+/// The message names the handler before its first colon. If the rules are at fault, the field `times` counts the
+/// failures since the handler's last event.
 pub const HANDLER_FAILED: &str = "handler failed";

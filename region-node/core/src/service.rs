@@ -278,6 +278,11 @@ pub trait Services: Send + Sync + 'static {
         None
     }
 
+    /// The keys of the parcels that a patch has left without an owner, if the game has goods.
+    fn unclaimed_keys(&self) -> Option<Range<Bytes>> {
+        None
+    }
+
     /// The key of the record that counts kept messages, if the game keeps any. At most one group has the record.
     fn kept_key(&self) -> Option<Bytes> {
         None

@@ -65,7 +65,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
             self.in_background(move || Bytes::from(view.encode())).await
         };
         Some(match state.await {
-            Ok(state) => self.run_trial(move || preview_publish(&game, &state)).await,
+            Ok(state) => self.run_trial(state.len(), move || preview_publish(&game, &state)).await,
             Err(fault) => Err(fault.reason),
         })
     }

@@ -21,6 +21,8 @@ use crate::port::RulesFacts;
 
 /// How long rules may take to take over a copy. The region stands still meanwhile.
 const TRY_WITHIN: Duration = Duration::from_secs(4);
+/// They get a further second for each part of this size, because a migration reads every value.
+const TRIED_BYTES_PER_SECOND: usize = 2 << 20;
 
 impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     pub(super) fn fit_of_rules(&self) -> Fit {
@@ -154,13 +156,15 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     /// Tries this build's rules on a copy.
     pub(super) fn tries(&self, bytes: Bytes) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
         let game = self.game();
-        self.run_trial(move || preview_rules(&game, &bytes))
+        self.run_trial(bytes.len(), move || preview_rules(&game, &bytes))
     }
 
     pub(super) fn run_trial(
         &self,
+        state_bytes: usize,
         trial: impl FnOnce() -> Result<Vec<PatchItem>, Untaken> + Send + 'static,
     ) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
+        let within = TRY_WITHIN + Duration::from_secs((state_bytes / TRIED_BYTES_PER_SECOND) as u64);
         let (done, result) = oneshot::channel();
         let submitted = self.executor.submit_background(
             self.group,
@@ -171,9 +175,9 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         );
         Box::pin(async move {
             submitted.map_err(|error| error.to_string())?;
-            match tokio::time::timeout(TRY_WITHIN, result).await {
+            match tokio::time::timeout(within, result).await {
                 Ok(tried) => tried.unwrap_or_else(|_| Err("the new rules crashed their trial thread".into())),
-                Err(_) => Err(format!("the trial of the new rules did not finish within {} s", TRY_WITHIN.as_secs())),
+                Err(_) => Err(format!("the trial of the new rules did not finish within {} s", within.as_secs())),
             }
         })
     }

@@ -8,6 +8,8 @@ use std::time::Duration;
 use marchland_proto::cluster::TickCount;
 
 const WINDOW: Duration = Duration::from_secs(10);
+/// Lost time is summed over this longer window, in which a smaller shortfall stands out from a failover.
+const LONG_WINDOW: Duration = Duration::from_mins(1);
 /// The window moves in steps of this length.
 const SPAN: Duration = Duration::from_secs(1);
 /// A longer pause counts as this long, so that one failover or outage does not make a whole window slow. Health reports
@@ -46,13 +48,17 @@ impl TickWindow {
     fn close_span(&mut self) {
         self.closed.push_back(std::mem::take(&mut self.open));
         let mut length: Duration = self.closed.iter().map(|span| span.length).sum();
-        while let Some(oldest) = self.closed.pop_front_if(|oldest| length - oldest.length >= WINDOW) {
+        while let Some(oldest) = self.closed.pop_front_if(|oldest| length - oldest.length >= LONG_WINDOW) {
             length -= oldest.length;
         }
-        self.count = (length >= WINDOW).then(|| TickCount {
-            applied: self.closed.iter().map(|span| span.applied).sum(),
-            due: self.closed.iter().map(|span| span.due).sum::<f64>().round() as u32,
-            window_ms: length.as_millis() as u32,
+        let lost_s = |span: &Span| span.length.as_secs_f64() * (1.0 - f64::from(span.applied) / span.due);
+        let lost_ms = (1000.0 * self.closed.iter().map(lost_s).sum::<f64>()).round() as u32;
+        let mut sum = Span::default();
+        self.count = self.closed.iter().rev().find_map(|span| {
+            sum =
+                Span { length: sum.length + span.length, applied: sum.applied + span.applied, due: sum.due + span.due };
+            let (due, window_ms) = (sum.due.round() as u32, sum.length.as_millis() as u32);
+            (sum.length >= WINDOW).then_some(TickCount { applied: sum.applied, due, window_ms, lost_ms })
         });
     }
 
@@ -84,6 +90,22 @@ mod tests {
         assert_eq!(percentages(TICK, [50; 201]), [100]);
         assert_eq!(percentages(WATCHED, [250; 41]), [100]);
         assert_eq!(percentages(TICK, [250; 41]), [20]);
+    }
+
+    #[test]
+    fn lost_time_is_summed_over_a_minute() {
+        let lost_ms = |pauses_ms: &[u64]| {
+            let (mut window, mut now) = (TickWindow::default(), Duration::ZERO);
+            for pause_ms in pauses_ms {
+                now += Duration::from_millis(*pause_ms);
+                window.tick(now, TICK);
+            }
+            window.count().unwrap().lost_ms
+        };
+        assert_eq!(lost_ms(&[50; 2000]), 0);
+        assert_eq!(lost_ms(&[100; 201]), 10_000);
+        assert_eq!(lost_ms(&[100; 2001]), 30_000);
+        assert_eq!(lost_ms(&[&[100; 201][..], &[50; 1200]].concat()), 0);
     }
 
     #[test]

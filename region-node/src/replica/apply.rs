@@ -131,7 +131,7 @@ impl<G: Game> Replica<G> {
         if let Some((handler, text)) = self.region.take_last_panic() {
             tracing::error!(
                 name: marchland_region_core::HANDLER_FAILED,
-                group = %self.group, entry = %position, tick = %self.region.tick(), %handler, panic = text,
+                group = %self.group, entry = %position, tick = %self.region.tick(), %handler, panic = text, times = 1,
                 "rules panicked; the handler's work had no effect"
             );
         }

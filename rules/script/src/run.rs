@@ -19,6 +19,7 @@ use crate::game::{Game, Id};
 use crate::limits::{PRINTED_LINE_MAX_BYTES, PRINTED_LINES_MAX};
 use crate::live::Live;
 use crate::mistake::{Mistake, missing_plugin};
+use crate::output::Output;
 use crate::pack::RULES_FOLDER;
 use crate::stubs::STUBS_FOLDER;
 use crate::tests::Trial;
@@ -323,9 +324,16 @@ impl Env<'_, '_, '_> {
     /// Ends a run, and writes back the components that it has changed.
     pub(crate) fn finish<T>(&mut self, result: Outcome<T>) -> Result<T, Box<Stop>> {
         let result = result.and_then(|value| self.write_back().map(|()| value)).map_err(|failure| self.stop(failure));
-        // These make the handler run again, and print again.
-        if !result.as_ref().is_err_and(|stop| matches!(stop.error, Error::NotLoaded | Error::Remote(_))) {
-            self.print_all();
+        match result.as_ref().map_err(|stop| &stop.error) {
+            // The handler runs again, and prints again.
+            Err(Error::NotLoaded) => {}
+            // So it does across the border, but only if it has a caller and needs nothing here.
+            Err(Error::Remote(_)) if matches!(self.host.game.output, Output::Log(_)) => {}
+            Err(Error::Remote(_)) if !self.host.session.printed.is_empty() => {
+                self.host.session.printed.push("(rolled back at a region's border)".into());
+                self.print_all();
+            }
+            _ => self.print_all(),
         }
         result
     }

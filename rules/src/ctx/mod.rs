@@ -73,6 +73,8 @@ pub struct Ctx<'a> {
     pub(crate) needed: Cell<Option<Entity>>,
     /// Why a search of the running transaction may have missed an entity. Boxed, because each transaction moves it.
     failed_search: Cell<Option<Box<Error>>>,
+    /// The engine's count of writes when the running transaction began.
+    writes_before: usize,
     /// Where `subject` was before the running handler teleported it.
     began_at: Option<crate::Vec2>,
     /// The entity for whose sake the running call has moved its character to this region.
@@ -107,6 +109,7 @@ impl<'a> Ctx<'a> {
             removals: 0,
             needed,
             failed_search: Cell::new(None),
+            writes_before: 0,
             began_at: None,
             moved_for: None,
             is_forwarded: false,

@@ -5,11 +5,13 @@
 use std::any::TypeId;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use marchland_region_core::Measured;
+
 use super::Ctx;
 use crate::data::Stored;
 use crate::limits::{ENTITY_MAX_BYTES, RESOURCE_MAX_BYTES};
 use crate::wire::split_stored;
-use crate::{Component, Entity, Error, Message, Result, SeenBy, Wall, WallHeight};
+use crate::{Change, Component, Entity, Error, Message, Result, SeenBy, Wall, WallHeight};
 
 /// A write that needs work at the commit. Most components need none.
 pub(super) struct Touch {
@@ -44,7 +46,7 @@ pub(crate) fn settle_encoded(ctx: &mut Ctx<'_>, entity: Entity, code: u32) -> Re
 
 pub(crate) fn settle_encoded_resource(ctx: &mut Ctx<'_>, _: Entity, code: u32) -> Result {
     let size = ctx.raw.encoded_resource(code).map_or(0, |stored| split_stored(&stored).1.len());
-    check_resource_size(size, ctx.rules.app.resources[&code].ty.name)
+    check_resource_size(ctx, size, code, ctx.rules.app.resources[&code].ty.name)
 }
 
 pub(super) fn settle_component<M: Message>(ctx: &mut Ctx<'_>, entity: Entity) -> Result {
@@ -59,7 +61,8 @@ pub(super) fn settle_component<M: Message>(ctx: &mut Ctx<'_>, entity: Entity) ->
 fn check_entity_size(ctx: &Ctx<'_>, entity: Entity, written: &str) -> Result {
     let Some(slot) = ctx.raw.slot_of(entity) else { return Ok(()) };
     let what = || format!("after writing {written}, the bytes of all components of entity {entity}");
-    Error::check_limit(ctx.raw.components_len(slot) - ctx.backlog_len(entity), ENTITY_MAX_BYTES, what)
+    let size = ctx.raw.components_len(slot) - ctx.backlog_len(entity);
+    ctx.unless_shrunk(Measured::Slot(slot), Error::check_limit(size, ENTITY_MAX_BYTES, what))
 }
 
 fn settle_resource<M: Message>(ctx: &mut Ctx<'_>) -> Result {
@@ -69,14 +72,23 @@ fn settle_resource<M: Message>(ctx: &mut Ctx<'_>) -> Result {
         *value = value.clone();
     }
     let size = ctx.raw.resource::<Stored<M>>().map_or(0, |value| value.0.encode().len());
-    check_resource_size(size, M::NAME)
+    check_resource_size(ctx, size, M::CODE, M::NAME)
 }
 
-fn check_resource_size(size: usize, name: &str) -> Result {
-    Error::check_limit(size, RESOURCE_MAX_BYTES, || format!("the bytes of resource {name}"))
+fn check_resource_size(ctx: &Ctx<'_>, size: usize, code: u32, name: &str) -> Result {
+    let checked = Error::check_limit(size, RESOURCE_MAX_BYTES, || format!("the bytes of resource {name}"));
+    ctx.unless_shrunk(Measured::Resource(code), checked)
 }
 
 impl Ctx<'_> {
+    /// A migration can take a value over its limit. If every write then failed, no rule could bring it back.
+    fn unless_shrunk(&self, measured: Measured, checked: Result) -> Result {
+        let may_stay = checked.is_err()
+            && self.in_force(Change::Shrinking)
+            && !self.raw.has_grown_since(self.writes_before, measured);
+        if may_stay { Ok(()) } else { checked }
+    }
+
     /// Runs `work` as a nested transaction. If it fails, only its own writes are undone.
     #[inline]
     pub fn attempt<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
@@ -84,6 +96,7 @@ impl Ctx<'_> {
             (self.raw.savepoint(), self.touched.len(), self.unsent.len(), self.outbox.len());
         let (untold, refunds, moves) = (self.untold.len(), self.refunds.len(), self.moves.savepoint());
         let outer_search = self.failed_search.take();
+        let outer_writes = std::mem::replace(&mut self.writes_before, self.raw.write_count());
         let mut result = work(self);
         if let Some(error) = self.failed_search.replace(outer_search) {
             result = Err(*error);
@@ -91,6 +104,7 @@ impl Ctx<'_> {
         if self.touched.len() > touched && result.is_ok() {
             result = self.commit(touched).and(result);
         }
+        self.writes_before = outer_writes;
         if result.is_err() {
             self.raw.roll_back_to(savepoint);
             self.touched.truncate(touched);

@@ -24,7 +24,7 @@ pub(crate) mod slots;
 mod statement;
 mod supply;
 mod trail;
-mod unclaimed;
+pub(crate) mod unclaimed;
 mod waiting;
 
 pub use self::assets::{Asset, AssetForm, Assets, Binding};

@@ -1,11 +1,16 @@
 //! The built-in key that keeps the goods that a patch has left without an owner, until a game master hands them out.
 
+use std::ops::Range;
+
+use bytes::Bytes;
+
 use super::enclosure::insistent;
 use super::ledger::Desk;
 use super::line::{Party, Shipment};
 use crate::ctx::services::Room;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::service::mail::{Address, Draft, Mail};
+use crate::service::rows::row_keys;
 use crate::{App, Ctx, Entity, Forward, Message, OrRefuse, Result, ServiceCtx, Staff, Time};
 
 const CAUSE: &str = "unclaimed";
@@ -85,6 +90,10 @@ fn hand_out(cx: &mut ServiceCtx<'_>, _: &mut Unclaimed, UnclaimedHandOut { id, t
     let to = cx.find(&to)?.or_refuse(format!("there is no character {to:?}"))?;
     cx.give(id.to_string(), to.id, cx.goods(id.to_string())?, "handed out")?;
     cx.remove_row::<Parcel>(id)
+}
+
+pub(crate) fn parcel_keys() -> Range<Bytes> {
+    row_keys(&Address::of::<Unclaimed>(""), Parcel::CODE)
 }
 
 fn receiver() -> Party {

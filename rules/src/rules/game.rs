@@ -245,6 +245,10 @@ impl Game for Rules {
         self.check_stored(state)
     }
 
+    fn unchanged_types(&self, state: StoredState<'_>) -> Vec<u32> {
+        self.as_recorded(state)
+    }
+
     fn plan_upgrade(&self, world: &World, from: RulesId) -> Result<Vec<PatchItem>, String> {
         self.plan_patch(world, from)
     }

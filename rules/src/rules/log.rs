@@ -28,10 +28,17 @@ pub fn take_details(error: &Error) -> Option<String> {
     DETAILS.take().filter(|(known, _)| known == error).map(|(_, details)| details)
 }
 
+/// A handler that has failed.
+#[derive(Default)]
+struct Logged {
+    at: Option<Time>,
+    /// Its mistakes since then.
+    mistakes: u64,
+}
+
 #[derive(Default)]
 pub(crate) struct Log {
-    /// When each handler's failure was last logged.
-    logged: Mutex<BTreeMap<&'static str, Time>>,
+    logged: Mutex<BTreeMap<&'static str, Logged>>,
     /// The first panic of a service, or failure of a handler without a caller, since a test last looked.
     unseen: Mutex<Option<String>>,
     /// Whether a test also fails on a route's error, unless that is a refusal.
@@ -41,7 +48,8 @@ pub(crate) struct Log {
 impl Log {
     /// A handler that has no caller failed.
     pub(crate) fn failure(&self, handler: &'static str, error: &Error, now: Time) {
-        if let Some(text) = self.write(handler, error, now) {
+        let is_mistake = !matches!(error, Error::NoEntity(_) | Error::Congested | Error::Unseen | Error::Skipped);
+        if let Some(text) = self.write(handler, error, is_mistake, now) {
             self.unseen.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(text);
         }
     }
@@ -51,27 +59,34 @@ impl Log {
         match error {
             Error::Malformed(_) => {}
             Error::Panicked | Error::Script(_) | Error::TooFar { .. } => self.failure(route, error, now),
-            Error::Congested => drop(self.write(route, error, now)),
+            Error::Congested => drop(self.write(route, error, false, now)),
             _ if self.is_strict.load(Ordering::Relaxed) => self.failure(route, error, now),
-            _ => drop(self.write(route, error, now)),
+            // A player can cause the others with a wrong argument.
+            _ => {
+                let is_mistake = matches!(error, Error::Misused(_) | Error::NotRegistered { .. });
+                self.write(route, error, is_mistake, now);
+            }
         }
     }
 
-    fn write(&self, handler: &'static str, error: &Error, now: Time) -> Option<String> {
+    fn write(&self, handler: &'static str, error: &Error, is_mistake: bool, now: Time) -> Option<String> {
         let details = take_details(error);
         if error.is_refusal() || *error == Error::Crossing {
             tracing::debug!(target: "marchland_rules", "{handler} refused: {error}");
             return None;
         }
-        let mut logged = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
-        if logged.get(handler).is_some_and(|last| now - *last < REPEAT_AFTER) {
+        let mut all = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
+        let logged = all.entry(handler).or_default();
+        logged.mistakes += u64::from(is_mistake);
+        if logged.at.is_some_and(|last| now - last < REPEAT_AFTER) {
             return None;
         }
-        logged.insert(handler, now);
+        logged.at = Some(now);
+        let times = is_mistake.then(|| std::mem::take(&mut logged.mistakes));
         let hint = if matches!(error, Error::Remote(_)) { "; use `ctx.send` to change it" } else { "" };
         let text =
             format!("{handler} failed and was rolled back: {}{hint}", details.unwrap_or_else(|| error.to_string()));
-        tracing::warn!(name: HANDLER_FAILED, target: "marchland_rules", "{text}");
+        tracing::warn!(name: HANDLER_FAILED, target: "marchland_rules", times, "{text}");
         Some(text)
     }
 

@@ -87,6 +87,25 @@ impl Rules {
             .map_err(|refused| format!("{refused}. To keep the change, also raise app.version and upgrade"))
     }
 
+    /// The codes of the scripts' classes that have the definition with which a state was written.
+    pub(super) fn as_recorded(&self, state: StoredState<'_>) -> Vec<u32> {
+        let components = self.app.components.values().map(|it| (Role::Component, &it.ty));
+        let resources = self.app.resources.values().map(|it| (Role::Resource, &it.ty));
+        let classes = Vec::from_iter(components.chain(resources).filter(|(_, ty)| ty.id().is_none()));
+        if classes.is_empty() {
+            return Vec::new();
+        }
+        let recorded = state.resource::<Stored<Record>>().map(|record| record.0.types()).unwrap_or_default();
+        let is_unchanged = |(role, ty): &&(Role, &TypeInfo)| {
+            let [old, new] = [&recorded, &self.app.stored].map(|all| {
+                let stored = all.iter().find(|it| it.role == *role && it.name == ty.name)?;
+                Some((stored.versions.len(), &stored.versions.last()?.types.definitions))
+            });
+            old.is_some() && old == new
+        };
+        classes.iter().filter(is_unchanged).map(|(_, ty)| ty.code).collect()
+    }
+
     fn check_record(&self, state: StoredState<'_>, is_retired: impl Fn(&str) -> bool) -> Result<(), String> {
         let Some(Stored(record)) = state.resource::<Stored<Record>>() else { return Ok(()) };
         let (types, detail) =

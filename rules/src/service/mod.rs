@@ -25,7 +25,7 @@ pub(crate) mod mail;
 pub(crate) mod outside;
 pub(crate) mod queued;
 mod retired;
-mod rows;
+pub(crate) mod rows;
 pub(crate) mod run;
 mod sharing;
 pub(crate) mod standing;

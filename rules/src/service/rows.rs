@@ -1,10 +1,12 @@
 //! Rows: the part of a key's data that is too large for its state. A handler reads only the rows that it needs.
 
 use std::cmp::Reverse;
+use std::ops::Range;
 
 use bytes::Bytes;
 use marchland_region_core::service::{Pairs, Query, Space};
 
+use super::mail::Address;
 use super::{ServiceCtx, decode, encode};
 use crate::app::TypeInfo;
 use crate::limits::{ROW_KEY_MAX_BYTES, ROWS_READ_MAX, STATE_MAX_BYTES};
@@ -81,6 +83,12 @@ fn bytes_of(key: impl RowKey) -> Vec<u8> {
     bytes
 }
 
+/// The records of all of a key's rows of one type.
+pub(crate) fn row_keys(of: &Address, code: u32) -> Range<Bytes> {
+    let start = |code: u32| Space::Row.key(&[&of.bytes(), &code.to_be_bytes()]);
+    start(code)..start(code + 1)
+}
+
 impl ServiceCtx<'_> {
     pub(crate) fn row_key<R: Message>(&self, at: impl RowKey) -> Result<Bytes> {
         self.key_of_row(R::CODE, R::NAME, &bytes_of(at))
@@ -138,7 +146,7 @@ impl ServiceCtx<'_> {
     fn records_of(&self, code: u32, name: &'static str, from: &[u8], limit: usize) -> Result<Pairs> {
         Error::check_limit(limit, ROWS_READ_MAX, || "the rows of one read".into())?;
         let from = self.key_of_row(code, name, from)?;
-        let to = Space::Row.key(&[&self.mail.to.bytes(), &(code + 1).to_be_bytes()]);
+        let to = row_keys(&self.mail.to, code).end;
         let writes = &self.out.writes;
         let stored = self.read(Query::Range(from.clone(), to.clone(), writes.widen(&from..&to, limit)))?;
         Ok(writes.merge(&from..&to, limit, stored.clone()))

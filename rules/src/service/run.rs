@@ -108,6 +108,10 @@ impl Services for Rules {
         self.app.extensions.gauges.get(key)?(self, record)
     }
 
+    fn unclaimed_keys(&self) -> Option<std::ops::Range<Bytes>> {
+        self.app.goods.is_on.then(crate::goods::unclaimed::parcel_keys)
+    }
+
     fn kept_key(&self) -> Option<Bytes> {
         Some(Address::of::<Index>("").state_key())
     }

@@ -51,11 +51,11 @@ impl TestWorld {
     }
 
     fn sign_in(&mut self, account: &str, name: &str, options: &str) -> Entity {
-        let known = self.clients.iter().find(|(_, client)| client.name == name).map(|(entity, _)| *entity);
+        let entity_before = self.clients.iter().find(|(_, client)| client.name == name).map(|(entity, _)| *entity);
         let character = self.clients.len() as u64 + 1;
         let online_in =
-            known.filter(|entity| self.clients[entity].kept_in.is_none()).map(|entity| self.wait_for(entity));
-        let known = known.and_then(|entity| self.clients.remove(&entity));
+            entity_before.filter(|entity| self.clients[entity].kept_in.is_none()).map(|entity| self.wait_for(entity));
+        let known = entity_before.and_then(|entity| self.clients.remove(&entity));
         let mut client = known.unwrap_or_else(|| Client::new(character, name, account));
         // Like a server, it spreads new characters over the regions, which then hand them to the right one.
         let region = online_in.or(client.kept_in).unwrap_or((character as u32 - 1) % self.founded + 1);
@@ -68,7 +68,13 @@ impl TestWorld {
         let effects = self.country.effects.values().flat_map(|effects| &effects.attached);
         let attached =
             effects.filter(|answer| answer.character == client.character).map(|answer| answer.entity).next_back();
-        let entity = Entity(attached.filter(|entity| *entity != 0).expect("the character was not admitted"));
+        let Some(entity) = attached.filter(|entity| *entity != 0).map(Entity) else {
+            let cause = self.country.region(region).world().describe_locked_out();
+            // So that a test can catch the panic, publish a fix, and sign in again.
+            client.kept_in = Some(region);
+            self.clients.extend(entity_before.map(|entity| (entity, client)));
+            panic!("{}", cause.as_deref().unwrap_or("the character was not admitted"));
+        };
         self.clients.insert(entity, client);
         self.settle_at_home(entity);
         entity

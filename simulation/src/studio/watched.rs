@@ -241,6 +241,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.resumes(state)
     }
 
+    fn unchanged_types(&self, state: StoredState<'_>) -> Vec<u32> {
+        self.game.unchanged_types(state)
+    }
+
     fn accepts(&self, state: StoredState<'_>) -> Result<(), String> {
         self.game.accepts(state)
     }

@@ -67,6 +67,9 @@ impl Finding {
             Self::OldRules { .. } => "the published rules do not run everywhere".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
             Self::WorkFailed { .. } => "failed hooks or map objects are waiting for a fix".into(),
+            Self::HandlerFails { .. } => "a handler keeps failing".into(),
+            Self::LockedOut { .. } => "characters cannot be loaded".into(),
+            Self::UnclaimedGoods => "goods are unclaimed".into(),
             Self::MessagesFailed { .. } => "failed messages are waiting for an operator".into(),
             Self::QueueStuck { to, .. } => format!("messages to {to} are stuck"),
             Self::SlowTicks { groups, .. } => format!("ticks are slow: {groups}"),
@@ -184,7 +187,11 @@ impl Finding {
             Self::ServicesLackRules { groups } => {
                 format!("{groups}: calls wait, because no running host has the services' rules")
             }
-            Self::WorkFailed { groups, detail } => format!("in {groups}, {detail}"),
+            Self::WorkFailed { groups, detail } | Self::LockedOut { groups, detail } => {
+                format!("in {groups}, {detail}")
+            }
+            Self::HandlerFails { detail, .. } => detail.clone(),
+            Self::UnclaimedGoods => "a patch has removed the entity or the plugin that held some goods".into(),
             Self::MessagesFailed { count: 1 } => "1 message is kept because the rules failed on it".into(),
             Self::MessagesFailed { count } => format!("{count} messages are kept because the rules failed on them"),
             Self::QueueStuck { from, to } => format!("messages from {from} to {to} have waited for more than 30 s"),
@@ -377,6 +384,19 @@ impl Finding {
             Self::WorkFailed { .. } => {
                 "The nodes' logs have the file and the line. Fix the rule or the map, and publish it or upgrade the \
                  world. The work then runs again by itself."
+                    .into()
+            }
+            Self::HandlerFails { .. } => {
+                "Fix the rule, and publish it or upgrade the world. If the failure is expected, refuse instead.".into()
+            }
+            Self::LockedOut { .. } => {
+                "The nodes' logs have the file and the line. Fix the rule or the migration, and publish it or upgrade \
+                 the world. The characters are unchanged, and can then enter."
+                    .into()
+            }
+            Self::UnclaimedGoods => {
+                "List the parcels with `marchland admin ledger unclaimed`, and give each to a character with \
+                 `ledger hand-out`."
                     .into()
             }
             Self::MessagesFailed { .. } => {

@@ -44,6 +44,7 @@ impl<G: Game> Region<G> {
         let epoch = SessionEpoch(order.epoch);
         let slot = match self.world.slot_of_character(character) {
             Some(slot) => slot,
+            None if self.world.is_locked_out(character, epoch) => return Err(Code::Unloadable),
             None if let Some(stub) = self.world.stub(character) => return Err(stub_code(stub, epoch)),
             None => self.resume_dormant(character, epoch, &order.secret_hash, effects)?,
         };
@@ -82,6 +83,7 @@ impl<G: Game> Region<G> {
         let (character, epoch) = (CharacterId(order.character), SessionEpoch(order.epoch));
         match self.world.slot_of_character(character) {
             Some(slot) => self.world.state.sessions.get(slot).is_none_or(|session| epoch > session.epoch),
+            None if self.world.is_locked_out(character, epoch) => false,
             None => match (self.world.stub(character), self.world.state.dormants.get(character)) {
                 (Some(stub), _) => stub_code(stub, epoch) == Code::NotAdmitted,
                 (None, dormant) => dormant.is_none_or(|dormant| epoch > dormant.epoch),

@@ -87,6 +87,7 @@ impl<G: Game> Region<G> {
         if admit.carried.is_empty() && self.has_gone(character, MoveNumber(admit.move_number)) {
             return self.send_back_to(from, character, MessageBody::Admit(admit.clone()));
         }
+        self.world.let_in(character);
         let dormant = self.world.state.dormants.remove(character).map(|dormant| dormant.record).unwrap_or_default();
         let records = [&dormant, &admit.carried].into_iter().filter_map(|record| Record::take(record).ok());
         self.report_destroyed(records.collect(), Destruction::Erased, effects);

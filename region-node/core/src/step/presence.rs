@@ -69,6 +69,7 @@ impl<G: Game> Region<G> {
         let (secret_hash, name, account) = (admit.secret_hash.clone(), admit.name.clone(), admit.account.clone());
         let fresh = FreshSession { epoch, secret_hash, name, account, options: admit.options.clone() };
         let dormant = self.world.state.dormants.get(character).map(|dormant| dormant.record.clone());
+        let panics = self.world.state.core.counters.panics;
         let entered = match dormant.as_deref().or((!admit.carried.is_empty()).then_some(&admit.carried)) {
             None => self.enter(character, fresh, MoveNumber(admit.move_number), effects),
             Some(bytes) => match Record::take(bytes) {
@@ -91,7 +92,9 @@ impl<G: Game> Region<G> {
             if dormant.is_none() {
                 self.keep_carried(admit);
             }
+            self.world.lock_out(character, epoch, self.world.state.core.counters.panics > panics);
         } else {
+            self.world.let_in(character);
             self.world.state.borders.stubs.remove(character);
             self.direct(character, admit.directive.as_ref(), effects);
         }

@@ -1,11 +1,23 @@
 //! Reads components and resources.
 
+use std::collections::BTreeSet;
+
 use marchland_types::EntityId;
 
 use super::query::Among;
+use super::write::Undo;
 use super::{GHOST_SLOT, Near, World};
 use crate::codec::Writer;
-use crate::component::{Cell, Component};
+use crate::component::{Cell, Component, RESOURCE_SLOT};
+
+/// What has a limit on its size.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Measured {
+    /// All components of the entity in this slot.
+    Slot(u32),
+    /// The resource with this tag.
+    Resource(u32),
+}
 
 impl World {
     /// A component of an entity.
@@ -81,6 +93,29 @@ impl World {
             column.put_row(slot, &mut out);
         }
         out.as_slice().len()
+    }
+
+    /// Whether something takes more bytes than it did at a [`World::write_count`] of the running handler.
+    #[must_use]
+    pub fn has_grown_since(&self, count: usize, measured: Measured) -> bool {
+        let registry = &self.state.components;
+        let (mut seen, mut before, mut now) = (BTreeSet::new(), 0, Writer::new());
+        for write in self.journal.as_ref().and_then(|journal| journal.get(count..)).unwrap_or_default() {
+            let (columns, tag, slot, old) = match write {
+                Undo::Component(tag, slot, old) if measured == Measured::Slot(*slot) => {
+                    (&registry.columns, tag, *slot, old)
+                }
+                Undo::Resource(tag, old) if measured == Measured::Resource(*tag) => {
+                    (&registry.resources, tag, RESOURCE_SLOT, old)
+                }
+                _ => continue,
+            };
+            if seen.insert(*tag) {
+                before += columns[tag].old_row_len(old);
+                columns[tag].put_row(slot, &mut now);
+            }
+        }
+        now.as_slice().len() > before
     }
 
     /// A resource, once it has been written.

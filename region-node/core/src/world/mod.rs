@@ -26,6 +26,7 @@ use marchland_types::{
 };
 use rustc_hash::FxHashMap;
 
+pub use self::components::Measured;
 use self::core::Core;
 pub use self::core::Counters;
 use self::index::CellIndex;

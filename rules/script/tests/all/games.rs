@@ -83,3 +83,24 @@ func test_it(world: TestWorld) -> void:
     let failure = outcome.failure.unwrap();
     assert!(failure.contains("no route `helo`") && failure.ends_with("in test_it (rules/main.gd:7)"), "{failure}");
 }
+
+#[test]
+fn a_test_shows_what_a_handler_printed_before_it_failed_at_a_border() {
+    let script = "class Ore extends Component:
+	var left: int
+func plugin(app: App) -> void:
+	app.open_ground(200.0).route('mine', mine)
+func mine(ctx: Ctx, who: Entity) -> void:
+	print('mining')
+	for it in ctx.near(Vector2(100, 100), 10.0).filter(ctx.has.bind(Ore)): ctx.component(it, Ore).left += 1
+func test_it(world: TestWorld) -> void:
+	world.use_grid(2, 1)
+	for x in [94, 106]: world.spawn(Vector2(x, 100), Ore.new())
+	var ada := world.join('Ada')
+	world.place(ada, Vector2(96, 100))
+	world.act(ada, 'mine')";
+    let mut tests = Tests::new(&crate::pack(script)).unwrap();
+    let outcome = tests.run(&tests.list()[0]);
+    assert!(outcome.failure.is_some_and(|failure| failure.contains("border")));
+    assert_eq!(outcome.printed[..2], ["mining", "(rolled back at a region's border)"]);
+}

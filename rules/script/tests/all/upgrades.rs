@@ -1,5 +1,7 @@
 //! Changes to the scripts of a live world, and games in both languages.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
 use marchland::prelude::*;
 
 use crate::pack;
@@ -39,6 +41,75 @@ fn stored_classes_gain_fields_and_are_migrated() {
     world.upgrade(game(&format!("{third}{migration}{old}"), "hero.rank")).unwrap();
     world.join("Bob");
     assert_eq!([show(&mut world, ada), show(&mut world, bob)], ["squire 3"; 2]);
+}
+
+const JOB_AS_TEXT: &str = "class Hero extends Component:\n\tvar job := 'bard'\n";
+
+/// Version 2 of `Hero`, whose job is an expression of `old`.
+fn migrated(job: &str) -> String {
+    let old = JOB_AS_TEXT.replace("Hero extends Component", "Old extends Message");
+    format!(
+        "{old}class Hero extends Component:\n\tvar job: String\n\tstatic func migrate(old: Old) -> Hero:\n\
+         \t\tvar hero := Hero.new()\n\t\thero.job = {job}\n\t\treturn hero\n"
+    )
+}
+
+#[test]
+fn a_character_whose_migration_fails_is_locked_out_until_a_fix() {
+    let mut world = TestWorld::new(game(JOB_AS_TEXT, "hero.job"));
+    let bob = world.join("Bob");
+    world.leave(bob);
+    for job in ["{'smith': 'SMITH'}[old.job]", "{'cook': 'COOK'}[old.job]"] {
+        world.upgrade(game(&migrated(job), "hero.job")).unwrap();
+        let refusal = catch_unwind(AssertUnwindSafe(|| world.join("Bob"))).unwrap_err().downcast::<String>().unwrap();
+        assert_eq!(*refusal, "character 1 cannot enter, because its Hero cannot be read or migrated");
+    }
+    world.upgrade(game(&migrated("old.job.to_upper()"), "hero.job")).unwrap();
+    let ada = world.join("Ada");
+    assert_eq!(world.run(ada, |ctx| Ok(ctx.world().describe_locked_out())).unwrap(), None);
+    world.join("Bob");
+    assert_eq!(world.call::<ShowReply>(bob, "show", ()).unwrap().value, "BARD");
+}
+
+#[test]
+fn an_entity_that_a_migration_has_taken_over_its_limit_can_shrink_but_not_grow() {
+    let routes = "func resize(ctx: Ctx, who: Entity, length: int) -> void:\n\
+        \tctx.component(who, Hero).job = 'y'.repeat(length)\n";
+    let source = |classes: &str| {
+        pack(&format!(
+            "{classes}{routes}func plugin(app: App) -> void:\n\tapp.every_character(Hero).route('resize', resize)"
+        ))
+    };
+    #[derive(Message)]
+    struct Length {
+        length: i64,
+    }
+    let mut world = TestWorld::new(source(JOB_AS_TEXT));
+    let ada = world.join("Ada");
+    world.upgrade(source(&migrated("old.job.repeat(10_000)"))).unwrap();
+    let resize = |length| world.call_code(ada, marchland::code_of("resize"), Length { length }.encode()).is_ok();
+    assert_eq!([40_001, 40_000, 39_000, 39_001, 30_000, 33_000].map(resize), [false, true, true, false, true, false]);
+}
+
+#[test]
+fn only_changed_classes_are_read_by_the_scripts_when_a_state_is_loaded() {
+    use marchland::engine::testing::Script;
+    use marchland::engine::{Game, LogIndex, Region, StoredState};
+
+    let rules = |hero: &str, shown| game(&format!("{hero}class Pet extends Component: pass\n"), shown).rules().unwrap();
+    let first = rules(JOB_AS_TEXT, "1");
+    let mut script = Script::new(&first, Vec::new());
+    script.tick();
+    let mut region = Region::new(first.into());
+    (1..).zip(script.log()).for_each(|(index, entry)| drop(region.apply(LogIndex(index), entry).unwrap()));
+    let state = region.view().encode();
+    let unchanged = |hero: &str| {
+        let codes = rules(hero, "2").unchanged_types(StoredState::new(&state));
+        ["Hero", "Pet"].map(|name| codes.contains(&marchland::code_of(name)))
+    };
+    assert_eq!(unchanged(JOB_AS_TEXT), [true, true]);
+    assert_eq!(unchanged(&format!("{JOB_AS_TEXT}\tvar level := 1\n")), [false, true]);
+    assert_eq!(unchanged(&migrated("old.job")), [false, true]);
 }
 
 #[test]

@@ -1,0 +1,74 @@
+//! Runs each function of the scripts' API in an endless loop, in a world at its limits. It fails if a loop takes more
+//! than three times as long as an empty one, or more than a handler's memory.
+//!
+//! ```sh
+//! cargo run --release -p marchland-script --example api_cost [PART-OF-A-NAME]
+//! ```
+
+#![allow(clippy::disallowed_methods, reason = "a benchmark")]
+
+extern crate marchland_rules as marchland;
+
+mod rows;
+mod world;
+
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use marchland_gdscript::limits::MEMORY_MAX_BYTES;
+use peak_alloc::PeakAlloc;
+
+use crate::rows::Row;
+use crate::world::Bench;
+
+#[global_allocator]
+static HEAP: PeakAlloc = PeakAlloc;
+
+const RATIO_MAX: f64 = 3.0;
+/// A busy machine only ever adds time, so the least of several runs counts.
+const RUNS: usize = 3;
+
+struct Cost {
+    time: Duration,
+    bytes: usize,
+    /// Why the loop has ended.
+    end: String,
+}
+
+fn measure(work: impl FnOnce() -> String) -> Cost {
+    HEAP.reset_peak_usage();
+    let (began, before) = (Instant::now(), HEAP.current_usage());
+    let end = work();
+    Cost { time: began.elapsed(), bytes: HEAP.peak_usage().saturating_sub(before), end }
+}
+
+fn main() -> ExitCode {
+    let wanted = std::env::args().nth(1).unwrap_or_default();
+    let (all, missing) = (rows::all(), rows::missing());
+    assert!(missing.is_empty(), "rows.txt lacks {missing:?}");
+    let rows = Vec::from_iter(all.iter().filter(|row| row.is_baseline() || row.name.contains(&wanted)));
+    let mut bench = Bench::new(&rows);
+    let (mut empty, mut over) = (Duration::ZERO, Vec::new());
+    println!("{:<36} {:<12} {:>6} {:>6}  end", "function", "loop", "ratio", "MiB");
+    for (number, row @ Row { name, place, .. }) in rows.iter().enumerate() {
+        for form in place.forms() {
+            let mut cost = bench.run(number, row, *form);
+            for _ in 1..RUNS {
+                if row.is_baseline() || cost.time.div_duration_f64(empty) > RATIO_MAX {
+                    cost.time = cost.time.min(bench.run(number, row, *form).time);
+                }
+            }
+            if row.is_baseline() && *form == rows::Form::Plain {
+                empty = cost.time;
+            }
+            let (ratio, Cost { bytes, end, .. }) = (cost.time.div_duration_f64(empty), cost);
+            println!("{name:<36} {:<12} {ratio:>6.2} {:>6}  {end:.70}", format!("{form:?}"), bytes >> 20);
+            if ratio > RATIO_MAX || bytes > MEMORY_MAX_BYTES || end.contains("has an error") {
+                over.push(name);
+            }
+        }
+    }
+    over.dedup();
+    println!("{} of {} rows are over a limit, or wrong: {over:?}", over.len(), rows.len());
+    if over.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
