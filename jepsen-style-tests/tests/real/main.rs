@@ -35,6 +35,7 @@ mod lost_folder;
 mod lost_mounts;
 mod lost_parts;
 mod maps;
+mod mistakes;
 mod moving_borders;
 mod nodes;
 mod odd_replica;
@@ -221,6 +222,9 @@ const TESTS: &[Test] = &[
     shared(Gate, "stored_scripts: a stored game in GDScript replays", |scene| Box::pin(stored::scripts(scene))),
     shared(Gate, "dice: rolls are independent across worlds, regions, instances, refusals and a restore", |scene| {
         Box::pin(dice::run(scene))
+    }),
+    shared(Gate, "mistakes: health names a failing handler, a locked-out character and unclaimed goods", |scene| {
+        Box::pin(mistakes::run(scene))
     }),
     shared(Gate, "stored_published: a stored world keeps its published rules", |scene| {
         Box::pin(stored::published(scene))

@@ -18,6 +18,8 @@ use crate::region_time::RegionTime;
 
 /// How soon a region of a new owner falls asleep if nobody wants anything of it: edges that served players there have come by then.
 const SOON: Duration = Duration::from_millis(500);
+/// A new region sleeps as soon as it has exchanged its first messages, because the next ones wait for its turn.
+const NEW_UNTIL: Tick = Tick(8);
 /// Longest rest of a sleeping region's ticker: clocks may be set meanwhile.
 const REST_MAX_MS: u64 = 10_000;
 /// Rest of one that does not know the clock of the world yet.
@@ -76,7 +78,9 @@ impl<G: Game> Replica<G> {
         // An outage that it has leapt over must be on record before it sleeps, or its waking would count it again.
         let is_outdated = downtime_ms != Some(known_downtime_ms);
         if wanted {
-            self.wanted_at = Some(now);
+            if self.has_guests() || self.region.tick() >= NEW_UNTIL {
+                self.wanted_at = Some(now);
+            }
         } else if self.falls_asleep {
             // Its entry is on its way.
             return Next::Wait;
@@ -162,15 +166,15 @@ impl<G: Game> Replica<G> {
 
     /// Whether anybody wants anything of the region now.
     fn is_wanted(&self) -> bool {
-        let world = self.region.world();
+        self.has_guests() || !self.backlog.is_empty() || !self.deliveries.is_empty() || self.region.is_busy()
+    }
+
+    fn has_guests(&self) -> bool {
         !self.may_sleep()
-            || world.session_count() > 0
+            || self.region.world().session_count() > 0
             || self.hub.is_followed()
-            || !self.backlog.is_empty()
-            || !self.deliveries.is_empty()
             || !self.calls.is_empty()
             || self.outlets.ghosts.are_lively()
-            || self.region.is_busy()
     }
 
     /// A tick that was taken is not, or may not be, committed. Everything that may be missing is asked for again.

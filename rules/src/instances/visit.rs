@@ -9,6 +9,7 @@ use marchland_types::{RegionId, planted};
 
 use super::travel::{Destination, Passage, WORLD_CODE};
 use super::{EntryRefused, InstanceChange};
+use crate::app::EntityHook;
 use crate::data::Stored;
 use crate::map::{at_zero, is_free};
 use crate::rules::run_hooks;
@@ -343,7 +344,26 @@ impl Ctx<'_> {
         self.count_visitors();
         self.tell_watchers(InstanceChange::Joined { character });
         self.arrive(who);
-        run_hooks(self, if plan.is_map { &self.rules.app.hooks.map_entered } else { &plan.entered }, who);
+        if self.in_force(Change::OwedWork) {
+            self.start_visit_tasks(who, serial);
+        } else {
+            run_hooks(self, self.entry_hooks(), who);
+        }
         Ok(())
+    }
+
+    pub(crate) fn is_visiting(&self, who: Entity, serial: u64) -> bool {
+        self.is_open(serial) && self.visit(who).is_some_and(|visit| visit.inside == serial)
+    }
+}
+
+impl<'a> Ctx<'a> {
+    /// Those of this instance or further map.
+    pub(crate) fn entry_hooks(&self) -> &'a [EntityHook] {
+        match self.plan() {
+            Some(plan) if plan.is_map => &self.rules.app.hooks.map_entered,
+            Some(plan) => &plan.entered,
+            None => &[],
+        }
     }
 }

@@ -91,29 +91,26 @@ impl Rules {
         }
     }
 
-    /// An instance has slept through an upgrade. It is too late to refuse that, so a step that fails is only logged.
+    /// An instance has slept through an upgrade. It is too late to refuse that.
     pub(crate) fn upgrade_parked(&self, ctx: &mut Ctx<'_>) {
-        let step = |ctx: &mut Ctx<'_>, name, work: &dyn Fn(&mut Ctx<'_>) -> crate::Result| {
-            if let Err(error) = ctx.attempt_guarded(None, work) {
-                ctx.log_failure(name, &error);
-            }
-        };
         let entities = |ctx: &Ctx<'_>| Vec::from_iter(ctx.raw.entities().map(|view| view.identity.entity));
         ctx.stamp_region(true);
-        entities(ctx).into_iter().for_each(|entity| step(ctx, "following a patch", &|ctx| ctx.follow_patch(entity)));
-        step(ctx, "spawning a map object", &|ctx| {
+        entities(ctx)
+            .into_iter()
+            .for_each(|entity| ctx.run_late_step("following a patch", |ctx| ctx.follow_patch(entity)));
+        ctx.run_late_step("spawning a map object", |ctx| {
             ctx.spawn_map_objects(None, |_, _, _| {});
             Ok(())
         });
         for entity in entities(ctx) {
-            step(ctx, "showing an entity", &|ctx| {
+            ctx.run_late_step("showing an entity", |ctx| {
                 self.drop_retired_wall(ctx, entity);
                 ctx.leave_changed_areas(entity);
                 ctx.refresh_look(entity)
             });
-            step(ctx, "showing goods", &|ctx| ctx.catch_up_goods(entity));
+            ctx.run_late_step("showing goods", |ctx| ctx.catch_up_goods(entity));
         }
-        self.app.hooks.upgraded.iter().for_each(|hook| step(ctx, hook.name, &|ctx| (hook.run)(ctx)));
+        self.app.hooks.upgraded.iter().for_each(|hook| ctx.run_late_step(hook.name, |ctx| (hook.run)(ctx)));
     }
 
     fn drop_retired_wall(&self, ctx: &mut Ctx<'_>, entity: Entity) {

@@ -1,5 +1,5 @@
-//! Work that the engine starts once: spawning a map object, and the hooks for a new world, a new character or a
-//! sign-in.
+//! Work that the engine starts once: spawning a map object, and the hooks for a new world, a new character, a
+//! sign-in, or an entry to an instance or a further map.
 //!
 //! A task that finds no steps waits for the next tick, and so do the later ones of its region or character. One that
 //! fails is kept, and runs again under other rules. A refusal is an outcome like success.
@@ -9,18 +9,35 @@ use marchland_region_core::{Lane, World};
 use super::has_steps;
 use crate::app::Named;
 use crate::data::Stored;
-use crate::{Ctx, Entity, Error, Message, Result};
+use crate::{Change, Ctx, Entity, Error, Message, Result};
 
 /// The stored reason is for people, so its start is enough.
 const REASON_MAX_BYTES: usize = 256;
 
 #[derive(Message, Clone)]
 pub(crate) enum Task {
-    MapObject { key: u64 },
-    WorldCreated { hook: HookName },
-    Options { json: String },
-    CharacterCreated { hook: HookName },
-    Entered { hook: HookName },
+    MapObject {
+        key: u64,
+    },
+    WorldCreated {
+        hook: HookName,
+    },
+    Options {
+        json: String,
+    },
+    CharacterCreated {
+        hook: HookName,
+    },
+    Entered {
+        hook: HookName,
+    },
+    /// The character has entered the instance or the further map with this serial.
+    Visited {
+        serial: u64,
+        hook: HookName,
+    },
+    /// Stands for the steps of a patch that have failed in a parked instance. The next patch repeats them by itself.
+    Patch,
 }
 
 /// Finds a hook again after a patch has added or reordered others.
@@ -102,6 +119,12 @@ impl Owed {
         })
     }
 
+    fn note_failure(&mut self, name: &str, error: &Error, rules: u64) {
+        self.reason = format!("{name} has failed: {error}");
+        self.reason.truncate(self.reason.floor_char_boundary(REASON_MAX_BYTES));
+        self.failed_under = rules;
+    }
+
     fn retry_failed(&mut self) {
         self.waiting.splice(..0, self.failed.drain(..));
     }
@@ -127,7 +150,7 @@ impl Ctx<'_> {
         let earlier = owed.waiting.len();
         owed.waiting.extend(tasks);
         let mut started = 0;
-        while let Some(task) = owed.waiting.get(started)
+        while let Some(task) = &owed.waiting.get(started).cloned()
             && has_steps(&self.raw, Lane::Tasks)
         {
             let (name, result) = self.in_lane(Lane::Tasks, |ctx| ctx.run_task(owner, task));
@@ -137,9 +160,7 @@ impl Ctx<'_> {
                 Err(error) => {
                     self.log_failure(name, &error);
                     if !error.is_refusal() {
-                        owed.reason = format!("{name} has failed: {error}");
-                        owed.reason.truncate(owed.reason.floor_char_boundary(REASON_MAX_BYTES));
-                        owed.failed_under = self.rules.identity();
+                        owed.note_failure(name, &error, self.rules.identity());
                         owed.failed.push(task.clone());
                     }
                     if started >= earlier {
@@ -151,6 +172,35 @@ impl Ctx<'_> {
         }
         owed.waiting.drain(..started);
         self.store_owed(owner, owed);
+    }
+
+    /// Runs the hooks for an entry. Those of an earlier one are of no use any more.
+    pub(crate) fn start_visit_tasks(&mut self, who: Entity, serial: u64) {
+        if let Some(mut owed) = Owed::of(&self.raw, Some(who)).cloned() {
+            for tasks in [&mut owed.waiting, &mut owed.failed] {
+                tasks.retain(|task| !matches!(task, Task::Visited { .. }));
+            }
+            self.store_owed(Some(who), owed);
+        }
+        self.start_tasks(Some(who), HookName::all(self.entry_hooks()).map(|hook| Task::Visited { serial, hook }));
+    }
+
+    /// Runs a step of a patch that can no longer be refused, and lists its failure.
+    pub(crate) fn run_late_step(&mut self, name: &'static str, work: impl FnOnce(&mut Self) -> Result) {
+        let Err(error) = self.attempt_guarded(None, work) else { return };
+        self.log_failure(name, &error);
+        if !self.in_force(Change::OwedWork) {
+            return;
+        }
+        let (mut owed, rules) = (Owed::of(&self.raw, None).cloned().unwrap_or_default(), self.rules.identity());
+        if owed.failed_under != rules {
+            owed.retry_failed();
+        }
+        owed.note_failure(name, &error, rules);
+        if !owed.failed.iter().any(|task| matches!(task, Task::Patch)) {
+            owed.failed.push(Task::Patch);
+        }
+        self.store_owed(None, owed);
     }
 
     fn store_owed(&mut self, owner: Option<Entity>, owed: Owed) {
@@ -189,6 +239,13 @@ impl Ctx<'_> {
                 Some(hook) => run(hook.name, &|ctx| (hook.run)(ctx, who)),
                 None => ("on_entered", Ok(())),
             },
+            Task::Visited { serial, hook } => match hook.find(self.entry_hooks()) {
+                Some(hook) if self.is_visiting(who, *serial) => {
+                    (hook.name, self.timed(hook.name, |ctx| ctx.attempt_guarded(who, |ctx| (hook.run)(ctx, who))))
+                }
+                Some(_) | None => ("on_entered", Ok(())),
+            },
+            Task::Patch => ("a patch", Ok(())),
         }
     }
 

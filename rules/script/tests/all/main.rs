@@ -4,6 +4,7 @@ mod api;
 mod defaults;
 mod failures;
 mod games;
+mod generated_games;
 mod mistakes;
 mod references;
 mod released;

@@ -165,6 +165,56 @@ fn a_failed_hook_of_a_character_runs_once_after_a_fix_whether_it_is_online_or_no
     assert_eq!(world.failed_work(), [""; 0]);
 }
 
+fn dens(divisor: u32, edition: u32) -> marchland_script::Pack {
+    game(&format!(
+        "
+class Den extends Message:
+	pass
+func plugin(app: App) -> void:
+	common(app).route('enter', enter).on_upgraded(patched).template('den', Den).persistent().on_entered(greet)
+	var edition := {edition}
+func enter(_ctx: Ctx, who: Entity, _value: int) -> Forward:
+	return Instances.lead([who], 'den', Den.new())
+func patched(ctx: Ctx) -> void:
+	var divisor := {divisor} if ctx.instance() else 1
+	var share := 1 / divisor
+func greet(ctx: Ctx, who: Entity) -> void:
+	var divisor := {divisor}
+	write(ctx, who, 'hello%d ' % (1 / divisor))"
+    ))
+}
+
+#[test]
+fn a_failed_hook_of_an_instance_runs_after_a_fix_while_the_character_is_inside() {
+    let mut world = TestWorld::new(dens(0, 1));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    call(&mut world, ada, "enter", 0).unwrap();
+    world.advance(SECOND);
+    assert_eq!(world.failed_work(), ["rules/main.gd::greet has failed: the script has an error"]);
+    world.upgrade(dens(1, 1)).unwrap();
+    world.advance(SECOND);
+    assert_eq!((&*diary(&mut world, ada), world.failed_work()), ("hello1 ", vec![]));
+}
+
+#[test]
+fn a_patch_that_fails_in_a_parked_instance_is_listed_until_the_next() {
+    let mut world = TestWorld::new(dens(1, 1));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    call(&mut world, ada, "enter", 0).unwrap();
+    world.leave(ada);
+    world.advance(120 * SECOND);
+    world.upgrade(dens(0, 2)).unwrap();
+    world.join("Ada");
+    call(&mut world, ada, "enter", 0).unwrap();
+    world.advance(SECOND);
+    assert_eq!(world.failed_work(), ["rules/main.gd::patched has failed: the script has an error; 1 more have failed"]);
+    world.upgrade(dens(1, 3)).unwrap();
+    world.advance(SECOND);
+    assert_eq!(world.failed_work(), [""; 0]);
+}
+
 #[test]
 fn a_failed_timer_runs_after_a_fix() {
     for services in ["", ".services()"] {
