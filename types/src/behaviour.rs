@@ -113,7 +113,7 @@ pub enum Change {
     OwedWork,
     /// Each caller has a share of the tick, and a call that fails counts against rate limits.
     CallerShares,
-    /// A script pays for the timers that a call copies, and for the runs that a service's reads repeat.
+    /// A script pays for the timers, bags and lists that a call copies, and for the runs that a service's reads repeat.
     RealCosts,
     /// Inputs that follow a lost one are ignored until the edge repeats them, instead of ending the attach.
     RepeatedInputs,

@@ -85,6 +85,10 @@ impl<T: Row> Table<T> {
         self.rows += usize::from(row.is_some());
         let old = std::mem::replace(&mut Arc::make_mut(chunk)[at % CHUNK_ROWS], row);
         self.rows -= usize::from(old.is_some());
+        // Otherwise every search would go on visiting the slots that a crowd once had.
+        if chunk[at % CHUNK_ROWS].is_none() && chunk.iter().all(Option::is_none) {
+            self.chunks[number] = None;
+        }
         old
     }
 

@@ -133,6 +133,10 @@ impl Handler {
         if let (None, Some(ctx)) = (outer, scope.region()) {
             ctx.check_steps(self.code)?;
         }
+        if outer.is_none() {
+            // That was the work of earlier handlers, or of the engine.
+            scope.take_effort();
+        }
         let is_logged = self.is_logged || matches!(scope, Scope::Service(_));
         let is_in_region = scope.region().is_some();
         let pool = self.game.handlers.get().unwrap_or(&self.game.plain);

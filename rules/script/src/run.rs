@@ -154,6 +154,12 @@ impl<'w> Scope<'_, 'w> {
         }
     }
 
+    /// See [`Ctx::take_effort`].
+    #[inline]
+    pub(crate) fn take_effort(&self) -> Option<usize> {
+        if let Self::Service(cx) = self { cx.take_effort() } else { self.region()?.take_effort() }
+    }
+
     #[inline]
     pub(crate) fn region(&self) -> Option<&Ctx<'w>> {
         if let Self::Region(ctx) = self {
@@ -296,6 +302,7 @@ impl Host for Bridge<'_, '_> {
         };
         let result = result.and_then(|value| {
             e.values.spend(outer_budget().map_or(0, |left| budget.steps - left.steps) as usize)?;
+            e.charge_call()?;
             e.refresh().map(|()| value)
         });
         result.map_err(|failure| match failure {

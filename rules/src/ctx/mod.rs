@@ -33,6 +33,7 @@ use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::Refund;
 use crate::delivery::kept::Kept;
 use crate::rules::{Account, Rules};
+use crate::work::effort::Effort;
 use crate::{Change, CharacterId, Entity, Error, Message, Pcg, Result, Table, Time};
 
 /// One region of the world, as a handler sees it.
@@ -67,6 +68,7 @@ pub struct Ctx<'a> {
     /// Which steps the running handler uses, and the player whose call has caused it. See [`crate::work`].
     pub(crate) lane: Option<Lane>,
     pub(crate) caller: Option<CharacterId>,
+    pub(crate) effort: Effort,
     /// Counts removed components and entities, so that a loop can tell whether its list is still current.
     pub(crate) removals: u64,
     /// The last ghost that the handler could not read or change.
@@ -106,6 +108,7 @@ impl<'a> Ctx<'a> {
             sent: 0,
             lane: None,
             caller: None,
+            effort: Effort::default(),
             removals: 0,
             needed,
             failed_search: Cell::new(None),

@@ -8,6 +8,7 @@ use glam::Vec2;
 use marchland_region_core::Ground;
 
 use super::Ctx;
+use crate::work::effort::MAP_OBJECTS_PER_STEP;
 use crate::{Change, Entity, Error, MapObject, Result, Walk};
 
 /// How far [`Ctx::walk_towards`] looks for a path.
@@ -69,6 +70,7 @@ impl<'a> Ctx<'a> {
 
     /// The objects of the whole map, or of this instance's map, whose class or layer is `selector`.
     pub fn map_objects<'s>(&self, selector: &'s str) -> impl Iterator<Item = &'a MapObject> + use<'a, 's> {
+        self.effort.add(self.land().objects().count() / MAP_OBJECTS_PER_STEP);
         self.land().objects().filter(move |object| object.is(selector))
     }
 

@@ -11,6 +11,7 @@ use super::Ctx;
 use crate::data::Stored;
 use crate::limits::{ENTITY_MAX_BYTES, RESOURCE_MAX_BYTES};
 use crate::wire::split_stored;
+use crate::work::effort::CHECKED_BYTES_PER_STEP;
 use crate::{Change, Component, Entity, Error, Message, Result, SeenBy, Wall, WallHeight};
 
 /// A write that needs work at the commit. Most components need none.
@@ -62,6 +63,7 @@ fn check_entity_size(ctx: &Ctx<'_>, entity: Entity, written: &str) -> Result {
     let Some(slot) = ctx.raw.slot_of(entity) else { return Ok(()) };
     let what = || format!("after writing {written}, the bytes of all components of entity {entity}");
     let size = ctx.raw.components_len(slot) - ctx.backlog_len(entity);
+    ctx.effort.add(size / CHECKED_BYTES_PER_STEP);
     ctx.unless_shrunk(Measured::Slot(slot), Error::check_limit(size, ENTITY_MAX_BYTES, what))
 }
 

@@ -9,6 +9,7 @@ use super::{AssetForm, Assets, BoundTo, Goods, Lot, Place};
 use crate::data::Stored;
 use crate::limits::HELD_ASSETS_MAX;
 use crate::rules::run_hooks;
+use crate::work::effort::STEPS_PER_LOT;
 use crate::{Change, Component, Ctx, Entity, Error, Item, ItemId, Message, Result, SavedCharacter, refuse};
 
 pub(super) const NO_SLOTS: Error = Error::Misused("only a service's key has slots; a region keeps goods on entities");
@@ -98,7 +99,11 @@ impl<'a> Ctx<'a> {
     /// ```
     pub fn goods(&self, at: impl Into<Place>) -> Result<Goods> {
         match at.into() {
-            Place::Entity(entity) => Ok(self.assets()?.held(self.holdings(entity), self.items(entity)?)),
+            Place::Entity(entity) => {
+                let goods = self.assets()?.held(self.holdings(entity), self.items(entity)?);
+                self.effort.add(STEPS_PER_LOT * goods.lots.len());
+                Ok(goods)
+            }
             Place::Enclosed => self.moves.enclosed().goods(),
             Place::Slot(_) => Err(NO_SLOTS),
         }
@@ -116,6 +121,11 @@ impl<'a> Ctx<'a> {
         let assets = self.assets()?;
         if !(self.in_force(Change::Patches) && self.rules.app.retired.contains(&asset)) {
             assets.get(asset)?;
+        }
+        // The most frequent question needs no copy of the bag.
+        if assets.renamed.is_empty() && assets.get(asset).is_ok_and(|it| it.form == AssetForm::Currency) {
+            self.items(entity)?;
+            return Ok(self.holdings(entity).and_then(|it| it.amounts.get(asset)).copied().unwrap_or(0));
         }
         Ok(self.goods(entity)?.count(assets.current_id(asset)))
     }

@@ -12,6 +12,7 @@ use crate::delivery::Sender;
 use crate::delivery::target::Terms;
 use crate::limits::{SLOT_LOTS_MAX, STATE_MAX_BYTES};
 use crate::service::mail::{Address, Draft, Mail, check_key};
+use crate::work::effort::STEPS_PER_LOT;
 use crate::{Change, CharacterId, Error, Message, OrRefuse, Result, ServiceCtx};
 
 const NO_ENTITIES: Error = Error::Misused("a service keeps goods in slots; use `give` to reach a character");
@@ -114,6 +115,8 @@ impl<'a> ServiceCtx<'a> {
         self.assets().and(check_key(name))?;
         let found = self.moves.slots.get(name).map_or_else(|| self.row(name), |slot| Ok(Some(slot.clone())))?;
         let slot = found.unwrap_or_else(|| Slot { name: name.to_owned(), ..Slot::default() });
+        // A slot is also decoded and encoded.
+        self.effort.add(4 * STEPS_PER_LOT * slot.goods.lots.len());
         Ok(Slot { goods: self.assets()?.current(slot.goods), ..slot })
     }
 

@@ -19,6 +19,7 @@ use crate::goods::slots::Moves;
 use crate::limits::{
     HOPS_MAX, SERVICE_READS_MAX, SERVICE_SENDS_MAX, SERVICE_WRITES_MAX, SERVICE_WRITES_MAX_BYTES, STATE_MAX_BYTES,
 };
+use crate::work::effort::Effort;
 use crate::{
     Change, CharacterId, Entity, Error, Message, OrRefuse, Outgoing, Pcg, Recipients, Result, Rules, Sendable, Table,
     Target, Time,
@@ -35,6 +36,7 @@ pub struct ServiceCtx<'a> {
     pub(crate) mail: &'a Mail,
     pub(crate) moves: Moves,
     pub(crate) out: Output,
+    pub(crate) effort: Effort,
     /// See [`ServiceCtx::speak_for`].
     pub(super) speaker: Option<CharacterId>,
     /// The handler has passed the duty to reply on.
@@ -57,6 +59,7 @@ impl<'a> ServiceCtx<'a> {
             mail,
             moves: Moves::of(mail, &rules.app.goods.assets),
             out: Output::default(),
+            effort: Effort::default(),
             speaker: None,
             is_deferred: false,
             reads,

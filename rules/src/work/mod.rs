@@ -6,9 +6,11 @@
 //!
 //! | File | Job |
 //! |---|---|
+//! | `effort.rs` | what the framework's own work costs a script |
 //! | `overdue.rs` | messages that wait for steps |
 //! | `tasks.rs` | map objects and hooks that wait for steps, or for a fix |
 
+pub(crate) mod effort;
 pub(crate) mod overdue;
 pub(crate) mod tasks;
 

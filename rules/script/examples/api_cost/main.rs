@@ -5,15 +5,13 @@
 //! cargo run --release -p marchland-script --example api_cost [PART-OF-A-NAME]
 //! ```
 
-#![allow(clippy::disallowed_methods, reason = "a benchmark")]
-
 extern crate marchland_rules as marchland;
 
 mod rows;
 mod world;
 
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use marchland_gdscript::limits::MEMORY_MAX_BYTES;
 use peak_alloc::PeakAlloc;
@@ -25,7 +23,7 @@ use crate::world::Bench;
 static HEAP: PeakAlloc = PeakAlloc;
 
 const RATIO_MAX: f64 = 3.0;
-/// A busy machine only ever adds time, so the least of several runs counts.
+/// A busy machine only ever adds time, so near the limit the least of several runs counts.
 const RUNS: usize = 3;
 
 struct Cost {
@@ -35,11 +33,16 @@ struct Cost {
     end: String,
 }
 
+fn cpu_time() -> Duration {
+    let counters = std::fs::read_to_string("/proc/thread-self/schedstat").expect("the benchmark needs Linux");
+    Duration::from_nanos(counters.split(' ').next().and_then(|it| it.parse().ok()).expect("it starts with the time"))
+}
+
 fn measure(work: impl FnOnce() -> String) -> Cost {
     HEAP.reset_peak_usage();
-    let (began, before) = (Instant::now(), HEAP.current_usage());
+    let (began, before) = (cpu_time(), HEAP.current_usage());
     let end = work();
-    Cost { time: began.elapsed(), bytes: HEAP.peak_usage().saturating_sub(before), end }
+    Cost { time: cpu_time() - began, bytes: HEAP.peak_usage().saturating_sub(before), end }
 }
 
 fn main() -> ExitCode {
@@ -49,20 +52,21 @@ fn main() -> ExitCode {
     let rows = Vec::from_iter(all.iter().filter(|row| row.is_baseline() || row.name.contains(&wanted)));
     let mut bench = Bench::new(&rows);
     let (mut empty, mut over) = (Duration::ZERO, Vec::new());
-    println!("{:<36} {:<12} {:>6} {:>6}  end", "function", "loop", "ratio", "MiB");
+    println!("{:<36} {:<12} {:>6} {:>6} {:>6}  end", "function", "loop", "ms", "ratio", "MiB");
     for (number, row @ Row { name, place, .. }) in rows.iter().enumerate() {
         for form in place.forms() {
             let mut cost = bench.run(number, row, *form);
             for _ in 1..RUNS {
-                if row.is_baseline() || cost.time.div_duration_f64(empty) > RATIO_MAX {
+                if row.is_baseline() || (RATIO_MAX..2.0 * RATIO_MAX).contains(&cost.time.div_duration_f64(empty)) {
                     cost.time = cost.time.min(bench.run(number, row, *form).time);
                 }
             }
             if row.is_baseline() && *form == rows::Form::Plain {
                 empty = cost.time;
             }
-            let (ratio, Cost { bytes, end, .. }) = (cost.time.div_duration_f64(empty), cost);
-            println!("{name:<36} {:<12} {ratio:>6.2} {:>6}  {end:.70}", format!("{form:?}"), bytes >> 20);
+            let (ratio, Cost { time, bytes, end }) = (cost.time.div_duration_f64(empty), cost);
+            let (form, ms) = (format!("{form:?}"), time.as_millis());
+            println!("{name:<36} {form:<12} {ms:>6} {ratio:>6.2} {:>6}  {end:.70}", bytes >> 20);
             if ratio > RATIO_MAX || bytes > MEMORY_MAX_BYTES || end.contains("has an error") {
                 over.push(name);
             }

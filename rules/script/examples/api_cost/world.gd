@@ -15,6 +15,12 @@ class Rare:
 	var value: int
 
 
+class Sign:
+	extends Component
+	const SEEN_BY := SeenBy.EVERYONE
+	var text := "x".repeat(900)
+
+
 class Diary:
 	extends Component
 	var text: String
@@ -103,7 +109,7 @@ class ServiceKit:
 func plugin(app: App) -> void:
 	app.open_ground(400).assets("content/assets.csv").item_data(Blade, ["sword"]).table(Line, "content/rows.csv")
 	app.every_character(Diary).event(Note).export(Note).rows(Note).on(take).on_region(take_in_region)
-	app.parties().party_instances(Cave).chat().inventory(400).trade().mail("gold").market("gold")
+	app.friends().parties().party_instances(Cave).chat().trade().mail("gold").market("gold")
 	app.leaderboard("best", Marchland.Keep.values()[0])
 	app.template("cave", Cave).open_ground(100).on(take_in_region)
 	app.serve(fill_key).serve(take_at_key)
@@ -132,8 +138,8 @@ func take_at_key(_cx: ServiceCtx, _store: Store, _note: Note) -> void:
 	pass
 
 
-func enter_cave(_ctx: Ctx, who: Entity, _part: int) -> Forward:
-	return Instances.lead([who], "cave", Cave.new())
+func enter_cave(ctx: Ctx, who: Entity, _part: int) -> Forward:
+	return Instances.lead([ctx.character_id(who)], "cave", Cave.new())
 
 
 func fill_character(ctx: Ctx, who: Entity, part: int) -> void:

@@ -74,7 +74,8 @@ fn handler(name: &str, row: &Row, form: Form) -> [String; 2] {
     let class = if *place == Place::Service { format!("class Call_{name} extends Message: pass\n") } else { "".into() };
     let end = if *place == Place::Summary { "\treturn null\n" } else { "" };
     let kit = if kit == "null" { String::new() } else { format!("\tvar it := {kit}\n") };
-    let function = format!("{class}func {name}{signature}:\n{kit}\tfor i in 1 << 60:\n\t\t{round}\n{end}");
+    let function =
+        format!("{class}func {name}{signature}:\n{kit}\tvar i := -1\n\twhile true:\n\t\ti += 1\n\t\t{round}\n{end}");
     [function, format!("\t{added}\n")]
 }
 

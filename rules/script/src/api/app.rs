@@ -26,6 +26,8 @@ pub(crate) struct Setup {
     pub(super) templates: BTreeMap<usize, Template<Encoded>>,
     pub(super) plugins: Plugins,
     pub(super) has_tilesets: bool,
+    /// How often each file was named.
+    pub(super) uses: BTreeMap<&'static str, u32>,
 }
 
 impl Setup {

@@ -11,6 +11,7 @@ use marchland::{Bytes, Call, Ctx, Entity, Forward, Staff};
 use marchland_gdscript::{FunctionInfo, Kind, Plain, Value, Variable};
 
 use super::convert::{MessageClass, NULL, Name};
+use super::cost::OBJECT_STEPS;
 use super::messages::Passed;
 use super::{Argument, Function};
 use crate::game::{Class, Role};
@@ -300,6 +301,7 @@ pub(super) const CALL: &[Function] = functions! {
     /// The arguments that the route's handler gets after `ctx` and `who`.
     fn arguments(e) -> Vec<Value> {
         let (ty, bytes) = e.held::<RouteCall>(e.this, "RouteCall")?.request;
+        e.charge(OBJECT_STEPS)?;
         if ty.code == TypeInfo::of::<()>().code {
             Vec::new()
         } else {

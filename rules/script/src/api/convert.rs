@@ -16,6 +16,7 @@ use marchland_social::groups::GroupRank;
 use marchland_social::leaderboards::LeaderboardEntry;
 use marchland_social::matchmaking::Ticket;
 
+use super::cost::OBJECT_STEPS;
 use crate::built_in::{Arrival, DealTerms, Standing, full_name, short_name};
 use crate::codec::{to_millis, to_seconds};
 use crate::game::{Class, Id};
@@ -210,7 +211,7 @@ arguments! {
         Scope::Setup(..) => Ok(keep(&Text::take(e, value)?)),
         _ => misuse(super::app::NO_SETUP),
     };
-    Content: "String", |e, value| content(e, value);
+    Content: "String", |e, value| content(e, value).and_then(|file| e.charge_file(&file).map(|()| file));
     Entity: "Entity" object, |e, value| id(e, Id::Entity, value).map(Entity);
     CharacterId: "CharacterId" object, |e, value| id(e, Id::Character, value).map(CharacterId);
     ItemId: "ItemId" object, |e, value| id(e, Id::Item, value).map(ItemId);
@@ -300,7 +301,7 @@ macro_rules! built_in_answers {
             }
 
             fn give(self, e: &mut Env<'_, '_, '_>) -> Outcome<Value> {
-                Sent(e.built_in::<Self>()?, Message::encode(&self).into()).give(e)
+                Sent(e.built_in::<Self>()?, Message::encode(&self).into()).give(e.charge(OBJECT_STEPS)?)
             }
 
             fn plain(e: &Env<'_, '_, '_>) -> Plain {

@@ -1,11 +1,13 @@
-//! The steps of calls whose time grows with a distance, a crowd or an entity's timers.
+//! The steps of calls whose time grows with a distance, a crowd or an entity's timers. The framework counts
+//! the work that grows with bags and components by itself: see [`Ctx::take_effort`].
 //!
 //! With a flat price, an endless loop around such a call could run until the node's watchdog halts the region. Prices
 //! depend only on the arguments and the region's state, so all replicas stop a handler at the same call.
 
-use marchland::{Ctx, Entity, Vec2};
+use marchland::{Change, Content, Ctx, Entity, Vec2};
 
-use crate::run::{Env, Outcome};
+use crate::limits::WORK_STEPS;
+use crate::run::{Env, Outcome, Scope};
 
 const ENTITIES_PER_STEP: usize = 2;
 /// For the cells of the index, which are visited even if they are empty.
@@ -14,8 +16,16 @@ const SQUARE_METRES_PER_STEP: f32 = 200.0;
 const RADIUS_MAX_M: f32 = 400.0;
 const LENGTH_MAX_M: f32 = 1000.0;
 const TICK_S: f32 = 0.05;
-/// Their hooks and the copies of a bag take most of this.
-const GOODS_STEPS: usize = 900;
+/// For their hooks and their line in the ledger.
+const GOODS_STEPS: usize = 450;
+/// Where calls have flat prices, this stands for the copies of a bag.
+const FLAT_BAG_STEPS: usize = 450;
+/// For finding a function and converting its arguments.
+const CALL_STEPS: usize = 6;
+/// For each entity of a list.
+pub(super) const LISTED_STEPS: usize = 6;
+/// For an object that is built from a row, or from one of Marchland's own types.
+pub(super) const OBJECT_STEPS: usize = 32;
 
 /// The steps of a test against walls: for the call, and for each metre.
 #[derive(Clone, Copy)]
@@ -33,6 +43,50 @@ fn at_most(metres: f32, limit: f32) -> f32 {
 }
 
 impl<'w> Env<'_, '_, 'w> {
+    /// Set-up keeps its prices, because a stored game must still start.
+    fn has_real_costs(&self) -> bool {
+        match &self.host.scope {
+            Scope::None | Scope::Setup(..) => false,
+            Scope::Service(cx) => cx.in_force(Change::RealCosts),
+            other => other.region().is_none_or(|ctx| ctx.in_force(Change::RealCosts)),
+        }
+    }
+
+    /// Charges steps that are free where calls have flat prices.
+    pub(super) fn charge(&mut self, steps: usize) -> Outcome<&mut Self> {
+        if self.has_real_costs() {
+            self.values.spend(steps)?;
+        }
+        Ok(self)
+    }
+
+    /// Charges for a call that has ended, and for the work that the framework has counted in it.
+    #[inline]
+    pub(crate) fn charge_call(&mut self) -> Outcome<()> {
+        let Some(effort) = self.host.scope.take_effort() else { return Ok(()) };
+        Ok(self.values.spend(CALL_STEPS + effort)?)
+    }
+
+    /// A file is free, because a game may have more content than steps. Only a loop names one again and again.
+    pub(super) fn charge_file(&mut self, file: &Content) -> Outcome<()> {
+        const FREE_USES: u32 = 256;
+        let uses = self.setup()?.uses.entry(file.path).or_default();
+        *uses += 1;
+        if *uses > FREE_USES {
+            self.values.spend(WORK_STEPS + file.bytes.len())?;
+        }
+        Ok(())
+    }
+
+    /// Charges for a search that one of Marchland's plugins makes around an entity.
+    pub(super) fn charge_around(&mut self, entity: Entity, radius: f32) -> Outcome<&mut Self> {
+        /// Each one that is found is sorted, and tested.
+        const STEPS_PER_ENTITY: usize = 8;
+        let ctx = self.view()?;
+        let entities = ctx.position(entity).map_or(0, |centre| ctx.world().search_size(centre.into(), radius));
+        self.charge(STEPS_PER_ENTITY * entities)
+    }
+
     /// Checks a search around a place, and charges for it.
     pub(super) fn scan(&mut self, centre: Vec2, radius: f32) -> Outcome<&mut Self> {
         self.view()?.check_search(&[centre], radius)?;
@@ -68,7 +122,7 @@ impl<'w> Env<'_, '_, 'w> {
 
     /// Like [`Env::region`], for a call that changes goods.
     pub(super) fn bank(&mut self) -> Outcome<&mut Ctx<'w>> {
-        self.values.spend(GOODS_STEPS)?;
+        self.values.spend(GOODS_STEPS + if self.has_real_costs() { 0 } else { FLAT_BAG_STEPS })?;
         self.region()
     }
 

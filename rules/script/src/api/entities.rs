@@ -6,6 +6,7 @@ use marchland::{Audience, CharacterId, Ctx, Entity, Error, Vec2, Vec3};
 use marchland_gdscript::Value;
 
 use super::convert::{ComponentClass, Components, Lambda, MessageClass, NULL, Text};
+use super::cost::LISTED_STEPS;
 use super::space::flat;
 use super::{Argument, Function};
 use crate::game::Role;
@@ -69,7 +70,7 @@ pub(super) const CTX: &[Function] = functions! {
         e.region_with_room()?.spawn_encoded(at, &components.0)?
     }
     /// Removes an entity with its components and timers.
-    fn despawn(e, entity: Entity) { e.region()?.despawn(entity)?; }
+    fn despawn(e, entity: Entity) { e.charge(WORK_STEPS)?.region()?.despawn(entity)?; }
     /// Adds or replaces a component, or an array of them. The entity gets copies, so use `component` to change them.
     fn insert(e, entity: Entity, components: Components) {
         e.region()?.insert_encoded(entity, &components.0)?;
@@ -89,7 +90,11 @@ pub(super) const CTX: &[Function] = functions! {
     /// An entity's component, which you can change. The handler fails if the entity lacks it.
     fn component(e, entity: Entity, r#type: ComponentClass) -> Value { e.live(Some(entity), &r#type.0)? }
     /// This region's entities that have a component, without ghosts.
-    fn all(e, r#type: ComponentClass) -> Vec<Entity> { e.view()?.world().with_tag(r#type.0.ty.code) }
+    fn all(e, r#type: ComponentClass) -> Vec<Entity> {
+        let all = e.view()?.world().with_tag(r#type.0.ty.code);
+        e.charge(WORK_STEPS + LISTED_STEPS * all.len())?;
+        all
+    }
     /// This region's object of a class that extends `RegionResource`, which you can change.
     fn resource(e, r#type: MessageClass) -> Value {
         if !matches!(r#type.role, Role::Resource(_)) {

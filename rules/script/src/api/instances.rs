@@ -8,9 +8,11 @@ use marchland::{CharacterId, Content, Entity, Vec2, Vec3};
 
 use super::Function;
 use super::convert::{MessageClass, Name, Stored, Text, Written, answers};
+use super::cost::OBJECT_STEPS;
 use super::maps::Blueprint;
 use super::messages::{Key, Passed};
 use crate::handler::{Handler, OnEntity, OnRegion, signatures};
+use crate::limits::WORK_STEPS;
 use crate::run::{Env, Outcome, Scope, misuse};
 
 signatures! {
@@ -160,11 +162,11 @@ pub(super) const CTX: &[Function] = functions! {
     fn instance(e) -> Option<InstanceInfo> { e.view()?.instance().cloned() }
     /// A copy of this instance's parameters.
     fn parameters(e, r#type: MessageClass) -> Stored {
-        let stored = e.view()?.encoded_parameters(r#type.ty.code)?.clone();
+        let stored = e.charge(OBJECT_STEPS)?.view()?.encoded_parameters(r#type.ty.code)?.clone();
         Stored(r#type, stored)
     }
     /// Publishes a property of this instance, which lists show and can filter by.
-    fn set_property(e, name: Text, value: Key) { e.region()?.set_property(&name, value.0)?; }
+    fn set_property(e, name: Text, value: Key) { e.charge(3 * WORK_STEPS)?.region()?.set_property(&name, value.0)?; }
     /// Closes this instance at the end of the tick.
     fn close_instance(e) { e.region()?.close_instance()?; }
     /// The characters in this instance, or on this further map.

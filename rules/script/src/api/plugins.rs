@@ -225,7 +225,7 @@ pub(super) const APP: &[Function] = functions! {
 pub(super) const CTX: &[Function] = functions! {
     /// A character and the members of its party within a radius.
     fn party_members_near(e, who: Entity, radius: f32) -> Vec<Entity> {
-        social::party::members_near(e.search()?, who, radius)?
+        social::party::members_near(e.charge_around(who, radius)?.search()?, who, radius)?
     }
     /// Takes a character's party into an instance. It needs `app.party_instances`.
     fn lead_party(e, who: Entity, parameters: Encoded) -> Passed {

@@ -173,8 +173,8 @@ class Den extends Message:
 func plugin(app: App) -> void:
 	common(app).route('enter', enter).on_upgraded(patched).template('den', Den).persistent().on_entered(greet)
 	var edition := {edition}
-func enter(_ctx: Ctx, who: Entity, _value: int) -> Forward:
-	return Instances.lead([who], 'den', Den.new())
+func enter(ctx: Ctx, who: Entity, _value: int) -> Forward:
+	return Instances.lead([ctx.character_id(who)], 'den', Den.new())
 func patched(ctx: Ctx) -> void:
 	var divisor := {divisor} if ctx.instance() else 1
 	var share := 1 / divisor
