@@ -172,6 +172,8 @@ class Den extends Message:
 	pass
 func plugin(app: App) -> void:
 	common(app).route('enter', enter).on_upgraded(patched).template('den', Den).persistent().on_entered(greet)
+	# With so low a limit, an idle instance is parked at once.
+	app.instance_limits(1, 1)
 	var edition := {edition}
 func enter(ctx: Ctx, who: Entity, _value: int) -> Forward:
 	return Instances.lead([ctx.character_id(who)], 'den', Den.new())
