@@ -37,6 +37,14 @@ pub struct Notice {
     pub text: String,
 }
 
+#[derive(Message)]
+pub struct FullMoon;
+
+#[derive(Resource, Default)]
+pub struct Jackpot {
+    pub gold: u64,
+}
+
 pub struct Difficulty {
     pub damage: u32,
 }

@@ -289,10 +289,6 @@ impl App {
     ///
     /// ```
     /// # use marchland_rules::examples::*;
-    /// #[derive(Resource, Default)]
-    /// struct Jackpot {
-    ///     gold: u64,
-    /// }
     /// # with_app(|app| {
     /// app.on_merged(|ctx, other: Jackpot| {
     ///     ctx.resource_mut::<Jackpot>()?.gold += other.gold;
@@ -329,8 +325,6 @@ impl App {
     ///
     /// ```
     /// # use marchland_rules::examples::*;
-    /// #[derive(Message)]
-    /// struct FullMoon;
     /// # with_app(|app| {
     /// app.route("ritual", |ctx, _, (): ()| ctx.send(To::regions(), FullMoon));
     /// app.on_region(|ctx, FullMoon| {

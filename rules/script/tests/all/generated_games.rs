@@ -80,8 +80,8 @@ func plugin(app: App) -> void:
 	app.route('tally', func(ctx: Ctx, _who: Entity) -> Array[int]: return ctx.resource(Runs).counts)
 	# These fill the ticks in which the world is created, when a test cannot allow failures yet.
 	app.map_object('rocks', Rock).on_add(Rock, func(_ctx: Ctx, _it: Entity) -> void: toil(4))
-	for i in 10: app.add_map_object(i + 1, 'rocks', Vector2(5 + i, 9), Vector2.ONE)
-	for i in {chests}: app.add_map_object(i + 11, 'chests', Vector2(5 + i, 5), Vector2.ONE)
+	for i in 24: app.add_map_object(i + 1, 'rocks', Vector2(5 + i, 9), Vector2.ONE)
+	for i in {chests}: app.add_map_object(i + 100, 'chests', Vector2(5 + i, 5), Vector2.ONE)
 func start(ctx: Ctx, who: Entity) -> void:
 	for i in {notes}:
 		ctx.after(0.1, who, Alarm.new())
