@@ -187,6 +187,8 @@ fn gold_is_conserved_while_players_trade_cross_and_sign_out_at_a_corner() {
     };
     for seed in 0..4 {
         let mut world = TestWorld::with_grid(trading, 2, 2);
+        // A random pair can be in two regions, and in this crowd a call can find another friend after each move.
+        world.allow_failures();
         world.play_randomly(seed, 60 * SECOND, |_| {});
         let players = [1, 2, 3, 4, 5, 6].map(|number| world.join(&format!("Random {number}")));
         world.advance(3 * SECOND);

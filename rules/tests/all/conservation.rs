@@ -196,11 +196,12 @@ fn unhandled<M: Message>(world: &Snapshot, gold: fn(M) -> u32) -> u32 {
 
 fn game(version: u64, has_services: bool) -> impl FnOnce(&mut App) {
     move |app| {
-        app.plugin(base)
-            .version(version)
-            .setting(HasBug(version % 2 == 1))
-            .resource::<Books>()
-            .every_character::<Gems>();
+        app.plugin(base).version(version).setting(HasBug(version % 2 == 1)).every_character::<Gems>();
+        app.on_merged(|ctx, other: Books| {
+            let books = ctx.resource_mut::<Books>()?;
+            (books.minted, books.spent) = (books.minted + other.minted, books.spent + other.spent);
+            Ok(())
+        });
         app.on_character_created(|ctx, who| mint(ctx, who, 40)).route("spend", spend).on(receive);
         app.on(|ctx, stall, order: Spend| spend(ctx, stall, order).and_then(|call| ctx.dispatch(call)));
         app.on(|ctx, who, Refund { gold }| credit(&mut ctx.get_mut::<Purse>(who)?.gold, gold));

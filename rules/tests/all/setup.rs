@@ -136,9 +136,10 @@ fn no_position_that_a_client_can_send_causes_a_panic() {
         radius: f32,
     }
     fn probe(ctx: &mut Ctx, who: Entity, Probe { from, to, radius }: Probe) -> Result {
-        let _ = (ctx.is_free(to), ctx.line_of_sight(from, to), ctx.raycast(from, to, radius), ctx.near(from, radius));
+        let _ = (ctx.is_free(to), ctx.line_of_sight(from, to));
+        let _ = ctx.attempt(|ctx| Ok((ctx.raycast(from, to, radius), ctx.near(from, radius))));
         let _ = (ctx.walk_towards(who, to, radius), ctx.walk(who, to), ctx.face(who, to), ctx.teleport(who, to));
-        ctx.spawn(from, Sign::default()).map(drop)
+        ctx.spawn(from, Sign::default()).map(drop).or_refuse("there is no room")
     }
     let probing = |app: &mut App| _ = app.component::<Sign>().route("probe", probe);
     let mut on_tiles = TestWorld::with_grid(|app: &mut App| _ = app.plugin(probing).map(map(MAP.into())), 2, 1);

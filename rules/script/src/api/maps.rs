@@ -200,7 +200,9 @@ pub(super) const OBJECT: &[Function] = functions! {
     /// A wall that covers it, and is closed unless its property `open` is true. It needs `app.component(Wall)`.
     fn wall(e) -> Wall { Wall::of(&*e.object()?)? }
     /// The text of each custom property.
-    fn properties(e) -> Pairs<String, String> { Pairs(e.charge(OBJECT_STEPS)?.object()?.properties().clone().into_iter().collect()) }
+    fn properties(e) -> Pairs<String, String> {
+        Pairs(e.charge(OBJECT_STEPS)?.object()?.properties().clone().into_iter().collect())
+    }
     /// A custom property. Without a default, the object must have it.
     fn property(e, key: Text, default: Option<String> = NULL) -> String { e.property(&key, default)? }
     /// The same as an int.

@@ -38,7 +38,10 @@ struct Tally {
 
 fn games() -> impl Strategy<Value = Game> {
     let flaw = prop::sample::select(&[Flaw::None, Flaw::Expensive, Flaw::Error, Flaw::OutOfSteps]);
-    (prop::array::uniform6(flaw), 1..6_i64, 1..5_i64, 1..3_i64, any::<[bool; 2]>()).prop_map(
+    // The first two kinds run while the world is created, when a test cannot allow failures yet.
+    let early = prop::sample::select(&[Flaw::None, Flaw::Expensive]);
+    let flaws = [early.clone(), early, flaw.clone(), flaw.clone(), flaw.clone(), flaw];
+    (flaws, 1..8_i64, 1..5_i64, 1..3_i64, any::<[bool; 2]>()).prop_map(
         |(flaws, chests, notes, players, [has_services, restarts])| Game {
             flaws,
             chests,
@@ -69,7 +72,6 @@ impl Game {
         let services = if self.has_services { ".services()" } else { "" };
         pack(&format!(
             "class Chest extends Component: pass
-class Rock extends Component: pass
 class Alarm extends Message: pass
 class Note extends Message: pass
 class Runs extends RegionResource:
@@ -78,10 +80,7 @@ func plugin(app: App) -> void:
 	app.open_ground(200.0){services}.map_object('chests', Chest).on_add(Chest, chest).on_world_created(world)
 	app.on_character_created(created).on_entered(entered).on(timer).on(message).route('start', start)
 	app.route('tally', func(ctx: Ctx, _who: Entity) -> Array[int]: return ctx.resource(Runs).counts)
-	# These fill the ticks in which the world is created, when a test cannot allow failures yet.
-	app.map_object('rocks', Rock).on_add(Rock, func(_ctx: Ctx, _it: Entity) -> void: toil(4))
-	for i in 24: app.add_map_object(i + 1, 'rocks', Vector2(5 + i, 9), Vector2.ONE)
-	for i in {chests}: app.add_map_object(i + 100, 'chests', Vector2(5 + i, 5), Vector2.ONE)
+	for i in {chests}: app.add_map_object(i + 1, 'chests', Vector2(5 + i, 5), Vector2.ONE)
 func start(ctx: Ctx, who: Entity) -> void:
 	for i in {notes}:
 		ctx.after(0.1, who, Alarm.new())
