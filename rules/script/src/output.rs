@@ -90,7 +90,9 @@ impl TestOutput {
             let replica = std::ptr::from_ref(world).addr();
             *self.speakers.entry((world.region().0, world.tick().0)).or_insert(replica) == replica
         });
-        self.lines.extend(lines.into_iter().filter(|_| is_first));
+        if is_first {
+            self.lines.extend(lines);
+        }
     }
 }
 

@@ -334,7 +334,7 @@ impl Env<'_, '_, '_> {
         match result.as_ref().map_err(|stop| &stop.error) {
             // The handler runs again, and prints again.
             Err(Error::NotLoaded) => {}
-            // So it does across the border, but only if it has a caller and needs nothing here.
+            // A call usually runs again across the border. A test shows both runs, because the second may not come.
             Err(Error::Remote(_)) if matches!(self.host.game.output, Output::Log(_)) => {}
             Err(Error::Remote(_)) if !self.host.session.printed.is_empty() => {
                 self.host.session.printed.push("(rolled back at a region's border)".into());
