@@ -46,6 +46,19 @@ async fn lived_in(scene: &Scene) -> anyhow::Result<(Cluster, Vec<u64>)> {
     Ok((cluster, items))
 }
 
+/// A killed cluster whose log has hashes for ticks after its last checkpoints, so damage to those changes a state that
+/// players have seen. The checkpoints of a clean stop may be of a tick that was never confirmed, and any state will do.
+async fn killed_in_play(scene: &Scene) -> anyhow::Result<Cluster> {
+    let (mut cluster, _) = lived_in(scene).await?;
+    cluster.start_by_hand().await?;
+    let load = Load::start(&cluster, 1)?;
+    load.until_acknowledged(3).await?;
+    for node in 1..=3 {
+        cluster.kill_node(node).await?;
+    }
+    Ok(cluster)
+}
+
 /// What `marchland verify` says, with the exit code that it must have.
 async fn verdict(scene: &Scene, cluster: &Cluster, code: i32) -> anyhow::Result<VerifyReport> {
     let ready_file = cluster.ready_file().display().to_string();
@@ -56,24 +69,23 @@ async fn verdict(scene: &Scene, cluster: &Cluster, code: i32) -> anyhow::Result<
 
 /// A character has another name on each node. Only node 1 has the state that a majority has confirmed, so it wins.
 pub async fn divergence(scene: &Scene) -> anyhow::Result<Outcome> {
-    let (mut cluster, _) = lived_in(scene).await?;
+    let mut cluster = killed_in_play(scene).await?;
     plant::rename(&cluster.node_data(2), "demo-3", "dumo-3")?;
     plant::rename(&cluster.node_data(3), "demo-3", "dimo-3")?;
-    cluster.start().await?;
+    cluster.start_all_by_hand().await?;
     ensure!(verdict(scene, &cluster, 0).await?.sound());
     Desk::of(scene, &cluster).admin("player show demo-3").await?;
     let found = divergences(&cluster).await?;
     let names_part = |part: &String| part == "identities" || part == "dormant characters";
     ensure!(found.iter().any(|it| it.components.iter().any(names_part)), "{found:?}");
     ensure!(found.iter().all(|it| !it.may_have_undone), "{found:?}");
-    cluster.stop().await?;
+    cluster.stop_all().await?;
     Ok(Outcome::Shown(format!("three names for one character became the right one: {found:?}")))
 }
 
 /// No node has the state that players saw. The region halts until the operator accepts the loss.
 pub async fn lost_state(scene: &Scene) -> anyhow::Result<Outcome> {
-    let (mut cluster, _) = lived_in(scene).await?;
-    cluster.make().await?;
+    let mut cluster = killed_in_play(scene).await?;
     for (node, name) in [(1, "damo-3"), (2, "dumo-3"), (3, "dimo-3")] {
         plant::rename(&cluster.node_data(node), "demo-3", name)?;
         cluster.start_node(node)?;
