@@ -18,8 +18,8 @@ use marchland_types::{GroupId, GroupKind};
 pub type Job = Box<dyn FnOnce() + Send>;
 
 /// Jobs that may wait for one worker. A region has at most a handful under way (an apply, a tick, messages of each edge), so
-/// this is room for hundreds of regions on a worker; a full queue means that the worker hangs.
-const JOBS_MAX: usize = 4096;
+/// this is room for thousands that a node opens at once; a full queue means that the worker hangs.
+const JOBS_MAX: usize = 65_536;
 
 /// A job was not taken: the worker has gone, or its queue is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -207,7 +207,9 @@ impl<G: Game> Replica<G> {
         }
         if let CoreApplied::Asleep | CoreApplied::StaysAwake(_) = self.effects.applied {
             self.falls_asleep = false;
-            // One that could not fall asleep has a reason, which may last.
+        }
+        if let CoreApplied::StaysAwake(_) = self.effects.applied {
+            // It has a reason, which may last.
             self.wanted_at = Some((self.now)().0);
         }
         match self.effects.applied {

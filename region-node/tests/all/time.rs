@@ -292,7 +292,8 @@ async fn a_region_in_which_nobody_is_leaps_before_it_falls_asleep() {
 #[tokio::test]
 async fn a_delivery_to_a_slow_region_is_taken_early_and_the_next_tick_is_at_full_rate() {
     let mut owner = Owner::new(2, Some(BEGIN_MS)).await;
-    owner.tick().await;
+    // A new region would sleep at once.
+    owner.ticks(9).await;
     let propose = async |owner: &mut Owner| {
         let Next::Propose(entry, then) = owner.replica.next().await else { panic!("it is awake") };
         let Some(region_entry::Body::Tick(tick)) = RegionEntry::decode(entry.clone()).unwrap().body else {
