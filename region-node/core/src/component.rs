@@ -167,7 +167,8 @@ impl<T: Row> Typed<T> {
     }
 
     fn load(&self, bytes: &[u8]) -> Result<T, CodecError> {
-        let unreadable = CodecError::Invalid("they were written for another definition of the type");
+        let unreadable =
+            CodecError::Invalid("the type has no migration for them, or it has failed; see the node's log");
         let loaded = self.loader.as_ref().map(|load| load(bytes).ok_or(unreadable)).transpose()?;
         Self::read(loaded.as_deref().unwrap_or(bytes))
     }

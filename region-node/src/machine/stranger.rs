@@ -22,7 +22,7 @@ use crate::port::RulesFacts;
 /// How long rules may take to take over a copy. The region stands still meanwhile.
 const TRY_WITHIN: Duration = Duration::from_secs(4);
 /// They get a further second for each part of this size, because a migration reads every value.
-const TRIED_BYTES_PER_SECOND: usize = 2 << 20;
+const TRIED_BYTES_PER_SECOND: usize = 512 << 10;
 
 impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     pub(super) fn fit_of_rules(&self) -> Fit {
