@@ -15,6 +15,7 @@ mod handlers;
 mod instances;
 mod levels;
 mod limits;
+mod lost_tick;
 mod maps;
 mod movement;
 mod patches;
