@@ -15,6 +15,7 @@ use rustc_hash::FxHashMap;
 use crate::api::Setup;
 use crate::built_in::{BUILT_IN, Register};
 use crate::layout::{Layout, Layouts, component_options};
+use crate::limits::SETUP_STEPS_MAX;
 use crate::mistake::{Mistake, NO_NODES};
 use crate::names::{keep, resembles};
 use crate::output::Output;
@@ -325,15 +326,20 @@ impl Game {
         for &script in &scripts {
             let name = keep(&format!("{RULES_FOLDER}/{}", self.program.class(script).path));
             app.plugin_named(name, |app: &mut App| {
-                worker.enter(self, Scope::Setup(app, &mut setup), Budget::FULL, |e| {
-                    let outcome = e.instance(script).and_then(|instance| {
-                        let plugin = e.values.member(instance, "plugin")?;
-                        let app = e.handle("App")?;
-                        e.call(plugin, &[app])
-                    });
-                    mistakes.extend(outcome.err().map(|failure| e.mistake(failure, script)));
-                    e.print_all();
-                });
+                worker.enter(
+                    self,
+                    Scope::Setup(app, &mut setup),
+                    Budget { steps: SETUP_STEPS_MAX, ..Budget::FULL },
+                    |e| {
+                        let outcome = e.instance(script).and_then(|instance| {
+                            let plugin = e.values.member(instance, "plugin")?;
+                            let app = e.handle("App")?;
+                            e.call(plugin, &[app])
+                        });
+                        mistakes.extend(outcome.err().map(|failure| e.mistake(failure, script)));
+                        e.print_all();
+                    },
+                );
             });
         }
         if scripts.is_empty() {

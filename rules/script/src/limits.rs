@@ -8,6 +8,10 @@ use marchland_gdscript::limits::STEPS_MAX;
 pub const REPEATED_STEPS_MAX: u64 = 10 * STEPS_MAX;
 /// The steps of a call that searches or changes the world.
 pub const WORK_STEPS: usize = 100;
+/// The steps of one script's `plugin`.
+pub const SETUP_STEPS_MAX: u64 = 20 * STEPS_MAX;
+/// The calls of `App` and `Template` that those steps pay for. A map object costs less.
+pub const DECLARATIONS_MAX: usize = 10_000;
 /// A script cannot spawn more. Each entity has a limited size, so this bounds what a runaway system can allocate.
 pub const REGION_ENTITIES_MAX: usize = 32_768;
 /// A region with this many entities sends objects from its neighbours back, where they count against `spawn`. It leaves

@@ -302,7 +302,7 @@ impl Host for Bridge<'_, '_> {
         };
         let result = result.and_then(|value| {
             e.values.spend(outer_budget().map_or(0, |left| budget.steps - left.steps) as usize)?;
-            e.charge_call()?;
+            e.charge_call(name)?;
             e.refresh().map(|()| value)
         });
         result.map_err(|failure| match failure {

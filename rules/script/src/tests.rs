@@ -130,7 +130,12 @@ impl Env<'_, '_, '_> {
             });
             match result {
                 Ok(value) => Ok((worker, value)),
-                Err(stop) if !matches!(stop.error, Error::Refused(_) | Error::Remote(_) | Error::NotLoaded) => {
+                Err(stop)
+                    if !matches!(
+                        stop.error,
+                        Error::Refused(_) | Error::Invalid(_) | Error::Remote(_) | Error::NotLoaded
+                    ) =>
+                {
                     Err(Error::Refused(stop.details().into()))
                 }
                 Err(stop) => Err(stop.error),

@@ -28,6 +28,11 @@ pub struct Goods {
 }
 
 impl Lot {
+    /// Whether this is the item or the asset that `wanted` names.
+    fn answers(&self, wanted: &Self) -> bool {
+        if wanted.item.is_some() { self.item == wanted.item } else { self.asset == wanted.asset }
+    }
+
     /// So much of an asset.
     pub fn new(asset: impl Into<String>, count: u64) -> Self {
         Self { asset: asset.into(), count, ..Self::default() }
@@ -83,7 +88,9 @@ impl Goods {
 
     /// The part that `wanted` asks for, with the true details of each item. It is a refusal if anything is missing.
     pub fn select(&self, wanted: impl Into<Self>) -> Result<Self> {
-        self.clone().take(wanted.into())
+        let wanted = wanted.into();
+        let is_wanted = |own: &&Lot| wanted.lots.iter().any(|lot| own.answers(lot));
+        Self::from_iter(self.lots.iter().filter(is_wanted).cloned()).take(wanted)
     }
 
     /// What is left without that part.
@@ -93,7 +100,11 @@ impl Goods {
 
     pub(super) fn add(&mut self, more: Self) -> Result {
         for lot in more.lots {
-            match self.lots.iter_mut().find(|own| own.item.or(lot.item).is_none() && own.asset == lot.asset) {
+            if lot.item.is_some() {
+                self.lots.push(lot);
+                continue;
+            }
+            match self.lots.iter_mut().find(|own| own.item.is_none() && own.asset == lot.asset) {
                 Some(own) => own.count = own.count.checked_add(lot.count).or_refuse("the amount is too large")?,
                 None => self.lots.push(lot),
             }
@@ -117,9 +128,12 @@ impl Goods {
             lot.check_count()?;
             for own in &mut self.lots {
                 let count = own.count.min(lot.count);
-                if count > 0 && if lot.item.is_some() { own.item == lot.item } else { own.asset == lot.asset } {
+                if count > 0 && own.answers(lot) {
                     (own.count, lot.count) = (own.count - count, lot.count - count);
                     taken.add(Lot { count, ..own.clone() }.into())?;
+                }
+                if lot.count == 0 {
+                    break;
                 }
             }
         }

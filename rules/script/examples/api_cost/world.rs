@@ -5,7 +5,7 @@ use marchland::prelude::*;
 use marchland_script::Pack;
 
 use crate::rows::{Form, Place, Row, read};
-use crate::{Cost, measure};
+use crate::{Cost, RUNS, measure};
 
 const PLAYERS: usize = 32;
 
@@ -123,7 +123,8 @@ impl Bench {
                 let who = self.players[usize::from(row.place == Place::Instance)];
                 let mut run = |route: &str| measure(|| call(&mut self.world, who, route, 0).err().unwrap_or_default());
                 // The tick itself has a cost in so large a world.
-                let (idle, cost) = (run(if row.place == Place::Service { "ask_store" } else { "echo" }), run(&name));
+                let idle = [if row.place == Place::Service { "ask_store" } else { "echo" }; RUNS].map(&mut run);
+                let (idle, cost) = (idle.into_iter().min_by_key(|it| it.time).expect("it has run"), run(&name));
                 Cost { time: cost.time.saturating_sub(idle.time), bytes: cost.bytes.saturating_sub(idle.bytes), ..cost }
             }
             Place::Summary => {

@@ -26,7 +26,7 @@ pub(crate) struct Setup {
     pub(super) templates: BTreeMap<usize, Template<Encoded>>,
     pub(super) plugins: Plugins,
     pub(super) has_tilesets: bool,
-    /// How often each file was named.
+    /// How often each file, and each selector of the main maps, was named.
     pub(super) uses: BTreeMap<&'static str, u32>,
 }
 

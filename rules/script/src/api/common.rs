@@ -5,7 +5,6 @@ use marchland::{Error, Outgoing, Pcg, Rules, Time, To};
 use marchland_gdscript::Value;
 
 use super::convert::{Assigned, MessageClass};
-use super::cost::OBJECT_STEPS;
 use super::messages::{Key, Passed};
 use super::{Argument, Function};
 use crate::run::{Env, Outcome, Scope, misuse};
@@ -87,6 +86,7 @@ pub(super) const RULES: &[Function] = functions! {
     fn expect_equal(e, actual: Value, expected: Value) {
         let actual = e.spell(actual)?;
         let expected = e.spell(expected)?;
+        e.charge(actual.len() + expected.len())?;
         if actual != expected {
             return misuse(format!("expected {expected}, but found {actual}"));
         }
@@ -137,6 +137,6 @@ pub(super) const TABLES: &[Function] = functions! {
     }
     /// A copy of the row with this value in its column `id`, or null.
     fn table_row(e, r#type: MessageClass, id: Key) -> Option<Assigned> {
-        e.charge(OBJECT_STEPS)?.rules()?.encoded_row(&r#type.ty, &id.0)?.map(|row| Assigned(r#type, row))
+        e.rules()?.encoded_row(&r#type.ty, &id.0)?.map(|row| Assigned(r#type, row))
     }
 };

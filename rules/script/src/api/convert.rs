@@ -16,7 +16,7 @@ use marchland_social::groups::GroupRank;
 use marchland_social::leaderboards::LeaderboardEntry;
 use marchland_social::matchmaking::Ticket;
 
-use super::cost::OBJECT_STEPS;
+use super::cost::{LISTED_STEPS, OBJECT_STEPS, STRING_STEPS};
 use crate::built_in::{Arrival, DealTerms, Standing, full_name, short_name};
 use crate::codec::{to_millis, to_seconds};
 use crate::game::{Class, Id};
@@ -261,8 +261,8 @@ answers! {
     Time: "float" Float, |_e, it| Ok(Value::Float(to_seconds(it.unix_ms())));
     Vec2: "Vector2" Vector2, |_e, it| Ok(Value::Vector2(it.into()));
     Vec3: "Vector3" Vector3, |_e, it| Ok(Value::Vector3(it.into()));
-    String: "String" String, |e, it| Ok(e.values.string(&it)?);
-    &str: "String" String, |e, it| Ok(e.values.string(it)?);
+    String: "String" String, |e, it| it.as_str().give(e);
+    &str: "String" String, |e, it| Ok(e.charge(STRING_STEPS)?.values.string(it)?);
     Entity: "Entity", |e, it| e.id(Id::Entity, it.0);
     CharacterId: "CharacterId", |e, it| e.id(Id::Character, it.0);
     ItemId: "ItemId", |e, it| e.id(Id::Item, it.0);
@@ -288,7 +288,9 @@ pub(super) struct Assigned(pub(super) Arc<Class>, pub(super) Bytes);
 
 answers! {
     Sent: "Variant", |e, Sent(class, bytes)| e.decode_plain(&class.layout, &bytes);
-    Assigned: "Variant", |e, Assigned(class, bytes)| e.through_setters(|e| e.decode_plain(&class.layout, &bytes));
+    Assigned: "Variant", |e, Assigned(class, bytes)| {
+        e.charge(OBJECT_STEPS)?.through_setters(|e| e.decode_plain(&class.layout, &bytes))
+    };
 }
 
 macro_rules! built_in_answers {
@@ -301,7 +303,9 @@ macro_rules! built_in_answers {
             }
 
             fn give(self, e: &mut Env<'_, '_, '_>) -> Outcome<Value> {
-                Sent(e.built_in::<Self>()?, Message::encode(&self).into()).give(e.charge(OBJECT_STEPS)?)
+                let bytes = Message::encode(&self);
+                e.charge(OBJECT_STEPS + bytes.len() / 2)?;
+                Sent(e.built_in::<Self>()?, bytes.into()).give(e)
             }
 
             fn plain(e: &Env<'_, '_, '_>) -> Plain {
@@ -364,6 +368,7 @@ impl<T: Answer> Answer for Vec<T> {
     }
 
     fn give(self, e: &mut Env<'_, '_, '_>) -> Outcome<Value> {
+        e.charge(LISTED_STEPS * self.len())?;
         let items = self.into_iter().map(|item| item.give(e)).collect::<Outcome<_>>()?;
         Ok(e.values.list(Type::array_of(T::plain(e)), items)?)
     }

@@ -4,9 +4,11 @@
 //! With a flat price, an endless loop around such a call could run until the node's watchdog halts the region. Prices
 //! depend only on the arguments and the region's state, so all replicas stop a handler at the same call.
 
+use marchland::goods::Goods;
 use marchland::{Change, Content, Ctx, Entity, Vec2};
 
-use crate::limits::WORK_STEPS;
+use crate::limits::{DECLARATIONS_MAX, SETUP_STEPS_MAX};
+use crate::pack::is_map_file;
 use crate::run::{Env, Outcome, Scope};
 
 const ENTITIES_PER_STEP: usize = 2;
@@ -21,11 +23,19 @@ const GOODS_STEPS: usize = 450;
 /// Where calls have flat prices, this stands for the copies of a bag.
 const FLAT_BAG_STEPS: usize = 450;
 /// For finding a function and converting its arguments.
-const CALL_STEPS: usize = 6;
-/// For each entity of a list.
+const CALL_STEPS: usize = 12;
+/// For each item of a list.
 pub(super) const LISTED_STEPS: usize = 6;
+/// For allocating a string that a call returns.
+pub(super) const STRING_STEPS: usize = 16;
 /// For an object that is built from a row, or from one of Marchland's own types.
 pub(super) const OBJECT_STEPS: usize = 32;
+/// Lots are matched by comparing each with every other.
+const LOT_PAIRS_PER_STEP: usize = 4;
+/// For a call of `App` or `Template`. It bounds the memory of what is registered, and the checks of the whole game.
+const DECLARATION_STEPS: usize = SETUP_STEPS_MAX as usize / DECLARATIONS_MAX;
+const MAP_OBJECT_STEPS: usize = 400;
+const STEPS_PER_FILE_BYTE: usize = 24;
 
 /// The steps of a test against walls: for the call, and for each metre.
 #[derive(Clone, Copy)]
@@ -43,7 +53,7 @@ fn at_most(metres: f32, limit: f32) -> f32 {
 }
 
 impl<'w> Env<'_, '_, 'w> {
-    /// Set-up keeps its prices, because a stored game must still start.
+    /// Set-up has its own prices, which no behaviour changes.
     fn has_real_costs(&self) -> bool {
         match &self.host.scope {
             Scope::None | Scope::Setup(..) => false,
@@ -62,18 +72,39 @@ impl<'w> Env<'_, '_, 'w> {
 
     /// Charges for a call that has ended, and for the work that the framework has counted in it.
     #[inline]
-    pub(crate) fn charge_call(&mut self) -> Outcome<()> {
-        let Some(effort) = self.host.scope.take_effort() else { return Ok(()) };
-        Ok(self.values.spend(CALL_STEPS + effort)?)
+    pub(crate) fn charge_call(&mut self, name: &str) -> Outcome<()> {
+        let steps = match self.host.scope.take_effort() {
+            Some(effort) => CALL_STEPS + effort,
+            None if name == "App.add_map_object" => MAP_OBJECT_STEPS,
+            None if name.starts_with("App.") || name.starts_with("Template.") => DECLARATION_STEPS,
+            None => return Ok(()),
+        };
+        Ok(self.values.spend(steps)?)
+    }
+
+    /// Charges for finding each of some lots among others.
+    pub(super) fn charge_matching(&mut self, some: &Goods, others: &Goods) -> Outcome<&mut Self> {
+        self.charge(some.lots.len() * others.lots.len() / LOT_PAIRS_PER_STEP)
     }
 
     /// A file is free, because a game may have more content than steps. Only a loop names one again and again.
     pub(super) fn charge_file(&mut self, file: &Content) -> Outcome<()> {
-        const FREE_USES: u32 = 256;
-        let uses = self.setup()?.uses.entry(file.path).or_default();
+        // Many templates can share a map.
+        let free_uses = if is_map_file(file.path) { 256 } else { 8 };
+        self.charge_repetition(file.path, free_uses, STEPS_PER_FILE_BYTE * file.bytes.len())
+    }
+
+    /// Each use gives components to all objects of the selector, however many those are.
+    pub(super) fn charge_selector(&mut self, selector: &'static str) -> Outcome<&mut Self> {
+        self.charge_repetition(selector, 16, SETUP_STEPS_MAX as usize / 8)?;
+        Ok(self)
+    }
+
+    fn charge_repetition(&mut self, name: &'static str, free_uses: u32, steps: usize) -> Outcome<()> {
+        let uses = self.setup()?.uses.entry(name).or_default();
         *uses += 1;
-        if *uses > FREE_USES {
-            self.values.spend(WORK_STEPS + file.bytes.len())?;
+        if *uses > free_uses {
+            self.values.spend(steps)?;
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use marchland::{Audience, CharacterId, Ctx, Entity, Error, Vec2, Vec3};
 use marchland_gdscript::Value;
 
 use super::convert::{ComponentClass, Components, Lambda, MessageClass, NULL, Text};
-use super::cost::LISTED_STEPS;
+use super::cost::OBJECT_STEPS;
 use super::space::flat;
 use super::{Argument, Function};
 use crate::game::Role;
@@ -49,7 +49,7 @@ impl<'w> Env<'_, '_, 'w> {
             let found = e.view()?.world().near_with_tag(class.ty.code, centre, radius);
             e.values.spend(SORT_STEPS * found.len())?;
             for near in found.into_iter().filter(|near| *near != to) {
-                let component = e.live(Some(near), &class)?;
+                let component = e.charge(OBJECT_STEPS)?.live(Some(near), &class)?;
                 if e.passes(test, component)? {
                     return Ok(Some(near));
                 }
@@ -70,7 +70,7 @@ pub(super) const CTX: &[Function] = functions! {
         e.region_with_room()?.spawn_encoded(at, &components.0)?
     }
     /// Removes an entity with its components and timers.
-    fn despawn(e, entity: Entity) { e.charge(WORK_STEPS)?.region()?.despawn(entity)?; }
+    fn despawn(e, entity: Entity) { e.charge(3 * WORK_STEPS)?.region()?.despawn(entity)?; }
     /// Adds or replaces a component, or an array of them. The entity gets copies, so use `component` to change them.
     fn insert(e, entity: Entity, components: Components) {
         e.region()?.insert_encoded(entity, &components.0)?;
@@ -79,7 +79,7 @@ pub(super) const CTX: &[Function] = functions! {
     /// Takes a component off an entity, if it has one.
     fn remove(e, entity: Entity, r#type: ComponentClass) {
         let ty = &r#type.0.ty;
-        e.region()?.replace_encoded(entity, ty.code, ty.name, None)?;
+        e.charge(WORK_STEPS)?.region()?.replace_encoded(entity, ty.code, ty.name, None)?;
         e.host.session.live.forget(entity, ty.code, None);
     }
     /// Whether an entity or a ghost has a component.
@@ -91,9 +91,7 @@ pub(super) const CTX: &[Function] = functions! {
     fn component(e, entity: Entity, r#type: ComponentClass) -> Value { e.live(Some(entity), &r#type.0)? }
     /// This region's entities that have a component, without ghosts.
     fn all(e, r#type: ComponentClass) -> Vec<Entity> {
-        let all = e.view()?.world().with_tag(r#type.0.ty.code);
-        e.charge(WORK_STEPS + LISTED_STEPS * all.len())?;
-        all
+        e.charge(WORK_STEPS)?.view()?.world().with_tag(r#type.0.ty.code)
     }
     /// This region's object of a class that extends `RegionResource`, which you can change.
     fn resource(e, r#type: MessageClass) -> Value {
@@ -115,7 +113,8 @@ pub(super) const CTX: &[Function] = functions! {
     /// Otherwise the result is empty.
     fn attempt(e, work: Lambda) -> String {
         let failure = e.attempt(work.0)?;
-        let ctx = e.view()?;
+        // An error and its rollback cost more than a commit.
+        let ctx = e.charge(if failure.is_some() { WORK_STEPS } else { 0 })?.view()?;
         let reason = failure.map(|error| ctx.text_for_player(error));
         reason.map(|reason| if reason.is_empty() { "refused".into() } else { reason }).unwrap_or_default()
     }

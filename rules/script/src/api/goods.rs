@@ -8,12 +8,13 @@ use marchland::{CharacterId, Content, Entity, Error, ItemId};
 use marchland_gdscript::Value;
 
 use super::convert::{MessageClass, Name, Sent, Stored, Text, arguments};
+use super::cost::OBJECT_STEPS;
 use super::{Answer, Argument, Function};
 use crate::handler::{OnEntity, signatures};
 use crate::run::{Env, Outcome, Scope};
 
 /// A player can cause it, so it is not a mistake in the script.
-const NEGATIVE: Error = Error::Refused(std::borrow::Cow::Borrowed("an amount cannot be negative"));
+const NEGATIVE: Error = Error::Invalid(std::borrow::Cow::Borrowed("an amount cannot be negative"));
 
 fn goods(e: &mut Env<'_, '_, '_>, value: Value, may_be_list: bool) -> Outcome<Goods> {
     let mut lots = Vec::new();
@@ -37,8 +38,25 @@ fn goods(e: &mut Env<'_, '_, '_>, value: Value, may_be_list: bool) -> Outcome<Go
     Ok(Goods { lots })
 }
 
+impl Env<'_, '_, '_> {
+    /// Those whose method is called.
+    fn own_goods(&mut self) -> Outcome<Goods> {
+        goods(self, self.this, true)
+    }
+
+    fn goods_to_search(&mut self, wanted: &Goods) -> Outcome<Goods> {
+        let own = self.own_goods()?;
+        self.charge_matching(wanted, &own)?;
+        Ok(own)
+    }
+}
+
 arguments! {
-    Goods: "Variant", |e, value| goods(e, value, true);
+    Goods: "Variant", |e, value| {
+        let goods = goods(e, value, true)?;
+        e.charge_matching(&goods, &goods)?;
+        Ok(goods)
+    };
     Place: "Variant", |e, value| match value {
         Value::Int(0) => Ok(Self::Enclosed),
         Value::String(_) | Value::StringName(_) => String::take(e, value).map(Self::Slot),
@@ -157,20 +175,20 @@ pub(super) const ASSETS: &[Function] = functions! {
     fn assets(e) -> Vec<Asset> { e.rules()?.assets()?.iter().cloned().collect() }
     /// A copy of the data of a unique item, from its `Lot`.
     fn data_of(e, item: Lot, r#type: MessageClass) -> Stored {
-        let stored = e.rules()?.assets()?.encoded_data(&item, &r#type.ty)?;
+        let stored = e.charge(2 * OBJECT_STEPS)?.rules()?.assets()?.encoded_data(&item, &r#type.ty)?;
         Stored(r#type, stored)
     }
 };
 
 pub(super) const GOODS: &[Function] = functions! {
     /// The amount of an asset, or the number of its unique items.
-    fn count(e, asset: Text) -> u64 { Goods::take(e, e.this)?.count(&asset) }
+    fn count(e, asset: Text) -> u64 { e.own_goods()?.count(&asset) }
     /// Whether these are no goods at all.
-    fn is_empty(e) -> bool { Goods::take(e, e.this)?.is_empty() }
+    fn is_empty(e) -> bool { e.own_goods()?.is_empty() }
     /// These and some more. `Goods.new().plus({"gold": 5})` makes an object from a dictionary.
-    fn plus(e, goods: Goods) -> Goods { Goods::take(e, e.this)?.and(goods) }
+    fn plus(e, goods: Goods) -> Goods { e.own_goods()?.and(goods) }
     /// The part that is asked for, with the details of each item. It refuses if something is missing.
-    fn select(e, goods: Goods) -> Goods { Goods::take(e, e.this)?.select(goods)? }
+    fn select(e, goods: Goods) -> Goods { e.goods_to_search(&goods)?.select(goods)? }
     /// What is left without that part.
-    fn without(e, goods: Goods) -> Goods { Goods::take(e, e.this)?.without(goods)? }
+    fn without(e, goods: Goods) -> Goods { e.goods_to_search(&goods)?.without(goods)? }
 };

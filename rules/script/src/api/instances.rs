@@ -159,7 +159,7 @@ pub(super) const INSTANCES: &[Function] = functions! {
 
 pub(super) const CTX: &[Function] = functions! {
     /// The instance in which this handler runs, or null.
-    fn instance(e) -> Option<InstanceInfo> { e.view()?.instance().cloned() }
+    fn instance(e) -> Option<InstanceInfo> { e.charge(OBJECT_STEPS)?.view()?.instance().cloned() }
     /// A copy of this instance's parameters.
     fn parameters(e, r#type: MessageClass) -> Stored {
         let stored = e.charge(OBJECT_STEPS)?.view()?.encoded_parameters(r#type.ty.code)?.clone();

@@ -13,6 +13,7 @@ use super::convert::{ComponentClass, Components, NULL, Name, Pairs, Text, answer
 use super::cost::OBJECT_STEPS;
 use crate::built_in::{Arrival, ArrivalWay};
 use crate::handler::{Handler, OnEntity, signatures, with_details};
+use crate::limits::WORK_STEPS;
 use crate::pack::{is_map_file, is_tileset_file};
 use crate::run::{Env, Outcome, Scope, misuse};
 
@@ -109,7 +110,7 @@ impl Env<'_, '_, '_> {
     }
 
     fn property<T: FromStr<Err: Display>>(&mut self, name: &str, default: Option<T>) -> Outcome<T> {
-        let object = self.object()?;
+        let object = self.charge(OBJECT_STEPS)?.object()?;
         Ok(default.map_or_else(|| object.property(name), |default| object.property_or(name, default))?)
     }
 }
@@ -136,7 +137,9 @@ pub(super) const APP: &[Function] = functions! {
     /// Spawns an entity for each map object whose class or layer is `selector`. `components` is a class, an object, an
     /// array of these, or a `func(object: MapObject)` that returns one object or an array. The class `Wall` gives
     /// a wall that covers the map object.
-    fn map_object(e, selector: Name, components: Blueprint) { e.app()?.map_object_encoded(selector, components.0); }
+    fn map_object(e, selector: Name, components: Blueprint) {
+        e.charge_selector(selector)?.app()?.map_object_encoded(selector, components.0);
+    }
     /// Adds a rectangle to the world's ground, as if it were drawn on its map.
     fn add_map_object(e, id: u32, selector: Text, centre: Vec2, size: Vec2) {
         e.app()?.add_map_object(MapObject::new(id, &selector, centre, size));
@@ -188,7 +191,7 @@ pub(super) const CTX: &[Function] = functions! {
     fn map_name(e) -> &str { e.view()?.map_name() }
     /// Sends a character to the object with the name `point` on a map, as a portal does.
     fn travel(e, character: Entity, map: Text, point: Option<Text> = NULL) {
-        e.region()?.travel(character, &map, point.as_deref())?;
+        e.charge(2 * WORK_STEPS)?.region()?.travel(character, &map, point.as_deref())?;
     }
     /// Keeps a character that has just touched a portal from passing through it.
     fn cancel_portal(e, character: Entity) { e.region()?.cancel_portal(character); }

@@ -18,6 +18,7 @@ use super::messages::Passed;
 use super::{Answer, Argument, Function};
 use crate::built_in::DealTerms;
 use crate::handler::{Handler, signatures};
+use crate::limits::WORK_STEPS;
 use crate::run::{Env, Outcome, Scope, misuse};
 
 signatures! {
@@ -236,7 +237,9 @@ pub(super) const CTX: &[Function] = functions! {
         social::leaderboards::submit(e.region()?, who, &board, score)?;
     }
     /// Applies the mutes, the rate limit and the filter of chat to a player's text, and returns what may be shown.
-    fn screen_chat(e, who: Entity, text: Text) -> String { social::chat::screen(e.region()?, who, &text)? }
+    fn screen_chat(e, who: Entity, text: Text) -> String {
+        social::chat::screen(e.charge(WORK_STEPS)?.region()?, who, &text)?
+    }
     /// Whether a character is within reach of an entity, by the rules of the economy plugins.
     fn can_reach(e, who: Entity, target: Entity, reach: f32) -> bool {
         economy::can_reach(e.search()?, who, target, reach)

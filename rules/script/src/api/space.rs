@@ -7,6 +7,7 @@ use marchland::{Entity, Vec2, Vec3, Walk};
 use super::Function;
 use super::convert::Text;
 use super::cost::{BODY, RAY};
+use crate::limits::WORK_STEPS;
 
 pub(super) fn flat(at: Vec3) -> Vec2 {
     Vec2::new(at.x, at.z)
@@ -53,10 +54,12 @@ pub(super) const CTX: &[Function] = functions! {
     /// Sets a character's own speed, as a multiple of `app.max_speed`.
     fn set_speed(e, character: Entity, share: f32) { e.region()?.set_speed(character, share)?; }
     /// Multiplies an entity's speed by a named factor, such as 1.6 for "sprint". A factor of 1 removes it.
-    fn scale_speed(e, entity: Entity, name: Text, factor: f32) { e.region()?.scale_speed(entity, &name, factor)?; }
+    fn scale_speed(e, entity: Entity, name: Text, factor: f32) {
+        e.charge(WORK_STEPS)?.region()?.scale_speed(entity, &name, factor)?;
+    }
     /// Like `scale_speed`, for some time.
     fn scale_speed_for(e, entity: Entity, name: Text, factor: f32, seconds: Duration) {
-        e.region()?.scale_speed_for(entity, &name, factor, seconds)?;
+        e.charge(2 * WORK_STEPS)?.region()?.scale_speed_for(entity, &name, factor, seconds)?;
     }
     /// Moves an entity by an offset over some time: a dash or a knock-back.
     fn dash(e, entity: Entity, by: Vec2, seconds: Duration) { e.region()?.dash(entity, by, seconds)?; }
