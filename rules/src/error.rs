@@ -15,13 +15,17 @@ pub type Result<T = (), E = Error> = std::result::Result<T, E>;
 /// Fails a handler and undoes everything that it did. The caller of a route receives the text, unless that
 /// describes the server's internals.
 ///
-/// [`Error::Refused`] is a normal outcome. The other variants usually mean a mistake in the rules, so they are logged.
+/// [`Error::Refused`] is a normal outcome, and so is [`Error::Invalid`] if a player may have caused it. The other
+/// variants usually mean a mistake in the rules, so they are logged.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum Error {
     #[error("{0}")]
     Refused(Cow<'static, str>),
+    /// An unknown asset or map, or a negative amount. In a timer or a hook that is kept, it is a mistake.
+    #[error("{0}")]
+    Invalid(Cow<'static, str>),
     #[error("the request is malformed: {0}")]
     Malformed(String),
     #[error("entity {0} is not in or near this region")]
@@ -85,7 +89,12 @@ pub enum Error {
 impl Error {
     /// Whether it is a normal outcome rather than a fault.
     pub(crate) fn is_refusal(&self) -> bool {
-        matches!(self, Self::Refused(_) | Self::Undeliverable(_) | Self::MailboxFull)
+        matches!(self, Self::Refused(_) | Self::Invalid(_) | Self::Undeliverable(_) | Self::MailboxFull)
+    }
+
+    /// Whether work that the engine has started is still owed after it.
+    pub(crate) fn leaves_work_owed(&self) -> bool {
+        !self.is_refusal() || matches!(self, Self::Invalid(_))
     }
 
     /// Whether it ends when a queue drains, an upgrade finishes, an entity has crossed or the next tick begins.
@@ -106,6 +115,7 @@ impl Error {
             | Self::Unseen
             | Self::TooFar { .. } => Self::Misused("the server's rules have an error"),
             Self::Refused(_)
+            | Self::Invalid(_)
             | Self::Malformed(_)
             | Self::NoEntity(_)
             | Self::Remote(_)

@@ -55,6 +55,12 @@ pub(crate) struct Running {
 }
 
 impl Running {
+    /// The last run of a timer that repeats.
+    pub(crate) fn previous(&self) -> Option<Self> {
+        let due = Time::from_unix_ms(self.due.unix_ms().saturating_sub(millis(self.period?)));
+        Some(Self { due, ..self.clone() })
+    }
+
     /// The run after the one that happens now.
     pub(crate) fn next(&self, now: Time) -> Option<Self> {
         let (period_ms, late) = (millis(self.period?), now - self.due);

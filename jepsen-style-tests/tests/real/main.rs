@@ -22,6 +22,7 @@ mod economy;
 mod failover;
 mod first_start;
 mod fixtures;
+mod flawed_games;
 mod flood;
 mod full_disk;
 mod game_commands;
@@ -222,6 +223,9 @@ const TESTS: &[Test] = &[
     shared(Gate, "stored_scripts: a stored game in GDScript replays", |scene| Box::pin(stored::scripts(scene))),
     shared(Gate, "dice: rolls are independent across worlds, regions, instances, refusals and a restore", |scene| {
         Box::pin(dice::run(scene))
+    }),
+    shared(Gate, "flawed_games: failed work outlasts a restore, and is done once after a fix", |scene| {
+        Box::pin(flawed_games::run(scene))
     }),
     shared(Gate, "mistakes: health names a failing handler, a locked-out character and unclaimed goods", |scene| {
         Box::pin(mistakes::run(scene))

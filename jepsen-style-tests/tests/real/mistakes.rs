@@ -1,5 +1,7 @@
 //! `health` names a studio's ordinary mistakes, a locked-out player is told why, and a fix ends both.
 
+use std::path::Path;
+
 use anyhow::{Context, ensure};
 use marchland_edge::client::ClientError;
 use marchland_jepsen::cluster::Cluster;
@@ -36,7 +38,8 @@ func weather(_ctx: Ctx) -> void:
 	assert("JOB" == "bard")
 "#;
 
-async fn until_found(desk: &Desk<'_>, cluster: &Cluster, kind: &str, cause: Option<&str>) -> anyhow::Result<()> {
+/// Waits until `health` has a finding of this kind with the `cause`, or without one, until it has none.
+pub async fn until_found(desk: &Desk<'_>, cluster: &Cluster, kind: &str, cause: Option<&str>) -> anyhow::Result<()> {
     let is_as_wanted = async || {
         // Its exit code is 1 while it has a finding.
         let printed = desk.run("admin --ready-file READY --json health").await.unwrap_or_else(|it| it.to_string());
@@ -46,6 +49,14 @@ async fn until_found(desk: &Desk<'_>, cluster: &Cluster, kind: &str, cause: Opti
         Ok(true)
     };
     cluster.until(&format!("{kind} has the cause {cause:?}"), is_as_wanted).await
+}
+
+pub async fn publish(demo: &Scene, cluster: &Cluster, game: &Path) -> anyhow::Result<()> {
+    let mut command = demo.binary.command();
+    command.args(["publish", "--yes", "--ready-file"]).arg(cluster.ready_file()).current_dir(game);
+    let output = command.output().await?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    Ok(())
 }
 
 pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
@@ -62,18 +73,14 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&["--nodes", "1"])?;
     cluster.start().await?;
     let (desk, node) = (Desk::of(scene, &cluster), &cluster.ready()?.nodes[0]);
-    let publish = async |job: &str| {
+    let patch = async |job: &str| {
         std::fs::write(game.join("rules/main.gd"), PATCH.replace("JOB", job))?;
-        let mut command = demo.binary.command();
-        command.args(["publish", "--yes", "--ready-file"]).arg(cluster.ready_file()).current_dir(&game);
-        let output = command.output().await?;
-        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        Ok(())
+        publish(demo, &cluster, &game).await
     };
     drop(sign_in(node, "Bo", WITHIN).await??);
     let is_offline = async || Ok(desk.run("admin --ready-file READY player find Bo").await?.contains("offline"));
     cluster.until("Bo has left", is_offline).await?;
-    publish("smith").await?;
+    patch("smith").await?;
 
     let refusal = sign_in(node, "Bo", WITHIN).await?.err();
     ensure!(refusal.as_ref().and_then(ClientError::code) == Some(Code::Unloadable), "{refusal:?}");
@@ -81,7 +88,7 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
     until_found(&desk, &cluster, "handler_fails", Some("in weather (rules/main.gd:14)")).await?;
     until_found(&desk, &cluster, "unclaimed_goods", Some("held some goods")).await?;
 
-    publish("bard").await?;
+    patch("bard").await?;
     until_found(&desk, &cluster, "locked_out", None).await?;
     let _bo = sign_in(node, "Bo", WITHIN).await??;
     desk.admin("ledger hand-out Bo 1 --reason chest").await?;

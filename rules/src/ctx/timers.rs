@@ -2,13 +2,15 @@
 //!
 //! The engine's timer has room for 64 bits. A message of up to seven bytes is stored there. A longer one, or one for a
 //! fixed time, is stored in the entity's [`Pending`] component, and the timer holds its key.
+//!
+//! A timer whose handler fails stays with its entity until other rules run, so the game can still stop or replace it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_region_core::{TIMERS_MAX, Timer};
+use marchland_region_core::{TIMERS_MAX, Timer, TimerId, World};
 use marchland_types::planted;
 
 use super::Ctx;
@@ -21,6 +23,7 @@ use crate::limits::ENTITY_TIMERS_MAX;
 use crate::schedule::Running;
 use crate::service::mail::check_key;
 use crate::time::millis;
+use crate::work::tasks::Task;
 use crate::{Change, Entity, Error, Message, Result, Schedule, Time};
 
 /// The top byte of a timer's argument is this, or else the length of the message in the other bytes.
@@ -29,6 +32,10 @@ const KEYED: u64 = 0xff << 56;
 /// A change of one timer copies its entity's [`Pending`] up to three times. This also bounds the memory of the copies.
 const STEPS_PER_TIMER: usize = 40;
 const BODY_BYTES_PER_STEP: usize = 8;
+/// The delay of a timer that has met a full queue, or a neighbour that is not seen.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// The delay of a failed timer that does not repeat.
+const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandTimers")]
@@ -36,15 +43,22 @@ pub(crate) struct Pending {
     by_key: BTreeMap<u64, Entry>,
 }
 
-#[derive(Message)]
+#[derive(Message, Default)]
 struct Entry {
     body: Bytes,
     at: Option<Time>,
     /// Set by [`Ctx::start_timer`].
     running: Option<Running>,
+    /// Whether its last run is owed.
+    has_failed: bool,
 }
 
 impl Pending {
+    pub(crate) fn failed_count(world: &World, entity: Entity) -> usize {
+        let entries = world.get::<Stored<Self>>(entity).into_iter().flat_map(|pending| pending.0.by_key.values());
+        entries.filter(|entry| entry.has_failed).count()
+    }
+
     /// The message of one of its entity's timers.
     pub(crate) fn body(pending: Option<&Self>, timer: &Timer) -> Option<Bytes> {
         let inline = timer.argument.to_le_bytes();
@@ -76,7 +90,7 @@ impl Ctx<'_> {
     #[doc(hidden)]
     pub fn after_encoded(&mut self, delay: Duration, entity: Entity, message: &Encoded) -> Result {
         let body = self.checked_message(message)?;
-        self.add_timer(entity, message.code, delay, Entry { body, at: None, running: None })
+        self.add_timer(entity, message.code, delay, Entry { body, ..Entry::default() })
     }
 
     /// Delivers a message to an entity at a point in real time, such as `ctx.now().next_utc(20, 0)`. If the character
@@ -88,7 +102,7 @@ impl Ctx<'_> {
     #[doc(hidden)]
     pub fn at_encoded(&mut self, time: Time, entity: Entity, message: &Encoded) -> Result {
         let body = self.checked_message(message)?;
-        self.add_timer(entity, message.code, time - self.now(), Entry { body, at: Some(time), running: None })
+        self.add_timer(entity, message.code, time - self.now(), Entry { body, at: Some(time), ..Entry::default() })
     }
 
     /// Delivers a message to an entity on a schedule. It replaces the entity's timer with the same key and type of
@@ -124,7 +138,8 @@ impl Ctx<'_> {
         self.attempt(|ctx| {
             ctx.stop_timers(entity, message.code, Some(&running.key))?;
             let delay = running.due - ctx.now();
-            ctx.add_timer(entity, message.code, delay, Entry { body, at: Some(running.due), running: Some(running) })
+            let entry = Entry { body, at: Some(running.due), running: Some(running), has_failed: false };
+            ctx.add_timer(entity, message.code, delay, entry)
         })
     }
 
@@ -148,6 +163,7 @@ impl Ctx<'_> {
             }
         }
         self.drop_unused_entries(entity);
+        self.review_owed(entity);
         Ok(())
     }
 
@@ -169,13 +185,19 @@ impl Ctx<'_> {
             return start(self, u64::from_le_bytes(argument));
         }
         self.attempt(|ctx| {
-            let mut pending = ctx.raw.get::<Stored<Pending>>(entity).cloned().unwrap_or(Stored(Pending::default()));
-            let key = pending.0.by_key.last_key_value().map_or(0, |(last, _)| last + 1);
-            pending.0.by_key.insert(key, entry);
-            ctx.raw.set(entity, pending);
-            start(ctx, KEYED + key)?;
+            let argument = ctx.add_entry(entity, entry);
+            start(ctx, argument)?;
             settle_component::<Pending>(ctx, entity)
         })
+    }
+
+    /// Returns the argument of its timer.
+    fn add_entry(&mut self, entity: Entity, entry: Entry) -> u64 {
+        let mut pending = self.raw.get::<Stored<Pending>>(entity).cloned().unwrap_or(Stored(Pending::default()));
+        let key = pending.0.by_key.last_key_value().map_or(0, |(last, _)| last + 1);
+        pending.0.by_key.insert(key, entry);
+        self.raw.set(entity, pending);
+        KEYED + key
     }
 
     /// Also clears what a handler that panicked has left behind.
@@ -204,38 +226,89 @@ impl Ctx<'_> {
         self.raw.get::<Stored<Pending>>(timer.entity?)?.0.by_key.get(&key_of(timer)?)
     }
 
+    fn entry_mut(&mut self, timer: &Timer) -> Option<&mut Entry> {
+        self.raw.get_mut::<Stored<Pending>>(timer.entity?)?.0.by_key.get_mut(&key_of(timer)?)
+    }
+
     pub(crate) fn fire(&mut self, entity: Entity, timer: &Timer) {
         let Some(body) = Pending::body(self.raw.get::<Stored<Pending>>(entity).map(|it| &it.0), timer) else { return };
         self.charge_lane(self.timer_steps(entity));
+        let running = self.entry(timer).and_then(|entry| entry.running.clone());
         // Before the handler, which may stop or replace it.
-        let repeats = self.repeat(entity, timer).is_some();
-        if !repeats && key_of(timer).is_some() {
+        let next_run = self.repeat(timer);
+        if next_run.is_none() && key_of(timer).is_some() {
             self.drop_unused_entries(entity);
         }
         if !self.keeps_messages() {
             let Some(receiver) = self.rules.app.receiver(timer.code, false) else { return };
             return self.run_logged(receiver.name, Some(entity), |ctx| (receiver.run)(ctx, entity, &body));
         }
-        // A timer that repeats has its next run, unless this one has failed only for the moment.
-        let is_owed = |ctx: &Self, error: &Error| !repeats || error.is_temporary() && ctx.in_force(Change::OwedWork);
+        // This run makes up for an earlier one that has failed.
+        self.review_owed(entity);
+        let Err(error) = self.handle(entity, timer.code, &body, false) else { return };
         // Planted: the message of a timer whose handler fails is dropped.
-        if let Err(error) = self.handle(entity, timer.code, &body, false)
-            && is_owed(self, &error)
-            && !planted!("timer-not-kept")
-            && let Some(to) = self.address(entity)
-        {
-            self.fail(Envelope::new(to, Kind::Message, timer.code, body), &error);
+        if planted!("timer-not-kept") {
+            return;
+        }
+        let keeps_work = self.in_force(Change::OwedWork);
+        // A handler that has hung could halt its region again, so only an operator retries it.
+        let needs_fix = error.leaves_work_owed() && !matches!(error, Error::Skipped | Error::Hung | Error::NoHandler);
+        let entry = Entry { body, at: None, running, has_failed: false };
+        match error {
+            Error::Congested | Error::Unseen | Error::Crossing if keeps_work => {
+                next_run.inspect(|id| _ = self.raw.stop(*id));
+                self.put_back(entity, timer, entry, RETRY_AFTER);
+            }
+            _ if keeps_work && needs_fix => {
+                match self.entry_mut(timer).filter(|_| next_run.is_some()) {
+                    Some(repeating) => repeating.has_failed = true,
+                    None => self.put_back(entity, timer, Entry { has_failed: true, ..entry }, NEVER),
+                }
+                let name = self.rules.app.receiver(timer.code, false).map_or("a timer", |receiver| receiver.name);
+                if error.is_refusal() {
+                    self.rules.log.fault(name, &error, self.now());
+                }
+                self.owe(Some(entity), Task::Timers, name, &error);
+            }
+            _ if next_run.is_some() => {}
+            _ => {
+                if let Some(to) = self.address(entity) {
+                    self.fail(Envelope::new(to, Kind::Message, timer.code, entry.body), &error);
+                }
+            }
+        }
+    }
+
+    /// Starts a timer again that has just fired, so no limit applies.
+    fn put_back(&mut self, entity: Entity, timer: &Timer, entry: Entry, delay: Duration) {
+        self.drop_unused_entries(entity);
+        let argument = self.add_entry(entity, entry);
+        self.raw.after(millis(delay), Timer { argument, ..*timer });
+    }
+
+    /// Makes them due. One that repeats runs once for all that it has missed, and keeps its schedule.
+    pub(crate) fn restart_failed_timers(&mut self, entity: Entity) {
+        self.charge_lane(self.timer_steps(entity));
+        for (id, timer) in self.raw.timers_of(entity) {
+            if let Some(entry) = self.entry_mut(&timer).filter(|entry| entry.has_failed) {
+                entry.has_failed = false;
+                if let Some(previous) = entry.running.as_ref().and_then(Running::previous) {
+                    (entry.at, entry.running) = (Some(previous.due), Some(previous));
+                }
+                self.raw.stop(id);
+                self.raw.after(0, timer);
+            }
         }
     }
 
     /// Schedules the next run of a repeating timer, unless its message is retired.
-    fn repeat(&mut self, entity: Entity, timer: &Timer) -> Option<()> {
+    fn repeat(&mut self, timer: &Timer) -> Option<TimerId> {
         let next = self.entry(timer)?.running.as_ref()?.next(self.now())?;
         self.rules.app.receiver(timer.code, false)?;
-        self.raw.after(millis(next.due - self.now()), *timer)?;
-        let entry = self.raw.get_mut::<Stored<Pending>>(entity)?.0.by_key.get_mut(&key_of(timer)?)?;
-        (entry.at, entry.running) = (Some(next.due), Some(next));
-        Some(())
+        let id = self.raw.after(millis(next.due - self.now()), *timer)?;
+        let entry = self.entry_mut(timer)?;
+        (entry.at, entry.running, entry.has_failed) = (Some(next.due), Some(next), false);
+        Some(id)
     }
 
     /// The engine postpones timers by the time that an entity was absent. This moves those in real time back.

@@ -210,7 +210,7 @@ fn fate(parcel: &Parcel, fallback: &Fallback, caller: &ReplyTo, error: &Error) -
         ReplyTo::Nobody if fallback.is_refund => match error {
             // Planted: a refund that is refused is dropped.
             Error::Refused(_) if planted!("refund-not-retried") => Fate::Drop,
-            Error::Refused(_) | Error::Item(_) | Error::Limit { .. } => retry(REFUND_ATTEMPTS_MAX),
+            Error::Refused(_) | Error::Invalid(_) | Error::Item(_) | Error::Limit { .. } => retry(REFUND_ATTEMPTS_MAX),
             Error::Undeliverable(_) if parcel.is_returned_to_object() => Fate::Keep(KeptState::Refused),
             _ => Fate::Keep(KeptState::Failed),
         },

@@ -14,10 +14,12 @@ use super::{Carrier, Parcel};
 use crate::ctx::mail::Search;
 use crate::ctx::services::Room;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::goods::journal::Journal;
 use crate::limits::{REGION_KEPT_MAX, RESOURCE_MAX_BYTES};
 use crate::service::decode;
 use crate::service::mail::Mail;
-use crate::{App, Ctx, Entity, Error, Message, Result, Rules, Time};
+use crate::work::effort::STEPS_PER_KEPT;
+use crate::{App, Change, Ctx, Entity, Error, Message, Result, Rules, Time};
 
 /// Wakes a sleeping region when a held or kept message is due.
 pub(crate) const ALARM: Timer = Timer { entity: None, code: FRAMEWORK_CODE, argument: 1 };
@@ -102,9 +104,13 @@ impl Carrier for Ctx<'_> {
         if let Parcel::Envelope(envelope) = &mut kept.parcel {
             (envelope.expires, envelope.search) = (None, Some(Search::from(self.raw.region().0)));
         }
-        if !self.hand_over(&kept) {
-            self.kept.push(kept);
+        if self.hand_over(&kept) {
+            return;
         }
+        if self.kept.is_empty() {
+            self.charge_lane(STEPS_PER_KEPT * Store::of(&self.raw).map_or(0, |store| store.slots.len()));
+        }
+        self.kept.push(kept);
     }
 }
 
@@ -120,7 +126,9 @@ impl Ctx<'_> {
 
     /// Returns whether the service's store gets it.
     fn hand_over(&mut self, kept: &Kept) -> bool {
-        self.rules.has_services() && self.post_mail(&kept.mail(), Room::Kept).is_ok()
+        // They share a channel, and messages that fail for lack of room in the ledger would keep it from draining.
+        let yields_to_ledger = self.in_force(Change::OwedWork) && Journal::check_room(&self.raw).is_err();
+        self.rules.has_services() && !yields_to_ledger && self.post_mail(&kept.mail(), Room::Kept).is_ok()
     }
 
     /// Bounds the store without losing anything: a type with too many unresolved messages cannot be sent.

@@ -143,7 +143,9 @@ pub struct Assets {
 impl Assets {
     /// It also accepts a former id. An unknown one is a refusal, because it may come from a player.
     pub fn get(&self, id: &str) -> Result<&Asset> {
-        self.by_id.get(self.current_id(id)).map_or_else(|| refuse(format!("there is no asset `{id:.32}`")), Ok)
+        self.by_id
+            .get(self.current_id(id))
+            .ok_or_else(|| Error::Invalid(format!("there is no asset `{id:.32}`").into()))
     }
 
     /// Like [`Assets::get`], for checks at startup. The refusal names the nearest id.

@@ -102,7 +102,7 @@ impl Ctx<'_> {
     /// As much of some goods as an entity has room for.
     fn fitting(&self, entity: Entity, goods: &Goods) -> Result<Goods> {
         let fits = |goods: Goods| match self.check_room(entity, goods) {
-            Err(Error::Refused(_)) => Ok(false),
+            Err(Error::Refused(_) | Error::Invalid(_)) => Ok(false),
             result => result.map(|()| true),
         };
         if goods.is_empty() || fits(goods.clone())? {

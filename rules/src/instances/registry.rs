@@ -250,7 +250,7 @@ pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request:
     request.members.iter_mut().filter(|_| !cx.keeps_messages()).for_each(|members| members.followers.clear());
     let mut entry =
         match find(cx, &request.name).and_then(|found| found.map_or_else(|| create(cx, registry, &request), Ok)) {
-            Err(error @ (Error::Refused(_) | Error::Limit { .. })) if !cx.is_missing_reads() => {
+            Err(error @ (Error::Refused(_) | Error::Invalid(_) | Error::Limit { .. })) if !cx.is_missing_reads() => {
                 request.refuse(cx, &error);
                 return Ok(());
             }

@@ -71,7 +71,7 @@ impl<'a> Atlas<'a> {
         find(map.to_lowercase()).or_else(|| find(name_of(map).to_lowercase())).ok_or_else(|| {
             let mut names = Vec::from_iter(self.names().map(|(name, ..)| name));
             names.sort_unstable();
-            Error::Refused(format!("there is no map {map:?}; the game has {}", names.join(", ")).into())
+            Error::Invalid(format!("there is no map {map:?}; the game has {}", names.join(", ")).into())
         })
     }
 

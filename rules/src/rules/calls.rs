@@ -136,7 +136,7 @@ impl Rules {
             ctx.raw.set(who, Stored(moves));
             return Ok(Refusal::from(self.for_player(error, ctx.behaviour())).body);
         }
-        self.log.route_failure(route.name, &error, ctx.now());
+        self.log.route_failure(route.name, Some(who), &error, ctx.now());
         Err(self.for_player(error, ctx.behaviour()).into())
     }
 
@@ -201,7 +201,7 @@ impl Rules {
         let reply = ctx.attempt_guarded(who, |ctx| {
             checked_reply(ctx.with_ledger_class(LineClass::Grant, |ctx| (command.handler)(ctx, who, &request))?)
         });
-        Ok(reply.inspect_err(|error| self.log.route_failure(name, error, ctx.now())))
+        Ok(reply.inspect_err(|error| self.log.route_failure(name, Some(who), error, ctx.now())))
     }
 
     /// The arguments of such a command, as the code and the stored form of its request.

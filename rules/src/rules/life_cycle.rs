@@ -160,7 +160,7 @@ impl Rules {
         ctx.run_logged("showing an entity", None, |ctx| ctx.refresh_look(entity));
         let has_returned = ctx.end_visit(entity);
         if ctx.character_id(entity).is_some() {
-            run_hooks(ctx, &self.app.hooks.equip, entity);
+            self.add_common_components(ctx, entity);
             ctx.tend_mailbox(entity);
         }
         if let Err(error) = ctx.catch_up_goods(entity) {
@@ -176,9 +176,21 @@ impl Rules {
         has_returned
     }
 
+    /// Those of `every_character`. A character at its limit has no room for one that a patch has added.
+    fn add_common_components(&self, ctx: &mut Ctx<'_>, who: Entity) {
+        for hook in &self.app.hooks.equip {
+            if let Err(error) = ctx.timed(hook.name, |ctx| ctx.attempt_as(Some(who), |ctx| (hook.run)(ctx, who))) {
+                ctx.log_failure(hook.name, &error);
+                if error.leaves_work_owed() {
+                    ctx.owe(Some(who), Task::Equip, hook.name, &error);
+                }
+            }
+        }
+    }
+
     fn equip(&self, ctx: &mut Ctx<'_>, entity: Entity) {
         if ctx.character_id(entity).is_some() {
-            run_hooks(ctx, &self.app.hooks.equip, entity);
+            self.add_common_components(ctx, entity);
             ctx.send_all_owned(entity);
             ctx.open_mailbox(entity, false);
         }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use marchland_region_core::HANDLER_FAILED;
 
-use crate::{Error, Time};
+use crate::{Entity, Error, Time};
 
 /// A system that fails does so twenty times a second for each entity.
 const REPEAT_AFTER: Duration = Duration::from_secs(10);
@@ -26,6 +26,14 @@ pub fn add_details(error: &Error, details: String) {
 /// What [`add_details`] was last given, if that was for this error.
 pub fn take_details(error: &Error) -> Option<String> {
     DETAILS.take().filter(|(known, _)| known == error).map(|(_, details)| details)
+}
+
+fn is_normal(handler: &str, error: &Error) -> bool {
+    let is_normal = error.is_refusal() || *error == Error::Crossing;
+    if is_normal {
+        tracing::debug!(target: "marchland_rules", "{handler} refused: {error}");
+    }
+    is_normal
 }
 
 /// A handler that has failed.
@@ -48,6 +56,13 @@ pub(crate) struct Log {
 impl Log {
     /// A handler that has no caller failed.
     pub(crate) fn failure(&self, handler: &'static str, error: &Error, now: Time) {
+        if !is_normal(handler, error) {
+            self.fault(handler, error, now);
+        }
+    }
+
+    /// The same for an error that is no normal outcome here, whatever it is elsewhere.
+    pub(crate) fn fault(&self, handler: &'static str, error: &Error, now: Time) {
         let is_mistake = !matches!(error, Error::NoEntity(_) | Error::Congested | Error::Unseen | Error::Skipped);
         if let Some(text) = self.write(handler, error, is_mistake, now) {
             self.unseen.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(text);
@@ -55,15 +70,17 @@ impl Log {
     }
 
     /// A route failed. A malformed request is the client's mistake, and is not logged.
-    pub(crate) fn route_failure(&self, route: &'static str, error: &Error, now: Time) {
+    pub(crate) fn route_failure(&self, route: &'static str, caller: Option<Entity>, error: &Error, now: Time) {
         match error {
+            _ if is_normal(route, error) => {}
             Error::Malformed(_) => {}
             Error::Panicked | Error::Script(_) | Error::TooFar { .. } => self.failure(route, error, now),
             Error::Congested => drop(self.write(route, error, false, now)),
             _ if self.is_strict.load(Ordering::Relaxed) => self.failure(route, error, now),
             // A player can cause the others with a wrong argument.
             _ => {
-                let is_mistake = matches!(error, Error::Misused(_) | Error::NotRegistered { .. });
+                let is_mistake = matches!(error, Error::Misused(_) | Error::NotRegistered { .. })
+                    || matches!(error, Error::NoComponent { entity, .. } if Some(*entity) == caller);
                 self.write(route, error, is_mistake, now);
             }
         }
@@ -71,10 +88,6 @@ impl Log {
 
     fn write(&self, handler: &'static str, error: &Error, is_mistake: bool, now: Time) -> Option<String> {
         let details = take_details(error);
-        if error.is_refusal() || *error == Error::Crossing {
-            tracing::debug!(target: "marchland_rules", "{handler} refused: {error}");
-            return None;
-        }
         let mut all = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
         let logged = all.entry(handler).or_default();
         logged.mistakes += u64::from(is_mistake);

@@ -147,7 +147,9 @@ impl ServiceCtx<'_> {
         let name = handler.map_or("a message to a service", |handler| handler.name);
         match self.mail.reply_to {
             ReplyTo::Nobody => self.rules.log.failure(name, &error, self.now()),
-            ReplyTo::Session { .. } | ReplyTo::Outside { .. } => self.rules.log.route_failure(name, &error, self.now()),
+            ReplyTo::Session { .. } | ReplyTo::Outside { .. } => {
+                self.rules.log.route_failure(name, None, &error, self.now())
+            }
         }
         if self.mail.code == Take::CODE {
             return self.skip_slot(&error);
@@ -200,7 +202,9 @@ impl ServiceCtx<'_> {
             self.out = Output::default();
             let outcome = match error {
                 Error::Congested => ServiceOutcome::Busy,
-                Error::Malformed(_) | Error::Limit { .. } | Error::Refused(_) => ServiceOutcome::Invalid,
+                Error::Malformed(_) | Error::Limit { .. } | Error::Refused(_) | Error::Invalid(_) => {
+                    ServiceOutcome::Invalid
+                }
                 _ => ServiceOutcome::Failed,
             };
             outside::reply(outcome, error)

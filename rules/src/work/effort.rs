@@ -8,10 +8,12 @@ use std::cell::Cell;
 use crate::{Change, Ctx, ServiceCtx};
 
 /// Each use of a bag or a slot copies it, and so does the undo journal.
-pub(crate) const STEPS_PER_LOT: usize = 16;
+pub(crate) const STEPS_PER_LOT: usize = 28;
 /// For encoding all components of an entity, to check their size.
 pub(crate) const CHECKED_BYTES_PER_STEP: usize = 16;
 pub(crate) const MAP_OBJECTS_PER_STEP: usize = 4;
+/// Keeping a message copies the region's store of them.
+pub(crate) const STEPS_PER_KEPT: usize = 8;
 
 #[derive(Default)]
 pub(crate) struct Effort(Cell<usize>);

@@ -2,12 +2,16 @@
 //! sign-in, or an entry to an instance or a further map.
 //!
 //! A task that finds no steps waits for the next tick, and so do the later ones of its region or character. One that
-//! fails is kept, and runs again under other rules. A refusal is an outcome like success.
+//! fails is kept, and runs again under other rules. A refusal is an outcome like success. Work that fails elsewhere,
+//! such as a timer, leaves a task that repeats it.
+
+use std::mem::discriminant;
 
 use marchland_region_core::{Lane, World};
 
 use super::has_steps;
-use crate::app::Named;
+use crate::app::{EntityHook, Named};
+use crate::ctx::timers::Pending;
 use crate::data::Stored;
 use crate::{Change, Ctx, Entity, Error, Message, Result};
 
@@ -38,26 +42,41 @@ pub(crate) enum Task {
     },
     /// Stands for the steps of a patch that have failed in a parked instance. The next patch repeats them by itself.
     Patch,
+    /// Fires the entity's timers that have failed.
+    Timers,
+    /// Gives a character the components that every character has.
+    Equip,
 }
 
 /// Finds a hook again after a patch has added or reordered others.
+///
+/// Lambdas have the name of their file, so nothing tells two of them apart. Neighbours with one name therefore count as
+/// one hook, and fail together.
 #[derive(Message, Clone)]
 pub(crate) struct HookName {
     name: String,
-    /// How many earlier hooks of its kind have that name. Lambdas have the name of their file.
+    /// How many earlier hooks of its kind have that name.
+    earlier: u32,
+    /// How many have it in all. If that changes, `earlier` may mean another one.
     namesakes: u32,
+}
+
+fn by_name<F: ?Sized>(hooks: &[Named<F>]) -> impl Iterator<Item = &[Named<F>]> {
+    hooks.chunk_by(|one, next| one.name == next.name)
 }
 
 impl HookName {
     pub(crate) fn all<F: ?Sized>(hooks: &[Named<F>]) -> impl Iterator<Item = Self> {
-        hooks.iter().enumerate().map(|(at, hook)| Self {
-            name: hook.name.to_owned(),
-            namesakes: hooks[..at].iter().filter(|earlier| earlier.name == hook.name).count() as u32,
+        by_name(hooks).enumerate().map(|(at, parts)| {
+            let name = parts[0].name;
+            let count = |among| by_name(hooks).take(among).filter(|other| other[0].name == name).count() as u32;
+            Self { name: name.to_owned(), earlier: count(at), namesakes: count(hooks.len()) }
         })
     }
 
-    fn find<'a, F: ?Sized>(&self, hooks: &'a [Named<F>]) -> Option<&'a Named<F>> {
-        hooks.iter().filter(|hook| hook.name == self.name).nth(self.namesakes as usize)
+    fn find<'a, F: ?Sized>(&self, hooks: &'a [Named<F>]) -> Option<&'a [Named<F>]> {
+        let namesakes = || by_name(hooks).filter(|parts| parts[0].name == self.name);
+        if namesakes().count() == self.namesakes as usize { namesakes().nth(self.earlier as usize) } else { None }
     }
 
     /// Guessing which hook has replaced it could give a character two starter kits, or none.
@@ -66,7 +85,7 @@ impl HookName {
     }
 }
 
-/// A region's resource, and a character's component.
+/// A region's resource, and an entity's component.
 #[derive(Message, Clone, Default)]
 #[message(name = "MarchlandOwed")]
 pub(crate) struct Owed {
@@ -81,16 +100,16 @@ pub(crate) struct Owed {
 impl Owed {
     fn of(world: &World, owner: Option<Entity>) -> Option<&Self> {
         let stored = match owner {
-            Some(character) => world.get::<Stored<Self>>(character),
+            Some(entity) => world.get::<Stored<Self>>(entity),
             None => world.resource::<Stored<Self>>(),
         };
         stored.map(|stored| &stored.0)
     }
 
-    /// The region's, and then each character's.
+    /// The region's, and then each entity's.
     fn all(world: &World) -> impl Iterator<Item = (Option<Entity>, &Self)> {
-        let characters = world.with::<Stored<Self>>().map(|(who, stored)| (Some(who), &stored.0));
-        Self::of(world, None).map(|own| (None, own)).into_iter().chain(characters)
+        let entities = world.with::<Stored<Self>>().map(|(entity, stored)| (Some(entity), &stored.0));
+        Self::of(world, None).map(|own| (None, own)).into_iter().chain(entities)
     }
 
     fn is_empty(&self) -> bool {
@@ -111,9 +130,13 @@ impl Owed {
     }
 
     pub(crate) fn describe_failures(world: &World) -> Option<String> {
-        let mut failed = Self::all(world).map(|(_, owed)| owed).filter(|owed| !owed.failed.is_empty());
-        let first = failed.next()?;
-        Some(match first.failed.len() - 1 + failed.map(|owed| owed.failed.len()).sum::<usize>() {
+        let (_, first) = Self::all(world).find(|(_, owed)| !owed.failed.is_empty())?;
+        let pieces = |owner: Option<Entity>, task: &Task| match (task, owner) {
+            (Task::Timers, Some(entity)) => Pending::failed_count(world, entity),
+            _ => 1,
+        };
+        let all = Self::all(world).flat_map(|(owner, owed)| owed.failed.iter().map(move |task| pieces(owner, task)));
+        Some(match all.sum::<usize>().saturating_sub(1) {
             0 => first.reason.clone(),
             others => format!("{}; {others} more have failed", first.reason),
         })
@@ -158,10 +181,12 @@ impl Ctx<'_> {
                 Ok(()) => {}
                 Err(Error::Congested | Error::Crossing) => break,
                 Err(error) => {
-                    self.log_failure(name, &error);
-                    if !error.is_refusal() {
+                    if error.leaves_work_owed() {
+                        self.rules.log.fault(name, &error, self.now());
                         owed.note_failure(name, &error, self.rules.identity());
                         owed.failed.push(task.clone());
+                    } else {
+                        self.log_failure(name, &error);
                     }
                     if started >= earlier {
                         failed(self, task, error);
@@ -189,21 +214,36 @@ impl Ctx<'_> {
     pub(crate) fn run_late_step(&mut self, name: &'static str, work: impl FnOnce(&mut Self) -> Result) {
         let Err(error) = self.attempt_guarded(None, work) else { return };
         self.log_failure(name, &error);
+        self.owe(None, Task::Patch, name, &error);
+    }
+
+    /// Lists the failure of work that is no task, with the task that repeats it.
+    pub(crate) fn owe(&mut self, owner: Option<Entity>, task: Task, name: &str, error: &Error) {
         if !self.in_force(Change::OwedWork) {
             return;
         }
-        let (mut owed, rules) = (Owed::of(&self.raw, None).cloned().unwrap_or_default(), self.rules.identity());
+        let (mut owed, rules) = (Owed::of(&self.raw, owner).cloned().unwrap_or_default(), self.rules.identity());
         if owed.failed_under != rules {
             owed.retry_failed();
         }
-        owed.note_failure(name, &error, rules);
-        if !owed.failed.iter().any(|task| matches!(task, Task::Patch)) {
-            owed.failed.push(Task::Patch);
+        owed.note_failure(name, error, rules);
+        if !owed.failed.iter().any(|other| discriminant(other) == discriminant(&task)) {
+            owed.failed.push(task);
         }
-        self.store_owed(None, owed);
+        self.store_owed(owner, owed);
     }
 
-    fn store_owed(&mut self, owner: Option<Entity>, owed: Owed) {
+    /// Call it when failed timers may have ended.
+    pub(crate) fn review_owed(&mut self, entity: Entity) {
+        if let Some(owed) = Owed::of(&self.raw, Some(entity)).cloned() {
+            self.store_owed(Some(entity), owed);
+        }
+    }
+
+    fn store_owed(&mut self, owner: Option<Entity>, mut owed: Owed) {
+        if owner.is_some_and(|entity| Pending::failed_count(&self.raw, entity) == 0) {
+            owed.failed.retain(|task| !matches!(task, Task::Timers));
+        }
         if !owed.waiting.is_empty() {
             self.set_alarm(Some(self.now()));
         }
@@ -220,6 +260,7 @@ impl Ctx<'_> {
         let (app, who) = (&self.rules.app, owner.unwrap_or_default());
         let mut run =
             |name, work: &dyn Fn(&mut Self) -> Result| (name, self.timed(name, |ctx| ctx.attempt_guarded(owner, work)));
+        let for_character = |ctx: &mut Self, part: &EntityHook| (part.run)(ctx, who);
         match task {
             Task::MapObject { key } => run("spawning a map object", &|ctx| ctx.spawn_map_object(*key)),
             Task::Options { json } => run("applying a character's options", &|ctx| match &app.creation {
@@ -227,26 +268,49 @@ impl Ctx<'_> {
                 None => Ok(()),
             }),
             Task::WorldCreated { hook } => match hook.find(&app.hooks.world_created) {
-                Some(hook) => run(hook.name, &|ctx| (hook.run)(ctx)),
+                Some(parts) => self.run_hook(owner, parts, |ctx, part| (part.run)(ctx)),
                 None => ("on_world_created", Err(hook.missing())),
             },
             Task::CharacterCreated { hook } => match hook.find(&app.hooks.character_created) {
-                Some(hook) => run(hook.name, &|ctx| (hook.run)(ctx, who)),
+                Some(parts) => self.run_hook(owner, parts, for_character),
                 None => ("on_character_created", Err(hook.missing())),
             },
             // The next sign-in runs whatever has replaced it.
             Task::Entered { hook } => match hook.find(&app.hooks.entered) {
-                Some(hook) => run(hook.name, &|ctx| (hook.run)(ctx, who)),
+                Some(parts) => self.run_hook(owner, parts, for_character),
                 None => ("on_entered", Ok(())),
             },
             Task::Visited { serial, hook } => match hook.find(self.entry_hooks()) {
-                Some(hook) if self.is_visiting(who, *serial) => {
-                    (hook.name, self.timed(hook.name, |ctx| ctx.attempt_guarded(who, |ctx| (hook.run)(ctx, who))))
-                }
+                Some(parts) if self.is_visiting(who, *serial) => self.run_hook(owner, parts, for_character),
                 Some(_) | None => ("on_entered", Ok(())),
             },
             Task::Patch => ("a patch", Ok(())),
+            Task::Timers => {
+                self.restart_failed_timers(who);
+                ("a timer", Ok(()))
+            }
+            Task::Equip => {
+                run("`every_character`", &|ctx| app.hooks.equip.iter().try_for_each(|hook| (hook.run)(ctx, who)))
+            }
         }
+    }
+
+    /// A refusal undoes only its own part of a [hook](HookName), and a failure all of them.
+    fn run_hook<F: ?Sized>(
+        &mut self,
+        owner: Option<Entity>,
+        parts: &[Named<F>],
+        run: impl Fn(&mut Self, &Named<F>) -> Result,
+    ) -> (&'static str, Result) {
+        let run_part = |ctx: &mut Self, part| match ctx.attempt_guarded(owner, |ctx| run(ctx, part)) {
+            Err(error) if !error.leaves_work_owed() => Ok(()),
+            result => result,
+        };
+        let run_all = |ctx: &mut Self| match parts {
+            [only] => ctx.attempt_guarded(owner, |ctx| run(ctx, only)),
+            _ => ctx.attempt_as(owner, |ctx| parts.iter().try_for_each(|part| run_part(ctx, part))),
+        };
+        (parts[0].name, self.timed(parts[0].name, run_all))
     }
 
     /// Runs in each tick.

@@ -66,7 +66,7 @@ impl Finding {
             Self::TaskFails { .. } => "a webhook or background task is failing".into(),
             Self::OldRules { .. } => "the published rules do not run everywhere".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
-            Self::WorkFailed { .. } => "failed hooks or map objects are waiting for a fix".into(),
+            Self::WorkFailed { .. } => "failed hooks, timers or map objects are waiting for a fix".into(),
             Self::HandlerFails { .. } => "a handler keeps failing".into(),
             Self::LockedOut { .. } => "characters cannot be loaded".into(),
             Self::UnclaimedGoods => "goods are unclaimed".into(),
@@ -400,8 +400,8 @@ impl Finding {
                     .into()
             }
             Self::MessagesFailed { .. } => {
-                "See why with `marchland admin message list --state failed`. Fix the rules and upgrade the world, \
-                 then use `message retry`, or `message discard`."
+                "See why with `marchland admin message list --state failed`. A patch that fixes the rules retries \
+                 them. Otherwise use `message retry`, or `message discard`."
                     .into()
             }
             Self::QueueStuck { .. } => {

@@ -3,7 +3,7 @@
 use marchland::prelude::*;
 use marchland::{KeptState, code_of};
 
-use crate::pack;
+use crate::{START, pack};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -31,6 +31,12 @@ func common(app: App) -> App:
 
 fn game(script: &str) -> marchland_script::Pack {
     pack(&format!("{COMMON}{script}"))
+}
+
+fn with_gold(script: &str) -> marchland_script::Pack {
+    let script = format!("{START}{COMMON}{script}");
+    let files = [("rules/main.gd", script.as_bytes()), ("content/assets.csv", b"id,form\ngold,currency\n")];
+    marchland_script::Pack::compile("test", files).unwrap()
 }
 
 fn diary(world: &mut TestWorld, who: Entity) -> String {
@@ -218,19 +224,173 @@ fn a_patch_that_fails_in_a_parked_instance_is_listed_until_the_next() {
 }
 
 #[test]
-fn a_failed_timer_runs_after_a_fix() {
+fn a_failed_timer_or_message_runs_after_a_fix() {
     for services in ["", ".services()"] {
         let script = NOTES.replace("common(app)", &format!("common(app){services}"));
         let mut world = TestWorld::new(game(&script.replace("toil(4)", "toil(6)")));
         world.allow_failures();
-        let ada = world.join("Ada");
+        let [ada, bob] = ["Ada", "Bob"].map(|name| world.join(name));
         call(&mut world, ada, "timers", 2).unwrap();
+        call(&mut world, bob, "messages", 2).unwrap();
         world.advance(SECOND);
+        assert_eq!(
+            world.failed_work(),
+            ["rules/main.gd::take has failed: the script has exceeded a limit; 1 more have failed"]
+        );
         assert_eq!(Vec::from_iter(world.kept().iter().map(|it| it.state)), [KeptState::Failed; 2]);
         world.upgrade(game(&script)).unwrap();
         world.advance(SECOND);
-        assert_eq!((&*diary(&mut world, ada), world.kept()), ("01", vec![]));
+        assert_eq!([ada, bob].map(|who| diary(&mut world, who)), ["01"; 2]);
+        assert_eq!((world.kept(), world.failed_work()), (vec![], vec![]));
     }
+}
+
+fn clocks(divisor: u32) -> marchland_script::Pack {
+    game(&format!(
+        "
+func plugin(app: App) -> void:
+	common(app).on(ring).route('once', once).route('daily', daily).route('stop', stop)
+func note(value: int) -> Note:
+	var it := Note.new()
+	it.value = value
+	return it
+func once(ctx: Ctx, who: Entity, key: int) -> void:
+	ctx.start_timer(who, key, Schedule.after(0.1), note(key))
+func daily(ctx: Ctx, who: Entity, key: int) -> void:
+	ctx.start_timer(who, key, Schedule.at(ctx.now() + 0.1).then_every(20.0), note(key))
+func stop(ctx: Ctx, who: Entity, key: int) -> void:
+	ctx.stop_timer(who, key, Note)
+func ring(ctx: Ctx, who: Entity, it: Note) -> void:
+	var divisor := {divisor}
+	write(ctx, who, str(it.value / divisor))"
+    ))
+}
+
+#[test]
+fn a_failed_timer_can_be_stopped_and_replaced() {
+    let mut world = TestWorld::new(clocks(0));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    for (route, key) in [("once", 1), ("stop", 1)] {
+        call(&mut world, ada, route, key).unwrap();
+        world.advance(SECOND);
+        assert_eq!(world.failed_work().len(), usize::from(route == "once"));
+    }
+    for _ in 0..3 {
+        call(&mut world, ada, "once", 2).unwrap();
+        world.advance(SECOND);
+    }
+    world.leave(ada);
+    world.upgrade(clocks(1)).unwrap();
+    world.join("Ada");
+    world.advance(SECOND);
+    assert_eq!((&*diary(&mut world, ada), world.failed_work()), ("2", vec![]));
+}
+
+#[test]
+fn a_repeating_timer_that_has_failed_runs_once_after_a_fix_and_keeps_its_schedule() {
+    let mut world = TestWorld::new(clocks(0));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    let third = world.now() + 40 * SECOND;
+    call(&mut world, ada, "daily", 7).unwrap();
+    world.advance(25 * SECOND);
+    assert_eq!(world.failed_work(), ["rules/main.gd::ring has failed: the script has an error"]);
+    world.upgrade(clocks(1)).unwrap();
+    world.advance(third - world.now() - SECOND);
+    assert_eq!((&*diary(&mut world, ada), world.failed_work()), ("7", vec![]));
+    world.advance(2 * SECOND);
+    assert_eq!(diary(&mut world, ada), "77");
+}
+
+#[test]
+fn lambdas_run_once_each_although_their_fix_reorders_them() {
+    let lambdas = |texts: &[&str]| {
+        let hook = |text| format!("\tapp.on_character_created(func(ctx: Ctx, who: Entity) -> void: {text})\n");
+        game(&format!("func plugin(app: App) -> void:\n\tcommon(app)\n{}", String::from_iter(texts.iter().map(hook))))
+    };
+    let (bonus, refusal) = ("write(ctx, who, 'bonus ')", "refuse('not today')");
+    let mut world = TestWorld::new(lambdas(&["write(ctx, who, [].pop_back())", bonus]));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    world.upgrade(lambdas(&[bonus, refusal, "write(ctx, who, 'kit ')"])).unwrap();
+    world.tick();
+    assert_eq!((&*diary(&mut world, ada), world.failed_work()), ("bonus kit ", vec![]));
+}
+
+#[test]
+fn timers_wait_while_the_ledger_is_full() {
+    let script = "
+class Crop extends Component: pass
+class Harvest extends RegionResource:
+	var count: int
+func plugin(app: App) -> void:
+	common(app).assets('content/assets.csv').on(ripen).route('sow', sow).route('tally', tally)
+func sow(ctx: Ctx, who: Entity, count: int) -> void:
+	for i in count: ctx.after(0.1, ctx.spawn(ctx.position(who), Crop.new()), Note.new())
+	ctx.start_timer(who, 'daily', Schedule.at(ctx.now() + 0.2).then_every(86400.0), Note.new())
+func ripen(ctx: Ctx, it: Entity, _note: Note) -> void:
+	for i in 100: ctx.mint(it, {'gold': 1}, str(i))
+	ctx.resource(Harvest).count += 1
+func tally(ctx: Ctx, who: Entity, _value: int) -> void:
+	write(ctx, who, '%d ' % ctx.resource(Harvest).count)";
+    let mut world = TestWorld::new(with_gold(script));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    call(&mut world, ada, "sow", 400).unwrap();
+    for _ in 0..100 {
+        call(&mut world, ada, "tally", 0).unwrap();
+        assert_eq!((world.kept(), world.failed_work()), (vec![], vec![]));
+    }
+    let counts = Vec::from_iter(diary(&mut world, ada).split_whitespace().map(|count| count.parse::<u32>().unwrap()));
+    let has_waited = counts.windows(2).any(|pair| pair[0] == pair[1] && (1..401).contains(&pair[0]));
+    assert!(has_waited && counts.ends_with(&[401]), "{counts:?}");
+}
+
+#[test]
+fn a_misspelt_name_in_a_hook_or_a_timer_is_a_failure() {
+    let script = "
+func plugin(app: App) -> void:
+	common(app).assets('content/assets.csv').on_character_created(kit).on(pay).route('work', work)
+func kit(ctx: Ctx, who: Entity) -> void:
+	ctx.mint(who, {'ASSET': 100}, 'kit')
+	write(ctx, who, 'kit ')
+func work(ctx: Ctx, who: Entity, _value: int) -> void:
+	ctx.after(0.1, who, Note.new())
+func pay(ctx: Ctx, who: Entity, _note: Note) -> void:
+	ctx.mint(who, {'ASSET': 1}, 'wage')
+	write(ctx, who, 'wage ')";
+    let spelt = |asset| with_gold(&script.replace("ASSET", asset));
+    let mut world = TestWorld::new(spelt("Gold"));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    call(&mut world, ada, "work", 0).unwrap();
+    world.advance(SECOND);
+    assert_eq!(world.failed_work(), ["rules/main.gd::pay has failed: there is no asset `Gold`; 1 more have failed"]);
+    world.upgrade(spelt("gold")).unwrap();
+    world.advance(SECOND);
+    assert_eq!(diary(&mut world, ada), "kit wage ");
+}
+
+#[test]
+fn a_character_without_room_for_a_new_common_component_is_listed_until_it_has_it() {
+    let script = "
+class Quest extends Component:
+	var title := 'x'.repeat(5000)
+func plugin(app: App) -> void:
+	common(app).route('fill', fill)
+func fill(ctx: Ctx, who: Entity, bytes: int) -> void:
+	ctx.component(who, Diary).text = 'x'.repeat(bytes)";
+    let mut world = TestWorld::new(game(script));
+    world.allow_failures();
+    let ada = world.join("Ada");
+    call(&mut world, ada, "fill", 30_000).unwrap();
+    world.upgrade(game(&script.replace("common(app)", "common(app).every_character(Quest)"))).unwrap();
+    assert!(world.failed_work()[0].starts_with("Quest has failed"), "{:?}", world.failed_work());
+    call(&mut world, ada, "fill", 0).unwrap();
+    world.leave(ada);
+    world.join("Ada");
+    assert_eq!(world.failed_work(), [""; 0]);
 }
 
 const FORGE: &str = "
