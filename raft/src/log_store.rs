@@ -184,7 +184,16 @@ impl LogStore {
 
     fn submit(&self, op: LogOp, then: impl FnOnce(Result<(), LogError>) + Send + 'static) {
         let number = self.progress.submit();
-        let (progress, fatal) = (self.progress.clone(), self.fatal.clone());
+        let progress = self.progress.clone();
+        self.submit_uncounted(op, move |result| {
+            progress.done(number, &result);
+            then(result);
+        });
+    }
+
+    /// A failure of the log stops the node, whichever operation meets it.
+    fn submit_uncounted(&self, op: LogOp, then: impl FnOnce(Result<(), LogError>) + Send + 'static) {
+        let fatal = self.fatal.clone();
         let done: Done = Box::new(move |result| {
             if let Err(LogError::Poisoned(reason)) = &result {
                 fatal.send_if_modified(|cell| {
@@ -193,7 +202,6 @@ impl LogStore {
                     first
                 });
             }
-            progress.done(number, &result);
             then(result);
         });
         self.log.submit(self.group, op, done);
@@ -229,7 +237,7 @@ impl LogStore {
             }
             // Not counted as progress: raft does not depend on it, and must survive its refusal.
             let op = LogOp::Vote(record::of_attested_vote(&vote, Some(attestation)));
-            self.log.submit(self.group, op, Box::new(move |result| _ = done.send(result.is_ok())));
+            self.submit_uncounted(op, move |result| _ = done.send(result.is_ok()));
         }
         result.await.unwrap_or(false)
     }
