@@ -17,8 +17,10 @@ use crate::fact::{ClientId, Fact, FinalState, tell};
 use crate::oracle::Violation;
 use crate::plan::Plan;
 use crate::seed::Seed;
-use crate::studio::Studio;
+use crate::studio::{Studio, odd};
 use crate::world::World;
+
+const REPAIRED_WITHIN_MS: u64 = 500;
 
 /// Until then everyone must be in the world.
 const JOIN_WITHIN_MS: u64 = 15_000;
@@ -133,6 +135,10 @@ pub(super) fn drive(
     until(world, CONCLUDE_WITHIN_MS, || !stage.is_policing.get(), waiting)?;
     if let Some(name) = &gone {
         for_good::bring_back(world, name)?;
+    }
+    // A replica that has diverged on the last command would be repaired from a state after the cut, and never hold it.
+    if odd::mistake().is_some() {
+        Director::new(world, Plan::default()).run(world, REPAIRED_WITHIN_MS)?;
     }
     stage.cut_wanted.set(true);
     if let Some(table) = stage.table.borrow().clone() {
