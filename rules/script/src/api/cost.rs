@@ -34,7 +34,7 @@ pub(super) const OBJECT_STEPS: usize = 32;
 const LOT_PAIRS_PER_STEP: usize = 4;
 /// For a call of `App` or `Template`. It bounds the memory of what is registered, and the checks of the whole game.
 const DECLARATION_STEPS: usize = SETUP_STEPS_MAX as usize / DECLARATIONS_MAX;
-const MAP_OBJECT_STEPS: usize = 400;
+const MAP_OBJECT_STEPS: usize = 460;
 const STEPS_PER_FILE_BYTE: usize = 24;
 
 /// The steps of a test against walls: for the call, and for each metre.
@@ -76,6 +76,8 @@ impl<'w> Env<'_, '_, 'w> {
         let steps = match self.host.scope.take_effort() {
             Some(effort) => CALL_STEPS + effort,
             None if name == "App.add_map_object" => MAP_OBJECT_STEPS,
+            // Each is compared with all others.
+            None if name == "App.remove_map" => 5 * DECLARATION_STEPS,
             None if name.starts_with("App.") || name.starts_with("Template.") => DECLARATION_STEPS,
             None => return Ok(()),
         };
@@ -94,9 +96,9 @@ impl<'w> Env<'_, '_, 'w> {
         self.charge_repetition(file.path, free_uses, STEPS_PER_FILE_BYTE * file.bytes.len())
     }
 
-    /// Each use gives components to all objects of the selector, however many those are.
+    /// Each use concerns all objects of the selector, however many those are.
     pub(super) fn charge_selector(&mut self, selector: &'static str) -> Outcome<&mut Self> {
-        self.charge_repetition(selector, 16, SETUP_STEPS_MAX as usize / 8)?;
+        self.charge_repetition(selector, 8, SETUP_STEPS_MAX as usize / 8)?;
         Ok(self)
     }
 

@@ -146,11 +146,11 @@ pub(super) const APP: &[Function] = functions! {
     }
     /// Runs when a character begins to touch a map object whose class or layer is `selector`.
     fn on_area_entered(e, selector: Name, hook: OnObject) {
-        e.add(hook.0, |app, it| app.on_area_entered(selector, on_object(it)))?;
+        e.charge_selector(selector)?.add(hook.0, |app, it| app.on_area_entered(selector, on_object(it)))?;
     }
     /// Runs when it no longer touches one, also because it signs out or leaves the map.
     fn on_area_left(e, selector: Name, hook: OnObject) {
-        e.add(hook.0, |app, it| app.on_area_left(selector, on_object(it)))?;
+        e.charge_selector(selector)?.add(hook.0, |app, it| app.on_area_left(selector, on_object(it)))?;
     }
     /// Lets the game refuse a character's use of a portal.
     fn check_portal(e, check: OnObject) {

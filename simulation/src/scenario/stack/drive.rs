@@ -20,8 +20,8 @@ use crate::seed::Seed;
 use crate::studio::{Studio, odd};
 use crate::world::World;
 
+/// Enough for the next check, and for a repair after it.
 const REPAIRED_WITHIN_MS: u64 = 500;
-
 /// Until then everyone must be in the world.
 const JOIN_WITHIN_MS: u64 = 15_000;
 /// Until then the last commands are answered, and every replica has told what it holds.
