@@ -69,14 +69,11 @@ fn run_with_mistake(seed: Seed, plan: Plan, outcome: &mut Outcome) -> Result<(),
     result
 }
 
-/// The rules are nondeterministic, and a majority that may have confirmed a state has crashed. Nothing can compute that
-/// state again, so the region must halt, and say so. Its players then wait, but nothing is taken back.
+/// Nondeterministic rules have agreed by chance on a majority, and all of those replicas have crashed. Nothing can
+/// compute that state again, so the region must halt, and say so. Its players then wait, but nothing is taken back.
 fn is_state_lost(mistake: Mistake, crashes: usize, violation: &Violation) -> bool {
     let only_waits = ["served-again", "served-at-end", "commands-answered"].contains(&violation.invariant.as_str());
-    matches!(mistake, Mistake::HashMap | Mistake::Clock)
-        && 2 * crashes > SHARDS as usize
-        && odd::has_halted()
-        && only_waits
+    mistake == Mistake::HashMap && 2 * crashes > SHARDS as usize && odd::has_halted() && only_waits
 }
 
 fn draw(seed: Seed, faults: Option<usize>) -> Plan {
