@@ -256,13 +256,16 @@ impl Ctx<'_> {
         let entry = Entry { body, at: None, running, has_failed: false };
         match error {
             Error::Congested | Error::Unseen | Error::Crossing if keeps_work => {
-                next_run.inspect(|id| _ = self.raw.stop(*id));
+                if let Some(id) = next_run {
+                    self.raw.stop(id);
+                }
                 self.put_back(entity, timer, entry, RETRY_AFTER);
             }
             _ if keeps_work && needs_fix => {
-                match self.entry_mut(timer).filter(|_| next_run.is_some()) {
-                    Some(repeating) => repeating.has_failed = true,
-                    None => self.put_back(entity, timer, Entry { has_failed: true, ..entry }, NEVER),
+                if next_run.is_none() {
+                    self.put_back(entity, timer, Entry { has_failed: true, ..entry }, NEVER);
+                } else if let Some(repeating) = self.entry_mut(timer) {
+                    repeating.has_failed = true;
                 }
                 let name = self.rules.app.receiver(timer.code, false).map_or("a timer", |receiver| receiver.name);
                 if error.is_refusal() {
