@@ -21,6 +21,7 @@ const DRIFT_MS = 250;
  * @property {number} answeredAt
  * @property {Map<number, number>} uptimes - of the nodes that answered, in milliseconds
  * @property {Region[]} regions
+ * @property {boolean} [hasSharedAddress] - whether several nodes are behind one address
  *
  * @typedef {Pick<import('./index.js').Statistics, 'region'|'tick'|'appliedSeq'|'resumes'|'handovers'>
  *   & { at: number, signIns: number }} Progress - the session when a frame arrived
@@ -56,6 +57,8 @@ export function explain(before, after) {
 function failedBetween(before, after) {
   // Frames are arriving, so some node runs. If none answers, the fault is on this side.
   if (after.uptimes.size === 0) return [];
+  // Any of the nodes behind one address may answer, so the silence of the others means nothing.
+  if (after.hasSharedAddress) return [];
   const passed = after.askedAt - before.answeredAt - DRIFT_MS;
   return [...before.uptimes]
     .filter(([node, uptime]) => (after.uptimes.get(node) ?? -Infinity) < uptime + passed)
@@ -94,7 +97,9 @@ export class Servers {
     const [oldest] = answers.filter(({ regions }) => regions.length > 0).sort((a, b) => b.uptime_ms - a.uptime_ms);
     if (oldest) this.#learn(oldest);
     const uptimes = new Map(answers.map((answer) => [answer.node, answer.uptime_ms]));
-    const survey = { askedAt, answeredAt: performance.now(), uptimes, regions: oldest?.regions ?? this.latest.regions };
+    const regions = oldest?.regions ?? this.latest.regions;
+    const hasSharedAddress = answers.some(({ members }) => new Set(members.map((it) => it.http)).size < members.length);
+    const survey = { askedAt, answeredAt: performance.now(), uptimes, regions, hasSharedAddress };
     if (askedAt > this.latest.askedAt && uptimes.size > 0) this.latest = survey;
     return survey;
   }

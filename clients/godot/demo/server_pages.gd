@@ -39,7 +39,9 @@ func _download(path: String, chunk_bytes: int) -> PackedByteArray:
 		return PackedByteArray()
 	var answer: Array = await request_completed
 	var body: PackedByteArray = answer[3]
-	if answer[0] != RESULT_SUCCESS:
+	if answer[0] == RESULT_TLS_HANDSHAKE_ERROR:
+		problem = "The certificate of %s is not trusted, or that port has no TLS." % address
+	elif answer[0] != RESULT_SUCCESS:
 		problem = "No server answers at %s." % address
 	elif answer[1] != 200:
 		problem = body.slice(0, 400).get_string_from_utf8().strip_edges()

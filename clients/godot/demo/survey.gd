@@ -26,6 +26,8 @@ var regions: Dictionary[int, Region] = {}
 var results := 0
 
 var _longest_uptime_ms := -1
+# Any of the nodes behind one address may answer, so the silence of the others means nothing.
+var _has_shared_address := false
 
 
 ## Takes one node's answer, which is empty if the node was silent.
@@ -36,6 +38,10 @@ func take(page: Dictionary) -> void:
 		var uptime_ms: int = page["uptime_ms"]
 		var listed: Array = page["regions"]
 		uptimes_ms[node] = uptime_ms
+		var addresses: Array[String] = []
+		for member: Dictionary in page.get("members", []):
+			_has_shared_address = _has_shared_address or str(member["http"]) in addresses
+			addresses.append(str(member["http"]))
 		# A node that has just started knows least.
 		if uptime_ms > _longest_uptime_ms and not listed.is_empty():
 			_longest_uptime_ms = uptime_ms
@@ -54,7 +60,7 @@ func failed_since(before: DemoSurvey) -> Array[int]:
 	var failed: Array[int] = []
 	var passed_ms := asked_ms - before.answered_ms - DRIFT_MS
 	# Frames are arriving, so some node runs. If none answers, the fault is on this side.
-	if not uptimes_ms.is_empty():
+	if not uptimes_ms.is_empty() and not _has_shared_address:
 		for node in before.uptimes_ms:
 			if node not in uptimes_ms or uptimes_ms[node] < before.uptimes_ms[node] + passed_ms:
 				failed.append(node)

@@ -31,6 +31,10 @@ func _notes() -> void:
 	_expect("a new session", _note(3, [1, 3], {"session_epoch": 1}), failed + ", signed in again")
 	_expect("a lost input", _note(3, [1, 3], {"applied_seq": 8}), failed)
 	_expect("a lost tick", _note(3, [1, 3], {"tick": 49}), failed)
+	var balanced := _moment(800, 2, [], [])
+	var members := [{"node": 1, "http": "https://play"}, {"node": 2, "http": "https://play"}]
+	balanced.survey.take({"node": 1, "uptime_ms": 60800, "regions": [], "members": members})
+	_expect("nodes behind one name", balanced.explain(_moment(0, 2, [2], [])), "")
 
 
 # Before the pause, nodes 1 to 3 run and node 2 owns the region.

@@ -44,6 +44,14 @@ test('no server is blamed for the network, for a planned stop, or if none can be
   assert.equal(note(2, [], { resumes: 1 }), plain);
 });
 
+test('no server is blamed because another one behind the same name has answered', async (context) => {
+  const members = [1, 2, 3].map((node) => ({ node, http: 'https://play.example.com:7201' }));
+  const page = { node: 1, uptime_ms: 61_800, members, regions: [{ region: 1, owner: 2 }] };
+  context.mock.method(globalThis, 'fetch', async () => Response.json(page));
+  const balanced = await new Servers(members[0].http).survey();
+  assert.equal(explain(BEFORE, { ...BEFORE, at: 1800, survey: balanced }), '');
+});
+
 test('"nothing lost" needs the same session, with its inputs and ticks', () => {
   assert.equal(note(3, running(1, 3), { signIns: 2 }), 'Server 2 failed, back after 0.8 s, signed in again');
   assert.equal(note(3, running(1, 3), { appliedSeq: 8 }), 'Server 2 failed, back after 0.8 s');
