@@ -8,10 +8,12 @@ import urllib.error
 import urllib.request
 
 import pytest
+from clients import GODOT, Chromium, Godot
 from conftest import HERE, commands, eventually, http, kill, stop
 
 DOMAIN = "play.example.com"
 EDGE = f"wss://{DOMAIN}:7301"
+PAGES = f"https://{DOMAIN}:7201"
 ACME = f"--acme-url https://{HERE}:14000/dir"
 
 
@@ -35,7 +37,7 @@ class Internet:
         if self.dns:
             kill(self.dns)
         (self.site.folder / "hosts").write_text("".join(f"{address} {DOMAIN}\n" for address in addresses))
-        self.dns = self.site.coredns(". {\nhosts hosts\n}")
+        self.dns = self.site.coredns(". {\nhosts hosts {\nttl 1\n}\n}")
         eventually(lambda: set(socket.gethostbyname_ex(DOMAIN)[2]) == set(addresses))
 
     def start_authority(self, life_s):
@@ -114,6 +116,90 @@ def test_one_command_to_a_certificate(site):
     site.node(1, "10.0.0.11", start, cluster="new")
     eventually(lambda: health(site, "new").startswith("well"))
     assert site.player("Ada", EDGE).entry == ada.entry
+
+
+@pytest.mark.skipif(not GODOT, reason="needs MARCHLAND_GODOT and Chromium, which `.ci/soak deploy` provides")
+def test_godot_and_chromium_play_through_renewal_growth_and_restore(site):
+    godot, chromium = players = [Godot(site, "Gudrun"), Chromium(site, "Carl")]
+    internet = Internet(site)
+    internet.point_at("10.0.0.7")
+    pebble = internet.start_authority(life_s=150)
+    init, start, check = manual("deploy.md", "One machine")
+    site.run(f"{init} {ACME}")
+    nodes = [site.node(1, "10.0.0.7", start)]
+    serial = eventually(lambda: internet.serial("10.0.0.7"))
+    eventually(lambda: "1 of 1 node serving players" in health(site))
+    # Only the first certificate is short-lived.
+    kill(pebble)
+    pebble = internet.start_authority(life_s=90 * 86400)
+
+    def walk_until(condition):
+        def step():
+            for player in players:
+                player.walk()
+            return condition()
+
+        eventually(step)
+
+    for player in players:
+        player.trust(internet.roots)
+    with godot, chromium:
+        for player in players:
+            player.enter(PAGES, is_new=True)
+        assert internet.serial("10.0.0.7") == serial, "the players must enter before the renewal"
+        walk_until(lambda: internet.serial("10.0.0.7") != serial)
+
+        site.run("\n".join(manual("deploy.md", "More machines")))
+        nodes += [site.node(2, "10.0.0.8", start), site.node(3, "10.0.0.9", start)]
+        addresses = ["10.0.0.7", "10.0.0.8", "10.0.0.9"]
+        walk_until(lambda: "can tolerate 1 failure" in site.run(check))
+        walk_until(lambda: len({internet.serial(address) for address in addresses}) == 1)
+        assert internet.orders() == 2
+        internet.point_at(*addresses)
+        for player in players:
+            player.walk()
+            assert player.state()["connections"] == 1, player.name
+            player.picture("grown")
+        places = [player.place() for player in players]
+        site.admin("backup")
+
+        # The name had only this node's address when they connected.
+        kill(nodes[0])
+        for player, place in zip(players, places):
+            player.until(lambda state: state["connections"] > 1)
+            assert player.place() == place
+            player.walk()
+        kill(*nodes)
+
+    site.run("mv live-1/backups live/backup.key .; rm -r live live-*/")
+    internet.point_at("10.0.0.11")
+    kill(pebble)
+    internet.start_authority(life_s=90 * 86400)
+    site.run(f"""{init.replace("10.0.0.7", "10.0.0.11").replace("live", "new")} {ACME}
+        marchland restore --from backups --identity backup.key --config new/node-1/node.toml --take-over""")
+    site.node(1, "10.0.0.11", start, cluster="new")
+    eventually(lambda: internet.serial("10.0.0.11") and health(site, "new").startswith("well"))
+
+    # The players do not trust the new root yet.
+    with godot:
+        assert re.search("certificate .* is not trusted", godot.call("open", PAGES))
+    with chromium:
+        assert "ERR_CERT_AUTHORITY_INVALID" in chromium.call("open", PAGES)
+        # A game's own site has another certificate, so there the library must name the cause.
+        failures = chromium.call("fail", EDGE)
+        assert failures["network"] == ["net::ERR_CERT_AUTHORITY_INVALID"]
+        assert "certificate is not trusted" in failures["accounts"]
+        assert "certificate is not trusted" in failures["client"]
+
+    for player in players:
+        player.trust(internet.roots)
+    with godot, chromium:
+        for player, place in zip(players, places):
+            player.enter(PAGES, is_new=False)
+            assert player.place() == place
+            player.walk()
+        for player in players:
+            player.picture("restored")
 
 
 def test_renewals_under_players_and_outages(site):
