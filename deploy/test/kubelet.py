@@ -3,9 +3,7 @@
 import base64
 import json
 import re
-import shlex
 import ssl
-import subprocess
 import threading
 import time
 import urllib.request
@@ -43,12 +41,8 @@ class Pod:
         self.kubelet, self.site, self.pod, (self.spec,) = kubelet, kubelet.site, pod["spec"], pod["spec"]["containers"]
         self.name, self.uid, self.labels = (pod["metadata"][key] for key in ["name", "uid", "labels"])
         self.image = kubelet.images.get(self.spec["image"], Image())
-        self.address, self.env = f"10.0.0.{len(self.site.machines) + 1}", dict(self.image.env)
+        self.address = f"10.0.0.{len(self.site.machines) + 1}"
         self.site.machine(self.address)
-        for variable in self.spec.get("env", []):
-            label = variable.get("valueFrom") and variable["valueFrom"]["fieldRef"]["fieldPath"].split("'")[1]
-            value = self.labels.get(label, "") if label else variable["value"]
-            self.env[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda name: self.env[name[1]], value)
         volumes = {volume["name"]: self.volume(volume) for volume in self.pod["volumes"]}
         mounts = self.spec["volumeMounts"]
         self.mounts = [(volumes[it["name"]], it["mountPath"], "ro" if it.get("readOnly") else "rw") for it in mounts]
@@ -56,7 +50,34 @@ class Pod:
         api(f"pods/{self.name}/binding", {"metadata": {"name": self.name}, "target": {"name": "machine"}})
         self.start()
 
+    def environment(self):
+        env = {"KUBERNETES_SERVICE_HOST": HERE, "KUBERNETES_SERVICE_PORT": "6443", **self.image.env}
+        for variable in self.spec.get("env", []):
+            source = variable.get("valueFrom", {})
+            if "fieldRef" in source:
+                value = self.labels.get(source["fieldRef"]["fieldPath"].split("'")[1], "")
+            elif key := source.get("configMapKeyRef"):
+                found = api(f"configmaps?fieldSelector=metadata.name={key['name']}")["items"]
+                if not found and key.get("optional"):
+                    continue
+                value = found[0]["data"][key["key"]]
+            else:
+                value = variable.get("value", "")
+            env[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda name: env[name[1]], value)
+        return env
+
+    def service_account(self):
+        """The volume that the API server adds to a pod with a token."""
+        folder = self.site.folder / f"account-{self.address}"
+        if not folder.exists():
+            token = api(f"serviceaccounts/{self.pod['serviceAccountName']}/token", {"spec": {}})["status"]["token"]
+            self.site.run(f"""mkdir {folder}; cp api-ca.crt {folder}/ca.crt; cd {folder}
+                cat > token; printf default > namespace; chmod -R a+rX .""", input=token)
+        return folder
+
     def volume(self, volume):
+        if "projected" in volume:
+            return self.service_account()
         secret = volume.get("secret")
         claim = secret or api(f"persistentvolumeclaims/{volume['persistentVolumeClaim']['claimName']}")
         folder = self.site.folder / (f"{volume['name']}-{self.address}" if secret else claim["metadata"]["uid"])
@@ -77,6 +98,7 @@ class Pod:
         return self.site.container(self.address, words, self.env, mounts, RESOLVER, self.image.binary)
 
     def start(self):
+        self.env = self.environment()
         self.has_started = "startupProbe" not in self.spec
         self.process = self.site.start(self.name, self.command(self.spec["command"] + self.spec["args"]))
 
@@ -85,27 +107,32 @@ class Pod:
         self.is_down = True
         kill(self.process)
 
+    def is_serving(self):
+        try:
+            return http(f"http://{self.address}:7201/readyz") is not None
+        except urllib.error.HTTPError:
+            return False
+
     def probe(self, kind):
         probe = self.spec[kind]
         try:
-            if "exec" in probe:
-                words = shlex.split(self.command(probe["exec"]["command"]))
-                return subprocess.run(words, capture_output=True, timeout=probe["timeoutSeconds"]).returncode == 0
             port = next(it["containerPort"] for it in self.spec["ports"] if it["name"] == probe["httpGet"]["port"])
             return http(f"http://{self.address}:{port}{probe['httpGet']['path']}") is not None
-        except (OSError, subprocess.TimeoutExpired) as error:
+        except OSError as error:
             reason = error.read().decode().strip() if isinstance(error, urllib.error.HTTPError) else error
             with open(self.site.folder / "probes.log", "a") as log:
                 print(time.strftime("%T"), self.name, kind, reason, file=log)
             return False
 
     def report(self, phase, is_ready=False):
-        if self.reported != (phase, is_ready):
+        state = "running" if self.process.poll() is None else "waiting" if phase == "Running" else "terminated"
+        if self.reported != (phase, is_ready, state):
             now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
             ready = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": now}
             status = {"phase": phase, "podIP": self.address, "podIPs": [{"ip": self.address}], "conditions": [ready]}
+            status["containerStatuses"] = [{"name": self.spec["name"], "ready": is_ready, "state": {state: {}}}]
             api(f"pods/{self.name}/status", {"status": status}, "PATCH")
-            self.reported, self.is_ready = (phase, is_ready), is_ready
+            self.reported, self.is_ready = (phase, is_ready, state), is_ready
 
     def run(self):
         self.report("Running")
@@ -120,6 +147,8 @@ class Pod:
             elif "readinessProbe" in self.spec:
                 self.has_started = self.has_started or self.probe("startupProbe")
                 self.report("Running", self.has_started and self.probe("readinessProbe"))
+            else:
+                self.report("Running", True)
         if "lifecycle" in self.spec:
             self.kubelet.stopped.wait(self.spec["lifecycle"]["preStop"]["sleep"]["seconds"])
         self.process.terminate()

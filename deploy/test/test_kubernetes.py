@@ -3,6 +3,7 @@
 import json
 import os
 import shlex
+import signal
 import time
 import urllib.error
 
@@ -25,21 +26,35 @@ INIT, INSTALL, HEALTH = manual("Installing")
 
 
 @pytest.fixture
-def control_plane(site):
+def gate():
+    """With MaxUnavailableStatefulSet, Kubernetes 1.34 rolls pods out as early releases of 1.35 do."""
+    return "false"
+
+
+with_and_without_gate = pytest.mark.parametrize("gate", ["false", "true"], ids=["gate-off", "gate-on"])
+
+
+@pytest.fixture
+def control_plane(site, gate):
     site.run(f"""ln -s {ROOT}/deploy .; openssl genrsa -out accounts.key 2048; {INIT}
+        new="openssl req -x509 -newkey rsa:2048 -nodes"; $new -subj /CN=authority -keyout api-ca.key -out api-ca.crt
+        $new -subj /CN=api -CA api-ca.crt -CAkey api-ca.key -keyout api.key -out api.crt \\
+            -addext subjectAltName=IP:{HERE} -addext basicConstraints=CA:FALSE
         echo {TOKEN},admin,1,system:masters > tokens
         kubectl config set-cluster test --server {SERVER} --insecure-skip-tls-verify
         kubectl config set-credentials admin --token {TOKEN}
         kubectl config set-context test --cluster test --user admin; kubectl config use-context test""")
+    gates = f"--feature-gates MaxUnavailableStatefulSet={gate}"
     site.start("etcd", "etcd")
     site.start("apiserver", f"""kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address {HERE}
-        --cert-dir certs --token-auth-file tokens --service-cluster-ip-range 10.96.0.0/24 --service-account-issuer test
+        --tls-cert-file api.crt --tls-private-key-file api.key --authorization-mode RBAC {gates}
+        --token-auth-file tokens --service-cluster-ip-range 10.96.0.0/24 --service-account-issuer test
         --service-account-key-file accounts.key --service-account-signing-key-file accounts.key""")
     levels = " ".join(f"pod-security.kubernetes.io/{mode}=restricted" for mode in ["enforce", "warn"])
     eventually(lambda: site.run(f"kubectl label namespace default {levels}"))
-    site.start("controllers", """kube-controller-manager --kubeconfig .kube/config --leader-elect=false --secure-port 0
+    site.start("controllers", f"""kube-controller-manager --kubeconfig .kube/config --leader-elect=false --secure-port 0
         --controllers statefulset,deployment,replicaset,job,endpoint,endpointslice,serviceaccount
-        --controllers disruption,garbagecollector,pvc-protection""")
+        --controllers disruption,garbagecollector,pvc-protection {gates}""")
 
 
 class Cluster(Kubelet):
@@ -66,6 +81,9 @@ class Cluster(Kubelet):
         eventually(is_rolled_out)
         eventually(lambda: self.do(HEALTH).startswith(f"well: {count} of {count}"))
         return self.pods("nodes")
+
+    def until_evictable(self, *numbers):
+        eventually(lambda: [it.name for it in self.pods("nodes") if can_evict(it.name)] == names(*numbers))
 
     def node_images(self):
         return [it.spec["image"] for it in self.pods("nodes")]
@@ -96,6 +114,14 @@ def get(site, what):
     return json.loads(site.run(f"kubectl get {what} -o json"))
 
 
+def names(*numbers):
+    return [f"aurora-{number}" for number in numbers]
+
+
+def is_recorded():
+    return api("configmaps?fieldSelector=metadata.name=aurora-world")["items"]
+
+
 def can_evict(name):
     try:
         return api(f"pods/{name}/eviction?dryRun=All", {"apiVersion": "policy/v1", "kind": "Eviction",
@@ -110,9 +136,8 @@ def test_templates(site, control_plane):
     def is_checked(options):
         return "name: aurora-check" in site.run(f"{UPGRADE} --dry-run=server {options}")
 
-    assert "plain text" in site.run("helm template deploy/helm/marchland -f live/helm-aurora.json", 1)
     full = "-f live/helm-aurora.json --set players.tlsSecret=tls,edges.count=null,nodes.storageClass=ssd"
-    for values in ["--set players.proxies={10.0.0.0/8}", full]:
+    for values in ["--set players.proxies={10.0.0.0/8},players.type=ClusterIP,backup.encryptTo={a}", full]:
         site.run(f"""helm lint --strict deploy/helm/marchland {values}
             helm template deploy/helm/marchland {values} | kubectl apply --dry-run=server --warnings-as-errors -f -""")
     site.run(f"""{INSTALL} --set nodes.nodeSelector.pool=game,nodes.resources.limits.memory=1Gi \
@@ -135,7 +160,7 @@ def test_templates(site, control_plane):
         (restore,) = get(site, "jobs")["items"]
         attempts.add(restore["metadata"]["uid"])
     assert len(attempts) == 3
-    template = "helm template deploy/helm/marchland --set players.plainText=true"
+    template = "helm template deploy/helm/marchland --set players.plainText=true,backup.unencrypted=true"
     assert "--backup=1051200\n" in site.run(f"echo 'restore: 1051200' | {template} -f -")
     assert "--encrypt-to=" + site.run("cat live/backup.pub").strip() in str(get(site, "cronjob aurora-backup"))
     for job in [restore, get(site, "cronjob aurora-backup")["spec"]["jobTemplate"]]:
@@ -152,6 +177,113 @@ def test_templates(site, control_plane):
     assert restore["args"][1:3] == ["--from=s3://studio/live", "--identity=/etc/backups/backup.key"]
     assert {"name": "MARCHLAND_BACKUP__ENCRYPT_TO", "value": "a,b"} in node["env"]
     assert "envFrom" not in str(get(site, "deployments")) and not get(site, "cronjobs")["items"]
+
+
+def test_plain_text_needs_an_explicit_option(site):
+    site.run(f"ln -s {ROOT}/deploy .; {INIT}")
+    template = "helm template deploy/helm/marchland -f live/helm-aurora.json"
+    for values in ["", "--set-string players.plainText=false"]:
+        assert "plain text" in site.run(f"{template} {values}", 1)
+    proxy = "--set players.proxies={10.0.0.0/8}"
+    assert "players.type=ClusterIP" in site.run(f"{template} {proxy}", 1)
+    for values, is_plain, kind in [
+        ("--set players.tlsSecret=tls", "false", "LoadBalancer"),
+        (f"{proxy},players.type=ClusterIP", "false", "ClusterIP"),
+        ("--set players.plainText=true", "true", "LoadBalancer"),
+    ]:
+        manifests = site.run(f"{template} {values}")
+        assert manifests.count(f'MARCHLAND_PLAIN_TEXT, value: "{is_plain}"') == 2 and f"type: {kind}" in manifests
+
+
+def test_unencrypted_backups_need_an_explicit_option(site):
+    template = "helm template deploy/helm/marchland -f live/helm-aurora.json --set players.tlsSecret=tls"
+    bucket = "--set backup.to=s3://studio/live,backup.credentialsSecret=s3"
+    key = site.run(f"ln -s {ROOT}/deploy .; {INIT} > /dev/null; cat live/backup.pub").strip()
+    assert "kind: CronJob" in site.run(template) and f"--encrypt-to={key}" in site.run(template)
+    assert f'MARCHLAND_BACKUP__ENCRYPT_TO, value: "{key}"' in site.run(f"{template} {bucket}")
+
+    site.run(f"rm -r live; {INIT} --backup-to s3://studio/live; {template} {bucket}")
+
+    site.run(f"rm -r live; {INIT} --no-backups")
+    for values in ["", bucket]:
+        assert "backup.encryptTo" in site.run(f"{template} {values}", 1)
+        site.run(f"{template} {values} --set backup.unencrypted=true")
+    assert "CronJob" not in site.run(f"{template} --set backup.schedule=")
+
+
+def test_lost_volumes_start_no_empty_world(site, cluster):
+    """Uses neither hooks nor `lookup`, as some GitOps tools do."""
+    apply = INSTALL.replace("helm install", "helm template") + " | kubectl apply -f -"
+    cluster.do(apply)
+    eventually(lambda: len(cluster.pods("nodes")) == 3 and cluster.pods("guard"))
+    first, _, late = cluster.pods("nodes")
+    late.crash()
+    time.sleep(WAIT_S)
+    assert not is_recorded()
+    first.crash()
+    first.is_down = late.is_down = False
+    cluster.until_well()
+    cluster.player("Ada").leave()
+    eventually(is_recorded)
+    account = "--as system:serviceaccount:default:aurora-guard"
+    for request in ["create configmaps", "get secrets", f"patch pod/{cluster.pods('edges')[0].name}"]:
+        site.run(f"kubectl auth can-i {request} {account}", 1)
+
+    cluster.do("kubectl scale statefulset aurora --replicas 0")
+    cluster.do("kubectl delete pvc -l app.kubernetes.io/component=nodes", apply)
+    for name in names(1, 2, 3):
+        eventually(lambda: "no reachable node knows that world" in (site.folder / f"{name}.log").read_text())
+    assert not any(it.is_ready for it in cluster.pods("nodes"))
+
+    cluster.do(*manual("Lost volumes"))
+    cluster.until_well()
+    eventually(is_recorded)
+
+
+def test_only_a_broken_node_is_evicted(site, cluster):
+    cluster.do(INSTALL)
+    first, second, third = cluster.until_well()
+    cluster.until_evictable(1, 2, 3)
+
+    # A machine has died, and Kubernetes does not know yet.
+    first.probe = lambda kind: True
+    first.process.send_signal(signal.SIGSTOP)
+    cluster.until_evictable(1)
+    assert first.is_ready
+    del first.probe
+
+    first.crash()
+    eventually(lambda: not first.is_ready)
+    cluster.until_evictable(1)
+    assert can_evict(cluster.pods("guard")[0].name), "the guard may be on the broken node's machine"
+
+    third.crash()
+    cluster.until_evictable(1, 3)
+    # The startup probe now keeps this pod unready, although the world needs it.
+    third.is_down = False
+    eventually(third.is_serving)
+    cluster.until_evictable(1)
+    assert not third.is_ready
+
+    api("pods/aurora-1/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "aurora-1"}})
+    eventually(first.deleted.is_set)
+    assert cluster.until_well()[1:] == [second, third]
+    cluster.until_evictable(1, 2, 3)
+
+    # One eviction uses up the budget at once.
+    api("pods/aurora-2/eviction", {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "aurora-2"}})
+    assert not can_evict("aurora-1") and not can_evict("aurora-3")
+
+
+def test_a_lost_majority_makes_no_running_pod_unready(site, cluster):
+    """Kubernetes 1.37 would delete every unready pod of the old revision."""
+    cluster.do(INSTALL)
+    first, second, third = cluster.until_well()
+    second.crash()
+    third.crash()
+    eventually(lambda: not first.is_serving())
+    time.sleep(WAIT_S / 2)
+    assert first.is_ready and not can_evict("aurora-1")
 
 
 def test_a_world_grows_and_is_restored(site, cluster):
@@ -225,6 +357,7 @@ def test_a_world_grows_after_shrinking(cluster):
     assert cluster.until_well(4)[:3] == nodes
 
 
+@with_and_without_gate
 def test_a_rollout_waits_while_another_pod_is_down(site, cluster):
     cluster.do(INSTALL)
     first, second, third = cluster.until_well()
@@ -242,7 +375,7 @@ def test_a_rollout_waits_while_another_pod_is_down(site, cluster):
     # The same failure in the middle of the rollout.
     third.process.wait(PATIENCE_S)
     first.crash()
-    eventually(lambda: len(cluster.pods("nodes")) == 3 and cluster.pods("nodes")[2].probe("readinessProbe"))
+    eventually(lambda: len(cluster.pods("nodes")) == 3 and cluster.pods("nodes")[2].is_serving())
     time.sleep(WAIT_S)
     assert cluster.pods("nodes")[:2] == [first, second]
     cluster.player("Bo").leave()
@@ -258,7 +391,7 @@ def test_old_rules_run_until_the_world_is_upgraded(cluster, two_rules, partition
     eventually(lambda: can_evict("aurora-1"))
     begin, upgrade, *finish = manual("New rules")
     cluster.do(begin.replace("partition=1", f"partition={partition}"))
-    eventually(lambda: cluster.node_images() == [OLD, NEW, NEW] and cluster.pods("nodes")[1].probe("readinessProbe"))
+    eventually(lambda: cluster.node_images() == [OLD, NEW, NEW] and cluster.pods("nodes")[1].is_serving())
     ada = cluster.player("Ada")
     time.sleep(WAIT_S)
     assert cluster.pods("nodes")[0] is first and not can_evict("aurora-1")
@@ -270,16 +403,17 @@ def test_old_rules_run_until_the_world_is_upgraded(cluster, two_rules, partition
     assert cluster.node_images() == [NEW] * 3 and ada.leave()["sessions"] == 1
 
 
+@with_and_without_gate
 def test_new_rules_can_be_withdrawn(cluster, two_rules):
     cluster.do(INSTALL)
     cluster.until_well()
-    begin, _, finish, *_ = manual("New rules")
-    cluster.do(begin)
+    cluster.do(manual("New rules")[0])
     eventually(lambda: cluster.node_images() == [OLD, NEW, NEW])
     cluster.do("kubectl delete pod aurora-1")
     eventually(lambda: cluster.node_images() == [OLD, NEW, NEW])
-    cluster.do(f"{finish} --set image={OLD}")
+    cluster.do(*manual("Withdrawing new rules"))
     cluster.until_well()
+    assert cluster.node_images() == [OLD] * 3
     cluster.player("Ada").leave()
 
 
@@ -336,7 +470,7 @@ def test_a_world_of_one_node_is_updated(site, cluster):
     before = cluster.until_well(1)
     cluster.do(f"{UPGRADE} --set image={OLD}.1")
     assert cluster.until_well(1) != before
-    eventually(lambda: can_evict("aurora-1"))
+    eventually(lambda: can_evict("aurora-1") and is_recorded())
 
 
 @pytest.mark.parametrize("options", [
@@ -353,8 +487,11 @@ def test_the_released_chart_is_upgraded(site, cluster, options):
     site.run(f"""mkdir released; {git} archive {RELEASED} deploy/helm | tar -xC released
         rm -r live; {INIT.replace("marchland", released.binary)}; {INSTALL.replace("deploy/", "released/deploy/")}""")
     before = cluster.until_well()
-    cluster.do(f"{UPGRADE} {options}")
+    key = site.run("marchland admin backup keygen --out backup.key | grep -o 'age1[a-z0-9]*'").split()[0]
+    cluster.do(f"{UPGRADE} {options} --set players.plainText=true,backup.encryptTo={{{key}}}")
     if "OnDelete" in options:
         cluster.do(*manual("Repairing a broken world")[1:])
     assert not set(before) & set(cluster.until_well())
+    if "image" in options:
+        eventually(is_recorded)
     cluster.player("Ada").leave()

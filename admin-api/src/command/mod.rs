@@ -13,6 +13,7 @@ mod direct;
 mod divergences;
 mod endpoint;
 mod folders;
+mod guard;
 mod instances;
 mod ledger;
 mod messages;
@@ -401,6 +402,7 @@ impl AdminArgs {
     pub async fn run(&self, out: &mut impl Write) -> Result<Outcome, CommandError> {
         let cluster = match &self.command {
             AdminCommand::Backup(BackupArgs { command: Some(command), .. }) => return command.run(self.json, out),
+            AdminCommand::Node(NodeCommand::Guard(args)) => return args.run(&self.endpoint, out).await,
             AdminCommand::Cluster { .. } | AdminCommand::Health { .. } => {
                 self.endpoint.connect(self.endpoint.named_or(Worlds::All)).await?
             }

@@ -11,6 +11,7 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_types::NodeId;
 use tokio::time::{Instant, sleep};
 
+use super::guard::GuardArgs;
 use super::operations::{Ended, OrderArgs, Terminal};
 use super::output::{put, table};
 use super::{CommandError, InviteArgs, Outcome};
@@ -37,6 +38,9 @@ pub(super) enum NodeCommand {
         #[arg(long, conflicts_with = "wait")]
         watch: bool,
     },
+    /// Run the Helm chart's guard, which records that the world exists and decides which pods may be evicted.
+    #[command(hide = true)]
+    Guard(GuardArgs),
     /// Write the folder for one more machine. Its node adds itself to the world when it starts.
     #[command(after_help = "Example:\n  marchland admin --profile live node invite 10.0.0.4")]
     Invite(InviteArgs),
@@ -90,6 +94,7 @@ impl<W: Write> Terminal<'_, W> {
             }
             NodeCommand::SafeToStop { node, watch: true, .. } => return self.watch_safety(*node).await,
             NodeCommand::SafeToStop { node, wait, .. } => return self.safe_to_stop(*node, *wait).await,
+            NodeCommand::Guard(_) => unreachable!("the guard makes its own connections"),
             NodeCommand::Invite(_) => return Err(CommandError::NoFolder),
             NodeCommand::Add { node, order } => (NodeChange { add: node.get(), ..NodeChange::default() }, order),
             NodeCommand::Drain(old) => old.change(0, false),

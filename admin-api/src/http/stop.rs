@@ -3,18 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::State;
+use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::routing::get;
 use axum::{Extension, Router};
 use marchland_types::NodeId;
+use serde::Deserialize;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use super::{Backend, cluster};
 use crate::AdminBackend;
 use crate::client::{AdminCluster, ask_each};
-use crate::health::StopCheck;
+use crate::health::{StopCheck, is_served};
 
 /// Anybody may ask, so the other nodes are asked no more often than this.
 const RECENT_FOR: Duration = Duration::from_millis(250);
@@ -31,8 +32,22 @@ type Recent = Arc<Mutex<Option<(Instant, [StopCheck; 2])>>>;
 pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
     Router::new()
         .route("/safe-to-stop", get(|backend, recent| check(backend, recent, Which::Own)))
-        .route("/safe-to-stop/any", get(|backend, recent| check(backend, recent, Which::Any)))
+        .route("/safe-to-stop/any", get(any))
         .layer(Extension(Recent::default()))
+}
+
+#[derive(Deserialize)]
+struct AnyQuery {
+    /// Also require what `/readyz` does. A container has only one startup probe.
+    #[serde(default)]
+    ready: bool,
+}
+
+async fn any(backend: Backend, recent: Extension<Recent>, Query(query): Query<AnyQuery>) -> (StatusCode, String) {
+    if query.ready && !is_served(&backend.findings()) {
+        return (StatusCode::SERVICE_UNAVAILABLE, "this node is not ready: see /readyz\n".into());
+    }
+    check(backend, recent, Which::Any).await
 }
 
 async fn check(State(backend): Backend, Extension(recent): Extension<Recent>, which: Which) -> (StatusCode, String) {

@@ -45,7 +45,8 @@ edges:
   tolerations: []
 
 players:
-  type: LoadBalancer
+  # The type of the service. Empty: LoadBalancer, but with only `proxies` you must choose.
+  type: ""
   port: 443
   annotations: {}
   # Set one of these three. A secret of type kubernetes.io/tls, such as one from cert-manager:
@@ -62,6 +63,8 @@ backup:
   every: ""
   # Public keys. `init` sets that of its backup.key.
   encryptTo: []
+  # Allow backups without a key. They hold the hashes of passwords.
+  unencrypted: false
   # A secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.
   credentialsSecret: ""
   # An existing service account whose role may use the bucket. With it, the secret is optional.

@@ -14,7 +14,10 @@ tolerations: {{ toJson $place.tolerations }}
 {{- if and $backup.to $backup.serviceAccount (has (last .) (list "nodes" "restore")) }}
 serviceAccountName: {{ quote $backup.serviceAccount }}
 {{- end }}
-automountServiceAccountToken: false
+{{- if eq (last .) "guard" }}
+serviceAccountName: {{ (first .).Values.name }}-guard
+{{- end }}
+automountServiceAccountToken: {{ eq (last .) "guard" }}
 enableServiceLinks: false
 imagePullSecrets: {{ toJson (first .).Values.imagePullSecrets }}
 securityContext:
@@ -61,6 +64,7 @@ resources: {{ $all.toolResources | default (merge $small $limits) | toJson }}
 {{- with (first .).Values.backup }}
 {{- if .to }}
 {{- if not (hasPrefix "s3://" .to) }}{{ fail "backup.to must be s3://BUCKET/PREFIX" }}{{ end }}
+{{- include "marchland.requireEncryption" $ }}
   - {name: MARCHLAND_BACKUP__TO, value: {{ quote .to }}}
   - {name: MARCHLAND_BACKUP__EVERY, value: {{ .every | default "" | quote }}}
   - {name: MARCHLAND_BACKUP__ENCRYPT_TO, value: {{ join "," .encryptTo | quote }}}
@@ -119,6 +123,17 @@ configuration counts only if it differs from the first node's in more than its i
 {{- $isPlain }}
 {{- end }}
 
+{{/* Fails if backups would be unencrypted by accident. With a bucket, the keys may be in the nodes' files. */}}
+{{- define "marchland.requireEncryption" -}}
+{{- $all := (first .).Values }}
+{{- $first := get (default dict $all.nodes.files) (printf "node-%d.toml" (int $all.nodes.first)) }}
+{{- $hasKeys := or $all.backup.encryptTo (and $all.backup.to (regexMatch `(?m)^encrypt_to = \[\s*["']` $first)) }}
+{{- if not (or $hasKeys (eq (toString $all.backup.unencrypted) "true")) }}
+{{- fail (print "backups would hold password hashes unencrypted: set backup.encryptTo to a public key from "
+  "`marchland admin backup keygen`, or set backup.unencrypted=true") }}
+{{- end }}
+{{- end }}
+
 {{/* The pod template of nodes and edges. */}}
 {{- define "marchland.server" -}}
 {{- $all := (first .).Values }}
@@ -162,6 +177,12 @@ spec:
         - {name: MARCHLAND_CONFIG, value: /etc/marchland/node-$(POD_INDEX).toml}
         - {name: MARCHLAND_DATA, value: "/data/{{ $own.folder }}"}
         - {name: MARCHLAND_PROFILE, value: /etc/marchland/admin.toml}
+        {{- if not (hasKey $all.env "MARCHLAND_WORLD__EXISTS") }}
+        # The guard creates this config map once the world runs. The kubelet reads it at each start of the container.
+        - name: MARCHLAND_WORLD__EXISTS
+          valueFrom:
+            configMapKeyRef: {name: {{ $all.name }}-world, key: exists, optional: true}
+        {{- end }}
         {{- else }}
         - {name: MARCHLAND_CONFIG, value: /etc/marchland/edge.toml}
         {{- end }}
@@ -182,11 +203,14 @@ spec:
         - {name: grpc, containerPort: 7101}
         - {name: http, containerPort: 7201}
         - {name: ws, containerPort: 7301}
-      {{- if and $isNode (include "marchland.isGuarded" .) }}
-      # A rollout stops the next pod as soon as this one is ready. As a readiness probe, this check would make every
-      # pod unready whenever one is down. A restart would not help, so the probe never gives up.
+      {{- if $isNode }}
+      # A rollout stops the next pod as soon as this one is ready. A restart would not help, so this never gives up.
       startupProbe:
-        httpGet: {path: /safe-to-stop/any, port: http}
+        {{- if include "marchland.isGuarded" . }}
+        httpGet: {path: "/safe-to-stop/any?ready=true", port: http}
+        {{- else }}
+        httpGet: {path: /readyz, port: http}
+        {{- end }}
         periodSeconds: 2
         timeoutSeconds: 10
         failureThreshold: 100000000
@@ -197,9 +221,16 @@ spec:
         timeoutSeconds: 5
         failureThreshold: 6
       readinessProbe:
+        {{- if $isNode }}
+        # This must not depend on other nodes, as /readyz does. During a rollout, Kubernetes 1.37 deletes all unready
+        # pods of the old revision at once.
+        httpGet: {path: /healthz, port: http}
+        timeoutSeconds: 5
+        {{- else }}
         httpGet: {path: /readyz, port: http}
-        periodSeconds: 2
         timeoutSeconds: 2
+        {{- end }}
+        periodSeconds: 2
       lifecycle:
         # Load balancers must drop the pod before SIGTERM sends its players back to them.
         preStop:

@@ -1,5 +1,6 @@
 {{- if and .Values.backup.schedule (not .Values.backup.to) }}
 {{- $backup := list . "backup" -}}
+{{- include "marchland.requireEncryption" $backup -}}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -12,20 +12,4 @@ data:
   {{ quote $name }}: {{ b64enc $text | quote }}
   {{- end }}
 {{- end }}
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: {{ $.Values.name }}-{{ $component }}
-  labels: {{- nindent 4 $labels }}
-spec:
-  maxUnavailable: 1
-  selector:
-    {{- if eq $component "nodes" }}
-    matchLabels: {{ omit (fromYaml $labels) "app.kubernetes.io/component" | toJson }}
-    matchExpressions:
-      - {key: app.kubernetes.io/component, operator: In, values: [nodes, guard]}
-    {{- else }}
-    matchLabels: {{- nindent 6 $labels }}
-    {{- end }}
 {{- end }}

@@ -1,5 +1,11 @@
 {{- $edges := list . "edges" -}}
 {{- $count := empty .Values.restore | ternary .Values.edges.count 0 | toJson -}}
+{{- $isPlain := eq (include "marchland.isPlain" $edges) "true" -}}
+{{- if not (or .Values.players.type .Values.players.tlsSecret $isPlain) -}}
+{{- fail (print "a load balancer could expose the plain-text port behind your proxy: set players.type=ClusterIP, or "
+  "players.type=LoadBalancer if it is the proxy or only the proxy can reach it") -}}
+{{- end -}}
+{{- $type := .Values.players.type | default "LoadBalancer" -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -22,8 +28,8 @@ metadata:
   labels: {{- include "marchland.labels" $edges | nindent 4 }}
   annotations: {{ toJson .Values.players.annotations }}
 spec:
-  type: {{ .Values.players.type }}
-  {{- if ne .Values.players.type "ClusterIP" }}
+  type: {{ $type }}
+  {{- if ne $type "ClusterIP" }}
   # Keeps the players' addresses, by which sign-ups and connections are limited.
   externalTrafficPolicy: Local
   {{- end }}

@@ -1,14 +1,56 @@
 {{- $guard := list . "guard" -}}
-{{- if and (include "marchland.isGuarded" $guard) (empty .Values.restore) -}}
-# This pod shares the nodes' disruption budget, and uses it up by being unready while some node must not stop.
+{{- $name := .Values.name -}}
+{{- $nodes := list -}}
+{{- if include "marchland.isGuarded" $guard -}}
+{{- $nodes = untilStep (int .Values.nodes.first) (int (add .Values.nodes.first .Values.nodes.count)) 1 -}}
+{{- end -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}-guard
+  labels: {{- include "marchland.labels" $guard | nindent 4 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}-guard
+  labels: {{- include "marchland.labels" $guard | nindent 4 }}
+rules:
+  # The config map is not part of the release, so no upgrade, rollback or sync resets it.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [{{ $name }}-world]
+    verbs: [create, patch]
+  {{- /* A rule without names would cover every pod in the namespace. */}}
+  {{- with $nodes }}
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames:
+      {{- range . }}
+      - {{ $name }}-{{ . }}
+      {{- end }}
+    verbs: [get, patch]
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}-guard
+  labels: {{- include "marchland.labels" $guard | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-guard}
+subjects:
+  - {kind: ServiceAccount, name: {{ $name }}-guard, namespace: {{ quote .Release.Namespace }}}
+{{- if empty .Values.restore }}
+---
+# Records that the world exists, and labels the nodes' pods for the disruption budgets.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ .Values.name }}-guard
+  name: {{ $name }}-guard
   labels: {{- include "marchland.labels" $guard | nindent 4 }}
 spec:
   replicas: 1
-  # A second ready pod would allow a second eviction.
+  # Two guards could overwrite each other's labels.
   strategy: {type: Recreate}
   selector:
     matchLabels: {{- include "marchland.labels" $guard | nindent 6 }}
@@ -21,13 +63,10 @@ spec:
       terminationGracePeriodSeconds: 5
       containers:
         - {{- include "marchland.container" $guard | nindent 10 }}
-          args: [admin, --profile=/etc/admin, node, safe-to-stop, --watch]
-          readinessProbe:
-            exec:
-              command: [/bin/marchland, admin, --profile=/etc/admin, node, safe-to-stop]
-            periodSeconds: 5
-            timeoutSeconds: 10
-            failureThreshold: 1
+          args: [admin, --profile=/etc/admin, node, guard, {{ quote $name }}
+            {{- with $nodes }}, "--nodes={{ join "," . }}"{{ end }}]
+          env:
+            - {name: SSL_CERT_FILE, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt}
           volumeMounts:
             - {name: profile, mountPath: /etc/admin, readOnly: true}
       volumes:

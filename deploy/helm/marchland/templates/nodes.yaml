@@ -23,7 +23,7 @@ spec:
   # A pod's ordinal is its node number.
   ordinals:
     start: {{ int .Values.nodes.first }}
-  # No node is ready until its peers run. A rollout then waits only for the pods that it has already replaced.
+  # No node is ready until its peers run.
   podManagementPolicy: Parallel
   # Any delay would make the startup probe's result stale.
   minReadySeconds: {{ empty $isGuarded | ternary 10 0 }}
@@ -60,7 +60,7 @@ spec:
 {{- if and $isGuarded $isChanged (eq $strategy "RollingUpdate") (ge $staying 3) }}
 {{- $check := list . "check" }}
 ---
-# A rollout begins by deleting the highest pod, whatever the state of the others.
+# A rollout begins without a check. The version of Kubernetes decides which pod it deletes first.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -81,8 +81,7 @@ spec:
       containers:
         - {{- include "marchland.container" $check | nindent 10 }}
           # Helm waits for 300 s by default.
-          args: [admin, --profile=/etc/admin, node, safe-to-stop, "{{ add .Values.nodes.first $staying -1 }}",
-            --wait=240]
+          args: [admin, --profile=/etc/admin, node, safe-to-stop, --wait=240]
           volumeMounts:
             - {name: profile, mountPath: /etc/admin, readOnly: true}
       volumes:
