@@ -51,6 +51,10 @@ fn write(cx: &mut ServiceCtx, diary: &mut Diary, Write { text, pages }: Write) -
     cx.at(cx.now() + Duration::from_hours(24), remind, Page { text })
 }
 
+fn read(_: &mut ServiceCtx, _: &mut Diary, _: Room) -> Result {
+    Ok(())
+}
+
 fn remind(_: &mut ServiceCtx, diary: &mut Diary, page: Page) -> Result {
     diary.title = page.text;
     Ok(())
@@ -149,4 +153,45 @@ fn what_arrives_just_after_an_erasure_is_erased_too() {
     world.restart_after_each_tick(false);
     world.advance(Duration::from_mins(11));
     assert!(!world.services_contain("Elm"));
+}
+
+#[test]
+fn what_an_earlier_release_has_stored_is_covered_without_another_write() {
+    let game = |app: &mut App| {
+        app.plugin(crate::game).plugin(diaries).serve(read);
+    };
+    let mut world = TestWorld::with_behaviour(game, 1, 1, marchland::Change::PersonalKeys.since() - 1);
+    world.restart_after_each_tick(false);
+    // Enough for several service groups.
+    let players = Vec::from_iter((0..9).map(|number| world.join(&format!("Writer{number}"))));
+    for (number, &who) in players.iter().enumerate() {
+        let id = world.character_id(who);
+        note(&mut world, who, if number < 4 { "Elm Street" } else { "Oak Lane" }, 0..70);
+        world.run(who, move |ctx| ctx.send(To::key(pin, id.0), Page { text: "Notice".into() })).unwrap();
+        if [0, 8].contains(&number) {
+            world.run(who, move |ctx| ctx.dispatch(instances::spawn(id, House))).unwrap();
+        }
+    }
+    settle(&mut world);
+    world.upgrade(game).unwrap();
+    settle(&mut world);
+    let (first, reader) = (world.character_id(players[0]), world.character_id(players[8]));
+    for &who in &players[..4] {
+        world.leave(who);
+        world.erase(who);
+    }
+
+    let visit = move |ctx: &mut Ctx| {
+        ctx.send(To::key(read, reader), Room)?;
+        ctx.dispatch(instances::spawn(reader, House))
+    };
+    world.run(players[8], visit).unwrap();
+    world.advance(Duration::from_secs(10));
+    assert!(!world.services_contain("Elm"));
+    for &who in &players[4..] {
+        assert_eq!(world.export(who).iter().filter(|part| part["service"] == "Diary").count(), 71);
+    }
+    assert_eq!(world.state::<Board>(first).title, "Notice");
+    let open = world.service_command("instance.list", "", json!({})).unwrap();
+    assert_eq!(Vec::from_iter(open["instances"].as_array().unwrap().iter().map(|it| &it["id"])), [&reader.to_string()]);
 }

@@ -29,6 +29,8 @@ const TEND_EVERY: Duration = Duration::from_secs(1);
 const EXPIRED_AT_ONCE: usize = 32;
 /// Regions that are requested at a time for parked instances. Regions are never removed, and a burst soon frees some.
 const WAKING_AT_ONCE: u32 = 16;
+/// Each takes a read.
+const SEARCHED_AT_ONCE: usize = 64;
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandInstances")]
@@ -122,6 +124,21 @@ pub(super) struct Despawn {
     pub(super) name: Name,
 }
 
+/// Repeats the erasures from before a template was known to be personal.
+#[derive(Message)]
+#[message(name = "MarchlandDespawnErased")]
+struct DespawnErased {
+    template: u32,
+    /// The id at which the next page starts.
+    from: String,
+}
+
+impl DespawnErased {
+    fn schedule(self, cx: &mut ServiceCtx<'_>) -> Result {
+        cx.start_timer(despawn_erased, self.template, crate::Schedule::at(cx.now()), self)
+    }
+}
+
 #[derive(Message)]
 #[message(name = "MarchlandRelay")]
 pub(crate) struct Relay {
@@ -202,7 +219,7 @@ impl Request {
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(request).built_in(despawn).built_in(relay).built_in(hear);
+    catalogue.built_in(request).built_in(despawn).built_in(despawn_erased).built_in(relay).built_in(hear);
     parking::register(catalogue);
     catalogue.rows.extend([Entry::CODE, Wait::CODE, Opened::CODE]);
 }
@@ -239,7 +256,9 @@ pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request:
     if !cx.moves.enclosed.is_empty() {
         return Err(Error::Misused("an entry to an instance cannot enclose goods; burn the fee instead"));
     }
-    registry.personal.extend(cx.mail.is_personal.then_some(request.name.template));
+    if cx.mail.is_personal && registry.personal.insert(request.name.template) {
+        DespawnErased { template: request.name.template, from: String::new() }.schedule(cx)?;
+    }
     let (reply_to, fallback) = cx.defer_reply();
     let mut request = Request { reply_to, fallback, ..request };
     if let Some(map) = cx.rules.app.templates.get(request.name.template).ok().filter(|plan| plan.is_map) {
@@ -351,6 +370,20 @@ pub(super) fn despawn(
         parking::order(cx, registry, &entry.info, Order::Close { serial: entry.info.serial })?;
     }
     Ok(entry.info)
+}
+
+fn despawn_erased(cx: &mut ServiceCtx<'_>, _: &mut Registry, page: DespawnErased) -> Result {
+    let DespawnErased { template, from } = page;
+    let Ok(plan) = cx.rules.app.templates.get(template) else { return Ok(()) };
+    let mut entries = cx.rows::<Entry>((plan.name, from), SEARCHED_AT_ONCE + 1)?;
+    entries.retain(|entry| entry.info.template == plan.name);
+    for id in cx.erased_among(entries.iter().take(SEARCHED_AT_ONCE).map(|entry| &*entry.info.id))? {
+        cx.post_always(&Mail::new::<Registry, _>("", &Despawn { name: Name { template, id: id.to_string() } }));
+    }
+    match entries.get(SEARCHED_AT_ONCE) {
+        Some(next) => DespawnErased { template, from: next.info.id.clone() }.schedule(cx),
+        None => Ok(()),
+    }
 }
 
 fn relay(cx: &mut ServiceCtx<'_>, registry: &mut Registry, Relay { name, code, body }: Relay) -> Result {

@@ -282,7 +282,9 @@ impl<'a> ServiceCtx<'a> {
         }
         let mut missing = self.missing.borrow_mut();
         // The read of the group's behaviour is not the handler's, and stands for this one.
-        let found = if self.is_ledger_part() { 0 } else { self.reads.len() + missing.len() };
+        // Nor is that of the service's mark.
+        let mark = self.reads.contains_key(&Query::Get(super::personal::mark_of(self.mail.to.service)));
+        let found = if self.is_ledger_part() { 0 } else { self.reads.len() + missing.len() - usize::from(mark) };
         Error::check_limit(found, SERVICE_READS_MAX, || "the reads of one handler".into())?;
         missing.push(query);
         Err(Error::NotLoaded)

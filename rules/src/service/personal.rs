@@ -1,10 +1,11 @@
 //! Exports and erases what a game's services store under a character's id, unless they have hooks of their own.
 //!
-//! A key is text, so `7` alone could be a guild's number. A group therefore marks each service that has stored
-//! something under a key that was given as a [`CharacterId`]. The mark is for the whole service, which also covers the
-//! keys that were written earlier or through a command.
+//! A key is text, so `7` alone could be a guild's number. A service is therefore marked, in every group, when the rules
+//! first give it a [`CharacterId`] as a key. The mark is for the whole service, which also covers the keys that were
+//! written earlier or through a command. Erasures from before the mark are then repeated.
 
 use std::any::{type_name, type_name_of_val};
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::ops::Range;
 use std::time::Duration;
@@ -17,7 +18,7 @@ use super::mail::{Address, Mail};
 use super::{Catalogue, CharacterChanged, CharacterEvent, ServiceCtx, decode, encode, to_json};
 use crate::goods::slots::Slot;
 use crate::limits::{ROWS_READ_MAX, SERVICE_SENDS_MAX};
-use crate::{Bytes, Change, CharacterId, Error, Message, Result, Rules};
+use crate::{Bytes, Change, CharacterId, Error, Message, Result, Rules, Schedule};
 
 /// A message that the character sent before its erasure may still be on its way, and would store its text again.
 const SWEEP_AGAIN_AFTER: Duration = Duration::from_secs(600);
@@ -28,6 +29,7 @@ const SLOTS_AT_ONCE: usize = 16;
 /// As JSON, a page must fit a reply between nodes.
 const PAGE_BYTES: usize = 96 * 1024;
 const CAUSE: &str = "erased";
+const MARKED: Bytes = Bytes::from_static(&[1]);
 
 /// The key of a service, or the id of an instance.
 #[derive(Clone)]
@@ -61,6 +63,20 @@ struct Sweep {
     id: CharacterId,
 }
 
+/// For every group.
+#[derive(Message)]
+#[message(name = "MarchlandMarkPersonal")]
+pub(super) struct Mark {
+    service: u32,
+}
+
+#[derive(Message)]
+#[message(name = "MarchlandForgetErased")]
+struct ForgetErased {
+    service: u32,
+    from: Bytes,
+}
+
 /// For a key of any service.
 #[derive(Message)]
 #[message(name = "MarchlandForget")]
@@ -68,9 +84,38 @@ pub(super) struct Forget;
 
 pub(super) fn register(catalogue: &mut Catalogue) {
     catalogue.built_in(|cx: &mut ServiceCtx<'_>, _: &mut Personal, Sweep { id }| cx.sweep(id).map(drop));
+    catalogue.built_in(mark).built_in(forget_erased);
 }
 
-fn mark_of(service: u32) -> Bytes {
+fn mark(cx: &mut ServiceCtx<'_>, personal: &mut Personal, Mark { service }: Mark) -> Result {
+    cx.write(mark_of(service), Some(MARKED));
+    if cx.services_with_hooks().contains(&service) {
+        return Ok(());
+    }
+    forget_erased(cx, personal, ForgetErased { service, from: Bytes::new() })
+}
+
+/// Searches one page of a service for the keys of erased characters. The timer paces the pages.
+fn forget_erased(cx: &mut ServiceCtx<'_>, _: &mut Personal, ForgetErased { service, from }: ForgetErased) -> Result {
+    // A key can have rows or timers without a state.
+    for space in [Space::State, Space::Row, Space::Due] {
+        let (start, end) = (space.key(&[&service.to_be_bytes()]), space.key(&[&service.to_be_bytes(), &[u8::MAX]]));
+        if from >= end {
+            continue;
+        }
+        let page = cx.read(Query::Range(start.max(from.clone()), end, RECORDS_AT_ONCE))?;
+        let keys = Vec::from_iter(page.iter().filter_map(|(record, _)| Some(Address::split(&record[1..])?.0)));
+        let Some(last) = keys.last() else { continue };
+        for id in cx.erased_among(keys.iter().map(|key| &*key.key))? {
+            cx.post_forget(&Address { service, key: id.to_string() });
+        }
+        let rest = ForgetErased { service, from: records_of(space, last).end };
+        return cx.start_timer(forget_erased, service, Schedule::at(cx.now()), rest);
+    }
+    Ok(())
+}
+
+pub(super) fn mark_of(service: u32) -> Bytes {
     Space::Row.key(&[&Address::of::<Personal>("").bytes(), &service.to_be_bytes()])
 }
 
@@ -87,12 +132,33 @@ impl Rules {
 }
 
 impl ServiceCtx<'_> {
-    /// Ends a handler that has succeeded. Reading the mark first would cost more than writing it again.
+    /// Ends a handler that has succeeded. One that has only read counts too, because the data may be from an earlier
+    /// release.
     pub(super) fn mark_if_personal(&mut self) {
-        let (service, has_written) = (self.mail.to.service, !self.out.writes.0.is_empty());
-        if self.is_personal.get() && has_written && self.rules.takes_personal_keys(service, self.behaviour()) {
-            self.write(mark_of(service), Some(Bytes::from_static(&[1])));
+        let service = self.mail.to.service;
+        if !self.is_personal.get() || !self.rules.takes_personal_keys(service, self.behaviour()) {
+            return;
         }
+        if let Ok(Some(_)) = self.record(&mark_of(service)) {
+            return;
+        }
+        self.write(mark_of(service), Some(MARKED));
+        let body = Bytes::from(Mail::new::<Personal, _>("", &Mark { service }).encode());
+        for number in 1..=self.layout().count() {
+            self.out.posts.push((GroupId::service(self.conditions.world, number), body.clone()));
+        }
+    }
+
+    /// The erased characters whose ids are among these keys.
+    pub(crate) fn erased_among<'k>(&self, keys: impl Iterator<Item = &'k str>) -> Result<Vec<CharacterId>> {
+        let ids = BTreeSet::from_iter(keys.filter_map(|key| key.parse().ok().map(CharacterId)));
+        // All reads come before the first error, so that one more run is enough.
+        let looked_up = Vec::from_iter(ids.into_iter().map(|id| Ok(self.is_erased(id)?.then_some(id))));
+        looked_up.into_iter().filter_map(Result::transpose).collect()
+    }
+
+    fn services_with_hooks(&self) -> BTreeSet<u32> {
+        &self.watchers::<CharacterEvent>() | &self.watchers::<CharacterChanged>()
     }
 
     /// The character's keys in this group, ordered by service. Some may store nothing.
@@ -113,7 +179,7 @@ impl ServiceCtx<'_> {
 
     /// Returns whether the character can have any keys here.
     fn sweep(&mut self, id: CharacterId) -> Result<bool> {
-        let hooked = &self.watchers::<CharacterEvent>() | &self.watchers::<CharacterChanged>();
+        let hooked = self.services_with_hooks();
         let mut keys = self.personal_keys(id)?;
         keys.retain(|key| !hooked.contains(&key.service));
         keys.iter().for_each(|key| self.post_forget(key));

@@ -16,7 +16,7 @@ use marchland_types::planted;
 use super::events::Log;
 use super::mail::{Address, Mail, Outcome, ReplyTo};
 use super::outside::Outside;
-use super::personal::Forget;
+use super::personal::{Forget, mark_of};
 use super::retired::{PluginRetired, ReturnSlots};
 use super::{ServiceCtx, behaviour, events, export, outside, sharing, webhooks};
 use crate::delivery::Carrier;
@@ -52,6 +52,10 @@ impl Services for Rules {
         let mut reads = vec![Query::Get(behaviour::record_key()), Query::Get(mail.to.state_key())];
         if let Job::Timer(key, _) = job {
             reads.push(Query::Get(key.clone()));
+        }
+        // Otherwise the handler of a personal key would run twice.
+        if self.takes_personal_keys(mail.to.service, Change::PersonalKeys.since()) {
+            reads.push(Query::Get(mark_of(mail.to.service)));
         }
         let is_export = matches!(job, Job::Request(ServiceRequest { what: Some(What::Export(_)) }));
         let is_search =

@@ -8,7 +8,7 @@ use super::ServiceCtx;
 use super::behaviour::Behaviour;
 use super::changes::News;
 use super::mail::{Address, Mail};
-use super::personal::Personal;
+use super::personal::{Mark, Personal};
 use super::topics::Muted;
 use crate::goods::ledger::{self, Part};
 use crate::{Bytes, Ctx, Message};
@@ -46,7 +46,7 @@ impl Mail {
 
     pub(super) fn placement(&self) -> Placement {
         match (self.to.service, self.code) {
-            (Behaviour::CODE, Behaviour::CODE) => Placement::Everywhere,
+            (Behaviour::CODE, Behaviour::CODE) | (Personal::CODE, Mark::CODE) => Placement::Everywhere,
             _ if self.to.is_shared() && self.placed_by.is_none() => Placement::Local,
             _ => Placement::Hashed(self.hash()),
         }

@@ -8,13 +8,26 @@ use std::fmt::Display;
 use bytes::Bytes;
 use marchland_region_core::service::Space;
 
-use super::mail::{Draft, Mail, check_key};
+use super::mail::{Address, Draft, Mail, check_key};
 use super::{Answer, Handler, HandlerId, ServiceCtx, decode};
 use crate::delivery::target::Encoded;
 use crate::limits::SERVICE_TIMER_MIN;
 use crate::{Message, OrRefuse, Result, Schedule, Time};
 
 const TIME_BYTES: usize = 8;
+
+fn timer_name(of: &Address, code: u32, key: &str) -> Vec<u8> {
+    [&of.bytes(), &code.to_be_bytes()[..], key.as_bytes()].concat()
+}
+
+fn name_of_timer(mail: &Mail) -> Vec<u8> {
+    timer_name(&mail.to, mail.code, mail.timer.as_ref().map_or("", |running| &running.key))
+}
+
+pub(super) fn timer_records(time: Time, mail: &Mail) -> [(Bytes, Bytes); 2] {
+    let (name, due) = (name_of_timer(mail), time.unix_ms().to_be_bytes());
+    [(Space::Timer.key(&[&due, &name]), mail.encode().into()), (Space::Due.key(&[&name]), Bytes::copy_from_slice(&due))]
+}
 
 impl ServiceCtx<'_> {
     /// Delivers a message to a handler of the current key on a schedule. It replaces the timer with the same `key` and
@@ -55,7 +68,7 @@ impl ServiceCtx<'_> {
 
     #[doc(hidden)]
     pub fn stop_timer_of(&mut self, code: u32, key: &str) -> Result {
-        let name = check_key(key).map(|()| self.timer_name(code, key))?;
+        let name = check_key(key).map(|()| timer_name(&self.mail.to, code, key))?;
         if let Some(due) = self.record(&Space::Due.key(&[&name]))? {
             self.remove_timer(&name, &due);
         }
@@ -74,30 +87,22 @@ impl ServiceCtx<'_> {
 
     #[doc(hidden)]
     pub fn encoded_timer(&self, code: u32, key: &str) -> Result<Option<Bytes>> {
-        let name = check_key(key).map(|()| self.timer_name(code, key))?;
+        let name = check_key(key).map(|()| timer_name(&self.mail.to, code, key))?;
         let Some(due) = self.record(&Space::Due.key(&[&name]))? else { return Ok(None) };
         let mail = self.record(&Space::Timer.key(&[&due[..TIME_BYTES], &name]))?;
         mail.map(|mail| Ok(decode::<Mail>(&mail)?.body)).transpose()
     }
 
-    fn timer_name(&self, code: u32, key: &str) -> Vec<u8> {
-        [&self.mail.to.bytes(), &code.to_be_bytes()[..], key.as_bytes()].concat()
-    }
-
-    fn name_of_timer(&self, mail: &Mail) -> Vec<u8> {
-        self.timer_name(mail.code, mail.timer.as_ref().map_or("", |running| &running.key))
-    }
-
     pub(super) fn put_timer(&mut self, time: Time, mail: &Mail) {
-        let (name, due) = (self.name_of_timer(mail), time.unix_ms().to_be_bytes());
-        self.write(Space::Timer.key(&[&due, &name]), Some(mail.encode().into()));
-        self.write(Space::Due.key(&[&name]), Some(Bytes::copy_from_slice(&due)));
+        for (key, value) in timer_records(time, mail) {
+            self.write(key, Some(value));
+        }
     }
 
     /// Removes the timer that is running, or schedules its next run. Returns whether it repeats.
     pub(super) fn consume_timer(&mut self, record: &Bytes) -> bool {
         self.write(record.clone(), None);
-        self.write(Space::Due.key(&[&self.name_of_timer(self.mail)]), None);
+        self.write(Space::Due.key(&[&name_of_timer(self.mail)]), None);
         let is_handled = self.rules.app.services.handlers.contains_key(&self.mail.selector());
         let next = self.mail.timer.as_ref().filter(|_| is_handled).and_then(|running| running.next(self.now()));
         next.map(|next| self.put_timer(next.due, &Mail { timer: Some(next), ..self.mail.clone() })).is_some()
@@ -105,7 +110,7 @@ impl ServiceCtx<'_> {
 
     /// The due time of the current message's timer, and the time of its failure, as they are stored.
     fn times(&self) -> (Bytes, Bytes) {
-        let record = self.record(&Space::Due.key(&[&self.name_of_timer(self.mail)])).ok().flatten();
+        let record = self.record(&Space::Due.key(&[&name_of_timer(self.mail)])).ok().flatten();
         let mut due = record.unwrap_or(Bytes::from_static(&[0; TIME_BYTES]));
         let failed = due.split_off(TIME_BYTES);
         (due, failed)
@@ -117,7 +122,7 @@ impl ServiceCtx<'_> {
         self.consume_timer(record);
         let ((due, _), now) = (self.times(), self.now().unix_ms().to_be_bytes());
         let failed = if earlier.is_empty() { &now[..] } else { &earlier };
-        self.write(Space::Due.key(&[&self.name_of_timer(self.mail)]), Some([&due, failed].concat().into()));
+        self.write(Space::Due.key(&[&name_of_timer(self.mail)]), Some([&due, failed].concat().into()));
         earlier.is_empty().then(|| Mail { owed_since: Some(self.now()), ..self.mail.clone() })
     }
 
@@ -127,7 +132,7 @@ impl ServiceCtx<'_> {
         let is_owed = failed[..] == since.unix_ms().to_be_bytes();
         if is_owed {
             let repeats = due[..] != [0; TIME_BYTES];
-            self.write(Space::Due.key(&[&self.name_of_timer(self.mail)]), repeats.then_some(due));
+            self.write(Space::Due.key(&[&name_of_timer(self.mail)]), repeats.then_some(due));
         }
         is_owed
     }
