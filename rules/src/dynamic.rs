@@ -6,6 +6,7 @@
 pub use crate::app::{CallKind, ComponentOptions, Description, TypeInfo};
 pub use crate::delivery::target::Encoded;
 pub use crate::rules::log::{add_details, set_load_failure, take_details, with_details};
+pub use crate::service::chat_mutes::{ChatMutes, MuteChange, MuteChanges};
 pub use crate::service::personal::Key;
 use crate::{Rules, code_of};
 

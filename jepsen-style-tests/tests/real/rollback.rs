@@ -83,6 +83,78 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("erasures, sanctions, deletions and a password outlast three rollbacks".into()))
 }
 
+pub async fn chat_mutes(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&["--nodes", "1"])?;
+    cluster.start_by_hand().await?;
+    let desk = Desk::of(scene, &cluster);
+    let mute = async |how: &str, name: &str| {
+        desk.run(&format!(r#"admin --ready-file READY {how} chat.mute {{"minutes":60}} --character {name}"#)).await
+    };
+    let are_muted = async |names: &[&str]| {
+        let page = desk.admin("player list muted").await?;
+        let mut listed = Vec::from_iter(page["players"].as_array().context("no list")?.iter().map(|it| &it["account"]));
+        let mut expected = Vec::new();
+        for name in names {
+            expected.push(desk.admin(&format!("player show --user {name}")).await?["account"].clone());
+        }
+        listed.dedup();
+        anyhow::Ok(listed.len() == names.len() && expected.iter().all(|account| listed.contains(&account)))
+    };
+    let is_offline = async |name: &str| {
+        anyhow::Ok(desk.admin(&format!("player show {name}")).await?["characters"][0]["region"].is_null())
+    };
+    let mut online = Vec::new();
+    for name in ["Pardoned", "Loud", "Rude", "Absent", "Served"] {
+        let mut client = account(&cluster, "sign-up", name).await?.enter(name).await??;
+        if ["Absent", "Served"].contains(&name) {
+            client.goodbye().await?;
+            cluster.until("the character has left", async || is_offline(name).await).await?;
+        }
+        online.push(client);
+    }
+    mute("service call", "Pardoned").await?;
+    mute("service call", "Served").await?;
+    cluster.until("the first mute is listed", async || are_muted(&["Pardoned"]).await).await?;
+    desk.admin("backup --out ~/backups").await?;
+
+    online.push(account(&cluster, "sign-in", "Served").await?.enter("Served").await??);
+    online.push(account(&cluster, "sign-up", "Newcomer").await?.enter("Newcomer").await??);
+    for (how, name) in [("service call", "Loud"), ("call", "Rude"), ("service call", "Absent"), ("call", "Newcomer")] {
+        mute(how, name).await?;
+    }
+    let all = ["Pardoned", "Loud", "Rude", "Served", "Newcomer"];
+    cluster.until("all mutes are listed", async || are_muted(&all).await).await?;
+    desk.admin("player unmute Pardoned").await?;
+    desk.admin("player unmute Served").await?;
+    cluster.until("two are lifted", async || are_muted(&["Loud", "Rude", "Newcomer"]).await).await?;
+    desk.admin("backup --out ~/backups").await?;
+
+    let said = roll_back(&desk, &mut cluster, "--backup 1 --accounts-of-backup 2").await?;
+    ensure!(said.contains("Mutes issued or lifted since: 6"), "{said}");
+    cluster.until("the later mutes are back", async || are_muted(&["Loud", "Rude", "Newcomer"]).await).await?;
+    for name in ["Served", "Pardoned", "Loud", "Absent"] {
+        online.push(account(&cluster, "sign-in", name).await?.enter(name).await??);
+    }
+    let muted = ["Loud", "Rude", "Absent", "Newcomer"];
+    cluster.until("the waiting mute has begun", async || are_muted(&muted).await).await?;
+    // Routes check the component, not the list.
+    for (name, is_muted) in [("Loud", true), ("Pardoned", false)] {
+        let is_right = async || {
+            let shown = desk.admin(&format!("player show {name}")).await?;
+            let until = shown["characters"][0]["components"]["SocialMuted"]["until"].to_string();
+            Ok(["null", "0", "\"0\""].contains(&&*until) != is_muted)
+        };
+        cluster.until("the character has its mute", is_right).await?;
+    }
+    // This also verifies that the hashes of the service groups match their records.
+    desk.admin("backup --out ~/backups").await?;
+
+    roll_back(&desk, &mut cluster, "--backup 1 --undo-bans").await?;
+    ensure!(are_muted(&["Pardoned"]).await?, "--undo-bans has kept later mutes");
+    cluster.stop_all().await?;
+    Ok(Outcome::Shown("running, waiting and lifted mutes of chat.mute outlast a restore".into()))
+}
+
 async fn account(cluster: &Cluster, route: &str, name: &str) -> anyhow::Result<Patron> {
     Patron::at(cluster, 1)?.by(&format!("POST /{route}"), credentials(name, PASSWORD)).await
 }

@@ -15,8 +15,8 @@ use marchland_proto::storage::{
     CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryCounters, RecordPage, Sanction, StoredAccount,
 };
 use marchland_router_core::{Key, record_hash};
-use marchland_storage::keyed::{Batch, KeyedStore};
-use marchland_types::{CharacterId, GroupKind};
+use marchland_storage::keyed::{Batch, KeyedNode, KeyedStore};
+use marchland_types::{CharacterId, GroupId, GroupKind};
 use prost::Message;
 
 use super::accounts::{is_of_deletion, read_accounts};
@@ -37,6 +37,15 @@ fn subtract(later: &mut Sanctions, owner: &str, earlier: Option<Sanction>) {
     }
 }
 
+/// A change of one character's `chat.mute`.
+#[derive(Clone, Debug)]
+pub struct ChatMute {
+    /// When it ends, in milliseconds since 1970.
+    pub until_ms: u64,
+    /// The records of service groups that repeat it. There are none if the character had not played yet.
+    pub records: Vec<(GroupId, Bytes, Bytes)>,
+}
+
 /// What has happened to players between two backups.
 #[derive(Clone, Debug, Default)]
 pub struct LaterChanges {
@@ -54,6 +63,8 @@ pub struct LaterChanges {
     pub bans: Sanctions,
     /// The mutes of `player mute`.
     pub mutes: Sanctions,
+    /// The records of service groups that repeat the changes of `chat.mute`, by account.
+    pub chat_mutes: BTreeMap<String, Vec<(GroupId, Bytes, Bytes)>>,
     /// The accounts of any kind that were erased with all of their characters.
     erased_owners: BTreeSet<String>,
     /// The accounts that have a session in the earlier backup, which could be resumed.
@@ -174,6 +185,76 @@ impl LaterChanges {
         Ok(())
     }
 
+    /// Visits the records of a backup's services.
+    pub fn read_services(
+        shelf: &Shelf,
+        backup: &Manifest,
+        visit: &mut dyn FnMut(GroupId, &[u8], &[u8]),
+    ) -> anyhow::Result<()> {
+        for group in backup.groups.iter().filter(|group| group.id().kind() == Some(GroupKind::Service)) {
+            for page in shelf.pages(group) {
+                let page = RecordPage::decode(page?)?;
+                for (key, value) in page.keys.iter().zip(page.values) {
+                    if let Ok(Key::Service(key)) = Key::decode(key) {
+                        visit(group.id(), &key, &value);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the changes of `chat.mute` up to the backup `later`, which are given by character.
+    pub fn add_chat_mutes(
+        &mut self,
+        shelf: &Shelf,
+        later: &Manifest,
+        mut changed: BTreeMap<CharacterId, ChatMute>,
+    ) -> anyhow::Result<()> {
+        let mut by_account = BTreeMap::<String, Vec<ChatMute>>::new();
+        let mut muted_until_ms = BTreeMap::new();
+        read_directory(shelf, later, &mut |record| match record {
+            Record::Character(it) if it.erased_index != 0 => {}
+            Record::Character(it) => {
+                if let Some(change) = changed.remove(&CharacterId(it.character)) {
+                    by_account.entry(it.account).or_default().push(change);
+                }
+            }
+            Record::Account(owner, it) => muted_until_ms.extend(it.mute.map(|mute| (owner, mute.until_ms))),
+        })?;
+        for (owner, changes) in by_account {
+            let until_ms = changes.iter().map(|change| change.until_ms).max().unwrap_or(0);
+            let records = Vec::from_iter(changes.into_iter().flat_map(|change| change.records));
+            if !records.is_empty() {
+                self.chat_mutes.insert(owner, records);
+            } else if until_ms > later.taken_ms.max(muted_until_ms.get(&owner).copied().unwrap_or(0)) {
+                // No restored character can hold the mute, so the account does.
+                let mute = Sanction { until_ms, reason: "chat.mute".into(), notice: "You are muted.".into() };
+                self.mutes.insert(owner, Some(mute));
+            }
+        }
+        Ok(())
+    }
+
+    /// The accounts whose mute of either kind has changed.
+    #[must_use]
+    pub fn count_mutes(&self) -> usize {
+        BTreeSet::from_iter(self.mutes.keys().chain(self.chat_mutes.keys())).len()
+    }
+
+    /// Changes the restored service groups.
+    pub(super) async fn apply_to_services(&self, keyed: &impl KeyedNode) -> anyhow::Result<()> {
+        let mut groups = BTreeSet::new();
+        for (group, key, value) in self.chat_mutes.values().flatten() {
+            replace(&keyed.namespace(*group), &Key::Service(key.clone()), value.to_vec()).await?;
+            groups.insert(*group);
+        }
+        for group in groups {
+            keyed.namespace(group).persist().await?;
+        }
+        Ok(())
+    }
+
     /// Lets the erased players come back.
     pub fn undo_erasures(&mut self) {
         self.credentials.yield_to_erased();
@@ -225,20 +306,20 @@ impl LaterChanges {
     }
 }
 
-async fn counters(directory: &impl KeyedStore) -> anyhow::Result<DirectoryCounters> {
-    Ok(DirectoryCounters::decode(directory.get(&Key::Counters.encode()).await?.unwrap_or_default())?)
+async fn counters(store: &impl KeyedStore) -> anyhow::Result<DirectoryCounters> {
+    Ok(DirectoryCounters::decode(store.get(&Key::Counters.encode()).await?.unwrap_or_default())?)
 }
 
 /// Writes a record, or removes it if `value` is empty, and keeps the state hash right.
-async fn replace(directory: &impl KeyedStore, key: &Key, value: Vec<u8>) -> anyhow::Result<()> {
+async fn replace(store: &impl KeyedStore, key: &Key, value: Vec<u8>) -> anyhow::Result<()> {
     let key = key.encode();
-    let old = directory.get(&key).await?;
+    let old = store.get(&key).await?;
     let new = Some(Bytes::from(value)).filter(|value| !value.is_empty());
     let hash = |value: &Option<Bytes>| value.as_ref().map_or(0, |value| record_hash(&key, value));
-    let mut counters = counters(directory).await?;
+    let mut counters = counters(store).await?;
     counters.state_hash = counters.state_hash.wrapping_sub(hash(&old)).wrapping_add(hash(&new));
     let writes = [(key, new), (Key::Counters.encode(), Some(counters.encode_to_vec().into()))];
-    Ok(directory.apply(Batch { writes: writes.into() }).await?)
+    Ok(store.apply(Batch { writes: writes.into() }).await?)
 }
 
 enum Record {

@@ -43,7 +43,7 @@ use tokio::sync::oneshot;
 
 pub use self::check::check;
 pub use self::credentials::Credentials;
-pub use self::later::LaterChanges;
+pub use self::later::{ChatMute, LaterChanges};
 pub use self::nodes::LastKnown;
 pub use self::published::game_of_backup;
 pub use self::restore::{AccountSource, RestorePlan, restore, restore_with};

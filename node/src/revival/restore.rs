@@ -142,6 +142,7 @@ async fn fill(
         .apply(&stopped.keyed.namespace(directory))
         .await
         .context("cannot repeat erasures, bans and mutes")?;
+    plan.later.apply_to_services(&stopped.keyed).await.context("cannot repeat the mutes of chat.mute")?;
     let (members, former) = stopped.choose_nodes(config, plan).await?;
     let (mut floor, mut last_era) = (stopped.floor().await?, Era(stopped.roster().await?.era));
     // This machine's clock may be behind.

@@ -10,6 +10,7 @@
 //! | `personal.rs` | exports and erases the keys that are a character's id |
 //! | `outside.rs`, `events.rs`, `webhooks.rs` | the built-in services for the studio's website |
 //! | `queued.rs` | lists and cancels the commands that wait for a character |
+//! | `chat_mutes.rs` | carries `chat.mute` over a restore |
 //! | `behaviour.rs` | the version of the framework's behaviour |
 //! | `retired.rs` | returns the goods of retired plugins |
 //! | `task.rs` | background tasks |
@@ -17,6 +18,7 @@
 mod authors;
 pub(crate) mod behaviour;
 mod changes;
+pub(crate) mod chat_mutes;
 mod ctx;
 mod erasure;
 pub(crate) mod events;
@@ -184,7 +186,8 @@ impl Catalogue {
         if self.groups == 0 {
             self.groups = crate::limits::SERVICE_GROUPS_DEFAULT;
             let all = [behaviour::register, home::register, topics::register, outside::register, events::register];
-            all.into_iter().chain([changes::register, authors::register, personal::register]).for_each(|add| add(self));
+            let more = [changes::register, authors::register, personal::register, chat_mutes::register];
+            all.into_iter().chain(more).for_each(|add| add(self));
         }
     }
 

@@ -69,12 +69,18 @@ fn list(cx: &mut ServiceCtx<'_>, home: &mut Home, QueuedList { from }: QueuedLis
 }
 
 fn cancel(cx: &mut ServiceCtx<'_>, home: &mut Home, QueuedCancel { id }: QueuedCancel) -> Result {
+    withdraw(cx, home, id, "a game master has cancelled it")?
+        .or_refuse(format!("no command {id} is waiting: it may have run, or been cancelled"))
+}
+
+/// Refuses a command to its caller. Returns whether it was still waiting.
+pub(super) fn withdraw(cx: &mut ServiceCtx<'_>, home: &mut Home, id: u64, why: &'static str) -> Result<bool> {
     let found = home.unread(cx, id)?.into_iter().find_map(|(number, letter)| {
         let Content::Command { caller, .. } = letter.content else { return None };
         (number == id).then_some((caller, letter.quota))
     });
-    let (caller, quota) = found.or_refuse(format!("no command {id} is waiting: it may have run, or been cancelled"))?;
+    let Some((caller, quota)) = found else { return Ok(false) };
     home.quotas.entry(quota).and_modify(|count| *count = count.saturating_sub(1));
-    cx.post_always(&outside::finished(&caller, Code::Refused, "a game master has cancelled it".into(), Vec::new()));
-    cx.remove_row::<Letter>(id)
+    cx.post_always(&outside::finished(&caller, Code::Refused, why.into(), Vec::new()));
+    cx.remove_row::<Letter>(id).map(|()| true)
 }

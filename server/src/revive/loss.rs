@@ -68,6 +68,12 @@ impl Undo {
         }
         let (numbers, compared) = last_of_each_lineage(shelf, &later, warnings);
         let mut changes = LaterChanges::of_characters(shelf, backup, &compared)?;
+        #[cfg(feature = "app")]
+        if let Some((newest, number)) = compared.first().zip(numbers.first())
+            && let Err(error) = compare_chat_mutes(shelf, backup, newest, &mut changes)
+        {
+            warnings.push(format!("later mutes of chat.mute are lost, because of backup {number}: {error:#}"));
+        }
 
         let accounts = match &plan.accounts {
             AccountSource::Same => Some(backup),
@@ -95,7 +101,7 @@ impl Undo {
             erased_accounts: changes.accounts.iter().filter(|account| account.body.is_empty()).count(),
             deletions: changes.accounts.iter().filter(|account| !account.body.is_empty()).count(),
             bans: changes.bans.len(),
-            mutes: changes.mutes.len(),
+            mutes: changes.count_mutes(),
             passwords: changes.credentials.count(),
             undo: self,
         };
@@ -105,6 +111,7 @@ impl Undo {
         if self.undo_bans {
             changes.bans.clear();
             changes.mutes.clear();
+            changes.chat_mutes.clear();
         }
         if self.undo_passwords {
             changes.credentials = Credentials::default();
@@ -114,6 +121,31 @@ impl Undo {
         plan.last_backup_ms = loss.until_ms.unwrap_or(0);
         Ok(loss)
     }
+}
+
+/// The chat plugin stores its mutes in the game's services, whose records only the `App` layer can read.
+#[cfg(feature = "app")]
+fn compare_chat_mutes(
+    shelf: &Shelf,
+    earlier: &Manifest,
+    later: &Manifest,
+    changes: &mut LaterChanges,
+) -> anyhow::Result<()> {
+    use marchland_rules::dynamic::{ChatMutes, MuteChange};
+
+    use crate::node::revival::ChatMute;
+
+    let read = |backup: &Manifest| {
+        let mut mutes = ChatMutes::default();
+        LaterChanges::read_services(shelf, backup, &mut |_, key, value| mutes.read(key, value)).map(|()| mutes)
+    };
+    let mut changed = read(earlier)?.changes_in(&read(later)?, later.taken_ms);
+    if changed.is_empty() {
+        return Ok(());
+    }
+    LaterChanges::read_services(shelf, earlier, &mut |group, key, _| changed.place(group, key))?;
+    let changed = changed.finish().map(|(id, MuteChange { until_ms, records })| (id, ChatMute { until_ms, records }));
+    changes.add_chat_mutes(shelf, later, changed.collect())
 }
 
 /// Their numbers and manifests. It skips unreadable backups, because later damage must not prevent a restore.
