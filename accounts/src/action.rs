@@ -319,14 +319,14 @@ impl Action {
                 x.zip(*z).map_or(Ok(()), |(x, z)| write!(f, " --x {x} --z {z}"))?;
                 y.map_or(Ok(()), |y| write!(f, " --y {y}"))
             }
-            Self::Announce { text } => write!(f, "announce {text:?}"),
+            Self::Announce { .. } => write!(f, "announce"),
             Self::Rename { .. } => write!(f, "rename {target}"),
             Self::Undelete { .. } => write!(f, "undelete {target}"),
             Self::Slots { to, .. } => write!(f, "slots {target} --to {to}"),
             Self::Staff { revoke, .. } => write!(f, "staff {target}{}", if *revoke { " --revoke" } else { "" }),
             Self::ResetCode { .. } => write!(f, "reset-code {target}"),
             Self::Export { .. } => write!(f, "export {target}"),
-            Self::Erase { confirm, .. } => write!(f, "erase --account {confirm:?}"),
+            Self::Erase { .. } => write!(f, "erase {target}"),
         }
     }
 }

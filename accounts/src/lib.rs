@@ -10,6 +10,7 @@ mod export;
 mod guesses;
 mod identity;
 mod lists;
+mod mentions;
 mod moderation;
 mod notices;
 mod passwords;

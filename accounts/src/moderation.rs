@@ -34,9 +34,18 @@ struct Subject {
 }
 
 impl Subject {
-    fn by_id(&self) -> Target {
-        let id = self.named.as_ref().map(|named| named.character);
-        Target { id, account: id.is_none().then(|| self.account.clone()), ..Target::default() }
+    fn by_id(&self, action: &Action) -> Target {
+        let character = match action {
+            // A provider's account can be an email address.
+            _ if self.account.contains('@') => self.named.as_ref().or(self.characters.first()),
+            Action::Erase { .. } => None,
+            _ => self.named.as_ref(),
+        };
+        match character {
+            Some(character) => Target { id: Some(character.character), ..Target::default() },
+            None if self.account.contains('@') => Target::default(),
+            None => Target { account: Some(self.account.clone()), ..Target::default() },
+        }
     }
 
     fn named(&self) -> Answer<&DirectoryCharacter> {
@@ -122,7 +131,7 @@ impl Api {
     /// Carries out an action. Returns it as the audit log records it, and its result as JSON.
     pub async fn moderate(&self, Moderation { id, action }: Moderation) -> (String, Result<Value, Problem>) {
         match self.subject_of(&action).await {
-            Ok(subject) => (action.recorded(&subject.by_id()), self.carry_out(id, action, subject).await),
+            Ok(subject) => (action.recorded(&subject.by_id(&action)), self.carry_out(id, action, subject).await),
             Err(problem) => (action.recorded(&Target::default()), Err(problem)),
         }
     }

@@ -15,6 +15,7 @@ pub mod http;
 mod kept;
 pub mod leader;
 pub mod map;
+mod mentions;
 mod moderation;
 pub mod operations;
 mod operator;

@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use crate::AdminBackend;
 use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::mentions::Mentions;
 use crate::operations::State;
 use crate::operator::Operator;
 
@@ -21,7 +22,7 @@ pub(crate) async fn moderate(
     operator: Operator,
     request: Moderation,
 ) -> Result<Value, Problem> {
-    let (id, why) = (request.id, recordable(request.action.reason()));
+    let (id, reason) = (request.id, request.action.reason().to_owned());
     // Whoever has a reset code can play as the account.
     let refusal = match request.action {
         _ if !operator.moderates => Some(operator.lacks_game_master()),
@@ -37,10 +38,17 @@ pub(crate) async fn moderate(
     let unavailable = |why: &dyn ToString| ProblemCode::Unavailable.because(why.to_string());
     let api = backend.accounts().ok_or_else(|| unavailable(&"this node has no open replicas: use a node that does"))?;
     let work = tokio::spawn(async move {
-        let (action, result) = api.moderate(request).await;
-        let command = recordable(&format!("player {action}"));
+        let announced = if let Action::Announce { text } = &request.action { Some(text.clone()) } else { None };
+        let (mut action, result) = api.moderate(request).await;
+        let mentions = Mentions::new(&*backend);
+        if let Some(text) = announced {
+            action += &format!(" {:?}", mentions.text(&text).await);
+        }
+        let (command, why) = (recordable(&format!("player {action}")), mentions.text(&reason).await);
         let refusal = result.as_ref().err();
-        tracing::warn!(%operator, command, why, said = refusal.map(|refusal| &refusal.error), "audit: game master");
+        // A refusal's text repeats what was typed, which can be the name of a player who is already erased.
+        let refused = refusal.map(|refusal| format!("{:?}", refusal.code));
+        tracing::warn!(%operator, command, why, refused, "audit: game master");
         // What is unavailable may still take effect.
         if refusal.is_none_or(|refusal| refusal.code == ProblemCode::Unavailable) {
             let record = OperationOrder { command, ..record_of(What::Call(id), &why) };

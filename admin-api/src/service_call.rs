@@ -14,11 +14,11 @@ use marchland_proto::cluster::{
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{OperationOrder, direct_change};
 use marchland_proto::trace::Span;
-use marchland_types::limits::TYPED_NAME_MAX_BYTES;
 use serde::Deserialize;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::mentions::Mentions;
 use crate::operations::{State, random_key};
 use crate::operator::{Operator, refuse};
 use crate::{AdminBackend, kept};
@@ -96,16 +96,16 @@ impl ServiceCaller {
         }
         let reply = self.send(what).await;
         let outcome = outcome(&reply);
-        tracing::warn!(operator = %self.operator, command, why = self.reason, ?outcome, "audit: webhook");
+        let why = Mentions::new(&*self.backend).text(&self.reason).await;
+        tracing::warn!(operator = %self.operator, command, why, ?outcome, "audit: webhook");
         if outcome == Some(ServiceOutcome::Done) {
-            self.record(&random_key().unwrap_or_default(), &command, State::Done).await;
+            self.record(&random_key().unwrap_or_default(), &command, &why, State::Done).await;
         }
         reply
     }
 
     async fn call(&self, call: &OutsideCall) -> OperateReply {
-        let (Self { operator, .. }, OutsideCall { name, target, arguments, idempotency_key: key, .. }) = (self, call);
-        let arguments = &audited(name, arguments);
+        let (Self { operator, .. }, OutsideCall { name, idempotency_key: key, .. }) = (self, call);
         // The leader's rules decide, because this node may run another build.
         let list = timeout(ROLE_WITHIN, self.send(What::List(true))).await;
         let list = list.unwrap_or_else(|_| refuse(Code::Unavailable, "the services do not respond".into()));
@@ -120,7 +120,6 @@ impl ServiceCaller {
         }
         let is_intervention = role == Role::GameMaster || [kept::RETRY, kept::DISCARD].contains(&name.as_str());
         let is_recorded = is_intervention || role == Role::Operator && self.recorded == Recorded::AllChanges;
-        let on = if is_recorded { self.recorded_target(target.as_ref()).await } else { String::new() };
         let (span, end) = (Span::root("service.call", None), Instant::now() + RESULT_WITHIN);
         span.set("marchland.call", format_args!("{name:.64}"));
         let mut reply = span.around(self.send(What::Call(call.clone()))).await;
@@ -128,37 +127,28 @@ impl ServiceCaller {
             sleep(ASK_EVERY).await;
             reply = self.send(What::Call(call.clone())).await;
         }
-        // The caller repeats its request while the call runs.
-        if let Some(outcome) = outcome(&reply).filter(|it| *it != ServiceOutcome::Running && role != Role::Viewer) {
-            tracing::warn!(%operator, name, ?target, arguments, key, ?outcome, "audit: service call");
-        }
         let state = match outcome(&reply) {
             Some(ServiceOutcome::Done) => Some(State::Done),
             Some(ServiceOutcome::Queued) => Some(State::Queued),
             Some(ServiceOutcome::Running) => Some(State::Unconfirmed),
             Some(_) | None => (reply.code == Code::Unavailable as u32).then_some(State::Unconfirmed),
         };
-        if let Some(state) = state.filter(|_| is_recorded) {
-            self.record(key, &format!("{name}{on} {arguments}"), state).await;
+        // The caller repeats its request while the call runs.
+        let is_logged = role != Role::Viewer && outcome(&reply).is_some_and(|it| it != ServiceOutcome::Running);
+        let is_stored = is_recorded && state.is_some();
+        if !is_logged && !is_stored {
+            return reply;
+        }
+        let mentions = Mentions::new(&*self.backend);
+        let (command, why, logged_key) =
+            futures::join!(describe(call, &mentions), mentions.text(&self.reason), mentions.text(key));
+        if is_logged && let Some(outcome) = outcome(&reply) {
+            tracing::warn!(%operator, command, why, key = logged_key, ?outcome, "audit: service call");
+        }
+        if is_recorded && let Some(state) = state {
+            self.record(key, &command, &why, state).await;
         }
         reply
-    }
-
-    /// A name would outlast its character's erasure, and a key may be a name too. The node's log has the text itself.
-    async fn recorded_target(&self, target: Option<&Target>) -> String {
-        let Some(Target::Key(text) | Target::Character(text)) = target else { return String::new() };
-        let found = match self.backend.accounts() {
-            _ if text.is_empty() => return String::new(),
-            _ if text.starts_with("id:") || text.len() > TYPED_NAME_MAX_BYTES => Some(None),
-            Some(api) => timeout(ROLE_WITHIN, api.id_of(text)).await.ok().and_then(Result::ok),
-            None => None,
-        };
-        match (found, target) {
-            (Some(Some(id)), Some(Target::Key(_))) => format!(" on the name of id:{id}"),
-            (Some(Some(id)), _) => format!(" on id:{id}"),
-            (Some(None), _) => format!(" on {text}"),
-            (None, _) => " on a name that could not be looked up".to_owned(),
-        }
     }
 
     fn refusal(&self, role: Role, command: &str) -> Option<OperateReply> {
@@ -172,10 +162,10 @@ impl ServiceCaller {
         Some(refuse(Code::Forbidden, why))
     }
 
-    async fn record(&self, key: &str, command: &str, state: State) {
+    async fn record(&self, key: &str, command: &str, why: &str, state: State) {
         // The services forget a key sooner than the audit log, so the key alone could hide a second command.
         let (id, command) = (self.operator.call_id(&format!("{key} {command}")), recordable(command.trim_end()));
-        let record = OperationOrder { command, ..record_of(direct_change::What::Call(id), &self.reason) };
+        let record = OperationOrder { command, ..record_of(direct_change::What::Call(id), why) };
         self.audit.record(&self.backend, &self.operator, 0, call_key("call", id, state), record).await;
     }
 }
@@ -188,11 +178,26 @@ fn outcome(reply: &OperateReply) -> Option<ServiceOutcome> {
     reply.service.as_ref().map(ServiceReply::outcome)
 }
 
+/// The call with ids for names. A service's key may be a name too.
+async fn describe(call: &OutsideCall, mentions: &Mentions<'_>) -> String {
+    let on = match &call.target {
+        Some(Target::Character(name)) => format!(" on {}", mentions.character(name).await),
+        Some(Target::Key(key)) if key.strip_prefix("id:").is_some_and(|id| id.parse::<u64>().is_ok()) => {
+            format!(" on {key}")
+        }
+        Some(Target::Key(key)) if !key.is_empty() => format!(" on {}", mentions.text(key).await),
+        Some(Target::Key(_)) | None => String::new(),
+    };
+    let arguments = if call.name == RESTORE_COMMAND {
+        restored(&call.arguments)
+    } else {
+        mentions.arguments(&call.arguments).await
+    };
+    recordable(format!("{}{on} {arguments}", call.name).trim_end())
+}
+
 /// Restored values are a player's data, which an erasure could not remove from the audit log.
-fn audited(name: &str, arguments: &str) -> String {
-    if name != RESTORE_COMMAND {
-        return arguments.to_owned();
-    }
+fn restored(arguments: &str) -> String {
     let all: serde_json::Value = serde_json::from_str(arguments).unwrap_or_default();
     let names = Vec::from_iter(all["components"].as_object().into_iter().flat_map(|it| it.keys()));
     format!("{names:?} from backup {}", all["backup"])

@@ -13,6 +13,7 @@ use serde_json::Value;
 use super::{BODY_MAX_BYTES, CallGameError, LIST, NAMED};
 use crate::AdminBackend;
 use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::mentions::Mentions;
 use crate::operations::State;
 use crate::operator::Operator;
 
@@ -25,8 +26,8 @@ pub(crate) async fn call(
 ) -> OperateReply {
     let refuse = |code: Code, reason| OperateReply { code: code as u32, reason, ..OperateReply::default() };
     let order = call.order.get_or_insert_default();
-    let command = describe(order);
     if !operator.gives_orders {
+        let command = named(order).map_or_else(|| order.code.to_string(), |it| recordable(&it.command));
         tracing::warn!(%operator, command, "audit: refused, the role does not allow changes");
         return refuse(Code::Forbidden, operator.lacks_admin("calls require"));
     }
@@ -36,12 +37,16 @@ pub(crate) async fn call(
     operator.name().clone_into(&mut order.actor);
     let lists_messages = named(order).is_some_and(|it| it.command == crate::kept::LIST);
     let (id, is_list) = (order.id, lists_messages || order.code == NAMED && order.body == LIST);
-    let (region, why, may_change) = (call.region, recordable(&call.reason), call.since_tick.is_some() && !is_list);
+    let order = order.clone();
+    let (region, reason, may_change) = (call.region, call.reason.clone(), call.since_tick.is_some() && !is_list);
     let work = tokio::spawn(async move {
         let reply = backend.operate(OperateRequest { what: Some(Ask::Call(call)) }).await;
         if may_change {
             let state = reply.call.as_ref().map_or(CallState::Unknown, CallAnswer::state);
-            tracing::warn!(%operator, region, id, command, why, outcome = ?state, said = reply.reason, "audit: call");
+            let mentions = Mentions::new(&*backend);
+            let (command, why, said) =
+                futures::join!(describe(&order, &mentions), mentions.text(&reason), mentions.text(&reply.reason));
+            tracing::warn!(%operator, region, id, command, why, outcome = ?state, said, "audit: call");
             if matches!(state, CallState::Done | CallState::Unknown) {
                 let record = OperationOrder { command, ..record_of(What::Call(id), &why) };
                 let state = if state == CallState::Done { State::Done } else { State::Unconfirmed };
@@ -64,14 +69,16 @@ fn named(order: &AdminOrder) -> Option<Named> {
     serde_json::from_slice(&order.body).ok().filter(|_| order.code == NAMED)
 }
 
-/// The command as an operator would type it.
-fn describe(order: &AdminOrder) -> String {
-    let text = match named(order) {
-        Some(Named { command, character, arguments }) => {
-            let character = character.map_or_else(String::new, |character| format!(" for {character}"));
-            format!("{command}{character} {}", arguments.map_or_else(String::new, |json| json.to_string()))
+/// The command as an operator would type it, but with ids for names.
+async fn describe(order: &AdminOrder, mentions: &Mentions<'_>) -> String {
+    let (command, arguments) = match named(order) {
+        Some(Named { mut command, character, arguments }) => {
+            if let Some(character) = character {
+                command += &format!(" for {}", mentions.character(&character).await);
+            }
+            (command, arguments.map_or_else(String::new, |json| json.to_string()))
         }
-        None => format!("{} {}", order.code, String::from_utf8_lossy(&order.body)),
+        None => (order.code.to_string(), String::from_utf8_lossy(&order.body).into_owned()),
     };
-    recordable(text.trim_end())
+    recordable(format!("{command} {}", mentions.arguments(&arguments).await).trim_end())
 }

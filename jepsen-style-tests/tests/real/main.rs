@@ -292,7 +292,7 @@ const TESTS: &[Test] = &[
     shared(Gate, "players_logins: repeated calls, guesses, and the sessions of revoked logins", |scene| {
         Box::pin(players_logins::run(scene))
     }),
-    shared(Gate, "players_erasure: an erased account leaves no name and no chat in any world's backup", |scene| {
+    shared(Gate, "players_erasure: an erased account leaves no name and no chat in backups or on disk", |scene| {
         Box::pin(players_erasure::run(scene))
     }),
     shared(Gate, "players_outage: a world plays on while the account store is down", |scene| {
@@ -305,7 +305,9 @@ const TESTS: &[Test] = &[
         Box::pin(website::run(scene))
     }),
     shared(Gate, "steam: sign-in, links, bans and limits, with a mock of Steam", |scene| Box::pin(steam::run(scene))),
+    shared(Gate, "audit_names: the audit log has no names", |scene| Box::pin(players::audit(scene))),
     shared(Gate, "rollback: erasures and bans outlast a restore", |scene| Box::pin(rollback::run(scene))),
+    shared(Gate, "rollback_mutes: chat.mute outlasts a restore", |scene| Box::pin(rollback::chat_mutes(scene))),
     shared(Gate, "backups: a world is restored, and recovered from its last node", |scene| {
         Box::pin(backups::run(scene))
     }),

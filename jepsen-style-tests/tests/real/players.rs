@@ -242,6 +242,49 @@ async fn game_masters(desk: &Desk<'_>, cluster: &Cluster, ada: &Patron) -> anyho
     heir.does("POST /characters", json!({ "name": "Leaver" })).await.map(drop)
 }
 
+/// Operators mention a player wherever they can type, and then erase her.
+pub async fn audit(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&["--nodes", "1"])?;
+    cluster.start_by_hand().await?;
+    let (desk, nobody) = (Desk::of(scene, &cluster), Patron::at(&cluster, 1)?);
+    let her = nobody.by("POST /sign-up", credentials("zed77", PASSWORD)).await?;
+    let _clients = [her.enter("Zenobia").await??, her.enter("Queen of-Palmyra").await??];
+    let shown = desk.admin("player show Zenobia").await?;
+    let account = shown["account"].as_str().context("no account")?;
+    let _client = her.enter("Zenobia").await??;
+
+    let text = r"(zenobia),ZED77,z@example.com,Queen\u0020of-Palmyra,Zenobian";
+    let grant = format!(r#"goods.grant {{"asset":"coin","count":3,"reason":"{text}"}} --character Zenobia"#);
+    let commands = [
+        format!("call {grant} --reason for-Zenobia"),
+        format!("service call {grant} --reason for-zed77"),
+        "service call goods.queued --on Zenobia".to_owned(),
+        "player announce Zenobia-has-won".to_owned(),
+        "player mute Zenobia --for 1h --reason z@example.com".to_owned(),
+    ];
+    for command in commands {
+        desk.run(&format!("admin --ready-file READY {command}")).await?;
+    }
+    desk.refuses("player erase Zenobia --confirm zed77", "nothing was erased").await?;
+    desk.admin(&format!("player erase Zenobia --confirm {account}")).await?;
+    desk.refuses("player show Zenobia", "no such").await?;
+    desk.fails(r#"admin --ready-file READY service call chat.mute {"minutes":1} --character Zenobia"#, "no character")
+        .await?;
+
+    let records = desk.admin("operation list").await?.to_string().replace('\\', "");
+    let expected = format!(r#""count":3,"reason":"(<id:1>),<{account}>,<address>,<id:2>,Zenobian""#);
+    for part in ["goods.grant for id:1", "goods.grant on id:1", r#""asset":"coin""#, &expected, "<id:1>-has-won"] {
+        ensure!(records.contains(part), "{part} is missing from {records}");
+    }
+    let log = cluster.said(1)?;
+    let lines = Vec::from_iter(log.lines().filter(|line| line.contains("audit:"))).join("\n");
+    ensure!(lines.contains("audit: service call") && lines.contains("audit: call"), "{lines}");
+    let all = format!("{records}\n{lines}").to_lowercase().replace("zenobian", "");
+    ensure!(["zenobia", "zed77", "example.com", "palmyra"].iter().all(|name| !all.contains(name)), "{all}");
+    cluster.stop_all().await?;
+    Ok(Outcome::Shown("records and log lines have ids for names".into()))
+}
+
 /// Two worlds of one node each. The first one's node is also the account store.
 pub async fn outage(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&["--worlds", "east,west", "--nodes", "2"])?;

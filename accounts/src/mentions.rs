@@ -1,0 +1,112 @@
+//! Replaces the names and addresses in an operator's text, before it goes into the audit log or a node's log.
+//!
+//! Neither log can be changed when a player is erased, so neither may get a name in the first place. An id leads to
+//! the player until then.
+
+use std::cmp::Reverse;
+use std::ops::Range;
+
+use futures::{StreamExt, TryStreamExt, stream};
+use marchland_proto::cluster::account_request::What as Ask;
+use marchland_proto::cluster::character_query::What as Query;
+use marchland_types::names::fold;
+
+use crate::store::username_handle;
+use crate::{Api, Problem};
+
+/// Leaves room for the requests of players.
+const LOOKUPS_AT_ONCE: usize = 8;
+
+/// A part of a text, and what replaces it.
+type Mention = (Range<usize>, String);
+
+impl Api {
+    /// The text with `<id:7>` for each character's name, `<ACCOUNT>` for each username, and `<address>` for any other
+    /// email address. It takes about two lookups for each word.
+    pub async fn without_names(&self, text: &str) -> Result<String, Problem> {
+        let bounds = word_bounds(text);
+        let mut lookups = Vec::new();
+        for (index, &start) in bounds.iter().enumerate() {
+            if text[start..].starts_with(|next: char| !next.is_whitespace()) {
+                lookups.push(self.longest_name(text, start, &bounds[index + 1..]));
+            }
+        }
+        let names: Vec<_> = stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?;
+        Ok(replace(text, names.into_iter().flatten().chain(addresses(text)).collect()))
+    }
+
+    /// A name can have several words, so the search continues for as long as some name begins with them.
+    async fn longest_name(&self, text: &str, start: usize, ends: &[usize]) -> Result<Option<Mention>, Problem> {
+        let mut longest = None;
+        for &end in ends {
+            let words = &text[start..end];
+            // A number is an id or an amount.
+            if words.ends_with(char::is_whitespace) || !words.contains(char::is_alphabetic) {
+                continue;
+            }
+            let (folded, candidates) = (fold(words), self.names_beginning(words).await?);
+            if !candidates.iter().any(|(name, _)| name.starts_with(&folded)) {
+                break;
+            }
+            if let Some((_, id)) = candidates.into_iter().find(|(name, _)| *name == folded) {
+                longest = Some((start..end, format!("<{id}>")));
+            }
+        }
+        Ok(longest)
+    }
+
+    /// Some folded names, each with its id. A name that equals the prefix sorts first, so it is always among them.
+    async fn names_beginning(&self, prefix: &str) -> Result<Vec<(String, String)>, Problem> {
+        let characters = self.backend.find(Query::Search(prefix.to_owned())).await?.0;
+        let mut names = Vec::from_iter(characters.iter().map(|it| (fold(&it.name), format!("id:{}", it.character))));
+        if self.built_in.is_some() {
+            for user in self.users(Ask::Search(username_handle(prefix))).await? {
+                names.extend(user.username().map(|name| (fold(&name), user.account())));
+            }
+        }
+        Ok(names)
+    }
+}
+
+/// The offsets at which a name can begin or end.
+fn word_bounds(text: &str) -> Vec<usize> {
+    // Thai, Lao, Myanmar, Khmer and the scripts of East Asia put no space after a name.
+    let is_unspaced = |c: char| matches!(c, '\u{e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{2e80}'..);
+    let is_in_word = |c: char| c.is_alphanumeric() && !is_unspaced(c);
+    let mut bounds = Vec::new();
+    for (at, next) in text.char_indices() {
+        if !is_in_word(next) || !text[..at].ends_with(is_in_word) {
+            bounds.push(at);
+        }
+    }
+    bounds.push(text.len());
+    bounds
+}
+
+/// An address identifies a person even if no account has it.
+fn addresses(text: &str) -> Vec<Mention> {
+    let is_outside = |c: char| c.is_whitespace() || "\"<>()[],;".contains(c);
+    let mut found = Vec::new();
+    for (at, _) in text.match_indices('@') {
+        let local = text[..at].rsplit(is_outside).next().unwrap_or_default();
+        let domain = text[at + 1..].split(is_outside).next().unwrap_or_default().trim_end_matches('.');
+        if !local.is_empty() && !domain.is_empty() {
+            found.push((at - local.len()..at + 1 + domain.len(), "<address>".to_owned()));
+        }
+    }
+    found
+}
+
+/// Mentions that overlap become one.
+fn replace(text: &str, mut mentions: Vec<Mention>) -> String {
+    mentions.sort_by_key(|(range, _)| (range.start, Reverse(range.end)));
+    let (mut replaced, mut done) = (String::new(), 0);
+    for (range, id) in mentions {
+        if range.start >= done {
+            replaced += &text[done..range.start];
+            replaced += &id;
+        }
+        done = done.max(range.end);
+    }
+    replaced + &text[done..]
+}

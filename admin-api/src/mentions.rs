@@ -1,0 +1,109 @@
+//! Keeps players' names and addresses out of audit records and `audit:` lines, which outlast an erasure.
+
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use marchland_types::limits::{ORDER_TEXT_MAX_BYTES, TYPED_NAME_MAX_BYTES};
+use serde_json::Value;
+use tokio::time::{Instant, timeout_at};
+
+use crate::AdminBackend;
+use crate::audit::recordable;
+
+/// For all texts of one command. Its caller waits for the record.
+const LOOKUPS_WITHIN: Duration = Duration::from_millis(1_500);
+/// Replaces a text that may have names.
+const UNCHECKED: &str = "<not checked for names>";
+/// The field of the goods commands that a player must not hide by taking the name `gold`.
+const ASSET: &str = "asset";
+
+/// Rewrites the texts of one command.
+pub(crate) struct Mentions<'a> {
+    backend: &'a dyn AdminBackend,
+    end: Instant,
+}
+
+impl<'a> Mentions<'a> {
+    pub(crate) fn new(backend: &'a dyn AdminBackend) -> Self {
+        Self { backend, end: Instant::now() + LOOKUPS_WITHIN }
+    }
+
+    /// As much of a text as a record may hold, with ids for names.
+    pub(crate) async fn text(&self, text: &str) -> String {
+        let mut text = text.replace(char::is_control, " ");
+        // A name or an address that crosses the limit must still be recognised.
+        text.truncate(text.floor_char_boundary(2 * ORDER_TEXT_MAX_BYTES));
+        if !text.contains(char::is_alphabetic) {
+            return recordable(&text);
+        }
+        let Some(api) = self.backend.accounts() else { return UNCHECKED.to_owned() };
+        match timeout_at(self.end, api.without_names(&text)).await {
+            Ok(Ok(text)) => recordable(&text),
+            Ok(Err(_)) | Err(_) => UNCHECKED.to_owned(),
+        }
+    }
+
+    /// The target of a command for a character. An unknown name may be that of an erased one.
+    pub(crate) async fn character(&self, name: &str) -> String {
+        if name.strip_prefix("id:").unwrap_or(name).parse::<u64>().is_ok() {
+            return name.to_owned();
+        }
+        let found = match self.backend.accounts() {
+            Some(api) if name.len() <= TYPED_NAME_MAX_BYTES => timeout_at(self.end, api.id_of(name)).await.ok(),
+            Some(_) | None => None,
+        };
+        match found {
+            Some(Ok(Some(id))) => format!("id:{id}"),
+            Some(Ok(None)) => "an unknown character".to_owned(),
+            Some(Err(_)) | None => UNCHECKED.to_owned(),
+        }
+    }
+
+    /// A command's arguments, which are usually JSON.
+    pub(crate) async fn arguments(&self, arguments: &str) -> String {
+        let Ok(json) = serde_json::from_str(arguments) else { return self.text(arguments).await };
+        let mut written = String::new();
+        self.write(&json, true, &mut written).await;
+        recordable(&written)
+    }
+
+    /// Stops once the record is full. Only the outermost keys are certain to be the names of fields.
+    fn write<'b>(&'b self, json: &'b Value, is_outermost: bool, out: &'b mut String) -> BoxFuture<'b, ()> {
+        async move {
+            match json {
+                _ if out.len() >= ORDER_TEXT_MAX_BYTES => {}
+                Value::String(text) => *out += &Value::from(self.text(text).await).to_string(),
+                Value::Array(items) => {
+                    out.push('[');
+                    for (index, item) in items.iter().enumerate() {
+                        *out += if index > 0 { "," } else { "" };
+                        self.write(item, false, out).await;
+                    }
+                    out.push(']');
+                }
+                Value::Object(fields) => {
+                    out.push('{');
+                    for (index, (key, value)) in fields.iter().enumerate() {
+                        *out += if index > 0 { "," } else { "" };
+                        let quoted = Value::from(key.as_str());
+                        if is_outermost {
+                            *out += &quoted.to_string();
+                        } else {
+                            self.write(&quoted, false, out).await;
+                        }
+                        out.push(':');
+                        if key == ASSET {
+                            *out += &value.to_string();
+                        } else {
+                            self.write(value, false, out).await;
+                        }
+                    }
+                    out.push('}');
+                }
+                Value::Null | Value::Bool(_) | Value::Number(_) => *out += &json.to_string(),
+            }
+        }
+        .boxed()
+    }
+}
