@@ -60,6 +60,8 @@ pub struct NodeSettings {
     pub log: LogOptions,
     /// Which checkpoints are kept.
     pub checkpoints: CheckpointOptions,
+    /// The time within which deleted data leaves the node's files. With `None`, it stays until it is overwritten.
+    pub erase_within: Option<Duration>,
     /// Cache of the keyed store, and the engine of a new one.
     pub keyed: KeyedOptions,
     /// Timings of raft.
@@ -198,6 +200,7 @@ impl NodeSettings {
                 retain_bytes: mb(config.storage.retain_mb),
                 ..CheckpointOptions::default()
             },
+            erase_within: Some(Duration::from_millis(crate::config::period_ms(&config.storage.erase_within))),
             keyed: KeyedOptions {
                 cache_bytes: mb(config.storage.keyed_cache_mb),
                 engine: match config.storage.keyed_engine {

@@ -3409,6 +3409,8 @@ pub enum TroubleKind {
     NoCertificate = 18,
     /// it has one, but the renewal has failed
     NotRenewed = 19,
+    /// it cannot remove deleted data from its files
+    ErasedDataRemains = 20,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3437,6 +3439,7 @@ impl TroubleKind {
             Self::NoBackup => "TROUBLE_KIND_NO_BACKUP",
             Self::NoCertificate => "TROUBLE_KIND_NO_CERTIFICATE",
             Self::NotRenewed => "TROUBLE_KIND_NOT_RENEWED",
+            Self::ErasedDataRemains => "TROUBLE_KIND_ERASED_DATA_REMAINS",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3462,6 +3465,7 @@ impl TroubleKind {
             "TROUBLE_KIND_NO_BACKUP" => Some(Self::NoBackup),
             "TROUBLE_KIND_NO_CERTIFICATE" => Some(Self::NoCertificate),
             "TROUBLE_KIND_NOT_RENEWED" => Some(Self::NotRenewed),
+            "TROUBLE_KIND_ERASED_DATA_REMAINS" => Some(Self::ErasedDataRemains),
             _ => None,
         }
     }

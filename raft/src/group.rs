@@ -177,7 +177,7 @@ impl GroupInner {
         }
         let deadline = Duration::from_millis(self.timings.install_ms);
         let work = async {
-            if self.state.durable() < Some(applied) {
+            if !self.state.is_durable(applied) {
                 // In a task of its own: a checkpoint that was begun is finished, though whoever asked for it may give
                 // up waiting.
                 let state = self.state.clone();
@@ -659,6 +659,31 @@ impl Group {
                 Some(fault) => self.stopped(fault),
                 None => self.refused(reason),
             })
+        })
+    }
+
+    /// Like [`Group::persist_now`], but it also writes a state that was durable already, as after damage to its file.
+    pub fn persist_again(&self) -> BoxFuture<'_, Result<Option<Position>, ProposeError>> {
+        self.0.state.lose_durable();
+        self.persist_now()
+    }
+
+    /// Purges the log up to an entry that [`Group::persist_now`] has made durable, without keeping any for followers that
+    /// lag. Returns when the log has taken the purge.
+    pub fn purge(&self, upto: LogIndex) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(async move {
+            self.check_running()?;
+            let inner = &self.0;
+            // The library never purges beyond the checkpoint that it knows.
+            let is_held = inner.standby.log_hold.holds(inner.store.memory_bytes(), inner.limits.log_memory_bytes);
+            if !is_held && !inner.state.is_ahead() {
+                inner.raft.trigger().purge_log(upto.0).await.map_err(|e| self.stopped(inner.reason(&e)))?;
+            }
+            let is_purged = |m: &RaftMetrics<TypeConfig>| m.purged.is_some_and(|purged| purged.index >= upto.0);
+            match inner.raft.wait(Some(inner.propose)).metrics(is_purged, "the purge").await {
+                Ok(_) => Ok(()),
+                Err(_) => Err(self.refused(format!("the log up to entry {upto} is still needed"))),
+            }
         })
     }
 

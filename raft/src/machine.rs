@@ -72,6 +72,8 @@ pub(crate) struct MachineState {
     /// Up to where a peer's state was taken that the library does not know of. It hands out what is in there once more.
     ahead: Shared<Option<LogIndex>>,
     durable: Shared<Applied>,
+    /// The durable state was found damaged, so it must be written again even if nothing has been applied since.
+    is_durable_lost: AtomicBool,
     /// The last entry that was passed over, because the state is another build's: see [`crate::waiting`].
     passed: Shared<Option<LogIndex>>,
     waits: watch::Sender<bool>,
@@ -105,6 +107,7 @@ impl MachineState {
             applied: Shared::new((restored.position.map(log_id), membership)),
             ahead: Shared::new(None),
             durable: Shared::new(restored),
+            is_durable_lost: AtomicBool::new(false),
             passed: Shared::new(None),
             waits,
             unpersisted: AtomicU64::new(0),
@@ -156,6 +159,14 @@ impl MachineState {
 
     pub(crate) fn durable(&self) -> Option<Position> {
         self.durable.lock().position
+    }
+
+    pub(crate) fn is_durable(&self, position: Position) -> bool {
+        self.durable() >= Some(position) && !self.is_durable_lost.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn lose_durable(&self) {
+        self.is_durable_lost.store(true, Ordering::Relaxed);
     }
 
     pub(crate) fn applied(&self) -> Option<Position> {
@@ -407,7 +418,7 @@ impl MachineState {
             }
             gate = self.gate.lock() => gate,
         };
-        if self.halts.is_superseded() || self.durable() >= Some(wanted) {
+        if self.halts.is_superseded() || self.is_durable(wanted) {
             // A state that is about to be replaced is none; what is durable stays so.
             return Ok(());
         }
@@ -430,6 +441,7 @@ impl MachineState {
             Err(panic) => return Err(self.fail(format!("panicked: {}", panic_text(&*panic))).to_string()),
         };
         point!("raft.persisted");
+        self.is_durable_lost.store(false, Ordering::Relaxed);
         let before = std::mem::replace(&mut *self.durable.lock(), durable.clone()).position;
         if durable.position < before {
             return Err(self

@@ -12,6 +12,7 @@ mod layout;
 mod map;
 mod open;
 mod redb_map;
+mod rewrite;
 mod sim;
 mod sled_map;
 mod spill;
@@ -50,6 +51,9 @@ pub enum KeyedError {
     /// The store has been closed.
     #[error("keyed store is closed")]
     Closed,
+    /// A rewrite was abandoned, and the store is as it was.
+    #[error("cannot rewrite the keyed store: {0}")]
+    NotRewritten(String),
     /// A snapshot of this namespace is being read already.
     #[error("keyed store already has an open snapshot of {0}")]
     SnapshotOpen(GroupId),
@@ -104,6 +108,10 @@ pub trait KeyedNode: Clone + Send + Sync + 'static {
 
     /// Removes everything of a group that was retired, durably.
     fn remove(&self, group: GroupId) -> impl Future<Output = Result<(), KeyedError>> + Send;
+
+    /// Replaces the store's files with new ones, which hold nothing that was deleted or overwritten before the call. The
+    /// store can be used meanwhile. It gives up if less than `reserve_bytes` of the disk is free. Run one at a time.
+    fn rewrite(&self, reserve_bytes: u64) -> impl Future<Output = Result<(), KeyedError>> + Send;
 }
 
 /// One namespace (a group) of the keyed store of a node.

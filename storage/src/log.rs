@@ -22,6 +22,7 @@
 mod clean;
 mod drive;
 mod error;
+mod expire;
 mod format;
 mod history;
 mod memory;

@@ -380,6 +380,11 @@ pub enum Finding {
         /// The last error.
         reason: String,
     },
+    /// The node cannot remove deleted data from its files, so an erasure may miss its deadline.
+    ErasedDataRemains {
+        /// What prevents it.
+        reason: String,
+    },
     /// A background task or a webhook has failed, and has not worked since.
     TaskFails {
         /// Its name.
@@ -545,6 +550,7 @@ impl Finding {
             | Self::PlainText { .. }
             | Self::NoCertificate { .. }
             | Self::CertificateNotRenewed { .. }
+            | Self::ErasedDataRemains { .. }
             | Self::ServicesLackRules { .. }
             | Self::MessagesFailed { .. }
             | Self::WorkFailed { .. }

@@ -7,7 +7,7 @@ use marchland_types::{GroupId, GroupKind, planted};
 
 use super::facts::{CertificateFacts, DiskFacts, EdgeFacts, NodeFacts, PeerFacts, ReplicaFacts, ReplicaState, Seen};
 use super::results::judge_results;
-use super::{Finding, Groups, KeptMessages, Level};
+use super::{Certificate, Finding, Groups, KeptMessages, Level};
 
 /// A group without a sign of its majority for longer has none. An election takes less than a second.
 pub const MAJORITY_WITHIN: Duration = Duration::from_secs(3);
@@ -133,6 +133,7 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::NoBackup => Some(Finding::NoBackups),
         TroubleKind::NoCertificate => Some(Finding::NoCertificate { reason: trouble.detail }),
         TroubleKind::NotRenewed => Some(Finding::CertificateNotRenewed { reason: trouble.detail }),
+        TroubleKind::ErasedDataRemains => Some(Finding::ErasedDataRemains { reason: trouble.detail }),
         // These are only notices.
         TroubleKind::Muted | TroubleKind::NearLimit | TroubleKind::Starved | TroubleKind::Unspecified => None,
     }
@@ -287,11 +288,16 @@ fn judge_peers(peers: &[PeerFacts]) -> Option<Finding> {
 
 fn judge_certificate(certificate: &CertificateFacts, wall_ms: u64) -> Option<Finding> {
     let CertificateFacts { of: certificate, begins_ms, ends_ms } = *certificate;
+    let mut soon_ms = CERTIFICATE_SOON.as_millis() as u64;
+    if certificate == Certificate::Players {
+        // Public authorities issue some for only days, and those are renewed in the last third of their life.
+        soon_ms = soon_ms.min(ends_ms.saturating_sub(begins_ms) / 4);
+    }
     if ends_ms <= wall_ms {
         Some(Finding::CertificateEnded { certificate, ago_ms: wall_ms - ends_ms })
     } else if begins_ms > wall_ms {
         Some(Finding::CertificateNotYet { certificate, in_ms: begins_ms - wall_ms })
-    } else if u128::from(ends_ms - wall_ms) < CERTIFICATE_SOON.as_millis() {
+    } else if ends_ms - wall_ms < soon_ms {
         Some(Finding::CertificateEnds { certificate, in_ms: ends_ms - wall_ms })
     } else {
         None

@@ -205,6 +205,19 @@ fn what_is_as_it_should_be_is_no_finding() {
 }
 
 #[test]
+fn a_short_certificate_for_players_is_reported_only_when_its_renewal_is_overdue() {
+    let findings = |life_days: u64, left_days: u64| {
+        let ends_ms = NOW_MS + left_days * DAY_MS;
+        let mut node = well(1);
+        let begins_ms = ends_ms - life_days * DAY_MS;
+        node.certificates.push(CertificateFacts { of: Certificate::Players, begins_ms, ends_ms });
+        judge_node(&node).len()
+    };
+    assert_eq!([findings(6, 5), findings(6, 2), findings(6, 1)], [0, 0, 1]);
+    assert_eq!([findings(90, 15), findings(90, 13)], [0, 1]);
+}
+
+#[test]
 fn a_cause_is_told_and_not_what_follows_from_it() {
     let mut node = well(1);
     let still = Some(EdgeFacts { unserved: Some(Duration::from_secs(60)), ..EdgeFacts::default() });

@@ -1,6 +1,8 @@
-//! A player deletes her account while one of her two worlds is down. No later backup has her names or her words.
+//! A player deletes her account while one of her two worlds is down. Her names and her words are in no later backup,
+//! and leave every file of the nodes.
 
 use std::io::Write;
+use std::path::Path;
 
 use anyhow::ensure;
 use marchland::social::chat::{ChatChannel, ChatSay};
@@ -23,6 +25,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         .append(true)
         .open(cluster.node_config(1))?
         .write_all(b"\n[characters]\ngrace_s = 0\n")?;
+    for path in [1, 2].map(|node| cluster.node_config(node)) {
+        let config = std::fs::read_to_string(&path)?.replace("segment_mb = 32", "segment_mb = 1");
+        std::fs::write(path, config.replace(r#"erase_within = "14d""#, r#"erase_within = "14s""#))?;
+    }
     cluster.start_all_by_hand().await?;
     let (desk, east) = (Desk::of(scene, &cluster), Patron::at(&cluster, 1)?);
     let jane = east.by("POST /sign-up", credentials(USERNAME, PASSWORD)).await?;
@@ -50,6 +56,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
 
     cluster.kill_node(2).await?;
+    ensure!(traces_in(&cluster.node_data(2))?.contains(&"ring me"), "the search of a data folder finds nothing");
     jane.does("POST /account/delete", json!({ "password": PASSWORD })).await?;
     for world in ["east", "west"] {
         if world == "west" {
@@ -63,19 +70,50 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         cluster.until(&format!("{world} has erased her"), is_clean).await?;
         desk.run(&format!("verify --ready-file READY --world {world}")).await?;
     }
+
+    let is_swept = async || {
+        let found = traces_in(&cluster.data())?;
+        ensure!(found.is_empty(), "they have {found:?}");
+        Ok(true)
+    };
+    cluster.until("the nodes' folders have no trace of her", is_swept).await?;
+
+    let set_aside = cluster.node_data(1).join("keyed.unusable-1");
+    std::fs::create_dir(&set_aside)?;
+    let health = "admin --ready-file READY --world east health";
+    let is_reported = async || Ok(desk.fails(health, "keyed.unusable-1 was set aside").await.is_ok());
+    cluster.until("health reports the folder that was set aside", is_reported).await?;
+    std::fs::remove_dir(set_aside)?;
+    cluster.until("health is content again", async || desk.run(health).await.map(|_| true)).await?;
+
+    // What the sweeps have left must be enough to recover from.
+    for node in [1, 2] {
+        cluster.kill_node(node).await?;
+    }
+    cluster.start_all_by_hand().await?;
     pal.enter("Pal").await??;
+    desk.run("verify --ready-file READY --world west").await?;
     cluster.stop_all().await?;
-    Ok(Outcome::Shown(format!("{} traces are gone from the backups of two worlds", TRACES.len())))
+    Ok(Outcome::Shown(format!("{} traces are gone from the backups and folders of two worlds", TRACES.len())))
 }
 
 /// Searches a fresh backup, whose chunks are not compressed.
 async fn traces(scene: &Scene, desk: &Desk<'_>, world: &str) -> anyhow::Result<Vec<&'static str>> {
     let folder = tempfile::tempdir_in(&scene.folder)?;
     desk.admin(&format!("--world {world} backup --out {}", folder.path().display())).await?;
-    let mut text = std::fs::read_to_string(folder.path().join("backup-000001.json"))?;
-    for chunk in folder.path().join("chunks").read_dir()? {
-        text += &String::from_utf8_lossy(&std::fs::read(chunk?.path())?);
+    traces_in(folder.path())
+}
+
+/// Searches a file, or every file below a folder. It fails if one is deleted meanwhile.
+fn traces_in(path: &Path) -> anyhow::Result<Vec<&'static str>> {
+    if path.is_dir() {
+        let mut found = Vec::new();
+        for entry in path.read_dir()? {
+            found.extend(traces_in(&entry?.path())?);
+        }
+        return Ok(found);
     }
-    text.make_ascii_lowercase();
+    let bytes = std::fs::read(path)?;
+    let text = String::from_utf8_lossy(&bytes).to_ascii_lowercase();
     Ok(TRACES.into_iter().filter(|trace| text.contains(trace)).collect())
 }

@@ -245,6 +245,8 @@ pub struct StorageConfig {
     pub segment_mb: u64,
     /// How much of the purged log and of old checkpoints is kept for replay.
     pub retain_mb: u64,
+    /// A duration such as `14d`, within which deleted data leaves the node's files.
+    pub erase_within: String,
     /// New work is refused when less than this is free.
     pub reserve_mb: u64,
     /// A group's log grows to this before the state is made durable and the log is cut.
@@ -271,6 +273,7 @@ impl Default for StorageConfig {
         Self {
             segment_mb: 32,
             retain_mb: 512,
+            erase_within: "14d".into(),
             reserve_mb: 256,
             checkpoint_log_mb: 1,
             keyed_cache_mb: 8,

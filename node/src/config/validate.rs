@@ -124,6 +124,10 @@ impl NodeConfig {
             (1..=log_max_mb).contains(&storage.checkpoint_log_mb),
             &format!("storage.checkpoint_log_mb must be at least 1 and at most {log_max_mb}"),
         )?;
+        check(
+            super::period_ms(&storage.erase_within) >= 10_000,
+            "storage.erase_within must be a duration of at least 10s, such as 12h or 14d",
+        )?;
         check((8..=4096).contains(&storage.keyed_cache_mb), "storage.keyed_cache_mb must be between 8 and 4096")?;
         check(self.rules.step_budget_ms >= 1, "rules.step_budget_ms must be at least 1")?;
         check(

@@ -107,8 +107,9 @@ impl<S: Seams> Node<S> {
             let keyed = start.open_keyed(storage).await?;
             start.load_rules(&library, Some(&keyed)).await;
             let raft = raft.insert(start.start_raft(storage, incarnation)?);
-            start.open_groups(storage, keyed, raft, served, library.clone()).await?;
+            start.open_groups(storage, keyed.clone(), raft, served, library.clone()).await?;
             start.start_upkeep(storage, raft);
+            start.start_sweeper(storage, keyed, raft);
         } else {
             start.start_edge_upkeep();
             start.load_rules(&library, None).await;

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicU64;
 use futures::FutureExt;
 use marchland_admin::{AdminService, add_standard_services};
 use marchland_edge::{Edge, EdgeOptions};
+use marchland_proto::cluster::TroubleKind;
 use marchland_proto::cluster::directory_server::DirectoryServer;
 use marchland_proto::net::{ClusterSecurity, Gate, PlayersTls, Transport, serve_cluster};
 use marchland_raft::{FolderTag, NodeOptions, RaftNode, RaftSlot, Spool};
@@ -39,6 +40,7 @@ use crate::revival::UNFINISHED;
 use crate::seams::{Seams, WriterEnd};
 use crate::settings::NodeSettings;
 use crate::storage::scrubber::Scrubber;
+use crate::storage::sweeper::Sweeper;
 use crate::storage::{Storage, divergences};
 
 /// Where a group's log has its founders. An entry above it is of a leader, whom a majority of them elected.
@@ -285,6 +287,25 @@ impl<'a, S: Seams> Start<'a, S> {
         let (log, stalls) = (storage.log.clone(), context.delivery.stalls());
         source.set_groups(Groups { raft: raft.clone(), log, entrance, library, stalls });
         Ok(())
+    }
+
+    pub(crate) fn start_sweeper(&mut self, storage: &Storage<S>, keyed: S::KeyedNode, raft: &RaftNode) {
+        let Some(erase_within) = self.settings.erase_within else { return };
+        let sweeper = Sweeper {
+            seams: self.seams.clone(),
+            erase_within,
+            reserve_bytes: self.settings.reserve_bytes,
+            data: self.settings.data.clone(),
+            log_dir: storage.folder.log_dir(),
+            checkpoints_dir: storage.folder.checkpoints_dir(),
+            log: storage.log.clone(),
+            checkpoints: storage.checkpoints.clone(),
+            keyed,
+            raft: raft.clone(),
+        };
+        let services = self.source.services.clone();
+        let report = move |reason| services.set_trouble(TroubleKind::ErasedDataRemains, "", reason);
+        self.watchers.spawn(sweeper.run(report).boxed());
     }
 
     /// Starts what looks after the groups for as long as the node runs.

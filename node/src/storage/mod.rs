@@ -3,6 +3,7 @@
 pub(crate) mod divergences;
 pub(crate) mod last_backup;
 pub(crate) mod scrubber;
+pub(crate) mod sweeper;
 
 use std::sync::Arc;
 
@@ -29,6 +30,7 @@ impl<S: Seams> Storage<S> {
         let wall = seams.clock();
         let log_options = LogOptions {
             salt: folder.id().salt(),
+            retain_ms: settings.erase_within.map_or(0, |within| sweeper::log_retention(within).as_millis() as u64),
             wall_clock: Some(Arc::new(move || wall.wall_ms())),
             ..settings.log.clone()
         };

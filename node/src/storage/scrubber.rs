@@ -138,7 +138,7 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
                     Err(error) => return tracing::error!(%error, "cannot move the corrupt checkpoint aside"),
                 }
                 let Some(group) = self.raft.group(info.group) else { return };
-                match group.persist_now().await {
+                match group.persist_again().await {
                     Ok(durable) => tracing::warn!(group = %info.group, ?durable, "new checkpoint written"),
                     Err(error) => tracing::error!(group = %info.group, %error, "cannot write a new checkpoint"),
                 }

@@ -51,6 +51,43 @@ async fn an_idle_group_is_persisted_by_age() {
 }
 
 #[tokio::test]
+async fn a_purge_leaves_no_entry_on_any_replica_and_one_that_was_down_still_catches_up() {
+    let mut cluster = Cluster::three().await;
+    let (node, leader) = cluster.leader().await;
+    let down = 1 + node % 3;
+    cluster.kill(down).await;
+    propose(&leader, 0, 5).await;
+    let last = leader.applied().unwrap().index;
+    assert!(matches!(leader.purge(last).await, Err(ProposeError::Refused { .. })), "it was not durable");
+    for node in (1..=3).filter(|node| *node != down) {
+        let group = cluster.group(node);
+        eventually("all is applied", || group.status().applied == Some(last)).await;
+        group.persist_now().await.unwrap();
+        group.purge(last).await.unwrap();
+        eventually("the log is empty", || cluster.running[&node].log.memory_bytes(group_id()) == 0).await;
+    }
+    cluster.start(down).await;
+    cluster.open(down, group_id()).await;
+    cluster.converge(5).await;
+}
+
+#[tokio::test]
+async fn a_damaged_checkpoint_of_an_idle_group_is_written_again() {
+    let cluster = Cluster::three().await;
+    let (node, leader) = cluster.leader().await;
+    propose(&leader, 0, 3).await;
+    let durable = leader.persist_now().await.unwrap();
+    // A refusal shows that the machine was asked to write.
+    let refused = &cluster.running[&node].machines[&group_id()].refused;
+    refused.store(true, Ordering::Relaxed);
+    assert_eq!(leader.persist_now().await.unwrap(), durable);
+    assert!(leader.persist_again().await.is_err());
+    assert!(leader.persist_now().await.is_err(), "the damage was forgotten");
+    refused.store(false, Ordering::Relaxed);
+    assert_eq!(leader.persist_now().await.unwrap(), durable);
+}
+
+#[tokio::test]
 async fn a_checkpoint_that_is_asked_for_while_another_is_written_follows_it() {
     const TAKES: Duration = Duration::from_millis(400);
     let cluster = Cluster::three().await;

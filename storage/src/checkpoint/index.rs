@@ -59,11 +59,14 @@ impl Index {
     pub fn take_surplus(&mut self, options: CheckpointOptions, purged: &BTreeMap<GroupId, LogIndex>) -> Vec<Name> {
         let keep_min = options.keep_min.max(1);
         let mut surplus = Vec::new();
-        for (group, files) in self.groups.iter_mut().filter(|(_, files)| files.len() > keep_min) {
-            let spare = &files[..files.len() - keep_min];
-            let dead = spare.partition_point(|file| Some(&file.position.index) < purged.get(group));
+        for (group, files) in &mut self.groups {
+            // Without a log that continues from it, a file cannot stand in for a newer one, and only keeps erased data.
+            let older = &files[..files.len().saturating_sub(1)];
+            let dead = older.partition_point(|file| Some(&file.position.index) < purged.get(group));
             surplus.extend(files.drain(..dead).map(|file| (*group, file.position)));
-            surplus.extend(thin(files, keep_min).into_iter().map(|file| (*group, file.position)));
+            if files.len() > keep_min {
+                surplus.extend(thin(files, keep_min).into_iter().map(|file| (*group, file.position)));
+            }
         }
         let total_bytes: u64 = self.groups.values().flatten().filter_map(|file| file.size_bytes).sum();
         let mut excess_bytes = total_bytes.saturating_sub(options.retain_bytes);

@@ -50,7 +50,7 @@ fn checkpoints_are_spread_over_the_retained_log() {
     let kept = indices(&checkpoints, GROUP);
     assert_eq!((kept.len(), kept[1], kept[31]), (index::KEPT_MAX, 499, 1));
     assert!(kept.windows(2).all(|pair| pair[0] - pair[1] <= 32), "{kept:?}");
-    for (purged, left) in [(kept[9], 10), (500, 2)] {
+    for (purged, left) in [(kept[9], 10), (499, 2), (500, 1), (501, 1)] {
         checkpoints.retire(&[(GROUP, LogIndex(purged))].into()).unwrap();
         assert_eq!(indices(&checkpoints, GROUP), kept[..left]);
     }

@@ -5,6 +5,8 @@
 //! out transient system errors, and callers wait with them. redb is reopened after a fault. After a persistent fault
 //! the store stops and the node must restart. If the content was damaged, the next start sets the store aside.
 
+mod rewriting;
+
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -43,8 +45,8 @@ fn request<T: Send + 'static>(
     (Box::new(|worker, health, dir| drop(reply.send(health.guard(dir, || work(worker))))), answer)
 }
 
-fn lock(cache: &Mutex<Cache>) -> MutexGuard<'_, Cache> {
-    cache.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The state of the engine's thread. It never holds the cache's lock while the engine works.
@@ -52,7 +54,11 @@ struct Worker {
     engine: Engine,
     cache: Arc<Mutex<Cache>>,
     scratches: Scratches,
+    durable: SharedDurable,
 }
+
+/// Both threads use it, because a rewrite replaces it. `None` from then until the new files are open.
+type SharedDurable = Arc<Mutex<Option<Box<dyn Durable>>>>;
 
 impl Worker {
     fn get(&mut self, group: GroupId, key: Bytes) -> Result<Option<Bytes>, KeyedError> {
@@ -118,6 +124,8 @@ impl Health {
 /// The keyed store of a node. Its threads end when the last clone and the last namespace are dropped.
 #[derive(Clone)]
 pub struct DiskKeyedNode {
+    dir: Arc<Path>,
+    options: KeyedOptions,
     requests: mpsc::Sender<Request>,
     persists: mpsc::Sender<Reply<()>>,
     used: Arc<Used>,
@@ -166,7 +174,8 @@ impl DiskKeyedNode {
     pub fn open(dir: &Path, options: KeyedOptions) -> Result<Opened, KeyedError> {
         let patience = Patience::default();
         let cache = Arc::new(Mutex::new(Cache::new((options.cache_bytes / 4) as usize)));
-        let OpenStore { engine, durable, set_aside } = open(dir, options, &patience)?;
+        let OpenStore { engine, durable, options, set_aside } = open(dir, options, &patience)?;
+        let durable = Arc::new(Mutex::new(Some(durable)));
         let (requests, request_queue) = mpsc::channel(REQUESTS_MAX);
         let (persists, persist_queue) = mpsc::channel(REQUESTS_MAX);
         let health = Health::default();
@@ -176,13 +185,15 @@ impl DiskKeyedNode {
         };
         let (at, of_engine) = (dir.to_owned(), health.clone());
         let scratches = Scratches::default();
-        let worker = Worker { scratches: scratches.clone(), engine, cache: cache.clone() };
+        let worker = Worker { scratches: scratches.clone(), engine, cache: cache.clone(), durable: durable.clone() };
         let engine_thread = start("keyed", Box::new(move || serve(worker, request_queue, &of_engine, &at)))?;
         let (at, commits, of_sync) = (dir.to_owned(), requests.clone(), health.clone());
         let sync_thread =
             start("keyed-sync", Box::new(move || persist(durable, persist_queue, &commits, &of_sync, &at)))?;
         let threads = KeyedThreads(vec![engine_thread, sync_thread]);
         let node = Self {
+            dir: dir.into(),
+            options,
             requests,
             persists,
             used: Arc::new(Used(patience)),
@@ -243,7 +254,7 @@ fn serve(mut worker: Worker, mut requests: mpsc::Receiver<Request>, health: &Hea
 
 /// The thread that waits for the disk.
 fn persist(
-    mut durable: Box<dyn Durable>,
+    durable: SharedDurable,
     mut requests: mpsc::Receiver<Reply<()>>,
     commits: &mpsc::Sender<Request>,
     health: &Health,
@@ -254,7 +265,8 @@ fn persist(
         while let Ok(next) = requests.try_recv() {
             waiting.push(next);
         }
-        let result = health.guard(dir, || durable.sync()).and_then(|()| {
+        let sync = || lock(&durable).as_mut().ok_or(KeyedError::Closed)?.sync();
+        let result = health.guard(dir, sync).and_then(|()| {
             let (commit, answer) = request(|worker| worker.engine.commit());
             commits.blocking_send(commit).map_err(|_| KeyedError::Closed)?;
             answer.blocking_recv().map_err(|_| KeyedError::Closed)?
@@ -285,6 +297,10 @@ impl KeyedNode for DiskKeyedNode {
         let space = self.ask(move |worker| worker.engine.begin_install(group)).await?;
         self.switch(space).await?;
         self.persist().await
+    }
+
+    async fn rewrite(&self, reserve_bytes: u64) -> Result<(), KeyedError> {
+        rewriting::run(self, reserve_bytes).await
     }
 }
 

@@ -15,6 +15,7 @@ use super::layout::{
     decode_value, encode_image, encode_value, generation_key, kinds, parse_generation_key, value_bytes_max,
 };
 use super::map::{Changes, Map, damaged};
+use super::rewrite::Mirrored;
 use super::{Batch, KeyedError, Pairs, VALUE_MAX_BYTES};
 
 /// Pairs that a snapshot reads at a time.
@@ -32,7 +33,7 @@ struct Snapshot {
 
 /// The keyed store.
 pub(super) struct Engine {
-    map: Box<dyn Map>,
+    pub map: Mirrored,
     generations: BTreeMap<GroupId, u64>,
     snapshots: BTreeMap<GroupId, Snapshot>,
 }
@@ -63,7 +64,7 @@ impl Engine {
         if let Some(bad) = bad {
             return Err(bad);
         }
-        let mut engine = Self { map, generations, snapshots: BTreeMap::new() };
+        let mut engine = Self { map: Mirrored::new(map), generations, snapshots: BTreeMap::new() };
         engine.clear_other_generations()?;
         Ok(engine)
     }
@@ -176,10 +177,7 @@ impl Engine {
     pub fn apply(&mut self, group: GroupId, batch: &Batch) -> Result<(), KeyedError> {
         batch.check()?;
         let space = self.space(group);
-        if self.snapshots.get(&group).is_some_and(|snapshot| snapshot.reader.strong_count() == 0) {
-            self.snapshots.remove(&group);
-            self.clear(Space::temporary(group))?;
-        }
+        self.clear_dropped_snapshots()?;
         if let Some(snapshot) = self.snapshots.remove(&group) {
             let kept = self.keep_before(&snapshot, batch);
             self.snapshots.insert(group, snapshot);
@@ -188,6 +186,15 @@ impl Engine {
         point!("keyed.before_apply");
         self.write(space, batch)?;
         point!("keyed.applied");
+        Ok(())
+    }
+
+    /// Deletes the before-images that no reader needs any more.
+    pub fn clear_dropped_snapshots(&mut self) -> Result<(), KeyedError> {
+        let dropped = self.snapshots.extract_if(.., |_, snapshot| snapshot.reader.strong_count() == 0);
+        for (group, _) in dropped.collect::<Vec<_>>() {
+            self.clear(Space::temporary(group))?;
+        }
         Ok(())
     }
 

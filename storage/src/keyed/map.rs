@@ -56,6 +56,15 @@ pub(super) fn damaged(what: impl std::fmt::Display) -> KeyedError {
 /// How the reason of a [`damaged`] fault begins.
 pub(super) const DAMAGED: &str = "damaged: ";
 
+impl From<OpenError> for KeyedError {
+    fn from(error: OpenError) -> Self {
+        match error {
+            OpenError::Unusable(reason) => damaged(reason),
+            OpenError::Failed(error) => error,
+        }
+    }
+}
+
 impl From<KeyedError> for OpenError {
     fn from(error: KeyedError) -> Self {
         match error {

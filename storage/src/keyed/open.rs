@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::engine::Engine;
 use super::map::{Durable, Map, OpenError, damaged};
 use super::redb_map::RedbOptions;
-use super::{KeyedError, redb_map, sled_map};
+use super::{KeyedError, redb_map, rewrite, sled_map};
 use crate::disk::{Disk, RealDisk, create_dir_synced};
 use crate::patience::Patience;
 
@@ -72,10 +72,15 @@ impl KeyedOptions {
     }
 }
 
+/// An engine's map, and what syncs it.
+pub(super) type OpenMap = (Box<dyn Map>, Box<dyn Durable>);
+
 /// An opened store.
 pub(super) struct OpenStore {
     pub engine: Engine,
     pub durable: Box<dyn Durable>,
+    /// With the engine that the store has.
+    pub options: KeyedOptions,
     /// Where an unusable store was put.
     pub set_aside: Option<PathBuf>,
 }
@@ -197,6 +202,7 @@ fn engine_of(dir: &Path) -> Result<Option<KeyedEngine>, KeyedError> {
 
 fn attempt(dir: &Path, options: KeyedOptions, verify: bool, patience: &Patience) -> Result<OpenStore, OpenError> {
     create_dir_synced(&RealDisk, dir).map_err(fault(dir))?;
+    rewrite::finish_replacing(dir).and_then(|()| rewrite::remove_leftovers(dir)).map_err(fault(dir))?;
     let found = engine_of(dir)?;
     let engine = found.unwrap_or(options.engine);
     if engine != options.engine {
@@ -205,7 +211,19 @@ fn attempt(dir: &Path, options: KeyedOptions, verify: bool, patience: &Patience)
             "keyed store keeps the engine it was created with"
         );
     }
-    let (map, mut durable): (Box<dyn Map>, Box<dyn Durable>) = match engine {
+    let options = KeyedOptions { engine, ..options };
+    let (map, mut durable) = open_map(dir, options, verify, patience)?;
+    let engine = start(map, &mut *durable)?;
+    Ok(OpenStore { engine, durable, options, set_aside: None })
+}
+
+pub(super) fn open_map(
+    dir: &Path,
+    options: KeyedOptions,
+    verify: bool,
+    patience: &Patience,
+) -> Result<OpenMap, OpenError> {
+    Ok(match options.engine {
         KeyedEngine::Redb => {
             let options = RedbOptions { cache_bytes: options.cache_bytes, verify };
             let (map, durable) = redb_map::open(&RealDisk, dir, options, patience)?;
@@ -215,9 +233,7 @@ fn attempt(dir: &Path, options: KeyedOptions, verify: bool, patience: &Patience)
             let (map, durable) = sled_map::open(dir, options.cache_bytes, patience)?;
             (Box::new(map), Box::new(durable))
         }
-    };
-    let engine = start(map, &mut *durable)?;
-    Ok(OpenStore { engine, durable, set_aside: None })
+    })
 }
 
 /// What every opening does with its map. What was found may never have been synced, as when the process died between write and sync: it

@@ -299,6 +299,11 @@ impl<D: Disk> KeyedNode for SimKeyedNode<D> {
         self.write(group, true, Vec::new()).await?;
         self.persist().await
     }
+
+    /// A map in memory has no free space, so only the effect on durability remains.
+    async fn rewrite(&self, _reserve_bytes: u64) -> Result<(), KeyedError> {
+        self.persist().await
+    }
 }
 
 /// One namespace of a [`SimKeyedNode`].

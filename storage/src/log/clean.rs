@@ -15,7 +15,7 @@ use super::record::Record;
 use super::recover::Kept;
 use super::segment::{Spare, journal_path, second_spare_path, segment_path};
 use super::shared::State;
-use super::writer::{LogWriter, now_ms};
+use super::writer::LogWriter;
 use crate::disk::{Disk, is_refusal};
 
 /// Entry bytes that are copied forward in one turn.
@@ -99,6 +99,12 @@ impl<D: Disk> LogWriter<D> {
                 Err(error) => Err(("retire segment", error)),
             };
         }
+        match self.expire() {
+            Ok(true) => return Ok(true),
+            Ok(false) => {}
+            Err(error) if is_refusal(&error) => return Ok(false),
+            Err(error) => return Err(("expire segments", error)),
+        }
         match self.prepare(batch_bytes) {
             Ok(prepared) => Ok(prepared),
             Err(error) if is_refusal(&error) => {
@@ -122,11 +128,16 @@ impl<D: Disk> LogWriter<D> {
         // One rename at a time: a hole in the sequence would look like a loss.
         self.disk.sync_dir(&self.dir)?;
         self.journals.extend(self.segments.remove(&segment).map(|kept| (segment, kept)));
-        let now_ms = now_ms(&self.options);
+        self.drop_surplus_journals()
+    }
+
+    /// Deletes the oldest journals until the rest is within the limits of size and age.
+    pub(super) fn drop_surplus_journals(&mut self) -> io::Result<()> {
         loop {
             let kept_bytes: u64 = self.journals.values().map(|kept| kept.size_bytes).sum();
             let Some((oldest, kept)) = self.journals.first_key_value() else { return Ok(()) };
-            let is_old = self.options.retain_ms > 0 && now_ms.saturating_sub(kept.created_ms) > self.options.retain_ms;
+            // After a change of the clock, the first one need not be the oldest.
+            let is_old = self.journals.values().any(|journal| self.is_expired(journal));
             if kept_bytes <= self.options.retain_bytes && !is_old {
                 return Ok(());
             }
@@ -137,7 +148,7 @@ impl<D: Disk> LogWriter<D> {
 
     fn drop_journal(&mut self, number: u64, size_bytes: u64) -> io::Result<()> {
         let path = journal_path(&self.dir, number);
-        if !self.second_spare && size_bytes == self.options.segment_bytes {
+        if !self.second_spare && size_bytes == self.options.segment_bytes && number >= self.recyclable_from {
             // Written again it costs nothing; a new file must be filled, and a large one takes the file system long to remove.
             self.disk.rename(&path, &second_spare_path(&self.dir))?;
             self.second_spare = true;
@@ -161,7 +172,8 @@ impl<D: Disk> LogWriter<D> {
     /// Prepares the next segment piece by piece, once half of the current one is used: until then an old one may come free.
     fn prepare(&mut self, batch_bytes: u64) -> io::Result<bool> {
         let size_bytes = self.options.segment_bytes;
-        if self.spare_refused || matches!(self.spare, Spare::Ready { .. }) || self.end.offset < size_bytes / 2 {
+        let is_due = self.end.offset >= size_bytes / 2 || self.wants_clean_segment();
+        if self.spare_refused || matches!(self.spare, Spare::Ready { .. }) || !is_due {
             return Ok(false);
         }
         if matches!(self.spare, Spare::None) {

@@ -30,6 +30,12 @@ pub struct SegmentFile {
 
 /// Every segment in a folder that is followed by another one, in order.
 pub fn finished_segments<D: Disk>(disk: &D, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
+    let mut segments = segments(disk, dir)?;
+    segments.pop();
+    Ok(segments)
+}
+
+fn segments<D: Disk>(disk: &D, dir: &Path) -> Result<Vec<SegmentFile>, OpenError> {
     let mut segments: Vec<SegmentFile> = disk
         .list(dir)
         .map_err(OpenError::io(dir))?
@@ -41,13 +47,12 @@ pub fn finished_segments<D: Disk>(disk: &D, dir: &Path) -> Result<Vec<SegmentFil
         })
         .collect();
     segments.sort_by_key(|segment| segment.number);
-    segments.pop();
     Ok(segments)
 }
 
 /// For each group, the last entry that had been purged when the oldest retained segment began.
 pub fn no_longer_retained<D: Disk>(disk: &D, dir: &Path) -> Result<BTreeMap<GroupId, LogIndex>, OpenError> {
-    let oldest = finished_segments(disk, dir)?.first().map(|oldest| open(disk, &oldest.path)).transpose()?.flatten();
+    let oldest = segments(disk, dir)?.first().map(|oldest| open(disk, &oldest.path)).transpose()?.flatten();
     let marks = oldest.into_iter().flat_map(|(_, header, _)| header.marks);
     Ok(marks.filter_map(|(group, marks)| Some((group, marks.purged?.index))).collect())
 }

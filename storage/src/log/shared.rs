@@ -10,9 +10,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use marchland_types::{GroupId, LogIndex, level};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 
 use super::error::OpenError;
+use super::expire::Expiry;
 use super::format::VOTE_MAX_BYTES;
 use super::memory::GroupLog;
 use super::options::LogOptions;
@@ -48,6 +49,8 @@ pub(super) struct State {
     pub current_segment: u64,
     /// Segments up to this one are to go, whatever it costs to copy what lives in them.
     pub superseded: u64,
+    /// An expiry that the writer has not begun yet.
+    pub expiry: Option<Expiry>,
     pub free_bytes: u64,
     pub poisoned: Option<String>,
     /// Why the writer waits, if the system refuses what it would write.
@@ -196,6 +199,15 @@ impl SharedLog {
         state.superseded = state.superseded.max(segment.min(state.current_segment.saturating_sub(1)));
         drop(state);
         inner.ring();
+    }
+
+    /// Starts a new segment, and deletes those beyond [`LogOptions::retain_ms`] after copying their live entries. The
+    /// result is ready when that is done, which needs room for one more segment. A later call cancels this one.
+    pub fn expire(&self) -> oneshot::Receiver<()> {
+        let (expiry, expired) = oneshot::channel();
+        self.inner().lock().expiry = Some(expiry);
+        self.inner().ring();
+        expired
     }
 
     /// What the writer has done so far.

@@ -10,6 +10,7 @@ use marchland_types::{GroupId, planted, point};
 
 use super::clean::Cleaning;
 use super::error::OpenError;
+use super::expire::Expiry;
 use super::format::{BATCH_HEADER_BYTES, BatchHeader, Marks, Place, SegmentHeader, padded};
 use super::options::LogOptions;
 use super::record::Record;
@@ -69,8 +70,11 @@ pub struct LogWriter<D: Disk> {
     pub(super) spare_refused: bool,
     /// Old segments may be due.
     pub(super) clean_wanted: bool,
-    /// Carried entries did not fit any more: continue in a new segment.
-    roll_wanted_bytes: Option<u64>,
+    /// Continue in a new segment with this much room, as when carried entries did not fit.
+    pub(super) roll_wanted_bytes: Option<u64>,
+    pub(super) expiry: Option<Expiry>,
+    /// Earlier segments may hold bytes from before the last expiry, so their files are not used again.
+    pub(super) recyclable_from: u64,
     /// All batches that are not synced, from `synced` to `end`.
     unsynced: Vec<u8>,
     /// What waits for these batches, if the system refused to write or sync them. All are written anew then.
@@ -143,6 +147,8 @@ impl<D: Disk> LogWriter<D> {
             state.current_segment = end.segment;
             state.free_bytes = free_bytes;
         }
+        // The number of the last expiry's segment is not stored.
+        let recyclable_from = if options.retain_ms > 0 { end.segment + 1 } else { 0 };
         Ok(Self {
             disk,
             dir: dir.to_owned(),
@@ -162,6 +168,8 @@ impl<D: Disk> LogWriter<D> {
             spare_refused: false,
             clean_wanted: true,
             roll_wanted_bytes: None,
+            expiry: None,
+            recyclable_from,
             unsynced: Vec::new(),
             refused: None,
             free_age: FreeAge::default(),

@@ -7,5 +7,6 @@ mod conformance;
 mod fixtures;
 mod keyed_cache;
 mod keyed_crash;
+mod keyed_rewrite;
 mod log_crash;
 mod refusals;

@@ -68,6 +68,7 @@ impl Finding {
             Self::PlainText { .. } => "secrets are accepted without TLS".into(),
             Self::NoCertificate { .. } => "the certificate for players has not arrived".into(),
             Self::CertificateNotRenewed { .. } => "the certificate for players cannot be renewed".into(),
+            Self::ErasedDataRemains { .. } => "erased data may remain on disk".into(),
             Self::TaskFails { .. } => "a webhook or background task is failing".into(),
             Self::OldRules { .. } => "the published rules do not run everywhere".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
@@ -193,7 +194,9 @@ impl Finding {
             Self::NoBackups => "the world has no recent backup, and its nodes take none".into(),
             Self::PlainText { secrets } => format!("{secrets} are accepted in plain text from other machines"),
             Self::NoCertificate { reason } => format!("players cannot connect without a certificate: {reason}"),
-            Self::CertificateNotRenewed { reason } => format!("{}: {reason}", self.summary()),
+            Self::CertificateNotRenewed { reason } | Self::ErasedDataRemains { reason } => {
+                format!("{}: {reason}", self.summary())
+            }
             Self::TaskFails { task, reason } => format!("{task} is failing: {reason}"),
             Self::OldRules { reason } => reason.clone(),
             Self::ServicesLackRules { groups } => {
@@ -291,7 +294,9 @@ impl Finding {
                     "Create a new certificate authority and issue new certificates for all nodes.".into()
                 }
                 Certificate::Players => {
-                    "Renew it with its issuer, and replace the files. The node reloads them.".into()
+                    "Renew it with its issuer, and replace the files; the node reloads them. With [edge.acme], remove \
+                     the cause that `certificate_not_renewed` names."
+                        .into()
                 }
             },
             Self::CertificateNotYet { .. } => {
@@ -372,6 +377,9 @@ impl Finding {
                 "Add [backup] to every node.toml: see docs/backups.md. If you take backups yourself, check that job, \
                  and set backed_up_within"
                     .into()
+            }
+            Self::ErasedDataRemains { .. } => {
+                "Remove that cause. The node then tries again by itself: see docs/privacy.md".into()
             }
             Self::PlainText { .. } => {
                 "Set up [edge.acme], [edge.tls] or a TLS proxy in edge.proxies, and set `plain_text = false`: see \

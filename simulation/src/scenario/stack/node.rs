@@ -210,6 +210,7 @@ pub(super) fn settings(node: NodeId, plot: Plot) -> NodeSettings {
             ..LogOptions::default()
         },
         checkpoints: CheckpointOptions::default(),
+        erase_within: weather.erase_within_ms.map(std::time::Duration::from_millis),
         keyed: KeyedOptions::default(),
         timings: Timings { persist_check_ms: 250, persist_age_ms: weather.persist_age_ms, ..Timings::default() },
         limits: Limits {

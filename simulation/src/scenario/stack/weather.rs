@@ -20,13 +20,21 @@ pub(crate) struct Weather {
     pub(crate) segment_bytes: u64,
     /// Age at which a group is persisted.
     pub(crate) persist_age_ms: u64,
+    /// The deadline for deleted data. Nodes sweep their folders seven times within it.
+    pub(crate) erase_within_ms: Option<u64>,
 }
 
 impl Weather {
     /// A network by the seed, and all else as usual.
     pub(crate) fn of_network(seed: Seed) -> Self {
         let latency_max_ms = [2, 5, 25][seed.stream("network").random_range(0..3)];
-        Self { latency_max_ms, kept_entries: 60, segment_bytes: 64 * 1024, persist_age_ms: 2_500 }
+        Self {
+            latency_max_ms,
+            kept_entries: 60,
+            segment_bytes: 64 * 1024,
+            persist_age_ms: 2_500,
+            erase_within_ms: None,
+        }
     }
 
     /// Everything by the seed.
@@ -36,6 +44,7 @@ impl Weather {
             kept_entries: [5, 5, 20, 60, 400][stream.random_range(0..5)],
             segment_bytes: [16, 64, 256][stream.random_range(0..3)] * 1024,
             persist_age_ms: [700, 2_500][stream.random_range(0..2)],
+            erase_within_ms: [None, None, Some(14_000)][stream.random_range(0..3)],
             ..Self::of_network(seed)
         }
     }
@@ -43,11 +52,15 @@ impl Weather {
 
 impl fmt::Display for Weather {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { latency_max_ms, kept_entries, segment_bytes, persist_age_ms } = self;
+        let Self { latency_max_ms, kept_entries, segment_bytes, persist_age_ms, erase_within_ms } = self;
         write!(
             f,
             "packets take 1 to {latency_max_ms} ms; logs keep {kept_entries} entries in segments of {segment_bytes} bytes; "
         )?;
-        write!(f, "groups are persisted every {persist_age_ms} ms")
+        write!(f, "groups are persisted every {persist_age_ms} ms")?;
+        if let Some(within_ms) = erase_within_ms {
+            write!(f, "; deleted data leaves the disks within {within_ms} ms")?;
+        }
+        Ok(())
     }
 }

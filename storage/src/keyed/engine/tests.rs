@@ -146,14 +146,14 @@ fn the_rest_of_an_unfinished_install_goes_at_the_next_start() {
         let space = engine.begin_install(group).unwrap();
         engine.fill(space, vec![(Bytes::from_static(b"new"), Bytes::from(vec![1; 50_000]))]).unwrap();
         let before = engine.range(group, b"", b"", 9).unwrap();
-        let mut engine = Engine::new(engine.map).unwrap();
+        let mut engine = Engine::new(Box::new(engine.map)).unwrap();
         assert_eq!(engine.range(group, b"", b"", 9).unwrap(), before);
         assert_eq!(count(&mut engine, &space.pair_prefix()) + count(&mut engine, &space.piece_prefix()), 0);
         // And the old content, once the new one is current.
         let space = engine.begin_install(group).unwrap();
         engine.fill(space, vec![(Bytes::from_static(b"new"), Bytes::from_static(b"1"))]).unwrap();
         let old = engine.switch(space).unwrap();
-        let mut engine = Engine::new(engine.map).unwrap();
+        let mut engine = Engine::new(Box::new(engine.map)).unwrap();
         assert_eq!(
             engine.range(group, b"", b"", 9).unwrap(),
             vec![(Bytes::from_static(b"new"), Bytes::from_static(b"1"))]
@@ -179,7 +179,7 @@ fn a_snapshot_gives_way_to_an_install() {
 fn a_newer_format_is_refused() {
     with_every_engine(|mut engine| {
         engine.map.write(vec![(FORMAT_KEY.to_vec(), Some((FORMAT_VERSION + 1).to_be_bytes().to_vec()))]).unwrap();
-        let error = Engine::new(engine.map).err().map(|error| error.to_string());
+        let error = Engine::new(Box::new(engine.map)).err().map(|error| error.to_string());
         assert_eq!(error.as_deref(), Some("keyed store failed: store has format 2, this build reads up to 1"));
     });
 }
