@@ -179,6 +179,13 @@ def test_templates(site, control_plane):
     assert "envFrom" not in str(get(site, "deployments")) and not get(site, "cronjobs")["items"]
 
 
+@with_and_without_gate
+def test_the_update_strategy_can_be_changed(site, control_plane):
+    site.run(INSTALL)
+    for strategy in ["OnDelete", "RollingUpdate", "OnDelete"]:
+        site.run(f"{UPGRADE} --no-hooks --set nodes.updateStrategy={strategy}")
+
+
 def test_plain_text_needs_an_explicit_option(site):
     site.run(f"ln -s {ROOT}/deploy .; {INIT}")
     template = "helm template deploy/helm/marchland -f live/helm-aurora.json"

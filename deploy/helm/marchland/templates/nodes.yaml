@@ -30,7 +30,8 @@ spec:
   updateStrategy:
     type: {{ $strategy }}
     {{- if eq $strategy "RollingUpdate" }}
-    rollingUpdate: {partition: {{ int .Values.nodes.partition }}}
+    # With MaxUnavailableStatefulSet, the API server would add a default that Helm cannot remove for OnDelete.
+    rollingUpdate: {partition: {{ int .Values.nodes.partition }}, maxUnavailable: 1}
     {{- else }}
     # Removes the default that the API server gave to a release without this section.
     rollingUpdate: null
