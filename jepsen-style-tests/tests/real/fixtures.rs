@@ -218,6 +218,17 @@ pub const RELEASE_0_2: Stored = Stored {
     operations: 4,
 };
 
+/// Data folder 3 and operations 11: a world that was killed after its first sweep.
+pub const SWEPT: Stored = Stored {
+    file: "cluster-swept.tar.zst",
+    cluster: "dev-fff838b4",
+    nodes: 3,
+    regions: 2,
+    characters: 4,
+    items: 0,
+    operations: 2,
+};
+
 /// The demo with its door and inn, at behaviour 4.
 pub const MAPS: Stored = Stored {
     file: "cluster-maps.tar.zst",

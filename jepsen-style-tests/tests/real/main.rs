@@ -237,6 +237,9 @@ const TESTS: &[Test] = &[
     shared(Gate, "stored_0_2: a world of release 0.2.0 replays, opens and is restored", |scene| {
         Box::pin(stored::release_0_2(scene))
     }),
+    shared(Gate, "stored_swept: a swept world with a link to Steam replays, opens and is restored", |scene| {
+        Box::pin(stored::swept(scene))
+    }),
     shared(Gate, "stored_aged: parked homes wake, and a near limit is reported", |scene| Box::pin(stored::aged(scene))),
     shared(Gate, "stored_ancestry: a stored world keeps its identity", |scene| Box::pin(stored::ancestry(scene))),
     shared(Gate, "stored_scheduled: a backup with deltas is restored", |scene| Box::pin(stored::scheduled(scene))),

@@ -14,7 +14,7 @@ use crate::desk::Desk;
 use crate::failover::{all_here, end_bots};
 use crate::fixtures::{
     ACCOUNTS, AGED, ANCESTRY, ECONOMY, GROUPS, GROWN, INSTANCES, MAINTENANCE, MAPS, MUTES, PLACED, PUBLISHED,
-    RELEASE_0_2, REPORTS, RESTORED, SCRIPTS, SERVICES, Stored, V1, unpack,
+    RELEASE_0_2, REPORTS, RESTORED, SCRIPTS, SERVICES, SWEPT, Stored, V1, unpack,
 };
 use crate::moving_borders::judge;
 use crate::patron::{PASSWORD, Patron, credentials};
@@ -285,6 +285,34 @@ pub async fn release_0_2(scene: &Scene) -> anyhow::Result<Outcome> {
         cluster.stop().await?;
     }
     Ok(Outcome::Shown("traders' goods, a waiting grant, a mute and an instance".into()))
+}
+
+/// The data folders, and then their backup.
+pub async fn swept(scene: &Scene) -> anyhow::Result<Outcome> {
+    let mut cluster = scene.cluster(&[])?;
+    SWEPT.unpack(&scene.binary, &cluster.data()).await?;
+    std::fs::rename(cluster.data().join("backups"), scene.folder.join("backups"))?;
+    let desk = Desk::of(scene, &cluster);
+    for (region, hashes) in [(1, 89), (2, 117)] {
+        let summary = desk.run(&format!("replay --data ~/cluster/node-1 --region {region} --summary")).await?;
+        ensure!(summary.contains(&format!("hashes: {hashes} of {hashes} match")), "{summary}");
+    }
+    for is_restored in [false, true] {
+        if is_restored {
+            std::fs::remove_dir_all(cluster.data())?;
+            desk.run("restore --from ~/backups --data ~/cluster").await?;
+        }
+        cluster.start().await?;
+        SWEPT.has_all(&cluster).await?;
+        let ada = Patron::at(&cluster, 1)?.by("POST /sign-in", credentials("ada", "a long password")).await?;
+        let export = ada.get("/account/export").await?;
+        ensure!(export["built_in"]["steam_id"] == "76561197960265729", "{export}");
+        ensure!(export["characters"][0]["name"] == "Ada", "{export}");
+        let muted = desk.admin("player list muted").await?;
+        ensure!(muted["players"][0]["name"] == "bot-0", "{muted}");
+        cluster.stop().await?;
+    }
+    Ok(Outcome::Shown("a link to Steam, a renamed character and a mute".into()))
 }
 
 /// The same scripts must give the same hashes, whichever release has compiled them.
