@@ -3,7 +3,9 @@
 import base64
 import json
 import re
+import shlex
 import ssl
+import subprocess
 import threading
 import time
 import urllib.request
@@ -116,9 +118,12 @@ class Pod:
     def probe(self, kind):
         probe = self.spec[kind]
         try:
+            if "exec" in probe:
+                words = shlex.split(self.command(probe["exec"]["command"]))
+                return subprocess.run(words, capture_output=True, timeout=probe["timeoutSeconds"]).returncode == 0
             port = next(it["containerPort"] for it in self.spec["ports"] if it["name"] == probe["httpGet"]["port"])
             return http(f"http://{self.address}:{port}{probe['httpGet']['path']}") is not None
-        except OSError as error:
+        except (OSError, subprocess.TimeoutExpired) as error:
             reason = error.read().decode().strip() if isinstance(error, urllib.error.HTTPError) else error
             with open(self.site.folder / "probes.log", "a") as log:
                 print(time.strftime("%T"), self.name, kind, reason, file=log)

@@ -490,7 +490,9 @@ def test_the_released_chart_is_upgraded(site, cluster, options):
     git = f"git -c safe.directory='*' -C {ROOT}"
     if not site.run(f"{git} rev-parse --quiet --verify {RELEASED} || true"):
         pytest.skip("needs the repository's history")
-    released = cluster.images[OLD] = Image(os.environ.get("MARCHLAND_RELEASED_BIN", BINARY))
+    # That chart sets neither, so a later binary would report the world as at risk.
+    env = {"MARCHLAND_PLAIN_TEXT": "true", "MARCHLAND_BACKED_UP_WITHIN": "1d"}
+    released = cluster.images[OLD] = Image(os.environ.get("MARCHLAND_RELEASED_BIN", BINARY), env)
     site.run(f"""mkdir released; {git} archive {RELEASED} deploy/helm | tar -xC released
         rm -r live; {INIT.replace("marchland", released.binary)}; {INSTALL.replace("deploy/", "released/deploy/")}""")
     before = cluster.until_well()
