@@ -29,7 +29,7 @@ use marchland_proto::storage::{
     Ancestry, CharacterOrder, Fork, NodeState, RegionEntry, Revival, Roster, RosterNode, realm_entry, region_entry,
 };
 use marchland_raft::go_on_alone;
-use marchland_region_core::ENTRY_FORMAT;
+use marchland_region_core::ERA_ENTRY_FORMAT;
 use marchland_router::DirectoryView;
 use marchland_router_core::{encode_entry, encode_realm_entry};
 use marchland_storage::disk::Disk;
@@ -206,7 +206,9 @@ impl<S: Seams> Stopped<S> {
             GroupKind::Directory => Some(encode_entry(0, Body::Revival(revival.clone()))),
             GroupKind::Realm => Some(encode_realm_entry(0, realm_entry::Body::Era(era))),
             GroupKind::Region => Some(
-                RegionEntry { format: ENTRY_FORMAT, body: Some(region_entry::Body::Era(era)) }.encode_to_vec().into(),
+                RegionEntry { format: ERA_ENTRY_FORMAT, body: Some(region_entry::Body::Era(era)) }
+                    .encode_to_vec()
+                    .into(),
             ),
             // The leader of a service group takes the era from the roster.
             GroupKind::Service | GroupKind::Vault | GroupKind::Bench => None,

@@ -93,7 +93,7 @@ pub use crate::profile::{HandlerTimes, Stopwatch, Timing};
 pub use crate::random::Pcg;
 pub use crate::rebuild::{Files, Rebuild, Succession};
 pub use crate::record::Record;
-pub use crate::region::{ApplyFault, ENTRY_FORMAT, Region, SessionInfo};
+pub use crate::region::{ApplyFault, ENTRY_FORMAT, ERA_ENTRY_FORMAT, Region, SessionInfo};
 pub use crate::session::{
     MOVE_CREDIT_MAX_MS, MOVE_DURATION_MAX_MS, Mover, Presence, QueuedMove, REPLY_MAX_BYTES, Session,
 };

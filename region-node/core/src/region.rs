@@ -31,6 +31,8 @@ use crate::world::{EntityView, World};
 
 /// The format of log entries, unless [`entry_format`](crate::entry_format) applies.
 pub const ENTRY_FORMAT: u32 = 1;
+/// Encoded like [`ENTRY_FORMAT`]. An era with this format also revokes every session.
+pub const ERA_ENTRY_FORMAT: u32 = 3;
 /// State hashes of past ticks that are kept to be compared with proposers'.
 const HASHES_KEPT: usize = 64;
 
@@ -46,7 +48,7 @@ pub enum ApplyFault {
         reason: String,
     },
     /// The entry was written by a build that knows more.
-    #[error("entry {index} has format {found}, this build reads up to {VERSIONED_ENTRY_FORMAT}")]
+    #[error("entry {index} has format {found}, this build reads up to {ERA_ENTRY_FORMAT}")]
     UnknownFormat {
         /// Its position in the group's log.
         index: LogIndex,
@@ -234,7 +236,7 @@ impl<G: Game> Region<G> {
         effects.clear();
         let entry =
             RegionEntry::decode(entry).map_err(|error| ApplyFault::Malformed { index, reason: error.to_string() })?;
-        if !matches!(entry.format, ENTRY_FORMAT | VERSIONED_ENTRY_FORMAT) {
+        if !matches!(entry.format, ENTRY_FORMAT | VERSIONED_ENTRY_FORMAT | ERA_ENTRY_FORMAT) {
             return Err(ApplyFault::UnknownFormat { index, found: entry.format });
         }
         let body = entry.body.ok_or(ApplyFault::UnknownBody { index })?;
@@ -254,7 +256,12 @@ impl<G: Game> Region<G> {
                 self.world.state.core.applied = index;
                 self.take_cut(CutNumber(cut.number), effects);
             }
-            region_entry::Body::Era(era) => self.world.begin_era(Era(era)),
+            region_entry::Body::Era(era) => {
+                self.world.begin_era(Era(era));
+                if entry.format == ERA_ENTRY_FORMAT {
+                    self.revoke_sessions();
+                }
+            }
             region_entry::Body::Sleep(sleep) => self.sleep(&sleep, effects),
             region_entry::Body::Skip(order) => self.skip_ordered(index, &order, effects)?,
             region_entry::Body::Barrier(barrier) => self.barrier(index, &barrier, effects)?,

@@ -7,8 +7,8 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::{Admit, AttachOrder, DetachOrder, RegionEntry, channel_message, region_entry};
 use marchland_region_core::testing::{Script, restore_midway, secret_of};
 use marchland_region_core::{
-    Action, Applied, BadParameters, CharacterId, Context, Effects, EntityId, Game, Item, LogIndex, OpenGround, Refusal,
-    Region, Registry, Spawn,
+    Action, Applied, BadParameters, CharacterId, Context, ENTRY_FORMAT, ERA_ENTRY_FORMAT, Effects, EntityId, Game,
+    Item, LogIndex, OpenGround, Refusal, Region, Registry, Spawn,
 };
 use marchland_types::SecretTag;
 use marchland_types::behaviour::LATEST;
@@ -298,6 +298,25 @@ fn a_lost_client_may_come_back_after_its_character_left_the_world() {
     assert_eq!((answer.code, answer.next_seq), (0, 2), "the session goes on");
     assert!(answer.replies.iter().any(|reply| reply.command_seq == 1), "and no answer was lost");
     assert_eq!(play.items().len(), 1);
+}
+
+#[test]
+fn a_restore_makes_clients_sign_in_again_but_one_in_an_old_log_does_not() {
+    for (format, code) in [(ERA_ENTRY_FORMAT, Code::BadResume), (ENTRY_FORMAT, Code::Ok)] {
+        for has_left in [false, true] {
+            let mut play = Play::with_one();
+            if has_left {
+                play.script.detach(1, false);
+                play.tick();
+                play.pass(700);
+            }
+            play.script.raw(RegionEntry { format, body: Some(region_entry::Body::Era(1)) }.encode_to_vec());
+            play.script.attach(1);
+            assert_eq!(play.tick().attached[0].code, code as u32, "format {format}, has left: {has_left}");
+            play.script.enter(1, "one");
+            assert_eq!(play.tick().attached[0].code, Code::Ok as u32);
+        }
+    }
 }
 
 /// A game without a linger time.

@@ -78,7 +78,7 @@ fn entries_that_can_not_be_applied_change_nothing() {
     };
     assert!(matches!(play.bytes(b"\xff\xff"), Err(ApplyFault::Malformed { .. })));
     assert!(matches!(
-        play.bytes(&RegionEntry { format: 3, body: None }.encode_to_vec()),
+        play.bytes(&RegionEntry { format: 4, body: None }.encode_to_vec()),
         Err(ApplyFault::UnknownFormat { .. })
     ));
     assert!(matches!(
