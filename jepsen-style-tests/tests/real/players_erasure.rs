@@ -84,7 +84,12 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let is_reported = async || Ok(desk.fails(health, "keyed.unusable-1 was set aside").await.is_ok());
     cluster.until("health reports the folder that was set aside", is_reported).await?;
     std::fs::remove_dir(set_aside)?;
-    cluster.until("health is content again", async || desk.run(health).await.map(|_| true)).await?;
+    // With such a short deadline, `health` may also call the sweeps slow.
+    let is_forgotten = async || {
+        let report = desk.run(health).await.unwrap_or_else(|error| error.to_string());
+        Ok(report.contains("serving") && !report.contains("set aside"))
+    };
+    cluster.until("health no longer reports it", is_forgotten).await?;
 
     // What the sweeps have left must be enough to recover from.
     for node in [1, 2] {

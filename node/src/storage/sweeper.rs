@@ -14,6 +14,7 @@
 //! ```
 
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::time::Duration;
 
 use marchland_raft::RaftNode;
@@ -59,6 +60,21 @@ enum SweepError {
     Folder(#[from] std::io::Error),
     #[error("{} was set aside, and may hold erased data; delete it once you no longer need it", .0.display())]
     SetAside(PathBuf),
+    #[error("renewing the node's files takes more than {0:.0?}, too long for storage.erase_within; raise that")]
+    Slow(Duration),
+}
+
+#[derive(Default)]
+struct Problems {
+    failure: Option<SweepError>,
+    set_aside: Option<SweepError>,
+    slow: Option<SweepError>,
+}
+
+impl Problems {
+    fn worst(&self) -> Option<String> {
+        [&self.failure, &self.set_aside, &self.slow].into_iter().flatten().next().map(SweepError::to_string)
+    }
 }
 
 pub(crate) struct Sweeper<S: Seams> {
@@ -76,32 +92,39 @@ pub(crate) struct Sweeper<S: Seams> {
 }
 
 impl<S: Seams> Sweeper<S> {
-    /// Runs until it is dropped. `report` gets the reason for which deleted data remains, or `None`.
+    /// Runs until it is dropped. `report` gets the reason for which deleted data may remain too long, or `None`.
     pub(crate) async fn run(self, report: impl Fn(Option<String>)) {
-        let period_ms = (self.erase_within / PERIODS).as_millis() as u64;
+        let period = self.erase_within / PERIODS;
         let clock = self.seams.clock();
         let mut swept_ms = self.last_sweep_ms().await;
-        let mut failure: Option<(u64, SweepError)> = None;
-        let mut set_aside = None;
+        let mut tried_ms = swept_ms;
+        let mut problems = Problems::default();
         loop {
             sleep(self.pause()).await;
             let now_ms = clock.wall_ms();
-            let may_retry = failure.as_ref().is_none_or(|(failed_ms, _)| now_ms.abs_diff(*failed_ms) >= period_ms / 8);
-            let is_due = now_ms.abs_diff(swept_ms) >= period_ms && may_retry;
+            let since = |then_ms| Duration::from_millis(now_ms.abs_diff(then_ms));
+            let is_due = since(swept_ms) >= period && since(tried_ms) >= period / 8;
+            if is_due || problems.set_aside.is_some() {
+                problems.set_aside = self.check_set_aside().await.err();
+            }
             if is_due {
-                failure = None;
-                match self.sweep(now_ms).await {
+                tried_ms = now_ms;
+                // Two sweeps lie between an erasure and its end, and they share the one period that is left over.
+                let mut sweep = pin!(self.sweep(now_ms));
+                let in_time = timeout(period / 2, &mut sweep).await;
+                problems.slow = in_time.is_err().then_some(SweepError::Slow(period / 2));
+                report(problems.worst());
+                let result = match in_time {
+                    Ok(result) => result,
+                    Err(_) => sweep.await,
+                };
+                match &result {
                     Ok(()) => swept_ms = now_ms,
-                    Err(error) => {
-                        tracing::warn!(%error, "cannot remove deleted data from the data folder; will try again");
-                        failure = Some((now_ms, error));
-                    }
+                    Err(error) => tracing::warn!(%error, "cannot remove deleted data from the data folder yet"),
                 }
+                problems.failure = result.err();
             }
-            if is_due || set_aside.is_some() {
-                set_aside = self.check_set_aside().await.err();
-            }
-            report(failure.as_ref().map(|(_, error)| error).or(set_aside.as_ref()).map(SweepError::to_string));
+            report(problems.worst());
         }
     }
 
