@@ -61,13 +61,20 @@ fn problem(status: u32, code: &str, error: &str) -> AuthReply {
 
 impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     /// Answers the request that begins with `start`. `client` is its sender, unless a proxy names another in a header.
-    pub(crate) async fn serve_auth(&self, start: Vec<u8>, stream: impl AsyncRead + AsyncWrite, client: IpAddr) {
+    /// The request is refused unless the connection `is_private` enough for passwords and tokens.
+    pub(crate) async fn serve_auth(
+        &self,
+        start: Vec<u8>,
+        stream: impl AsyncRead + AsyncWrite,
+        client: IpAddr,
+        is_private: bool,
+    ) {
         let (read, write) = tokio::io::split(stream);
         let stream = TokioIo::new(tokio::io::join(start.as_slice().chain(read), write));
         let service = service_fn(|request| async move {
             // A player's `traceparent` is ignored, or anybody could override the sampling.
             let span = Span::root("edge.auth", None);
-            let reply = span.around(self.reply(request, client)).await;
+            let reply = span.around(self.reply(request, client, is_private)).await;
             span.set("marchland.status", reply.status);
             span.fail_if(reply.status >= 500);
             Ok::<_, Infallible>(response(reply))
@@ -79,7 +86,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         }
     }
 
-    async fn reply(&self, request: Request<Incoming>, from: IpAddr) -> AuthReply {
+    async fn reply(&self, request: Request<Incoming>, from: IpAddr, is_private: bool) -> AuthReply {
         let (head, body) = request.into_parts();
         if head.method == Method::OPTIONS {
             return AuthReply { status: 204, ..AuthReply::default() };
@@ -87,6 +94,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let Ok(body) = Limited::new(body, BODY_MAX_BYTES).collect().await else {
             return problem(413, "too_large", &format!("the body is incomplete or exceeds {BODY_MAX_BYTES} bytes"));
         };
+        if !is_private {
+            return problem(403, "disabled", "this needs TLS: connect through a proxy that is listed in edge.proxies");
+        }
         let client = self.shared.options.proxies.read_fields(from, &head.headers).unwrap_or(from);
         let authorization = head.headers.get(header::AUTHORIZATION).map(|value| value.as_bytes()).unwrap_or_default();
         let id = head.uri.query().unwrap_or_default().split('&').find_map(|pair| pair.strip_prefix("request="));

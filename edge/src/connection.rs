@@ -191,6 +191,7 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
         },
     };
     let mut leave = admitted.as_ref().map(Admitted::leave).unwrap_or_default();
+    let is_private = shared.options.tls.is_some() || proxies.allow_plain_text(from.ip());
     let work = async {
         let mut stream = stream;
         stream.tune_for_player()?;
@@ -200,7 +201,8 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
             Some(tls) => PlayerStream::Tls(Box::new(tls.accept(stream).await?.into())),
         };
         let start = auth::first_line(&mut stream).await?;
-        if auth::is_wanted(&start) {
+        // A handshake in plain text gets the same refusal as a request to the API.
+        if auth::is_wanted(&start) || !is_private {
             return Ok((Greeted::Http(start, stream), told_first));
         }
         let (ws, told) = upgrade((start, stream), ws_config(), |fields| proxies.read_fields(from.ip(), fields)).await?;
@@ -215,7 +217,7 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
     let (ws, client) = match done {
         Ok(Ok((Greeted::Socket(ws), client))) => (*ws, client),
         Ok(Ok((Greeted::Http(start, stream), client))) => {
-            let served = Box::pin(worker.serve_auth(start, stream, client.unwrap_or(from.ip())));
+            let served = Box::pin(worker.serve_auth(start, stream, client.unwrap_or(from.ip()), is_private));
             return tokio::select! {
                 biased;
                 () = leave.notified() => shared.counters.refused(Code::Full),

@@ -30,6 +30,8 @@ pub struct Proxies {
     pub networks: Vec<Network>,
     /// How they speak.
     pub named_by: NamedBy,
+    /// They terminate TLS, so no other machine may connect without it.
+    pub are_required: bool,
 }
 
 impl Proxies {
@@ -37,6 +39,11 @@ impl Proxies {
     #[must_use]
     pub fn has(&self, address: IpAddr) -> bool {
         self.networks.iter().any(|network| network.has(address))
+    }
+
+    /// Whether a connection without TLS may come from this address.
+    pub(crate) fn allow_plain_text(&self, from: IpAddr) -> bool {
+        !self.are_required || self.has(from) || from.to_canonical().is_loopback()
     }
 
     /// What a proxy says before the client's first byte, if it is one that does so. Nothing beyond that is read.
@@ -117,7 +124,16 @@ mod tests {
     }
 
     fn proxies(networks: &[&str], named_by: NamedBy) -> Proxies {
-        Proxies { networks: networks.iter().map(|text| text.parse().unwrap()).collect(), named_by }
+        Proxies { networks: networks.iter().map(|text| text.parse().unwrap()).collect(), named_by, are_required: true }
+    }
+
+    #[test]
+    fn only_required_proxies_and_loopback_may_send_plain_text() {
+        let required = proxies(&["10.0.0.2"], NamedBy::ForwardedFor);
+        for (from, expected) in [("10.0.0.2", true), ("::ffff:127.0.0.1", true), ("::1", true), ("10.0.0.3", false)] {
+            assert_eq!(required.allow_plain_text(ip(from)), expected, "{from}");
+        }
+        assert!(Proxies { are_required: false, ..required }.allow_plain_text(ip("10.0.0.3")));
     }
 
     #[test]

@@ -36,7 +36,8 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
 }
 
 pub(crate) fn run(data: &[u8]) {
-    let proxies = |named_by| Proxies { networks: vec!["127.0.0.0/8".parse().expect("a network")], named_by };
+    let proxies =
+        |named_by| Proxies { networks: vec!["127.0.0.0/8".parse().expect("a network")], named_by, are_required: false };
     let from = Ipv4Addr::LOCALHOST.into();
     RUNTIME.block_on(async {
         drop(proxies(NamedBy::ProxyProtocol).read_first(from, &mut &*data).await);

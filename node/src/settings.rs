@@ -235,7 +235,10 @@ impl NodeSettings {
             },
             steer_after: config.edge.steer_after_s.map(|after_s| Duration::from_secs(after_s.into())),
             io_uring: config.edge.io_uring.unwrap_or(true),
-            proxies: config.edge.proxies().map_err(SettingsError::Proxies)?,
+            proxies: Proxies {
+                are_required: config.plain_text == Some(false) && !config.edge.proxies.is_empty(),
+                ..config.edge.proxies().map_err(SettingsError::Proxies)?
+            },
             interest: InterestConfig {
                 radius_m: config.edge.view_radius_m,
                 visible_max: config.edge.visible_max,

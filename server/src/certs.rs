@@ -227,7 +227,7 @@ pub(crate) fn lifetime(days: u32) -> Lifetime {
     Lifetime { not_before: now().saturating_sub(CLOCKS_APART), not_after: now() + DAY * days }
 }
 
-fn now() -> Duration {
+pub(crate) fn now() -> Duration {
     Duration::from_millis(SystemClock::start().wall_ms())
 }
 

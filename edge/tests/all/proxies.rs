@@ -18,7 +18,7 @@ const PROXY: u8 = 77;
 /// An edge that takes two players from an address, and knows the proxy.
 async fn edge(world: &World, named_by: NamedBy) -> Edge {
     let limits = EdgeLimits { connections_per_address_max: 2, ..EdgeLimits::default() };
-    let proxies = Proxies { networks: vec![format!("127.0.0.{PROXY}").parse().unwrap()], named_by };
+    let proxies = Proxies { networks: vec![format!("127.0.0.{PROXY}").parse().unwrap()], named_by, are_required: true };
     world.edge(EdgeOptions { limits, proxies, ..world.options() }).await
 }
 

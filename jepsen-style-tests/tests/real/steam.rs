@@ -58,11 +58,15 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     nobody.cannot("POST /steam", ticket("01"), "disabled").await?;
     cluster.stop_node(1).await?;
     let file = cluster.node_config(1);
-    std::fs::write(file.with_file_name("steam.key"), format!("\u{feff}{KEY}\r\n"))?;
+    std::fs::write(file.with_file_name("steam.key"), "REVOKED")?;
     let section =
         format!("\n[built_in_accounts.steam]\napp_id = 480\nkey_file = 'steam.key'\nurl = 'http://{address}'\n");
     std::fs::write(&file, std::fs::read_to_string(&file)? + &section)?;
     cluster.start_node(1)?;
+    desk.until_well(&cluster, 1).await?;
+    nobody.cannot("POST /steam", ticket("01"), "unavailable").await?;
+    ensure!(desk.admin("health").await.is_err(), "the world is well although Steam refuses its key");
+    std::fs::write(file.with_file_name("steam.key"), format!("\u{feff}{KEY}\r\n"))?;
     desk.until_well(&cluster, 1).await?;
 
     let account = async |number| anyhow::Ok(nobody.by("POST /steam", ticket(number)).await?.tokens["account"].take());

@@ -1,6 +1,8 @@
-//! Reports what a deployed world lacks: TLS, a trusted certificate, or backups.
+//! Reports what a deployed world lacks: TLS, a trusted certificate, backups, or a key that Steam accepts.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use marchland_admin::health::Certificate;
@@ -23,8 +25,9 @@ pub(crate) struct Safeguards {
     exposed: Vec<&'static str>,
     backups: Backups,
     pub(crate) acme: watch::Sender<AcmeState>,
-    /// Why this node cannot store that state.
+    /// Why this node cannot renew its certificate, unless the authority is the cause.
     pub(crate) acme_failure: watch::Sender<Option<String>>,
+    pub(crate) is_steam_key_refused: Arc<AtomicBool>,
 }
 
 #[derive(Default)]
@@ -71,7 +74,7 @@ impl<C: Clock> NodeAdmin<C> {
         let exposed = &self.safeguards.exposed;
         let exposed = (!exposed.is_empty()).then(|| trouble(TroubleKind::PlainText, exposed.join(", and ")));
         let no_backup = self.lacks_backups().then(|| trouble(TroubleKind::NoBackup, String::new()));
-        [exposed, no_backup, self.certificate_trouble()].into_iter().flatten()
+        [exposed, no_backup, self.certificate_trouble(), self.steam_trouble()].into_iter().flatten()
     }
 
     fn lacks_backups(&self) -> bool {
@@ -82,6 +85,15 @@ impl<C: Clock> NodeAdmin<C> {
             Backups::Within(limit) => age.unwrap_or(self.clock.monotonic().saturating_sub(self.started)) > limit,
         };
         is_overdue && !self.members.registry.roster().is_copy
+    }
+
+    fn steam_trouble(&self) -> Option<Trouble> {
+        self.safeguards.is_steam_key_refused.load(Relaxed).then(|| Trouble {
+            kind: TroubleKind::TaskFails.into(),
+            name: "Steam sign-in".into(),
+            detail: "Steam refuses the key for this app. Put a publisher's key into built_in_accounts.steam.key_file"
+                .into(),
+        })
     }
 
     fn certificate_trouble(&self) -> Option<Trouble> {

@@ -20,7 +20,8 @@ pub fn flaws(config: &NodeConfig, now: Duration) -> Vec<String> {
     if let Ok(security) = ClusterSecurity::load(&files) {
         found.extend(other_node(config, &security).or_else(|| lacks_role(config, &security)));
     }
-    if let Some(tls) = &config.edge.tls {
+    // With ACME, the node replaces an unusable certificate itself.
+    if let (Some(tls), None) = (&config.edge.tls, &config.edge.acme) {
         let of_players = flaws_for_players(&tls.certificate, &tls.key, now);
         // `up` serves players by the node's own certificate, which was looked at.
         found.extend(

@@ -39,7 +39,7 @@ pub use self::environment::Override;
 pub use self::flaws::flaws;
 pub(crate) use self::flaws::other_node;
 pub use self::grid::{GridConfig, REGIONS_MAX};
-pub use self::paths::{BadPath, PathKind, check_path};
+pub use self::paths::{BadPath, PathKind, check_path, is_inside};
 pub use self::players::{BuiltInConfig, CharactersConfig, SteamConfig};
 pub use self::realm::{RealmAddress, RealmConfig};
 pub use self::telemetry::{LogFormat, TelemetryConfig};
@@ -367,7 +367,8 @@ impl EdgeConfig {
             ProxySpeech::XForwardedFor => NamedBy::ForwardedFor,
             ProxySpeech::ProxyProtocol => NamedBy::ProxyProtocol,
         };
-        Ok(Proxies { networks: networks.map_err(|error| format!("edge.proxies: {error}"))?, named_by })
+        let networks = networks.map_err(|error| format!("edge.proxies: {error}"))?;
+        Ok(Proxies { networks, named_by, are_required: false })
     }
 }
 
@@ -471,6 +472,10 @@ impl NodeConfig {
         };
         config.resolve_paths(path.parent().unwrap_or(Path::new("."))).map_err(invalid)?;
         config.validate().map_err(invalid)?;
+        if let Some(backup) = &mut config.backup {
+            // No other node can reach them there, and they are lost together with the data.
+            backup.local |= is_inside(&backup.to, &config.data);
+        }
         Ok(config)
     }
 

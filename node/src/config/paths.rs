@@ -2,7 +2,7 @@
 //!
 //! Neither is ever quoted. A path that exists is always accepted, because earlier versions took these literally.
 
-use std::path::Path;
+use std::path::{Component, Path, absolute};
 
 /// Shortest text that is taken for a random secret: 128 bits in base64.
 const SECRET_MIN_CHARS: usize = 22;
@@ -44,6 +44,13 @@ pub fn check_path(base: &Path, written: &Path, kind: PathKind) -> Result<(), Bad
     }
 }
 
+/// Whether `path` is `folder` or lies in it. It follows no links, because neither has to exist yet.
+#[must_use]
+pub fn is_inside(path: &Path, folder: &Path) -> bool {
+    let (Ok(path), Ok(folder)) = (absolute(path), absolute(folder)) else { return false };
+    path.strip_prefix(folder).is_ok_and(|rest| !rest.starts_with(Component::ParentDir))
+}
+
 /// Hex or base64, unlike a name made of words.
 fn is_random(text: &str) -> bool {
     let has = |class: fn(char) -> bool| text.contains(class);
@@ -55,6 +62,14 @@ fn is_random(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_path_is_inside_a_folder_whether_it_is_relative_or_not() {
+        let data = absolute("data").unwrap();
+        for (path, expected) in [("data", true), ("./data/backups", true), ("data-2", false), ("data/../b", false)] {
+            assert_eq!(is_inside(Path::new(path), &data), expected, "{path}");
+        }
+    }
 
     #[test]
     fn secrets_and_shell_syntax_are_no_paths_unless_they_exist() {

@@ -133,7 +133,7 @@ pub fn main_with_version(args: NodeArgs, serve: ServeAny<'_>, version: &'static 
         });
         served.with_context(|| format!("configuration {}", args.config.display()))
     };
-    acme::prepare(&config)?;
+    acme::prepare(&config, !(args.check || args.rejoin || args.found_anew))?;
     if args.check {
         map_report::printed(|| serve(&config.world))?;
         return check::run(&args.config, &config);
@@ -148,7 +148,7 @@ pub fn main_with_version(args: NodeArgs, serve: ServeAny<'_>, version: &'static 
         note::take_away(&args.config, &config)?;
         output::line(format_args!(
             "node {} has forgotten its world: on its next start it will bootstrap a new one, unless another node knows \
-             one",
+             one, or backup.to has backups of one",
             config.node
         ));
         return Ok(ExitCode::SUCCESS);
@@ -253,20 +253,27 @@ async fn run(
         build: executable_checksum(),
         ..NodeSettings::from_config(&config)?
     };
-    if let Some(built_in) = &mut settings.built_in {
-        built_in.steam = steam::web_api(&config)?;
+    let safeguards = Safeguards::of(&config);
+    let mut steam_key = None;
+    if let Some(built_in) = &mut settings.built_in
+        && let Some(steam) = steam::web_api(&config, safeguards.is_steam_key_refused.clone())?
+    {
+        steam_key = Some(steam.clone().watched());
+        built_in.steam = Some(steam);
     }
     settings.edge_limits = edge_limits(&settings);
     let (number, data) = (config.node, settings.data.clone());
     let mut admin = NodeAdmin::new(&settings, seams.clock());
     (admin.failures, admin.http_address) = (failures, http.local_addr().ok());
     admin.version = version;
-    admin.safeguards = Safeguards::of(&config);
+    admin.safeguards = safeguards;
     let admin = Arc::new(admin);
     note::recall_peers(file, &config, &admin.members);
     admin.set_certificates(certificates::certificates(&config)?);
     drop(admin.api_keys.set(config.website.api_keys()?));
-    renewal::watch(renewal::replaceable(&config, &settings, &security, &admin), asked)?;
+    let mut watched = renewal::replaceable(&config, &settings, &security, &admin);
+    watched.extend(steam_key);
+    renewal::watch(watched, asked)?;
     drop(admin.renewals.set(renewal::serve(config.tls_files())?));
     let (upkeep, sampled) = (metrics.clone(), Arc::downgrade(&admin));
     admin.host.watch(settings.shard.then(|| settings.data.clone()), move || {
@@ -307,6 +314,13 @@ async fn run(
         Some(_) = OptionFuture::from(acme) => (StopKind::HandOver, Some("the renewal by ACME has failed".into())),
     };
     tracing::info!(node = number, ?kind, fault = fault.as_deref(), "node is stopping");
+    // `up` takes the last backup itself.
+    if kind != StopKind::Together && fault.is_none() {
+        tokio::select! {
+            () = backups::before_stop(&config, &admin) => {}
+            _ = signals.stop() => {}
+        }
+    }
     if kind == StopKind::HandOver {
         let groups = node.hand_over().await;
         tracing::info!(node = number, groups.handed_over, groups.kept, "leadership handover finished");

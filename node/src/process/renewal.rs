@@ -48,7 +48,11 @@ struct Refused {
 
 impl Watched {
     /// `take` reads the files and uses what they hold, or changes nothing.
-    fn new(what: &'static str, files: Vec<PathBuf>, take: impl Fn() -> anyhow::Result<()> + Send + 'static) -> Self {
+    pub(super) fn new(
+        what: &'static str,
+        files: Vec<PathBuf>,
+        take: impl Fn() -> anyhow::Result<()> + Send + 'static,
+    ) -> Self {
         let in_use = read(&files);
         // They may have changed since the node read them. What is wrong with them was told at its start.
         let _ = take();

@@ -1,6 +1,7 @@
 //! Asks Steam's `ISteamUserAuth/AuthenticateUserTicket` whom a ticket proves.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use marchland_accounts::{Problem, ProblemCode, Steam};
@@ -11,6 +12,7 @@ use tokio::time::{Instant, timeout};
 use ureq::Agent;
 use ureq::http::StatusCode;
 
+use super::renewal::Watched;
 use super::webhook::retry_after_ms;
 use crate::SettingsError;
 use crate::config::{NodeConfig, SteamConfig};
@@ -24,13 +26,19 @@ const ANSWER_MAX_BYTES: u64 = 16 * 1024;
 const PAUSE: Duration = Duration::from_secs(60);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
 
-struct WebApi {
+pub(super) struct WebApi {
     config: SteamConfig,
-    key: String,
     agent: Agent,
     requests: Arc<Semaphore>,
+    access: Mutex<Access>,
+    /// For `health`. It stays set until Steam accepts a request, or the key is replaced.
+    is_key_refused: Arc<AtomicBool>,
+}
+
+struct Access {
+    key: String,
     /// No request is sent until then, for this reason.
-    pause: Mutex<Option<(Instant, String)>>,
+    pause: Option<(Instant, String)>,
 }
 
 #[derive(Deserialize)]
@@ -73,36 +81,60 @@ fn unavailable(why: impl std::fmt::Display) -> Problem {
 }
 
 /// `None` unless players may sign in with Steam.
-pub(super) fn web_api(config: &NodeConfig) -> Result<Option<Arc<dyn Steam>>, SettingsError> {
+pub(super) fn web_api(
+    config: &NodeConfig,
+    is_key_refused: Arc<AtomicBool>,
+) -> Result<Option<Arc<WebApi>>, SettingsError> {
     let Some(config) = config.built_in_accounts.as_ref().and_then(|it| it.steam.clone()) else { return Ok(None) };
-    let (key, agent) = (config.key()?, marchland_discovery::outgoing::agent(&config.url));
+    let access = Mutex::new(Access { key: config.key()?, pause: None });
+    let agent = marchland_discovery::outgoing::agent(&config.url);
     let requests = Semaphore::new(REQUESTS_MAX).into();
-    Ok(Some(Arc::new(WebApi { config, key, agent, requests, pause: Mutex::default() })))
+    Ok(Some(Arc::new(WebApi { config, agent, requests, access, is_key_refused })))
 }
 
 impl WebApi {
-    fn check_pause(&self) -> Result<(), Problem> {
-        match &*self.pause.lock().unwrap_or_else(PoisonError::into_inner) {
+    pub(super) fn watched(self: Arc<Self>) -> Watched {
+        Watched::new("the key for Steam", vec![self.config.key_file.clone()], move || Ok(self.reload_key()?))
+    }
+
+    fn access(&self) -> MutexGuard<'_, Access> {
+        self.access.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn reload_key(&self) -> Result<(), SettingsError> {
+        let key = self.config.key()?;
+        let mut access = self.access();
+        if access.key != key {
+            *access = Access { key, pause: None };
+            self.is_key_refused.store(false, Relaxed);
+        }
+        Ok(())
+    }
+
+    /// Fails during a pause.
+    fn usable_key(&self) -> Result<String, Problem> {
+        let access = self.access();
+        match &access.pause {
             Some((until, why)) if Instant::now() < *until => Err(unavailable(why)),
-            _ => Ok(()),
+            _ => Ok(access.key.clone()),
         }
     }
 
     fn pause(&self, pause: Duration, why: &str) -> Problem {
         tracing::warn!(?pause, "cannot check Steam tickets, because {why}");
-        *self.pause.lock().unwrap_or_else(PoisonError::into_inner) = Some((Instant::now() + pause, why.to_owned()));
+        self.access().pause = Some((Instant::now() + pause, why.to_owned()));
         unavailable(why)
     }
 
     #[expect(clippy::disallowed_methods, reason = "the client blocks, and the simulation has no Steam")]
     async fn ask(&self, ticket: &str) -> Result<u64, Problem> {
         let turn = self.requests.clone().acquire_owned().await.map_err(unavailable)?;
-        self.check_pause()?;
+        let key = self.usable_key()?;
         let SteamConfig { url, app_id, identity, .. } = &self.config;
         let request = (self.agent)
             .get(format!("{}/ISteamUserAuth/AuthenticateUserTicket/v1/", url.trim_end_matches('/')))
             // Not in the URL, which proxies log.
-            .header("x-webapi-key", &self.key)
+            .header("x-webapi-key", &key)
             .query_pairs([("appid", app_id.to_string().as_str()), ("ticket", ticket), ("identity", identity)]);
         let send = move || {
             let _turn = turn;
@@ -115,11 +147,16 @@ impl WebApi {
             unavailable("it cannot be reached")
         })?;
         match response.status() {
+            status if status.is_client_error() && self.access().key != key => {
+                Err(unavailable("the publisher's key was just replaced"))
+            }
             StatusCode::OK => {
+                self.is_key_refused.store(false, Relaxed);
                 let envelope = serde_json::from_slice::<Envelope>(response.body());
                 envelope.map_err(|error| unavailable(format!("its answer is malformed: {error}")))?.response.steam_id()
             }
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
+                self.is_key_refused.store(true, Relaxed);
                 Err(self.pause(PAUSE, "it refuses built_in_accounts.steam.key_file for this app"))
             }
             StatusCode::TOO_MANY_REQUESTS => {

@@ -17,7 +17,7 @@ use super::backups::{BackupArgs, SECRET_KEY};
 use super::node_folder::{GAME_FILE, Template, set};
 use super::tls::TlsArgs;
 use super::{Deployment, read};
-use crate::config::{DiscoveryConfig, WorldConfig};
+use crate::config::{DiscoveryConfig, WorldConfig, is_inside};
 use crate::node::ServeAny;
 use crate::seams::SystemEntropy;
 use crate::up::layout::{create_dir, write};
@@ -104,6 +104,14 @@ pub(crate) fn init(args: &InitArgs, serve: ServeAny<'_>, game_server: Option<&st
         Profile { path: out.join(profile::FILE), world: Some(world.clone()), discovery, ..Profile::default() };
     let mut deployment = Deployment { profile, authority, nodes: Vec::new() };
     let nodes = deployment.plan_world(template, (1, &world), &shape, serve)?;
+    for (_, node) in &nodes {
+        let data = out.join(node.name()).join(&node.config.data);
+        ensure!(
+            node.config.backup.as_ref().is_none_or(|backup| !is_inside(&backup.to, &data)),
+            "--backup-to must be outside the data folder {}, or the backups are lost with it",
+            data.display()
+        );
+    }
 
     create_dir(&out)?;
     let lock = marchland_os::lock_folder(&out);

@@ -39,6 +39,12 @@ fn parse(text: &str) -> Option<(String, Option<u16>)> {
     is_name.then_some((name, port.transpose().ok()?))
 }
 
+/// Whether a host, with or without a port, means the machine on which it is used.
+pub(super) fn is_loopback(address: &str) -> bool {
+    parse(address)
+        .is_some_and(|(host, _)| host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback()))
+}
+
 impl Machine {
     /// `taken` has the cluster addresses of the other nodes. Without a port, it takes the first that they leave free.
     pub(super) fn new(node: u32, text: &str, taken: &[String]) -> anyhow::Result<Self> {
@@ -65,12 +71,17 @@ impl Machine {
     pub(super) fn with_tls(self, domain: Option<&String>) -> anyhow::Result<Self> {
         let url = self.public_url.as_ref().and_then(|url| url.parse::<ureq::http::Uri>().ok());
         ensure!(url.iter().all(|url| url.scheme_str() == Some("wss")), "with a certificate, --public-url needs wss://");
-        let name = domain.cloned().or(url.and_then(|url| url.host().map(str::to_owned)));
+        let name = domain.cloned().or(self.public_host());
         Ok(Self { tls_name: Some(name.context("name the certificate's host with --domain or --public-url")?), ..self })
     }
 
+    pub(super) fn public_host(&self) -> Option<String> {
+        let url = self.public_url.as_ref()?.parse::<ureq::http::Uri>().ok()?;
+        Some(url.host()?.trim_end_matches('.').to_lowercase())
+    }
+
     pub(super) fn is_loopback(&self) -> bool {
-        self.host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+        is_loopback(&self.host)
     }
 
     fn addresses(&self, host: &str) -> [String; 3] {

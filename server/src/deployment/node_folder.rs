@@ -10,7 +10,7 @@ use marchland_proto::net::{Authority, PeerIdentity, make_node_certificate_for};
 use marchland_types::text;
 use toml::{Table, Value};
 
-use super::machines::Machine;
+use super::machines::{Machine, is_loopback};
 use super::read;
 use crate::certs::{DAYS, lifetime};
 use crate::config::{DEFAULT_FILE, MemberConfig, NodeConfig};
@@ -62,6 +62,24 @@ fn named_files(settings: &Table) -> anyhow::Result<Vec<String>> {
     Ok(inside.map(|(_, path)| path.display().to_string()).chain([GAME_FILE.to_owned()]).collect())
 }
 
+/// On another machine, a loopback address leads back to the caller.
+fn check_reach(config: &NodeConfig, machine: &Machine) -> anyhow::Result<()> {
+    // No node calls an edge.
+    if machine.is_loopback() && !config.is_shard() {
+        return Ok(());
+    }
+    let realm = config.realm.iter().flat_map(|realm| &realm.addresses).map(|host| &host.grpc);
+    for other in config.members.iter().map(|member| &member.grpc).chain(realm) {
+        ensure!(
+            is_loopback(other) == machine.is_loopback(),
+            "{} and {other} could not reach each other, because only one of them is on loopback: name the machines as \
+             they reach each other",
+            machine.member().grpc
+        );
+    }
+    Ok(())
+}
+
 impl Template {
     pub(super) fn for_edge(mut self) -> Self {
         self.settings.retain(|key, _| !NOT_FOR_EDGES.contains(&key));
@@ -90,6 +108,7 @@ impl Template {
         }
         let config = NodeConfig::from_table(self.settings.clone())?;
         let roles = config.validate().and_then(|()| config.roles()).map_err(anyhow::Error::msg)?;
+        check_reach(&config, machine)?;
         let dns_port = config.discovery.as_ref().and_then(|it| it.dns.as_ref()?.split_once(':')?.1.parse::<u16>().ok());
         if let Some(port) = dns_port.filter(|port| config.is_shard() && *port != machine.port) {
             let address = machine.member().grpc;

@@ -2,15 +2,20 @@
 
 use std::path::PathBuf;
 
-use anyhow::{anyhow, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
 use marchland_admin::command::NewWorldArgs;
-use marchland_proto::net::{PlayersTls, make_key};
+use marchland_proto::net::{PlayersTls, certificates_of, make_key, validity_of};
+use marchland_types::text;
+use rustls::client::verify_server_name;
+use rustls::pki_types::ServerName;
+use rustls::server::ParsedCertificate;
 use toml::Table;
 
-use super::machines::Machine;
+use super::machines::{Machine, is_loopback};
 use super::node_folder::{Template, set};
 use super::read;
+use crate::certs::now;
 use crate::config::AcmeConfig;
 
 const CERTIFICATE: &str = "players.pem";
@@ -62,6 +67,21 @@ fn edge(settings: &Table, key: &str) -> bool {
     settings.get("edge").is_some_and(|edge| edge.get(key).is_some())
 }
 
+/// Checks what every client checks, except for the issuer: a studio's own clients may trust a private one.
+fn check_chain(pem: &[u8], names: &[String]) -> anyhow::Result<()> {
+    let pem = text::unmarked(pem)?;
+    let chain = certificates_of(pem)?;
+    let certificate = ParsedCertificate::try_from(chain.first().context("the file has no certificate")?)?;
+    for name in names {
+        let name = name.trim_matches(['[', ']']);
+        let is_valid = ServerName::try_from(name).is_ok_and(|name| verify_server_name(&certificate, &name).is_ok());
+        ensure!(is_valid, "it is not valid for {name}");
+    }
+    let has_expired = validity_of(pem)?.first().is_some_and(|it| u128::from(it.ends_ms) <= now().as_millis());
+    ensure!(!has_expired, "it has expired");
+    Ok(())
+}
+
 impl Template {
     fn use_key_for_players(&mut self, key: String) {
         self.files.insert(KEY.into(), key.into());
@@ -90,13 +110,35 @@ impl Template {
         Ok(domain)
     }
 
+    /// Refuses a machine whose certificate no player could verify.
+    fn check_certificate(&self, machine: &Machine, domain: Option<&String>) -> anyhow::Result<()> {
+        let mut names = Vec::from_iter(domain.cloned());
+        // A proxy may show players a certificate of its own.
+        if !edge(&self.settings, "proxies") {
+            names.extend(machine.public_host());
+        }
+        if let Some(domain) = self.acme_domain() {
+            if let Some(other) = names.iter().find(|name| **name != domain) {
+                bail!("players would refuse the certificate for {domain} at {other}: use that name in --public-url");
+            }
+        } else if let Some(chain) = self.files.get(CERTIFICATE) {
+            check_chain(chain, &names).context("players would refuse your certificate (--certificate, players.pem)")?;
+        }
+        Ok(())
+    }
+
     /// Gives a machine the addresses that suit these settings, and refuses it if passwords would travel in plain text.
     pub(super) fn protect(&self, machine: Machine, domain: Option<&String>) -> anyhow::Result<Machine> {
         let machine = if edge(&self.settings, "tls") { machine.with_tls(domain)? } else { machine };
-        if self.settings.get("plain_text") != Some(&false.into()) || machine.is_loopback() {
+        self.check_certificate(&machine, domain)?;
+        // A tunnel or a proxy can bring players from anywhere to a node on loopback.
+        let is_private = machine.is_loopback() && machine.public_host().is_none_or(|host| is_loopback(&host));
+        if self.settings.get("plain_text") != Some(&false.into()) || is_private {
             return Ok(machine);
         }
-        if !edge(&self.settings, "tls") && !edge(&self.settings, "proxies") {
+        let is_secure = machine.member().ws.starts_with("wss://");
+        let has_local_proxy = machine.is_loopback() && is_secure;
+        if !edge(&self.settings, "tls") && !edge(&self.settings, "proxies") && !has_local_proxy {
             bail!(
                 "players would send their passwords in plain text. Give `init` one of these options:\n  \
                  --domain play.example.com    the nodes get a certificate from Let's Encrypt\n  \
@@ -106,7 +148,30 @@ impl Template {
                  An existing deployment needs those settings in its folders: see docs/tls.md"
             );
         }
-        ensure!(machine.member().ws.starts_with("wss://"), "behind a proxy, --public-url must be its wss:// URL");
+        ensure!(is_secure, "behind a proxy, --public-url must be its wss:// URL");
         Ok(machine)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use marchland_proto::net::{Lifetime, make_authority, make_node_certificate_for, make_server_certificate};
+
+    use super::*;
+
+    #[test]
+    fn a_certificate_must_cover_every_name_and_not_have_expired() {
+        let authority = make_authority("live").unwrap();
+        let (chain, _) = make_server_certificate(&authority, "live", &["*.example.com", "::1"]).unwrap();
+        let check = |name: &str| check_chain(chain.as_bytes(), &["play.example.com".into(), name.into()]);
+        check("[::1]").unwrap();
+        assert_eq!(check("example.com").unwrap_err().to_string(), "it is not valid for example.com");
+
+        let identity = "marchland://live/node/1?roles=edge&worlds=1".parse().unwrap();
+        let past = Lifetime { not_before: Duration::ZERO, not_after: Duration::from_hours(24) };
+        let (chain, _) = make_node_certificate_for(&authority, &identity, Some(past)).unwrap();
+        assert_eq!(check_chain(chain.as_bytes(), &[]).unwrap_err().to_string(), "it has expired");
     }
 }

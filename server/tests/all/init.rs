@@ -41,6 +41,7 @@ fn each_folder_is_complete_and_private_and_new_ones_get_the_operators_edits() {
     fs::write(live.join("node-1/shop.key"), "only-for-this-test").unwrap();
     run(&live, "admin node invite d", 0);
     run(&live, "admin node invite e --edge", 0);
+    assert!(run(&live, "admin node invite localhost", 1).contains("loopback"));
     let config = NodeConfig::load(&live.join("node-4/node.toml")).unwrap();
     assert_eq!((&*config.members[3].ws, &*config.zone, config.development), ("wss://play.test", "", None));
     for (node, expected) in [
@@ -82,7 +83,9 @@ fn one_command_gives_every_node_tls_and_encrypted_backups() {
     run(&live.join("node-1000"), "node --check", 0);
     let own = "init --out own --hosts a --domain play.example.com --certificate live/node-1000/players.pem";
     assert!(run(folder.path(), &format!("{own} --certificate-key live/node-1/acme.key"), 1).contains("acme.key"));
-    run(folder.path(), &format!("{own} --certificate-key live/node-1/players.key"), 0);
+    let own = format!("{own} --certificate-key live/node-1/players.key");
+    assert!(run(folder.path(), &own.replace("play.", "game."), 1).contains("not valid for game.example.com"));
+    run(folder.path(), &own, 0);
     run(&folder.path().join("own"), "admin node invite b", 0);
     let config = NodeConfig::load(&folder.path().join("own/node-2/node.toml")).unwrap();
     assert_eq!((config.edge.acme, &*config.members[1].ws), (None, "wss://play.example.com:7301"));
@@ -133,6 +136,11 @@ fn a_mistake_is_named_and_writes_nothing() {
         ("--hosts a,a,a --dns nodes:7101", "cannot list a:7102"),
         ("--hosts exposed", "--domain"),
         ("--hosts exposed --public-url wss://play.test", "plain text"),
+        ("--hosts localhost --public-url ws://exposed", "plain text"),
+        ("--hosts localhost --proxy 127.0.0.1 --public-url ws://play.test", "wss://"),
+        ("--hosts localhost,b,c", "only one of them is on loopback"),
+        ("--hosts a --domain play.test --public-url wss://game.test", "certificate for play.test at game.test"),
+        (&format!("--hosts a --backup-to {}/live/node-1/data/b", folder.path().display()), "outside the data folder"),
         ("--hosts a --domain wss://play.test", "without a scheme"),
         ("--hosts a --domain play.test --public-url ws://play.test", "wss://"),
         ("--hosts a --domain play.test --acme-url http://localhost", "https://"),

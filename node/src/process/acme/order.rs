@@ -15,7 +15,7 @@ use instant_acme::{
     Account, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, HttpClient, Identifier, Key, NewOrder,
     Order, OrderStatus, RetryPolicy,
 };
-use marchland_proto::net::PlayersTls;
+use marchland_proto::net::{PlayersTls, SecurityError, validity_of};
 use marchland_types::text;
 use rcgen::{CertificateParams, DistinguishedName, DnType, KeyPair, PKCS_ECDSA_P256_SHA256};
 use ring::digest::{SHA256, digest};
@@ -132,6 +132,12 @@ impl Applicant {
         Ok(parameters.self_signed(&self.key)?.pem())
     }
 
+    /// Fails unless the node can serve this chain with its key.
+    pub(super) fn check(&self, chain: &[u8]) -> Result<(), SecurityError> {
+        PlayersTls::from_pem(chain, self.key.serialize_pem().as_bytes())?;
+        validity_of(chain).map(drop)
+    }
+
     /// Returns the chain, in PEM.
     pub(super) async fn order(&self) -> Result<String, Failure> {
         let client = Client::default();
@@ -152,7 +158,7 @@ impl Applicant {
         authorise(&mut order).await?;
         order.finalize_csr(self.parameters()?.serialize_request(&self.key)?.der()).await?;
         let chain = order.poll_certificate(&POLLING).await?;
-        PlayersTls::from_pem(chain.as_bytes(), self.key.serialize_pem().as_bytes())?;
+        self.check(chain.as_bytes())?;
         Ok(chain)
     }
 }
