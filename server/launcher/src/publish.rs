@@ -10,12 +10,12 @@ use std::io::{self, Read, Seek};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use clap::Args;
 use marchland_os as os;
 use marchland_types::output::println;
 
-use crate::files::{copy_hashed, matches, replace};
+use crate::files::{copy_hashed, replace};
 use crate::manifest::{Entry, FORMAT, Manifest};
 use crate::signature::{PrivateKey, is_signed};
 
@@ -29,6 +29,12 @@ const PROGRAM_STARTS: [&[u8]; 6] = [
     b"\xca\xfe\xba\xbe",
     b"\xca\xfe\xba\xbf",
 ];
+/// The text before a private key in PEM, and before a secret key for backups.
+const KEY_MARKERS: [&str; 2] = ["PRIVATE KEY-----", "AGE-SECRET-KEY-"];
+/// Fewer than the shortest key has, and more than a word in a program that only mentions a marker.
+const KEY_MIN_CHARS: usize = 40;
+/// Larger files are not searched for keys.
+const KEY_FILE_MAX_BYTES: u64 = 1024 * 1024;
 
 /// Arguments of `marchland manifest`.
 #[derive(Args, Clone, Debug)]
@@ -81,18 +87,30 @@ fn is_program(mut file: &File) -> io::Result<bool> {
     Ok(os::is_executable(&file.metadata()?) || PROGRAM_STARTS.iter().any(|magic| start.starts_with(magic)))
 }
 
+/// Looks only at text, because cryptographic libraries contain keys for their self-tests.
+fn has_private_key(path: &Path) -> io::Result<bool> {
+    if path.metadata()?.len() > KEY_FILE_MAX_BYTES {
+        return Ok(false);
+    }
+    let Ok(text) = String::from_utf8(fs::read(path)?) else { return Ok(false) };
+    let starts_with_key = |rest: &str| {
+        let is_base64 = |c: &char| c.is_ascii_alphanumeric() || "+/".contains(*c);
+        // JSON escapes its line breaks.
+        let rest = rest.trim_start().trim_start_matches("\\r").trim_start_matches("\\n");
+        rest.chars().take_while(is_base64).count() >= KEY_MIN_CHARS
+    };
+    Ok(KEY_MARKERS.iter().any(|marker| text.split(*marker).skip(1).any(starts_with_key)))
+}
+
 /// Runs `marchland manifest`.
 pub fn publish(ManifestArgs { game, out, start, private_key, arguments }: ManifestArgs) -> anyhow::Result<()> {
     let start = start.replace('\\', "/").trim_start_matches("./").to_owned();
     let (mut paths, store) = (Vec::new(), out.join("files"));
     list(&game, "", &[], &mut paths)?;
     let key = private_key.as_deref().map(PrivateKey::read).transpose()?;
-    if let Some(key) = private_key {
-        let (size, sha256) = copy_hashed(File::open(key)?, &mut io::sink())?;
-        let key = Entry { path: String::new(), size, sha256, executable: false };
-        if let Some(path) = paths.iter().find(|path| matches(&game.join(path), &key)) {
-            bail!("{path} is the private key, which must be outside the game's folder");
-        }
+    for path in &paths {
+        let is_secret = has_private_key(&game.join(path)).with_context(|| format!("cannot read {path}"))?;
+        ensure!(!is_secret, "{path} has a private key, which must be outside the game's folder");
     }
     let path = out.join("manifest.json");
     let previous = fs::read(&path).unwrap_or_default();

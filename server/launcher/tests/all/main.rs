@@ -121,6 +121,20 @@ fn a_folder_that_the_player_already_uses_loses_nothing() {
 }
 
 #[test]
+fn no_private_key_is_published() {
+    let (studio, key) = (Studio::new(), "A".repeat(58));
+    let header = "-----BEGIN PRIVATE KEY-----";
+    for text in [format!("{header}\r\n{key}"), format!("[\"{header}\\n{key}"), format!("# mine\nAGE-SECRET-KEY-1{key}")]
+    {
+        write(studio.at("export/live/secret"), &text);
+        fails(studio.publish("one", None), "live/secret has a private key");
+        assert!(!studio.at("site").exists());
+    }
+    write(studio.at("export/live/secret"), &format!("if text.begins_with(\"{header}\"):"));
+    studio.publish("one", None).unwrap();
+}
+
+#[test]
 fn the_program_can_be_named_as_on_windows() {
     let mut studio = Studio::new();
     studio.start = r".\Data\Pack";
@@ -168,7 +182,7 @@ fn with_openssl_a_launcher_with_a_key_accepts_only_its_signature() {
     fails(studio.launch("--public-key public"), "was changed");
     fails(studio.publish("one", None), "add --private-key");
     fs::copy(studio.at("ours"), studio.at("export/key")).unwrap();
-    fails(studio.publish("one", Some("ours")), "key is the private key");
+    fails(studio.publish("one", Some("ours")), "key has a private key");
     fails(studio.publish("one", Some("export/key")), "outside the game's folder");
 }
 
