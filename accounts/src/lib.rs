@@ -41,6 +41,7 @@ pub use crate::action::{Action, Moderation, Period, Target, Which};
 pub use crate::credential::AccountsKey;
 pub use crate::deletion::HANDLE as DELETED_HANDLE;
 pub use crate::identity::Player;
+pub use crate::mentions::without_addresses;
 pub use crate::notices::Follower;
 pub use crate::passwords::PasswordCost;
 pub use crate::problem::{Problem, ProblemCode};
@@ -73,6 +74,8 @@ pub trait Backend: Send + Sync + 'static {
     fn service_groups(&self) -> u32;
     /// One page of what a service group stores about a character, as JSON.
     async fn export(&self, page: CharacterExport) -> Result<String, Refusal>;
+    /// The `serial` and `content` of the instance that a region hosts, as JSON. `None` if it cannot be read now.
+    async fn hosted_instance(&self, region: u32) -> Option<Vec<u8>>;
     /// Starts a service command unless it has started, and returns its progress.
     async fn call_service(&self, call: OutsideCall) -> Result<ServiceReply, Refusal>;
     /// A character as its region or vault has it. `None` if it cannot be read now.

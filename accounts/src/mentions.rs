@@ -10,20 +10,25 @@ use futures::{StreamExt, TryStreamExt, stream};
 use marchland_proto::cluster::account_request::What as Ask;
 use marchland_proto::cluster::character_query::What as Query;
 use marchland_types::names::fold;
+use unicode_normalization::UnicodeNormalization;
 
 use crate::store::username_handle;
 use crate::{Api, Problem};
 
 /// Leaves room for the requests of players.
 const LOOKUPS_AT_ONCE: usize = 8;
+/// Those of every individual account in Steam's public universe.
+const STEAM_ID_HIGH_BITS: u64 = 0x0110_0001;
 
 /// A part of a text, and what replaces it.
 type Mention = (Range<usize>, String);
 
 impl Api {
-    /// The text with `<id:7>` for each character's name, `<ACCOUNT>` for each username, and `<address>` for any other
-    /// email address. It takes about two lookups for each word.
+    /// The text with `<id:7>` for each character's name, `<ACCOUNT>` for each username, and otherwise
+    /// [`without_addresses`]. It takes about two lookups for each word.
     pub async fn without_names(&self, text: &str) -> Result<String, Problem> {
+        // A separate accent would end its word.
+        let text = &String::from_iter(text.nfc());
         let bounds = word_bounds(text);
         let mut lookups = Vec::new();
         for (index, &start) in bounds.iter().enumerate() {
@@ -83,7 +88,13 @@ fn word_bounds(text: &str) -> Vec<usize> {
     bounds
 }
 
-/// An address identifies a person even if no account has it.
+/// The text with `<address>` for each email address, and `<Steam ID>` for each of those. It needs no lookup.
+#[must_use]
+pub fn without_addresses(text: &str) -> String {
+    replace(text, addresses(text))
+}
+
+/// An address or a Steam ID identifies a person even if no account has it.
 fn addresses(text: &str) -> Vec<Mention> {
     let is_outside = |c: char| c.is_whitespace() || "\"<>()[],;".contains(c);
     let mut found = Vec::new();
@@ -93,6 +104,14 @@ fn addresses(text: &str) -> Vec<Mention> {
         if !local.is_empty() && !domain.is_empty() {
             found.push((at - local.len()..at + 1 + domain.len(), "<address>".to_owned()));
         }
+    }
+    let mut at = 0;
+    for part in text.split_inclusive(|c: char| !c.is_ascii_digit()) {
+        let digits = part.trim_end_matches(|c: char| !c.is_ascii_digit());
+        if digits.parse::<u64>().is_ok_and(|number| number >> 32 == STEAM_ID_HIGH_BITS) {
+            found.push((at..at + digits.len(), "<Steam ID>".to_owned()));
+        }
+        at += part.len();
     }
     found
 }
@@ -109,4 +128,15 @@ fn replace(text: &str, mut mentions: Vec<Mention>) -> String {
         done = done.max(range.end);
     }
     replaced + &text[done..]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_and_steam_ids_are_replaced_but_other_numbers_stay() {
+        let text = "a@example.com, é76561198000000022/ 12345678901234567 76561198000000023";
+        assert_eq!(without_addresses(text), "<address>, é<Steam ID>/ 12345678901234567 <Steam ID>");
+    }
 }

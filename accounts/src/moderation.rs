@@ -20,7 +20,8 @@ use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target, hex};
 type Answer<T> = Result<T, Problem>;
 
 /// A character that has just left is in no group until its vault has taken it, which can need an election.
-const EXPORT_WAITS: Duration = Duration::from_secs(5);
+pub(crate) const EXPORT_WAITS: Duration = Duration::from_secs(5);
+const ERASED_REASON: &str = "the reason was erased with the account";
 
 /// The account that a target names.
 #[derive(Default)]
@@ -249,10 +250,23 @@ impl Api {
                     self.erase(user, |_| true).await?;
                 }
                 result["characters"] = json!(subject.characters.len());
+                self.erase_ban_reason(&subject.account, subject.record.ban.as_ref()).await?;
                 change(0, What::EraseAll(true)).await?
             }
         };
         Ok(result)
+    }
+
+    /// A ban outlasts its account's erasure, but its reason may name the player. The audit log has that with ids.
+    pub(crate) async fn erase_ban_reason(&self, account: &str, ban: Option<&Sanction>) -> Answer<()> {
+        let Some(ban) = ban.filter(|ban| ban.until_ms > self.backend.now_ms() && ban.reason != ERASED_REASON) else {
+            return Ok(());
+        };
+        let notice = ban.notice.strip_suffix(&ban.reason).unwrap_or("You are banned: ").to_owned() + ERASED_REASON;
+        let what = Some(What::Ban(Sanction { until_ms: ban.until_ms, reason: ERASED_REASON.into(), notice }));
+        let (request_id, account) = (self.backend.random(), account.to_owned());
+        self.backend.change(CharacterOrder { request_id, account, what, ..CharacterOrder::default() }).await?;
+        Ok(())
     }
 
     async fn subject(&self, target: &Target) -> Answer<Subject> {

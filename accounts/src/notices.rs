@@ -71,6 +71,7 @@ impl Api {
         // The characters first: the login of each session then began before the account is read.
         let (characters, record) = self.backend.find(Query::Account(account.to_owned())).await?;
         let was_deleted = record.is_deleted;
+        let ban = record.ban.clone();
         if (DirectoryAccount { ban: None, ..record }) == DirectoryAccount::default() {
             return Ok(());
         }
@@ -79,7 +80,10 @@ impl Api {
             self.backend.change(CharacterOrder { request_id, account, character, what, ..CharacterOrder::default() })
         };
         let (logins, is_deleted) = match self.stored(account).await? {
-            Stored::Erased => return Ok(order(0, What::EraseAll(true)).await.map(drop)?),
+            Stored::Erased => {
+                self.erase_ban_reason(account, ban.as_ref()).await?;
+                return Ok(order(0, What::EraseAll(true)).await.map(drop)?);
+            }
             Stored::Live(user) if user.erase_at_ms().is_some() => (Vec::new(), true),
             Stored::Live(user) => (user.body.logins, false),
             Stored::Unknown => (Vec::new(), was_deleted),

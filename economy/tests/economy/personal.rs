@@ -1,4 +1,4 @@
-//! What a game stores under a character's id is exported and erased without hooks.
+//! What a game stores under a character's id is exported and erased, with or without hooks.
 
 use marchland::goods::Enclosed;
 use marchland::{CharacterEvent, Fate};
@@ -16,7 +16,7 @@ struct Board {
     title: String,
 }
 
-/// It has a hook, which keeps the count.
+/// Its own hooks keep the count.
 #[derive(Message, Default)]
 struct Purchases {
     title: String,
@@ -44,6 +44,18 @@ struct House;
 
 #[derive(Message)]
 struct Room;
+
+#[derive(Resource, Default)]
+struct Plaque {
+    text: String,
+    notes: BTreeMap<String, u32>,
+}
+
+fn engrave(ctx: &mut Ctx, Page { text }: Page) -> Result {
+    let notes = BTreeMap::from([(text.clone(), 1), ("gold".to_owned(), 7)]);
+    *ctx.resource_mut::<Plaque>()? = Plaque { text, notes };
+    Ok(())
+}
 
 fn write(cx: &mut ServiceCtx, diary: &mut Diary, Write { text, pages }: Write) -> Result {
     diary.title.clone_from(&text);
@@ -82,7 +94,12 @@ fn diaries(app: &mut App) {
         }
         Ok(())
     });
-    app.template(Template::<House>::new("house").open_ground(10.0).persistent());
+    app.on_character_export("bought", |_, it: &Purchases, _| Ok(Some(Page { text: it.title.clone() })));
+    app.custom_privacy::<Purchases>().resource::<Plaque>();
+    // Hooks for guests do not replace the default.
+    app.on_character_event(|_: &mut ServiceCtx, _: &mut Diary, _: CharacterEvent| Ok(()));
+    app.on_character_export("guests", |_, _: &Diary, _| Ok(None::<Page>));
+    app.template(Template::<House>::new("house").open_ground(10.0).persistent().on(engrave));
     app.template(Template::<Room>::new("room").open_ground(10.0).persistent());
 }
 
@@ -194,4 +211,33 @@ fn what_an_earlier_release_has_stored_is_covered_without_another_write() {
     assert_eq!(world.state::<Board>(first).title, "Notice");
     let open = world.service_command("instance.list", "", json!({})).unwrap();
     assert_eq!(Vec::from_iter(open["instances"].as_array().unwrap().iter().map(|it| &it["id"])), [&reader.to_string()]);
+}
+
+#[test]
+fn a_house_is_exported_with_its_content_and_leaves_no_text_in_its_region() {
+    let seen = std::sync::Arc::new(std::sync::Mutex::new(String::new()));
+    let last = seen.clone();
+    let mut world = TestWorld::new(move |app: &mut App| {
+        let last = last.clone();
+        app.plugin(crate::game).plugin(diaries).invariant("plaques", move |all| {
+            let plaques = all.resources::<Plaque>().map(|it| json!([it.text, it.notes]));
+            *last.lock().unwrap() = json!(Vec::from_iter(plaques)).to_string();
+            Ok(())
+        });
+    });
+    let ada = world.join("Ada");
+    let id = world.character_id(ada);
+    world.run(ada, move |ctx| ctx.dispatch(instances::spawn(id, House))).unwrap();
+    world.advance(Duration::from_secs(2));
+    let page = || Page { text: "Elm Street".into() };
+    world.run(ada, move |ctx| ctx.dispatch(instances::send::<House, _>(id, page()))).unwrap();
+    world.advance(Duration::from_secs(1));
+    let export = json!(world.export(ada)).to_string();
+    assert!(export.contains(r#""text":"Elm Street""#), "{export}");
+
+    world.leave(ada);
+    world.erase(ada);
+    world.advance(Duration::from_secs(2));
+    world.check_invariants().unwrap();
+    assert_eq!(*seen.lock().unwrap(), r#"[["",{"gold":7}]]"#);
 }

@@ -16,7 +16,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter};
 use marchland_raft::AddressBook;
-use marchland_region_core::Dossier;
+use marchland_region_core::{Dossier, HOSTED_INSTANCE, RegionId};
 use marchland_router::RealmClient;
 use marchland_router_core::TOKEN_PREFIX;
 use marchland_types::seam::{Clock, Entropy};
@@ -155,6 +155,11 @@ impl<S: Seams> Backend for NodeBackend<S> {
             reply if reply.outcome() == ServiceOutcome::Done => Ok(reply.body),
             reply => Err((Code::Unavailable, format!("the services cannot export their part: {}", reply.body))),
         }
+    }
+
+    async fn hosted_instance(&self, region: u32) -> Option<Vec<u8>> {
+        let group = GroupId::region(self.operations.directory.world(), RegionId(region));
+        self.operations.record(group, HOSTED_INSTANCE.0).await.map(Vec::from)
     }
 
     async fn call_service(&self, call: OutsideCall) -> Result<ServiceReply, Refusal> {

@@ -18,7 +18,7 @@ const STREAK_MIN: u64 = 3;
 const STREAK_MIN_MS: u64 = 5_000;
 /// A longer pause ends a streak. Hourly systems are within it.
 const PAUSE_MAX_MS: u64 = 70 * 60_000;
-/// The rules log each handler at most every ten seconds.
+/// The rules log each handler at most every five seconds.
 const QUIET_MIN_MS: u64 = 30_000;
 
 /// Clones share them.

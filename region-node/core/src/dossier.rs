@@ -18,6 +18,9 @@ use crate::world::state::State;
 /// The built-in character command of an `App` that sets components to their values in a backup.
 pub const RESTORE_COMMAND: &str = "marchland.character.restore";
 
+/// No character has this id. A region answers a request for its record with [`Game::instance_json`].
+pub const HOSTED_INSTANCE: CharacterId = CharacterId(0);
+
 /// Whether [`RESTORE_COMMAND`] takes a component.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Restorable {
@@ -82,6 +85,9 @@ impl<G: Game> Region<G> {
     /// The record of a character that is in the world or kept here.
     #[must_use]
     pub fn record_of(&self, character: CharacterId) -> Option<Bytes> {
+        if character == HOSTED_INSTANCE {
+            return self.game.instance_json(&self.world).map(Bytes::from);
+        }
         record_in(&self.world, character)
     }
 }

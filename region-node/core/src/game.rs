@@ -362,6 +362,12 @@ pub trait Game: Send + Sync + Sized + 'static {
         None
     }
 
+    /// For the `App` layer: the `serial` and `content` of the instance that a region hosts, for a player's export.
+    #[doc(hidden)]
+    fn instance_json(&self, _world: &World) -> Option<String> {
+        None
+    }
+
     /// For the `App` layer: whether game masters can restore a component from a backup.
     #[doc(hidden)]
     fn restorable(&self, _tag: u32) -> Restorable {

@@ -73,7 +73,7 @@ pub use crate::context::{AREA_EVENT_MAX_BYTES, AREA_EVENTS_MAX, Context, Invento
 pub use crate::dead_letters::{CAUSE_PANIC, CAUSE_SKIPPED, DEAD_LETTERS_MAX, DEAD_LETTERS_MAX_BYTES, SKIPPED_MAX};
 pub use crate::deed::{Deed, DeedAnswer, DeedOutcome, Holder, ItemMove};
 pub use crate::doing::{Doing, Handler};
-pub use crate::dossier::{CharacterSearch, Dossier, RESTORE_COMMAND, Restorable};
+pub use crate::dossier::{CharacterSearch, Dossier, HOSTED_INSTANCE, RESTORE_COMMAND, Restorable};
 pub use crate::drill::{BotPlayer, Sighted, Turn, WholeWorld};
 pub use crate::effects::{
     Applied, AreaEvent, Awake, Change, Divergence, Effects, HandedOff, Moved, OrderOutcome, SessionReply, TakenCut,

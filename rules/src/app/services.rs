@@ -85,6 +85,19 @@ impl App {
         self
     }
 
+    /// Leaves the export and erasure of the service `S` to its hooks. Otherwise a key that is a character's id is
+    /// exported in full, and removed when that character is erased.
+    pub fn custom_privacy<S: Message>(&mut self) -> &mut Self {
+        self.custom_privacy_of(&TypeInfo::of::<S>())
+    }
+
+    /// Like [`App::custom_privacy`].
+    #[doc(hidden)]
+    pub fn custom_privacy_of(&mut self, service: &TypeInfo) -> &mut Self {
+        self.services().services.custom_privacy.insert(service.code);
+        self
+    }
+
     /// Names keys of the service `S` that [track](ServiceCtx::track) every character, such as a service's only key.
     pub fn track_all<S: Message>(&mut self, keys: fn(&ServiceCtx<'_>) -> Vec<String>) -> &mut Self {
         self.services().services.tracking_all.insert(S::CODE, keys);

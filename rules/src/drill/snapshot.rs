@@ -56,7 +56,8 @@ impl Snapshot<'_> {
         self.entities().filter_map(|record| Some((record.entity(), record.get::<Stored<C>>()?.0)))
     }
 
-    /// This resource, of each region and instance that has changed it. Instances that have closed are included.
+    /// This resource, of each region and instance that has changed it. Instances that have closed are included,
+    /// but without any text if they were a character's own.
     pub fn resources<R: Resource>(&self) -> impl Iterator<Item = &R> {
         let regions = self.world.regions.iter();
         if regions.clone().filter_map(|region| Archive::of(region)).any(|it| it.incomplete.contains(&R::CODE)) {

@@ -1,9 +1,15 @@
 //! The last resources of closed instances. Games count minted goods in resources, so invariants need them.
+//!
+//! No erasure reaches this archive, so a personal instance leaves no text in it, except for the ids of assets.
 
 use bytes::Bytes;
 use marchland_region_core::World;
+use serde_json::Value as Json;
 
+use crate::app::TypeInfo;
 use crate::data::Stored;
+use crate::goods::Assets;
+use crate::schema::{Scalar, Type, Types};
 use crate::{Ctx, Message};
 
 /// For each region. That is thousands of counters, far more than a test or a drill produces.
@@ -33,9 +39,14 @@ impl Archive {
 
 impl Ctx<'_> {
     pub(super) fn archive_resources(&mut self) {
-        for &code in self.rules.app.resources.keys() {
+        let is_personal = self.hosted().is_some_and(|hosted| hosted.is_personal);
+        for (&code, resource) in &self.rules.app.resources {
             let is_wanted = Archive::of(&self.raw).is_none_or(|it| !it.incomplete.contains(&code));
-            let Some(body) = is_wanted.then(|| self.raw.encoded_resource(code)).flatten() else { continue };
+            let mut body = is_wanted.then(|| self.raw.encoded_resource(code)).flatten();
+            if is_personal {
+                body = body.and_then(|body| without_text(&resource.ty, &body, &self.rules.app.goods.assets));
+            }
+            let Some(body) = body else { continue };
             let Stored(archive) = self.raw.resource_mut(|| Stored(Archive::default())).expect("it is registered");
             archive.values.push(Value { code, body });
             if archive.values.iter().map(|it| it.body.len() + VALUE_OVERHEAD_BYTES).sum::<usize>() > ARCHIVE_MAX_BYTES {
@@ -43,5 +54,33 @@ impl Ctx<'_> {
                 archive.incomplete.push(code);
             }
         }
+    }
+}
+
+fn without_text(ty: &TypeInfo, stored: &[u8], assets: &Assets) -> Option<Bytes> {
+    let (types, mut json) = (ty.types(), ty.to_json(stored).ok()?);
+    clear_text(&types, &Type::Named(ty.name.to_owned()), &mut json, assets);
+    Some(ty.to_stored(&types.encode_json(ty.name, &json).ok()?).into())
+}
+
+fn clear_text(types: &Types, ty: &Type, json: &mut Json, assets: &Assets) {
+    match (ty, json) {
+        (Type::Scalar(Scalar::String | Scalar::Bytes), Json::String(text)) if assets.get(text).is_err() => text.clear(),
+        (Type::Optional(ty), json) => clear_text(types, ty, json, assets),
+        (Type::List(ty), Json::Array(items)) => items.iter_mut().for_each(|item| clear_text(types, ty, item, assets)),
+        (Type::Map(key, ty), Json::Object(entries)) => {
+            if **key == Type::Scalar(Scalar::String) {
+                entries.retain(|key, _| assets.get(key).is_ok());
+            }
+            entries.values_mut().for_each(|value| clear_text(types, ty, value, assets));
+        }
+        (Type::Named(name), Json::Object(object)) => {
+            for field in types.definitions.get(name).into_iter().flat_map(|definition| &definition.fields) {
+                if let Some(value) = object.get_mut(&field.name) {
+                    clear_text(types, &field.ty, value, assets);
+                }
+            }
+        }
+        (Type::Scalar(_) | Type::List(_) | Type::Map(..) | Type::Named(_), _) => {}
     }
 }

@@ -31,10 +31,10 @@ use crate::{Change, CharacterId, Ctx, Error, Message, OrRefuse, Result, Time};
 #[derive(Message)]
 #[message(name = "MarchlandInstanceOrder")]
 pub(crate) enum Order {
-    Open { info: InstanceInfo, parameters: Bytes, requests: Vec<Request> },
+    Open { info: InstanceInfo, parameters: Bytes, requests: Vec<Request>, is_personal: bool },
     Enter { serial: u64, request: Request },
     Deliver { serial: u64, code: u32, body: Bytes, reply_to: ReplyTo, name: Name, fallback: Option<Fallback> },
-    Close { serial: u64 },
+    Close { serial: u64, is_personal: bool },
     Lock { serial: u64, is_locked: bool },
     Park { serial: u64 },
     Wake { info: InstanceInfo, luggage: Luggage, rules: u64 },
@@ -75,6 +75,8 @@ pub(crate) struct Hosted {
     is_locked: bool,
     /// See `packing.rs`.
     pub(super) reported_idle: Option<Time>,
+    /// Its id is a character's, so none of its text may outlast it.
+    pub(super) is_personal: bool,
 }
 
 impl<'a> Ctx<'a> {
@@ -239,7 +241,12 @@ impl<'a> Ctx<'a> {
                     Err(error) => self.fail(Mail { reply_to, fallback, ..Relay { name, code, body }.mail() }, &error),
                 }
             }
-            Order::Close { serial } if self.hosts(serial) => self.hosted_mut().phase = Phase::Closing,
+            Order::Close { serial, is_personal } if self.hosts(serial) => {
+                let hosted = self.hosted_mut();
+                hosted.phase = Phase::Closing;
+                // It may have opened before its template was known to be personal.
+                hosted.is_personal |= is_personal;
+            }
             Order::Lock { serial, is_locked } if self.hosts(serial) => self.hosted_mut().is_locked = is_locked,
             Order::Close { .. } | Order::Lock { .. } | Order::Record { .. } => {}
         }
@@ -256,9 +263,11 @@ impl<'a> Ctx<'a> {
         if let Ok(Order::Wake { info, luggage, .. }) = order {
             return self.wake(&info, luggage);
         }
-        let (Ok(Order::Open { info, parameters, requests }), Some(plan)) = (order, self.plan()) else { return };
+        let (Ok(Order::Open { info, parameters, requests, is_personal }), Some(plan)) = (order, self.plan()) else {
+            return;
+        };
         let (info, opened_at) = (InstanceInfo { state: InstanceState::Open, ..info }, self.now());
-        *self.hosted_mut() = Hosted { info, parameters: parameters.clone(), opened_at, ..Hosted::zero() };
+        *self.hosted_mut() = Hosted { info, parameters: parameters.clone(), opened_at, is_personal, ..Hosted::zero() };
         self.spawn_map_objects(None, |_, _, _| {});
         if let Err(error) = plan.opened.iter().try_for_each(|hook| self.receive_guarded(hook, &parameters)) {
             self.hosted_mut().phase = Phase::Closing;

@@ -12,6 +12,7 @@
 //! | `host.rs` | the life of an instance in its region |
 //! | `seats.rs` | requests to enter, until their characters have arrived |
 //! | `archive.rs` | what invariants can see of closed instances |
+//! | `export.rs` | a character's own instances in its export |
 //! | `visit.rs` | a character's way in and out |
 //! | `travel.rs` | further maps, which are persistent instances |
 //! | `journey.rs` | why a character is changing maps, and its arrival |
@@ -20,6 +21,7 @@
 pub(crate) mod archive;
 #[doc(hidden)]
 pub mod encoded;
+mod export;
 pub(crate) mod host;
 pub(crate) mod journey;
 pub(crate) mod map_changes;

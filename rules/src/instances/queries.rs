@@ -68,10 +68,7 @@ pub(super) fn register(app: &mut App) {
     app.built_in_command("instance.list", true, pass_on::<InstanceQuery, InstancePage>);
     app.open_to(Staff::Viewer, "instance.show").open_to(Staff::Viewer, "instance.list");
     app.track_all::<Registry>(|_| vec![String::new()]).services.built_in(close_personal);
-    app.on_character_export("instances", |cx, registry: &Registry, id| {
-        let instances = Vec::from_iter(personal(cx, registry, id)?.into_iter().map(|(_, info)| info));
-        Ok((!instances.is_empty()).then_some(Personal { instances }))
-    });
+    app.services.add_exporter(Registry::CODE, "instances", Box::new(super::export::export));
 }
 
 #[derive(Message)]
@@ -126,13 +123,8 @@ fn list_maps(cx: &mut ServiceCtx<'_>, registry: &mut Registry, Maps { after }: M
     Ok(MapPage { maps, next: (names.len() > MAPS_PER_PAGE).then(|| names[MAPS_PER_PAGE - 1].to_owned()) })
 }
 
-#[derive(Message)]
-struct Personal {
-    instances: Vec<InstanceInfo>,
-}
-
 /// The instances that belong to one character, such as its house.
-fn personal(cx: &ServiceCtx<'_>, registry: &Registry, id: CharacterId) -> Result<Vec<(Name, InstanceInfo)>> {
+pub(super) fn personal(cx: &ServiceCtx<'_>, registry: &Registry, id: CharacterId) -> Result<Vec<(Name, InstanceInfo)>> {
     let mut all = with_id(cx, &format!("character {id}"))?;
     if !registry.personal.is_empty() {
         let numbered = with_id(cx, &id.to_string())?;

@@ -21,7 +21,7 @@ use crate::delivery::{Carrier, Fallback};
 use crate::limits::{INSTANCE_WAIT, PARAMETERS_MAX_BYTES};
 use crate::service::mail::{Content, Letter, Mail, ReplyTo, check_key};
 use crate::service::{Catalogue, encode};
-use crate::{CharacterId, Error, Message, OrRefuse, Result, ServiceCtx, Time, To};
+use crate::{Change, CharacterId, Error, Message, OrRefuse, Result, ServiceCtx, Time, To};
 
 /// How often the registry asks again for more regions, and looks for instances that have waited too long.
 const TEND_EVERY: Duration = Duration::from_secs(1);
@@ -56,6 +56,12 @@ impl Registry {
     /// The instances that count towards the world's limit.
     pub(super) fn hosted(&self) -> u32 {
         self.open.saturating_sub(self.parking.stored)
+    }
+
+    fn is_personal(&self, cx: &ServiceCtx<'_>, info: &InstanceInfo) -> bool {
+        let is_marked = cx.rules.app.templates.named(&info.template).is_ok_and(|it| self.personal.contains(&it.0));
+        let number = info.id.strip_prefix("character ").or(is_marked.then_some(info.id.as_str()));
+        cx.in_force(Change::PersonalKeys) && number.is_some_and(|number| number.parse::<u64>().is_ok())
     }
 }
 
@@ -284,7 +290,7 @@ pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request:
     entry.requests.push(request);
     // The lowest numbers were placed one after the other, so they are spread evenly over the nodes.
     match registry.standbys.pop_first() {
-        Some(region) => open(cx, entry, region)?,
+        Some(region) => open(cx, registry, entry, region)?,
         None => {
             if entry.requests.len() == 1 {
                 registry.waiting += 1;
@@ -333,11 +339,12 @@ fn create(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: &Request) -
     Ok(Entry { info, opened_by, requests: Vec::new() })
 }
 
-fn open(cx: &mut ServiceCtx<'_>, mut entry: Entry, region: u32) -> Result {
+fn open(cx: &mut ServiceCtx<'_>, registry: &Registry, mut entry: Entry, region: u32) -> Result {
     (entry.info.region, entry.info.state) = (region, InstanceState::Opening);
     let requests = std::mem::take(&mut entry.requests);
     let parameters = requests.first().map(|first| first.parameters.clone()).unwrap_or_default();
-    order(cx, region, &Order::Open { info: entry.info.clone(), parameters, requests });
+    let is_personal = registry.is_personal(cx, &entry.info);
+    order(cx, region, &Order::Open { info: entry.info.clone(), parameters, requests, is_personal });
     store(cx, &entry)
 }
 
@@ -367,7 +374,8 @@ pub(super) fn despawn(
     let entry = need(cx, &name)?;
     remove(cx, registry, &entry, "the instance was despawned")?;
     if entry.info.state != InstanceState::Waiting {
-        parking::order(cx, registry, &entry.info, Order::Close { serial: entry.info.serial })?;
+        let is_personal = registry.is_personal(cx, &entry.info);
+        parking::order(cx, registry, &entry.info, Order::Close { serial: entry.info.serial, is_personal })?;
     }
     Ok(entry.info)
 }
@@ -429,7 +437,7 @@ fn hear(cx: &mut ServiceCtx<'_>, registry: &mut Registry, news: News) -> Result 
                     let entry = waiting(cx, wait)?;
                     registry.waiting -= 1;
                     cx.remove_row::<Wait>(entry.info.serial)?;
-                    open(cx, entry, region)?;
+                    open(cx, registry, entry, region)?;
                     // Planted: a region that is given to a waiting instance also stays a standby.
                     registry.standbys.extend(planted!("standby-given-twice").then_some(region));
                 }

@@ -332,6 +332,10 @@ impl Game for Rules {
         json.ok().map(|json| json.to_string())
     }
 
+    fn instance_json(&self, world: &World) -> Option<String> {
+        self.export_hosted(world).map(|json| json.to_string())
+    }
+
     fn restorable(&self, tag: u32) -> Restorable {
         crate::ctx::restore::restorable(&self.app, tag)
     }

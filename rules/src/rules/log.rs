@@ -10,8 +10,9 @@ use marchland_region_core::HANDLER_FAILED;
 
 use crate::{Entity, Error, Time};
 
-/// A system that fails does so twenty times a second for each entity.
-const REPEAT_AFTER: Duration = Duration::from_secs(10);
+/// A system that fails does so twenty times a second for each entity. `health` counts the logged failures, and
+/// reports a handler that has failed for this long.
+const REPEAT_AFTER: Duration = Duration::from_secs(5);
 
 thread_local! {
     static DETAILS: Cell<Option<(Error, String)>> = const { Cell::new(None) };

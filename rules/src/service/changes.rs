@@ -173,12 +173,14 @@ impl ServiceCtx<'_> {
         } else if name.is_none() {
             self.write(subscriptions_key(id), None);
         }
-        if name.is_none() && self.in_force(Change::PersonalKeys) {
-            self.erase_personal_keys(id)?;
-        }
+        let is_erased = name.is_none();
         let change = Bytes::from(encode(&CharacterChanged { id, name }));
         for to in keys.into_iter().filter(|_| !news.deleted && !news.undeleted) {
             self.post_always(&Mail::encoded(to, CharacterChanged::CODE, change.clone()));
+        }
+        // Last, so that the hooks still find the data.
+        if is_erased && self.in_force(Change::PersonalKeys) {
+            self.erase_personal_keys(id)?;
         }
         Ok(())
     }

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use super::mail::{Address, Mail};
 use super::personal::Position;
 use super::{Catalogue, ServiceCtx, encode, outside, to_json};
-use crate::{Bytes, Change, CharacterId, Message, Result};
+use crate::{Bytes, Change, CharacterId, Message, Result, Rules};
 
 /// The keys of one page share the reads of one handler.
 const PAGE_KEYS: usize = 8;
@@ -37,6 +37,27 @@ impl Catalogue {
     pub(crate) fn add_exporter(&mut self, service: u32, name: &'static str, run: Export) {
         self.exporters.push(Exporter { service, name, run });
     }
+}
+
+impl Rules {
+    pub(crate) fn exported_name(&self, code: u32) -> String {
+        let mut absent = self.inherited.shelved.iter().map(String::as_str).chain(self.app.retired.iter().copied());
+        let name = self.app.codes.get(&code).map(|ty| ty.name).or_else(|| absent.find(|it| crate::code_of(it) == code));
+        name.map_or_else(|| format!("type {code}"), str::to_owned)
+    }
+
+    /// A value whose type these rules lack, as after `publish --back`, is still the player's data.
+    pub(crate) fn exported_value(&self, code: u32, stored: &[u8]) -> Result<Json> {
+        if let Some(ty) = self.app.codes.get(&code) {
+            return ty.to_json(stored);
+        }
+        let hex = String::from_iter(stored.iter().flat_map(|byte| [byte >> 4, byte & 15]).map(hex_digit));
+        Ok(json!({ "hex": hex, "text": String::from_utf8_lossy(stored) }))
+    }
+}
+
+fn hex_digit(value: u8) -> char {
+    b"0123456789abcdef"[usize::from(value)].into()
 }
 
 /// The pages of the hooks come first, and then those of the [personal keys](super::personal).

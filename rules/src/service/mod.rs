@@ -175,6 +175,8 @@ pub(crate) struct Catalogue {
     pub(crate) reads: BTreeSet<&'static str>,
     pub(crate) staff: BTreeMap<&'static str, Staff>,
     pub(crate) tracking_all: BTreeMap<u32, KeyNames>,
+    /// The services whose personal keys only their hooks export and erase.
+    pub(crate) custom_privacy: BTreeSet<u32>,
     exporters: Vec<export::Exporter>,
     pub(crate) events_kept: Option<u64>,
     pub(crate) tasks: Vec<(String, TaskBody)>,

@@ -1,4 +1,6 @@
-//! Exports and erases what a game's services store under a character's id, unless they have hooks of their own.
+//! Exports and erases what a game's services store under a character's id.
+//!
+//! Hooks do not replace this, because a key can have both its owner's data and that of guests.
 //!
 //! A key is text, so `7` alone could be a guild's number. A service is therefore marked, in every group, when the rules
 //! first give it a [`CharacterId`] as a key. The mark is for the whole service, which also covers the keys that were
@@ -15,7 +17,7 @@ use marchland_region_core::service::{Query, Space};
 use serde_json::{Value as Json, json};
 
 use super::mail::{Address, Mail};
-use super::{Catalogue, CharacterChanged, CharacterEvent, ServiceCtx, decode, encode, to_json};
+use super::{Catalogue, ServiceCtx, decode, encode, to_json};
 use crate::goods::slots::Slot;
 use crate::limits::{ROWS_READ_MAX, SERVICE_SENDS_MAX};
 use crate::{Bytes, Change, CharacterId, Error, Message, Result, Rules, Schedule};
@@ -89,9 +91,6 @@ pub(super) fn register(catalogue: &mut Catalogue) {
 
 fn mark(cx: &mut ServiceCtx<'_>, personal: &mut Personal, Mark { service }: Mark) -> Result {
     cx.write(mark_of(service), Some(MARKED));
-    if cx.services_with_hooks().contains(&service) {
-        return Ok(());
-    }
     forget_erased(cx, personal, ForgetErased { service, from: Bytes::new() })
 }
 
@@ -139,6 +138,10 @@ impl ServiceCtx<'_> {
         if !self.is_personal.get() || !self.rules.takes_personal_keys(service, self.behaviour()) {
             return;
         }
+        // Without a mark, rules that lack the service do not erase its keys either.
+        if self.rules.app.services.custom_privacy.contains(&service) {
+            return;
+        }
         if let Ok(Some(_)) = self.record(&mark_of(service)) {
             return;
         }
@@ -157,15 +160,12 @@ impl ServiceCtx<'_> {
         looked_up.into_iter().filter_map(Result::transpose).collect()
     }
 
-    fn services_with_hooks(&self) -> BTreeSet<u32> {
-        &self.watchers::<CharacterEvent>() | &self.watchers::<CharacterChanged>()
-    }
-
     /// The character's keys in this group, ordered by service. Some may store nothing.
     fn personal_keys(&self, id: CharacterId) -> Result<Vec<Address>> {
         let marks = self.read(Query::Range(mark_of(0), mark_of(u32::MAX), SERVICE_SENDS_MAX))?;
         let services = marks.iter().filter_map(|(mark, _)| mark.last_chunk().copied().map(u32::from_be_bytes));
         let own = GroupId::service(self.conditions.world, self.conditions.group);
+        let services = services.filter(|service| !self.rules.app.services.custom_privacy.contains(service));
         let keys = services.map(|service| Address { service, key: id.to_string() });
         Ok(keys.filter(|key| self.group_of(key.hash()) == own).collect())
     }
@@ -179,9 +179,7 @@ impl ServiceCtx<'_> {
 
     /// Returns whether the character can have any keys here.
     fn sweep(&mut self, id: CharacterId) -> Result<bool> {
-        let hooked = self.services_with_hooks();
-        let mut keys = self.personal_keys(id)?;
-        keys.retain(|key| !hooked.contains(&key.service));
+        let keys = self.personal_keys(id)?;
         keys.iter().for_each(|key| self.post_forget(key));
         Ok(!keys.is_empty())
     }
@@ -221,18 +219,16 @@ impl ServiceCtx<'_> {
 
     /// One page of an export, and the start of the next. A page has a key's state, or some of its rows.
     pub(super) fn export_personal(&self, id: CharacterId, from: &Position) -> Result<(Vec<Json>, Option<Position>)> {
-        let exporters = &self.rules.app.services.exporters;
-        let is_wanted = |service| service >= from.service && exporters.iter().all(|it| it.service != service);
-        let mut keys = self.personal_keys(id)?.into_iter().filter(|key| is_wanted(key.service));
-        // The rules cannot read a type that a patch has removed.
-        let Some((key, state)) = keys.find_map(|key| self.rules.app.codes.get(&key.service).map(|ty| (key, ty))) else {
+        let Some(key) = self.personal_keys(id)?.into_iter().find(|key| key.service >= from.service) else {
             return Ok((Vec::new(), None));
         };
+        let service = self.rules.exported_name(key.service);
         let Range { start, end } = records_of(Space::Row, &key);
         let at = |row: &[u8]| Some(Position { service: key.service, row: row.to_vec() });
         if key.service != from.service || from.row.is_empty() {
-            let data = self.record(&key.state_key())?.map(|stored| state.to_json(&stored)).transpose()?;
-            let part = data.map(|data| json!({ "service": state.name, "key": key.key, "data": data }));
+            let stored = self.record(&key.state_key())?;
+            let data = stored.map(|stored| self.rules.exported_value(key.service, &stored)).transpose()?;
+            let part = data.map(|data| json!({ "service": service, "key": key.key, "data": data }));
             return Ok((Vec::from_iter(part), at(&start)));
         }
         let rows = self.read(Query::Range(start.max(from.row.clone().into()), end, ROWS_READ_MAX))?;
@@ -243,12 +239,15 @@ impl ServiceCtx<'_> {
             }
             bytes += stored.len();
             let code = Address::split_row(row).map_or(0, |(_, code, _)| code);
-            let (name, data) = match self.rules.app.codes.get(&code) {
-                _ if code == Slot::CODE => ("slot", to_json::<Slot>(stored)?),
-                Some(ty) => (ty.name, ty.to_json(stored)?),
-                None => continue,
+            let (name, data) = if code == Slot::CODE {
+                ("slot".to_owned(), to_json::<Slot>(stored)?)
+            } else if self.rules.app.services.rows.contains(&code) && !self.rules.app.codes.contains_key(&code) {
+                // The framework's own bookkeeping.
+                continue;
+            } else {
+                (self.rules.exported_name(code), self.rules.exported_value(code, stored)?)
             };
-            parts.push(json!({ "service": state.name, "key": key.key, "row": name, "data": data }));
+            parts.push(json!({ "service": service, "key": key.key, "row": name, "data": data }));
         }
         Ok((parts, key.service.checked_add(1).map(|service| Position { service, row: Vec::new() })))
     }

@@ -221,6 +221,10 @@ impl ServiceCtx<'_> {
         });
         result.unwrap_or_else(|error| {
             self.out = Output::default();
+            // Even a refusal fails the whole export, and only a change of the rules can fix that.
+            if matches!(request.what, Some(What::Export(_))) && !self.is_missing_reads() {
+                self.rules.log.fault("a character's export", &error, self.now());
+            }
             let outcome = match error {
                 Error::Congested => ServiceOutcome::Busy,
                 Error::Malformed(_) | Error::Limit { .. } | Error::Refused(_) | Error::Invalid(_) => {

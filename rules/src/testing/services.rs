@@ -242,6 +242,13 @@ impl TestWorld {
                 next = page["next"].as_str().map(str::to_owned);
             }
         }
+        let hosted = parts.iter_mut().filter_map(|part| part.pointer_mut("/data/instances")?.as_array_mut()).flatten();
+        for instance in hosted.filter(|instance| instance.get("content") == Some(&Json::Null)) {
+            let mut all = self.country.regions().filter_map(|region| self.rules.export_hosted(region.world()));
+            if let Some(mut found) = all.find(|found| found["serial"] == instance["serial"]) {
+                instance["content"] = found["content"].take();
+            }
+        }
         parts
     }
 

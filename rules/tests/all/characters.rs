@@ -62,3 +62,37 @@ fn every_key_that_tracks_a_character_hears_of_it_in_order_and_is_exported() {
     assert!(!world.services_contain("Ada") && !world.services_contain("Eva"));
     assert_eq!(world.kept().len(), 1);
 }
+
+#[derive(Message, Default)]
+struct Motto {
+    text: String,
+}
+
+fn write_motto(_: &mut ServiceCtx, motto: &mut Motto, new: Motto) -> Result {
+    *motto = new;
+    Ok(())
+}
+
+#[test]
+fn an_export_has_the_keys_of_a_service_from_which_the_world_has_gone_back() {
+    let first = |app: &mut App| _ = app.plugin(base).services();
+    let mut world = TestWorld::new(first);
+    world.publish(move |app: &mut App| _ = app.plugin(first).serve(write_motto)).unwrap();
+    let ada = world.join("Ada");
+    let id = world.character_id(ada);
+    world.run(ada, move |ctx| ctx.send(To::key(write_motto, id), Motto { text: "Elm".into() })).unwrap();
+    world.advance(Duration::from_secs(1));
+    world.go_back(first).unwrap();
+    let data = json!({ "hex": "0a03456c6d", "text": "\n\u{3}Elm" });
+    assert_eq!(world.export(ada), [json!({ "service": "Motto", "key": id.to_string(), "data": data })]);
+}
+
+#[test]
+fn a_failed_export_is_logged_as_a_failed_handler() {
+    let mut world = TestWorld::new(|app: &mut App| {
+        app.plugin(base).on_character_export("signs", |_, _: &Sign, _| None::<Option<Sign>>.or_refuse("no sign"));
+    });
+    let ada = world.join("Ada");
+    crate::panic_of(|| drop(world.export(ada)));
+    assert_contains(crate::panic_of(|| world.advance(Duration::from_secs(1))), "a character's export failed");
+}

@@ -289,6 +289,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.component_json(tag, bytes)
     }
 
+    fn instance_json(&self, world: &World) -> Option<String> {
+        self.game.instance_json(world)
+    }
+
     fn way_out(&self, ctx: &mut Context<'_, Self>, at: [f32; 3]) -> [f32; 3] {
         self.game.way_out(&mut ctx.lend(), at)
     }

@@ -9,6 +9,7 @@ use crate::game::Game;
 use crate::record::Record;
 use crate::step::Reuse;
 use crate::timer::Timer;
+use crate::world::World;
 
 const FORMAT: u8 = 1;
 /// Also has [`Packed::downtime_ms`]. Logs of behaviour 6 must replay to the same bytes, so 0 is stored in format 1.
@@ -85,11 +86,11 @@ impl Packed {
     }
 }
 
-impl<G: Game> Context<'_, G> {
+impl World {
     /// A copy of all that [`Context::end_instance`] would remove.
     #[must_use]
     pub fn pack_instance(&self) -> Packed {
-        let state = &self.world.state;
+        let state = &self.state;
         let now_ms = self.now_ms();
         let others = self.entities().filter(|view| view.identity.character.is_none());
         let resources = state.components.resources.iter().filter(|(tag, _)| !state.components.lasting.contains(tag));
@@ -101,12 +102,14 @@ impl<G: Game> Context<'_, G> {
         Packed {
             now_ms,
             downtime_ms: self.downtime_ms(),
-            entities: others.filter_map(|view| Record::of(self.world, view.slot, false)).collect(),
+            entities: others.filter_map(|view| Record::of(self, view.slot, false)).collect(),
             resources: resources.collect(),
             timers: timers.map(|(id, timer)| (id.due_ms.saturating_sub(now_ms), *timer)).collect(),
         }
     }
+}
 
+impl<G: Game> Context<'_, G> {
     /// Like [`Context::end_instance`], but the goods count as sent away instead of destroyed.
     pub fn park_instance(&mut self) {
         self.outputs.reuse = Some(Reuse::Park);

@@ -1,8 +1,8 @@
 //! Services: state that belongs to a key instead of a region. A service is named by the class of its state.
 
-use marchland::dynamic::{Encoded, Key};
+use marchland::dynamic::{Encoded, Key, TypeInfo};
 use marchland::goods::{Goods, Place};
-use marchland::{Change, Character, CharacterId, Entity, Error, RowKey, Schedule, ServiceCtx};
+use marchland::{Change, Character, CharacterEvent, CharacterId, Entity, Error, RowKey, Schedule, ServiceCtx};
 use marchland_gdscript::Value;
 use marchland_gdscript::limits::STEPS_MAX;
 
@@ -82,8 +82,11 @@ impl<'w> Env<'_, '_, 'w> {
             super::calls::check_request(&message)?;
             app.endpoint_of(name, state.ty.code, [message.ty.clone(), reply.class.ty.clone()]);
         }
+        // The framework serves this type too, and its class describes the variants of `Fate` as optional fields.
+        let event = TypeInfo::of::<CharacterEvent>();
+        let served = if message.ty.code == event.code { event } else { message.ty.clone() };
         self.add(handler, |app, handler| {
-            app.serve_encoded([&state.ty.clone(), &message.ty.clone()], move |cx, body| {
+            app.serve_encoded([&state.ty.clone(), &served], move |cx, body| {
                 cx.with_encoded_state(&default, |cx, stored| {
                     handler.run(Scope::Service(cx), |e| {
                         let object = e.decode(&state.layout, stored)?;
@@ -130,6 +133,8 @@ pub(super) const APP: &[Function] = functions! {
             })
         }))?;
     }
+    /// Leaves the export and erasure of a service's personal keys to its hooks.
+    fn custom_privacy(e, service: MessageClass) { e.app()?.custom_privacy_of(&service.ty); }
 };
 
 pub(super) const CTX: &[Function] = functions! {

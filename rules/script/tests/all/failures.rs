@@ -174,3 +174,21 @@ func filter(ctx: Ctx, who: Entity) -> void:
     }
     assert_eq!(world.act(ada, "look", ()).unwrap_err(), "the script has exceeded a limit");
 }
+
+#[test]
+fn a_script_hears_erasures() {
+    let script = "class Book extends Message: pass
+func plugin(app: App) -> void:
+	app.serve(changed).custom_privacy(Book)
+func changed(_cx: ServiceCtx, _book: Book, event: Marchland.CharacterEvent) -> void:
+	print('erased ', event.fate.erased != null, ' renamed ', event.fate.renamed != null)
+func test_erasure(world: TestWorld) -> void:
+	var ada := world.join('Ada')
+	world.leave(ada)
+	world.erase(ada)
+	world.advance(1.0)";
+    let mut tests = Tests::new(&pack(script)).unwrap();
+    let outcome = tests.run(&tests.list()[0]);
+    assert_eq!(outcome.failure, None);
+    assert!(outcome.printed.iter().any(|line| line == "erased true renamed false"), "{:?}", outcome.printed);
+}
