@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use marchland_accounts::without_addresses;
 use marchland_types::limits::{ORDER_TEXT_MAX_BYTES, TYPED_NAME_MAX_BYTES};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
@@ -31,17 +32,25 @@ impl<'a> Mentions<'a> {
 
     /// As much of a text as a record may hold, with ids for names.
     pub(crate) async fn text(&self, text: &str) -> String {
+        self.checked(text).await.unwrap_or_else(|| UNCHECKED.to_owned())
+    }
+
+    /// The same for the reason of an operation on the cluster. Those matter most during an outage, so the text is kept
+    /// even if names cannot be looked up.
+    pub(crate) async fn reason(&self, text: &str) -> String {
+        self.checked(text).await.unwrap_or_else(|| recordable(&without_addresses(text)))
+    }
+
+    async fn checked(&self, text: &str) -> Option<String> {
         let mut text = text.replace(char::is_control, " ");
         // A name or an address that crosses the limit must still be recognised.
         text.truncate(text.floor_char_boundary(2 * ORDER_TEXT_MAX_BYTES));
         if !text.contains(char::is_alphabetic) {
-            return recordable(&text);
+            return Some(recordable(&without_addresses(&text)));
         }
-        let Some(api) = self.backend.accounts() else { return UNCHECKED.to_owned() };
-        match timeout_at(self.end, api.without_names(&text)).await {
-            Ok(Ok(text)) => recordable(&text),
-            Ok(Err(_)) | Err(_) => UNCHECKED.to_owned(),
-        }
+        let api = self.backend.accounts()?;
+        let replaced = timeout_at(self.end, api.without_names(&text)).await.ok()?.ok()?;
+        Some(recordable(&replaced))
     }
 
     /// The target of a command for a character. An unknown name may be that of an erased one.
@@ -101,7 +110,7 @@ impl<'a> Mentions<'a> {
                     }
                     out.push('}');
                 }
-                Value::Null | Value::Bool(_) | Value::Number(_) => *out += &json.to_string(),
+                Value::Null | Value::Bool(_) | Value::Number(_) => *out += &without_addresses(&json.to_string()),
             }
         }
         .boxed()

@@ -10,6 +10,7 @@ use marchland_types::WorldId;
 
 use crate::AdminBackend;
 use crate::audit::{self, NODE_KEY};
+use crate::mentions::Mentions;
 use crate::operations::describe;
 
 /// The holder of a certificate with the role `admin`, `game-master` or `viewer`.
@@ -68,6 +69,10 @@ impl Operator {
     pub(crate) async fn operate(&self, backend: &dyn AdminBackend, mut request: OperateRequest) -> OperateReply {
         if let Some(What::Order(order) | What::DryRun(order)) = &mut request.what {
             (order.actor, order.by_balancer) = (self.name.clone(), false);
+            // The directory refuses any other reason, and tells the operator why.
+            if order.reason == audit::recordable(&order.reason) {
+                order.reason = Mentions::new(backend).reason(&order.reason).await;
+            }
         }
         let order = match request.what {
             Some(What::Order(ref order)) => order,

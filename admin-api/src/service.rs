@@ -29,6 +29,7 @@ use tonic::{Request, Response, Status};
 use crate::audit::{Audit, REASON_HEADER, record_of, record_of_map};
 use crate::call::node;
 use crate::map::{MAP_REGIONS_MAX, RegionGround, WorldMap};
+use crate::mentions::Mentions;
 use crate::operator::Operator;
 use crate::service_call::{Recorded, ServiceCaller};
 use crate::verify::inspect_pages;
@@ -279,6 +280,7 @@ impl Admin for AdminService {
             }));
         }
         self.change(|backend, audit| async move {
+            let why = Mentions::new(&*backend).reason(&why).await;
             let look = OperateRequest { what: Some(Ask::Look(LookRequest { local: true, positions: false })) };
             let before = backend.operate(look).await.world.unwrap_or_default().regions;
             let before: Vec<_> = before.iter().flat_map(|region| &region.ground).map(RegionGround::from).collect();
@@ -307,6 +309,7 @@ impl Admin for AdminService {
         let (why, request) = (reason_of(&request), request.into_inner());
         let (group, rules, only_tries) = (GroupId(request.group), request.rules, request.only_tries);
         self.change(|backend, audit| async move {
+            let why = Mentions::new(&*backend).reason(&why).await;
             let StatusReply { groups: mut old, wall_ms, .. } = backend.status().await;
             old.retain(|it| {
                 it.rules.is_some() && (it.rules != rules || (1..request.behaviour).contains(&it.behaviour))
@@ -370,9 +373,13 @@ impl Admin for AdminService {
 
     async fn skip_entry(&self, request: Request<SkipEntryRequest>) -> Result<Response<SkipEntryReply>, Status> {
         let operator = self.commander(&request, "skipping an entry")?;
-        let SkipEntryRequest { group, index, reason } = request.into_inner();
+        let SkipEntryRequest { group, index, mut reason } = request.into_inner();
         let group = GroupId(group);
         self.change(|backend, audit| async move {
+            // A longer one is refused.
+            if reason.len() <= marchland_types::limits::ORDER_TEXT_MAX_BYTES {
+                reason = Mentions::new(&*backend).reason(&reason).await;
+            }
             let began_ms = backend.status().await.wall_ms;
             let reply = backend.skip_entry(group, LogIndex(index), &reason, operator.name()).await;
             tracing::warn!(

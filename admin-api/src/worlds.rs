@@ -13,6 +13,7 @@ use marchland_types::WorldId;
 use crate::AdminBackend;
 use crate::audit::{Audit, call_key, record_of, recordable};
 use crate::client::AdminCluster;
+use crate::mentions::Mentions;
 use crate::operations::State;
 use crate::operations::{self, OperateError};
 use crate::operator::Operator;
@@ -64,6 +65,7 @@ async fn serve(
         Change::Remove(world) => api.remove_world(world).await,
         Change::Maintenance(notice) => api.set_maintenance(id, &notice).await,
     };
+    let reason = Mentions::new(&**backend).reason(&reason).await;
     let refusal = result.as_ref().err();
     tracing::warn!(%operator, why = reason, said = refusal.map(|refusal| &refusal.error), "audit: {command}");
     // What is unavailable may still take effect.

@@ -261,6 +261,8 @@ pub async fn audit(scene: &Scene) -> anyhow::Result<Outcome> {
         "service call goods.queued --on Zenobia".to_owned(),
         "player announce Zenobia-has-won".to_owned(),
         "player mute Zenobia --for 1h --reason z@example.com".to_owned(),
+        "player ban Zenobia --for 1h --reason Zenobia,76561198000000022".to_owned(),
+        "balancer pause 1m --reason for-Zenobia".to_owned(),
     ];
     for command in commands {
         desk.run(&format!("admin --ready-file READY {command}")).await?;
@@ -268,6 +270,8 @@ pub async fn audit(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.refuses("player erase Zenobia --confirm zed77", "nothing was erased").await?;
     desk.admin(&format!("player erase Zenobia --confirm {account}")).await?;
     desk.refuses("player show Zenobia", "no such").await?;
+    let ban = desk.admin(&format!("player show --account {account}")).await?["ban"].to_string();
+    ensure!(ban.contains("erased with the account"), "{ban}");
     desk.fails(r#"admin --ready-file READY service call chat.mute {"minutes":1} --character Zenobia"#, "no character")
         .await?;
 
@@ -280,7 +284,7 @@ pub async fn audit(scene: &Scene) -> anyhow::Result<Outcome> {
     let lines = Vec::from_iter(log.lines().filter(|line| line.contains("audit:"))).join("\n");
     ensure!(lines.contains("audit: service call") && lines.contains("audit: call"), "{lines}");
     let all = format!("{records}\n{lines}").to_lowercase().replace("zenobian", "");
-    ensure!(["zenobia", "zed77", "example.com", "palmyra"].iter().all(|name| !all.contains(name)), "{all}");
+    ensure!(["zenobia", "zed77", "example.com", "palmyra", "7656119"].iter().all(|name| !all.contains(name)), "{all}");
     cluster.stop_all().await?;
     Ok(Outcome::Shown("records and log lines have ids for names".into()))
 }
