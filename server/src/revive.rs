@@ -114,6 +114,11 @@ fn restore_backup(
              with `init --published`, or set `published = true` in [world] on every node"
         );
     }
+    if let Some(config) = &config
+        && !args.check
+    {
+        args.choices.check_intent(config, &backup)?;
+    }
     let serve = |world: &WorldConfig| revival::game_of_backup(serve(world)?, (shelf, &backup));
     let mut plan = match args.config.as_deref().zip(config.as_ref()) {
         Some(node) => args.choices.plan(node, shelf, (number, &backup))?,

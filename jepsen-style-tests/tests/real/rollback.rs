@@ -1,6 +1,6 @@
 //! A world goes back to an early backup, then too far, and then forward again.
 //!
-//! Players who were erased, banned or muted since then stay so, and a new password stays.
+//! Players who were erased, banned, muted, renamed or taken off the staff since then stay so, and a new password stays.
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::Cluster;
@@ -24,6 +24,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
     let staying = account(&cluster, "sign-in", "Staying").await?;
     staying.does("POST /account/delete", json!({ "password": PASSWORD })).await?;
+    desk.admin("player staff Robbed").await?;
+    account(&cluster, "sign-up", "Rude").await?.enter("Rude").await??;
     desk.admin("backup --out ~/backups").await?;
 
     staying.does("POST /account/undelete", json!(null)).await?;
@@ -35,6 +37,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     desk.admin(&format!("player erase Erased --confirm {}", shown["account"].as_str().context("no account")?)).await?;
     desk.admin("player ban Banned --for 1d --reason cheating").await?;
     desk.admin("player mute Robbed --for forever --reason threats").await?;
+    desk.admin("player staff Robbed --revoke").await?;
+    desk.admin("player rename Rude --to Polite").await?;
     let robbed = account(&cluster, "sign-in", "Robbed").await?;
     robbed.does("POST /password", json!({ "password": PASSWORD, "new_password": NEW_PASSWORD })).await?;
     account(&cluster, "sign-up", "Newcomer").await?.enter("Newcomer").await??;
@@ -58,6 +62,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         ensure!(account(&cluster, "sign-in", "Robbed").await.is_err(), "the stolen password works again");
         let robbed = Patron::at(&cluster, 1)?.by("POST /sign-in", credentials("Robbed", NEW_PASSWORD)).await?;
         ensure!(robbed.get("/characters").await?["mute"]["reason"] == "threats", "the mute is gone");
+        ensure!(desk.admin("player show Robbed").await?["staff"] == false, "the revoked staff access is back");
+        desk.admin("player show Polite").await.context("the replaced name is back")?;
+        let audited = desk.admin("operation list --count 50").await?.to_string();
+        ensure!(audited.contains("player ban"), "the ban has no audit record: {audited}");
         // This also verifies the world, and that the directory's hash matches its records.
         desk.admin("backup --out ~/backups").await?;
     }

@@ -11,8 +11,10 @@ use bytes::Bytes;
 use marchland_accounts::DELETED_HANDLE;
 use marchland_admin::backup::{Manifest, Shelf};
 use marchland_proto::storage::character_order::What;
+use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{
-    CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryCounters, RecordPage, Sanction, StoredAccount,
+    CharacterName, CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryCounters, DirectoryOperations,
+    Operation, RecordPage, Sanction, StoredAccount,
 };
 use marchland_router_core::{Key, record_hash};
 use marchland_storage::keyed::{Batch, KeyedNode, KeyedStore};
@@ -65,6 +67,12 @@ pub struct LaterChanges {
     pub mutes: Sanctions,
     /// The records of service groups that repeat the changes of `chat.mute`, by account.
     pub chat_mutes: BTreeMap<String, Vec<(GroupId, Bytes, Bytes)>>,
+    /// The accounts that have lost their staff access. A later grant is not repeated, because losing one is safe.
+    pub revoked_staff: BTreeSet<String>,
+    /// The characters that a game master has renamed, as the later backup has them, in the order of the renames.
+    pub renamed: Vec<DirectoryCharacter>,
+    /// The later records of the audit log.
+    audited: Vec<Operation>,
     /// The accounts of any kind that were erased with all of their characters.
     erased_owners: BTreeSet<String>,
     /// The accounts that have a session in the earlier backup, which could be resumed.
@@ -86,14 +94,27 @@ impl LaterChanges {
         let mut known = BTreeSet::new();
         let mut live = BTreeSet::new();
         let mut erased = BTreeSet::new();
+        let mut staff = BTreeSet::new();
+        let mut named_by_staff = BTreeMap::new();
         for (index, backup) in later.iter().enumerate() {
             read_directory(shelf, backup, &mut |record| match record {
                 Record::Character(it) if !known.insert(it.character) => {}
                 Record::Character(it) if it.erased_index != 0 => _ = erased.insert(it.character),
-                // Each restore has carried all sanctions over, and has reported its own losses.
-                Record::Character(_) | Record::Account(..) if index > 0 => {}
-                Record::Character(it) => _ = live.insert(it.character),
+                Record::Character(it) => {
+                    // Each restore has reported its own losses.
+                    if index == 0 {
+                        live.insert(it.character);
+                    }
+                    if it.name_locked_until_ms != 0 {
+                        named_by_staff.insert(it.character, *it);
+                    }
+                }
+                // Each restore has carried all sanctions over.
+                Record::Account(..) if index > 0 => {}
                 Record::Account(owner, it) => {
+                    if it.staff {
+                        staff.insert(owner.clone());
+                    }
                     changes.bans.extend(it.ban.map(|ban| (owner.clone(), Some(ban))));
                     changes.mutes.extend(it.mute.map(|mute| (owner, Some(mute))));
                 }
@@ -105,6 +126,12 @@ impl LaterChanges {
                 if it.present {
                     changes.online.insert(it.account.clone());
                 }
+                if let Some(later) = named_by_staff.remove(&it.character)
+                    && later.name_locked_until_ms != it.name_locked_until_ms
+                    && later.name != it.name
+                {
+                    changes.renamed.push(later);
+                }
                 if it.erased_index == 0 && erased.contains(&it.character) {
                     changes.erased_owners.insert(it.account.clone());
                     changes.characters.push(*it);
@@ -113,6 +140,9 @@ impl LaterChanges {
             Record::Account(owner, it) => {
                 subtract(&mut changes.bans, &owner, it.ban);
                 subtract(&mut changes.mutes, &owner, it.mute);
+                if it.staff && !staff.contains(&owner) {
+                    changes.revoked_staff.insert(owner);
+                }
             }
         })?;
         if !changes.erased_owners.is_empty() {
@@ -135,6 +165,8 @@ impl LaterChanges {
         }
         // An erasure has removed these, and no game master has lifted them.
         changes.mutes.retain(|owner, _| !changes.erased_owners.contains(owner));
+        changes.renamed.sort_by_key(|character| character.name_locked_until_ms);
+        changes.audited = audited_between(shelf, earlier, newest)?;
         changes.new_characters = live.len();
         Ok(changes)
     }
@@ -189,7 +221,7 @@ impl LaterChanges {
     pub fn read_services(
         shelf: &Shelf,
         backup: &Manifest,
-        visit: &mut dyn FnMut(GroupId, &[u8], &[u8]),
+        visit: &mut impl FnMut(GroupId, &[u8], &[u8]),
     ) -> anyhow::Result<()> {
         for group in backup.groups.iter().filter(|group| group.id().kind() == Some(GroupKind::Service)) {
             for page in shelf.pages(group) {
@@ -278,6 +310,17 @@ impl LaterChanges {
             let (key, record) = account(owner).await?;
             replace(directory, &key, DirectoryAccount { mute: mute.clone(), ..record }.encode_to_vec()).await?;
         }
+        for owner in &self.revoked_staff {
+            let (key, record) = account(owner).await?;
+            replace(directory, &key, DirectoryAccount { staff: false, ..record }.encode_to_vec()).await?;
+        }
+        for operation in &self.audited {
+            replace(directory, &Key::Operation(operation.id), operation.encode_to_vec()).await?;
+        }
+        if let Some(last_id) = self.audited.iter().map(|operation| operation.id).max() {
+            let all = DirectoryOperations::decode(directory.get(&Key::Operations.encode()).await?.unwrap_or_default())?;
+            replace(directory, &Key::Operations, DirectoryOperations { last_id, ..all }.encode_to_vec()).await?;
+        }
         for character in &self.characters {
             let id = CharacterId(character.character);
             let (key, mut owner) = account(&character.account).await?;
@@ -294,16 +337,52 @@ impl LaterChanges {
         let mute = |owner| Some((owner, What::Mute(self.mutes.get(owner)?.clone().unwrap_or_default())));
         let mutes = self.online.iter().filter_map(mute);
         let erasures = self.erased_owners.iter().map(|owner| (owner, What::EraseAll(true)));
-        // The directory skips an order that it has seen, as after an earlier restore.
-        let request_id = counters(directory).await?.state_hash;
-        let order = |(number, (owner, what)): (usize, (&String, _))| CharacterOrder {
-            request_id: request_id.wrapping_add(number as u64),
+        let order = |(owner, what): (&String, _)| CharacterOrder {
             account: owner.clone(),
             what: Some(what),
             ..CharacterOrder::default()
         };
-        Ok(bans.chain(mutes).chain(erasures).enumerate().map(order).collect())
+        let mut orders = Vec::from_iter(bans.chain(mutes).chain(erasures).map(order));
+        // Only an order also updates the index of names, and tells the services. An erasure may have freed the name.
+        for DirectoryCharacter { character, account, name, folded_name, skeletons, .. } in self.renamed.clone() {
+            let what = Some(What::Rename(CharacterName { name, folded_name, skeletons, options: String::new() }));
+            orders.push(CharacterOrder { account, character, what, ..CharacterOrder::default() });
+        }
+        // The directory skips an order that it has seen, as after an earlier restore.
+        let request_id = counters(directory).await?.state_hash;
+        for (number, order) in orders.iter_mut().enumerate() {
+            order.request_id = request_id.wrapping_add(number as u64);
+        }
+        Ok(orders)
     }
+}
+
+/// The records of direct changes that only the later backup has. An audit log must also show what was undone.
+fn audited_between(shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyhow::Result<Vec<Operation>> {
+    let mut last_id = 0;
+    read_records(shelf, earlier, &mut |key, value| {
+        if key == Key::Operations {
+            last_id = DirectoryOperations::decode(value)?.last_id;
+        }
+        Ok(())
+    })?;
+    let mut audited = Vec::new();
+    read_records(shelf, later, &mut |key, value| {
+        if !matches!(key, Key::Operation(id) if id > last_id) {
+            return Ok(());
+        }
+        let mut operation = Operation::decode(value)?;
+        if let Some(order) = &mut operation.order
+            && matches!(order.change, Some(Change::Direct(_)))
+        {
+            // The change may be lost, so its key must not suppress a repetition.
+            order.key.clear();
+            operation.note = "a restore went back to before this".into();
+            audited.push(operation);
+        }
+        Ok(())
+    })?;
+    Ok(audited)
 }
 
 async fn counters(store: &impl KeyedStore) -> anyhow::Result<DirectoryCounters> {
@@ -328,14 +407,28 @@ enum Record {
 }
 
 fn read_directory(shelf: &Shelf, backup: &Manifest, visit: &mut dyn FnMut(Record)) -> anyhow::Result<()> {
+    read_records(shelf, backup, &mut |key, value| {
+        if let Key::Character(_) = key {
+            visit(Record::Character(Message::decode(value)?));
+        } else if let Key::Account(owner) = key {
+            visit(Record::Account(owner, Message::decode(value)?));
+        }
+        Ok(())
+    })
+}
+
+/// Visits all records of the directory.
+fn read_records(
+    shelf: &Shelf,
+    backup: &Manifest,
+    visit: &mut dyn FnMut(Key, Bytes) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
     let directory = backup.groups.iter().find(|group| group.id().kind() == Some(GroupKind::Directory));
     for page in shelf.pages(directory.context("the backup has no directory")?) {
         let page = RecordPage::decode(page?)?;
         for (key, value) in page.keys.iter().zip(page.values) {
-            match Key::decode(key) {
-                Ok(Key::Character(_)) => visit(Record::Character(Message::decode(value)?)),
-                Ok(Key::Account(owner)) => visit(Record::Account(owner, Message::decode(value)?)),
-                Ok(_) | Err(_) => {}
+            if let Ok(key) = Key::decode(key) {
+                visit(key, value)?;
             }
         }
     }

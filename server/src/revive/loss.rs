@@ -13,7 +13,7 @@ pub(super) struct Undo {
     /// Bring back the players who were erased after the backup, for example by an intruder.
     #[arg(long)]
     undo_erasures: bool,
-    /// Restore the bans and mutes as they were at the backup, instead of keeping later ones.
+    /// Restore bans, mutes, staff access and the names that game masters have replaced, as they were at the backup.
     #[arg(long)]
     undo_bans: bool,
     /// The same for passwords, usernames and links to Steam. A password that was stolen then works again.
@@ -41,6 +41,9 @@ pub(super) struct Loss {
     deletions: usize,
     bans: usize,
     mutes: usize,
+    revoked_staff: usize,
+    /// By game masters.
+    renames: usize,
     /// Accounts with another password, username or link to Steam.
     passwords: usize,
     #[serde(flatten)]
@@ -102,6 +105,8 @@ impl Undo {
             deletions: changes.accounts.iter().filter(|account| !account.body.is_empty()).count(),
             bans: changes.bans.len(),
             mutes: changes.count_mutes(),
+            revoked_staff: changes.revoked_staff.len(),
+            renames: changes.renamed.len(),
             passwords: changes.credentials.count(),
             undo: self,
         };
@@ -112,6 +117,8 @@ impl Undo {
             changes.bans.clear();
             changes.mutes.clear();
             changes.chat_mutes.clear();
+            changes.revoked_staff.clear();
+            changes.renamed.clear();
         }
         if self.undo_passwords {
             changes.credentials = Credentials::default();
@@ -191,6 +198,8 @@ impl fmt::Display for Loss {
             ("Deletions requested or withdrawn since", self.deletions, undo.undo_erasures, "--undo-erasures"),
             ("Bans issued or lifted since", self.bans, undo.undo_bans, "--undo-bans"),
             ("Mutes issued or lifted since", self.mutes, undo.undo_bans, "--undo-bans"),
+            ("Staff access revoked since", self.revoked_staff, undo.undo_bans, "--undo-bans"),
+            ("Characters renamed by game masters since", self.renames, undo.undo_bans, "--undo-bans"),
             ("Passwords or links changed since", self.passwords, undo.undo_passwords, "--undo-passwords"),
         ];
         for (what, count, is_undone, flag) in changes {
@@ -201,8 +210,10 @@ impl fmt::Display for Loss {
             }
         }
         match self.compared_with {
-            Some(later) => write!(f, "Later backups are kept. Repeat any erasures and bans from after backup {later}."),
-            None => f.write_str("There is no later backup to compare with, so repeat any later erasures and bans."),
+            Some(later) => write!(f, "Later backups are kept. Nothing after backup {later} is known. ")?,
+            None => f.write_str("There is no later backup to compare with. ")?,
         }
+        f.write_str("Repeat any later erasures, bans, mutes, renames and revocations of staff access. ")?;
+        f.write_str("A password that was changed later works again.")
     }
 }

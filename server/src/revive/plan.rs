@@ -41,8 +41,8 @@ pub(super) struct Choices {
     /// The nodes of the restored world. [default: the configured members, updated to the world's current machines]
     #[arg(long, value_name = "NODE,…", value_delimiter = ',', requires = "config")]
     nodes: Vec<u32>,
-    /// Make a copy, which uses none of the original's outside systems. This is the default under another world or
-    /// cluster name, while the original runs elsewhere, and with --data unless the original also ran under `up`.
+    /// Make a copy, which uses none of the original's outside systems. This is the default under another world name,
+    /// while the original runs elsewhere, and with --data unless the original also ran under `up`.
     #[arg(long)]
     copy: bool,
     /// Take the original's place even in those cases, with its webhooks, background tasks and realm.
@@ -92,6 +92,21 @@ impl Choices {
             plan.last_known = LastKnown { other_worlds, ..LastKnown::default() };
         }
         Ok(plan)
+    }
+
+    /// Refuses to guess if a forgotten `init --cluster` could turn production into a copy, which takes no backups.
+    pub(super) fn check_intent(&self, config: &NodeConfig, backup: &Manifest) -> anyhow::Result<()> {
+        let is_decided = self.copy || self.take_over || backup.is_copy;
+        let would_lack_backups = config.backup.is_some() && !config.copy_may_use.contains(&Outside::Backups);
+        let (source, target) = (backup.source(), configured(config));
+        let is_ambiguous = source.name == target.name && source.is_named_otherwise(&target);
+        ensure!(
+            is_decided || !would_lack_backups || !is_ambiguous || runs_elsewhere(config, backup)?,
+            "the backup is of {source}, but the configuration is for {target}. Choose what to make of it:\n  \
+             --take-over   the world itself, which continues here\n  \
+             --copy        a copy, without backups, webhooks and background tasks"
+        );
+        Ok(())
     }
 
     pub(super) fn names_accounts(&self) -> bool {
