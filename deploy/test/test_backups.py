@@ -131,7 +131,9 @@ def test_schedule_with_an_upgrade_and_a_copy(site):
     nodes = {it: site.node(it, f"10.0.0.{it}", MARCHLAND_WORLD__MOVEMENT="false") for it in (1, 2, 3)}
     assert eventually(listed)[0]["origin"] == "schedule"
     eventually(lambda: json.loads(site.admin("backup --json"))["new_bytes"] < 4000)
+    count = len(listed())
     stop(nodes[3])
+    assert len(listed()) == count + 1, "a node that stops has a last backup taken"
     nodes[3] = site.node(3, "10.0.0.3", "marchland node --await-rules")
     site.run("mv backups away; touch backups")
     eventually(lambda: "the backup before the upgrade failed" in site.admin("world upgrade", 1))
@@ -147,12 +149,14 @@ def test_schedule_with_an_upgrade_and_a_copy(site):
 
     site.run("rm -r live-?")
     empty = [site.node(it, f"10.0.0.{it}") for it in (1, 2, 3)]
-    eventually(lambda: "has started empty" in site.admin("health", 1))
+    eventually(lambda: "Stop the node and run `marchland restore`" in site.admin("health", 1))
     kill(*empty)
 
     # Only the old rules can restore that backup.
     site.run(f"marchland init --plain-text --out staging --hosts 10.0.0.9 {options}")
     restore = "marchland restore --from backups --identity live/backup.key --config staging/node-1/node.toml"
+    assert "--take-over" in site.run(restore, 1)
+    restore += " --copy"
     assert "this build has" in site.run(restore, 1)
     site.env["MARCHLAND_WORLD__MOVEMENT"] = "false"
     site.run(restore)

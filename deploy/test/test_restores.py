@@ -57,7 +57,7 @@ def test_no_id_is_issued_twice(site):
     configure(site, "live/node-1", WEBSITE)
     node = site.node(1, "10.0.0.1")
     issue("Ada")
-    site.admin("backup --out backups")
+    site.admin("backup --out backups --unencrypted")
     issue("Bob")
     again = "rm -r data; marchland restore --from ../backups --config node.toml"
     older = "rm -r data; cp -r older data; marchland {} --config node.toml"
@@ -85,7 +85,7 @@ def test_a_rollback_keeps_the_accounts_of_other_worlds(site):
     nodes = launch(site, 3)
     ada = account("10.0.0.1", "ada")
     # The backup knows nothing of the second world.
-    site.admin("backup --out backups")
+    site.admin("backup --out backups --unencrypted")
     second = second_world(site)
     bob = eventually(lambda: account("10.0.0.21", "bob"))
     eventually(lambda: "borealis" in (site.folder / "live-1/node.world").read_text())
@@ -106,10 +106,10 @@ def test_a_rollback_keeps_the_accounts_of_other_worlds(site):
     site.run("rm live-1/backups")
     nodes = restart()
 
-    site.admin("--world borealis backup --out backups")
+    site.admin("--world borealis backup --out backups --unencrypted")
     kill(*nodes)
     eventually(lambda: site.admin("--world borealis health", 1).startswith("NOT WELL: the realm"))
-    assert "LACKS THE ACCOUNTS" in site.admin("--world borealis backup --out backups --keep 1", 1)
+    assert "LACKS THE ACCOUNTS" in site.admin("--world borealis backup --out backups --keep 1 --unencrypted", 1)
     assert "lacks the accounts" in site.run("marchland restore --from backups --backup 3 --data local", 1)
     site.run("rm -r live-[123]/data live-2/node.world")
     assert "last restore" in restore(site, 1, "--keep-accounts live-1/before --keep-accounts copies/node-2", 1)
@@ -135,7 +135,7 @@ def test_a_rollback_keeps_the_accounts_of_other_worlds(site):
 def test_a_restore_finds_the_current_machines_or_takes_new_ones(site):
     nodes = launch(site, 3, "--cluster studio")
     ada = account("10.0.0.1", "ada")
-    site.admin("backup --out backups")
+    site.admin("backup --out backups --unencrypted")
     site.admin("node invite 10.0.0.4")
     nodes[4] = site.node(4, "10.0.0.4")
     site.until_well(4)
@@ -166,7 +166,7 @@ def test_a_world_that_began_on_one_machine(site):
         nodes[number] = site.node(number, f"10.0.0.{number}")
         site.until_well(number)
     ada = account("10.0.0.1", "ada")
-    site.admin("backup --out backups")
+    site.admin("backup --out backups --unencrypted")
     kill(*nodes.values())
     site.run("rm -r live-*/data live-2/node.world")
     assert "restore on node 1 instead" in restore(site, 2, code=1)
@@ -193,8 +193,8 @@ def test_a_copy_leaves_the_original_alone(site):
     launch(site, 1)
     second_world(site)
     ada = eventually(lambda: account("10.0.0.21", "ada"))
-    site.admin("backup --out of-1")
-    site.admin("--world borealis backup --out of-1001")
+    site.admin("backup --out of-1 --unencrypted")
+    site.admin("--world borealis backup --out of-1001 --unencrypted")
 
     # It has the original's name, but the original is still running.
     assert "webhooks are off" in copy(1, "s/10.0.0.1:/10.0.0.31:/")
@@ -223,12 +223,12 @@ def test_a_staging_deployment_with_the_same_names(site):
     nodes = launch(site, 1, "--cluster prod")
     second_world(site)
     eventually(lambda: "borealis" in (site.folder / "live-1/node.world").read_text())
-    site.admin("backup --out backups")
+    site.admin("backup --out backups --unencrypted")
     site.run("marchland init --plain-text --out staging --cluster prod --hosts 10.0.0.41")
     configure(site, "staging/node-1", WEBHOOK)
     assert "webhooks are off" in site.run("marchland restore --from backups --config staging/node-1/node.toml 2>&1")
     site.node(1, "10.0.0.41", cluster="staging")
-    eventually(lambda: site.run("marchland admin --profile staging backup --out backups"))
+    eventually(lambda: site.run("marchland admin --profile staging backup --out backups --unencrypted"))
     assert "aurora (copy)" in site.run("marchland admin backup list --from backups")
 
     # The copy's newer backup knows nothing of the second world.

@@ -86,7 +86,9 @@ for (const count of [8, 16]) {
   operation = await world.admin('world', 'grow', '--service-groups', count, '--vaults', count, '--no-wait');
   do {
     await sleep(500);
-    if (count === 16 && !fs.existsSync(world.at('middle'))) await world.admin('backup', '--out', world.at('middle'));
+    if (count === 16 && !fs.existsSync(world.at('middle'))) {
+      await world.admin('backup', '--out', world.at('middle'), '--unencrypted');
+    }
     const node = world.nodes[kills++ % 3];
     await world.stop(node, 'SIGKILL');
     await world.start(node);

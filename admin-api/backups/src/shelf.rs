@@ -26,7 +26,7 @@ use crate::checksum::{checksum, unseal};
 use crate::keys::SecretKeys;
 use crate::manifest::{FIRST_FORMAT, TAGGED_FORMAT};
 use crate::store::{BucketError, CHUNKS, Folder, S3, Store, is_url};
-use crate::{GroupState, Manifest, ShelfError};
+use crate::{GroupState, Manifest, ShelfError, Source};
 
 pub(crate) const MARKERS: &str = "writing-";
 pub(crate) const ENCRYPTED: &str = ".age";
@@ -225,6 +225,16 @@ impl Shelf {
     /// The summaries that can be read, for a [`crate::History`].
     pub fn readable(&self) -> Result<Vec<(u32, Manifest)>, ShelfError> {
         Ok(self.summaries()?.into_iter().filter_map(|(number, manifest)| Some((number, manifest.ok()?))).collect())
+    }
+
+    /// The summaries of the backups that have a world's id and names. A folder that does not exist yet has none.
+    pub fn named_like(&self, world: &Source) -> Result<Vec<(u32, Manifest)>, ShelfError> {
+        let mut all = match self.readable() {
+            Err(error) if error.is(io::ErrorKind::NotFound) => Vec::new(),
+            all => all?,
+        };
+        all.retain(|(_, manifest)| !manifest.source().is_named_otherwise(world));
+        Ok(all)
     }
 
     /// Reads a manifest from the store, and corrects the cached summary if the file has changed.

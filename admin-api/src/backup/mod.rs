@@ -55,6 +55,12 @@ pub enum BackupError {
     /// A key to encrypt to is malformed.
     #[error("--encrypt-to: {0}")]
     Key(#[from] NotPublicKey),
+    /// A backup by hand would expose what the schedule encrypts.
+    #[error(
+        "this world's backups are encrypted, and there is no backup.pub with its current keys next to the profile: \
+         add --encrypt-to KEY, or --unencrypted"
+    )]
+    NoKeys,
     /// The world does not back itself up.
     #[error("no reachable node has a [backup] section that it may use: name a folder or a bucket with --out")]
     NoSchedule,

@@ -446,7 +446,7 @@ impl AdminArgs {
             AdminCommand::Events(command) => terminal.events(command).await,
             AdminCommand::Ledger(command) => terminal.ledger(command).await,
             AdminCommand::Webhook(command) => terminal.webhook(command).await,
-            AdminCommand::Backup(args) => terminal.backup(args).await,
+            AdminCommand::Backup(args) => terminal.backup(args, &self.endpoint).await,
             AdminCommand::Operation(command) => terminal.operation(command).await,
             AdminCommand::Balancer(command) => terminal.balancer(command).await,
             AdminCommand::Dashboard(args) => terminal.dashboard(args, &self.endpoint).await,

@@ -138,7 +138,13 @@ pub(super) fn judge(schedule: &BackupSchedule) -> Vec<Finding> {
 
 pub(super) fn notices(node: NodeId, schedule: &BackupSchedule) -> impl Iterator<Item = Finding> + use<> {
     let BackupChecks { overdue, rivals, .. } = schedule.checks.clone().unwrap_or_default();
-    let overdue = (!overdue.is_empty()).then_some(Finding::BackupsNotExpired { backups: overdue });
+    let overdue = if overdue.is_empty() {
+        None
+    } else if schedule.is_in_charge {
+        Some(Finding::BackupsNotExpired { backups: overdue })
+    } else {
+        Some(Finding::BackupsLeftOver { node: node.0, folder: schedule.to.clone(), backups: overdue })
+    };
     let rivals = (!rivals.is_empty()).then_some(Finding::BackupsAmbiguous { backups: rivals });
     let is_local = schedule.is_local && schedule.is_in_charge;
     let local = is_local.then(|| Finding::BackupsLocal { node: node.0, folder: schedule.to.clone() });
@@ -184,5 +190,13 @@ mod tests {
         };
         let merged = CheckedBackups::of([schedule(&[1, 3]), schedule(&[1, 2])].iter()).unwrap();
         assert_eq!(merged.to_string(), "3 intact, 1 vanished");
+    }
+
+    #[test]
+    fn a_node_that_stood_in_reports_the_backups_on_its_disk() {
+        let checks = Some(BackupChecks { overdue: vec![1, 2], ..BackupChecks::default() });
+        let schedule = BackupSchedule { to: "backups".into(), is_local: true, checks, ..BackupSchedule::default() };
+        let expected = Finding::BackupsLeftOver { node: 2, folder: "backups".into(), backups: vec![1, 2] };
+        assert_eq!(Vec::from_iter(notices(NodeId(2), &schedule)), [expected]);
     }
 }

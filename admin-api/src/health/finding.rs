@@ -363,6 +363,15 @@ pub enum Finding {
         /// Its folder.
         folder: String,
     },
+    /// A node has backups on its own disk from a time when it stood in for another. It is only ever a notice.
+    BackupsLeftOver {
+        /// That node.
+        node: u32,
+        /// Its folder.
+        folder: String,
+        /// Their numbers in that folder.
+        backups: Vec<u32>,
+    },
     /// The world has no schedule, and no recent backup.
     NoBackups,
     /// Secrets reach the node without TLS, although its configuration has not chosen that.
@@ -546,6 +555,7 @@ impl Finding {
             | Self::BackupsNotExpired { .. }
             | Self::BackupsAmbiguous { .. }
             | Self::BackupsLocal { .. }
+            | Self::BackupsLeftOver { .. }
             | Self::NoBackups
             | Self::PlainText { .. }
             | Self::NoCertificate { .. }

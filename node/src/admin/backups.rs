@@ -27,6 +27,10 @@ pub(crate) struct Schedule {
 #[derive(Default)]
 pub(crate) struct Runs {
     pub(crate) is_running: bool,
+    /// The node has requested a last backup, and exits after it.
+    pub(crate) is_stopping: bool,
+    /// Why this node may not bootstrap a world yet.
+    pub(crate) bootstrap_waits_for: Option<String>,
     /// Why this node's last one failed, and the time of the newest backup that it knew afterwards.
     pub(crate) failure: Option<(String, u64)>,
     /// This node's `backup.to` lacks the backups that other nodes have written.
@@ -34,12 +38,18 @@ pub(crate) struct Runs {
     /// Why the last probe or step of the scrub failed.
     pub(crate) store_error: Option<String>,
     pub(crate) checks: Option<BackupChecks>,
+    /// The backups that this node wrote to its own disk while it stood in for another.
+    pub(crate) left_over: Vec<u32>,
 }
 
 impl<C: Clock> NodeAdmin<C> {
     fn usable_schedule(&self) -> Option<&Schedule> {
         let schedule = self.schedule.get().filter(|_| self.waits_for().is_none() && !self.members.is_outside())?;
         (schedule.runs_in_copy || !self.members.registry.roster().is_copy).then_some(schedule)
+    }
+
+    pub(crate) fn bootstrap_waits_for(&self) -> Option<String> {
+        self.schedule.get()?.state.borrow().bootstrap_waits_for.clone()
     }
 
     /// `None` unless this node may write backups.
@@ -53,6 +63,13 @@ impl<C: Clock> NodeAdmin<C> {
             directory.is_some_and(|(raft, _)| matches!(raft.status().role, Role::Leader(_)))
         };
         let runs = state.borrow();
+        let checks = if is_in_charge {
+            runs.checks.clone()
+        } else if runs.left_over.is_empty() {
+            None
+        } else {
+            Some(BackupChecks { overdue: runs.left_over.clone(), ..BackupChecks::default() })
+        };
         Some(BackupSchedule {
             to: config.to.display().to_string(),
             every_ms: config.every_ms(),
@@ -62,7 +79,7 @@ impl<C: Clock> NodeAdmin<C> {
             is_in_charge,
             is_running: runs.is_running,
             keys: keys.clone(),
-            checks: runs.checks.clone().filter(|_| is_in_charge),
+            checks,
             store_error: runs.store_error.clone().unwrap_or_default(),
         })
     }

@@ -184,7 +184,8 @@ impl<'a, S: Seams> Start<'a, S> {
             Some(known) => known,
             None => {
                 self.gate.is_empty();
-                incarnation::learn::<S>(&self.peers, self.settings, &self.members, folder, waits).await?
+                let objection = || self.source.bootstrap_waits_for();
+                incarnation::learn::<S>(&self.peers, self.settings, &self.members, folder, objection, waits).await?
             }
         };
         self.gate.settle(folder.disk(), folder.id(), incarnation);

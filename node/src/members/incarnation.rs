@@ -150,6 +150,7 @@ pub(crate) async fn learn<S: Seams>(
     settings: &NodeSettings,
     members: &Members,
     folder: &mut DataFolder<S::Disk>,
+    bootstrap_waits_for: impl Fn() -> Option<String>,
     waits: impl Fn(String),
 ) -> Result<Incarnation, NodeError> {
     let mut round: u32 = 0;
@@ -195,7 +196,10 @@ pub(crate) async fn learn<S: Seams>(
             (None, true) if settings.joins => {
                 waiting_for.push("a world to join: none of the configured members has one".into())
             }
-            (None, true) => break Incarnation::FIRST,
+            (None, true) => match bootstrap_waits_for() {
+                Some(reason) => waiting_for.push(reason),
+                None => break Incarnation::FIRST,
+            },
             (None, false) => {}
         }
         let waiting_for = waiting_for.join("; ");

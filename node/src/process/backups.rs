@@ -3,6 +3,7 @@
 //! They run on their own thread, so a slow store blocks nothing else. Being in charge only avoids duplicate work: it
 //! is safe for two nodes to write at once.
 
+mod bootstrap;
 mod watch;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -10,7 +11,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Duration;
 
-use marchland_admin::backup::{Destination, Made, Origin, PublicKeys, Retention, Shelf};
+use marchland_admin::backup::{self, Destination, Made, Origin, PublicKeys, Retention, Shelf, Source};
 use marchland_admin::client::AdminCluster;
 use marchland_admin::upgrade::publish;
 use marchland_proto::cluster::BackupReply;
@@ -31,6 +32,8 @@ const CHECK_EVERY: Duration = Duration::from_millis(250);
 const FIRST_RETRY: Duration = Duration::from_secs(2);
 const RETRY_MAX: Duration = Duration::from_secs(300);
 const RULES_STORED_WITHIN: Duration = Duration::from_secs(30);
+/// With the rest of a stop, it fits the minute that systemd and Kubernetes are told to allow.
+const LAST_BACKUP_WITHIN: Duration = Duration::from_secs(10);
 /// One backup answers all requests that are waiting.
 const REQUESTS_MAX: usize = 16;
 /// How much of a delay counts towards the age of backups. Otherwise a long outage of the store would expire them all.
@@ -40,6 +43,8 @@ struct Runner {
     admin: Arc<NodeAdmin<SystemClock>>,
     node: u32,
     cluster_name: String,
+    /// The configured id and names.
+    world: Source,
     runtime: Handle,
     destination: Destination,
     every: Duration,
@@ -56,6 +61,12 @@ pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> a
         admin: admin.clone(),
         node: node.node,
         cluster_name: node.cluster.clone(),
+        world: Source {
+            cluster: Some(node.cluster.clone()),
+            id: node.world.id,
+            name: node.world.name.clone(),
+            ..Source::default()
+        },
         runtime: Handle::current(),
         destination: Destination {
             shelf: Shelf::at(&config.to),
@@ -66,7 +77,7 @@ pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> a
         keep_days: config.keep_days,
         is_published: node.world.published,
         is_local: config.is_local(),
-        state: Sender::default(),
+        state: Sender::new(Runs { bootstrap_waits_for: Some("the list of its backups".into()), ..Runs::default() }),
     };
     let (requests, waiting) = sync_channel(REQUESTS_MAX);
     drop(admin.schedule.set(Schedule {
@@ -76,8 +87,39 @@ pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> a
         requests,
         state: runner.state.clone(),
     }));
-    std::thread::Builder::new().name(THREAD.into()).spawn(move || runner.run(&waiting))?;
+    let data = node.data.clone();
+    std::thread::Builder::new().name(THREAD.into()).spawn(move || {
+        bootstrap::guard(&runner, &data);
+        runner.run(&waiting);
+    })?;
     Ok(())
+}
+
+/// Has the world take a backup before this node stops, so that a restore knows of the latest bans and erasures.
+///
+/// Every node asks, because none can know whether the others are about to stop too.
+pub(super) async fn before_stop(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) {
+    let (Some(schedule), Some(_)) = (admin.schedule.get(), admin.backup_schedule()) else { return };
+    schedule.state.send_modify(|runs| runs.is_stopping = true);
+    let has_majority = || {
+        let active = admin.members.active();
+        2 * (&active & &admin.members.heard()).len() > active.len()
+    };
+    let majority_lost = async {
+        while has_majority() {
+            sleep(CHECK_EVERY).await;
+        }
+    };
+    let cluster = AdminCluster::of_node(&(admin.clone() as _), &node.cluster);
+    tokio::select! {
+        biased;
+        () = majority_lost => tracing::info!("no last backup is taken, because most nodes are down"),
+        () = sleep(LAST_BACKUP_WITHIN) => tracing::warn!("the last backup did not finish in time"),
+        made = backup::request(&cluster) => match made {
+            Ok(made) => tracing::info!(made.backup, "took a last backup"),
+            Err(error) => tracing::warn!(%error, "the last backup failed"),
+        },
+    }
 }
 
 /// A running backup is abandoned when the node exits. Its timers then panic, which must not look like a crash.
@@ -116,7 +158,9 @@ impl Runner {
             let is_due = schedule.is_in_charge && began >= not_before && age >= self.every;
             if is_due || !asked.is_empty() {
                 store.identify(self);
-                let origin = if asked.is_empty() { Origin::Schedule } else { Origin::Request };
+                // A requested backup reads every object that it reuses, for which a stop has no time.
+                let is_stopping = self.state.borrow().is_stopping;
+                let origin = if asked.is_empty() || is_stopping { Origin::Schedule } else { Origin::Request };
                 let mut reply = BackupReply::default();
                 match self.back_up(origin, (began - last_seen).min(self.every + DELAY_COUNTED)) {
                     Ok(made) => {

@@ -64,6 +64,7 @@ impl Finding {
             Self::BackupsNotExpired { .. } => "old backups have not expired".into(),
             Self::BackupsAmbiguous { .. } => "another world's backups have the same name".into(),
             Self::BackupsLocal { .. } => "the backups are on the same machine as the world".into(),
+            Self::BackupsLeftOver { .. } => "some backups are on another node".into(),
             Self::NoBackups => "the world has no recent backup".into(),
             Self::PlainText { .. } => "secrets are accepted without TLS".into(),
             Self::NoCertificate { .. } => "the certificate for players has not arrived".into(),
@@ -191,6 +192,9 @@ impl Finding {
             Self::BackupsLocal { node, folder } => format!(
                 "backups go to {folder} on node {node}. They do not survive the loss of that machine or its disk"
             ),
+            Self::BackupsLeftOver { node, folder, backups } => {
+                format!("node {node} stood in for another node, and has {} in {folder}", backups::numbered(backups))
+            }
             Self::NoBackups => "the world has no recent backup, and its nodes take none".into(),
             Self::PlainText { secrets } => format!("{secrets} are accepted in plain text from other machines"),
             Self::NoCertificate { reason } => format!("players cannot connect without a certificate: {reason}"),
@@ -373,6 +377,9 @@ impl Finding {
                     .into()
             }
             Self::BackupsLocal { .. } => "Set backup.to to a bucket on every node: see docs/backups.md".into(),
+            Self::BackupsLeftOver { .. } => {
+                "They expire after backup.keep_days. If you need no backup of that time, remove that folder".into()
+            }
             Self::NoBackups => {
                 "Add [backup] to every node.toml: see docs/backups.md. If you take backups yourself, check that job, \
                  and set backed_up_within"

@@ -1,8 +1,9 @@
 //! Watches the store between backups. The writer scrubs it, and the other nodes check that they could take over.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use marchland_admin::backup::{Condition, Effort, History, Manifest, Scrub, ShelfError, draft};
+use marchland_admin::backup::{Condition, Effort, History, Manifest, Origin, Scrub, ShelfError, draft};
 use marchland_proto::cluster::{BackupChecks, BackupNote};
 use marchland_types::seam::Clock;
 
@@ -14,6 +15,7 @@ const CHECK_EVERY: Duration = Duration::from_secs(65);
 const RECHECK_AFTER: Duration = Duration::from_secs(3);
 /// By default, an NFS client may not see a new file for this long.
 const VISIBLE_AFTER_MS: u64 = 60_000;
+const DAY_MS: u64 = 24 * 3_600_000;
 
 #[derive(Default)]
 pub(super) struct StoreWatch {
@@ -51,11 +53,15 @@ impl StoreWatch {
             return;
         }
         self.was_in_charge = is_in_charge;
+        let mut left_over = Vec::new();
         let checks = if is_in_charge {
             guarded(|| self.step(runner))
         } else {
             self.scrub = None;
-            guarded(|| runner.destination.shelf.probe(runner.node).map(|()| None))
+            guarded(|| {
+                left_over = expire_left_over(runner)?;
+                runner.destination.shelf.probe(runner.node).map(|()| None)
+            })
         };
         let lacks_backups = checks.is_ok() && !is_in_charge && !runner.is_local && lacks_backups(runner);
         let is_settled = checks.as_ref().is_ok_and(|it| it.is_some() == is_in_charge) && !lacks_backups;
@@ -68,6 +74,7 @@ impl StoreWatch {
                 tracing::error!(?damaged, ?vanished, damage, "stored backups cannot be restored");
             }
             runs.lacks_backups = lacks_backups;
+            runs.left_over = left_over;
             runs.store_error = checks.as_ref().err().cloned();
             runs.checks = checks.ok().flatten();
         });
@@ -116,6 +123,39 @@ fn reports(runner: &Runner) -> Vec<BackupNote> {
     runner.admin.last_backup.notes().backups.into_iter().rev().filter(|note| note.is_by_node).collect()
 }
 
+/// Deletes the backups on this node's own disk that are past `keep_days`, and returns the others. No schedule expires
+/// them once another node has taken over, and they would keep erased players for ever.
+fn expire_left_over(runner: &Runner) -> Result<Vec<u32>, ShelfError> {
+    if !runner.is_local {
+        return Ok(Vec::new());
+    }
+    let shelf = &runner.destination.shelf;
+    let mut own = shelf.named_like(&runner.world)?;
+    own.retain(|(_, manifest)| manifest.origin != Origin::Command);
+    let last_ms = reports(runner).first().map_or(0, |note| note.taken_ms);
+    let (expired, kept) = split_left_over(&own, last_ms, runner.keep_days);
+    if !expired.is_empty() {
+        shelf.delete(&expired, runner.admin.clock.wall_ms())?;
+    }
+    Ok(kept)
+}
+
+/// The expired backups, and the others. None is left over until the world's last one, at `last_ms`, is elsewhere.
+fn split_left_over(own: &[(u32, Manifest)], last_ms: u64, keep_days: u32) -> (BTreeSet<u32>, Vec<u32>) {
+    let mut expired = BTreeSet::new();
+    let mut kept = Vec::new();
+    if own.iter().all(|(_, manifest)| manifest.taken_ms < last_ms) {
+        for (number, manifest) in own {
+            if last_ms - manifest.taken_ms > u64::from(keep_days) * DAY_MS {
+                expired.insert(*number);
+            } else {
+                kept.push(*number);
+            }
+        }
+    }
+    (expired, kept)
+}
+
 /// Detects a folder that is local to each machine, or another server with a bucket of the same name.
 fn lacks_backups(runner: &Runner) -> bool {
     let is_visible_by_now =
@@ -127,4 +167,17 @@ fn lacks_backups(runner: &Runner) -> bool {
     // Earlier ones went to a previous destination.
     let mut current = reports.iter().take_while(|note| note.folder == reports[0].folder);
     current.find(|note| is_visible_by_now(note)).is_some_and(|settled| !is_there(&reports[0]) && !is_there(settled))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn local_backups_expire_only_while_newer_ones_are_elsewhere() {
+        let own = [1, 20].map(|day| (day, Manifest { taken_ms: u64::from(day) * DAY_MS, ..Manifest::default() }));
+        assert_eq!(split_left_over(&own, 20 * DAY_MS, 7), ([].into(), vec![]));
+        assert_eq!(split_left_over(&own, 21 * DAY_MS, 7), ([1].into(), vec![20]));
+        assert_eq!(split_left_over(&own, 28 * DAY_MS, 7), ([1, 20].into(), vec![]));
+    }
 }
