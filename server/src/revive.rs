@@ -31,7 +31,7 @@ pub struct RestoreArgs {
     #[command(flatten)]
     source: BackupChoice,
     /// Restore into the empty data folder of the node with this configuration. Restore only one node: the others start
-    /// empty and copy from it.
+    /// empty and copy from it. Within a folder from `init`, --identity defaults to its backup.key.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// Create a new cluster for `marchland up` in this folder.
@@ -77,8 +77,16 @@ pub struct RecoverArgs {
 pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result<()> {
     keep_files_private();
     let config = args.config.as_deref().map(NodeConfig::load_with_environment).transpose()?;
-    let (shelf, number, backup) = args.source.open(config.as_ref().map(configured).as_ref(), !args.json)?;
+    let identity = args.source.identity.clone().or_else(|| key_from_init(args.config.as_deref()?));
+    let source = BackupChoice { identity, ..args.source.clone() };
+    let (shelf, number, backup) = source.open(config.as_ref().map(configured).as_ref(), !args.json)?;
     restore_backup(args, serve, config, &shelf, number, backup).map_err(|error| with_alternative(error, &shelf, number))
+}
+
+/// The secret key that `init` has left beside the folder of this configuration, if it is still there.
+fn key_from_init(config: &Path) -> Option<PathBuf> {
+    let key = std::path::absolute(config).ok()?.parent()?.with_file_name("backup.key");
+    key.is_file().then_some(key)
 }
 
 /// Explains how to find another backup if this one has turned out to be damaged.

@@ -79,6 +79,10 @@ fn one_command_gives_every_node_tls_and_encrypted_backups() {
         assert_eq!(first, edge);
     }
 
+    // A restore reads the folder's key without being told to.
+    fs::write(live.join("backup.key"), "damaged").unwrap();
+    assert!(run(&live.join("node-1"), "restore --from backups --config node.toml", 1).contains("backup.key"));
+
     // A check orders nothing. It leaves a self-signed certificate, which here stands in for a studio's own.
     run(&live.join("node-1000"), "node --check", 0);
     let own = "init --out own --hosts a --domain play.example.com --certificate live/node-1000/players.pem";
