@@ -260,24 +260,13 @@ impl<'a> History<'a> {
                 && it.written().last().is_some_and(|last| last.manifest.cut >= draft.cut)
         };
         let own = self.with_predecessors(live);
-        // The world was restored on these machines, and then started from the data folders that were moved away.
-        let forked_ms = |it: &Branch<'_>| it.forks().last().map(|fork| fork.at_ms);
-        let last_ms = live.written().last().map(|last| last.manifest.taken_ms).max(forked_ms(live));
-        let has_replaced = |it: &Branch<'a>| {
-            !own.contains(&it)
-                && it.is_related_to(live)
-                && it.is_copy() == live.is_copy()
-                && !it.source.is_named_otherwise(&live.source)
-                && it.source.shares_a_node(&live.source)
-                && forked_ms(it) > last_ms
-        };
         let earlier = |branch: &Branch<'a>| if is_by_node { branch.by_nodes() } else { branch.written() };
         let is_new = !live.is_restored() && own.iter().all(|branch| earlier(branch).is_empty());
         let is_namesake = |it: &Branch<'a>| {
             let is_descendant = it.is_copy() || it.fork_from(live).is_some();
             !own.contains(&it) && !is_descendant && !it.source.is_named_otherwise(&live.source)
         };
-        self.branches.iter().any(|it| is_by_node && (is_ahead(it) || has_replaced(it)) || is_new && is_namesake(it))
+        self.branches.iter().any(|branch| is_by_node && is_ahead(branch) || is_new && is_namesake(branch))
     }
 
     /// The backups of the same world that were taken after this one, also after later restores, newest first.

@@ -28,20 +28,6 @@ fn an_empty_world_never_hides_the_lost_one() {
 }
 
 #[test]
-fn a_folder_from_before_a_restore_is_not_backed_up_until_the_restore_is_given_up() {
-    let site = Site::default();
-    let mut original = site.bootstrap("a", true);
-    let mut first = site.restore(original.run(2, MINUTE_MS), "a");
-    first.run(1, MINUTE_MS);
-    let last = site.restore(1, "a").run(1, MINUTE_MS);
-    for old in [&mut original, &mut first] {
-        assert!(matches!(old.back_up(Origin::Schedule, MINUTE_MS), Err(ShelfError::Ahead(_))));
-    }
-    site.shelf().delete(&[last].into(), site.now_ms()).unwrap();
-    first.run(1, MINUTE_MS);
-}
-
-#[test]
 fn a_time_in_undone_play_is_a_choice() {
     let site = Site::default();
     let start_ms = site.now_ms();
