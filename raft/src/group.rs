@@ -668,8 +668,8 @@ impl Group {
         self.persist_now()
     }
 
-    /// Purges the log up to an entry that [`Group::persist_now`] has made durable, without keeping any for followers that
-    /// lag. Returns when the log has taken the purge.
+    /// Purges the log up to an entry that [`Group::persist_now`] has made durable, without keeping any for followers
+    /// that lag. Returns when the log has taken the purge.
     pub fn purge(&self, upto: LogIndex) -> BoxFuture<'_, Result<(), ProposeError>> {
         Box::pin(async move {
             self.check_running()?;

@@ -109,8 +109,8 @@ pub trait KeyedNode: Clone + Send + Sync + 'static {
     /// Removes everything of a group that was retired, durably.
     fn remove(&self, group: GroupId) -> impl Future<Output = Result<(), KeyedError>> + Send;
 
-    /// Replaces the store's files with new ones, which hold nothing that was deleted or overwritten before the call. The
-    /// store can be used meanwhile. It gives up if less than `reserve_bytes` of the disk is free. Run one at a time.
+    /// Replaces the store's files with new ones, which hold nothing that was deleted or overwritten before the call.
+    /// The store can be used meanwhile. It gives up if less than `reserve_bytes` is free. Run one at a time.
     fn rewrite(&self, reserve_bytes: u64) -> impl Future<Output = Result<(), KeyedError>> + Send;
 }
 

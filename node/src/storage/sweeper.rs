@@ -1,7 +1,7 @@
 //! Removes deleted data from a node's files within `storage.erase_within`.
 //!
-//! An erasure changes only the live state. Its data stays in the log, in older checkpoints and in the keyed store's free
-//! space, so a *sweep* renews all three. It does not need to know what was erased, or whether anything was.
+//! An erasure changes only the live state. Its data stays in the log, in older checkpoints and in the keyed store's
+//! free space, so a *sweep* renews all three. It does not need to know what was erased, or whether anything was.
 //!
 //! The deadline has seven periods, each with one sweep:
 //!

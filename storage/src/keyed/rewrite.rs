@@ -1,6 +1,6 @@
 //! Copies the keyed store into new files while it is in use, and then replaces its files with them.
 //!
-//! Both engines leave deleted records in free space, and deleted keys in their branches. Only new files are free of them.
+//! Both engines leave deleted records in free space, and deleted keys in their branches. New files have neither.
 //!
 //! The copy is made in a folder within the store's, which may be a mount point. Its name shows how far it is:
 //!
