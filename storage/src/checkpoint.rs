@@ -2,7 +2,7 @@
 //!
 //! A file is written under a temporary name, synced, renamed, and its folder synced: a name stands for a whole, checked
 //! file. A damaged one is reported with file and offset and never guessed at; the caller takes an older one only if its
-//! log still reaches back that far, which is why the log is purged up to the older of the two that are kept.
+//! log still reaches back that far. An older one from which no retained log continues is deleted.
 //!
 //! Everything here blocks for as long as the disk takes. Writing a large state belongs on a worker, not on the path of
 //! a tick.
@@ -36,7 +36,7 @@ use crate::disk::{Disk, DiskFile, create_dir_synced, is_full, is_refusal};
 /// What is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CheckpointOptions {
-    /// Checkpoints that every group keeps, at least 1. With two, a damaged one costs nothing.
+    /// Checkpoints that every group keeps while the retained log continues from them, at least 1.
     pub keep_min: usize,
     /// While all files together exceed this, the group that has the most loses its oldest.
     pub retain_bytes: u64,
