@@ -62,13 +62,13 @@ jobs:
       - run: cargo build --locked -p marchland-server -p marchland-launcher
       - run: python3 deploy/test/desktop.py target/debug
       - if: github.ref_type == 'tag' && runner.os == 'Linux'
-        run: packaging/build
+        run: deploy/packaging/build
       - if: github.ref_type == 'tag' && runner.os != 'Linux'
         run: |
           cargo build --locked --profile dist -p marchland-server --bin marchland
           cargo build --locked --profile dist -p marchland-launcher --bin marchland-launcher
-          python3 packaging/notices marchland-server >marchland-notices.txt
-          python3 packaging/notices marchland-launcher >marchland-launcher-notices.txt
+          python3 deploy/packaging/notices marchland-server >marchland-notices.txt
+          python3 deploy/packaging/notices marchland-launcher >marchland-launcher-notices.txt
           suffix=$([ "$RUNNER_OS" != Windows ] || echo .exe)
           system=$(echo "$RUNNER_OS-$(uname -m)" | tr '[:upper:]' '[:lower:]')
           mkdir target/packages
@@ -94,7 +94,7 @@ jobs:
         with:
           path: target/packages
           merge-multiple: true
-      - run: packaging/release "$GITHUB_REF_NAME" target/packages >notes.md
+      - run: deploy/packaging/release "$GITHUB_REF_NAME" target/packages >notes.md
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file notes.md target/packages/*
         env:
           GH_TOKEN: ${{ github.token }}

@@ -1,4 +1,4 @@
-// One player's session: connects, signs in, numbers and keeps inputs, resumes after a lost socket (proto/README.md).
+// One player's session: connects, signs in, numbers and keeps inputs, resumes after a lost socket (base/proto/README.md).
 //
 // What always holds: input numbers have no gaps; an input is kept until a frame says that it is applied; a reply is handed on
 // once; the attach number grows with every attempt to resume. Nothing here draws or knows the game.

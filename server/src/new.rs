@@ -171,7 +171,7 @@ fn check_name(name: &str) -> anyhow::Result<()> {
 }
 
 fn are_sources(folder: &Path) -> bool {
-    ["server/Cargo.toml", "region-node/core/Cargo.toml", "maps/Cargo.toml"]
+    ["server/Cargo.toml", "region-node/core/Cargo.toml", "region-node/maps/Cargo.toml"]
         .iter()
         .all(|file| folder.join(file).is_file())
 }
@@ -243,7 +243,7 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let root = canonicalize(&root).unwrap();
         let sources = |folder: &Path| {
-            for file in ["server/Cargo.toml", "region-node/core/Cargo.toml", "maps/Cargo.toml"] {
+            for file in ["server/Cargo.toml", "region-node/core/Cargo.toml", "region-node/maps/Cargo.toml"] {
                 std::fs::create_dir_all(folder.join(file).parent().unwrap()).unwrap();
                 std::fs::write(folder.join(file), "").unwrap();
             }

@@ -1,5 +1,5 @@
 extends SceneTree
-## Plays [code]yard.level[/code] or [code]side.tmx[/code] of [code]maps/tests/levels[/code] on real
+## Plays [code]yard.level[/code] or [code]side.tmx[/code] of [code]region-node/maps/tests/levels[/code] on real
 ## servers: [code]godot --headless --path . -s test/level_walk.gd -- ready.json[/code].
 
 const WAIT_MAX_MS := 30000

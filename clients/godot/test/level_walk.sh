@@ -3,7 +3,7 @@
 walk_in() {
   echo "--- $1"
   stop_cluster
-  start_cluster --map "$top/maps/tests/levels/$1" "${@:2}"
+  start_cluster --map "$top/region-node/maps/tests/levels/$1" "${@:2}"
   run 240 "level walk: ok" --path "${walker:-$work/project}" --max-fps 60 -s test/level_walk.gd -- "$work/ready.json"
 }
 walk_in yard.level --grid 2x2

@@ -1,4 +1,4 @@
-// The package, /play and the console on a real server with `maps/tests/levels/yard.level`. It needs MARCHLAND_BIN
+// The package, /play and the console on a real server with `region-node/maps/tests/levels/yard.level`. It needs MARCHLAND_BIN
 // and a browser. `MARCHLAND_PICTURES` names a folder for screenshots.
 
 import assert from 'node:assert/strict';
@@ -19,7 +19,7 @@ performance.now = () => {
   return (clientMs += Math.min(realMs - before, STEP_MAX_MS));
 };
 
-const map = fileURLToPath(new URL('../../../maps/tests/levels/yard.level', import.meta.url));
+const map = fileURLToPath(new URL('../../../region-node/maps/tests/levels/yard.level', import.meta.url));
 const browser = await launch();
 const cluster = await up(`--nodes 1 --bots 0 --grid 2x2 --map ${map}`, 6050);
 const [ada, bo] = ['Ada', 'Bo'].map((name) => new Client({ url: cluster.origin, name }));

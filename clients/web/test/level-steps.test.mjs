@@ -11,7 +11,7 @@ import { JUMP, withJumps } from '../level-jumps.js';
 import { blockOf, step } from '../level-step.js';
 import { obstacleFrom } from '../obstacles.js';
 
-const folder = fileURLToPath(new URL('../../../maps/tests/levels/', import.meta.url));
+const folder = fileURLToPath(new URL('../../../region-node/maps/tests/levels/', import.meta.url));
 const recordings = process.argv.length > 2 ? [process.argv.slice(2)] : readdirSync(folder)
   .filter((name) => name.endsWith('.steps')).map((name) => [folder + name.replace(/steps$/, 'level'), folder + name]);
 assert.ok(recordings.length > 0);

@@ -11,8 +11,8 @@ const frameOf = (fields) => client.Frame.decode(client.Frame.encode({ region: 1,
 const enter = (alias, fields = {}) => ({ alias, entity: 100 + alias, kind: 1, name: `n${alias}`, ...fields });
 const apply = (world, fields) => world.apply(frameOf(fields), 50 * fields.tick);
 
-test('the worked example of proto/README.md', () => {
-  const readme = readFileSync(new URL('../../../proto/README.md', import.meta.url), 'utf8');
+test('the worked example of base/proto/README.md', () => {
+  const readme = readFileSync(new URL('../../../base/proto/README.md', import.meta.url), 'utf8');
   const example = hex(readme.split('```hex\n')[1].split('```')[0]);
   const world = new World();
   const at = { x: 1000, y: 7, z: 1000, yaw: 1 };

@@ -1,4 +1,4 @@
-//! When and where a client reconnects, as `proto/README.md` specifies. There is no I/O here, and no clock.
+//! When and where a client reconnects, as `base/proto/README.md` specifies. There is no I/O here, and no clock.
 
 use std::time::Duration;
 

@@ -11,7 +11,7 @@ use crate::desk::Desk;
 use crate::maps::{enter, sign_out, until};
 use crate::scene::{Outcome, Scene};
 
-const YARD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../maps/tests/levels/yard.level");
+const YARD: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../region-node/maps/tests/levels/yard.level");
 
 fn feet(view: &PlayerView) -> [f32; 3] {
     [view.own().x, view.own().y, view.own().z]

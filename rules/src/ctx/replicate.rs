@@ -2,7 +2,7 @@
 //!
 //! The components that everyone sees are the entity's look. A player gets the own character's visible components as
 //! events, which are reliable and ordered with replies. Both are protobuf messages whose field numbers are the codes of
-//! components. `proto/README.md` specifies them.
+//! components. `base/proto/README.md` specifies them.
 
 use std::collections::BTreeMap;
 

@@ -16,7 +16,7 @@ use crate::{Bytes, CharacterId, Message, Result, Time};
 
 const COMMAND: &str = "chat.mute";
 
-/// As in `social/src/mutes.rs`, where it is a row and the message that sets it.
+/// As in `rules/social/src/mutes.rs`, where it is a row and the message that sets it.
 #[derive(Message, PartialEq)]
 #[message(name = "SocialAccountMute")]
 struct Mute {

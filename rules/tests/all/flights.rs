@@ -19,7 +19,7 @@ struct Play {
 
 impl Play {
     fn new() -> Self {
-        Self::on(content!("../maps/tests/levels/yard.level"))
+        Self::on(content!("../region-node/maps/tests/levels/yard.level"))
     }
 
     fn on(level: Content) -> Self {
@@ -70,7 +70,7 @@ fn moves_that_never_come_are_forgiven() {
 
 #[test]
 fn a_checkpoint_keeps_a_queued_release_and_the_used_air_jump() {
-    let level = || content!("../maps/tests/levels/capsule.level");
+    let level = || content!("../region-node/maps/tests/levels/capsule.level");
     let rules = Arc::new(App::new("yard").map(level()).build().unwrap());
     let mut play = Play::on(level());
     for yaw in [JUMP, RELEASE_JUMP, JUMP, JUMP] {

@@ -12,7 +12,7 @@ const BELOW_DECK: Vec3 = Vec3::new(8.0, 0.0, -16.0);
 const IN_HUT: Vec3 = Vec3::new(7.25, 0.0, 7.0);
 const ON_HUT: Vec3 = Vec3::new(7.25, 2.2, 7.0);
 const SPAWN: Vec3 = Vec3::new(-6.0, 0.0, -6.0);
-const SIDE: Content = content!("../maps/tests/levels/side.tmx");
+const SIDE: Content = content!("../region-node/maps/tests/levels/side.tmx");
 
 #[derive(Component)]
 struct Seeks {

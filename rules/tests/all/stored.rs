@@ -55,7 +55,7 @@ fn a_log_replays_to_the_recorded_hashes_and_its_checkpoint_opens() {
 
 fn level_rules() -> Arc<Rules> {
     let mut app = App::new("stored");
-    app.map(content!("../maps/tests/levels/yard.level")).component::<Wall>();
+    app.map(content!("../region-node/maps/tests/levels/yard.level")).component::<Wall>();
     app.each::<Sign>(|ctx, it| ctx.walk_towards_3d(it, Vec3::new(8.0, 3.0, -16.0), 5.0).map(drop));
     app.on_entered(|ctx, _| {
         ctx.spawn_3d(Vec3::new(0.0, 0.0, -6.0), Wall::new(Vec2::ONE))?;

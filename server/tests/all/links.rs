@@ -110,7 +110,7 @@ fn a_link_that_leads_nowhere_is_found() {
         "docs/operations.md",
         "docs/operations.md#ports",
         "#limits",
-        "types/src/lib.rs#L1",
+        "base/types/src/lib.rs#L1",
         "https://example.org/#x",
     ] {
         assert_eq!(fault(&page, good), None, "{good}");

@@ -36,7 +36,7 @@ fn a_game_has_its_own_sources_wherever_it_moves_and_can_replace_them() {
     assert_eq!(String::from_utf8(run(home, ".", &["--version"]).stdout).unwrap(), format!("marchland {version}"));
     assert!(!sources.join("jepsen-style-tests").exists());
 
-    let files = [sources.join("types/src/lib.rs"), home.join(moved).join("godot/addons/marchland/plugin.cfg")];
+    let files = [sources.join("base/types/src/lib.rs"), home.join(moved).join("godot/addons/marchland/plugin.cfg")];
     let read = || files.each_ref().map(|file| std::fs::read_to_string(file).unwrap());
     let original = read();
     files.iter().for_each(|file| std::fs::write(file, "mine").unwrap());

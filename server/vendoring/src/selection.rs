@@ -44,6 +44,7 @@ const ALSO: &[&str] = &[
 /// Parts of [`ALSO`] that only Marchland's own developers use.
 const EXCEPT: &[&str] = &[
     "clients/web/test",
+    "deploy/packaging",
     "deploy/test",
     "docs/design",
     "docs/jepsen-report.html",

@@ -3,7 +3,7 @@
 //! While a region has no owner, the player keeps walking and moves queue up. The region consumes them no faster than
 //! they arrive, so the character would lag for ever. While the backlog is too long, the edge forwards slightly less
 //! movement than the elapsed time. It does not shorten the moves of a client that already sends less (see *Inputs* in
-//! `proto/README.md`).
+//! `base/proto/README.md`).
 //!
 //! Time is counted in the ticks received from the region, so it slows down with the region.
 

@@ -39,9 +39,11 @@ fn cargo(folder: &Path, arguments: &str) {
 #[test]
 fn tests_and_tools_are_left_out_and_a_copy_of_the_copy_is_the_same() {
     let copy = select_from(&workspace());
-    let left_out = [".ci", "clients/godot/demo", "fuzz", "games/released", "jepsen-style-tests", "rules/tests"];
+    let left_out =
+        [".ci", "clients/godot/demo", "simulation/fuzz", "games/released", "jepsen-style-tests", "rules/tests"];
     assert_eq!(copy.keys().find(|path| is_in(path, &left_out)), None);
-    for path in ["simulation/src/lib.rs", "games/frontier/src/lib.rs", "os/linux-only.rs", "clients/web/play.html"] {
+    for path in ["simulation/src/lib.rs", "games/frontier/src/lib.rs", "base/os/linux-only.rs", "clients/web/play.html"]
+    {
         assert!(copy.contains_key(path), "{path}");
     }
     assert!(select_from(&copy) == copy);
