@@ -88,8 +88,8 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// The node and every replica on it.
     fn status(&self) -> Answer<'_, StatusReply>;
 
-    /// Commits a cut in `group`, which this node must own; number 0 is the next one. A group that has taken this number or a
-    /// higher one already answers with the highest. The reply's code is a [`marchland_proto::codes::Code`].
+    /// Commits a cut in `group`, which this node must own; number 0 is the next one. A group that has taken this number
+    /// or a higher one already answers with the highest. The reply's code is a [`marchland_proto::codes::Code`].
     fn take_cut(&self, group: GroupId, number: CutNumber) -> Answer<'_, TakeCutReply>;
 
     /// What this node's replica of `group` looked like at `cut`; cut 0 is now.
@@ -146,24 +146,24 @@ pub trait AdminBackend: Send + Sync + 'static {
         None
     }
 
-    /// Has a region that halts at entry `index` go on without it; this node must lead its group. Answered when the region went on here.
-    /// The reply's code is a [`marchland_proto::codes::Code`].
+    /// Has a region that halts at entry `index` go on without it; this node must lead its group. Answered when the
+    /// region went on here. The reply's code is a [`marchland_proto::codes::Code`].
     fn skip_entry(&self, group: GroupId, index: LogIndex, reason: &str, actor: &str) -> Answer<'_, SkipEntryReply>;
 
-    /// Hands a region that this node owns to the replica of `node`, or to the one that is furthest. Answered when that one leads.
-    /// The reply's code is a [`marchland_proto::codes::Code`].
+    /// Hands a region that this node owns to the replica of `node`, or to the one that is furthest. Answered when that
+    /// one leads. The reply's code is a [`marchland_proto::codes::Code`].
     fn move_owner(&self, group: GroupId, node: Option<NodeId>) -> Answer<'_, MoveOwnerReply>;
 
-    /// Does a part of making many characters: names them in a directory, or makes them in a vault, that this node leads.
-    /// The reply's code is a [`marchland_proto::codes::Code`].
+    /// Does a part of making many characters: names them in a directory, or makes them in a vault, that this node
+    /// leads. The reply's code is a [`marchland_proto::codes::Code`].
     fn seed(&self, request: SeedCharactersRequest) -> Answer<'_, SeedCharactersReply>;
 
-    /// Tells the region map (map epoch 0), or gives the regions of a world other rectangles; this node must lead the directory. The same
-    /// order again changes nothing. The reply's code is a [`marchland_proto::codes::Code`].
+    /// Tells the region map (map epoch 0), or gives the regions of a world other rectangles; this node must lead the
+    /// directory. The same order again changes nothing. The reply's code is a [`marchland_proto::codes::Code`].
     fn change_map(&self, request: ChangeMapRequest) -> Answer<'_, ChangeMapReply>;
 
-    /// Tries on a copy whether this node's build can take over a region of which it has a replica, or has a region that this node owns wait
-    /// for other rules. The reply's code is a [`marchland_proto::codes::Code`].
+    /// Tries on a copy whether this node's build can take over a region of which it has a replica, or has a region that
+    /// this node owns wait for other rules. The reply's code is a [`marchland_proto::codes::Code`].
     fn change_rules(&self, request: ChangeRulesRequest) -> Answer<'_, ChangeRulesReply>;
 
     /// Takes the files of `marchland publish`, and builds rules from them. The caller has checked the operator.
@@ -225,7 +225,8 @@ pub trait AdminBackend: Send + Sync + 'static {
         false
     }
 
-    /// Other web pages that may read tokens and what a game tells of itself, as browsers name them: `https://host:port`.
+    /// Other web pages that may read tokens and what a game tells of itself, as browsers name them:
+    /// `https://host:port`.
     fn origins(&self) -> Vec<String> {
         Vec::new()
     }

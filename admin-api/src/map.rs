@@ -218,8 +218,9 @@ pub async fn world_map(cluster: &AdminCluster) -> Result<WorldMap, MapError> {
     Ok(WorldMap::from(&Directory::find(cluster).await?.ask(ATTEMPTS).await?))
 }
 
-/// Gives a world's regions the ground that `map` says, if its epoch is the one in force, and waits for at most `within` until all of them
-/// go by it; `waits` is told how many do not yet. Nothing is ordered when the map in force is this very one: that is waited for.
+/// Gives a world's regions the ground that `map` says, if its epoch is the one in force, and waits for at most `within`
+/// until all of them go by it; `waits` is told how many do not yet. Nothing is ordered when the map in force is this
+/// very one: that is waited for.
 ///
 /// Returns the new map. If its `waiting` is not 0, that many regions had not taken it in time; they will.
 ///
@@ -268,12 +269,12 @@ pub async fn change_map(
     }
 }
 
-/// The map with the border between two regions moved: by so many metres to the east or south, or to the west or north if it is negative.
-/// It must be a whole edge of both.
+/// The map with the border between two regions moved: by so many metres to the east or south, or to the west or north
+/// if it is negative. It must be a whole edge of both.
 ///
 /// # Errors
-/// One of them is not on the map, would have no ground left, or has more or less in common with the other than one whole edge; or the
-/// border would stay where it is.
+/// One of them is not on the map, would have no ground left, or has more or less in common with the other than one
+/// whole edge; or the border would stay where it is.
 pub fn move_border(map: &WorldMap, a: RegionId, b: RegionId, by_m: f32) -> Result<WorldMap, MapError> {
     if !by_m.is_finite() || by_m == 0.0 {
         return Err(MapError::NoDistance(by_m));
@@ -354,7 +355,8 @@ impl<'a> Directory<'a> {
         self.give(&ChangeMapRequest { group: self.group.0, ..ChangeMapRequest::default() }, attempts).await
     }
 
-    /// Gives an order to whoever leads, again until its outcome is known; the reply is that one's, and says that it is obeyed.
+    /// Gives an order to whoever leads, again until its outcome is known; the reply is that one's, and says that it is
+    /// obeyed.
     async fn give(&mut self, request: &ChangeMapRequest, attempts: usize) -> Result<ChangeMapReply, MapError> {
         let group = self.group;
         // Whether it may have been obeyed, though nobody said so.

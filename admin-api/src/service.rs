@@ -49,8 +49,8 @@ pub struct AdminService {
 }
 
 impl AdminService {
-    /// The service, ready to be added to the routes of [`marchland_proto::net::serve_cluster`]. Without a token it refuses
-    /// every call: an operator has not set one up.
+    /// The service, ready to be added to the routes of [`marchland_proto::net::serve_cluster`]. Without a token it
+    /// refuses every call: an operator has not set one up.
     #[must_use]
     pub fn server(backend: Arc<dyn AdminBackend>, token: Option<AdminToken>) -> AdminServer<Self> {
         AdminServer::new(Self { backend, token, audit: Audit::default() })

@@ -5,7 +5,8 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 use sha2::{Digest, Sha256};
 
-/// The token that admits operators' tools; two of them while one replaces the other. Only their SHA-256 is kept. Clones share them.
+/// The token that admits operators' tools; two of them while one replaces the other. Only their SHA-256 is kept. Clones
+/// share them.
 #[derive(Clone)]
 pub struct AdminToken(Arc<RwLock<Vec<[u8; 32]>>>);
 
@@ -17,7 +18,8 @@ impl AdminToken {
         Some(Self(Arc::new(RwLock::new(digests(text)?))))
     }
 
-    /// Admits the tokens of this text from now on, and no other; for every clone. Without one it changes nothing, and says `false`.
+    /// Admits the tokens of this text from now on, and no other; for every clone. Without one it changes nothing, and
+    /// says `false`.
     #[must_use]
     pub fn replace(&self, text: &str) -> bool {
         let new = digests(text);

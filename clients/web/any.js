@@ -1,5 +1,6 @@
-// A game that this page does not know, shown by what the game tells of itself (`game.json`): a button for each action, a colour for each
-// kind of entity, and fields that are read one after the other, little-endian, as the server's `Writer` writes them.
+// A game that this page does not know, shown by what the game tells of itself (`game.json`): a button for each action,
+// a colour for each kind of entity, and fields that are read one after the other, little-endian, as the server's
+// `Writer` writes them.
 
 import { Code } from './codec.js';
 import { spriteByName } from './sprites.js';

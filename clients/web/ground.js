@@ -1,7 +1,7 @@
 // The ground of the world, and how one walks on it: the same rule as the server's, so that movement can be predicted.
 //
-// A walker is a square to the ground. It is swept first east or west, then north or south, stops a hair before what is solid and
-// so slides along it. Everything outside the map is solid.
+// A walker is a square to the ground. It is swept first east or west, then north or south, stops a hair before what is
+// solid and so slides along it. Everything outside the map is solid.
 
 export const WALKER_RADIUS_M = 0.3;
 export const GAP_M = 1 / 1024;
@@ -15,8 +15,9 @@ export const minus = (a, b) => [a[0] - b[0], a[1] - b[1]];
 /** @type {import('./index.js').Ground} */
 export const NO_WALLS = { walk: ([x, y], [east, south]) => [x + east, y + south] };
 
-// From what `/play/map.json` says: `{ open: true, side_m }`, or `{ width, height, tile_m, solid, kinds, kind_names }` and how often
-// that lies side by side: `columns` and `rows`. Where two copies meet, the outermost tiles of both are free.
+// From what `/play/map.json` says: `{ open: true, side_m }`, or `{ width, height, tile_m, solid, kinds, kind_names }`
+// and how often that lies side by side: `columns` and `rows`. Where two copies meet, the outermost tiles of both are
+// free.
 export function groundFrom(map) {
   if (map.open === true) {
     if (!(map.side_m > 1)) throw new Error(`map.json: side_m is ${map.side_m}`);

@@ -1,7 +1,7 @@
 // Shows the own character's movement at once and corrects it by the server's word.
 //
-// `position` is the server's last position advanced by every input that it has not used up. `shown` is that plus an error that
-// fades, so that a correction glides instead of jumping; after a discontinuity (a teleport) nothing glides.
+// `position` is the server's last position advanced by every input that it has not used up. `shown` is that plus an
+// error that fades, so that a correction glides instead of jumping; after a discontinuity (a teleport) nothing glides.
 // A dash runs before the pending inputs, so `position` includes all of it at once. Only `shown` plays it over time.
 
 import { distance, minus } from './ground.js';
@@ -10,8 +10,8 @@ import { walkAmong } from './obstacles.js';
 export const GLIDE_MS = 100;
 // A correction larger than this is shown at once: gliding over it would show the character where it never was.
 const GLIDE_MAX_M = 3;
-// When more movement than this waits in the world, beside what is on its way, the character walks a little slower until the world has
-// caught up: after a stall it would stay behind its player.
+// When more movement than this waits in the world, beside what is on its way, the character walks a little slower until
+// the world has caught up: after a stall it would stay behind its player.
 const WAITING_MAX_MS = 100;
 const CATCHING_UP = 0.85;
 // Moves that are overdue by less are put down to jitter. Slowing down for them would empty the server's queue, and

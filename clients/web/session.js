@@ -1,7 +1,8 @@
-// One player's session: connects, signs in, numbers and keeps inputs, resumes after a lost socket (base/proto/README.md).
+// One player's session: connects, signs in, numbers and keeps inputs, resumes after a lost socket
+// (base/proto/README.md).
 //
-// What always holds: input numbers have no gaps; an input is kept until a frame says that it is applied; a reply is handed on
-// once; the attach number grows with every attempt to resume. Nothing here draws or knows the game.
+// What always holds: input numbers have no gaps; an input is kept until a frame says that it is applied; a reply is
+// handed on once; the attach number grows with every attempt to resume. Nothing here draws or knows the game.
 
 import { client, Code } from './codec.js';
 import { whyUnreachable } from './sign-in.js';
@@ -25,8 +26,8 @@ const TRY_AGAIN = new Set([
 ]);
 
 /**
- * Runs something later. Browsers let the timers of a hidden page run once a minute if one starts the next. Here none does: each hands on
- * to a message, and what a message starts runs on time.
+ * Runs something later. Browsers let the timers of a hidden page run once a minute if one starts the next. Here none
+ * does: each hands on to a message, and what a message starts runs on time.
  *
  * @param {number} ms
  * @param {() => void} run
@@ -44,9 +45,9 @@ function later(ms, run) {
 
 // States: idle, connecting, joining, playing, waiting (to connect again), stopped.
 export class Session {
-  // `signIn()` gives a promise of `{ urls, token, characterName }`, and is asked again when the session cannot be resumed.
-  // `on` may have `state(state, detail, code, cause)`, `welcome(welcome)`, `frame(frame)`, `reply(reply)`, `refused(refused)`.
-  // `code` says why the session is stopped, and `cause` what is wrong with the token if it is that.
+  // `signIn()` gives a promise of `{ urls, token, characterName }`, and is asked again when the session cannot be
+  // resumed. `on` may have `state(state, detail, code, cause)`, `welcome(welcome)`, `frame(frame)`, `reply(reply)`,
+  // `refused(refused)`. `code` says why the session is stopped, and `cause` what is wrong with the token if it is that.
   // `reachable(url)` says how the address of an edge reads from here, when the server names one.
   constructor({ signIn, clientName = '', on = {}, reachable = (url) => url, environment = {} }) {
     this.signIn = signIn;
@@ -99,8 +100,8 @@ export class Session {
     this.stop('you left the world');
   }
 
-  // Numbers an input and sends it: `{ move: { x, z, yaw }, duration_ms }` or `{ action: { code, body } }`. Gives its number, or
-  // `undefined` while no input can be taken (not connected, or too many unacknowledged).
+  // Numbers an input and sends it: `{ move: { x, z, yaw }, duration_ms }` or `{ action: { code, body } }`. Gives its
+  // number, or `undefined` while no input can be taken (not connected, or too many unacknowledged).
   input(what) {
     if (this.state !== 'playing' || this.unacked.length >= UNACKED_MAX) return undefined;
     const input = { seq: this.nextSeq++, duration_ms: 0, ...what };

@@ -1,8 +1,9 @@
 // What the client knows of others: applies frames, and says where everyone is at a moment a little in the past.
 //
-// Positions are kept in quanta of 1/64 m, as they travel: deltas are exact. A frame is applied in the order that the protocol
-// names (full, leaves, enters, motion, looks). Motion that cannot be read throws: the caller closes the socket and resumes.
-// Regions count their ticks for themselves: all that is drawn goes by `server_ms`, which does not go back from one to the next.
+// Positions are kept in quanta of 1/64 m, as they travel: deltas are exact. A frame is applied in the order that the
+// protocol names (full, leaves, enters, motion, looks). Motion that cannot be read throws: the caller closes the socket
+// and resumes. Regions count their ticks for themselves: all that is drawn goes by `server_ms`, which does not go back
+// from one to the next.
 
 import { Clock } from './clock.js';
 
@@ -136,7 +137,8 @@ function isBurst(history, i) {
   });
 }
 
-// Reads `Frame.motion`. Gives each record as an alias and a function that changes an entity `{ x, y, z, yaw }` in quanta.
+// Reads `Frame.motion`. Gives each record as an alias and a function that changes an entity `{ x, y, z, yaw }` in
+// quanta.
 export function motions(bytes, each) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const i24 = (at) => view.getUint8(at) | (view.getUint8(at + 1) << 8) | (view.getInt8(at + 2) << 16);

@@ -38,7 +38,8 @@ struct Expected {
 }
 
 impl Beat {
-    /// The owner has published a tick. Its next one takes inputs after `next_in`, if it says so; time passes at `time_rate` percent.
+    /// The owner has published a tick. Its next one takes inputs after `next_in`, if it says so; time passes at
+    /// `time_rate` percent.
     pub(crate) fn heard(&mut self, now: Duration, next_in: Option<Duration>, time_rate: u32) {
         let Some(next_in) = next_in else { return };
         let every = Duration::from_millis(TICK_MS) * 100 / time_rate.clamp(1, 100);

@@ -317,7 +317,8 @@ async fn read<T: Transport, C: Clock, E: Entropy>(
                 worker.drive(&conn, |session, _, _, out| session.handle_too_large(out));
             }
             Heard::Said(Err(error @ (WsError::Protocol(_) | WsError::Utf8(_) | WsError::Capacity(_)))) => {
-                // A socket that ends without a closing handshake is a protocol error here, but nothing that the client said.
+                // A socket that ends without a closing handshake is a protocol error here, but nothing that the client
+                // said.
                 if is_just_gone(&error) {
                     worker.drive(&conn, |session, _, _, out| session.handle_socket_lost(out));
                 } else {

@@ -31,7 +31,8 @@ pub(crate) const BACKOFF: Backoff = Backoff {
     pause: Duration::from_millis(50),
     pause_max: Duration::from_millis(400),
 };
-/// How long the directory is asked to sign somebody in: a second less than the client waits, so that it hears why it is refused.
+/// How long the directory is asked to sign somebody in: a second less than the client waits, so that it hears why it is
+/// refused.
 const SIGN_IN_MS: u64 = JOIN_DEADLINE_MS - 1_000;
 /// How often somebody who waits in line is told how long it will take.
 const TELL_EVERY: Duration = Duration::from_secs(1);
@@ -69,8 +70,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         self.directory.ask(self, Duration::from_millis(JOIN_DEADLINE_MS), || true, call).await
     }
 
-    /// Admits a character, within the time that a `Hello` has. Not tried again once the client has gone: it may have come back over
-    /// another edge, and a sign-in that is late would end the session that it has there.
+    /// Admits a character, within the time that a `Hello` has. Not tried again once the client has gone: it may have
+    /// come back over another edge, and a sign-in that is late would end the session that it has there.
     pub(crate) async fn sign_in(
         self: &Rc<Self>,
         request: SignInRequest,
@@ -129,8 +130,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         Whereabouts::At(Located { group, region, move_number: reply.move_number, is_only: false })
     }
 
-    /// Asks the directory for nobody, again and again, so that an edge without replicas knows whether its world is there. The answer
-    /// needs a majority, and the directory has the same members as the regions.
+    /// Asks the directory for nobody, again and again, so that an edge without replicas knows whether its world is
+    /// there. The answer needs a majority, and the directory has the same members as the regions.
     pub(crate) async fn look_for_world(self: Rc<Self>) {
         loop {
             if self.ask_for(NOBODY).await.is_ok() {

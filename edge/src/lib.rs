@@ -181,8 +181,8 @@ impl Edge {
         drop(self.shared.probes[worker % self.shared.probes.len()].try_send(probe));
     }
 
-    /// Stops: every client is told `GoingAway` and where else to go, what is written is flushed, and the workers end within
-    /// two seconds.
+    /// Stops: every client is told `GoingAway` and where else to go, what is written is flushed, and the workers end
+    /// within two seconds.
     pub fn shutdown(&self) {
         self.shared.stop.send_replace(true);
     }

@@ -17,7 +17,8 @@ use tonic::transport::Channel;
 
 use crate::worker::Worker;
 
-/// Messages to a node that wait for its connection. When they are that many, what follows is gathered into the next one.
+/// Messages to a node that wait for its connection. When they are that many, what follows is gathered into the next
+/// one.
 const WAITING_MAX: usize = 16;
 /// Pause after the first failure, doubled up to the greatest.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -61,8 +62,8 @@ async fn run<T: Transport, C: Clock, E: Entropy>(worker: Rc<Worker<T, C, E>>, no
                     match inbound.message().await {
                         Ok(Some(message)) => {
                             pause = PAUSE;
-                            // One message is one pass over all clients' sockets. Tokio's budget for a task would end it after
-                            // 128 of them: every later socket would seem to take nothing.
+                            // One message is one pass over all clients' sockets. Tokio's budget for a task would end it
+                            // after 128 of them: every later socket would seem to take nothing.
                             let mut message = Some(message);
                             let pass = poll_fn(|_| {
                                 message.take().into_iter().for_each(|message| worker.handle_node(node, message));

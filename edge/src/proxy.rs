@@ -58,7 +58,8 @@ impl Proxies {
         }
     }
 
-    /// Whom the handshake of a proxy is for: the last one in its list that is no proxy. What stands before may be invented.
+    /// Whom the handshake of a proxy is for: the last one in its list that is no proxy. What stands before may be
+    /// invented.
     pub(crate) fn read_fields(&self, from: IpAddr, fields: &HeaderMap) -> Option<IpAddr> {
         if self.named_by != NamedBy::ForwardedFor || !self.has(from) {
             return None;

@@ -24,7 +24,8 @@ const NEXT_PAUSE: Duration = Duration::from_millis(30);
 /// Most regions whose owners are remembered: more than a world has that is served by one edge.
 const OWNERS_MAX: usize = 65_536;
 
-/// Who said last that it owns a region. Owners tell every edge, so that whoever wants the region first knows where to ask.
+/// Who said last that it owns a region. Owners tell every edge, so that whoever wants the region first knows where to
+/// ask.
 #[derive(Debug, Default)]
 pub(crate) struct Owners(BTreeMap<GroupId, (LogIndex, NodeId)>);
 

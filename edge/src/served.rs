@@ -6,10 +6,11 @@ use std::time::Duration;
 /// How well an edge reaches its world. Times are those of its monotonic clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EdgeReach {
-    /// The last word of the owner that has been silent for longest, of those whose regions clients are in; `None` while all are heard.
+    /// The last word of the owner that has been silent for longest, of those whose regions clients are in; `None` while
+    /// all are heard.
     pub unserved_since: Option<Duration>,
-    /// Whether the edge looks for an answer of the world when it has no clients: one that shares its process with replicas does not, for
-    /// they know better.
+    /// Whether the edge looks for an answer of the world when it has no clients: one that shares its process with
+    /// replicas does not, for they know better.
     pub asks: bool,
     /// The last answer.
     pub answered_at: Option<Duration>,

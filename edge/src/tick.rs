@@ -57,8 +57,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             let believed = region.route.target() == Some(node) && region.subscribed;
             // Planted: whoever speaks is believed (see also the view).
             if !(believed || planted!("late-frame") && batch.gone.is_none()) {
-                // Whoever was asked before may still speak; it is not believed. But a new owner says by itself that it is one,
-                // and what it has committed is newer than all that came from the one before.
+                // Whoever was asked before may still speak; it is not believed. But a new owner says by itself that it
+                // is one, and what it has committed is newer than all that came from the one before.
                 let owns = batch.gone.is_none() && batch.index > view.index();
                 if owns && region.route.target() != Some(node) {
                     region.subscribed = false;

@@ -58,8 +58,8 @@ impl No {
     }
 }
 
-/// Agrees to a client's handshake, and returns what `look` found in its fields. An error was told to the client, if there
-/// was one to tell. `start` was read from the stream already, and is shorter than [`READ_BYTES`].
+/// Agrees to a client's handshake, and returns what `look` found in its fields. An error was told to the client, if
+/// there was one to tell. `start` was read from the stream already, and is shorter than [`READ_BYTES`].
 pub(crate) async fn upgrade<S: AsyncRead + AsyncWrite + Unpin, F>(
     (start, mut stream): (Vec<u8>, PlayerStream<S>),
     config: WebSocketConfig,

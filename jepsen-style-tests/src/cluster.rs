@@ -1,7 +1,7 @@
 //! A cluster of the real binary: started by `marchland up`, killed and resumed by process id.
 //!
-//! Everything is in one folder, named on every process's command line, so that nothing of it can be taken for something else and
-//! nothing outlives the run unseen. Every wait has an end; what ends it says what the processes said last.
+//! Everything is in one folder, named on every process's command line, so that nothing of it can be taken for something
+//! else and nothing outlives the run unseen. Every wait has an end; what ends it says what the processes said last.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -43,8 +43,8 @@ pub const REGION: GroupId = GroupId::region(WorldId(1), RegionId(1));
 pub struct Binary(PathBuf, Option<&'static str>);
 
 impl Binary {
-    /// `MARCHLAND_BIN` if it is set, else the one that was built with the tests. A relative path is taken from the workspace's
-    /// folder: that is where people are when they write it, and not where cargo runs tests.
+    /// `MARCHLAND_BIN` if it is set, else the one that was built with the tests. A relative path is taken from the
+    /// workspace's folder: that is where people are when they write it, and not where cargo runs tests.
     pub fn find(built: &str) -> anyhow::Result<Self> {
         let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let path = std::env::var_os("MARCHLAND_BIN").map_or_else(|| PathBuf::from(built), |path| workspace.join(path));
@@ -325,8 +325,8 @@ impl Cluster {
         bail!("nobody leads {group}:\n{}", self.last_words())
     }
 
-    /// Waits until something is so. How long that takes is the machine's affair; that it happens is the cluster's. What cannot be
-    /// asked yet is not so yet.
+    /// Waits until something is so. How long that takes is the machine's affair; that it happens is the cluster's. What
+    /// cannot be asked yet is not so yet.
     pub async fn until(&self, what: &str, so: impl AsyncFn() -> anyhow::Result<bool>) -> anyhow::Result<()> {
         let begun = Instant::now();
         let mut last = String::new();

@@ -32,7 +32,8 @@ pub fn limit_open_files(pid: u32, soft: libc::rlim_t) -> anyhow::Result<libc::rl
     Ok(limit.rlim_cur)
 }
 
-/// The limit of open files under which a running process can open `free` more. New files get the lowest numbers that are not in use.
+/// The limit of open files under which a running process can open `free` more. New files get the lowest numbers that
+/// are not in use.
 pub fn limit_that_leaves(pid: u32, free: usize) -> anyhow::Result<libc::rlim_t> {
     let open = std::fs::read_dir(format!("/proc/{pid}/fd")).with_context(|| format!("process {pid}"))?;
     let open: BTreeSet<libc::rlim_t> =

@@ -1,8 +1,9 @@
 //! Damages a world on purpose: what no check can be shown to find was not shown.
 //!
-//! A stored state is edited below every checksum of its file, so that the file reads as sound. A state that contradicts itself is
-//! refused when it is restored; one that is merely another than the other replicas' is found by comparing them; and what no
-//! replica can refuse, because a peer sent it in good form, is found by counting. Nothing but tests may use this.
+//! A stored state is edited below every checksum of its file, so that the file reads as sound. A state that contradicts
+//! itself is refused when it is restored; one that is merely another than the other replicas' is found by comparing
+//! them; and what no replica can refuse, because a peer sent it in good form, is found by counting. Nothing but tests
+//! may use this.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -32,8 +33,8 @@ const CHUNK_BYTES: usize = 256 * 1024;
 /// A region that is not there.
 const ELSEWHERE: u32 = 2;
 
-/// Gives the first of two items the place of the second, so that it is there twice and the second nowhere. Returns what undoes
-/// it: the file and what was in it.
+/// Gives the first of two items the place of the second, so that it is there twice and the second nowhere. Returns what
+/// undoes it: the file and what was in it.
 pub fn double_item(node_data: &Path, first: u64, second: u64) -> anyhow::Result<(PathBuf, Vec<u8>)> {
     edit(node_data, |section, bytes| {
         let here = section == INVENTORIES || section == DORMANTS;
@@ -91,8 +92,8 @@ pub fn smuggled(item: u64) -> ChannelMessage {
     }
 }
 
-/// Edits the sections of the newest checkpoint of the region. `change` tells how many places it changed: exactly one is right.
-/// Returns the file and what was in it.
+/// Edits the sections of the newest checkpoint of the region. `change` tells how many places it changed: exactly one is
+/// right. Returns the file and what was in it.
 fn edit(node_data: &Path, mut change: impl FnMut(u64, &mut Vec<u8>) -> usize) -> anyhow::Result<(PathBuf, Vec<u8>)> {
     let folder = node_data.join("checkpoints");
     let checkpoints = Checkpoints::open(RealDisk, &folder, CheckpointOptions::default())?;
@@ -108,7 +109,8 @@ fn edit(node_data: &Path, mut change: impl FnMut(u64, &mut Vec<u8>) -> usize) ->
     ensure!(changed == 1, "{changed} places of {} would be changed", newest.path.display());
     let body = join(&body[..PREFIX_BYTES], &sections);
 
-    // The header agrees with the damage, as it would if a faulty build had computed it; unless it cannot be a state at all.
+    // The header agrees with the damage, as it would if a faulty build had computed it; unless it cannot be a state at
+    // all.
     if let Ok(region) = Region::decode(Arc::new(Frontier::new()?), &body) {
         let mut header = CheckpointHeader::decode(stored.meta.clone())?;
         header.state_hash = region.view().state_hash_full();

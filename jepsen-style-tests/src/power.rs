@@ -1,7 +1,7 @@
 //! Power cuts: an ext4 file system in a file, shut down by the kernel in an instant, without flushing anything.
 //!
-//! What was not synced is gone, as with a real cut, while the rest of the machine goes on. It takes root, loop devices and ext4;
-//! where one of them is missing, [`permitted`] says which, and the test is reported as skipped.
+//! What was not synced is gone, as with a real cut, while the rest of the machine goes on. It takes root, loop devices
+//! and ext4; where one of them is missing, [`permitted`] says which, and the test is reported as skipped.
 
 use std::fs::File;
 use std::os::fd::AsRawFd;

@@ -1,7 +1,8 @@
 //! The folder of one run, and the sweeping of what earlier runs left behind.
 //!
-//! A run holds a lock on its folder for as long as it lives. A folder whose lock is free belongs to a run that is gone: the processes
-//! that name it on their command line are ended by id, what is mounted below it is unmounted, and it is removed.
+//! A run holds a lock on its folder for as long as it lives. A folder whose lock is free belongs to a run that is gone:
+//! the processes that name it on their command line are ended by id, what is mounted below it is unmounted, and it is
+//! removed.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -149,8 +150,8 @@ mod tests {
     fn leftovers_of_a_dead_run_are_ended_and_those_of_a_live_one_are_not() {
         let root = tempfile::tempdir().unwrap();
         let sleeper = |folder: &Path| {
-            // The shell's command line names the folder, as a node's does. Linux lets the parent go on before the new program's
-            // command line can be read, so it is found for certain only after it has said something.
+            // The shell's command line names the folder, as a node's does. Linux lets the parent go on before the new
+            // program's command line can be read, so it is found for certain only after it has said something.
             let script = format!("echo started; sleep 60; : {}/node.toml", folder.display());
             let mut child =
                 Command::new("sh").args(["-c", &script]).stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();

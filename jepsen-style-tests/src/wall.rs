@@ -1,8 +1,8 @@
 //! A wall with doors between the nodes of a cluster: what one sends to another passes through here, or waits.
 //!
-//! Every ordered pair of nodes has a passage of its own, a port on loopback that copies bytes to the other node's. While a passage is shut
-//! nothing is copied and nothing is refused, as with a cable that is cut: both ends wait, each for as long as it likes. Players and
-//! operators do not pass through the wall.
+//! Every ordered pair of nodes has a passage of its own, a port on loopback that copies bytes to the other node's.
+//! While a passage is shut nothing is copied and nothing is refused, as with a cable that is cut: both ends wait, each
+//! for as long as it likes. Players and operators do not pass through the wall.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -10,8 +10,8 @@ use std::pin::Pin;
 use bytes::Bytes;
 use marchland_types::{GroupId, LogIndex, Position, ReplicaId, Term};
 
-/// A boxed future: for traits that are used as objects, and for what other crates await. Those crates would compile an async
-/// function again, and with it all of openraft that it awaits.
+/// A boxed future: for traits that are used as objects, and for what other crates await. Those crates would compile an
+/// async function again, and with it all of openraft that it awaits.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// What a state machine has taken in: the last entry, and the members of the group as of then.
@@ -83,8 +83,8 @@ pub enum Fit {
     /// It can.
     #[default]
     Fits = 0,
-    /// The state is another build's. The replica keeps the log and votes, applies nothing, and waits for a peer's state with which it can
-    /// go on: see [`Machine::wants`].
+    /// The state is another build's. The replica keeps the log and votes, applies nothing, and waits for a peer's state
+    /// with which it can go on: see [`Machine::wants`].
     Waits = 1,
     /// The same, and a state that it wanted was given to it and could not be used.
     Refuses = 2,
@@ -132,15 +132,15 @@ pub trait SnapshotBody: Send + Sync {
 /// A group's state machine on one node. Calls for one group never overlap, except [`Machine::snapshot`], which may run
 /// while entries are applied.
 pub trait Machine: Send + Sync + 'static {
-    /// What is durable in the machine's own store, when the group is opened; the state is as of then. Called again after a halt
-    /// (see [`Machine::halted`]), to go on from there.
+    /// What is durable in the machine's own store, when the group is opened; the state is as of then. Called again
+    /// after a halt (see [`Machine::halted`]), to go on from there.
     fn restored(&self) -> BoxFuture<'_, Result<Applied, MachineFault>>;
 
     /// Applies entries in order, and returns one answer for each (empty for none), which the proposer receives.
     fn apply(&self, entries: Vec<Entry>) -> BoxFuture<'_, Result<Vec<Bytes>, MachineFault>>;
 
-    /// Makes the state durable in the machine's own store (a checkpoint, or a confirmed flush), and says what now is. Taken
-    /// from a copy-on-write view: entries are applied meanwhile. The log is purged up to it, never further.
+    /// Makes the state durable in the machine's own store (a checkpoint, or a confirmed flush), and says what now is.
+    /// Taken from a copy-on-write view: entries are applied meanwhile. The log is purged up to it, never further.
     fn persist(&self) -> BoxFuture<'_, Result<Applied, PersistError>>;
 
     /// Whether the entries since the last [`Machine::persist`] are so cheap to replay that a few of them can wait.
@@ -157,8 +157,9 @@ pub trait Machine: Send + Sync + 'static {
     /// This replica's part in the group changed. Must not block.
     fn role(&self, role: Role);
 
-    /// Why the last call of [`Machine::apply`] failed, if that was for the sake of one entry, past which an order to skip it would
-    /// lead. The state may be anything from then on until it is restored or replaced; nothing is applied before that.
+    /// Why the last call of [`Machine::apply`] failed, if that was for the sake of one entry, past which an order to
+    /// skip it would lead. The state may be anything from then on until it is restored or replaced; nothing is applied
+    /// before that.
     fn halted(&self) -> Option<Halt> {
         None
     }
@@ -179,9 +180,10 @@ pub trait Machine: Send + Sync + 'static {
         Box::pin(std::future::ready(Err(MachineFault { group, reason })))
     }
 
-    /// Whether its build can go on from its state. Changes only within [`Machine::restored`], [`Machine::apply`] and [`Machine::install`]. A
-    /// machine that waits fails every call of `apply`, and what it was given then does not come again: the state that it takes will have it in
-    /// it. It may also find among the entries what it waits for, and go on from there.
+    /// Whether its build can go on from its state. Changes only within [`Machine::restored`], [`Machine::apply`] and
+    /// [`Machine::install`]. A machine that waits fails every call of `apply`, and what it was given then does not come
+    /// again: the state that it takes will have it in it. It may also find among the entries what it waits for, and go
+    /// on from there.
     fn fit(&self) -> Fit {
         Fit::Fits
     }

@@ -333,7 +333,8 @@ async fn watch_role(group: Arc<GroupInner>) {
     let mut waits = group.state.watch_waits();
     waits.mark_changed();
     loop {
-        // A fault is seen before the library has stopped; the library may also have stopped of itself, for want of its log.
+        // A fault is seen before the library has stopped; the library may also have stopped of itself, for want of its
+        // log.
         let failed = fault.borrow_and_update().is_some();
         if failed || group.raft.metrics().borrow_watched().running_state.is_err() {
             return group.ended();
@@ -374,8 +375,8 @@ impl Group {
         self.0.id()
     }
 
-    /// Lets the group rest, which this replica leads, if nothing is under way and the other voters agree. Returns whether it rests. Whatever
-    /// is wanted of it wakes it; until then it costs nothing.
+    /// Lets the group rest, which this replica leads, if nothing is under way and the other voters agree. Returns
+    /// whether it rests. Whatever is wanted of it wakes it; until then it costs nothing.
     pub fn rest(&self) -> BoxFuture<'_, bool> {
         Box::pin(async move {
             match self.0.node.upgrade() {
@@ -393,8 +394,8 @@ impl Group {
 
     /// Proposes a command and waits until it is committed and applied here.
     ///
-    /// Proposals of one group enter the log in the order in which their futures are first polled. Dropping the future does
-    /// not withdraw the proposal.
+    /// Proposals of one group enter the log in the order in which their futures are first polled. Dropping the future
+    /// does not withdraw the proposal.
     pub fn propose(&self, command: Bytes) -> BoxFuture<'_, Result<Committed, ProposeError>> {
         Box::pin(async move {
             let inner = &self.0;
@@ -556,8 +557,8 @@ impl Group {
         lag <= CAUGHT_UP && !was_late && self.heirs().contains(&member)
     }
 
-    /// Gives a new group its founding members, of which this replica is one. Does nothing when the group has any log or vote
-    /// already, so every member may call it at every start, with the same members.
+    /// Gives a new group its founding members, of which this replica is one. Does nothing when the group has any log or
+    /// vote already, so every member may call it at every start, with the same members.
     pub fn initialize<'a>(&'a self, voters: &'a BTreeSet<ReplicaId>) -> BoxFuture<'a, Result<(), ProposeError>> {
         Box::pin(async move {
             let members: BTreeMap<u64, openraft::EmptyNode> =
@@ -571,8 +572,8 @@ impl Group {
         })
     }
 
-    /// Returns when the state here holds everything that was acknowledged anywhere before the call (ReadIndex: the leader
-    /// asks a majority whether it still leads). Leaders only.
+    /// Returns when the state here holds everything that was acknowledged anywhere before the call (ReadIndex: the
+    /// leader asks a majority whether it still leads). Leaders only.
     pub fn read_barrier(&self) -> BoxFuture<'_, Result<LogIndex, ProposeError>> {
         Box::pin(async move {
             self.check_running()?;
@@ -596,8 +597,8 @@ impl Group {
         })
     }
 
-    /// A new leader answers no reads until it has committed an entry of its own term. Without room it does not, and whoever
-    /// asks is told so at once.
+    /// A new leader answers no reads until it has committed an entry of its own term. Without room it does not, and
+    /// whoever asks is told so at once.
     fn can_begin(&self) -> Result<(), ProposeError> {
         let status = self.0.status();
         let has_begun = self.applied().is_some_and(|applied| applied.term == status.term);

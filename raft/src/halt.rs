@@ -276,8 +276,8 @@ impl Halts {
         }
     }
 
-    /// A peer's state up to `upto` is about to be installed. A group that halts makes way for it if it is past everything that is
-    /// committed here, for only then is it taken. Tells whether the group does.
+    /// A peer's state up to `upto` is about to be installed. A group that halts makes way for it if it is past
+    /// everything that is committed here, for only then is it taken. Tells whether the group does.
     pub(crate) fn supersede(&self, upto: Option<LogIndex>) -> bool {
         let way = self.stuck.borrow().is_some() && upto > *self.committed.borrow();
         if way {

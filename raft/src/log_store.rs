@@ -263,7 +263,8 @@ impl LogStore {
         self.log.entries(self.group, range).into_iter().map(to_entry).collect()
     }
 
-    /// The index up to which entries may go so that what is left below `durable` is worth at most `bytes` and `entries`.
+    /// The index up to which entries may go so that what is left below `durable` is worth at most `bytes` and
+    /// `entries`.
     pub(crate) fn purge_target(&self, durable: Position, bytes: u64, entries: u64) -> Option<LogIndex> {
         let end = durable.index.0;
         let start = end.saturating_sub(entries);
@@ -346,8 +347,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
-        // Rides along with whatever is written next. Complete at once, so it says nothing about what was submitted before:
-        // it is not counted.
+        // Rides along with whatever is written next. Complete at once, so it says nothing about what was submitted
+        // before: it is not counted.
         self.log.submit(self.group, LogOp::Committed(committed.as_ref().map(position)), Box::new(|_| {}));
         let committed = committed.map(|id| LogIndex(id.index));
         self.halts.committed(committed);
@@ -358,9 +359,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
-        // With a mark the library replays up to there before the group takes part, and a machine that halts in between would keep
-        // it from ever taking part, on every node at once: then nobody could commit the order that leads past the entry. Without
-        // one it takes part first, and applies as soon as it hears from a leader what is committed.
+        // With a mark the library replays up to there before the group takes part, and a machine that halts in between
+        // would keep it from ever taking part, on every node at once: then nobody could commit the order that leads
+        // past the entry. Without one it takes part first, and applies as soon as it hears from a leader what is
+        // committed.
         Ok(None)
     }
 
@@ -394,9 +396,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
 /// Makes the log agree with a state machine that was restored up to `applied`, before the group starts.
 ///
-/// What a machine holds durably was committed. If the log does not reach that far (its tail was never synced), or has another
-/// term there (an uncommitted tail that a crash brought back), everything in it up to there is superseded and everything
-/// above it was never committed: all of it goes, and the log starts anew after `applied`.
+/// What a machine holds durably was committed. If the log does not reach that far (its tail was never synced), or has
+/// another term there (an uncommitted tail that a crash brought back), everything in it up to there is superseded and
+/// everything above it was never committed: all of it goes, and the log starts anew after `applied`.
 pub(crate) async fn reconcile(store: &LogStore, applied: Position) -> io::Result<()> {
     let state = store.state();
     let there = if state.purged.is_some_and(|p| p.index >= applied.index) {

@@ -209,7 +209,8 @@ impl MachineState {
     }
 
     /// Applies entries, or waits until that is possible. Returns the answers to the last of them: what comes before is
-    /// in a peer's state that was taken. `None`: all are passed over, for a peer's state is about to replace this one, or has to.
+    /// in a peer's state that was taken. `None`: all are passed over, for a peer's state is about to replace this one,
+    /// or has to.
     async fn apply(&self, entries: &[Entry]) -> io::Result<Option<Vec<Bytes>>> {
         if self.halts.is_superseded() {
             return Ok(None);
@@ -270,8 +271,8 @@ impl MachineState {
         None
     }
 
-    /// Replaces the state of a machine that waits by one that `fetch` gets, which must have the entry in it up to which entries were passed
-    /// over. Nothing is applied meanwhile: what is committed then comes after that state.
+    /// Replaces the state of a machine that waits by one that `fetch` gets, which must have the entry in it up to which
+    /// entries were passed over. Nothing is applied meanwhile: what is committed then comes after that state.
     pub(crate) async fn take_wanted<F>(&self, fetch: impl FnOnce(LogIndex) -> F) -> Result<(), String>
     where
         F: Future<Output = Result<Snapshot, LinkError>>,

@@ -105,7 +105,8 @@ pub(crate) struct NodeInner {
 #[derive(Default)]
 struct Slots {
     by_id: BTreeMap<GroupId, Slot>,
-    /// Those that are open, as long as nothing has changed: there may be thousands, and many look at them several times a second.
+    /// Those that are open, as long as nothing has changed: there may be thousands, and many look at them several times
+    /// a second.
     open: Option<Arc<[Group]>>,
 }
 
@@ -166,8 +167,8 @@ impl NodeInner {
         self.options.addresses.standing(replica)
     }
 
-    /// Refuses a replica that has another data folder than the one that it is known by, or expects another one here: there was a second
-    /// founding.
+    /// Refuses a replica that has another data folder than the one that it is known by, or expects another one here:
+    /// there was a second founding.
     pub(crate) fn is_of_this_world(&self, replica: ReplicaId, folders: Folders) -> Result<(), RaftError> {
         let (known, own) = (self.options.addresses.folder(replica), self.options.folder);
         let reason = if known.contradicts(folders.own) {
@@ -359,7 +360,8 @@ impl RaftNode {
         self.0.log.groups()
     }
 
-    /// The newest command in a group's log, and the bytes of all entries that the log still has. The group need not be open.
+    /// The newest command in a group's log, and the bytes of all entries that the log still has. The group need not be
+    /// open.
     #[must_use]
     pub fn last_command(&self, id: GroupId) -> (Option<Bytes>, u64) {
         let log = &self.0.log;
@@ -375,8 +377,8 @@ impl RaftNode {
         self.0.log.state(id).last.map_or(LogIndex(0), |last| last.index)
     }
 
-    /// Opens a group: restores it, and takes part from then on. What was committed above the restored state is applied as soon as
-    /// there is a leader.
+    /// Opens a group: restores it, and takes part from then on. What was committed above the restored state is applied
+    /// as soon as there is a leader.
     ///
     /// A group whose log is empty waits to be initialised, or to be added as a learner.
     pub fn open_group<'a>(&'a self, id: GroupId, machine: Arc<dyn Machine>) -> BoxFuture<'a, Result<Group, OpenError>> {
@@ -387,8 +389,8 @@ impl RaftNode {
     }
 
     /// Opens a group whose state machine lost its store while log and vote are whole: the first of `peers` that gives a
-    /// snapshot not older than the log restores it. Nothing is fetched when nothing is missing. A peer with incarnation 0
-    /// is whichever replica its node has now.
+    /// snapshot not older than the log restores it. Nothing is fetched when nothing is missing. A peer with incarnation
+    /// 0 is whichever replica its node has now.
     pub fn rebuild_group<'a>(
         &'a self,
         id: GroupId,

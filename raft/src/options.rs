@@ -25,12 +25,14 @@ pub trait AddressBook: Send + Sync + 'static {
     /// What is known of this pair of node and incarnation.
     fn standing(&self, replica: ReplicaId) -> Standing;
 
-    /// The data folder that this replica has, as far as it is known. One of the same name with another folder is of another world.
+    /// The data folder that this replica has, as far as it is known. One of the same name with another folder is of
+    /// another world.
     fn folder(&self, _replica: ReplicaId) -> FolderTag {
         FolderTag::default()
     }
 
-    /// Whether a node hosts a replica of the realm. The realm belongs to no world, so no certificate says who may speak for it.
+    /// Whether a node hosts a replica of the realm. The realm belongs to no world, so no certificate says who may speak
+    /// for it.
     fn hosts_realm(&self, _node: NodeId) -> bool {
         false
     }
@@ -47,7 +49,8 @@ pub trait AddressBook: Send + Sync + 'static {
 pub enum Standing {
     /// It is its node's newest one.
     Issued,
-    /// Its node has a newer one: the folder was lost or replaced, and what is left of the old one must not speak any more.
+    /// Its node has a newer one: the folder was lost or replaced, and what is left of the old one must not speak any
+    /// more.
     Superseded,
     /// Not known here to have been issued. It may speak to a group that has it as a member, and to the group from which
     /// this node would learn of it; to no other.
@@ -121,8 +124,8 @@ pub struct Timings {
     pub election_step_ms: u64,
     /// Until a proposal's outcome is called unknown.
     pub propose_ms: u64,
-    /// Until an append without an answer counts as lost. Long: a follower with a slow disk is not helped by repetition, and
-    /// whether the leader lives is told by heartbeats on a connection of their own.
+    /// Until an append without an answer counts as lost. Long: a follower with a slow disk is not helped by repetition,
+    /// and whether the leader lives is told by heartbeats on a connection of their own.
     pub append_ms: u64,
     /// Until a snapshot's next chunk must be taken, or come.
     pub chunk_ms: u64,

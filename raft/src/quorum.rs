@@ -98,7 +98,8 @@ impl GroupInner {
 }
 
 impl Group {
-    /// How long ago this replica last had a sign that its group has a majority; `None` when it had none since it was opened.
+    /// How long ago this replica last had a sign that its group has a majority; `None` when it had none since it was
+    /// opened.
     #[must_use]
     pub fn majority_ago(&self) -> Option<Duration> {
         self.0.majority_ago()

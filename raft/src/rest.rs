@@ -161,8 +161,8 @@ impl GroupInner {
         *self.rest_mut()
     }
 
-    /// It was opened just now, perhaps with a thousand others: its election timer starts when it is its turn. Entries, and whoever else elects,
-    /// are heard before.
+    /// It was opened just now, perhaps with a thousand others: its election timer starts when it is its turn. Entries,
+    /// and whoever else elects, are heard before.
     pub(crate) fn take_turn(self: &Arc<Self>, node: &Arc<NodeInner>) {
         let Some(turn) = node.next_turn().or_else(|| (!node.try_turn(self, Act::Tick)).then(Instant::now)) else {
             return;
@@ -270,8 +270,8 @@ impl GroupInner {
         self.raft().metrics().borrow_watched().vote
     }
 
-    /// Ends the rest. A leader sends heartbeats at once, and tells the others; a follower waits `later`, and as long as a leader may take to be
-    /// heard, before its election timer starts.
+    /// Ends the rest. A leader sends heartbeats at once, and tells the others; a follower waits `later`, and as long as
+    /// a leader may take to be heard, before its election timer starts.
     pub(crate) fn wake(self: &Arc<Self>, later: Duration) {
         let Some(node) = self.node.upgrade() else { return };
         let mut state = self.rest_mut();
@@ -357,8 +357,8 @@ impl GroupInner {
         }
     }
 
-    /// The answer to a pre-vote while the group rests: no, if its leader's node answers pulses; the leader then wakes and is heard. A pre-vote of
-    /// the leader itself says that it has begun again.
+    /// The answer to a pre-vote while the group rests: no, if its leader's node answers pulses; the leader then wakes
+    /// and is heard. A pre-vote of the leader itself says that it has begun again.
     pub(crate) fn declines(&self, rest: Rest, candidate: ReplicaId) -> Option<VoteResponse<TypeConfig>> {
         let Rest::Idle(leader) = rest else { return None };
         let node = self.node.upgrade()?;

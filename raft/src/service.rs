@@ -346,7 +346,8 @@ impl RaftTransport for RaftService {
 }
 
 impl RaftService {
-    /// This replica, if whichever its node has is meant: who asks for a snapshot may not know that a folder was replaced.
+    /// This replica, if whichever its node has is meant: who asks for a snapshot may not know that a folder was
+    /// replaced.
     fn me_or(&self, to: ReplicaId) -> ReplicaId {
         let me = self.0.me();
         if to == ReplicaId::new(me.node(), Incarnation(0)) { me } else { to }

@@ -88,8 +88,8 @@ impl Standby {
         applied.map_or(0, |applied| own.0.saturating_sub(applied.0))
     }
 
-    /// By how many entries the majority of `voters` is behind `own`, what this replica has applied. Who said nothing is not held to be
-    /// behind: a leader that just came to lead has heard nothing yet.
+    /// By how many entries the majority of `voters` is behind `own`, what this replica has applied. Who said nothing is
+    /// not held to be behind: a leader that just came to lead has heard nothing yet.
     pub(crate) fn lag(&self, me: ReplicaId, own: LogIndex, voters: &[ReplicaId]) -> u64 {
         let mut heard = self.words.lock().unwrap_or_else(PoisonError::into_inner);
         heard.retain(|id, _| voters.contains(id));

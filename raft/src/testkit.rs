@@ -445,8 +445,8 @@ impl CommitFigures {
     }
 }
 
-/// Starts three nodes over loopback in this process, one for each log, with `groups` groups, and proposes to all of them for
-/// `length`: every group one command of `size_bytes` after another, `pause` apart (zero: as fast as it goes).
+/// Starts three nodes over loopback in this process, one for each log, with `groups` groups, and proposes to all of
+/// them for `length`: every group one command of `size_bytes` after another, `pause` apart (zero: as fast as it goes).
 pub async fn commit_latencies<T: Transport, L: RaftLog>(
     transport: &T,
     security: &dyn Fn(NodeId) -> ClusterSecurity,

@@ -13,7 +13,8 @@ use openraft::impls::leader_id_std;
 use crate::api::Snapshot;
 use crate::machine::MachineAdapter;
 
-/// A command as it stands in the log: its record (see [`crate::record`]), so that it is built once and never copied again.
+/// A command as it stands in the log: its record (see [`crate::record`]), so that it is built once and never copied
+/// again.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(from = "Vec<u8>", into = "Vec<u8>")]
 pub(crate) struct Command(pub(crate) Bytes);

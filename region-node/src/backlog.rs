@@ -20,8 +20,8 @@ use prost::Message;
 /// Above this many waiting inputs, readers pause. Half of what one tick may carry, so that a burst still fits.
 pub const BACKLOG_PAUSE: usize = INPUTS_PER_TICK_MAX / 2;
 
-/// For so many ticks an attach waits for the message that admits it. It is on its way when the directory has answered the edge, and
-/// sooner here than an edge that is refused asks again.
+/// For so many ticks an attach waits for the message that admits it. It is on its way when the directory has answered
+/// the edge, and sooner here than an edge that is refused asks again.
 const HOLD_TICKS: u8 = 3;
 
 /// How many inputs wait, shared with the readers of edge streams.

@@ -17,8 +17,8 @@ use marchland_types::{GroupId, GroupKind};
 /// Something to run on a worker.
 pub type Job = Box<dyn FnOnce() + Send>;
 
-/// Jobs that may wait for one worker. A region has at most a handful under way (an apply, a tick, messages of each edge), so
-/// this is room for thousands that a node opens at once; a full queue means that the worker hangs.
+/// Jobs that may wait for one worker. A region has at most a handful under way (an apply, a tick, messages of each
+/// edge), so this is room for thousands that a node opens at once; a full queue means that the worker hangs.
 const JOBS_MAX: usize = 65_536;
 
 /// A job was not taken: the worker has gone, or its queue is full.
@@ -40,7 +40,8 @@ pub trait Executor: Clone + Send + Sync + 'static {
     /// Runs a job that touches no region's state, in order with others of the same group, aside from the ticks.
     fn submit_background(&self, group: GroupId, job: Job) -> Result<(), ExecutorError>;
 
-    /// The job of this group that runs now takes long: others, which wait for the same worker, must not wait for it any longer.
+    /// The job of this group that runs now takes long: others, which wait for the same worker, must not wait for it any
+    /// longer.
     fn replace(&self, _group: GroupId) {}
 
     /// That job will not end. Whatever runs it gets the least that there is.
@@ -182,8 +183,8 @@ fn work(jobs: &Receiver<Job>, turn: &Turn, number: u64) {
                 }
             }
         };
-        // A job that panics must not take the worker's other regions with it. The job's own answer channel is dropped, which
-        // its region sees as a fault and stops, alone.
+        // A job that panics must not take the worker's other regions with it. The job's own answer channel is dropped,
+        // which its region sees as a fault and stops, alone.
         if std::panic::catch_unwind(std::panic::AssertUnwindSafe(job)).is_err() {
             tracing::error!("a region's job panicked; that region stops");
         }

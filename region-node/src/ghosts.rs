@@ -98,7 +98,8 @@ impl GhostsShown {
     }
 }
 
-/// Posts of a node's owners that wait to be sent, all regions together. One that is not sent in time is stood in for by the next.
+/// Posts of a node's owners that wait to be sent, all regions together. One that is not sent in time is stood in for by
+/// the next.
 #[derive(Clone, Default)]
 pub struct GhostPosts(Arc<Waiting>);
 

@@ -191,7 +191,8 @@ impl Link {
         batch.moved = moved.filter(|moved| follows(CharacterId(moved.character))).copied().collect();
         self.missed_ends.clear();
         self.missed_moves.clear();
-        // Whoever has just come knows nothing yet: what went before was another session's, perhaps, of the same character.
+        // Whoever has just come knows nothing yet: what went before was another session's, perhaps, of the same
+        // character.
         self.fresh_sessions.extend(batch.attached.iter().map(|answer| CharacterId(answer.character)));
         self.fresh_sessions
             .extend(changes.arrived.iter().chain(&changes.regrouped).filter(|character| follows(**character)));
@@ -297,8 +298,8 @@ impl Hub {
         }
     }
 
-    /// Whether the edge was told to start over and has not done so yet. Inputs that it had sent by then come after others
-    /// that were lost: taken, they would be gaps.
+    /// Whether the edge was told to start over and has not done so yet. Inputs that it had sent by then come after
+    /// others that were lost: taken, they would be gaps.
     pub fn is_unaware(&self, edge: EdgeId) -> bool {
         self.links.get(&edge).is_none_or(|link| link.unaware)
     }
@@ -405,7 +406,8 @@ impl Hub {
         }
     }
 
-    /// Tells one edge that the region is owned elsewhere. By `applied`, unless it is 0, the edge sees whether it goes on there.
+    /// Tells one edge that the region is owned elsewhere. By `applied`, unless it is 0, the edge sees whether it goes
+    /// on there.
     pub fn tell_gone(&mut self, edge: EdgeId, leader: Option<ReplicaId>, applied: LogIndex) {
         self.reset(edge);
         let Some(link) = self.links.get_mut(&edge) else { return };
@@ -422,7 +424,8 @@ impl Hub {
         self.missed += u64::from(link.missed_gone);
     }
 
-    /// Tells every edge that this node owns the region now, so that none has to ask around. `hidden`: what is not for everybody.
+    /// Tells every edge that this node owns the region now, so that none has to ask around. `hidden`: what is not for
+    /// everybody.
     pub fn announce(&mut self, stamp: Stamp, hidden: impl Iterator<Item = (EntityRecord, CellId)>) {
         (self.hidden, self.guests) = (Hidden::new(hidden), Guests::default());
         let edges: Vec<_> = self.links.keys().copied().collect();

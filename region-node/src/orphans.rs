@@ -15,8 +15,8 @@ use marchland_types::{AttachNumber, CharacterId, SessionEpoch, Tick};
 
 /// How often it looks: once a second at full rate.
 const EVERY_TICKS: u64 = 20;
-/// Looks after the first one for which a session may be without an edge: seconds at full rate. Edges find a new owner, and send everything
-/// again, well within it.
+/// Looks after the first one for which a session may be without an edge: seconds at full rate. Edges find a new owner,
+/// and send everything again, well within it.
 const GRACE_LOOKS: u32 = 5;
 
 /// A session as it was attached once.
@@ -37,7 +37,8 @@ impl Orphans {
         *self = Self::default();
     }
 
-    /// Whether it is time for a look, after so many ticks of the region. While none is applied there is one look, however long that lasts.
+    /// Whether it is time for a look, after so many ticks of the region. While none is applied there is one look,
+    /// however long that lasts.
     pub fn is_due(&mut self, tick: Tick) -> bool {
         tick.0.is_multiple_of(EVERY_TICKS) && self.looked_at.replace(tick) != Some(tick)
     }

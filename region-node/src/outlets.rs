@@ -57,7 +57,8 @@ pub(crate) struct Outlets {
     pub(crate) rules: Arc<watch::Sender<RulesFacts>>,
 }
 
-/// When the next tick is due, in the node's monotonic time: the ticker says it, and whoever publishes tells edges. Clones share it.
+/// When the next tick is due, in the node's monotonic time: the ticker says it, and whoever publishes tells edges.
+/// Clones share it.
 #[derive(Clone, Default)]
 pub(crate) struct NextTick(Arc<AtomicU64>);
 

@@ -41,8 +41,8 @@ pub(crate) fn slot_of(region: RegionId) -> u64 {
     u64::from(region.0) / SLOT_REGIONS % SLOTS
 }
 
-/// When the tick comes that follows, by `then`, the one that was due at `due`. It is `now`, and `wall_ms` by the wall clock. Late ticks
-/// move the ones after them; early ones keep the beat.
+/// When the tick comes that follows, by `then`, the one that was due at `due`. It is `now`, and `wall_ms` by the wall
+/// clock. Late ticks move the ones after them; early ones keep the beat.
 pub(crate) fn next_due(due: Instant, then: Duration, now: Instant, wall_ms: u64, region: RegionId) -> Instant {
     let next = (due + then).max(now);
     let late_ms = (wall_ms + (next - now).as_millis() as u64 + TICK_MS - slot_ms(region, TICK_MS)) % TICK_MS;

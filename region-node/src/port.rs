@@ -111,7 +111,8 @@ pub struct RulesFacts {
     pub awaited: Option<RulesId>,
     /// Whether this build cannot go on from the state, so that the replica applies nothing.
     pub waits: bool,
-    /// Whether a replica that waits has all of the region in its newest checkpoint: then it needs no other to get this build's rules.
+    /// Whether a replica that waits has all of the region in its newest checkpoint: then it needs no other to get this
+    /// build's rules.
     pub complete: bool,
     /// Whether the region had this build's rules and got others.
     pub outgrown: bool,
@@ -154,8 +155,8 @@ pub trait RegionPort: Send + Sync + 'static {
     /// Another group took messages of this one: goes into the next tick.
     fn acked(self: Arc<Self>, ack: ChannelAck);
 
-    /// What a neighbour shows: goes into the next tick, unless a newer one comes before. `players`: who plays there. An error: this node
-    /// does not own the region, and who does as far as is known.
+    /// What a neighbour shows: goes into the next tick, unless a newer one comes before. `players`: who plays there. An
+    /// error: this node does not own the region, and who does as far as is known.
     fn shown(&self, ghosts: GhostBatch, players: Vec<EdgePlayers>) -> Result<(), Option<ReplicaId>>;
 
     /// Runs an admin command, and resolves when its tick is committed. Without `since`, it only returns the tick to
@@ -192,8 +193,8 @@ pub trait RegionPort: Send + Sync + 'static {
     /// The rules of its build and of its state, as they change.
     fn rules(&self) -> watch::Receiver<RulesFacts>;
 
-    /// Tries on a copy whether this build's rules can take over a state of the region: a peer's, or the newest checkpoint here. The error says
-    /// why not.
+    /// Tries on a copy whether this build's rules can take over a state of the region: a peer's, or the newest
+    /// checkpoint here. The error says why not.
     fn try_rules(self: Arc<Self>, state: Option<Snapshot>) -> BoxFuture<'static, Result<Vec<PatchItem>, String>>;
 
     /// The same for rules that the node has loaded to publish them, on this replica's own state. `None` for any others.

@@ -21,7 +21,8 @@ use marchland_types::limits::{TICK_MS, TICKS_IN_FLIGHT};
 const CORRECTED_BY: u64 = 25;
 /// Whatever is missing beyond this is leapt over, in milliseconds.
 const LEAP_MS: u64 = 250;
-/// What ticks may have been late by is made up for at once up to this, in milliseconds. It is saved up again at the rate of all corrections.
+/// What ticks may have been late by is made up for at once up to this, in milliseconds. It is saved up again at the
+/// rate of all corrections.
 const SPARE_MS: u64 = 250;
 /// While ticks are late, region time may fall behind by so much, in milliseconds, before it leaps.
 const LATE_LEAP_MS: u64 = 60_000;
@@ -117,7 +118,8 @@ mod tests {
 
     const BEGIN_MS: u64 = 1_700_000_000_000;
 
-    /// Ticks that come `late_ms` after they are due, by a clock that is off by `off_ms` from region time at the beginning.
+    /// Ticks that come `late_ms` after they are due, by a clock that is off by `off_ms` from region time at the
+    /// beginning.
     struct Run {
         time: RegionTime,
         region_ms: u64,

@@ -405,7 +405,8 @@ impl<G: Game> Replica<G> {
         self.install(region, applied);
     }
 
-    /// The state is another build's: this replica has none, and performs nothing, before it is given one that it can go on from.
+    /// The state is another build's: this replica has none, and performs nothing, before it is given one that it can go
+    /// on from.
     pub(crate) fn leave_off(&mut self, empty: Region<G>) {
         self.mute_until = Some(LogIndex(u64::MAX));
         self.install(empty, Applied::default());

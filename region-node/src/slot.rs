@@ -73,8 +73,8 @@ impl<G: Game> Slot<G> {
         self.line.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Does a job, or leaves it to the thread that is busy with the replica: this one has others to serve. A job that finds the line
-    /// full is dropped, and its answer with it.
+    /// Does a job, or leaves it to the thread that is busy with the replica: this one has others to serve. A job that
+    /// finds the line full is dropped, and its answer with it.
     pub(crate) fn run(&self, job: SlotJob<G>) {
         if self.fence.is_closed() {
             return;
@@ -91,7 +91,8 @@ impl<G: Game> Slot<G> {
         }
         let mut next = Some(job);
         while let Some(job) = next {
-            // A job that panicked dropped its answer channel, which stops the group; whoever still looks sees the last state.
+            // A job that panicked dropped its answer channel, which stops the group; whoever still looks sees the last
+            // state.
             let done = catch_unwind(AssertUnwindSafe(|| {
                 job(&mut self.replica.lock().unwrap_or_else(PoisonError::into_inner))
             }));

@@ -68,7 +68,8 @@ pub async fn run_switch(machine: Arc<dyn RegionUnit>, group: Group) {
     }
 }
 
-/// Looks for a replica that has the state and the rules for which it waits. Tells whether this one need do nothing more.
+/// Looks for a replica that has the state and the rules for which it waits. Tells whether this one need do nothing
+/// more.
 async fn hand_over(machine: &dyn RegionUnit, group: &Group, awaits: &RulesFacts) -> bool {
     let began = Instant::now();
     while machine.ownership().borrow().owner && machine.rules().borrow().awaited == awaits.awaited {

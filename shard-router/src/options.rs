@@ -12,8 +12,8 @@ pub struct DirectoryOptions {
     pub sign_ins_waiting: usize,
     /// How long an order with an unknown outcome is tried again here, in milliseconds.
     pub order_ms: u64,
-    /// How long an order that was refused for the moment is tried again here, in milliseconds: long enough for a leader that
-    /// was just elected to hear of a majority.
+    /// How long an order that was refused for the moment is tried again here, in milliseconds: long enough for a leader
+    /// that was just elected to hear of a majority.
     pub busy_ms: u64,
     /// Pause before an order is tried again, in milliseconds.
     pub retry_ms: u64,

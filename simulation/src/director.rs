@@ -1,4 +1,5 @@
-//! Makes a plan happen: begins faults when they are due, ends them when their time is over, and counts what took effect.
+//! Makes a plan happen: begins faults when they are due, ends them when their time is over, and counts what took
+//! effect.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -72,8 +73,9 @@ impl Director {
         Ok(())
     }
 
-    /// Ends every fault, boots whatever is down, and waits for machines that stand still in the midst of their own code: their clocks
-    /// have already jumped. Then the quiet phase begins. Returns the moment, in milliseconds of the load.
+    /// Ends every fault, boots whatever is down, and waits for machines that stand still in the midst of their own
+    /// code: their clocks have already jumped. Then the quiet phase begins. Returns the moment, in milliseconds of the
+    /// load.
     pub fn calm(&mut self, world: &mut World) -> Result<u64, Violation> {
         trace::event(|| Mark::Quiet, format_args!("QUIET"));
         point::disarm();

@@ -1,7 +1,7 @@
 //! The disk of a simulated machine: [`SimDisk`], which may be told to lie.
 //!
-//! A disk that says that it has synced and has not is what the invariants must notice first of all: it stands for every mistake by
-//! which something is acknowledged before it is durable.
+//! A disk that says that it has synced and has not is what the invariants must notice first of all: it stands for every
+//! mistake by which something is acknowledged before it is durable.
 
 use std::cell::Cell;
 use std::io;
@@ -64,8 +64,9 @@ impl Hangs {
     }
 }
 
-/// Whether a write or sync of the raft log has failed in this boot, and when. Nobody may write to a log after that: what the
-/// failed sync should have written is lost, though it can still be read (Rebello et al. 2020, "Can applications recover from fsync failures?").
+/// Whether a write or sync of the raft log has failed in this boot, and when. Nobody may write to a log after that:
+/// what the failed sync should have written is lost, though it can still be read (Rebello et al. 2020, "Can
+/// applications recover from fsync failures?").
 #[derive(Clone, Default)]
 struct LogHealth(Arc<Mutex<Option<Duration>>>);
 

@@ -1,7 +1,8 @@
 //! Where regions run on a simulated machine: on the caller, at once, unless the machine's workers are held up.
 //!
-//! A worker that is held up takes jobs and does none of them. On a real machine that is a thread which waits for something else: memory
-//! that is paged in, another region's rule. The rest of the node goes on meanwhile, raft above all.
+//! A worker that is held up takes jobs and does none of them. On a real machine that is a thread which waits for
+//! something else: memory that is paged in, another region's rule. The rest of the node goes on meanwhile, raft above
+//! all.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -1,7 +1,7 @@
 //! Facts: what happened in a run, as invariants see it.
 //!
-//! Observers inside the simulated machines and in the driver tell facts; each is a line of the trace, and each invariant sees
-//! all of them in order. What a ghost tells (see [`crate::machine`]) is not heard.
+//! Observers inside the simulated machines and in the driver tell facts; each is a line of the trace, and each
+//! invariant sees all of them in order. What a ghost tells (see [`crate::machine`]) is not heard.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -74,7 +74,8 @@ impl Hardware {
         Self { clock: SimClock::new(seed, machine), disk, sockets: Sockets::default(), workers: Workers::default() }
     }
 
-    /// From here on the disk is what a power loss at this moment leaves. Whoever still has the old one writes into nothing.
+    /// From here on the disk is what a power loss at this moment leaves. Whoever still has the old one writes into
+    /// nothing.
     pub(crate) fn take_image_after_power_loss(&mut self, chance: u64) {
         self.disk = self.disk.after_power_loss(chance);
     }

@@ -1,9 +1,10 @@
 //! The machine's clock, entropy and threads, taken away from one thread.
 //!
 //! Libraries read the clock and draw entropy without asking anyone: hash maps, timers, jitter. On a thread that has
-//! [`enter`]ed a simulation, the C library's `clock_gettime` and `getrandom` answer from the simulated clock and from the seed,
-//! and `pthread_create` ends the process: a thread would bring back the scheduler's own order. Every other thread sees
-//! the real machine. The definitions below take precedence over the C library's because they are part of the executable.
+//! [`enter`]ed a simulation, the C library's `clock_gettime` and `getrandom` answer from the simulated clock and from
+//! the seed, and `pthread_create` ends the process: a thread would bring back the scheduler's own order. Every other
+//! thread sees the real machine. The definitions below take precedence over the C library's because they are part of
+//! the executable.
 //!
 //! What always holds on such a thread: time is that of the simulated host that runs now, or the driver's
 //! ([`set_driver_time`]) between hosts; it never depends on the real clock.
@@ -56,7 +57,8 @@ impl Drop for Guard {
     }
 }
 
-/// Takes the machine away from this thread. One simulation per thread: thread-local state of libraries is only fresh once.
+/// Takes the machine away from this thread. One simulation per thread: thread-local state of libraries is only fresh
+/// once.
 #[allow(clippy::disallowed_methods)] // Reads zero of our own clock: the lines below define what it answers.
 pub fn enter(seed: u64, taken: Taken) -> Guard {
     ENTROPY.set(seed ^ 0x5dee_ce66_d1ce_4e5b);
@@ -86,8 +88,8 @@ pub fn now() -> Duration {
 }
 
 fn monotonic_ns() -> u64 {
-    // Tokio's paused clock of the runtime that is entered. Without a runtime tokio falls back to the standard library's clock,
-    // which lands here again: then it is the driver's time.
+    // Tokio's paused clock of the runtime that is entered. Without a runtime tokio falls back to the standard library's
+    // clock, which lands here again: then it is the driver's time.
     let Some(zero) = ZERO.get() else { return DRIVER_NS.get() };
     if ASKING_TOKIO.replace(true) {
         return DRIVER_NS.get();

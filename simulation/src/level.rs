@@ -1,5 +1,5 @@
-//! How full queues get: `level!("session.replies", found, bound)` in the code under test reaches this module, which keeps the most of
-//! each and tells a fact whenever there is more than ever before in this run.
+//! How full queues get: `level!("session.replies", found, bound)` in the code under test reaches this module, which
+//! keeps the most of each and tells a fact whenever there is more than ever before in this run.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

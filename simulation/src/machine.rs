@@ -1,10 +1,10 @@
 //! A simulated machine, which one runs at this moment, and whether it still has power.
 //!
-//! All machines share one thread, a turn each. Whoever is called from inside one (a crash point, an observer, the trace) learns
-//! whose turn it is from the tokio runtime that is entered: every boot of a machine has its own.
+//! All machines share one thread, a turn each. Whoever is called from inside one (a crash point, an observer, the
+//! trace) learns whose turn it is from the tokio runtime that is entered: every boot of a machine has its own.
 //!
-//! Code cannot be stopped in the middle of a function, so a machine that dies there runs on for a moment as a *ghost*: its
-//! disk image is already taken, nothing it sends leaves it, and nothing it reports is heard.
+//! Code cannot be stopped in the middle of a function, so a machine that dies there runs on for a moment as a *ghost*:
+//! its disk image is already taken, nothing it sends leaves it, and nothing it reports is heard.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;
@@ -210,7 +210,8 @@ impl Machine {
         }
         self.tell(MachineState::Ghost, format_args!("POWER LOSS of {} {why}", self.name));
         self.power.borrow().cut();
-        // By the moment, not by the number of the boot: an earlier fault that is taken out of a plan changes nothing here.
+        // By the moment, not by the number of the boot: an earlier fault that is taken out of a plan changes nothing
+        // here.
         let chance = self.seed.number(&format!("power loss {} {}", self.name, interpose::driver_time().as_millis()));
         self.hardware.borrow_mut().take_image_after_power_loss(chance);
         self.phase.replace(Phase::Ghost { dark: true });
@@ -233,8 +234,8 @@ impl Machine {
         }
     }
 
-    /// The machine's process is killed at this very statement of its own code: what it has written and sent stays. `false` if it was
-    /// not running.
+    /// The machine's process is killed at this very statement of its own code: what it has written and sent stays.
+    /// `false` if it was not running.
     pub(crate) fn kill_here(&self, why: fmt::Arguments<'_>) -> bool {
         if !self.is_running() {
             return false;

@@ -1,7 +1,7 @@
 //! The simulated network under the real tonic and tungstenite: the seam in front of the wires.
 //!
-//! Addresses are `machine:port`. A machine that has lost power sends nothing: what it still writes vanishes here, and its
-//! connections are not closed, for a dead machine says no farewell.
+//! Addresses are `machine:port`. A machine that has lost power sends nothing: what it still writes vanishes here, and
+//! its connections are not closed, for a dead machine says no farewell.
 
 use std::future::{pending, poll_fn};
 use std::io;

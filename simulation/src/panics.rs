@@ -1,5 +1,5 @@
-//! Remembers the last panic of this thread: what it said, where, and on which machine. A panic of the code under test ends its
-//! runtime, and the message is gone by the time the driver notices.
+//! Remembers the last panic of this thread: what it said, where, and on which machine. A panic of the code under test
+//! ends its runtime, and the message is gone by the time the driver notices.
 
 use std::cell::RefCell;
 use std::fmt;

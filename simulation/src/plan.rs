@@ -15,7 +15,8 @@ pub enum Target {
     Machine(String),
     /// The machine whose replica leads this group then.
     LeaderOf(u64),
-    /// A machine that hosts a replica of this group then, and does not lead it: of this number, counted from the leader on.
+    /// A machine that hosts a replica of this group then, and does not lead it: of this number, counted from the leader
+    /// on.
     FollowerOf(u64, u32),
     /// Of a crash point: the machine that meets it next, whichever that is.
     Whoever,

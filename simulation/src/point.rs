@@ -1,5 +1,5 @@
-//! Crash points: `point!("log.written")` in the code under test reaches this module, which counts the hits and cuts the power of
-//! the machine that met an armed one, at that very statement.
+//! Crash points: `point!("log.written")` in the code under test reaches this module, which counts the hits and cuts the
+//! power of the machine that met an armed one, at that very statement.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! A forked process for each seed, several at a time.
 //!
-//! Process-wide counters (task ids, call sites) start from the same point in a batch as alone, a run that aborts or hangs takes
-//! nobody with it, and a fork costs a millisecond. The parent has one thread, so the child is whole.
+//! Process-wide counters (task ids, call sites) start from the same point in a batch as alone, a run that aborts or
+//! hangs takes nobody with it, and a fork costs a millisecond. The parent has one thread, so the child is whole.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -13,9 +13,11 @@ use crate::run::{RunOptions, run};
 use crate::scenario::Scenario;
 use crate::seed::Seed;
 
-/// Time of the processor after which a child is ended: a loop that never yields would last for ever. A seed takes about one.
+/// Time of the processor after which a child is ended: a loop that never yields would last for ever. A seed takes about
+/// one.
 const CPU_MAX_S: libc::rlim_t = 120;
-/// Wall time after which it is ended all the same, should it wait for what never comes. Machines are suspended, so it is long.
+/// Wall time after which it is ended all the same, should it wait for what never comes. Machines are suspended, so it
+/// is long.
 const WALL_MAX_S: u32 = 1_200;
 
 struct Child {
@@ -50,8 +52,8 @@ impl Pool {
         Self { at_once: at_once.max(1), children: Vec::new() }
     }
 
-    /// Runs all jobs. `done` gets the number of each job, from 0, and its report, when its process has ended; it may say `false` to
-    /// start no more.
+    /// Runs all jobs. `done` gets the number of each job, from 0, and its report, when its process has ended; it may
+    /// say `false` to start no more.
     ///
     /// # Errors
     /// A process could not be started, or not be waited for.

@@ -78,7 +78,8 @@ pub struct Summary {
     pub simulated_s: f64,
     /// Time of the processor, in seconds.
     pub cpu_s: f64,
-    /// Faults and crash points that took effect, over all seeds. A crash point carries the role of who met it: `log.synced (owner)`.
+    /// Faults and crash points that took effect, over all seeds. A crash point carries the role of who met it:
+    /// `log.synced (owner)`.
     pub fired: BTreeMap<String, u64>,
     /// What happened at all, over all seeds.
     pub sometimes: BTreeMap<String, u64>,
@@ -124,7 +125,8 @@ impl Summary {
         self.trace_hash = (self.seeds == 1).then_some(report.trace_hash);
     }
 
-    /// How often a fault or crash point of this name, in whichever role, took effect, or something of this name happened.
+    /// How often a fault or crash point of this name, in whichever role, took effect, or something of this name
+    /// happened.
     #[must_use]
     pub fn times(&self, name: &str) -> u64 {
         let fired = self.fired.iter().filter(|(fired, _)| *fired == name || role_of(fired).0 == name);

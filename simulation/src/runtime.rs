@@ -1,7 +1,7 @@
 //! A machine's own runtime, which only the world moves on: its clock stands still unless the machine is given time.
 //!
-//! So a machine can be made to stand still while the others go on (as `SIGSTOP` would, or a hypervisor), to wake up with a clock that
-//! has jumped, and to live a little faster or slower than the rest.
+//! So a machine can be made to stand still while the others go on (as `SIGSTOP` would, or a hypervisor), to wake up
+//! with a clock that has jumped, and to live a little faster or slower than the rest.
 
 use std::future::Future;
 use std::pin::pin;

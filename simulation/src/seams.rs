@@ -1,7 +1,7 @@
 //! Clocks and entropy of the simulated machines.
 //!
-//! Every machine has its own clock: off from the true time by some milliseconds that a fault may change, and a few parts in a
-//! million too fast or too slow. Entropy follows from the seed, the machine and the number of its boot.
+//! Every machine has its own clock: off from the true time by some milliseconds that a fault may change, and a few
+//! parts in a million too fast or too slow. Entropy follows from the seed, the machine and the number of its boot.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,7 +1,7 @@
 //! One number from which everything random in a run follows.
 //!
-//! Every part draws from a stream of its own, named by a text: a part that draws more often, or is removed while a failing
-//! plan is being shrunk, does not shift what the others see.
+//! Every part draws from a stream of its own, named by a text: a part that draws more often, or is removed while a
+//! failing plan is being shrunk, does not shift what the others see.
 
 use std::fmt;
 

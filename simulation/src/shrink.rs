@@ -1,9 +1,11 @@
-//! Makes a failing plan small: fewer entries, then shorter ones, as long as the same invariant is violated under the same seed.
+//! Makes a failing plan small: fewer entries, then shorter ones, as long as the same invariant is violated under the
+//! same seed.
 //!
-//! Delta debugging (Zeller and Hildebrandt 2002, `ddmin`): a plan is cut into parts; each part alone and each rest without a part is
-//! tried; what still fails is taken on, and when nothing does, the parts are made smaller. A run is a function of seed and plan,
-//! and every entry's chance is its own, so this needs no luck. But packets of the simulated network share one stream of
-//! latencies: what an entry did to them is gone with it, and a failure that needs it is kept with it.
+//! Delta debugging (Zeller and Hildebrandt 2002, `ddmin`): a plan is cut into parts; each part alone and each rest
+//! without a part is tried; what still fails is taken on, and when nothing does, the parts are made smaller. A run is a
+//! function of seed and plan, and every entry's chance is its own, so this needs no luck. But packets of the simulated
+//! network share one stream of latencies: what an entry did to them is gone with it, and a failure that needs it is
+//! kept with it.
 
 use std::io;
 
@@ -22,8 +24,8 @@ pub struct Shrunk {
     pub runs: u64,
 }
 
-/// Shrinks the plan of a failing job. `invariant` is what it violates; another violation is not a failure. `tried` is told of the
-/// number of entries after every step.
+/// Shrinks the plan of a failing job. `invariant` is what it violates; another violation is not a failure. `tried` is
+/// told of the number of entries after every step.
 ///
 /// # Errors
 /// A process could not be started, or not be waited for.
@@ -65,8 +67,8 @@ fn first_failing(
     Ok(lowest)
 }
 
-/// The smallest list of entries that still fails when any one more is taken out. `first_failing` says which of several lists
-/// fails, the first of them. The whole list must fail.
+/// The smallest list of entries that still fails when any one more is taken out. `first_failing` says which of several
+/// lists fails, the first of them. The whole list must fail.
 fn ddmin<T: Clone + PartialEq>(
     mut entries: Vec<T>,
     mut first_failing: impl FnMut(&[Vec<T>]) -> io::Result<Option<usize>>,
@@ -152,7 +154,8 @@ fn earlier(entry: &Planned) -> Vec<Planned> {
 mod tests {
     use super::*;
 
-    /// Shrinks the numbers below `size`, where a list fails that has all of `culprits`. Also says how many lists were tried.
+    /// Shrinks the numbers below `size`, where a list fails that has all of `culprits`. Also says how many lists were
+    /// tried.
     fn shrunk(size: u32, culprits: &[u32]) -> (Vec<u32>, usize) {
         let mut tried = 0;
         let found = ddmin((0..size).collect(), |candidates| {

@@ -1,7 +1,7 @@
 //! Many seeds of one scenario: which, until when, and what becomes of their reports.
 //!
-//! The command line, the search for planted bugs and the shrinking of plans all run their seeds through here. The calling process must
-//! have one thread: every seed is a fork of it (see [`crate::process`]).
+//! The command line, the search for planted bugs and the shrinking of plans all run their seeds through here. The
+//! calling process must have one thread: every seed is a fork of it (see [`crate::process`]).
 
 use std::io;
 use std::ops::Range;
@@ -29,8 +29,8 @@ pub struct Sweep {
 }
 
 impl Sweep {
-    /// Runs the seeds. `heard` gets each report as it comes, in the order in which the processes end; it may say `false` to begin
-    /// no more.
+    /// Runs the seeds. `heard` gets each report as it comes, in the order in which the processes end; it may say
+    /// `false` to begin no more.
     ///
     /// # Errors
     /// A process could not be started, or not be waited for.
@@ -55,8 +55,8 @@ pub struct FirstFailure {
     pub report: SeedReport,
 }
 
-/// Runs seeds in order until one fails that `counts`; `None` if none does. Of several that run at the same time the lowest is taken,
-/// so the answer does not depend on the number of processes.
+/// Runs seeds in order until one fails that `counts`; `None` if none does. Of several that run at the same time the
+/// lowest is taken, so the answer does not depend on the number of processes.
 ///
 /// # Errors
 /// A process could not be started, or not be waited for.

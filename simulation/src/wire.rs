@@ -1,9 +1,10 @@
 //! The wires between the machines: TCP as an application sees it, with a packet's time of arrival for a physics.
 //!
-//! What always holds: bytes of one direction of a connection arrive in order, each once; a link that is blocked holds its packets, as
-//! TCP would send them again, and lets them go when it is open; a direction can be blocked alone, and then the other
-//! one ends as well once a window is full, for nothing is acknowledged. A machine without power answers nobody; one whose process has
-//! died resets. Every link draws its latencies from a stream of its own, so what happens on one moves nothing on another.
+//! What always holds: bytes of one direction of a connection arrive in order, each once; a link that is blocked holds
+//! its packets, as TCP would send them again, and lets them go when it is open; a direction can be blocked alone, and
+//! then the other one ends as well once a window is full, for nothing is acknowledged. A machine without power answers
+//! nobody; one whose process has died resets. Every link draws its latencies from a stream of its own, so what happens
+//! on one moves nothing on another.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;

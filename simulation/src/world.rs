@@ -1,7 +1,8 @@
 //! Machines on a simulated network, stepped a millisecond at a time by whoever drives the run.
 //!
-//! Each machine has a runtime of its own with a clock that only moves here, and all share the wires. So power can fail in the middle of a
-//! function, hardware outlives a boot, a machine can stand still while the others go on, and faults of the network may overlap.
+//! Each machine has a runtime of its own with a clock that only moves here, and all share the wires. So power can fail
+//! in the middle of a function, hardware outlives a boot, a machine can stand still while the others go on, and faults
+//! of the network may overlap.
 
 use std::future::{Future, pending};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -220,13 +221,15 @@ impl World {
         excuses.set(excuses.get() + 1);
     }
 
-    /// From here on a machine's software may fail to start: what it needs for that is refused. Once it has started it must go on.
+    /// From here on a machine's software may fail to start: what it needs for that is refused. Once it has started it
+    /// must go on.
     pub fn excuse_start(&mut self, name: &MachineName) {
         let excuses = &self.machines[self.position(name)].start_excuses;
         excuses.set(excuses.get() + 1);
     }
 
-    /// Undoes one [`World::excuse_start`]. Whoever was refused something and has not started yet may still find that it cannot.
+    /// Undoes one [`World::excuse_start`]. Whoever was refused something and has not started yet may still find that it
+    /// cannot.
     pub fn excuse_start_no_more(&mut self, name: &MachineName, refused: bool) {
         let machine = &self.machines[self.position(name)];
         machine.start_excuses.set(machine.start_excuses.get().saturating_sub(1));
@@ -234,7 +237,8 @@ impl World {
         machine.doomed.set(machine.doomed.get() || may_fail);
     }
 
-    /// Undoes one [`World::excuse`]. What has already failed, and has still to find that it must stop, may do so until its next boot.
+    /// Undoes one [`World::excuse`]. What has already failed, and has still to find that it must stop, may do so until
+    /// its next boot.
     pub fn excuse_no_more(&mut self, name: &MachineName, failed: bool) {
         let machine = &self.machines[self.position(name)];
         machine.excuses.set(machine.excuses.get().saturating_sub(1));
@@ -382,7 +386,8 @@ impl World {
         self.replaced_a_disk
     }
 
-    /// Ends a machine's software as `kill -9` does: its connections are reset, what it wrote stays. `false` if it was not running.
+    /// Ends a machine's software as `kill -9` does: its connections are reset, what it wrote stays. `false` if it was
+    /// not running.
     pub fn kill(&mut self, name: &MachineName) -> bool {
         let position = self.position(name);
         if !self.machines[position].is_running() {
@@ -408,8 +413,8 @@ impl World {
         true
     }
 
-    /// A machine stands still from here on: its process, not its clock, and not the network up to its sockets. `false` if there is
-    /// nothing to stop.
+    /// A machine stands still from here on: its process, not its clock, and not the network up to its sockets. `false`
+    /// if there is nothing to stop.
     pub fn pause(&mut self, name: &MachineName) -> bool {
         let machine = &self.machines[self.position(name)];
         if !machine.is_running() || machine.pause.get().is_some() {
@@ -445,8 +450,8 @@ impl World {
         self.machines[self.position(name)].drift_ppm.set(parts_per_million);
     }
 
-    /// Holds every packet from and to a machine until it is [`World::rejoin`]ed: what TCP makes of a network that is cut, because
-    /// it sends again. May be done several times over.
+    /// Holds every packet from and to a machine until it is [`World::rejoin`]ed: what TCP makes of a network that is
+    /// cut, because it sends again. May be done several times over.
     pub fn isolate(&mut self, name: &MachineName) {
         for other in self.others(name) {
             self.block(name, &other);
@@ -487,7 +492,8 @@ impl World {
         self.wire.latency_max()
     }
 
-    /// Makes packets take up to this long, everywhere or on the links of one machine. Of several such faults the worst counts.
+    /// Makes packets take up to this long, everywhere or on the links of one machine. Of several such faults the worst
+    /// counts.
     pub fn slow_down(&mut self, machine: Option<&MachineName>, latency_max: Duration) {
         self.wire.slow_down(machine.map(|name| self.position(name)), latency_max);
     }
@@ -504,7 +510,8 @@ impl World {
         machine.phase.replace(Phase::Down { dark });
     }
 
-    /// Takes what a machine ran from it. A dead machine closes no connection: what its streams say when they are dropped goes nowhere.
+    /// Takes what a machine ran from it. A dead machine closes no connection: what its streams say when they are
+    /// dropped goes nowhere.
     fn bury(&mut self, position: usize, dark: bool) {
         self.machines[position].power.borrow().cut();
         self.wire.process_ends(position, dark);

@@ -152,7 +152,8 @@ impl<D: Disk> Checkpoints<D> {
         checkpoints.remove_surplus(&BTreeMap::new()).map(|()| checkpoints)
     }
 
-    /// The checkpoints in a folder, to be read: nothing is created, removed or synced. Those of a node that runs may go meanwhile.
+    /// The checkpoints in a folder, to be read: nothing is created, removed or synced. Those of a node that runs may go
+    /// meanwhile.
     pub fn looked_at(disk: D, dir: &Path) -> Self {
         Self { disk, dir: dir.to_owned(), options: CheckpointOptions::default(), index: None }
     }
@@ -206,7 +207,8 @@ impl<D: Disk> Checkpoints<D> {
         self.candidates(group)?.first().map(|info| self.read(info)).transpose()
     }
 
-    /// Up to where a group's log may be purged: everything that it keeps at least reaches that far. `None`: nowhere yet.
+    /// Up to where a group's log may be purged: everything that it keeps at least reaches that far. `None`: nowhere
+    /// yet.
     pub fn purgeable(&self, group: GroupId) -> Result<Option<Position>, CheckpointError> {
         let candidates = self.candidates(group)?;
         Ok(candidates.get(self.options.keep_min.max(1) - 1).or(candidates.last()).map(|info| info.position))

@@ -68,8 +68,8 @@ pub trait Disk: Clone + Send + Sync + 'static {
     /// Bytes that can still be written to the file system that holds `path`.
     fn free_bytes(&self, path: &Path) -> io::Result<u64>;
 
-    /// Takes the folder for this process alone; released when the guard is dropped or the process dies. `WouldBlock` when
-    /// somebody else has it.
+    /// Takes the folder for this process alone; released when the guard is dropped or the process dies. `WouldBlock`
+    /// when somebody else has it.
     fn lock(&self, dir: &Path) -> io::Result<Box<dyn Send + Sync>>;
 }
 
@@ -95,7 +95,8 @@ pub trait DiskFile: Send + Sync + 'static {
     /// Makes data and size durable (`fdatasync`).
     fn sync_data(&mut self) -> io::Result<()>;
 
-    /// A hint that these bytes may go to the disk now, so that a later [`DiskFile::sync_data`] finds little to do. Promises nothing.
+    /// A hint that these bytes may go to the disk now, so that a later [`DiskFile::sync_data`] finds little to do.
+    /// Promises nothing.
     fn begin_writing_back(&self, offset: u64, size_bytes: u64) {
         let _ = (offset, size_bytes);
     }
@@ -123,7 +124,8 @@ fn folder_of(path: &Path) -> Option<&Path> {
     path.parent().map(|parent| if parent.as_os_str().is_empty() { Path::new(".") } else { parent })
 }
 
-/// Writes a small file so that a crash leaves the old content or the new one: temporary name, sync, rename, sync of the folder.
+/// Writes a small file so that a crash leaves the old content or the new one: temporary name, sync, rename, sync of the
+/// folder.
 pub fn replace_file<D: Disk>(disk: &D, path: &Path, bytes: &[u8]) -> io::Result<()> {
     let dir = folder_of(path).ok_or(io::ErrorKind::InvalidInput)?;
     let mut temporary = path.as_os_str().to_owned();

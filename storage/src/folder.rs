@@ -163,7 +163,8 @@ impl FolderOwner {
         Ok(Self { node, id, incarnation, is_anew: anew.is_some() })
     }
 
-    /// Whether a folder has never held anything of a world: it is absent or empty, or its node did not come as far as to learn who it is.
+    /// Whether a folder has never held anything of a world: it is absent or empty, or its node did not come as far as
+    /// to learn who it is.
     pub fn is_new<D: Disk>(disk: &D, path: &Path) -> Result<bool, FolderError> {
         match Self::read(disk, path) {
             Ok(owner) => Ok(owner.incarnation.is_none() && !owner.is_anew),
@@ -301,7 +302,8 @@ fn decode(bytes: &[u8]) -> Result<Record, DecodeError> {
 }
 
 impl<D: Disk> DataFolder<D> {
-    /// Opens the folder of `node`, or makes it if it is absent or empty; a mounted disk with nothing but `lost+found` is empty. `reserve_bytes` must be free.
+    /// Opens the folder of `node`, or makes it if it is absent or empty; a mounted disk with nothing but `lost+found`
+    /// is empty. `reserve_bytes` must be free.
     pub fn open(
         disk: D,
         path: &Path,
@@ -342,7 +344,8 @@ impl<D: Disk> DataFolder<D> {
         Ok(folder)
     }
 
-    /// Whether the folder has lost its raft log: it had one before its incarnation was recorded, and has no segment of it now.
+    /// Whether the folder has lost its raft log: it had one before its incarnation was recorded, and has no segment of
+    /// it now.
     pub fn has_lost_log(&self) -> Result<bool, FolderError> {
         if self.record.incarnation.is_none() {
             return Ok(false);
@@ -356,8 +359,9 @@ impl<D: Disk> DataFolder<D> {
         Ok(!names.iter().any(|path| path.extension().is_some_and(|extension| extension == "log")))
     }
 
-    /// Makes another folder of this one: a new id, no incarnation, nothing in it. What it held is put aside in a folder within it that is
-    /// named after `why`, and never deleted; its path is returned. A crash on the way is made up for by the next [`DataFolder::open`].
+    /// Makes another folder of this one: a new id, no incarnation, nothing in it. What it held is put aside in a folder
+    /// within it that is named after `why`, and never deleted; its path is returned. A crash on the way is made up for
+    /// by the next [`DataFolder::open`].
     pub fn start_anew(&mut self, why: &str, entropy: &impl Entropy) -> Result<PathBuf, FolderError> {
         let mut number = 1;
         let aside = loop {

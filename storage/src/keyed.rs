@@ -164,8 +164,8 @@ pub trait KeyedStore: Clone + Send + Sync + 'static {
     /// An exact view of this moment: later writes do not show in it. At most one at a time per namespace.
     fn snapshot(&self) -> impl Future<Output = Result<Box<dyn KeyedSnapshot>, KeyedError>> + Send;
 
-    /// Replaces the whole content by what the source yields, in one synced step: a crash leaves the old or the new content.
-    /// Nothing else may be applied to the namespace meanwhile; a snapshot of it is lost.
+    /// Replaces the whole content by what the source yields, in one synced step: a crash leaves the old or the new
+    /// content. Nothing else may be applied to the namespace meanwhile; a snapshot of it is lost.
     fn install(&self, source: Box<dyn KeyedSnapshot>) -> impl Future<Output = Result<(), KeyedError>> + Send;
 }
 

@@ -43,7 +43,8 @@ pub enum LogOp {
     Purge(Position),
     /// Remembers how far the group was committed. Complete when written; need not survive.
     Committed(Option<Position>),
-    /// Forgets the group with its vote: it was retired, or its replica starts over under a new id. Complete when durable.
+    /// Forgets the group with its vote: it was retired, or its replica starts over under a new id. Complete when
+    /// durable.
     Forget,
 }
 
@@ -78,8 +79,9 @@ pub enum LogError {
     Misuse(String),
 }
 
-/// Called once when an operation is complete or has failed. Usually on the writer; on the caller, before `submit` returns, for
-/// what is refused at once and for [`LogOp::Committed`]. No lock of the log is held: it may submit. Must not block.
+/// Called once when an operation is complete or has failed. Usually on the writer; on the caller, before `submit`
+/// returns, for what is refused at once and for [`LogOp::Committed`]. No lock of the log is held: it may submit. Must
+/// not block.
 pub type Done = Box<dyn FnOnce(Result<(), LogError>) + Send>;
 
 /// A node's raft log.
@@ -99,8 +101,8 @@ pub trait RaftLog: Clone + Send + Sync + 'static {
     /// Bytes of a group's entries that are held in memory.
     fn memory_bytes(&self, group: GroupId) -> u64;
 
-    /// Whether new entries should be taken on: ask before proposing, and before accepting a leader's. Refuses while the disk
-    /// is short of room or the writer lags far behind, before anything in flight would fail.
+    /// Whether new entries should be taken on: ask before proposing, and before accepting a leader's. Refuses while the
+    /// disk is short of room or the writer lags far behind, before anything in flight would fail.
     fn room(&self) -> Result<(), LogError> {
         Ok(())
     }

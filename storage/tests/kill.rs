@@ -1,7 +1,7 @@
 //! `kill -9` of a process that writes to the real log and the real keyed store: everything acknowledged is there.
 //!
-//! A program of its own: a process that is being started holds, for a moment, the locks of all folders that are open here. Tests that
-//! close a folder and open it again would find it locked.
+//! A program of its own: a process that is being started holds, for a moment, the locks of all folders that are open
+//! here. Tests that close a folder and open it again would find it locked.
 
 mod worker;
 

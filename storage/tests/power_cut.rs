@@ -1,5 +1,5 @@
-//! Power cuts of the real log and the real keyed store: an ext4 on a loop device is shut down without flushing its journal, the process is
-//! killed, the file system mounted again. Everything acknowledged before the cut is there.
+//! Power cuts of the real log and the real keyed store: an ext4 on a loop device is shut down without flushing its
+//! journal, the process is killed, the file system mounted again. Everything acknowledged before the cut is there.
 //!
 //! Needs root and loop devices, so it is ignored by default.
 //! A program of its own, so that it can be run as root alone; and for the reason that `kill.rs` gives.
@@ -54,7 +54,8 @@ impl Mounted {
         Ok(mounted)
     }
 
-    /// By a device of its own each time: another mount namespace may still have the file system as the power cut left it.
+    /// By a device of its own each time: another mount namespace may still have the file system as the power cut left
+    /// it.
     fn mount(&self) -> Result<(), String> {
         let device = run("losetup", &["--find", "--show", &self.image.to_string_lossy()])?;
         let device = device.trim();

@@ -299,8 +299,8 @@ enum RegionCommand {
     #[command(flatten)]
     Shape(ShapeCommand),
     /// Transfer ownership of a region to another node. The region pauses briefly, and players stay connected. With
-    /// --reason, --once, --dry-run or --no-wait, the directory runs the move as an operation. Otherwise the request goes
-    /// directly to the owner.
+    /// --reason, --once, --dry-run or --no-wait, the directory runs the move as an operation. Otherwise the request
+    /// goes directly to the owner.
     #[command(after_help = "Example:\n  \
         marchland admin region move --region 1 --to 3\n\n\
         Exit code 0: the target node owns the region. 1: it does not, or the outcome is unknown.")]

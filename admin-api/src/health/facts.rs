@@ -60,7 +60,8 @@ pub struct NodeFacts {
     pub backup: Option<BackupSchedule>,
     /// Its own clock, in milliseconds since 1970.
     pub wall_ms: Option<u64>,
-    /// Why it says that it is not ready. Counts only where no other fact explains it: a newer node may know more than this build.
+    /// Why it says that it is not ready. Counts only where no other fact explains it: a newer node may know more than
+    /// this build.
     pub says_not_ready: Option<String>,
     /// Whether its world has placed each group on some of its nodes.
     pub is_placed: bool,

@@ -299,7 +299,8 @@ impl Look {
     }
 }
 
-/// Gives a world the rules of the new build, or of that of the node `like`. `progress` is told how many of all regions are done.
+/// Gives a world the rules of the new build, or of that of the node `like`. `progress` is told how many of all regions
+/// are done.
 pub async fn upgrade(
     cluster: &AdminCluster,
     like: Option<NodeId>,
@@ -454,7 +455,8 @@ impl From<NoLeader> for NotOrdered {
     }
 }
 
-/// Has a region wait for the rules, and waits until it goes on. Returns for how long it stood still, or why it has its old rules.
+/// Has a region wait for the rules, and waits until it goes on. Returns for how long it stood still, or why it has its
+/// old rules.
 async fn change(cluster: &AdminCluster, group: GroupId, rules: Rules, behaviour: u32) -> Result<Duration, String> {
     let mut began = Instant::now();
     let ordered = give_leader(cluster, RegionId(group.serial()), async |node, _, group| {

@@ -71,8 +71,8 @@ pub struct VerifyReport {
     pub characters_in_flight: u64,
     /// Replicas of vaults and of the directory that were looked at. Those of a build that shows none are left out.
     pub other_replicas: u64,
-    /// Replicas whose nodes report that they differed from an owner at some time. They count as divergent only if they differ
-    /// from the majority now: perhaps it was the owner that was wrong, perhaps they were rebuilt.
+    /// Replicas whose nodes report that they differed from an owner at some time. They count as divergent only if they
+    /// differ from the majority now: perhaps it was the owner that was wrong, perhaps they were rebuilt.
     pub reported: u64,
     /// Commands that are applied, over all sessions.
     pub applied_commands: u64,
@@ -252,8 +252,8 @@ fn divergence(group: GroupId, replica: &ReplicaAnswer, components: Vec<String>) 
     Divergence { group: group.to_string(), replica: replica.replica.to_string(), components }
 }
 
-/// The state that most replicas have; of equally many, the one that was named first. What nodes report of themselves has no
-/// weight here: when the owner is the odd one, it is the others that find themselves to differ from it.
+/// The state that most replicas have; of equally many, the one that was named first. What nodes report of themselves
+/// has no weight here: when the owner is the odd one, it is the others that find themselves to differ from it.
 pub(crate) fn majority(replicas: &[ReplicaAnswer]) -> Option<&InspectReply> {
     let states: Vec<_> = replicas.iter().filter_map(|replica| replica.state.as_ref()).collect();
     let agreeing = |state: &InspectReply| states.iter().filter(|other| differences(other, state).is_empty()).count();

@@ -136,8 +136,8 @@ impl Code {
         Code::Outdated,
     ];
 
-    /// The code to send in the `code` field. Older peers and clients do not know the specific token errors, so those are
-    /// sent as [`Code::BadToken`], with the specific code in `cause`.
+    /// The code to send in the `code` field. Older peers and clients do not know the specific token errors, so those
+    /// are sent as [`Code::BadToken`], with the specific code in `cause`.
     #[must_use]
     pub const fn outer(self) -> Self {
         match self {

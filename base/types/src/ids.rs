@@ -39,8 +39,8 @@ newtype!(
     NodeId(u32)
 );
 newtype!(
-    /// How often the data folder of a node was made anew. Part of [`ReplicaId`], so that a node that forgot its votes never
-    /// speaks for the one that cast them. From 1.
+    /// How often the data folder of a node was made anew. Part of [`ReplicaId`], so that a node that forgot its votes
+    /// never speaks for the one that cast them. From 1.
     Incarnation(u32)
 );
 newtype!(
@@ -280,9 +280,9 @@ impl fmt::Display for GroupId {
 
 /// The vault that keeps a character while it is logged out, in a world with `vaults` of them; 0 counts as 1.
 ///
-/// Vault `1 + mix(character) % vaults`, where `mix` is the output function of SplitMix64 (Steele, Lea, Flood: "Fast splittable
-/// pseudorandom number generators", 2014, as in `java.util.SplittableRandom`). Ids that follow one another spread evenly. Where
-/// characters are kept depends on it: it never changes.
+/// Vault `1 + mix(character) % vaults`, where `mix` is the output function of SplitMix64 (Steele, Lea, Flood: "Fast
+/// splittable pseudorandom number generators", 2014, as in `java.util.SplittableRandom`). Ids that follow one another
+/// spread evenly. Where characters are kept depends on it: it never changes.
 #[must_use]
 pub const fn vault_of(world: WorldId, vaults: u32, character: CharacterId) -> GroupId {
     let mut mixed = character.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -308,8 +308,8 @@ impl fmt::Display for Position {
     }
 }
 
-/// A square of ground, [`crate::limits::CELL_SIZE_M`] wide, that an edge subscribes to. Cell (0, 0) has its corner at the
-/// world's origin; `x` grows east, `z` grows south.
+/// A square of ground, [`crate::limits::CELL_SIZE_M`] wide, that an edge subscribes to. Cell (0, 0) has its corner at
+/// the world's origin; `x` grows east, `z` grows south.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CellId {
     /// Column.
@@ -319,7 +319,8 @@ pub struct CellId {
 }
 
 impl CellId {
-    /// The cell that holds a position, in metres. Positions beyond the range of cells go to the outermost ones; NaN to (0, 0).
+    /// The cell that holds a position, in metres. Positions beyond the range of cells go to the outermost ones; NaN to
+    /// (0, 0).
     #[must_use]
     pub fn of(x_m: f32, z_m: f32) -> Self {
         let cell = |v: f32| (v / crate::limits::CELL_SIZE_M).floor() as i16;

@@ -7,7 +7,8 @@
 pub const TICK_MS: u64 = 50;
 /// Ticks that an owner may have proposed but not yet applied. Past that, time dilates.
 pub const TICKS_IN_FLIGHT: usize = 2;
-/// Ticks by which the majority of a region's replicas may be behind the owner. Past that, time dilates: a standby is to be hot.
+/// Ticks by which the majority of a region's replicas may be behind the owner. Past that, time dilates: a standby is to
+/// be hot.
 pub const STANDBY_LAG_MAX: u64 = 4;
 /// Side of a cell of ground, in metres.
 pub const CELL_SIZE_M: f32 = 25.0;
@@ -40,7 +41,8 @@ pub const HELLO_MAX_BYTES: usize = 17 * 1024;
 pub const INPUTS_PER_MESSAGE_MAX: usize = 64;
 /// Body of one game action, in bytes.
 pub const ACTION_MAX_BYTES: usize = 1024;
-/// Commands of one session that its edge holds until they are acknowledged: five seconds at 20 Hz leaves room for a failover.
+/// Commands of one session that its edge holds until they are acknowledged: five seconds at 20 Hz leaves room for a
+/// failover.
 pub const UNACKED_COMMANDS_MAX: usize = 128;
 /// The bit of a move's `yaw` that asks for a jump. A new field would break the games that construct moves.
 pub const JUMP: u32 = 1 << 12;
@@ -54,13 +56,15 @@ pub const KEPT_REPLIES_MAX: usize = 256;
 pub const KEPT_REPLIES_MAX_BYTES: usize = 64 * 1024;
 /// Longest character name, in bytes of UTF-8.
 pub const NAME_MAX_BYTES: usize = 32;
-/// The same as a keyboard may spell it: a letter and its accents, or its parts, one by one, take up to three times as much.
+/// The same as a keyboard may spell it: a letter and its accents, or its parts, one by one, take up to three times as
+/// much.
 pub const TYPED_NAME_MAX_BYTES: usize = 3 * NAME_MAX_BYTES;
 /// Length of a session's resume secret, in bytes.
 pub const RESUME_SECRET_BYTES: usize = 32;
 /// Longest appearance of an entity, in bytes.
 pub const LOOK_MAX_BYTES: usize = 1024;
-/// Characters of one account in one world. Bounds the account's record, and what one token holder can claim of the names.
+/// Characters of one account in one world. Bounds the account's record, and what one token holder can claim of the
+/// names.
 pub const CHARACTERS_PER_ACCOUNT_MAX: usize = 32;
 /// The options that a player chooses for a new character, in bytes of JSON.
 pub const CHARACTER_OPTIONS_MAX_BYTES: usize = 1024;
@@ -100,22 +104,26 @@ pub const PINGS_PER_S: u32 = 5;
 pub const PINGS_BURST: u32 = 10;
 /// Time from the end of the WebSocket handshake within which `Hello` must arrive, in milliseconds.
 pub const HELLO_DEADLINE_MS: u64 = 5_000;
-/// Time within which a `Hello` is answered, in milliseconds. Longer than a failover, so that one does not cost a sign-in.
+/// Time within which a `Hello` is answered, in milliseconds. Longer than a failover, so that one does not cost a
+/// sign-in.
 pub const JOIN_DEADLINE_MS: u64 = 10_000;
 /// A client of which nothing was heard for this long is closed, in milliseconds.
 pub const IDLE_TIMEOUT_MS: u64 = 30_000;
-/// How long a character stays in the world after its last client was lost, unless the region says otherwise, in milliseconds.
+/// How long a character stays in the world after its last client was lost, unless the region says otherwise, in
+/// milliseconds.
 pub const LINGER_MS: u64 = 15_000;
 /// Sessions that one region admits.
 pub const SESSIONS_PER_REGION_MAX: usize = 4096;
 
-/// Inputs of one tick, over all sessions and channels. Twice what full regions of 20 Hz clients send in a tick at 10 % rate.
+/// Inputs of one tick, over all sessions and channels. Twice what full regions of 20 Hz clients send in a tick at 10 %
+/// rate.
 pub const INPUTS_PER_TICK_MAX: usize = 65_536;
 /// Encoded size of one log entry. A tick that would be larger leaves inputs for the next one.
 pub const LOG_ENTRY_MAX_BYTES: usize = 8 * 1024 * 1024;
 /// One message between groups. A character with all that belongs to it, kept replies included, fits in one.
 pub const CHANNEL_MESSAGE_MAX_BYTES: usize = 256 * 1024;
-/// What a character takes into its vault and out again, with 10 bytes for each item: a value of the keyed store, in few pieces.
+/// What a character takes into its vault and out again, with 10 bytes for each item: a value of the keyed store, in few
+/// pieces.
 pub const CARRIED_MAX_BYTES: usize = 64 * 1024 - 512;
 /// Messages that an outbox holds for one receiver. When it is full, the sender refuses or closes the border.
 pub const CHANNEL_MESSAGES_MAX: usize = 1024;
@@ -123,7 +131,8 @@ pub const CHANNEL_MESSAGES_MAX: usize = 1024;
 pub const CLUSTER_MESSAGE_MAX_BYTES: usize = 16 * 1024 * 1024;
 /// A chunk of a snapshot on the wire.
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
-/// Entries of a group's log that may wait in memory above its last checkpoint, in bytes, before new proposals are refused.
+/// Entries of a group's log that may wait in memory above its last checkpoint, in bytes, before new proposals are
+/// refused.
 pub const LOG_MEMORY_MAX_BYTES: usize = 256 * 1024 * 1024;
 /// Largest value that is given to the keyed store in one piece; larger ones are split.
 pub const KEYED_VALUE_MAX_BYTES: usize = 32 * 1024;

@@ -11,8 +11,8 @@ macro_rules! point {
     };
 }
 
-/// Tells how full something is that has a bound: its name, what it holds, and what it may hold at most. Nothing is computed unless the
-/// feature `points` is on.
+/// Tells how full something is that has a bound: its name, what it holds, and what it may hold at most. Nothing is
+/// computed unless the feature `points` is on.
 #[macro_export]
 macro_rules! level {
     ($name:literal, $found:expr, $bound:expr) => {

@@ -14,8 +14,8 @@ pub trait Clock: Clone + Send + Sync + 'static {
     /// Milliseconds since 1970-01-01 UTC as this machine believes. May jump in either direction.
     fn wall_ms(&self) -> u64;
 
-    /// Milliseconds since 1970-01-01 UTC as the nodes of this machine's world agree, whatever its own clock says; `None` as long as that is not
-    /// known. A clock without peers agrees with itself.
+    /// Milliseconds since 1970-01-01 UTC as the nodes of this machine's world agree, whatever its own clock says;
+    /// `None` as long as that is not known. A clock without peers agrees with itself.
     fn agreed_ms(&self) -> Option<u64> {
         Some(self.wall_ms())
     }

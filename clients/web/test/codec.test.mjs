@@ -1,4 +1,5 @@
-// `node --test clients/web/test/codec.test.mjs`: the codec against vectors that the server's own codec wrote (vectors.json).
+// `node --test clients/web/test/codec.test.mjs`: the codec against vectors that the server's own codec wrote
+// (vectors.json).
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

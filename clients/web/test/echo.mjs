@@ -1,7 +1,7 @@
 // Reads and writes each message on standard input once, for the comparison with the server's own codec.
 //
-// One case a line: `type hex`, e.g. `client.ClientMessage 1a0308e807`. One answer a line: the hex of the message written anew, or
-// `refused` if the codec refused to read it. Anything else that is thrown ends the program.
+// One case a line: `type hex`, e.g. `client.ClientMessage 1a0308e807`. One answer a line: the hex of the message
+// written anew, or `refused` if the codec refused to read it. Anything else that is thrown ends the program.
 
 import { readFileSync } from 'node:fs';
 import * as codec from '../codec.js';

@@ -1,5 +1,5 @@
-// The package, /play and the console on a real server with `region-node/maps/tests/levels/yard.level`. It needs MARCHLAND_BIN
-// and a browser. `MARCHLAND_PICTURES` names a folder for screenshots.
+// The package, /play and the console on a real server with `region-node/maps/tests/levels/yard.level`. It needs
+// MARCHLAND_BIN and a browser. `MARCHLAND_PICTURES` names a folder for screenshots.
 
 import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';

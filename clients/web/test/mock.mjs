@@ -1,8 +1,8 @@
 // A world in one node process, to develop and test the page without a cluster: `node clients/web/test/mock.mjs [port]`.
 //
-// It serves the page and speaks the client protocol as base/proto/README.md says, with the demo world's rules on a small map and some
-// walkers. It is not durable, has one region, and shows everyone within 50 m. Two things are for tests: a POST to `/mock/drop` cuts
-// every socket, and `MOCK_DELAY_MS` delays each message both ways.
+// It serves the page and speaks the client protocol as base/proto/README.md says, with the demo world's rules on a
+// small map and some walkers. It is not durable, has one region, and shows everyone within 50 m. Two things are for
+// tests: a POST to `/mock/drop` cuts every socket, and `MOCK_DELAY_MS` delays each message both ways.
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync, readdirSync } from 'node:fs';

@@ -1,7 +1,7 @@
 // Plays in a real browser: `MARCHLAND_PLAY_URL=http://127.0.0.1:7201/play node clients/web/test/play.test.mjs`.
 //
-// Walks with real key presses and checks by the server's word that the character moved, that others are seen and move, that an
-// action is answered and that a lost socket is resumed. Without the variable it plays in the mock world.
+// Walks with real key presses and checks by the server's word that the character moved, that others are seen and move,
+// that an action is answered and that a lost socket is resumed. Without the variable it plays in the mock world.
 //
 // If `READY_FILE` names the cluster's ready file, it also kills nodes and reads the page's note.
 //

@@ -5,7 +5,8 @@ import { createHash } from 'node:crypto';
 const MAGIC = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const MESSAGE_MAX_BYTES = 4096;
 
-// Answers an upgrade; gives `{ send(bytes), close(code), drop(), onmessage, onclose }`, or `undefined` if it was refused.
+// Answers an upgrade; gives `{ send(bytes), close(code), drop(), onmessage, onclose }`, or `undefined` if it was
+// refused.
 export function accept(request, socket, protocol) {
   const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
   const key = request.headers['sec-websocket-key'];

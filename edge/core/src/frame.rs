@@ -91,8 +91,8 @@ struct Terms {
 }
 
 impl FrameWriter {
-    /// Appends to `out` the `ServerMessage` with the newest tick of the viewer's own region. `false`, and nothing is written, as long
-    /// as it follows none or the client's own state has not come.
+    /// Appends to `out` the `ServerMessage` with the newest tick of the viewer's own region. `false`, and nothing is
+    /// written, as long as it follows none or the client's own state has not come.
     pub fn write(
         &mut self,
         views: &Views,
@@ -209,7 +209,8 @@ fn put_enter(out: &mut Vec<u8>, view: &RegionView, seen: &Seen) {
     });
 }
 
-/// Motion and looks of those that were in view before. `terms_of` says which region has one, and what the client knows of it.
+/// Motion and looks of those that were in view before. `terms_of` says which region has one, and what the client knows
+/// of it.
 fn put_others<'a>(
     out: &mut Vec<u8>,
     viewer: &Viewer,

@@ -12,7 +12,8 @@ use marchland_types::{CellId, GroupId, RegionId};
 
 /// How far outside its rectangle an entity may stand that a region still holds, in metres.
 pub const AUTHORITY_MAX_M: f32 = 30.0;
-/// Beyond what a client sees: it may stand outside its region itself, and the corners of cells lie outside of what is seen.
+/// Beyond what a client sees: it may stand outside its region itself, and the corners of cells lie outside of what is
+/// seen.
 const MARGIN_M: f32 = AUTHORITY_MAX_M + 2.0 * CELL_SIZE_M;
 
 /// One region of the map.

@@ -155,8 +155,8 @@ pub struct Session {
 }
 
 impl Session {
-    /// A connection whose handshake ended at `now`. `secret` and `request_id` are fresh random values; they are used if the
-    /// client signs in.
+    /// A connection whose handshake ended at `now`. `secret` and `request_id` are fresh random values; they are used if
+    /// the client signs in.
     #[must_use]
     pub fn new(now: Duration, config: &SessionConfig, secret: [u8; RESUME_SECRET_BYTES], request_id: u64) -> Self {
         Self {

@@ -12,7 +12,8 @@ use marchland_types::prefetch::prefetch;
 
 use crate::session::SessionKey;
 
-/// Inputs that wait for the way to be free, in bytes as [`Uplink`] estimates them: they fit in one message with room to spare.
+/// Inputs that wait for the way to be free, in bytes as [`Uplink`] estimates them: they fit in one message with room to
+/// spare.
 pub const INPUTS_HELD_MAX_BYTES: usize = CLUSTER_MESSAGE_MAX_BYTES / 4;
 /// Farewells that wait for an owner.
 pub const DETACHES_HELD_MAX: usize = 16 * 1024;
@@ -99,7 +100,8 @@ impl Uplink {
         if !watched {
             self.unwatch(order.character);
         }
-        // Without an owner for long: the region lets its clients go by itself when it is back and nobody speaks for them.
+        // Without an owner for long: the region lets its clients go by itself when it is back and nobody speaks for
+        // them.
         if self.pending.detaches.len() < DETACHES_HELD_MAX {
             self.pending.detaches.push(order);
         }
@@ -123,8 +125,8 @@ impl Uplink {
         self.pending.unsubscribe.extend(unsubscribe);
     }
 
-    /// Forgets what waits and begins anew with an owner that knows nothing of this edge. Farewells are kept: nobody else says
-    /// them again.
+    /// Forgets what waits and begins anew with an owner that knows nothing of this edge. Farewells are kept: nobody
+    /// else says them again.
     pub fn restart(&mut self, cells: Vec<u32>) {
         let detaches = std::mem::take(&mut self.pending.detaches);
         self.pending = EdgeToRegion {

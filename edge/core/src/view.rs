@@ -20,7 +20,8 @@ use marchland_types::{EntityId, GroupId, planted};
 
 use asked::Asked;
 
-/// Slots of one region. A region of players has a few thousand entities; a peer cannot make the tables larger than this.
+/// Slots of one region. A region of players has a few thousand entities; a peer cannot make the tables larger than
+/// this.
 pub const SLOTS_MAX: usize = 1 << 18;
 /// Cells of one region that an edge subscribes to: a square of 12.8 km.
 pub const CELLS_MAX: usize = 1 << 18;
@@ -28,12 +29,13 @@ pub const CELLS_MAX: usize = 1 << 18;
 pub const EVENTS_PER_TICK_MAX: usize = 1024;
 /// Ticks for which they are kept: a client whose frames follow another region's ticks is sent them with its next frame.
 const EVENT_TICKS: u32 = 4;
-/// Ticks for which it is kept that an entity went to another region: longer than a client's frames wait for one another.
+/// Ticks for which it is kept that an entity went to another region: longer than a client's frames wait for one
+/// another.
 const HANDED_TICKS: u32 = 40;
 /// Entities of which that is kept. Of more, clients are shown that they leave and enter.
 const HANDED_MAX: usize = 4096;
-/// Ticks for which a cell stays subscribed after its last viewer left: whoever walks along a cell's edge does not make the
-/// owner send its content again and again.
+/// Ticks for which a cell stays subscribed after its last viewer left: whoever walks along a cell's edge does not make
+/// the owner send its content again and again.
 pub const CELL_LINGER_TICKS: u32 = 40;
 /// Positions beyond this do not fit in a client's 24-bit records, in quanta: deltas would drift from what was clamped.
 const PACKED_MAX: i32 = (1 << 23) - 1;
@@ -108,8 +110,8 @@ struct Cell {
     slots: Vec<u32>,
 }
 
-/// Of ids, which the servers count up: nobody can choose them so that many meet. Looked up a hundred times for each client's pick,
-/// and never gone through in the table's order.
+/// Of ids, which the servers count up: nobody can choose them so that many meet. Looked up a hundred times for each
+/// client's pick, and never gone through in the table's order.
 #[derive(Default)]
 struct IdHasher(u64);
 
@@ -123,7 +125,8 @@ impl Hasher for IdHasher {
     }
 
     fn write_u64(&mut self, id: u64) {
-        // 2^64 divided by the golden ratio: ids that follow each other lie far apart, in the upper bits as in the lower.
+        // 2^64 divided by the golden ratio: ids that follow each other lie far apart, in the upper bits as in the
+        // lower.
         let product = u128::from(id) * 0x9e37_79b9_7f4a_7c15;
         self.0 = (product >> 64) as u64 ^ product as u64;
     }
@@ -439,7 +442,8 @@ impl RegionView {
         !self.subscribe.is_empty() || self.lingering.iter().any(expired)
     }
 
-    /// Another owner will send a new view of every cell: the old one is shown until then. Returns all cells to subscribe to.
+    /// Another owner will send a new view of every cell: the old one is shown until then. Returns all cells to
+    /// subscribe to.
     pub fn restart(&mut self) -> Vec<u32> {
         self.subscribe.clear();
         for cell in &mut self.cells {

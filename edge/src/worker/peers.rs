@@ -62,7 +62,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         }
     }
 
-    /// Whether the stream to a node is up: whoever has lost its power does not say so, and a call to it would be waited for.
+    /// Whether the stream to a node is up: whoever has lost its power does not say so, and a call to it would be waited
+    /// for.
     pub(crate) fn is_reached(&self, node: NodeId) -> bool {
         self.state.borrow().links.get(&node).is_none_or(|link| link.up.is_some())
     }

@@ -66,8 +66,8 @@ impl<S> Region<S> {
 }
 
 impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
-    /// Lists a session in the region that has it or is to have it, and in no other one. Returns another connection with the
-    /// same session.
+    /// Lists a session in the region that has it or is to have it, and in no other one. Returns another connection with
+    /// the same session.
     pub(super) fn list(
         &self,
         state: &mut State<T::Stream>,

@@ -1,4 +1,5 @@
-//! Clients that break the rules, and clients that nobody can help: refused with a reason, never a panic, never a place held.
+//! Clients that break the rules, and clients that nobody can help: refused with a reason, never a panic, never a place
+//! held.
 
 use std::net::SocketAddr;
 use std::time::Duration;

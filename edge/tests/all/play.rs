@@ -313,7 +313,8 @@ async fn a_player_over_tls() {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(authority.certificate_pem.as_bytes()).unwrap()).unwrap();
     let roots = Arc::new(roots);
-    // Each client is a program of its own: one that came before goes on with its TLS session, and is shown no certificate.
+    // Each client is a program of its own: one that came before goes on with its TLS session, and is shown no
+    // certificate.
     let options = || {
         let config = ClientConfig::builder_with_provider(marchland_proto::net::crypto_provider())
             .with_safe_default_protocol_versions()

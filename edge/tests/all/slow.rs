@@ -1,5 +1,5 @@
-//! A reader that stalls for five seconds is at most 300 ms behind when it returns, whatever its receive buffer. One that reads nothing
-//! for long, but speaks, stays.
+//! A reader that stalls for five seconds is at most 300 ms behind when it returns, whatever its receive buffer. One
+//! that reads nothing for long, but speaks, stays.
 
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
-//! What animals cost a replica: microseconds of a tick in a region where nobody plays, beside the same region without any.
+//! What animals cost a replica: microseconds of a tick in a region where nobody plays, beside the same region without
+//! any.
 //!
-//! `cargo run --release -p frontier --example animals [COUNT] [TICKS]`. Each replica pays this twenty times a second; what an owner
-//! publishes and edges send comes on top of it, and is measured by `marchland bench npc`.
+//! `cargo run --release -p frontier --example animals [COUNT] [TICKS]`. Each replica pays this twenty times a second;
+//! what an owner publishes and edges send comes on top of it, and is measured by `marchland bench npc`.
 
 #![allow(clippy::disallowed_methods, reason = "measures with the machine's clock")]
 

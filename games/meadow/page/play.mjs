@@ -1,8 +1,9 @@
 // Plays the game of docs/your-first-game.md in a real browser: `node play.mjs http://127.0.0.1:7201/play`.
-// Draws gold, is hunted and bitten by the wolf, and stands on the scoreboard. `MARCHLAND_PLAY_PICTURE` names a file for a picture.
+// Draws gold, is hunted and bitten by the wolf, and stands on the scoreboard. `MARCHLAND_PLAY_PICTURE` names a file for
+// a picture.
 //
-// With `src/well.rs` as a further argument, for the game as `marchland new` makes it and a world of `marchland dev`: draws gold, changes
-// that file so that wells give more, and tells how long it takes until the same player gets more.
+// With `src/well.rs` as a further argument, for the game as `marchland new` makes it and a world of `marchland dev`:
+// draws gold, changes that file so that wells give more, and tells how long it takes until the same player gets more.
 
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';

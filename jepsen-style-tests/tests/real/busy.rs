@@ -1,8 +1,8 @@
 //! A machine that has much else to do: time dilates when it must, and no election is held without a cause.
 //!
-//! Beside the cluster and its players runs, for as long as they do, one process for every processor that does nothing but turn; or whatever
-//! `MARCHLAND_BUSY_WITH` says to a shell, again and again. `MARCHLAND_BUSY_SECONDS` and `MARCHLAND_BUSY_PLAYERS` say for how long and with how
-//! many.
+//! Beside the cluster and its players runs, for as long as they do, one process for every processor that does nothing
+//! but turn; or whatever `MARCHLAND_BUSY_WITH` says to a shell, again and again. `MARCHLAND_BUSY_SECONDS` and
+//! `MARCHLAND_BUSY_PLAYERS` say for how long and with how many.
 
 use std::process::Stdio;
 use std::time::Duration;

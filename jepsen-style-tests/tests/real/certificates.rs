@@ -1,5 +1,5 @@
-//! Wrong peers at the cluster port: no certificate, one of another authority, of another cluster, without the role, of another
-//! world. Each is refused with a clear error, and nothing of it reaches a group.
+//! Wrong peers at the cluster port: no certificate, one of another authority, of another cluster, without the role, of
+//! another world. Each is refused with a clear error, and nothing of it reaches a group.
 
 use std::path::Path;
 use std::time::Duration;
@@ -64,8 +64,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         ensure!(reason.contains("may not send raft messages"), "{what}: {reason}");
         shown.push(format!("{what}: {reason}"));
     }
-    // A stranger's handshake ends in an alert or with the connection, and the caller refuses the second by itself: another
-    // cluster's authority has another name. What the node says of both is what its operator sees.
+    // A stranger's handshake ends in an alert or with the connection, and the caller refuses the second by itself:
+    // another cluster's authority has another name. What the node says of both is what its operator sees.
     let said = std::fs::read_to_string(cluster.data().join("node-1/node.log"))?;
     for says in ["invalid peer certificate: BadSignature", "invalid peer certificate: UnknownIssuer"] {
         ensure!(said.contains(says), "the node does not say {says:?}:\n{}", cluster.last_words());
@@ -109,7 +109,8 @@ pub fn cluster_name(cluster: &Cluster) -> anyhow::Result<String> {
     Ok(line.split('"').nth(1).context("no name")?.to_owned())
 }
 
-/// The identity of a node, signed by `signer`; it trusts the cluster's own authority, so that only the server can refuse.
+/// The identity of a node, signed by `signer`; it trusts the cluster's own authority, so that only the server can
+/// refuse.
 fn security(
     ours: &Authority,
     signer: &Authority,

@@ -1,5 +1,5 @@
-//! Replicas that are slower than the owner: time passes more slowly, players are told so, and the replicas stay close behind. When they are quick
-//! again, so is time.
+//! Replicas that are slower than the owner: time passes more slowly, players are told so, and the replicas stay close
+//! behind. When they are quick again, so is time.
 
 use std::time::Duration;
 

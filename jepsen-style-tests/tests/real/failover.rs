@@ -1,9 +1,9 @@
-//! The owner of the region is taken away under load, again and again: killed, stopped for three seconds, cut off from the other nodes, or asked
-//! to go, or the region is moved. Players lose nothing, see nothing taken back, and wait for less than a second; only those of that node's edge
-//! lose their connection, and they come back by themselves.
+//! The owner of the region is taken away under load, again and again: killed, stopped for three seconds, cut off from
+//! the other nodes, or asked to go, or the region is moved. Players lose nothing, see nothing taken back, and wait for
+//! less than a second; only those of that node's edge lose their connection, and they come back by themselves.
 //!
-//! The load is `marchland bots`, whose players know what they were acknowledged and shown, and measure how long they waited. The bounds are those that
-//! are promised; a build for tests is granted three times as much.
+//! The load is `marchland bots`, whose players know what they were acknowledged and shown, and measure how long they
+//! waited. The bounds are those that are promised; a build for tests is granted three times as much.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -33,7 +33,8 @@ const GRACEFUL_P99_MS: u64 = 200;
 const AWAY: Duration = Duration::from_secs(3);
 /// An operator's command.
 const MOVED_WITHIN: Duration = Duration::from_secs(10);
-/// Players gather on the edges whose nodes come to own the region last. So they begin anew, on all edges, after so many rounds.
+/// Players gather on the edges whose nodes come to own the region last. So they begin anew, on all edges, after so many
+/// rounds.
 const ROUNDS_OF_A_LOAD: u64 = 5;
 /// Between two rounds, everybody is served.
 const REST: Duration = Duration::from_millis(1_500);

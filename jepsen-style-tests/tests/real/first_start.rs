@@ -1,4 +1,5 @@
-//! A node that waits at its first start, since the others are not there, ends when it is told to; one that is hung up on goes on.
+//! A node that waits at its first start, since the others are not there, ends when it is told to; one that is hung up
+//! on goes on.
 
 use std::time::Duration;
 

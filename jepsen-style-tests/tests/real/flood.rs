@@ -1,5 +1,5 @@
-//! One address holds as many silent connections as it can and sends rubbish besides: players from other addresses come in, come back and
-//! play as before.
+//! One address holds as many silent connections as it can and sends rubbish besides: players from other addresses come
+//! in, come back and play as before.
 //!
 //! All of it stays on loopback, whose network has addresses enough: each player has one of its own.
 

@@ -1,5 +1,5 @@
-//! What a node says of itself is true: with two of three nodes gone, the third one serves nobody, says so, and says why, and so does an edge
-//! that has no replicas. When they are back, both serve again.
+//! What a node says of itself is true: with two of three nodes gone, the third one serves nobody, says so, and says
+//! why, and so does an edge that has no replicas. When they are back, both serve again.
 
 use std::time::Duration;
 
@@ -56,7 +56,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     }
     let health = ask_all(&cluster.admin()?).await.health();
     ensure!(health.line.starts_with("NOT WELL: no majority: ") && health.serving == 0, "{}", health.line);
-    // And goes on saying so: a leader that lost its followers, and a follower that lost its leader, both believe in it for a while.
+    // And goes on saying so: a leader that lost its followers, and a follower that lost its leader, both believe in it
+    // for a while.
     for _ in 0..20 {
         for (http, reason) in unserved {
             let (code, text) = web::get(http, "/readyz").await?;

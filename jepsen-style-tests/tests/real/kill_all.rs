@@ -1,7 +1,7 @@
 //! All three nodes are killed with `kill -9` at once under load and resumed, round after round.
 //!
-//! At the end every command that a player was told to be committed is there, what was shown was never taken back, replicas agree,
-//! and items are neither missing nor doubled.
+//! At the end every command that a player was told to be committed is there, what was shown was never taken back,
+//! replicas agree, and items are neither missing nor doubled.
 
 use std::fmt::Write as _;
 use std::time::Duration;

@@ -1,7 +1,8 @@
 //! A node that lost its whole data folder comes back as somebody else, and takes its place again without an operator.
 //!
-//! Under load: first the region's owner loses its folder; then another node does, and whoever leads a group is killed as soon as it
-//! has begun to replace the lost replica. At the end the newcomers are what a majority rests on, and nothing acknowledged is lost.
+//! Under load: first the region's owner loses its folder; then another node does, and whoever leads a group is killed
+//! as soon as it has begun to replace the lost replica. At the end the newcomers are what a majority rests on, and
+//! nothing acknowledged is lost.
 
 use std::time::Duration;
 

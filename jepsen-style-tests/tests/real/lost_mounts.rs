@@ -1,4 +1,5 @@
-//! The disks of all nodes are not mounted after a reboot: nobody founds the world anew, and nothing of two worlds is ever mixed.
+//! The disks of all nodes are not mounted after a reboot: nobody founds the world anew, and nothing of two worlds is
+//! ever mixed.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,5 +1,6 @@
-//! Borders between regions move while players walk over them, first in a healthy cluster, then while the node that leads the directory is
-//! killed. Players lose nothing, and in the healthy one nobody's connection ends and nobody waits for long.
+//! Borders between regions move while players walk over them, first in a healthy cluster, then while the node that
+//! leads the directory is killed. Players lose nothing, and in the healthy one nobody's connection ends and nobody
+//! waits for long.
 
 use std::time::Duration;
 
@@ -16,8 +17,8 @@ const PLAYERS: usize = 40;
 const CHANGED_WITHIN: Duration = Duration::from_secs(60);
 /// Between two changes. Whoever stands beyond goes over meanwhile.
 const REST: Duration = Duration::from_millis(2_000);
-/// The longest that anybody may wait while no node is away, in milliseconds: as for an owner that hands over, times three for a build for
-/// tests, times two for machines that do other work.
+/// The longest that anybody may wait while no node is away, in milliseconds: as for an owner that hands over, times
+/// three for a build for tests, times two for machines that do other work.
 const WAIT_MAX_MS: u64 = 1_200;
 /// How far a border moves, in metres: many stand farther behind it than a region may ever have somebody.
 const BY_M: f64 = 60.0;

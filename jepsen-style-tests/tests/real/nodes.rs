@@ -1,5 +1,5 @@
-//! Three machines become four, and an old one is switched off, as `docs/nodes.md` says. Then a dead one is replaced, and
-//! one gets another address. Players stay inside, and no other node's file is edited.
+//! Three machines become four, and an old one is switched off, as `docs/nodes.md` says. Then a dead one is replaced,
+//! and one gets another address. Players stay inside, and no other node's file is edited.
 
 use std::net::SocketAddr;
 

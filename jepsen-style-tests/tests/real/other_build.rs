@@ -1,4 +1,5 @@
-//! A build with other rules is started on a world: it says so and ends, and the build that ran the world goes on as if nothing had happened.
+//! A build with other rules is started on a world: it says so and ends, and the build that ran the world goes on as if
+//! nothing had happened.
 
 use std::path::Path;
 use std::time::Duration;

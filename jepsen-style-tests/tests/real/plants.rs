@@ -1,5 +1,5 @@
-//! What is damaged on purpose is found: by `marchland verify`, the command itself, report and exit code; and a world that went back
-//! by what players remember, because every replica of it is sound.
+//! What is damaged on purpose is found: by `marchland verify`, the command itself, report and exit code; and a world
+//! that went back by what players remember, because every replica of it is sound.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -116,7 +116,8 @@ async fn divergences(cluster: &Cluster) -> anyhow::Result<Vec<Divergence>> {
     Ok(divergences.collect())
 }
 
-/// An item is there twice. In a stored state that contradicts itself: refused by name. Sent by a peer, in good form: found.
+/// An item is there twice. In a stored state that contradicts itself: refused by name. Sent by a peer, in good form:
+/// found.
 pub async fn duplicate(scene: &Scene) -> anyhow::Result<Outcome> {
     let (mut cluster, items) = lived_in(scene).await?;
     let (kept, lost) = (items[0], items[items.len() - 1]);

@@ -1,5 +1,6 @@
-//! A cluster whose certificates are those of an earlier version gets another authority, other certificates, operators with names and a list of
-//! denied certificates, node by node, while players are there. Whoever is denied is out within seconds, and nobody else notices.
+//! A cluster whose certificates are those of an earlier version gets another authority, other certificates, operators
+//! with names and a list of denied certificates, node by node, while players are there. Whoever is denied is out within
+//! seconds, and nobody else notices.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

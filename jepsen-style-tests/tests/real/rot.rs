@@ -1,7 +1,7 @@
 //! Rot in files that nobody reads is found while the node runs, and repaired from what is in memory, under load.
 //!
-//! A byte of a checkpoint changes on the disk, and one of a finished segment of the log. Each is reported and counted; a new checkpoint
-//! is written, and what lived in the segment. The next start finds nothing wrong.
+//! A byte of a checkpoint changes on the disk, and one of a finished segment of the log. Each is reported and counted;
+//! a new checkpoint is written, and what lived in the segment. The next start finds nothing wrong.
 
 use std::path::{Path, PathBuf};
 

@@ -1,7 +1,7 @@
 //! Random bytes at every port of every node: nothing crashes, nothing panics, and players notice nothing.
 //!
-//! Some come bare, some behind a beginning that gets them further in: a TLS record, an HTTP request, an upgraded WebSocket, a message of
-//! the protocol that is cut short. The bytes are the same in every run.
+//! Some come bare, some behind a beginning that gets them further in: a TLS record, an HTTP request, an upgraded
+//! WebSocket, a message of the protocol that is cut short. The bytes are the same in every run.
 
 use std::time::Duration;
 

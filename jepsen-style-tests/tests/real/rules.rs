@@ -1,7 +1,7 @@
 //! Rules that fail, under load: a command, a message, a tick that panic, and a tick that does not return.
 //!
-//! A command is refused and a message set aside, and nobody else notices. A tick halts its region, alone, on every node, until an operator has the
-//! entry skipped; restarts in between change nothing.
+//! A command is refused and a message set aside, and nobody else notices. A tick halts its region, alone, on every
+//! node, until an operator has the entry skipped; restarts in between change nothing.
 
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
 //! A reader that stalls for five seconds amid a crowd is at most 300 ms behind when it returns.
 //!
-//! Measured is the time from its return until its newest frame is less than 300 ms older than that of a reader that never
-//! stalled. On a machine so busy that frames come more than 150 ms apart, two such gaps are granted instead. Once with the kernel's usual buffers, once with small ones.
+//! Measured is the time from its return until its newest frame is less than 300 ms older than that of a reader that
+//! never stalled. On a machine so busy that frames come more than 150 ms apart, two such gaps are granted instead. Once
+//! with the kernel's usual buffers, once with small ones.
 
 use std::time::Duration;
 
@@ -121,7 +122,8 @@ async fn stalled(
     ensure!(timeout(STALL, follow).await.is_err(), "the reference reader has lost its connection");
     let returned = Instant::now();
     let mut frames = 0;
-    // What waited in the kernel's buffers comes first, in order; it is up to date once a frame is as new as the reference's.
+    // What waited in the kernel's buffers comes first, in order; it is up to date once a frame is as new as the
+    // reference's.
     while returned.elapsed() < STALL {
         if let Heard::Frame(info) = client.next().await.context("after the stall")? {
             frames += 1;
@@ -141,7 +143,8 @@ async fn stalled(
     anyhow::bail!("not up to date {STALL:?} after its return")
 }
 
-/// TCP whose receive buffer has a given size from the first packet on: a window that was once offered cannot be taken back.
+/// TCP whose receive buffer has a given size from the first packet on: a window that was once offered cannot be taken
+/// back.
 #[derive(Clone)]
 struct Buffered(Option<u32>);
 

@@ -1,5 +1,6 @@
-//! One character, several clients: of two that resume at once over two edges the one with the higher attach number stays, whoever signs in again
-//! takes over, and each of the others is told so. All the same while the owner of the region is killed.
+//! One character, several clients: of two that resume at once over two edges the one with the higher attach number
+//! stays, whoever signs in again takes over, and each of the others is told so. All the same while the owner of the
+//! region is killed.
 
 use std::time::Duration;
 

@@ -1,5 +1,6 @@
-//! A world gets other rules while players are in it: nodes are replaced one after the other, nothing is lost, and nobody loses the connection.
-//! Rules that cannot take the world over change nothing, also when nobody has tried them, and neither does a node that is killed meanwhile.
+//! A world gets other rules while players are in it: nodes are replaced one after the other, nothing is lost, and
+//! nobody loses the connection. Rules that cannot take the world over change nothing, also when nobody has tried them,
+//! and neither does a node that is killed meanwhile.
 
 use std::path::Path;
 use std::time::Duration;
@@ -248,7 +249,8 @@ pub async fn killed(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("refused, and resumed by its own build".into()))
 }
 
-/// What an earlier version left gets other rules, and then those of the released server with another map. Rules that refuse it change nothing.
+/// What an earlier version left gets other rules, and then those of the released server with another map. Rules that
+/// refuse it change nothing.
 pub async fn stored(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut found = scene.cluster(&[])?;
     V1.unpack(&scene.binary, &found.data()).await?;

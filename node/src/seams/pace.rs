@@ -11,7 +11,8 @@ use std::time::Duration;
 use marchland_types::seam::Clock;
 use tokio::runtime::Builder;
 
-/// Between two looks of a busy loop: what a message or a frame waits at most. Inputs are gathered for longer than that anyway.
+/// Between two looks of a busy loop: what a message or a frame waits at most. Inputs are gathered for longer than that
+/// anyway.
 const PACE: Duration = Duration::from_millis(3);
 /// A loop is busy when it was woken again within this time.
 const BUSY: Duration = Duration::from_millis(5);

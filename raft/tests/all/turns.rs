@@ -18,7 +18,8 @@ async fn start(cluster: &mut Cluster, node: u32) -> Vec<Group> {
     groups
 }
 
-// One unoptimised thread runs all replicas of both nodes. By a real clock, their answers come too late on a busy machine.
+// One unoptimised thread runs all replicas of both nodes. By a real clock, their answers come too late on a busy
+// machine.
 #[tokio::test(start_paused = true)]
 #[ignore = "slow"]
 async fn groups_without_a_majority_take_turns_and_all_are_led_when_a_peer_comes() {

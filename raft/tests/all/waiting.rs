@@ -1,4 +1,5 @@
-//! A replica whose build cannot go on from the state: it votes and keeps the log, and takes the first state with which it can.
+//! A replica whose build cannot go on from the state: it votes and keeps the log, and takes the first state with which
+//! it can.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

@@ -37,7 +37,8 @@ use crate::table::Table;
 /// }
 /// ```
 ///
-/// A later version of the rules may know more of it. It reads what earlier versions wrote, by what is left of the bytes:
+/// A later version of the rules may know more of it. It reads what earlier versions wrote, by what is left of the
+/// bytes:
 ///
 /// ```
 /// # use marchland_region_core::{CodecError, Component, Reader, Writer};
@@ -73,10 +74,12 @@ pub trait Component: Clone + Send + Sync + 'static {
     const NAME: &'static str;
     /// Appends the component. Equal components give equal bytes.
     fn put(&self, out: &mut Writer);
-    /// Reads what [`Component::put`] wrote, now or in an earlier rules version. The reader has the bytes of this component and no others.
+    /// Reads what [`Component::put`] wrote, now or in an earlier rules version. The reader has the bytes of this
+    /// component and no others.
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError>;
-    /// The component came with its entity to a region whose clock is that much ahead, or region time has leapt by so much after the world was
-    /// down: a moment in it, such as a deadline, is to be moved as much, so that it is as far away as it was.
+    /// The component came with its entity to a region whose clock is that much ahead, or region time has leapt by so
+    /// much after the world was down: a moment in it, such as a deadline, is to be moved as much, so that it is as far
+    /// away as it was.
     fn shift_ms(&mut self, _later_ms: i64) {}
 }
 
@@ -316,7 +319,8 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// Makes component `C` known. Panics when its tag is taken: that is a mistake in the game's code, met at its first start.
+    /// Makes component `C` known. Panics when its tag is taken: that is a mistake in the game's code, met at its first
+    /// start.
     pub fn add<C: Component>(&mut self) {
         let before = self.columns.insert(C::TAG, Box::new(Typed::<Cell<C>>::new(C::TAG, C::NAME)));
         assert!(before.is_none(), "two components have the tag {}", C::TAG);

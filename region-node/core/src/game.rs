@@ -110,10 +110,10 @@ pub struct BadParameters(pub String);
 
 /// The rules of a world, as pure functions of the state.
 ///
-/// Every handler is given a [`Context`] and nothing else: what it reads there is the state, what it writes there takes effect
-/// when it returns. A handler that refuses or panics has no effect at all: a command is answered, anything else is set aside.
-/// Rules must not reach past the context: no clock, no randomness, no files, no maps with random order, no statics. Each replica
-/// runs every handler and must get the same result, to the bit.
+/// Every handler is given a [`Context`] and nothing else: what it reads there is the state, what it writes there takes
+/// effect when it returns. A handler that refuses or panics has no effect at all: a command is answered, anything else
+/// is set aside. Rules must not reach past the context: no clock, no randomness, no files, no maps with random order,
+/// no statics. Each replica runs every handler and must get the same result, to the bit.
 ///
 /// ```
 /// use bytes::Bytes;
@@ -228,8 +228,8 @@ pub trait Game: Send + Sync + Sized + 'static {
         None
     }
 
-    /// What the page `/play` shows of the game, for whoever tries it before it has a client of its own. `None` is for the demo world, whose
-    /// messages the page knows by itself.
+    /// What the page `/play` shows of the game, for whoever tries it before it has a client of its own. `None` is for
+    /// the demo world, whose messages the page knows by itself.
     fn guide(&self) -> Option<Guide> {
         Some(Guide::of_actions(self.actions()))
     }
@@ -256,7 +256,8 @@ pub trait Game: Send + Sync + Sized + 'static {
         Vec::new()
     }
 
-    /// What an action asks for, in words, for tools that show people what was done: `drop item 7`. `None`: its name will do.
+    /// What an action asks for, in words, for tools that show people what was done: `drop item 7`. `None`: its name
+    /// will do.
     fn describe(&self, _action: Action<'_>) -> Option<String> {
         None
     }
@@ -324,9 +325,10 @@ pub trait Game: Send + Sync + Sized + 'static {
         Ok(())
     }
 
-    /// These rules take over a world that had others until now, `from`: fills in what those did not know, once in the life of each region.
-    /// Components have been read by then, see [`crate::Component::take`], the ground is this build's, and no character stands in a wall. A
-    /// panic here is found before the world is touched, when a new build tries its rules on a copy of the state.
+    /// These rules take over a world that had others until now, `from`: fills in what those did not know, once in the
+    /// life of each region. Components have been read by then, see [`crate::Component::take`], the ground is this
+    /// build's, and no character stands in a wall. A panic here is found before the world is touched, when a new build
+    /// tries its rules on a copy of the state.
     fn upgraded(&self, _ctx: &mut Context<'_, Self>, _from: RulesId) {}
 
     /// The region has other ground than `before`: a border moved, or regions were split or merged. Entities follow
@@ -414,20 +416,21 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// A timer has run down.
     fn timer(&self, _ctx: &mut Context<'_, Self>, _timer: Timer) {}
 
-    /// Once every tick, after commands and timers and before movement. It answers to nobody, so a panic here halts the region until an
-    /// operator has the entry skipped.
+    /// Once every tick, after commands and timers and before movement. It answers to nobody, so a panic here halts the
+    /// region until an operator has the entry skipped.
     fn tick(&self, _ctx: &mut Context<'_, Self>) {}
 
     /// Takes the place of [`Game::tick`] in a region that was merged away, which ticks until its entities have left.
     fn spare_tick(&self, _ctx: &mut Context<'_, Self>) {}
 
-    /// Whether an entity that is outside of this region's ground may go to the neighbour now. Asked every tick; what a game holds, because it
-    /// fights or belongs to a group, stays with its region up to 30 m outside.
+    /// Whether an entity that is outside of this region's ground may go to the neighbour now. Asked every tick; what a
+    /// game holds, because it fights or belongs to a group, stays with its region up to 30 m outside.
     fn may_cross(&self, _world: &World, _who: EntityId) -> bool {
         true
     }
 
-    /// What goes along when an entity crosses a border: a mount, a pet, what it carries. At most 8; the same message takes all of them.
+    /// What goes along when an entity crosses a border: a mount, a pet, what it carries. At most 8; the same message
+    /// takes all of them.
     fn attached(&self, _world: &World, _who: EntityId) -> Vec<EntityId> {
         Vec::new()
     }
@@ -506,7 +509,8 @@ pub trait Game: Send + Sync + Sized + 'static {
         usize::MAX
     }
 
-    /// Looks at the world as a tick left it, on every replica. It changes nothing: for tests that watch what must always hold.
+    /// Looks at the world as a tick left it, on every replica. It changes nothing: for tests that watch what must
+    /// always hold.
     fn ticked(&self, _world: &World, _ground: &Self::Ground) {}
 
     /// Says what is wrong with a world that these rules cannot have made. For tests and audits.

@@ -101,8 +101,8 @@ pub enum ApplyFault {
     /// The entry gives the region a behaviour that this build lacks.
     #[error(transparent)]
     Behaviour(#[from] NewerBehaviour),
-    /// A handler panicked that answers to nobody: there is nothing that could be refused in its place. What was written before it
-    /// stays written, so the region must be restored; and the entry fails again until it is skipped.
+    /// A handler panicked that answers to nobody: there is nothing that could be refused in its place. What was written
+    /// before it stays written, so the region must be restored; and the entry fails again until it is skipped.
     #[error("entry {index}: {handler} panicked")]
     Panicked {
         /// Which entry.
@@ -110,7 +110,8 @@ pub enum ApplyFault {
         /// Which handler.
         handler: Handler,
     },
-    /// An entry orders another one to be skipped, which was applied here: this replica differs from those that skipped it.
+    /// An entry orders another one to be skipped, which was applied here: this replica differs from those that skipped
+    /// it.
     #[error("entry {index} orders entry {about} to be skipped, which was applied here")]
     NotSkipped {
         /// Which entry.
@@ -440,8 +441,8 @@ impl<G: Game> Region<G> {
         self.world.state.borders.ghosts.are_lively()
     }
 
-    /// Whether it has something to do by itself: messages that wait, places that the directory was not told, what was set aside, life beyond
-    /// a border, somebody whom a border that moved has left far behind.
+    /// Whether it has something to do by itself: messages that wait, places that the directory was not told, what was
+    /// set aside, life beyond a border, somebody whom a border that moved has left far behind.
     #[must_use]
     pub fn is_busy(&self) -> bool {
         let state = &self.world.state;
@@ -476,8 +477,8 @@ impl<G: Game> Region<G> {
         })
     }
 
-    /// Every session that is attached: character, epoch and attach number. A new owner that no edge speaks to about one of them
-    /// for a while proposes that it be detached, or the character would stand there for ever.
+    /// Every session that is attached: character, epoch and attach number. A new owner that no edge speaks to about one
+    /// of them for a while proposes that it be detached, or the character would stand there for ever.
     pub fn attached_sessions(&self) -> impl Iterator<Item = (CharacterId, SessionEpoch, AttachNumber)> {
         let attached = self.world.state.sessions.iter().filter(|(_, session)| session.is_attached());
         attached.map(|(_, session)| (session.character, session.epoch, session.attach))

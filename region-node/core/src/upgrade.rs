@@ -164,7 +164,8 @@ pub fn state_facts(bytes: &[u8]) -> Result<StateFacts, DecodeError> {
 #[error("{0}")]
 pub struct Untaken(pub String);
 
-/// Tries on a copy whether a game's rules can take a state over: it is read, the rules take it, the game checks it, and one tick passes.
+/// Tries on a copy whether a game's rules can take a state over: it is read, the rules take it, the game checks it, and
+/// one tick passes.
 ///
 /// # Errors
 /// What went wrong.

@@ -55,7 +55,8 @@ impl<G: Game> RegionView<G> {
         (self.state.core.rules_version, self.state.core.content_hash)
     }
 
-    /// Hash of the whole state, computed from scratch. Equals the region's own hash when the view was taken between entries.
+    /// Hash of the whole state, computed from scratch. Equals the region's own hash when the view was taken between
+    /// entries.
     #[must_use]
     pub fn state_hash_full(&self) -> u64 {
         self.state.hash(true, &mut Writer::new())

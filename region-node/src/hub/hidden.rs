@@ -99,7 +99,8 @@ impl Hidden {
         secrets
     }
 
-    /// Adds to an edge's batch what its clients may see. `all`: not only what changed, for somebody may see more or less than before.
+    /// Adds to an edge's batch what its clients may see. `all`: not only what changed, for somebody may see more or
+    /// less than before.
     pub(super) fn show(&self, secrets: &Secrets, all: bool, edge: Edge<'_>, batch: &mut RegionBatch) {
         let Edge { cells, shown, has, record } = edge;
         for slot in &secrets.revealed {

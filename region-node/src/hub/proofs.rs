@@ -50,8 +50,8 @@ impl Proofs {
         self.0.remove(&character).is_some()
     }
 
-    /// The edge shows what it has for a session that it follows. `proves` tells which hash is the session's: that one is not forgotten for
-    /// others.
+    /// The edge shows what it has for a session that it follows. `proves` tells which hash is the session's: that one
+    /// is not forgotten for others.
     pub(super) fn show(&mut self, character: CharacterId, hash: &[u8], proves: impl Fn(&[u8]) -> bool) {
         let Some(hashes) = self.0.get_mut(&character) else { return };
         if hash.len() > HASH_MAX_BYTES || hashes.iter().any(|known| **known == *hash) {

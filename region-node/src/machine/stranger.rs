@@ -47,8 +47,8 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         self.outlets.misfits(self.group, Misfit::Rules { wanted: rules.into(), found })
     }
 
-    /// The state has these rules: the replica has none from here on, and waits for one that this build can go on from. `durable` is what the
-    /// newest checkpoint holds.
+    /// The state has these rules: the replica has none from here on, and waits for one that this build can go on from.
+    /// `durable` is what the newest checkpoint holds.
     pub(super) async fn leave_off(
         &self,
         rules: RulesId,
@@ -88,8 +88,9 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         self.outlets.rules.send_if_modified(|rules| std::mem::take(&mut rules.complete));
     }
 
-    /// What a replica does that waits: it looks for the entry from which on the region waits for this build's rules. If nothing came between
-    /// its newest checkpoint and that entry, no build with the old rules is needed, and it goes on from there.
+    /// What a replica does that waits: it looks for the entry from which on the region waits for this build's rules. If
+    /// nothing came between its newest checkpoint and that entry, no build with the old rules is needed, and it goes on
+    /// from there.
     pub(super) async fn look_for_rules(&self, entries: Vec<Entry>) -> Result<Vec<Bytes>, MachineFault> {
         let waits = || Err(self.fault("the region's rules differ from this build's"));
         let Some(mut whole) = lock(&self.whole).clone() else { return waits() };

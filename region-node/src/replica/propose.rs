@@ -16,7 +16,8 @@ use crate::divergence::{Point, with_check};
 use crate::pace::{IDLE, Next, TICK, WATCHED};
 use crate::region_time::RegionTime;
 
-/// How soon a region of a new owner falls asleep if nobody wants anything of it: edges that served players there have come by then.
+/// How soon a region of a new owner falls asleep if nobody wants anything of it: edges that served players there have
+/// come by then.
 const SOON: Duration = Duration::from_millis(500);
 /// A new region sleeps as soon as it has exchanged its first messages, because the next ones wait for its turn.
 const NEW_UNTIL: Tick = Tick(8);
@@ -127,11 +128,13 @@ impl<G: Game> Replica<G> {
         tick.secret = self.secret(behaviour);
         tick.ghosts = self.outlets.ghosts.take();
         self.logged_ghosts.shrink(self.region.world(), &mut tick);
-        // The hash after that tick, not of now: a cut may have come since. None is remembered after a restart: then 0, unchecked.
+        // The hash after that tick, not of now: a cut may have come since. None is remembered after a restart: then 0,
+        // unchecked.
         tick.build = self.provenance.build;
         tick.checked_tick = self.region.tick().0;
         tick.checked_hash = self.region.hash_after(self.region.tick()).unwrap_or(0);
-        // Whoever is near a border may come over it with the next tick, and a delivery may bring somebody with this one.
+        // Whoever is near a border may come over it with the next tick, and a delivery may bring somebody with this
+        // one.
         let expects_players = self.region.sees_life() || !self.deliveries.is_empty();
         let slow = self.may_sleep() && self.region.world().session_count() == 0 && !expects_players;
         if self.slow_since.is_some() != slow {

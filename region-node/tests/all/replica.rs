@@ -1,5 +1,5 @@
-//! A replica on real worker threads. Rules that panic in a tick, and rules that do not return: the region halts, alone, and goes on.
-//! Messages that were posted before it owned the region.
+//! A replica on real worker threads. Rules that panic in a tick, and rules that do not return: the region halts, alone,
+//! and goes on. Messages that were posted before it owned the region.
 
 use std::path::Path;
 use std::sync::Arc;

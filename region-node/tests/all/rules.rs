@@ -1,5 +1,5 @@
-//! A replica whose build has other rules than its region: it waits, takes over a state that waits for it, and gives nothing away that the old
-//! build could not read.
+//! A replica whose build has other rules than its region: it waits, takes over a state that waits for it, and gives
+//! nothing away that the old build could not read.
 
 use std::path::Path;
 use std::sync::Arc;

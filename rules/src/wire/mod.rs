@@ -112,8 +112,8 @@ pub fn write_key(number: u32, wire: WireType, out: &mut Vec<u8>) {
     write_varint(u64::from(number) << 3 | wire as u64, out);
 }
 
-/// A script's container that was added to its class reads its initial value while it is absent. So an empty one writes a
-/// zero under its number plus this, which no variable can have.
+/// A script's container that was added to its class reads its initial value while it is absent. So an empty one writes
+/// a zero under its number plus this, which no variable can have.
 pub const EMPTY_MARK: u32 = 20_000;
 
 /// See [`EMPTY_MARK`].

@@ -180,8 +180,8 @@ fn taken(servers: &LocalCluster, data: &Path) -> anyhow::Result<Taken> {
     Ok(Taken { rss_bytes: most(rss), disk_bytes: most(disk) })
 }
 
-/// What everything below a folder takes on the disk: files may be longer than what was ever written to them. What is removed meanwhile
-/// counts for nothing.
+/// What everything below a folder takes on the disk: files may be longer than what was ever written to them. What is
+/// removed meanwhile counts for nothing.
 fn disk_bytes(folder: &Path) -> std::io::Result<u64> {
     let mut bytes = 0;
     for entry in std::fs::read_dir(folder)? {

@@ -170,7 +170,8 @@ pub(super) async fn kill(servers: &mut LocalCluster, node: u32) -> anyhow::Resul
     Ok(())
 }
 
-/// Times a commit in the `number`-th region, round and round. One that fails, as while a region changes hands, is no commit.
+/// Times a commit in the `number`-th region, round and round. One that fails, as while a region changes hands, is no
+/// commit.
 async fn time_commit(cluster: &AdminCluster, number: usize, commits: &mut Histogram<u64>) {
     let mut owned: Vec<(GroupId, &AdminNode)> = Vec::new();
     for node in &cluster.nodes {

@@ -49,7 +49,8 @@ const ATTEMPTS: u32 = 4;
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Time for nodes to give back what they do not need, and for players' first ticks.
 const SETTLE: Duration = Duration::from_secs(5);
-/// Beginning of the names of characters who never come, and whose places in the round over all regions are left out by that.
+/// Beginning of the names of characters who never come, and whose places in the round over all regions are left out by
+/// that.
 pub(super) const ABSENT: &str = "absent";
 /// The only world's number.
 const WORLD: WorldId = WorldId(1);
@@ -304,8 +305,8 @@ async fn cpu_percent(pids: &[u32], seconds: u64, bar: &ProgressBar) -> anyhow::R
     Ok(PerNode { mean: each.iter().sum::<f64>() / each.len() as f64, max: each.iter().copied().fold(0.0, f64::max) })
 }
 
-/// Lets newcomers into the world, one after the other, and times how long those wait who come into a region that slept; or all, in a
-/// world of one region.
+/// Lets newcomers into the world, one after the other, and times how long those wait who come into a region that slept;
+/// or all, in a world of one region.
 async fn wake(
     wakes: u32,
     grid: GridConfig,
@@ -317,7 +318,8 @@ async fn wake(
     // Some come into regions that are awake, around players.
     for number in 0..wakes.saturating_mul(ATTEMPTS) {
         if grid.regions() > 1 {
-            // Newcomers go round over all regions, and wake those around theirs: the next one comes two rows and two columns further.
+            // Newcomers go round over all regions, and wake those around theirs: the next one comes two rows and two
+            // columns further.
             let absent = u64::from(2 * grid.columns + 1);
             seed(cluster.admin(), absent, ABSENT, |_| {}).await?;
         }

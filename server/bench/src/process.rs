@@ -40,8 +40,9 @@ pub(super) fn rss_bytes(pid: u32) -> io::Result<u64> {
     Ok(kb * 1024)
 }
 
-/// Keeps this process away from the servers: they get the first processor, it gets the others. Returns the servers'; with a single one they
-/// share it, and there is nothing to pin. Once in a process, for what it counts is what it may use.
+/// Keeps this process away from the servers: they get the first processor, it gets the others. Returns the servers';
+/// with a single one they share it, and there is nothing to pin. Once in a process, for what it counts is what it may
+/// use.
 pub(super) fn pin_apart() -> io::Result<Option<usize>> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     if cores < 2 {

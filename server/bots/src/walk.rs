@@ -9,8 +9,8 @@ use super::ways::Ways;
 
 /// Less than this in one step is standing, in metres.
 const STUCK_M: f32 = 0.05;
-/// Steps in which one must have got on, and how far in the direction of the course, in metres: frames may be late for a while, and that
-/// is no obstacle; sliding along a wall is no way on.
+/// Steps in which one must have got on, and how far in the direction of the course, in metres: frames may be late for a
+/// while, and that is no obstacle; sliding along a wall is no way on.
 const LOOK_AFTER_STEPS: u32 = 8;
 const GOT_ON_M: f32 = 0.5;
 /// Steps that one goes on after a border, at least and at most: beyond where a region takes one over.
@@ -100,8 +100,8 @@ impl Walk {
         true
     }
 
-    /// A step of somebody who walks about. The way is redrawn every one to three seconds, and jittered at every step, so that nobody can
-    /// guess it.
+    /// A step of somebody who walks about. The way is redrawn every one to three seconds, and jittered at every step,
+    /// so that nobody can guess it.
     pub(super) fn step(&mut self, rng: &mut SmallRng, here: [f32; 2], goal: Option<[f32; 2]>) {
         let stuck = self.is_stuck(here);
         if self.steps_left == 0 || stuck {
@@ -121,8 +121,8 @@ impl Walk {
         self.step(rng, here, is_far.then_some(home));
     }
 
-    /// A step back and forth over the nearest border, by the map. False when there is no way. A player with a `companion`
-    /// first walks to that place.
+    /// A step back and forth over the nearest border, by the map. False when there is no way. A player with a
+    /// `companion` first walks to that place.
     pub(super) fn cross_by(&mut self, ways: &Ways, here: [f32; 2], region: u32, companion: Option<[f32; 2]>) -> bool {
         let crossing = &mut self.crossing;
         crossing.on_way += 1;
@@ -199,8 +199,8 @@ mod tests {
     use prost::Message;
     use rand::SeedableRng;
 
-    /// How often each of some players comes into another region within ten minutes, on ground cut into two by two, when the view is
-    /// renewed every so many steps.
+    /// How often each of some players comes into another region within ten minutes, on ground cut into two by two, when
+    /// the view is renewed every so many steps.
     fn crossings(parameters: Parameters, side_m: f32, late: usize) -> Vec<u32> {
         let ground = Frontier::new().unwrap().ground(&parameters.encode_to_vec()).unwrap();
         let players = (0..8).map(|number| {

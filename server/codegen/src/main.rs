@@ -1,6 +1,8 @@
-//! `cargo run -p marchland-codegen`: writes the generated files. With `--check` it writes nothing and fails when one is out of date.
+//! `cargo run -p marchland-codegen`: writes the generated files. With `--check` it writes nothing and fails when one is
+//! out of date.
 //!
-//! `cargo run -p marchland-codegen -- --gdscript game.proto MyGame my_game.gd`: writes the messages of a game of one's own for Godot.
+//! `cargo run -p marchland-codegen -- --gdscript game.proto MyGame my_game.gd`: writes the messages of a game of one's
+//! own for Godot.
 
 use std::path::Path;
 use std::process::ExitCode;

@@ -9,7 +9,8 @@ use prost_reflect::{DescriptorPool, EnumDescriptor, FileDescriptor, MessageDescr
 /// The schemas, relative to the root of the workspace: the protocol, and the demo game's actions and replies.
 pub const FILES: [&str; 2] = ["base/proto/schema/client.proto", "games/frontier/schema/frontier.proto"];
 
-/// One schema file: its name in generated code, where it is, and its messages in the order of the file, outer before inner.
+/// One schema file: its name in generated code, where it is, and its messages in the order of the file, outer before
+/// inner.
 #[derive(Clone, Debug)]
 pub struct Namespace {
     /// From the package: `marchland.client.v1` is `client`.

@@ -1,4 +1,5 @@
-//! The generated tables of `base/proto/README.md`: refusal codes from their definition in Rust, limits from `marchland-types`.
+//! The generated tables of `base/proto/README.md`: refusal codes from their definition in Rust, limits from
+//! `marchland-types`.
 //!
 //! Only the text between the markers is replaced; the rest of the page is maintained manually.
 

@@ -308,7 +308,8 @@ impl<'a, G: Game> Engine<'a, G> {
         output.entry(report)
     }
 
-    /// Compares with the checkpoint that was taken here, if one was. Ends the replay when a difference is explained as far as it can be.
+    /// Compares with the checkpoint that was taken here, if one was. Ends the replay when a difference is explained as
+    /// far as it can be.
     fn checkpoint(&mut self, index: LogIndex) -> ControlFlow<()> {
         let go_on = if self.summary.mismatch.is_some() && self.source.checkpoints.range(index..).next().is_none() {
             ControlFlow::Break(())

@@ -137,7 +137,8 @@ async fn publish(server: &Server) -> bool {
     false
 }
 
-/// Waits for a change; returns when it was saved, in milliseconds since 1970. An editor may empty a file before it writes it, and save several.
+/// Waits for a change; returns when it was saved, in milliseconds since 1970. An editor may empty a file before it
+/// writes it, and save several.
 async fn change(project: &Project, files: &mut Files) -> u64 {
     let mut changed = None;
     loop {

@@ -102,7 +102,8 @@ fn below(folder: &Path, files: &mut Vec<PathBuf>) {
     }
 }
 
-/// What a program was made of, out of cargo's note: `program: file file …`, with a backslash before each blank in a name.
+/// What a program was made of, out of cargo's note: `program: file file …`, with a backslash before each blank in a
+/// name.
 fn parts(note: &str) -> Vec<PathBuf> {
     let files = note.split_once(": ").map_or("", |(_, files)| files.trim_end());
     let names = files.replace("\\ ", "\0");

@@ -1,4 +1,5 @@
-//! Whoever walks on while their region changes its owner is behind for a moment, not for good, whatever their client does about it.
+//! Whoever walks on while their region changes its owner is behind for a moment, not for good, whatever their client
+//! does about it.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! `docs/configuration.md` tells the truth: every key of `node.toml` is on the page, no other is, and the defaults are the
-//! real ones.
+//! `docs/configuration.md` tells the truth: every key of `node.toml` is on the page, no other is, and the defaults are
+//! the real ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! `marchland replay` against the folders of a cluster of real processes: what ran is what is replayed, on every node, while it runs and
-//! after it has stopped; and what is damaged, changed or absent is refused.
+//! `marchland replay` against the folders of a cluster of real processes: what ran is what is replayed, on every node,
+//! while it runs and after it has stopped; and what is damaged, changed or absent is refused.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -203,7 +203,8 @@ fn forge(data: &Path, change: impl FnOnce(&mut Vec<LogEntry>)) {
     }
 }
 
-/// From the middle of the log on, lets somebody walk the other way; returns the index of the first entry that is another now.
+/// From the middle of the log on, lets somebody walk the other way; returns the index of the first entry that is
+/// another now.
 fn turn_somebody(entries: &mut [LogEntry]) -> u64 {
     let middle = entries.len() / 2;
     let mut turned: Option<(u64, u64)> = None;
@@ -293,7 +294,8 @@ fn filters(node: &Path, document: &Value) {
         "{}",
         of_item["replay"]
     );
-    // In the end players leave the world, and what they have goes with them, unless the nodes stop before: it is looked at when it was given.
+    // In the end players leave the world, and what they have goes with them, unless the nodes stop before: it is looked
+    // at when it was given.
     let then = self::document(node, &["--item", &item.to_string(), "--to", &given["tick"].to_string()]);
     let held = then["summary"]["item"].as_str().expect("told");
     assert!(held.contains(&format!("is held by entity {entity} ({name})")), "{held}");

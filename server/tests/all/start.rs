@@ -1,4 +1,5 @@
-//! What a person tells the program at a start: files as editors save them, certificates of one's own, folders that somebody uses.
+//! What a person tells the program at a start: files as editors save them, certificates of one's own, folders that
+//! somebody uses.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};

@@ -45,7 +45,8 @@ const FORMAT: u32 = 1;
 const WEBSITE_KEY: &str = "website.key";
 const ACCOUNTS_KEY: &str = "accounts.key";
 const ADDED: &str = "added";
-/// What players may call this machine when they connect by TLS. The first one is for clients that ask for it whatever the address is.
+/// What players may call this machine when they connect by TLS. The first one is for clients that ask for it whatever
+/// the address is.
 const PLAYERS_NAMES: [&str; 4] = ["marchland.cluster", "localhost", "127.0.0.1", "::1"];
 /// Where Godot's editor serves a web export that it runs: such a page may ask for a token.
 const EDITOR_ORIGINS: [&str; 2] = ["http://localhost:8060", "http://127.0.0.1:8060"];
@@ -498,7 +499,8 @@ fn write_node(data: &Path, authority: &Authority, config: &NodeConfig) -> Result
     Ok((path.clone(), NodeConfig::load(&path).map_err(|e| LayoutError::Invalid(e.to_string()))?))
 }
 
-/// Whether the cluster served players by TLS when it ran last. That is no part of its shape, so it stands in its nodes' configurations alone.
+/// Whether the cluster served players by TLS when it ran last. That is no part of its shape, so it stands in its nodes'
+/// configurations alone.
 fn serves_by_tls(data: &Path) -> bool {
     let config = NodeConfig::load(&data.join("node-1").join("node.toml"));
     config.is_ok_and(|config| config.edge.tls.is_some())

@@ -13,7 +13,8 @@ pub type RequestDigest = [u8; 16];
 /// Which record.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Key {
-    /// The last applied entry (`DirectoryApplied`). First of all keys, written by the shell, not part of the state hash.
+    /// The last applied entry (`DirectoryApplied`). First of all keys, written by the shell, not part of the state
+    /// hash.
     Applied,
     /// The counters (`DirectoryCounters`), state hash among them; not part of it.
     Counters,

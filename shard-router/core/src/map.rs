@@ -62,8 +62,9 @@ pub struct RegionMap {
     buckets: Buckets,
 }
 
-/// Cuts ground into `columns` times `rows` regions, numbered from 1, row by row. `bounds` are the least and the greatest (east, south),
-/// in metres. Edges that regions share are equal to the bit, and the outer ones are those of the bounds.
+/// Cuts ground into `columns` times `rows` regions, numbered from 1, row by row. `bounds` are the least and the
+/// greatest (east, south), in metres. Edges that regions share are equal to the bit, and the outer ones are those of
+/// the bounds.
 #[must_use]
 pub fn grid(world: WorldId, bounds: [[f32; 2]; 2], columns: u32, rows: u32) -> Vec<Neighbour> {
     let edge = |axis: usize, at: u32, of: u32| {
@@ -191,8 +192,8 @@ impl RegionMap {
         self.buckets.at([x_m, z_m]).iter().map(|at| &self.regions[*at as usize]).find(holds)
     }
 
-    /// Regions whose ground is no further than `within_m` from that of `region`, itself left out, in the order of ids. Those that touch
-    /// are 0 m apart. None for a region that is not on the map.
+    /// Regions whose ground is no further than `within_m` from that of `region`, itself left out, in the order of ids.
+    /// Those that touch are 0 m apart. None for a region that is not on the map.
     #[must_use]
     pub fn neighbours(&self, region: RegionId, within_m: f32) -> Vec<&MapRegion> {
         self.region(region).map_or_else(Vec::new, |own| self.near(own, within_m))
@@ -213,8 +214,9 @@ impl RegionMap {
         found.into_iter().map(|at| &self.regions[at as usize]).filter(|r| r.region != own.region).filter(near).collect()
     }
 
-    /// What a region is told of the map: itself first, and whatever is near. With the map that was in force before, also what is near the
-    /// ground that it had: somebody may still stand there. Empty for a region that is not on the map.
+    /// What a region is told of the map: itself first, and whatever is near. With the map that was in force before,
+    /// also what is near the ground that it had: somebody may still stand there. Empty for a region that is not on the
+    /// map.
     #[must_use]
     pub fn told_to(&self, region: RegionId, former: Option<&Self>) -> Vec<Neighbour> {
         let Some(own) = self.region(region) else { return Vec::new() };
@@ -233,7 +235,8 @@ impl RegionMap {
         self.near(&MapRegion::from(spare), NEIGHBOURS_WITHIN_M).into_iter().map(MapRegion::record).collect()
     }
 
-    /// Checks that a map may come after this one: its epoch is the next, and the same regions share out the same ground.
+    /// Checks that a map may come after this one: its epoch is the next, and the same regions share out the same
+    /// ground.
     pub fn may_become(&self, next: &Self) -> Result<(), BadChange> {
         if next.epoch.0 != self.epoch.0.wrapping_add(1) {
             return Err(BadChange::Epoch { found: next.epoch, in_force: self.epoch });
@@ -317,7 +320,8 @@ mod tests {
         let mut moved = cells.clone();
         (moved[0].max_x, moved[1].min_x) = (14.5, 14.5);
         assert_eq!(map.may_become(&next(&moved)), Ok(()));
-        // Regions may be of any shape, as long as together they are what they were: 1 takes the north of 2 and 3, these share the rest.
+        // Regions may be of any shape, as long as together they are what they were: 1 takes the north of 2 and 3, these
+        // share the rest.
         let mut odd = cells.clone();
         (odd[0].max_x, odd[0].max_z) = (30.0, 3.0);
         (odd[1].min_x, odd[1].min_z) = (0.0, 3.0);
@@ -359,7 +363,8 @@ mod tests {
         fn cover_is_told_as_trying_every_place_tells_it(
             edges in prop::collection::btree_set(1u8..30, 2..6), cuts in prop::collection::vec(0u8..30, 8),
         ) {
-            // Columns with borders at `edges`, each cut in two at one of `cuts`; then one rectangle is made larger or smaller.
+            // Columns with borders at `edges`, each cut in two at one of `cuts`; then one rectangle is made larger or
+            // smaller.
             let xs: Vec<f32> = [0].into_iter().chain(edges).chain([30]).map(f32::from).collect();
             let mut list = Vec::new();
             for (at, x) in xs.windows(2).enumerate() {

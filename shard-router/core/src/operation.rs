@@ -21,7 +21,8 @@ use crate::map::{MapRegion, RegionMap};
 use crate::placement::{self, MOVES_MAX, Misplaced};
 use crate::roster::{self, Unwise};
 
-/// Raised when orders get a kind or a field. A replica that does not know it would store something else than the others.
+/// Raised when orders get a kind or a field. A replica that does not know it would store something else than the
+/// others.
 pub const ORDERS_VERSION: u32 = 11;
 /// The version that has placement. Every node of a placed world must know it.
 pub const PLACEMENT_VERSION: u32 = 3;

@@ -105,8 +105,8 @@ impl<T: Transport, R: Routes> PeerDelivery<T, R> {
     }
 }
 
-/// A member is being asked. If that ends without its answer, the next delivery begins with another one: others may be under way
-/// meanwhile, which ask the same.
+/// A member is being asked. If that ends without its answer, the next delivery begins with another one: others may be
+/// under way meanwhile, which ask the same.
 struct Asking<'a, T, R> {
     delivery: &'a PeerDelivery<T, R>,
     to: GroupId,

@@ -75,8 +75,8 @@ pub trait Outbox: Send + Sync + 'static {
         std::future::ready(None)
     }
 
-    /// A receiver has taken messages: record it in the group's log. May return before that has happened; it is told again for
-    /// as long as the messages are pending.
+    /// A receiver has taken messages: record it in the group's log. May return before that has happened; it is told
+    /// again for as long as the messages are pending.
     fn acked(&self, ack: ChannelAck) -> impl Future<Output = Result<(), OutboxError>> + Send;
 
     /// Records the acknowledgements that [`Outbox::acked`] has deferred. Runs while this replica leads, and never ends.
@@ -267,7 +267,8 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
                     biased;
                     done = calls.join_next() => done,
                     changed = posted.changed(), if failed.is_none() && calls.len() < self.options.deliveries_at_once => {
-                        // The sender of posts is gone: this replica is closing, and what is under way is still heard of.
+                        // The sender of posts is gone: this replica is closing, and what is under way is still heard
+                        // of.
                         if changed.is_err() { calls.join_next().await } else { continue }
                     }
                 };

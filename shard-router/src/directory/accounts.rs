@@ -18,7 +18,8 @@ use marchland_proto::codes::Code;
 use marchland_router_core::{BadJwt, Jwt, KeySet, TrustedIssuer};
 use tokio::time::Instant;
 
-/// How long keys that were just asked for count as the newest: strangers who invent keys do not have them fetched more often.
+/// How long keys that were just asked for count as the newest: strangers who invent keys do not have them fetched more
+/// often.
 const NEWEST_FOR: Duration = Duration::from_secs(5);
 
 /// The site whose tokens a world takes.
@@ -113,8 +114,8 @@ impl Unproven {
 }
 
 impl Accounts {
-    /// `fetcher` is told when newer keys are wanted. `takes_world_tokens`: players may also sign in with tokens that the world's own key
-    /// signed.
+    /// `fetcher` is told when newer keys are wanted. `takes_world_tokens`: players may also sign in with tokens that
+    /// the world's own key signed.
     #[must_use]
     pub fn new(site: TrustedIssuer, keys: SiteKeys, takes_world_tokens: bool, fetcher: Option<SyncSender<()>>) -> Self {
         Self { site, keys, takes_world_tokens, fetcher }
@@ -154,7 +155,8 @@ impl Accounts {
     }
 }
 
-/// Whether a token may have been issued after the site was asked for its keys: then it may be signed with one that came later.
+/// Whether a token may have been issued after the site was asked for its keys: then it may be signed with one that came
+/// later.
 fn is_newer(token: &Jwt<'_>, asked_ago: Option<Duration>, now_ms: u64) -> bool {
     let asked_ms = now_ms.saturating_sub(asked_ago.unwrap_or_default().as_millis() as u64);
     // It tells whole seconds.

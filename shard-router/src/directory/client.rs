@@ -64,8 +64,8 @@ impl<T: Transport> DirectoryClient<T> {
         self.client.set_members(members);
     }
 
-    /// Signs in. `request.world` is set here; a request id of the caller's makes repetitions one sign-in: it must be new for
-    /// every sign-in, and the same for repetitions of one.
+    /// Signs in. `request.world` is set here; a request id of the caller's makes repetitions one sign-in: it must be
+    /// new for every sign-in, and the same for repetitions of one.
     pub async fn sign_in(&self, mut request: SignInRequest, within: Duration) -> Result<SignInAnswer, DirectoryError> {
         request.world = self.world.0;
         let call = |channel, request: SignInRequest| async move { Grpc::over(channel).sign_in(request).await };
@@ -73,7 +73,8 @@ impl<T: Transport> DirectoryClient<T> {
         reply.answer.ok_or_else(|| DirectoryError::Refused { code: Code::Internal, reason: "empty response".into() })
     }
 
-    /// Where a character is: linearizable, from the leader. Refused with [`Code::BadResume`] when there is no such character.
+    /// Where a character is: linearizable, from the leader. Refused with [`Code::BadResume`] when there is no such
+    /// character.
     pub async fn locate(&self, character: CharacterId, within: Duration) -> Result<LocateReply, DirectoryError> {
         let request = LocateRequest { world: self.world.0, character: character.0 };
         self.ask(within, || request, |channel, request| async move { Grpc::over(channel).locate(request).await }).await
@@ -84,8 +85,8 @@ impl<T: Transport> DirectoryClient<T> {
         self.locate(CharacterId(0), within).await
     }
 
-    /// The incarnation that belongs to this node's data folder. Refused with [`Code::Superseded`] when another folder has
-    /// taken the node over.
+    /// The incarnation that belongs to this node's data folder. Refused with [`Code::Superseded`] when another folder
+    /// has taken the node over.
     pub async fn register(&self, node: NodeRegistration, within: Duration) -> Result<Incarnation, DirectoryError> {
         let request = RegisterRequest { world: self.world.0, node: Some(node) };
         let call = |channel, request: RegisterRequest| async move { Grpc::over(channel).register(request).await };

@@ -50,8 +50,8 @@ pub struct Directory<K, C> {
 
 impl<K: KeyedStore, C: Clock> Directory<K, C> {
     /// Opens the replica of `world` on this node. A store that lost its records is filled from `peers` before the group
-    /// starts. The registry learns of every node that it has, now and later. New folders get what `issuer` issues; without one, the
-    /// directory issues by itself. With `accounts` players sign in with the tokens of a studio's site.
+    /// starts. The registry learns of every node that it has, now and later. New folders get what `issuer` issues;
+    /// without one, the directory issues by itself. With `accounts` players sign in with the tokens of a studio's site.
     pub async fn open(
         raft: &RaftNode,
         world: WorldId,

@@ -21,8 +21,8 @@ use crate::keyed::group::KeyedGroup;
 
 type Worlds<G, K, C> = RwLock<BTreeMap<WorldId, Arc<DirectoryService<G, K, C>>>>;
 
-/// The directories of a node, by world. A world that has none here is answered as by a member that does not lead and does not
-/// know who does: the caller asks another one.
+/// The directories of a node, by world. A world that has none here is answered as by a member that does not lead and
+/// does not know who does: the caller asks another one.
 pub struct Directories<G, K, C>(Arc<Worlds<G, K, C>>);
 
 impl<G, K, C> Clone for Directories<G, K, C> {

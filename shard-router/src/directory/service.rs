@@ -238,8 +238,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         }
     }
 
-    /// Where a character is, linearizable, from the leader; or, for character 0, map and plans as this replica knows them,
-    /// which may be old: an older map has a lower epoch.
+    /// Where a character is, linearizable, from the leader; or, for character 0, map and plans as this replica knows
+    /// them, which may be old: an older map has a lower epoch.
     pub async fn locate(&self, peer: &PeerIdentity, request: LocateRequest) -> LocateReply {
         let code = |code: Code, leader: u64| LocateReply { code: code as u32, leader, ..LocateReply::default() };
         if self.orders.peer_may(peer, &[Role::Edge, Role::Shard]).is_err() {
@@ -341,7 +341,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         }
     }
 
-    /// A folder that asks for an incarnation and has none yet gets the one that the realm issues: it is recorded with the folder.
+    /// A folder that asks for an incarnation and has none yet gets the one that the realm issues: it is recorded with
+    /// the folder.
     async fn with_issued(&self, mut node: NodeRegistration) -> Result<NodeRegistration, (Code, u64, String)> {
         node.issued = 0;
         let failed = |error: OrderError| {
@@ -423,8 +424,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         Ok(reply)
     }
 
-    /// What stood at a cut, or (0) stands now. The characters are not in the directory: they are those that it had been told the
-    /// place of by then, and that must be somewhere.
+    /// What stood at a cut, or (0) stands now. The characters are not in the directory: they are those that it had been
+    /// told the place of by then, and that must be somewhere.
     pub async fn inspect(&self, cut: CutNumber) -> InspectReply {
         inspect::directory(self.orders.id, self.view.records(), cut).await
     }

@@ -29,7 +29,8 @@ pub(crate) struct StoredName {
     pub(crate) key: String,
 }
 
-/// Keys that are not what their names are compared by now, or whose names nobody could take now. Few, if any: most names are as they were.
+/// Keys that are not what their names are compared by now, or whose names nobody could take now. Few, if any: most
+/// names are as they were.
 #[derive(Debug, Default)]
 pub(crate) struct OldNames {
     keys: BTreeSet<String>,

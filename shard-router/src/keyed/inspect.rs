@@ -68,7 +68,8 @@ impl From<ReadError> for Failed {
     }
 }
 
-/// Of a directory. No character and no item is in it: those that it names must be somewhere, for it had been told where.
+/// Of a directory. No character and no item is in it: those that it names must be somewhere, for it had been told
+/// where.
 pub(crate) async fn directory<K: KeyedStore>(id: GroupId, records: &Records<K>, cut: CutNumber) -> InspectReply {
     let told = async {
         if cut.0 != 0 {

@@ -139,8 +139,8 @@ impl Kind {
 }
 
 impl<K: KeyedStore> KeyedMachine<K> {
-    /// A directory's, over a store that holds nothing, or what an earlier run left in it. The registry is told of every node
-    /// in it.
+    /// A directory's, over a store that holds nothing, or what an earlier run left in it. The registry is told of every
+    /// node in it.
     pub async fn directory(group: GroupId, store: K, registry: Registry) -> Result<Self, MachineFault> {
         Self::open(group, store, Kind::Directory(registry)).await
     }
@@ -155,7 +155,8 @@ impl<K: KeyedStore> KeyedMachine<K> {
         Self::open(group, store, Kind::Service).await
     }
 
-    /// The realm's, over a store that holds nothing, or what an earlier run left in it. The registry is told of every node in it.
+    /// The realm's, over a store that holds nothing, or what an earlier run left in it. The registry is told of every
+    /// node in it.
     pub async fn realm(group: GroupId, store: K, registry: Registry) -> Result<Self, MachineFault> {
         Self::open(group, store, Kind::Realm(registry)).await
     }

@@ -23,8 +23,8 @@ use crate::options::DirectoryOptions;
 /// Why an order has no answer.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum OrderError {
-    /// This replica does not lead (any more). Give the order to the leader: had it been taken here before leadership was lost,
-    /// it has the same answer there.
+    /// This replica does not lead (any more). Give the order to the leader: had it been taken here before leadership
+    /// was lost, it has the same answer there.
     #[error("this node does not lead the group")]
     NotLeader {
         /// Who does, if known.

@@ -16,8 +16,8 @@ use crate::options::ClientOptions;
 use crate::peers::Peers;
 use crate::realm::issuer::Issuer;
 
-/// How long a folder that asks for its incarnation makes its directory wait: less than it waits for the directory itself, so that it is
-/// told why there is none.
+/// How long a folder that asks for its incarnation makes its directory wait: less than it waits for the directory
+/// itself, so that it is told why there is none.
 const ISSUE_WITHIN: Duration = Duration::from_millis(800);
 
 /// Why the realm gave no answer.
@@ -63,8 +63,8 @@ impl<T: Transport> RealmClient<T> {
         self.0.ask(within, || request.clone(), call).await.map(drop).map_err(|none| no_answer(none, within))
     }
 
-    /// The incarnation of a node's folder: a new one for a folder that asks, else the one that it says it has. Refused with
-    /// [`Code::Superseded`] when another folder has taken the node over.
+    /// The incarnation of a node's folder: a new one for a folder that asks, else the one that it says it has. Refused
+    /// with [`Code::Superseded`] when another folder has taken the node over.
     pub async fn register_node(&self, node: RealmNode, within: Duration) -> Result<Incarnation, RealmError> {
         let request = RegisterNodeRequest { node: Some(node) };
         let call =

@@ -28,8 +28,8 @@ pub struct Realm<K, C> {
 }
 
 impl<K: KeyedStore, C: Clock> Realm<K, C> {
-    /// Opens the replica on this node. A store that lost its records is filled from `peers` before the group starts. The registry
-    /// learns of every node that it has, now and later.
+    /// Opens the replica on this node. A store that lost its records is filled from `peers` before the group starts.
+    /// The registry learns of every node that it has, now and later.
     pub async fn open(
         raft: &RaftNode,
         store: K,

@@ -33,8 +33,8 @@ struct Told {
     nodes: BTreeMap<NodeId, Incarnation>,
 }
 
-/// Tells the realm while this replica leads its directory, until the group stops. To be run as a task. `registry` is the directory's:
-/// it says when there is something new.
+/// Tells the realm while this replica leads its directory, until the group stops. To be run as a task. `registry` is
+/// the directory's: it says when there is something new.
 pub async fn report_to_realm<K: KeyedStore, C: Clock, T: Transport>(
     service: Arc<DirectoryService<Group, K, C>>,
     realm: Arc<RealmClient<T>>,

@@ -149,8 +149,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Audited for RealmService<G, K, C> {
     }
 }
 
-/// The realm's replica of a node, once it is open. A node that has none answers as a member that does not lead and does not know
-/// who does: the caller asks another one. Cheap to clone; clones share.
+/// The realm's replica of a node, once it is open. A node that has none answers as a member that does not lead and does
+/// not know who does: the caller asks another one. Cheap to clone; clones share.
 pub struct RealmSlot<G, K, C>(Arc<Slot<G, K, C>>);
 
 type Slot<G, K, C> = RwLock<Option<Arc<RealmService<G, K, C>>>>;

@@ -25,8 +25,8 @@ pub struct Vault<K, C> {
 }
 
 impl<K: KeyedStore, C: Clock> Vault<K, C> {
-    /// Opens the replica of vault `k` (from 1) of `world` on this node. A store that lost its records is filled from `peers`
-    /// before the group starts. A vault begins empty and needs no genesis.
+    /// Opens the replica of vault `k` (from 1) of `world` on this node. A store that lost its records is filled from
+    /// `peers` before the group starts. A vault begins empty and needs no genesis.
     pub async fn open(
         raft: &RaftNode,
         (world, k): (WorldId, u32),

@@ -69,8 +69,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> VaultService<G, K, C> {
         cut_reply(&self.records, taken).await
     }
 
-    /// What stood at a cut, or (0) stands now: characters that are kept or set aside, their items, and those that wait in
-    /// outboxes.
+    /// What stood at a cut, or (0) stands now: characters that are kept or set aside, their items, and those that wait
+    /// in outboxes.
     pub async fn inspect(&self, cut: CutNumber) -> InspectReply {
         inspect::vault(self.orders.id, &self.records, cut).await
     }

@@ -1,4 +1,5 @@
-//! Three replicas with real raft groups over sockets, simulated disks that lose power, and a client that goes on asking.
+//! Three replicas with real raft groups over sockets, simulated disks that lose power, and a client that goes on
+//! asking.
 
 use std::collections::BTreeMap;
 use std::path::Path;

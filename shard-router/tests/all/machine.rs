@@ -64,7 +64,8 @@ fn merge(records: &mut BTreeMap<Bytes, Bytes>, pieces: Vec<Piece>) -> u64 {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// Apply = replay: with batches of any size, persists and power losses anywhere, the state and the answers are the same.
+    /// Apply = replay: with batches of any size, persists and power losses anywhere, the state and the answers are the
+    /// same.
     #[test]
     fn power_losses_and_batches_do_not_show(
         numbers in numbers(),
@@ -158,7 +159,8 @@ proptest! {
         });
     }
 
-    /// A snapshot from the middle, while the log goes on, and then the rest = the whole log. It replaces what was there.
+    /// A snapshot from the middle, while the log goes on, and then the rest = the whole log. It replaces what was
+    /// there.
     #[test]
     fn a_snapshot_and_the_tail_are_the_whole_log(numbers in numbers(), at in any::<prop::sample::Index>(), stale in 0usize..4) {
         run(async {

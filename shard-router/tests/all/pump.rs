@@ -152,8 +152,8 @@ fn quick() -> PumpOptions {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// Whatever is lost, repeated or answered wrongly, and however leadership comes and goes: each message is taken once,
-    /// in order, and the outbox becomes empty.
+    /// Whatever is lost, repeated or answered wrongly, and however leadership comes and goes: each message is taken
+    /// once, in order, and the outbox becomes empty.
     #[test]
     fn every_message_is_taken_once_and_in_order(
         posts in proptest::collection::vec((2u32..6, 1u64..9), 1..12),

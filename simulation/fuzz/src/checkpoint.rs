@@ -1,4 +1,5 @@
-//! States of regions, as checkpoints and peers have them. Checksums are put right first: they keep out what rots, not what is wrong.
+//! States of regions, as checkpoints and peers have them. Checksums are put right first: they keep out what rots, not
+//! what is wrong.
 
 use marchland_region_core::InvariantViolation;
 

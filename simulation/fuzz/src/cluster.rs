@@ -1,4 +1,5 @@
-//! Messages between processes: what an edge, a neighbour and another group's owner send to a region, and what an edge is told.
+//! Messages between processes: what an edge, a neighbour and another group's owner send to a region, and what an edge
+//! is told.
 
 use bytes::Bytes;
 use marchland_edge_core::RegionView;

@@ -108,7 +108,8 @@ pub(crate) fn run(data: &[u8]) {
     drive(&mut writer);
 }
 
-/// Puts other records into the batch, after their number, under the right checksums: `storage/src/log/format.rs` has the layout.
+/// Puts other records into the batch, after their number, under the right checksums: `storage/src/log/format.rs` has
+/// the layout.
 fn put_records(segment: &mut [u8], data: &[u8]) {
     let Some((&records, payload)) = data.split_first() else { return };
     let at = batch_at(segment).expect("a batch");

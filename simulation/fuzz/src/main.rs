@@ -1,6 +1,7 @@
 //! Runs a fuzz target under libFuzzer. One program has all targets, because each would link the whole server again.
 //!
-//! `MARCHLAND_FUZZ_TARGET` names the target. The seeds go to the folder `MARCHLAND_FUZZ_SEEDS`. `simulation/fuzz/run` sets both.
+//! `MARCHLAND_FUZZ_TARGET` names the target. The seeds go to the folder `MARCHLAND_FUZZ_SEEDS`. `simulation/fuzz/run`
+//! sets both.
 
 #![no_main]
 

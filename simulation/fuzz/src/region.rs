@@ -44,7 +44,8 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
 pub(crate) fn run(data: &[u8]) {
     let mut region = decode(&STATE).expect("a good state");
     for entry in crate::pieces::split(data) {
-        // An error is a refusal, after which a replica does not go on. The fuzzer ends at any panic, also one that is caught.
+        // An error is a refusal, after which a replica does not go on. The fuzzer ends at any panic, also one that is
+        // caught.
         if region.apply(region.applied().next(), entry).is_err() {
             return;
         }

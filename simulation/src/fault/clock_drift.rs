@@ -1,5 +1,5 @@
-//! All clocks of a machine run too fast or too slow, far more than quartz would: timers fire early or late, and ticks are counted
-//! differently than on the others.
+//! All clocks of a machine run too fast or too slow, far more than quartz would: timers fire early or late, and ticks
+//! are counted differently than on the others.
 
 use rand::RngExt;
 use rand_pcg::Pcg64Mcg;

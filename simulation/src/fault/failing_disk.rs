@@ -1,5 +1,5 @@
-//! The next write or sync of a machine's disk fails with EIO. Its node must stop, and must not write on as if nothing had happened; a
-//! later start finds a disk that works.
+//! The next write or sync of a machine's disk fails with EIO. Its node must stop, and must not write on as if nothing
+//! had happened; a later start finds a disk that works.
 
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
 //! A node loses everything that it kept: the disk is replaced by an empty one. Later it boots again, as somebody else.
 //!
-//! Once in a run: what is acknowledged survives the loss of a minority, and the next one could be half of the rest before this one
-//! has its place again. So it is planned by those scenarios that are about it, and by no sweep of all faults.
+//! Once in a run: what is acknowledged survives the loss of a minority, and the next one could be half of the rest
+//! before this one has its place again. So it is planned by those scenarios that are about it, and by no sweep of all
+//! faults.
 
 use rand_pcg::Pcg64Mcg;
 use serde::{Deserialize, Serialize};

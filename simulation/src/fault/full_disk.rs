@@ -1,4 +1,5 @@
-//! A machine's disk is full for a while. Its node must go on by itself when there is room again; one that starts meanwhile may fail to.
+//! A machine's disk is full for a while. Its node must go on by itself when there is room again; one that starts
+//! meanwhile may fail to.
 
 use marchland_storage::disk::Refusal;
 use rand::RngExt;

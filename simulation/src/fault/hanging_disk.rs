@@ -1,4 +1,5 @@
-//! A machine's disk hangs: it takes no sync and no checkpoint, and refuses none either. Then it goes on as if nothing had been.
+//! A machine's disk hangs: it takes no sync and no checkpoint, and refuses none either. Then it goes on as if nothing
+//! had been.
 
 use std::time::Duration;
 

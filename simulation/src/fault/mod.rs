@@ -1,8 +1,8 @@
 //! What goes wrong, one file each. To add one: a file here, and its name in the list of [`faults!`](self):
 //! among the first ones if any sweep may draw it, else behind the semicolon.
 //!
-//! A fault counts only when something observable came of it. Of most that is known when they begin; a disk that will fail at the next
-//! write is only `Begun::Armed`, and tells at its end whether there was one.
+//! A fault counts only when something observable came of it. Of most that is known when they begin; a disk that will
+//! fail at the next write is only `Begun::Armed`, and tells at its end whether there was one.
 
 mod bridge;
 mod clock_drift;

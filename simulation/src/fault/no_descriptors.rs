@@ -1,5 +1,5 @@
-//! A machine's system has no descriptors left for a while: no file is opened, no folder read, no connection made or accepted. What is
-//! open stays so.
+//! A machine's system has no descriptors left for a while: no file is opened, no folder read, no connection made or
+//! accepted. What is open stays so.
 
 use marchland_storage::disk::Refusal;
 use rand_pcg::Pcg64Mcg;

@@ -1,4 +1,5 @@
-//! Packets pass in one direction only, between one machine and all others: it hears and is not heard, or the other way round.
+//! Packets pass in one direction only, between one machine and all others: it hears and is not heard, or the other way
+//! round.
 
 use rand::RngExt;
 use rand_pcg::Pcg64Mcg;

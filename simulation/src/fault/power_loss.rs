@@ -1,4 +1,5 @@
-//! The plug is pulled: unsynced writes are kept, lost or torn, and the machine says nothing to anybody. Later it boots again.
+//! The plug is pulled: unsynced writes are kept, lost or torn, and the machine says nothing to anybody. Later it boots
+//! again.
 
 use rand_pcg::Pcg64Mcg;
 use serde::{Deserialize, Serialize};

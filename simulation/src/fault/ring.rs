@@ -1,5 +1,5 @@
-//! Nodes and edges stand in a ring, and each reaches its two neighbours alone. (Three nodes are neighbours of each other, so it takes
-//! edges to make a difference: not every edge reaches the owner.)
+//! Nodes and edges stand in a ring, and each reaches its two neighbours alone. (Three nodes are neighbours of each
+//! other, so it takes edges to make a difference: not every edge reaches the owner.)
 
 use rand_pcg::Pcg64Mcg;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,5 @@
-//! One machine is far away: what it sends and is sent takes longer, and packets of different connections overtake each other.
+//! One machine is far away: what it sends and is sent takes longer, and packets of different connections overtake each
+//! other.
 
 use std::time::Duration;
 

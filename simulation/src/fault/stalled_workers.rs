@@ -1,5 +1,5 @@
-//! Nothing that a machine's regions have to do is done for a while, and the rest of its node goes on: its replicas apply nothing, hold
-//! elections and take entries, and have everything to do at the end.
+//! Nothing that a machine's regions have to do is done for a while, and the rest of its node goes on: its replicas
+//! apply nothing, hold elections and take entries, and have everything to do at the end.
 
 use rand_pcg::Pcg64Mcg;
 use serde::{Deserialize, Serialize};

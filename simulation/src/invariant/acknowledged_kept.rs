@@ -1,4 +1,5 @@
-//! What was acknowledged, or shown as applied, is in the history at the end, on every replica: nothing acknowledged is lost.
+//! What was acknowledged, or shown as applied, is in the history at the end, on every replica: nothing acknowledged is
+//! lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 

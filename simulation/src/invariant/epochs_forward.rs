@@ -1,4 +1,5 @@
-//! Sessions' epochs only grow, and so do the numbers of connections within one: whoever comes back is newer than who it replaces.
+//! Sessions' epochs only grow, and so do the numbers of connections within one: whoever comes back is newer than who it
+//! replaces.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! What must always hold, one file each. To add one: a file here, a line in [`all`], and a test in its file of a history that it
-//! must refuse.
+//! What must always hold, one file each. To add one: a file here, a line in [`all`], and a test in its file of a
+//! history that it must refuse.
 
 mod acknowledged_kept;
 mod answered_once;

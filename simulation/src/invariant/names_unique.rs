@@ -1,4 +1,5 @@
-//! A name stands for one character, whoever asks and how often, and no two names for the same one. (Nothing deletes characters yet.)
+//! A name stands for one character, whoever asks and how often, and no two names for the same one. (Nothing deletes
+//! characters yet.)
 
 use std::collections::BTreeMap;
 

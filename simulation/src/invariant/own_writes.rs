@@ -1,5 +1,5 @@
-//! A client that comes back, through whichever edge, goes on where it was: what it was told is applied is not expected again, and
-//! the first thing it sees there is not older than what it had seen.
+//! A client that comes back, through whichever edge, goes on where it was: what it was told is applied is not expected
+//! again, and the first thing it sees there is not older than what it had seen.
 
 use std::collections::BTreeMap;
 

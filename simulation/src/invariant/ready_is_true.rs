@@ -1,4 +1,5 @@
-//! A node says that it is ready if and only if its players are served. Whoever balances players over nodes goes by that.
+//! A node says that it is ready if and only if its players are served. Whoever balances players over nodes goes by
+//! that.
 //!
 //! ```text
 //! ready, and one of its players is shown nothing, or nobody is let in      more players are sent to where they are not served
@@ -6,7 +7,8 @@
 //! not ready, long after the last fault                                     it does not recover by itself
 //! ```
 //!
-//! Neither the node nor its players know of a change at once: nothing is held against anybody that is not so for [`GRACE`].
+//! Neither the node nor its players know of a change at once: nothing is held against anybody that is not so for
+//! [`GRACE`].
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,11 +19,13 @@ use super::Invariant;
 use crate::fact::{ClientId, Fact};
 use crate::interpose;
 
-/// A node judges by what was there within the last three seconds, and a player gives a silent edge up after one and a half.
+/// A node judges by what was there within the last three seconds, and a player gives a silent edge up after one and a
+/// half.
 const GRACE: Duration = Duration::from_secs(6);
 /// Who is served is shown something at least so often.
 const SERVED_EVERY: Duration = Duration::from_secs(1);
-/// For so long nobody who tries is let in: an election, the longest pause between two attempts of an edge, and several players' patience.
+/// For so long nobody who tries is let in: an election, the longest pause between two attempts of an edge, and several
+/// players' patience.
 const KEPT_OUT_FOR: Duration = Duration::from_secs(12);
 /// Two failed attempts that are further apart say nothing of the time between them.
 const TRIES_WITHIN: Duration = Duration::from_secs(6);
@@ -165,7 +169,8 @@ mod tests {
     const CLIENT: ClientId = ClientId::of(1, 1);
     const NODE: NodeId = NodeId(2);
 
-    /// Twenty seconds with an answer of the node twice a second, and a frame as often for as long as the player is served.
+    /// Twenty seconds with an answer of the node twice a second, and a frame as often for as long as the player is
+    /// served.
     fn history(ready: impl Fn(u64) -> bool, served: impl Fn(u64) -> bool) -> Vec<(Duration, Fact)> {
         let shown = Fact::Shown { client: CLIENT, region: RegionId(1), tick: Tick(1), applied: CommandSeq(0) };
         let mut history = vec![(Duration::ZERO, Fact::Connected { client: CLIENT, node: NODE })];

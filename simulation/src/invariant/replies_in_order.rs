@@ -1,4 +1,5 @@
-//! Replies reach a client once each, in order, without gaps, even if the owner that made one died before it was published.
+//! Replies reach a client once each, in order, without gaps, even if the owner that made one died before it was
+//! published.
 
 use std::collections::BTreeMap;
 

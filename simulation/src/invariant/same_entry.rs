@@ -1,5 +1,5 @@
-//! The same log index holds the same entry on every replica, and a replica never applies two entries at one index (state machine
-//! safety). A replica that restarts may apply an entry again: the same one.
+//! The same log index holds the same entry on every replica, and a replica never applies two entries at one index
+//! (state machine safety). A replica that restarts may apply an entry again: the same one.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Liveness: at most [`AGAIN_WITHIN`] after the last fault has ended, every client that has joined is shown something, and from then on
-//! nobody waits for longer than that.
+//! Liveness: at most [`AGAIN_WITHIN`] after the last fault has ended, every client that has joined is shown something,
+//! and from then on nobody waits for longer than that.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,8 +8,8 @@ use super::Invariant;
 use crate::fact::{ClientId, Fact};
 use crate::interpose;
 
-/// An election (0.8 s), the boot of whatever was down, the longest pause between two attempts of client, edge and raft to reach
-/// somebody who was gone, and a snapshot if need be.
+/// An election (0.8 s), the boot of whatever was down, the longest pause between two attempts of client, edge and raft
+/// to reach somebody who was gone, and a snapshot if need be.
 const AGAIN_WITHIN: Duration = Duration::from_millis(4_500);
 
 #[derive(Default)]

@@ -1,7 +1,8 @@
 //! Planted bugs: what they are, in which scenario they are looked for, and how many seeds that may take.
 //!
-//! Each is a line `planted!("name")` in the code of Marchland. A bug that is not found within its budget is a hole in the
-//! instrument: a fault, a crash point or an invariant is missing. To add one: its line in the code, and a line in [`ALL`].
+//! Each is a line `planted!("name")` in the code of Marchland. A bug that is not found within its budget is a hole in
+//! the instrument: a fault, a crash point or an invariant is missing. To add one: its line in the code, and a line in
+//! [`ALL`].
 
 pub mod search;
 

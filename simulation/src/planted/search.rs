@@ -1,6 +1,7 @@
 //! Looks for planted bugs: how many seeds each takes, from several first seeds on.
 //!
-//! A seed counts only if it fails with the bug and passes without it, under the same plan: what fails anyway proves nothing.
+//! A seed counts only if it fails with the bug and passes without it, under the same plan: what fails anyway proves
+//! nothing.
 
 use std::io;
 use std::ops::Range;

@@ -1,8 +1,8 @@
-//! A row of regions, most of which sleep most of the time: few players, far apart, who leave the world and come back, and go over borders
-//! into regions that nobody has wanted for a while, while machines and network fail.
+//! A row of regions, most of which sleep most of the time: few players, far apart, who leave the world and come back,
+//! and go over borders into regions that nobody has wanted for a while, while machines and network fail.
 //!
-//! Whatever happens around falling asleep and waking, every character and every item is in one place in the end, and who comes is served:
-//! also when the node that led the region has gone for good in its sleep.
+//! Whatever happens around falling asleep and waking, every character and every item is in one place in the end, and
+//! who comes is served: also when the node that led the region has gone for good in its sleep.
 
 use std::time::Duration;
 
@@ -31,7 +31,8 @@ pub(super) const SCENARIO: Scenario = Scenario {
 const GRID: GridConfig = GridConfig { columns: 5, rows: 1 };
 /// Side of the world, in metres: regions are wider than anybody sees.
 const SIDE_M: f32 = 700.0;
-/// As far as a player goes from where it stands, in metres: along the row, to come over a border now and then, and across it.
+/// As far as a player goes from where it stands, in metres: along the row, to come over a border now and then, and
+/// across it.
 const STROLL_M: [f32; 2] = [90.0, 15.0];
 const VARIATION: Variation = Variation {
     edges: 2,

@@ -1,8 +1,8 @@
-//! A world of four regions around one corner, and players who cross its borders all the time while machines and network fail. In half of
-//! the seeds the borders move as well.
+//! A world of four regions around one corner, and players who cross its borders all the time while machines and network
+//! fail. In half of the seeds the borders move as well.
 //!
-//! At the last cut, which goes through all regions, every character and every item is in one place: a region, or a message between two
-//! of them.
+//! At the last cut, which goes through all regions, every character and every item is in one place: a region, or a
+//! message between two of them.
 
 use std::f32::consts::TAU;
 use std::time::Duration;

@@ -1,6 +1,6 @@
-//! A test of the instrument: two nodes that call each other by real tonic, and two clients on real tungstenite, while a node is
-//! killed, unplugged and cut off. No invariant but that everyone is served at the end; what matters is that the same seed gives the
-//! same trace, down to the last event of every library.
+//! A test of the instrument: two nodes that call each other by real tonic, and two clients on real tungstenite, while a
+//! node is killed, unplugged and cut off. No invariant but that everyone is served at the end; what matters is that the
+//! same seed gives the same trace, down to the last event of every library.
 
 use std::cell::Cell;
 use std::rc::Rc;

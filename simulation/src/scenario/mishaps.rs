@@ -1,11 +1,14 @@
-//! What happens to machines that run for years, and lasts: disks that are full or hang for a minute, no descriptors left, replicas that
-//! stall, clocks that are an hour off, a site that is dark for days, disks that are not mounted after a reboot.
+//! What happens to machines that run for years, and lasts: disks that are full or hang for a minute, no descriptors
+//! left, replicas that stall, clocks that are an hour off, a site that is dark for days, disks that are not mounted
+//! after a reboot.
 //!
-//! Short faults end before anything that is done every few seconds falls into them. These last across every such job, and over queues that
-//! hold what half a minute brings. Nobody may have to do anything about them but give the machine back what it lacks: everything goes on by
-//! itself, nothing is lost, and what each node says of its health is true all the time.
+//! Short faults end before anything that is done every few seconds falls into them. These last across every such job,
+//! and over queues that hold what half a minute brings. Nobody may have to do anything about them but give the machine
+//! back what it lacks: everything goes on by itself, nothing is lost, and what each node says of its health is true all
+//! the time.
 //!
-//! Nodes serve their players themselves here, as `marchland up` has them, so what a node says can be compared with what its players see.
+//! Nodes serve their players themselves here, as `marchland up` has them, so what a node says can be compared with what
+//! its players see.
 
 use std::ops::Range;
 
@@ -48,7 +51,8 @@ const QUIET_MS: u64 = 12_000;
 const NEXT_WITHIN_MS: u64 = 25_000;
 /// Most mishaps of a seed, unless more are asked for.
 const MISHAPS_MAX: usize = 3;
-/// How long they last, in milliseconds: over a few jobs that come every second, over queues of some seconds, over all of them.
+/// How long they last, in milliseconds: over a few jobs that come every second, over queues of some seconds, over all
+/// of them.
 const LASTS_MS: [Range<u64>; 3] = [2_000..10_000, 10_000..40_000, 40_000..100_000];
 /// How often something short happens to a node meanwhile.
 const STUMBLES: f64 = 0.4;

@@ -83,7 +83,8 @@ pub struct Scenario {
     pub expects: fn() -> Vec<Expected>,
 }
 
-/// Something that must have happened at least once in a sweep of this many seeds: one in which it has not proves less than it says.
+/// Something that must have happened at least once in a sweep of this many seeds: one in which it has not proves less
+/// than it says.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Expected {
     /// Its name, in [`Outcome::fired`] or [`Outcome::sometimes`].

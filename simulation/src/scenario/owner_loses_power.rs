@@ -1,5 +1,5 @@
-//! The owner of the region loses its power, at any moment or at the worst statement of the way of a tick; in some seeds also the
-//! leader of the directory, or the owner that came after.
+//! The owner of the region loses its power, at any moment or at the worst statement of the way of a tick; in some seeds
+//! also the leader of the directory, or the owner that came after.
 
 use rand::RngExt;
 

@@ -1,5 +1,5 @@
-//! Everything that can happen to machines and network, to any of them, a few at a time: power losses, kills, isolations, clocks that
-//! jump, packets that crawl. The edge is spared nothing.
+//! Everything that can happen to machines and network, to any of them, a few at a time: power losses, kills,
+//! isolations, clocks that jump, packets that crawl. The edge is spared nothing.
 
 use rand::RngExt;
 use rand_pcg::Pcg64Mcg;

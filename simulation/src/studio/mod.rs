@@ -1,9 +1,10 @@
 //! The same instrument for a game of one's own: its rules on a whole cluster under a seed.
 //!
-//! A studio says what its game is, what its players do, and what must always hold of a region ([`Studio`]); everything else is as
-//! for the demo world: the released code of nodes and edges, the standard faults, the invariants of Marchland itself. A test without
-//! libtest's harness hands its [`Trial`]s to [`main`], which runs each seed in a process of its own. `docs/simulate-your-game.md` shows
-//! it step by step, `games/frontier/tests/simulated` is a complete example.
+//! A studio says what its game is, what its players do, and what must always hold of a region ([`Studio`]); everything
+//! else is as for the demo world: the released code of nodes and edges, the standard faults, the invariants of
+//! Marchland itself. A test without libtest's harness hands its [`Trial`]s to [`main`], which runs each seed in a
+//! process of its own. `docs/simulate-your-game.md` shows it step by step, `games/frontier/tests/simulated` is a
+//! complete example.
 
 pub(crate) mod odd;
 mod steady_time;
@@ -85,8 +86,8 @@ pub trait Player: 'static {
     /// Asked ten times a second, as long as the player is in the world.
     fn act(&mut self, moment: &mut Moment<'_>) -> Deeds;
 
-    /// An answer to one of its actions (`code` is the action's), or an event that it was told (no code). Says which items the player
-    /// now holds that nobody held before: they must still be there at the end.
+    /// An answer to one of its actions (`code` is the action's), or an event that it was told (no code). Says which
+    /// items the player now holds that nobody held before: they must still be there at the end.
     ///
     /// # Errors
     /// The server answered what it never may; that is a violation.
@@ -118,8 +119,8 @@ pub struct Seen<'a, G: Game> {
 
 /// Something that must always hold of a region.
 ///
-/// It may remember what it saw: it is shown one replica's ticks in order, from its boot on. Ticks can be left out, when a replica that was
-/// away is given a snapshot; none comes twice.
+/// It may remember what it saw: it is shown one replica's ticks in order, from its boot on. Ticks can be left out, when
+/// a replica that was away is given a snapshot; none comes twice.
 pub trait RegionInvariant<G: Game>: Send {
     /// As it stands in reports: lower case with dashes.
     fn name(&self) -> &'static str;

@@ -1,4 +1,5 @@
-//! Region time passes like time: it neither races nor stands still. It may leap, in one tick, where the world did not live.
+//! Region time passes like time: it neither races nor stands still. It may leap, in one tick, where the world did not
+//! live.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,10 +9,11 @@ use marchland_region_core::{Game, RegionId, Tick};
 use super::{RegionInvariant, Seen};
 use crate::interpose;
 
-/// No tick is longer, in milliseconds, unless it leaps: a region that is only watched ticks every 250 ms, and as much may be made up for.
+/// No tick is longer, in milliseconds, unless it leaps: a region that is only watched ticks every 250 ms, and as much
+/// may be made up for.
 const LONG_MS: u64 = 600;
-/// No tick is shorter, unless it wakes a region, or comes at once with the one before: an owner without a majority proposes ticks again and
-/// again, from the same region time, and all of them are committed when it has one.
+/// No tick is shorter, unless it wakes a region, or comes at once with the one before: an owner without a majority
+/// proposes ticks again and again, from the same region time, and all of them are committed when it has one.
 const SHORT_MS: u64 = 25;
 /// So many such ticks in a row are neither a leap nor a waking.
 const IN_A_ROW: u32 = 5;

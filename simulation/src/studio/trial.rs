@@ -1,6 +1,7 @@
 //! What a studio's test shows, and the `main` that shows it.
 //!
-//! The test is a program of its own (`harness = false`): every seed is a fork, and a process that forks must have one thread.
+//! The test is a program of its own (`harness = false`): every seed is a fork, and a process that forks must have one
+//! thread.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,12 +1,12 @@
 //! The record of a run: every line is hashed, and written to a file if one was asked for.
 //!
-//! At [`Detail::Domain`] it holds what a person wants to read: faults, boots, leaders, acknowledgements, what the oracle saw, and
-//! what the code under test logs at INFO or above. At [`Detail::Everything`] it also holds every event and span of
-//! every library: two runs with equal hashes there did the same things in the same order.
+//! At [`Detail::Domain`] it holds what a person wants to read: faults, boots, leaders, acknowledgements, what the
+//! oracle saw, and what the code under test logs at INFO or above. At [`Detail::Everything`] it also holds every event
+//! and span of every library: two runs with equal hashes there did the same things in the same order.
 //!
-//! A line is a time, a lane (the machine that was running, or `-` for the driver), a text, and a [`Mark`] that says what it is about. Hashed
-//! are time, lane and text, whether anybody writes them down or not. A file whose name ends in `.html` becomes a [`page`] to look at, any
-//! other a time line in text.
+//! A line is a time, a lane (the machine that was running, or `-` for the driver), a text, and a [`Mark`] that says
+//! what it is about. Hashed are time, lane and text, whether anybody writes them down or not. A file whose name ends in
+//! `.html` becomes a [`page`] to look at, any other a time line in text.
 
 mod mark;
 pub mod page;

@@ -4,7 +4,8 @@ use std::process::Command;
 
 use serde_json::Value;
 
-/// Bugs that one or a few seeds find: the rest is for the command itself, which looks for all of them within their budgets.
+/// Bugs that one or a few seeds find: the rest is for the command itself, which looks for all of them within their
+/// budgets.
 const QUICK: [&str; 4] = ["leader-restored", "stale-read", "counters-not-in-checkpoint", "hash-map-order"];
 
 #[test]

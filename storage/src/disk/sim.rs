@@ -108,8 +108,8 @@ impl SimDisk {
         lock(&self.state)
     }
 
-    /// A second disk that holds what this one does, with its pending writes. Whoever has this one goes on with it alone: a
-    /// simulator that cuts the power in the middle of a function gives the machine's next boot a copy.
+    /// A second disk that holds what this one does, with its pending writes. Whoever has this one goes on with it
+    /// alone: a simulator that cuts the power in the middle of a function gives the machine's next boot a copy.
     #[must_use]
     pub fn copy(&self) -> Self {
         Self { state: Arc::new(Mutex::new(self.lock().clone())) }

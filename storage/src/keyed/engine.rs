@@ -154,7 +154,8 @@ impl Engine {
         self.pairs(space, &start, end.as_deref(), &mut |_, count| count < limit)
     }
 
-    /// Pairs in `start..end` of a space, as long as `wants` says so: it gets the size of the pair, and the number of pairs before.
+    /// Pairs in `start..end` of a space, as long as `wants` says so: it gets the size of the pair, and the number of
+    /// pairs before.
     fn pairs(
         &mut self,
         space: Space,

@@ -33,9 +33,9 @@ const PIECES: u8 = 1;
 
 /// Values of this size and above go to sled in pieces of it.
 ///
-/// sled writes a page whose size exceeds a quarter of its segment, 128 KiB, to a file of its own, which it never syncs: a power cut then
-/// loses the page and all that was written after it. A leaf page splits above 16 items and merges two below 4 and up to 16;
-/// [`LEAF_ITEMS_MAX`] of the largest items stay below that size.
+/// sled writes a page whose size exceeds a quarter of its segment, 128 KiB, to a file of its own, which it never syncs:
+/// a power cut then loses the page and all that was written after it. A leaf page splits above 16 items and merges two
+/// below 4 and up to 16; [`LEAF_ITEMS_MAX`] of the largest items stay below that size.
 pub(super) const SLED_PIECE_BYTES: usize = 4 * 1024;
 const LEAF_ITEMS_MAX: usize = 22;
 /// sled's default, a quarter of it.
@@ -181,8 +181,9 @@ pub(super) fn value_bytes_max(stored: &[u8], piece_bytes: usize) -> usize {
     }
 }
 
-/// How much of a key names the table that it is in, where an engine has several: the group, its generation, and the first byte of
-/// the group's own key, by which keyed groups tell their kinds of records. So each kind whose keys ascend does so alone.
+/// How much of a key names the table that it is in, where an engine has several: the group, its generation, and the
+/// first byte of the group's own key, by which keyed groups tell their kinds of records. So each kind whose keys ascend
+/// does so alone.
 pub(super) fn table_of(key: &[u8]) -> usize {
     const OF_SPACE: usize = 1 + 8 + 8 + 1;
     match key.first() {

@@ -23,7 +23,8 @@ pub(super) trait Map: Send {
     /// Visits the pairs from `from`, inclusive, to `to`, exclusive (`None`: no end), in order.
     fn scan(&mut self, from: &[u8], to: Option<&[u8]>, visit: Visit<'_>) -> Result<(), KeyedError>;
 
-    /// Applies changes atomically: visible at its return, durable when [`Durable::sync`] and then [`Map::commit`] have returned.
+    /// Applies changes atomically: visible at its return, durable when [`Durable::sync`] and then [`Map::commit`] have
+    /// returned.
     fn write(&mut self, changes: Changes) -> Result<(), KeyedError>;
 
     /// Removes everything whose key begins with `prefix`, not atomically.

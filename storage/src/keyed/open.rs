@@ -236,8 +236,8 @@ pub(super) fn open_map(
     })
 }
 
-/// What every opening does with its map. What was found may never have been synced, as when the process died between write and sync: it
-/// is made durable before anybody hears of it.
+/// What every opening does with its map. What was found may never have been synced, as when the process died between
+/// write and sync: it is made durable before anybody hears of it.
 pub(super) fn start(map: Box<dyn Map>, durable: &mut dyn Durable) -> Result<Engine, OpenError> {
     // Engines panic on some damage.
     let started = catch_unwind(AssertUnwindSafe(|| {

@@ -20,7 +20,8 @@ use crate::disk::{Disk, is_refusal};
 
 /// Entry bytes that are copied forward in one turn.
 const CARRY_BYTES: u64 = 1024 * 1024;
-/// Zeros written to the spare in one turn, at least; and at least thrice what the turn wrote, so that the spare is ready in time.
+/// Zeros written to the spare in one turn, at least; and at least thrice what the turn wrote, so that the spare is
+/// ready in time.
 const FILL_BYTES: u64 = 32 * 1024;
 /// Segments beyond twice the live data that may pile up before live data is copied.
 const SLACK_SEGMENTS: u64 = 4;
@@ -149,7 +150,8 @@ impl<D: Disk> LogWriter<D> {
     fn drop_journal(&mut self, number: u64, size_bytes: u64) -> io::Result<()> {
         let path = journal_path(&self.dir, number);
         if !self.second_spare && size_bytes == self.options.segment_bytes && number >= self.recyclable_from {
-            // Written again it costs nothing; a new file must be filled, and a large one takes the file system long to remove.
+            // Written again it costs nothing; a new file must be filled, and a large one takes the file system long to
+            // remove.
             self.disk.rename(&path, &second_spare_path(&self.dir))?;
             self.second_spare = true;
             self.move_up_second_spare()?;
@@ -169,7 +171,8 @@ impl<D: Disk> LogWriter<D> {
         Ok(())
     }
 
-    /// Prepares the next segment piece by piece, once half of the current one is used: until then an old one may come free.
+    /// Prepares the next segment piece by piece, once half of the current one is used: until then an old one may come
+    /// free.
     fn prepare(&mut self, batch_bytes: u64) -> io::Result<bool> {
         let size_bytes = self.options.segment_bytes;
         let is_due = self.end.offset >= size_bytes / 2 || self.wants_clean_segment();

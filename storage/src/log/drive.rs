@@ -18,7 +18,8 @@ const GATHER_ROUNDS: u32 = 32;
 /// Pauses of the processor between two looks: some three microseconds.
 const GATHER_SPINS: u32 = 100;
 
-/// Somebody who submits again as soon as he is answered does so within this; to be woken would take the writer about as long.
+/// Somebody who submits again as soon as he is answered does so within this; to be woken would take the writer about as
+/// long.
 const SHORT_WAIT: Duration = Duration::from_micros(60);
 
 /// The thread of a [`LogWriter`]. Dropping it does not stop the thread; dropping every
@@ -27,7 +28,8 @@ const SHORT_WAIT: Duration = Duration::from_micros(60);
 pub struct LogThread(JoinHandle<()>);
 
 impl LogThread {
-    /// Waits until the writer has written everything and ended. Every [`SharedLog`](super::SharedLog) must be dropped first.
+    /// Waits until the writer has written everything and ended. Every [`SharedLog`](super::SharedLog) must be dropped
+    /// first.
     pub fn join(self) {
         if self.0.join().is_err() {
             tracing::error!("the raft log's writer panicked");
@@ -65,8 +67,9 @@ impl<D: Disk> LogWriter<D> {
         std::thread::Builder::new().name("raft-log".to_owned()).spawn(run).map(LogThread)
     }
 
-    /// Waits for work and for the rest of its burst. Stays awake for a moment if the last wait was short, which is when operations
-    /// follow each other closely; a node with a few ticks a second sleeps at once. Returns how long it waited for the first.
+    /// Waits for work and for the rest of its burst. Stays awake for a moment if the last wait was short, which is when
+    /// operations follow each other closely; a node with a few ticks a second sleeps at once. Returns how long it
+    /// waited for the first.
     #[allow(
         clippy::disallowed_methods,
         reason = "decides how the thread waits, and nothing else; not run in the simulator"
@@ -84,8 +87,8 @@ impl<D: Disk> LogWriter<D> {
         waited
     }
 
-    /// Waits, a few microseconds, for as long as more keeps coming: the first operation of a burst rings the bell, and a sync
-    /// for it alone would make the others wait for a second one.
+    /// Waits, a few microseconds, for as long as more keeps coming: the first operation of a burst rings the bell, and
+    /// a sync for it alone would make the others wait for a second one.
     fn gather(&self) {
         let submitted = || self.shared.submitted.load(Ordering::Acquire);
         let mut seen = submitted();
@@ -99,7 +102,8 @@ impl<D: Disk> LogWriter<D> {
         }
     }
 
-    /// Runs the writer as a task, for the simulator: before each turn it waits for as long as `pause` says the disk takes.
+    /// Runs the writer as a task, for the simulator: before each turn it waits for as long as `pause` says the disk
+    /// takes.
     pub async fn run_task(mut self, pause: impl Fn() -> Duration) {
         loop {
             if self.has_work() {

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use marchland_types::{GroupId, LogIndex};
 
-/// Why a log cannot be opened or read. Nothing of it is hidden by going on: each needs a person, or a rebuild from peers.
+/// Why a log cannot be opened or read. Nothing of it is hidden by going on: each needs a person, or a rebuild from
+/// peers.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// The disk failed.

@@ -26,7 +26,8 @@ use super::segment::{FileKind, journal_path, kind, read_file, segment_path};
 use crate::disk::{Disk, DiskFile};
 use crate::raft_log::LogEntry;
 
-/// Looks at the folder's names before a number that is absent is believed to be: a segment that is renamed meanwhile may be missed.
+/// Looks at the folder's names before a number that is absent is believed to be: a segment that is renamed meanwhile
+/// may be missed.
 const LOOKS: usize = 3;
 
 /// Where an entry is.
@@ -137,7 +138,8 @@ impl<D: Disk> History<D> {
         }
     }
 
-    /// The last segment. It may grow meanwhile: what seems damaged is looked at again, for what a batch calls synced is there.
+    /// The last segment. It may grow meanwhile: what seems damaged is looked at again, for what a batch calls synced is
+    /// there.
     fn note_last(
         &mut self,
         number: u64,
@@ -171,8 +173,8 @@ impl<D: Disk> History<D> {
         }
     }
 
-    /// Notes what the batches from `from` up to `stop` hold. Returns where they end, and the highest place that they call synced; or where
-    /// something is wrong, and what.
+    /// Notes what the batches from `from` up to `stop` hold. Returns where they end, and the highest place that they
+    /// call synced; or where something is wrong, and what.
     fn note(
         &mut self,
         number: u64,
@@ -301,7 +303,8 @@ impl<D: Disk> History<D> {
         }
         let Some(loaded) = &mut self.loaded else { return Ok(None) };
         if loaded.batch != noted.batch {
-            // It was whole when it was noted. The node that writes the log has let go of the segment since, or somebody wrote to it.
+            // It was whole when it was noted. The node that writes the log has let go of the segment since, or somebody
+            // wrote to it.
             let changed = || OpenError::rot(&segment.path, noted.batch.offset, "changed while it was read");
             let (header, payload) =
                 Batches::new(&segment.header, noted.batch.offset, &loaded.bytes).next().ok_or_else(changed)?;

@@ -189,8 +189,8 @@ impl GroupLog {
         run.and_then(|run| self.get(LogIndex(run.first))).map_or(0, |entry| CARRY_RECORD_BYTES + entry_bytes(entry))
     }
 
-    /// Takes entries that may lie in `segment` or older ones and counts them to `to`. At least one, else as many as a record
-    /// of `max_bytes` holds.
+    /// Takes entries that may lie in `segment` or older ones and counts them to `to`. At least one, else as many as a
+    /// record of `max_bytes` holds.
     pub fn carry(&mut self, segment: u64, to: u64, max_bytes: u64) -> Vec<LogEntry> {
         let Some(at) = self.runs.iter().position(|run| run.segment <= segment) else { return Vec::new() };
         let run = self.runs[at];

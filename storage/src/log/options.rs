@@ -20,13 +20,14 @@ pub struct LogOptions {
     /// With less than this free, [`SharedLog::room`](super::SharedLog::room) refuses new work. What is submitted all
     /// the same, as by a leader that was just elected, is taken and written as soon as there is room.
     pub reserve_bytes: u64,
-    /// Encoded bytes that may wait for the writer. Raft bounds what each group has in flight, so this is met only when the
-    /// disk stands still; appends are refused beyond it, other operations (small, a few per group) at four times as much.
+    /// Encoded bytes that may wait for the writer. Raft bounds what each group has in flight, so this is met only when
+    /// the disk stands still; appends are refused beyond it, other operations (small, a few per group) at four times as
+    /// much.
     pub queue_bytes_max: u64,
     /// Operations that may wait for the writer, likewise.
     pub queue_ops_max: usize,
-    /// Mixed into every checksum, so that no payload can imitate a batch. Best random, chosen once for a data folder; it is
-    /// stored in each segment, so a later choice does no harm.
+    /// Mixed into every checksum, so that no payload can imitate a batch. Best random, chosen once for a data folder;
+    /// it is stored in each segment, so a later choice does no harm.
     pub salt: u64,
     /// Dates segments, if given.
     pub wall_clock: Option<WallClock>,

@@ -56,7 +56,8 @@ pub(super) fn records(header: &BatchHeader, payload: &[u8]) -> Option<Vec<(Group
     reader.0.is_empty().then_some(records)
 }
 
-/// One group while the log is read. Entries may have gaps until the end: those of removed segments follow as carried ones.
+/// One group while the log is read. Entries may have gaps until the end: those of removed segments follow as carried
+/// ones.
 #[derive(Default)]
 struct ReplayGroup {
     vote: Option<Bytes>,

@@ -137,8 +137,8 @@ pub struct SharedLog {
 }
 
 impl SharedLog {
-    /// Opens the log in `dir` (created if absent), which the caller has locked, and recovers it: whatever is reported afterwards
-    /// is on disk. The [`LogWriter`] must be run, by a thread or a task, for anything to complete.
+    /// Opens the log in `dir` (created if absent), which the caller has locked, and recovers it: whatever is reported
+    /// afterwards is on disk. The [`LogWriter`] must be run, by a thread or a task, for anything to complete.
     pub fn open<D: Disk>(disk: D, dir: &Path, options: LogOptions) -> Result<(Self, LogWriter<D>), OpenError> {
         options.validate()?;
         let inner = Arc::new(Inner {
@@ -191,8 +191,8 @@ impl SharedLog {
         self.inner().lock().shortage = shortage;
     }
 
-    /// Writes whatever still lives in the finished segments up to this one anew, and lets go of them, since one of them cannot be
-    /// read any more: what lives is in memory. Done when none of them is called `.log` any more.
+    /// Writes whatever still lives in the finished segments up to this one anew, and lets go of them, since one of them
+    /// cannot be read any more: what lives is in memory. Done when none of them is called `.log` any more.
     pub fn supersede(&self, segment: u64) {
         let inner = self.inner();
         let mut state = inner.lock();

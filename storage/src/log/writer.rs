@@ -496,7 +496,8 @@ impl<D: Disk> LogWriter<D> {
         }
     }
 
-    /// Ends a clean run with an empty batch, which proves that everything before it was on disk: damage there is rot from now on.
+    /// Ends a clean run with an empty batch, which proves that everything before it was on disk: damage there is rot
+    /// from now on.
     pub(super) fn seal(&mut self) {
         let is_over = {
             let state = self.shared.lock();
@@ -547,7 +548,8 @@ fn new_segment<D: Disk>(
     new_segment_after(disk, dir, options, spare, place, Place::default(), marks, needed_bytes)
 }
 
-/// Makes the segment at `place` out of the spare. Its header is on disk before its name is, so a name stands for a header.
+/// Makes the segment at `place` out of the spare. Its header is on disk before its name is, so a name stands for a
+/// header.
 #[expect(clippy::too_many_arguments, reason = "the parts of a writer, half of which does not exist at the first call")]
 fn new_segment_after<D: Disk>(
     disk: &D,

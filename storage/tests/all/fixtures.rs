@@ -1,7 +1,7 @@
 //! Files of every format version that was ever written, as this build reads them.
 //!
-//! `MARCHLAND_WRITE_FIXTURES=1 cargo test -p marchland-storage --test all fixtures` writes those of the present version;
-//! older ones are never written again.
+//! `MARCHLAND_WRITE_FIXTURES=1 cargo test -p marchland-storage --test all fixtures` writes those of the present
+//! version; older ones are never written again.
 
 use std::path::{Path, PathBuf};
 

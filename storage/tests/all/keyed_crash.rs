@@ -1,4 +1,5 @@
-//! The keyed stores when they are interrupted: the simulated one by power cuts anywhere, the real one by damage to its files.
+//! The keyed stores when they are interrupted: the simulated one by power cuts anywhere, the real one by damage to its
+//! files.
 
 use std::collections::BTreeMap;
 use std::path::Path;

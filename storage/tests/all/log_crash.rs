@@ -1,6 +1,7 @@
 //! The raft log under power cuts: random operations, a cut at any change of the disk, and what must be true afterwards.
 //!
-//! - The log that is recovered is the one after some prefix of what was submitted, no shorter than what was acknowledged.
+//! - The log that is recovered is the one after some prefix of what was submitted, no shorter than what was
+//!   acknowledged.
 //! - What recovery reports is on disk: a power cut right afterwards changes nothing.
 
 use std::collections::BTreeMap;

@@ -1,6 +1,8 @@
-//! A process that writes to the real log and the real keyed store until it is killed, and what must be there afterwards.
+//! A process that writes to the real log and the real keyed store until it is killed, and what must be there
+//! afterwards.
 //!
-//! The process is this test binary, started again with [`FOLDER`] set. It prints a line for everything that it was told is durable.
+//! The process is this test binary, started again with [`FOLDER`] set. It prints a line for everything that it was told
+//! is durable.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read};

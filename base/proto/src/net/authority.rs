@@ -79,7 +79,8 @@ pub struct Lifetime {
     pub not_after: Duration,
 }
 
-/// Signs a certificate for `identity` that does not end; returns certificate and key in PEM. The cluster is the identity's.
+/// Signs a certificate for `identity` that does not end; returns certificate and key in PEM. The cluster is the
+/// identity's.
 pub fn make_node_certificate(
     authority: &Authority,
     identity: &PeerIdentity,
@@ -144,8 +145,8 @@ fn make_certificate(
     Ok((certificate.pem(), key.serialize_pem()))
 }
 
-/// Signs a certificate for a server that players reach under `names`, which may be addresses; returns certificate and key in
-/// PEM. It proves nothing within the cluster.
+/// Signs a certificate for a server that players reach under `names`, which may be addresses; returns certificate and
+/// key in PEM. It proves nothing within the cluster.
 pub fn make_server_certificate(
     authority: &Authority,
     cluster: &str,

@@ -59,8 +59,8 @@ impl FromStr for Serial {
     }
 }
 
-/// Whether a text can be the name of an operator: 1 to 64 letters, digits and `.`, `_`, `@`, `-`. So it cannot be taken for anything else
-/// where it is written, in a log above all.
+/// Whether a text can be the name of an operator: 1 to 64 letters, digits and `.`, `_`, `@`, `-`. So it cannot be taken
+/// for anything else where it is written, in a log above all.
 #[must_use]
 pub fn is_operator_name(text: &str) -> bool {
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '@' | '-');

@@ -93,9 +93,9 @@ pub trait Listener: Send + Sync + 'static {
 
 /// Socket options that matter here. A network without them does nothing.
 pub trait Tune {
-    /// For a player's connection: no delay, at most 4 kB unsent, a small send buffer. A frame is made only when the socket
-    /// takes one, so a slow client gets fewer and newer ones. One that reads nothing for long, as a game that loads a
-    /// scene, stays: the edge notices by itself who is gone.
+    /// For a player's connection: no delay, at most 4 kB unsent, a small send buffer. A frame is made only when the
+    /// socket takes one, so a slow client gets fewer and newer ones. One that reads nothing for long, as a game that
+    /// loads a scene, stays: the edge notices by itself who is gone.
     fn tune_for_player(&self) -> io::Result<()>;
 
     /// For a player's connection that ends: what the peer has not taken after ten seconds is thrown away.
@@ -160,7 +160,8 @@ impl Tune for tokio::net::TcpStream {
     fn tune_for_player(&self) -> io::Result<()> {
         let socket = socket2::SockRef::from(self);
         socket.set_tcp_nodelay(true)?;
-        // The kernel doubles it. What is unsent is bounded by the low-water mark; this bounds what is sent and unacknowledged.
+        // The kernel doubles it. What is unsent is bounded by the low-water mark; this bounds what is sent and
+        // unacknowledged.
         socket.set_send_buffer_size(16 * 1024)?;
         os::limit_unsent(os::descriptor(self), 4 * 1024)
     }

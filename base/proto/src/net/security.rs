@@ -46,8 +46,8 @@ pub enum SecurityError {
     /// The handshake failed: no certificate, one of another authority, or no TLS at all.
     #[error("handshake: {0}")]
     Handshake(String),
-    /// The peer closed the connection before it said who it is: a load balancer that looks whether the port is open, or a process that
-    /// ended.
+    /// The peer closed the connection before it said who it is: a load balancer that looks whether the port is open, or
+    /// a process that ended.
     #[error("peer disconnected before identifying itself")]
     Gone,
     /// The peer belongs to another cluster.
@@ -135,7 +135,8 @@ pub struct TlsFiles {
     pub denied: Option<PathBuf>,
 }
 
-/// How cluster streams are secured. Cheap to clone; clones share the certificates, and [`ClusterSecurity::reload`] replaces them for all.
+/// How cluster streams are secured. Cheap to clone; clones share the certificates, and [`ClusterSecurity::reload`]
+/// replaces them for all.
 #[derive(Clone)]
 pub struct ClusterSecurity {
     identity: PeerIdentity,
@@ -182,7 +183,8 @@ impl ClusterSecurity {
         Self { gate: Some(gate), ..self.clone() }
     }
 
-    /// Uses what the files hold from here on. Connections that are open stay, unless their peer would be refused: those end.
+    /// Uses what the files hold from here on. Connections that are open stay, unless their peer would be refused: those
+    /// end.
     ///
     /// # Errors
     /// The files cannot be used, or are another node's. Then everything is as it was.
@@ -372,7 +374,8 @@ fn credentials(
         .with_client_cert_verifier(trust.verifier()?)
         .with_single_cert(chain, key)
         .map_err(|e| bad("key", &e))?;
-    // A session that is taken up again is not judged again: every connection makes a whole handshake. There are few of them.
+    // A session that is taken up again is not judged again: every connection makes a whole handshake. There are few of
+    // them.
     client.resumption = rustls::client::Resumption::disabled();
     server.session_storage = Arc::new(rustls::server::NoServerSessionStorage {});
     server.send_tls13_tickets = 0;

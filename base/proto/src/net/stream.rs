@@ -15,7 +15,8 @@ use super::{PeerCertificate, PeerIdentity, SecurityError};
 /// Resolves when the peer is not believed any more.
 pub(super) type Distrust = Pin<Box<dyn Future<Output = SecurityError> + Send>>;
 
-/// A stream whose other end has said, and unless simulated also proved, who it is. It fails as soon as that does not count any more.
+/// A stream whose other end has said, and unless simulated also proved, who it is. It fails as soon as that does not
+/// count any more.
 pub struct ClusterStream<S> {
     inner: Inner<S>,
     peer: PeerCertificate,

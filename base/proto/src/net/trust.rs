@@ -68,8 +68,8 @@ impl Trust {
         Ok(Known { certificate, chain: chain.iter().map(|c| c.clone().into_owned()).collect(), usage })
     }
 
-    /// Whether a peer that was admitted before would be admitted again. That its certificate has ended meanwhile is no matter: it was good
-    /// when the connection was made.
+    /// Whether a peer that was admitted before would be admitted again. That its certificate has ended meanwhile is no
+    /// matter: it was good when the connection was made.
     pub(super) fn readmit(&self, known: &Known) -> Result<(), SecurityError> {
         let certificate = self.not_denied(known.certificate.clone())?;
         let begins = |certificate: &CertificateDer<'_>| {
@@ -98,7 +98,8 @@ impl Trust {
     }
 }
 
-/// rustls' own judge of callers, who are also told when they are denied: an operator finds it in the log of the node that was refused.
+/// rustls' own judge of callers, who are also told when they are denied: an operator finds it in the log of the node
+/// that was refused.
 #[derive(Debug)]
 struct CallersVerifier {
     signed: Arc<dyn ClientCertVerifier>,

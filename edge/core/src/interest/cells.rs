@@ -71,8 +71,9 @@ impl Viewer {
         self.cells_at = None;
     }
 
-    /// Keeps the cells around a position subscribed: those within the radius and the hysteresis, and those held already until
-    /// they are one hysteresis (at least 5 m) farther. Does nothing while the position has not moved by a few metres.
+    /// Keeps the cells around a position subscribed: those within the radius and the hysteresis, and those held already
+    /// until they are one hysteresis (at least 5 m) farther. Does nothing while the position has not moved by a few
+    /// metres.
     pub fn hold_cells(&mut self, views: &mut Views, map: &RegionMap, config: &InterestConfig, x_m: f32, z_m: f32) {
         let slack = (config.hysteresis_m * 0.5).clamp(1.0, 5.0);
         if let Some(([x, z], version)) = self.cells_at

@@ -15,8 +15,8 @@ use crate::views::Views;
 
 /// Ticks of the client's own region for which an entity that left one region stays in view as it was: two seconds.
 const LIMBO_TICKS: u32 = 40;
-/// The same for one that is gone since its region has another owner: it may have been handed over in a tick that nobody heard of. More than
-/// a way takes; who does not exist any more is shown no longer than that.
+/// The same for one that is gone since its region has another owner: it may have been handed over in a tick that nobody
+/// heard of. More than a way takes; who does not exist any more is shown no longer than that.
 const UNSAID_TICKS: u32 = 10;
 
 /// An alias in view whose entity left a region, and that no other one shows yet.
@@ -44,8 +44,8 @@ impl Viewer {
         best.map(|(_, i, slot)| (i, slot))
     }
 
-    /// Whether what a part shows of an entity is out of date: another region shows it, or it was on its way from one to the next, under a
-    /// higher move number.
+    /// Whether what a part shows of an entity is out of date: another region shows it, or it was on its way from one to
+    /// the next, under a higher move number.
     pub(super) fn is_elsewhere(&self, views: &Views, entity: u64, part: usize, slot: u32) -> bool {
         let move_number = views[self.parts[part].view].facts[slot as usize].move_number;
         self.parts.iter().enumerate().any(|(i, other)| {
@@ -154,7 +154,8 @@ impl Viewer {
         self.limbo = limbo;
     }
 
-    /// Whether somebody who is gone may be on the way to another region without a word, since their own has another owner.
+    /// Whether somebody who is gone may be on the way to another region without a word, since their own has another
+    /// owner.
     fn is_unsaid(&self, views: &Views, seen: Seen) -> bool {
         let part = &self.parts[usize::from(seen.part)];
         self.parts.len() > 1 && part.sent.is_some_and(|sent| views[part.view].dropped_after(sent))

@@ -21,7 +21,8 @@ fn cells_around_a_walker_are_held_with_hysteresis_and_given_back() {
     let (mut views, mut viewer, own) = alone();
     viewer.hold_cells(&mut views, &map, &config, 12.5, 12.5);
     let first: Vec<_> = views[own].subscribed().collect();
-    // 53 m and a little around the middle of a cell: nothing of the corners of the 5 by 5 square is missing that is near enough.
+    // 53 m and a little around the middle of a cell: nothing of the corners of the 5 by 5 square is missing that is
+    // near enough.
     assert!(first.len() >= 21 && first.len() <= 25, "{}", first.len());
     views[own].take_changes();
     // To and fro over a cell's edge: nothing is subscribed to twice.

@@ -79,7 +79,8 @@ impl Playing {
         }
     }
 
-    /// Gives the region what may go on since the last call; `acks` says that it has to hear from the client in any case.
+    /// Gives the region what may go on since the last call; `acks` says that it has to hear from the client in any
+    /// case.
     pub(super) fn give_next(&mut self, now: Duration, actions: &mut TokenBucket, acks: bool, out: &mut Vec<Effect>) {
         if self.unacked.released == 0 {
             self.given_at = now;
@@ -147,8 +148,8 @@ impl Session {
     }
 }
 
-/// As it goes on. One that is refused goes on empty, with its number, so that numbers have no gaps and a client that comes
-/// back is not asked for it again.
+/// As it goes on. One that is refused goes on empty, with its number, so that numbers have no gaps and a client that
+/// comes back is not asked for it again.
 fn stored(input: Input) -> (StoredInput, Option<String>) {
     let Input { seq, client_tick, duration_ms, what } = input;
     let empty = StoredInput { seq, client_tick, duration_ms: 0, what: None };

@@ -33,8 +33,8 @@ pub enum Effect {
         /// As the region is to log it.
         order: AttachOrder,
     },
-    /// The character is on its way to another region: what that says of the session is wanted from now on, and what the one before
-    /// says no more. Nothing is asked of either.
+    /// The character is on its way to another region: what that says of the session is wanted from now on, and what the
+    /// one before says no more. Nothing is asked of either.
     Watch {
         /// The region's group.
         group: GroupId,

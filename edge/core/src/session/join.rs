@@ -19,8 +19,8 @@ use super::{
 use crate::replies::Replies;
 use crate::secret_hash;
 
-/// How soon an attach goes again to a region that has not heard from the directory yet, though it has waited for it: in time for its next
-/// tick.
+/// How soon an attach goes again to a region that has not heard from the directory yet, though it has waited for it: in
+/// time for its next tick.
 const NOT_ADMITTED_PAUSE: Duration = Duration::from_millis(10);
 /// How soon an attach goes again that nobody answered.
 const ATTACH_AGAIN: Duration = Duration::from_secs(1);
@@ -97,7 +97,8 @@ pub(super) struct Who {
 pub(super) enum Stage {
     /// The directory was asked to admit the character.
     SigningIn,
-    /// The directory was asked where the character is, or is to be asked at `ask_at`. `known`: where it was expected before.
+    /// The directory was asked where the character is, or is to be asked at `ask_at`. `known`: where it was expected
+    /// before.
     Locating { who: Who, ask_at: Option<Duration>, known: Option<Located> },
     /// The region was asked.
     Attaching { who: Who, at: Located, again_at: Duration },

@@ -137,8 +137,8 @@ impl Session {
         }
     }
 
-    /// Another process owns a region now, or the way to it was made anew: it is told everything that the old one may not
-    /// have committed.
+    /// Another process owns a region now, or the way to it was made anew: it is told everything that the old one may
+    /// not have committed.
     pub fn handle_owner_changed(&mut self, now: Duration, group: GroupId, out: &mut Vec<Effect>) {
         if self.group() != Some(group) {
             return;

@@ -669,7 +669,8 @@ fn event() -> impl Strategy<Value = Event> {
 }
 
 proptest! {
-    /// No order of events panics; nothing follows the end; what goes to the region is in order, and starts after what it has.
+    /// No order of events panics; nothing follows the end; what goes to the region is in order, and starts after what
+    /// it has.
     #[test]
     fn whatever_happens_inputs_are_in_order_and_the_end_is_the_end(events in proptest::collection::vec(event(), 1..60)) {
         let mut driven = Driven::fresh();

@@ -67,8 +67,8 @@ fn parts_of_cells_that_are_not_known_in_full_or_not_wanted_are_ignored() {
     view.check();
 }
 
-/// A new owner says that it is one before it has heard what this edge wants. So did the tick of its announcement, with everybody where
-/// they were in the tick before.
+/// A new owner says that it is one before it has heard what this edge wants. So did the tick of its announcement, with
+/// everybody where they were in the tick before.
 #[test]
 fn a_tick_is_shown_when_its_owner_has_said_what_is_there() {
     let mut view = view();

@@ -1,8 +1,9 @@
-//! A small world for testing an edge alone: nodes that speak gRPC, one or two regions that any of them may own, a directory.
+//! A small world for testing an edge alone: nodes that speak gRPC, one or two regions that any of them may own, a
+//! directory.
 //!
-//! Every tick is remembered ([`World::truth`]), so that what a client was shown can be compared with what was committed. A
-//! region obeys the rules that a real one has: attach numbers only grow, inputs apply at last + 1, replies are kept; who goes
-//! beyond its ground is handed over, with its session, and for a while it is known where to.
+//! Every tick is remembered ([`World::truth`]), so that what a client was shown can be compared with what was
+//! committed. A region obeys the rules that a real one has: attach numbers only grow, inputs apply at last + 1, replies
+//! are kept; who goes beyond its ground is handed over, with its session, and for a while it is known where to.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -200,7 +201,8 @@ impl World {
         Self::with(walkers, &[[f32::NEG_INFINITY, f32::INFINITY]]).await
     }
 
-    /// Two regions, with the border in the middle. The western one, where everybody begins, is node 1's, the other one node 3's.
+    /// Two regions, with the border in the middle. The western one, where everybody begins, is node 1's, the other one
+    /// node 3's.
     pub async fn start_two(walkers: usize) -> Self {
         Self::with(walkers, &[[-500.0, 0.0], [0.0, 500.0]]).await
     }
@@ -293,7 +295,8 @@ impl World {
         self.regions.iter().all(|region| !region.lock().unwrap().sessions.contains_key(&character))
     }
 
-    /// Whoever goes to another region stays on the way until this is taken back: a test that looks from frame to frame may look late.
+    /// Whoever goes to another region stays on the way until this is taken back: a test that looks from frame to frame
+    /// may look late.
     pub fn keep_on_the_way(&self, keep: bool) {
         self.regions.iter().for_each(|region| region.lock().unwrap().keeps_out = keep);
     }

@@ -31,7 +31,8 @@ impl Component for Vein {
 /// An animal: where it belongs, and what it does.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Animal {
-    /// The middle of its ground (east, south), in metres. It is never farther from there than [`LEASH_M`](crate::LEASH_M) along either axis.
+    /// The middle of its ground (east, south), in metres. It is never farther from there than
+    /// [`LEASH_M`](crate::LEASH_M) along either axis.
     pub home: [f32; 2],
     /// Metres a second (east, south); nothing while it grazes.
     pub velocity: [f32; 2],

@@ -1,8 +1,8 @@
 //! Later editions of the demo's rules: what a migration looks like. `marchland bench upgrade` and the simulator take
 //! worlds from one to the next.
 //!
-//! From edition 2 on every character has a passport, and each edition stamps it. Each stores it in another number of bytes
-//! than the one before, and edition 2 cannot read what later ones write.
+//! From edition 2 on every character has a passport, and each edition stamps it. Each stores it in another number of
+//! bytes than the one before, and edition 2 cannot read what later ones write.
 
 use marchland_region_core::{CodecError, Component, Context, EntityId, Reader, Registry, RulesId, World, Writer};
 

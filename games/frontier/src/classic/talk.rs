@@ -1,7 +1,8 @@
 //! What a saying may consist of.
 //!
-//! Text of others stands beside names, buttons and the sayings of third persons. So it may not hold characters that reorder what stands
-//! around them, end a line, or hide text from the eyes. Joiners are none of these: Persian, Hindi and many emoji are written with them.
+//! Text of others stands beside names, buttons and the sayings of third persons. So it may not hold characters that
+//! reorder what stands around them, end a line, or hide text from the eyes. Joiners are none of these: Persian, Hindi
+//! and many emoji are written with them.
 
 /// The first character of a text that harms those who see it.
 pub(crate) fn harmful(text: &str) -> Option<char> {
@@ -27,7 +28,8 @@ fn is_tag(c: char) -> bool {
     matches!(c, '\u{E0020}'..='\u{E007F}')
 }
 
-/// The direction characters of Unicode's bidirectional algorithm (UAX #9, section 2), and what has no width and joins nothing.
+/// The direction characters of Unicode's bidirectional algorithm (UAX #9, section 2), and what has no width and joins
+/// nothing.
 fn is_harmful(c: char) -> bool {
     c.is_control()
         || matches!(c,

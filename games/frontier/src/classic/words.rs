@@ -1,4 +1,5 @@
-//! What players asked for and were answered, in words: for tools that show people what happened. Nothing of it is a rule.
+//! What players asked for and were answered, in words: for tools that show people what happened. Nothing of it is a
+//! rule.
 
 use marchland_region_core::{Action, Code};
 use prost::Message;

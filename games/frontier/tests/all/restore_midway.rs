@@ -1,5 +1,5 @@
-//! The test that every game must pass: whatever players do, a replica that restarts from a checkpoint goes on exactly as one
-//! that never stopped. Copy it into your game and let `act` do what your players can do.
+//! The test that every game must pass: whatever players do, a replica that restarts from a checkpoint goes on exactly
+//! as one that never stopped. Copy it into your game and let `act` do what your players can do.
 
 use std::collections::BTreeSet;
 

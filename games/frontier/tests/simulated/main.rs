@@ -1,8 +1,9 @@
-//! The demo world on a whole cluster under seeds: nodes lose power, networks split, disks fill, and after every tick, on every
-//! replica, what must hold of the world does.
+//! The demo world on a whole cluster under seeds: nodes lose power, networks split, disks fill, and after every tick,
+//! on every replica, what must hold of the world does.
 //!
-//! Copy it into your game: `players.rs` is what its players do, `invariants.rs` what must always hold, `careless.rs` the same game with
-//! mistakes in its rules, which shows that the invariants are looked at. The page `docs/simulate-your-game.md` explains it.
+//! Copy it into your game: `players.rs` is what its players do, `invariants.rs` what must always hold, `careless.rs`
+//! the same game with mistakes in its rules, which shows that the invariants are looked at. The page
+//! `docs/simulate-your-game.md` explains it.
 
 mod careless;
 mod invariants;

@@ -122,7 +122,8 @@ impl<'a, G: Game> Context<'a, G> {
         self.lend_on(self.ground)
     }
 
-    /// The same world in the hands of another game, on its own ground: for a game that wraps another and changes some of its rules.
+    /// The same world in the hands of another game, on its own ground: for a game that wraps another and changes some
+    /// of its rules.
     pub fn lend_on<H: Game>(&mut self, ground: &'a H::Ground) -> Context<'_, H> {
         Context { world: self.world, outputs: self.outputs, ground }
     }
@@ -139,8 +140,8 @@ impl<'a, G: Game> Context<'a, G> {
         self.world.spawn(spawn, None, MoveNumber(0))
     }
 
-    /// Takes an entity out of the world, with what it holds: those items cease to be. Characters stay; false for them and
-    /// for what is not there.
+    /// Takes an entity out of the world, with what it holds: those items cease to be. Characters stay; false for them
+    /// and for what is not there.
     pub fn despawn(&mut self, entity: EntityId) -> bool {
         match self.world.own(entity) {
             Some(view) if view.identity.character.is_none() => {
@@ -171,8 +172,8 @@ impl<'a, G: Game> Context<'a, G> {
         self.world.put_identity(slot, Some(identity))
     }
 
-    /// Puts an entity elsewhere at once: nobody is to smooth the way there. False when it is not there or the place is no
-    /// number.
+    /// Puts an entity elsewhere at once: nobody is to smooth the way there. False when it is not there or the place is
+    /// no number.
     pub fn teleport(&mut self, entity: EntityId, position: [f32; 3]) -> bool {
         self.change_body(entity, |body| {
             body.position = position;
@@ -213,7 +214,8 @@ impl<'a, G: Game> Context<'a, G> {
         self.outputs.retry_in.is_some()
     }
 
-    /// Moves an entity over the ground by (east, south) metres within this tick: it stops at walls and slides along them.
+    /// Moves an entity over the ground by (east, south) metres within this tick: it stops at walls and slides along
+    /// them.
     pub fn walk(&mut self, entity: EntityId, by: [f32; 2]) -> bool {
         self.step(entity, by, |from, to| {
             let seconds = marchland_types::limits::TICK_MS as f32 / 1000.0;
@@ -221,8 +223,9 @@ impl<'a, G: Game> Context<'a, G> {
         })
     }
 
-    /// The same for what stays where it belongs, such as a grazing animal. It has no velocity: near a border it is no reason for the
-    /// region beyond to be awake, so that two regions in which nobody is do not keep each other awake by what moves in them.
+    /// The same for what stays where it belongs, such as a grazing animal. It has no velocity: near a border it is no
+    /// reason for the region beyond to be awake, so that two regions in which nobody is do not keep each other awake by
+    /// what moves in them.
     pub fn amble(&mut self, entity: EntityId, by: [f32; 2]) -> bool {
         self.step(entity, by, |_, _| [0.0; 3])
     }
@@ -323,8 +326,8 @@ impl<'a, G: Game> Context<'a, G> {
 
     // ---- time ------------------------------------------------------------------------------------------------------
 
-    /// Starts a timer that runs down after `delay_ms`, in a later tick. `None` when there are too many, or its entity is not
-    /// there, or it has none and the region is spare.
+    /// Starts a timer that runs down after `delay_ms`, in a later tick. `None` when there are too many, or its entity
+    /// is not there, or it has none and the region is spare.
     pub fn after(&mut self, delay_ms: u64, timer: Timer) -> Option<TimerId> {
         let known = timer.entity.map_or_else(|| !self.world.is_spare(), |entity| self.world.slot_of(entity).is_some());
         if !known || self.world.state.timers.len() >= TIMERS_MAX {
@@ -415,8 +418,8 @@ impl<'a, G: Game> Context<'a, G> {
         }
     }
 
-    /// Sends a message to an entity of a neighbour, whose ghost is seen here. It arrives once; if the entity has gone on meanwhile, it
-    /// follows a character, and comes back to [`Game::returned`] otherwise.
+    /// Sends a message to an entity of a neighbour, whose ghost is seen here. It arrives once; if the entity has gone
+    /// on meanwhile, it follows a character, and comes back to [`Game::returned`] otherwise.
     pub fn send(&mut self, to: EntityId, code: u32, body: impl Into<Bytes>) -> Result<(), PostError> {
         let Some(group) = self.world.ghost_of(to) else { return Err(PostError::NoGhost(to)) };
         let character = self.world.character_of(to).map_or(0, |character| character.0);

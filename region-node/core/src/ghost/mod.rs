@@ -77,7 +77,8 @@ pub(crate) fn pack(mut entities: &[EntityView<'_>], components: &Registry) -> By
     out.into_vec().into()
 }
 
-/// Whether an entity near a border is a reason for the region beyond it to be awake: things that only stand there are none.
+/// Whether an entity near a border is a reason for the region beyond it to be awake: things that only stand there are
+/// none.
 pub(crate) fn is_lively(character: Option<CharacterId>, body: &Body) -> bool {
     character.is_some() || body.velocity != [0.0; 3]
 }

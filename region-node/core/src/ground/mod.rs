@@ -17,8 +17,8 @@ pub const WALKER_RADIUS_M: f32 = 0.3;
 
 /// Where one may walk. Implementations use `+ − × ÷` and comparisons alone: every replica must get the same bits.
 pub trait Ground: Send + Sync + 'static {
-    /// Where a walker at `from` (east, south) comes that wants to move by `by`, both in metres: it stops at walls and slides
-    /// along them. What does not stand in a wall never comes to stand in one.
+    /// Where a walker at `from` (east, south) comes that wants to move by `by`, both in metres: it stops at walls and
+    /// slides along them. What does not stand in a wall never comes to stand in one.
     fn walk(&self, from: [f32; 2], by: [f32; 2]) -> [f32; 2];
 
     /// Whether a walker may stand there.
@@ -32,9 +32,9 @@ pub trait Ground: Send + Sync + 'static {
     /// How far one sees from `from` towards `to`, as a share of the way, 0 to 1; 1 when nothing is between.
     fn sight(&self, from: [f32; 2], to: [f32; 2]) -> f32;
 
-    /// Where to walk next, straight on, for whoever is at `from` and wants to get to `to` around what is solid. `None` when there is no way
-    /// that stays within `within_m` of `from`, to the east and to the south. Costs time in proportion to that area: for some hundred
-    /// monsters, not for herds.
+    /// Where to walk next, straight on, for whoever is at `from` and wants to get to `to` around what is solid. `None`
+    /// when there is no way that stays within `within_m` of `from`, to the east and to the south. Costs time in
+    /// proportion to that area: for some hundred monsters, not for herds.
     fn way(&self, _from: [f32; 2], to: [f32; 2], _within_m: f32) -> Option<[f32; 2]> {
         Some(to)
     }

@@ -49,8 +49,8 @@ impl TileGround {
         })
     }
 
-    /// The same grid `columns` times to the east and `rows` times to the south, without a copy of its tiles. Where two copies meet, their
-    /// outermost tiles are free. `None` when that is none or longer than 16,384 m a side.
+    /// The same grid `columns` times to the east and `rows` times to the south, without a copy of its tiles. Where two
+    /// copies meet, their outermost tiles are free. `None` when that is none or longer than 16,384 m a side.
     #[must_use]
     pub fn repeated(&self, columns: u32, rows: u32) -> Option<Self> {
         let side_m = |tiles: u32, copies: u32| f64::from(tiles) * f64::from(copies) * f64::from(self.tile_m);
@@ -128,7 +128,8 @@ impl TileGround {
 
     #[inline]
     fn tile(&self, metres: f32) -> i32 {
-        // A cast saturates and truncates; subtracting one below zero makes it the floor, cheaper than `floor` without SSE4.1.
+        // A cast saturates and truncates; subtracting one below zero makes it the floor, cheaper than `floor` without
+        // SSE4.1.
         let tile = metres / self.tile_m;
         let truncated = tile as i32;
         if tile < truncated as f32 { truncated - 1 } else { truncated }

@@ -62,7 +62,8 @@ impl<G: Game> Region<G> {
             return Err(Code::BadResume);
         }
         let attach = AttachNumber(order.attach);
-        // The same connection asks again, perhaps after it was taken for gone because its edge was not heard of for a while.
+        // The same connection asks again, perhaps after it was taken for gone because its edge was not heard of for a
+        // while.
         let repeated = attach == session.attach;
         // Planted: an attach that was overtaken by a later one counts.
         if attach <= session.attach && !repeated && !planted!("delayed-attach") {
@@ -79,7 +80,8 @@ impl<G: Game> Region<G> {
         Ok(slot)
     }
 
-    /// Whether an attach would be refused now because the message that brings its session has not come: the next tick may have it.
+    /// Whether an attach would be refused now because the message that brings its session has not come: the next tick
+    /// may have it.
     #[must_use]
     pub fn awaits_admission(&self, order: &AttachOrder) -> bool {
         let (character, epoch) = (CharacterId(order.character), SessionEpoch(order.epoch));
@@ -237,7 +239,8 @@ fn end_of(session: &Session, code: Code) -> SessionEnd {
     }
 }
 
-/// What an attach is answered for a character that has gone: where it is, if its session goes on there. In a vault nobody has one.
+/// What an attach is answered for a character that has gone: where it is, if its session goes on there. In a vault
+/// nobody has one.
 fn stub_code(stub: &Stub, epoch: SessionEpoch) -> Code {
     match stub.region {
         // A newer sign-in is on its way.

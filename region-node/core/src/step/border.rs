@@ -148,7 +148,8 @@ impl<G: Game> Region<G> {
         self.world.state.map.iter().filter(|n| n.region != own).find(holds).copied()
     }
 
-    /// The neighbour that is nearest to a place which no known region has, if it is nearer than this one: it knows the way on.
+    /// The neighbour that is nearest to a place which no known region has, if it is nearer than this one: it knows the
+    /// way on.
     fn way_to(&self, [x, _, z]: [f32; 3]) -> Option<Neighbour> {
         let away = |n: &Neighbour| {
             let by = |low: f32, high: f32, at: f32| (low - at).exact_max(at - high).exact_max(0.0);
@@ -161,8 +162,8 @@ impl<G: Game> Region<G> {
         here.is_none_or(|here| away(nearest) < away(here)).then_some(*nearest)
     }
 
-    /// Whoever went farther out than this region may have it, and can go nowhere, comes back to where its authority ends. Whom a border left
-    /// behind farther out stays there, and goes no farther.
+    /// Whoever went farther out than this region may have it, and can go nowhere, comes back to where its authority
+    /// ends. Whom a border left behind farther out stays there, and goes no farther.
     fn hold_back(&mut self, slot: u32) {
         let Some(mut body) = self.world.state.bodies.get(slot).copied() else { return };
         let [x, height, z] = body.position;

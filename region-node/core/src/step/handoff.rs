@@ -29,8 +29,8 @@ pub const ATTACHED_MAX: usize = 8;
 const RETRY_EVERY_TICKS: u64 = 20;
 
 impl<G: Game> Region<G> {
-    /// Sends an entity, with what is attached to it, to a neighbour. False when it stays: its message is too large, or the game wants
-    /// it no more.
+    /// Sends an entity, with what is attached to it, to a neighbour. False when it stays: its message is too large, or
+    /// the game wants it no more.
     pub(crate) fn hand_off(&mut self, slot: u32, to: &Neighbour, effects: &mut Effects<G>) -> bool {
         self.hand_off_at(slot, to, None, effects)
     }
@@ -149,7 +149,8 @@ impl<G: Game> Region<G> {
         self.world.state.set_aside.len() < SET_ASIDE_MAX
     }
 
-    /// An entity comes from another region. One that there is no room for goes back; one that came back already is kept until there is.
+    /// An entity comes from another region. One that there is no room for goes back; one that came back already is kept
+    /// until there is.
     pub(crate) fn take_handoff(&mut self, from: GroupId, handoff: &EntityHandoff, effects: &mut Effects<G>) {
         for entity in self.take_handoff_quietly(from, handoff, effects) {
             self.welcome_traveller(entity, from, effects);

@@ -19,7 +19,8 @@ use crate::region::Region;
 const FORWARDS_MAX: u32 = 8;
 
 impl<G: Game> Region<G> {
-    /// Counts a message as taken if it is the next of its channel; tells whether anything may be done about its content.
+    /// Counts a message as taken if it is the next of its channel; tells whether anything may be done about its
+    /// content.
     pub(crate) fn receive(&mut self, message: &ChannelMessage, effects: &mut Effects<G>) -> bool {
         let from = GroupId(message.from_group);
         let inbox = self.world.state.channels.inbox(from);
@@ -42,8 +43,8 @@ impl<G: Game> Region<G> {
         !inbox.finished
     }
 
-    /// Whether a message was sent by a map that is known here. One that was sent by a newer one is not taken, and comes again: it may be about
-    /// ground that this region does not know to be its own.
+    /// Whether a message was sent by a map that is known here. One that was sent by a newer one is not taken, and comes
+    /// again: it may be about ground that this region does not know to be its own.
     pub(crate) fn knows_map_of(&self, message: &ChannelMessage) -> bool {
         let tells_map = matches!(message.body, Some(Body::MapChange(_)));
         tells_map || self.world.is_pooled() || MapEpoch(message.map_epoch) <= self.world.state.core.map_epoch
@@ -97,7 +98,8 @@ impl<G: Game> Region<G> {
         self.world.state.core.counters.messages_refused += 1;
     }
 
-    /// A receiver has taken messages. A cut that it knows is taken here before they are forgotten: else neither view of it had them.
+    /// A receiver has taken messages. A cut that it knows is taken here before they are forgotten: else neither view of
+    /// it had them.
     pub(crate) fn take_ack(&mut self, ack: &ChannelAck, effects: &mut Effects<G>) {
         self.take_cut(CutNumber(ack.cut), effects);
         let trimmed = self.world.state.channels.acknowledge(GroupId(ack.from_group), ack.seq);

@@ -151,7 +151,8 @@ impl<G: Game> Region<G> {
         self.keep_aside(&kept);
     }
 
-    /// Whether a character that the directory sends for is elsewhere by now: it left, or it never came with that number.
+    /// Whether a character that the directory sends for is elsewhere by now: it left, or it never came with that
+    /// number.
     pub(super) fn has_gone(&self, character: CharacterId, move_number: MoveNumber) -> bool {
         let left = self.world.state.borders.stubs.get(character).is_some();
         left || (move_number > FIRST_MOVE && self.world.state.dormants.get(character).is_none())
@@ -236,7 +237,8 @@ impl<G: Game> Region<G> {
             }
             let (slot, entity) = ctx.world.put_record(&record).ok_or(())?;
             let view = ctx.world.at_slot(slot).ok_or(())?;
-            // If borders have moved since, or it comes from elsewhere, it may stand on another region's ground, and goes there from here.
+            // If borders have moved since, or it comes from elsewhere, it may stand on another region's ground, and
+            // goes there from here.
             let body = *view.body;
             let position = game.way_out(ctx, body.position);
             let body = Body { position, velocity: [0.0; 3], discontinuity: body.discontinuity.wrapping_add(1), ..body };

@@ -22,8 +22,8 @@ use crate::game::Game;
 use crate::region::Region;
 use crate::session::Presence;
 
-/// Most that region time grows in one tick beside a leap, in milliseconds. Entries of earlier versions had the owner's clock in them, which
-/// region time followed at up to twenty times the speed.
+/// Most that region time grows in one tick beside a leap, in milliseconds. Entries of earlier versions had the owner's
+/// clock in them, which region time followed at up to twenty times the speed.
 const NOW_STEP_MAX_MS: u64 = 1000;
 
 impl<G: Game> Region<G> {
@@ -53,8 +53,8 @@ impl<G: Game> Region<G> {
         }
     }
 
-    /// Region time grows towards what the entry says, by at least `least_ms`, and by no more than a second unless the region slept or has
-    /// just begun.
+    /// Region time grows towards what the entry says, by at least `least_ms`, and by no more than a second unless the
+    /// region slept or has just begun.
     pub(crate) fn advance_clock(&mut self, proposed_ms: u64, least_ms: u64) {
         let core = &mut self.world.state.core;
         let free = core.tick == Tick(0) || core.asleep_until_ms.is_some();
@@ -64,8 +64,9 @@ impl<G: Game> Region<G> {
         self.world.passed_ms = step_ms.min(NOW_STEP_MAX_MS);
     }
 
-    /// Region time leaps towards what the entry says, and whatever is a moment in it is as far away as it was. An owner that does not know
-    /// what became of a tick proposes the same leap again, and both may be committed: the second finds less to leap over.
+    /// Region time leaps towards what the entry says, and whatever is a moment in it is as far away as it was. An owner
+    /// that does not know what became of a tick proposes the same leap again, and both may be committed: the second
+    /// finds less to leap over.
     pub(crate) fn leap(&mut self, leap_ms: u64, proposed_ms: u64) {
         // The tick itself takes some time, too.
         let leap_ms = leap_ms.min(proposed_ms.saturating_sub(self.world.state.core.now_ms).saturating_sub(1));

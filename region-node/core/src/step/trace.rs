@@ -9,7 +9,8 @@ use crate::game::Game;
 use crate::region::Region;
 
 impl<G: Game> Region<G> {
-    /// Keeps from here on what handlers do, until it is taken by [`Region::take_deeds`]. Costs time and memory, and changes nothing else.
+    /// Keeps from here on what handlers do, until it is taken by [`Region::take_deeds`]. Costs time and memory, and
+    /// changes nothing else.
     pub fn trace(&mut self) {
         self.deeds.get_or_insert_default();
     }

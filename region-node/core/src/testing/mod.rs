@@ -72,8 +72,9 @@ pub enum Difference {
     },
 }
 
-/// Applies `log` (encoded entries, the genesis first; indexes count from 1) to two replicas, one of which is restored after
-/// each entry in `restore_after`. Checks equality after every entry, and all invariants at each restore and at the end.
+/// Applies `log` (encoded entries, the genesis first; indexes count from 1) to two replicas, one of which is restored
+/// after each entry in `restore_after`. Checks equality after every entry, and all invariants at each restore and at
+/// the end.
 pub fn restore_midway<G: Game>(
     game: impl Fn() -> G,
     log: &[Vec<u8>],

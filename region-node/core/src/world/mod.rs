@@ -207,8 +207,8 @@ impl World {
         self.state.core.now_ms
     }
 
-    /// Region time that passed with the tick that runs, in milliseconds: 50 as a rule, more when the machines are busy, and a second at
-    /// most, also after a night without players. What moves by itself moves by its speed times this.
+    /// Region time that passed with the tick that runs, in milliseconds: 50 as a rule, more when the machines are busy,
+    /// and a second at most, also after a night without players. What moves by itself moves by its speed times this.
     #[must_use]
     pub fn passed_ms(&self) -> u64 {
         self.passed_ms

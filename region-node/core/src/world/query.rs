@@ -186,8 +186,8 @@ impl World {
         best.map(|near| near.entity)
     }
 
-    /// The entities that a ray of `length_m` from `from` in `direction` (east, south) meets within `radius_m`, nearest first.
-    /// It ends at the first wall of `ground`, or placed wall.
+    /// The entities that a ray of `length_m` from `from` in `direction` (east, south) meets within `radius_m`, nearest
+    /// first. It ends at the first wall of `ground`, or placed wall.
     #[must_use]
     pub fn along_ray(
         &self,

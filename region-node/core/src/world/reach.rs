@@ -30,8 +30,8 @@ impl Reach {
         by(0, position[0]).exact_max(by(1, position[2]))
     }
 
-    /// How far out somebody may be who was at `from`: as far as authority reaches. Whoever is farther out already, because a border has
-    /// moved, need not come back, but goes no farther.
+    /// How far out somebody may be who was at `from`: as far as authority reaches. Whoever is farther out already,
+    /// because a border has moved, need not come back, but goes no farther.
     fn limit_m(self, from: [f32; 2]) -> f32 {
         let by = self.outside_by([from[0], 0.0, from[1]]);
         // What rounding adds at the limit itself must not let anybody creep out.
@@ -56,7 +56,8 @@ impl Reach {
         self.nearest([from[0], from[2]], [x, z]) == [x, z]
     }
 
-    /// Where a walker comes to stand who was at `from` and whom the ground lets go `to`: the end of authority is a wall.
+    /// Where a walker comes to stand who was at `from` and whom the ground lets go `to`: the end of authority is a
+    /// wall.
     pub(crate) fn walked(self, ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> [f32; 2] {
         let within = self.nearest(from, to);
         if within == to || ground.is_free(within) { within } else { from }

@@ -255,7 +255,8 @@ impl State {
 
     /// One hash of all parts.
     pub(crate) fn hash(&self, full: bool, scratch: &mut Writer) -> u64 {
-        // What is empty beyond the first parts counts for nothing, so a build that knows more components agrees with one that does not.
+        // What is empty beyond the first parts counts for nothing, so a build that knows more components agrees with
+        // one that does not.
         self.hashes(full, scratch)
             .into_iter()
             .enumerate()

@@ -348,7 +348,8 @@ impl World {
         Some(entity)
     }
 
-    /// Takes an entity with everything that belongs to it out of the world. Its items cease unless they were taken before.
+    /// Takes an entity with everything that belongs to it out of the world. Its items cease unless they were taken
+    /// before.
     pub(crate) fn despawn(&mut self, slot: u32) {
         let Some(identity) = self.state.identities.get(slot) else { return };
         let entity = identity.entity;

@@ -1,4 +1,5 @@
-//! What a traced region tells of its handlers: enough to know who holds which item, and without any influence on the state.
+//! What a traced region tells of its handlers: enough to know who holds which item, and without any influence on the
+//! state.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

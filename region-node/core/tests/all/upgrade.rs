@@ -1,4 +1,5 @@
-//! A world gets other rules: what they know more is filled in, nobody is left in a wall, and rules that cannot take it are found before.
+//! A world gets other rules: what they know more is filled in, nobody is left in a wall, and rules that cannot take it
+//! are found before.
 
 use std::sync::Arc;
 

@@ -15,8 +15,8 @@ use super::truth::{Rule, Shown, World, Wrong};
 /// Fastest that two players come towards each other, in m/s.
 const CLOSING_M_S: f32 = 10.0;
 
-/// How frames are judged in a world of so many regions. What another region than a player's own shows may be a tick older, for no two
-/// tick at the same moment.
+/// How frames are judged in a world of so many regions. What another region than a player's own shows may be a tick
+/// older, for no two tick at the same moment.
 fn rule(regions: usize) -> Rule {
     let interest = InterestConfig::default();
     let ticks = u64::from(interest.repick_every_ticks) + u64::from(regions > 1);
@@ -28,7 +28,8 @@ fn rule(regions: usize) -> Rule {
     }
 }
 
-/// Judges every frame once the observers have its tick. Returns how many were right, and what was wrong with the others.
+/// Judges every frame once the observers have its tick. Returns how many were right, and what was wrong with the
+/// others.
 pub fn judge_all(
     shown: mpsc::Receiver<Shown>,
     world: Arc<Mutex<World>>,

@@ -16,8 +16,8 @@ use super::truth::World;
 /// A task that follows a region.
 pub type Observer = tokio::task::JoinHandle<anyhow::Result<()>>;
 
-/// Follows the region of `group` at the node that owns it: a task that keeps `world` up to date, and ends with an error when it missed
-/// anything.
+/// Follows the region of `group` at the node that owns it: a task that keeps `world` up to date, and ends with an error
+/// when it missed anything.
 pub async fn follow(
     security: &ClusterSecurity,
     owner: &str,

@@ -32,7 +32,8 @@ pub(super) struct Rule {
     pub(super) radius_m: f32,
     /// Most that are shown.
     pub(super) visible_max: usize,
-    /// Around the border of the set, entities may be in or out: what hysteresis and the interval between two picks allow.
+    /// Around the border of the set, entities may be in or out: what hysteresis and the interval between two picks
+    /// allow.
     pub(super) slack_m: f32,
     /// Farthest that a shown position may be off.
     pub(super) off_m: f32,
@@ -142,7 +143,8 @@ impl World {
         Ok(())
     }
 
-    /// Whether all who are shown exist and are where they are shown, at most one tick old. Returns how many are between two regions.
+    /// Whether all who are shown exist and are where they are shown, at most one tick old. Returns how many are between
+    /// two regions.
     fn check_places(&self, shown: &Shown, around: &[Around<'_>], off: f32) -> Result<usize, Wrong> {
         let mut under_way = 0;
         for (entity, at) in &shown.others {
@@ -233,7 +235,8 @@ mod tests {
         }
     }
 
-    /// Somebody in region 1 who looks on, and one who goes from region 1 to region 2 with tick 2, and arrives with tick 4.
+    /// Somebody in region 1 who looks on, and one who goes from region 1 to region 2 with tick 2, and arrives with tick
+    /// 4.
     fn two_regions() -> World {
         let mut world = World::default();
         let here = CellPart { full: true, entities: vec![record(1, 0.0), record(2, 10.0)], ..CellPart::default() };

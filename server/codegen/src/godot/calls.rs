@@ -1,6 +1,7 @@
 //! A game's actions as functions: `rpc Drop(Drop) returns (Nothing)` becomes `await MyGame.drop(client, item)`.
 //!
-//! Protobuf's calls have no numbers, and actions do: the enum `Action` gives the call `PickUp` the number `ACTION_PICK_UP`.
+//! Protobuf's calls have no numbers, and actions do: the enum `Action` gives the call `PickUp` the number
+//! `ACTION_PICK_UP`.
 
 use std::fmt::Write;
 

@@ -4,8 +4,8 @@
 //!
 //! - It reads and writes the same bytes as the Rust codecs.
 //! - Input that prost refuses gives `null`. No input stops a script.
-//! - It passes `gdlint` and `gdformat`, and Godot has nothing to warn of. Names that Godot or its language has taken are
-//!   changed: a message `Input` becomes `InputMessage`, a field `self` becomes `self_value`.
+//! - It passes `gdlint` and `gdformat`, and Godot has nothing to warn of. Names that Godot or its language has taken
+//!   are changed: a message `Input` becomes `InputMessage`, a field `self` becomes `self_value`.
 //! - It compiles next to any `class_name` or autoload of the game. See `names.rs`.
 
 #[cfg(feature = "proto")]

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-/// Everything that a script may not call its own: Godot 4.6's classes, global functions and values, the members of `Object`
-/// and `RefCounted`, and the language's words. From `godot --headless --dump-extension-api` and the language's reference.
+/// Everything that a script may not call its own: Godot 4.6's classes, global functions and values, the members of
+/// `Object` and `RefCounted`, and the language's words. From `godot --headless --dump-extension-api` and the language's
+/// reference.
 static TAKEN: LazyLock<BTreeSet<&str>> = LazyLock::new(|| include_str!("names.txt").split_whitespace().collect());
 
 /// What generated classes have themselves.

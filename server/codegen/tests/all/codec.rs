@@ -1,4 +1,5 @@
-//! The generated JavaScript and GDScript against prost: golden vectors, and random and damaged messages through node and Godot.
+//! The generated JavaScript and GDScript against prost: golden vectors, and random and damaged messages through node
+//! and Godot.
 //!
 //! `MARCHLAND_GODOT` names a Godot 4.4 or newer; `clients/godot/test/run` sets it.
 //! `MARCHLAND_WRITE_VECTORS=1 cargo test -p marchland-codegen` writes `clients/web/test/vectors.json` anew.

@@ -102,8 +102,8 @@ pub(super) fn send_errand(txn: &mut Txn<'_>, map: &RegionMap, id: CharacterId, e
     admit(txn, map, &mut character, errand, SIGN_IN_CHANNEL_MESSAGES_MAX)
 }
 
-/// A region or a vault has, or had, a character. The highest move number is the newest place; whoever reports an older one,
-/// and whoever had it before, may drop what it keeps of the character.
+/// A region or a vault has, or had, a character. The highest move number is the newest place; whoever reports an older
+/// one, and whoever had it before, may drop what it keeps of the character.
 pub(super) fn located(
     txn: &mut Txn<'_>,
     from: GroupId,
@@ -146,7 +146,8 @@ pub(super) fn located(
             admit(txn, map, &mut character, waiting, CHANNEL_MESSAGES_MAX)?;
         }
     } else if here {
-        // The channel is in order: of two reports with one number the later is the newer. A lower number says nothing new.
+        // The channel is in order: of two reports with one number the later is the newer. A lower number says nothing
+        // new.
         if update.move_number == character.move_number {
             character.present = update.present;
         }
@@ -162,8 +163,8 @@ pub(super) fn located(
 
 /// A message came back from a place that the character had left.
 ///
-/// If that place is where it is thought to be, it is not heard yet where it went: channels are in order, so a return to the
-/// place would be reported behind this.
+/// If that place is where it is thought to be, it is not heard yet where it went: channels are in order, so a return to
+/// the place would be reported behind this.
 pub(super) fn moved_on(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, moved: &Moved) -> Result<bool, Abort> {
     let returned = moved.message.as_ref().and_then(|message| message.body.clone());
     let returned = match returned {

@@ -22,7 +22,8 @@ use crate::map::RegionMap;
 use crate::records::request_digest;
 use crate::txn::Txn;
 
-/// Sign-in orders whose answers are kept. At 3,000 sign-ins a second they cover the 10 s within which a sign-in is retried.
+/// Sign-in orders whose answers are kept. At 3,000 sign-ins a second they cover the 10 s within which a sign-in is
+/// retried.
 pub const REQUESTS_KEPT: u64 = 32_768;
 /// Messages that may wait for a receiver before sign-ins that need it are refused. The rest is kept for what follows
 /// from messages that came in, which cannot be refused as easily.

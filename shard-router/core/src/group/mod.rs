@@ -24,7 +24,8 @@ use crate::txn::{Changes, Read, Txn};
 /// What applying an entry does.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Transition<A> {
-    /// Keys in order, with their new values, or `None` for those that go. To be stored together with the applied position.
+    /// Keys in order, with their new values, or `None` for those that go. To be stored together with the applied
+    /// position.
     pub writes: Vec<(Bytes, Option<Bytes>)>,
     /// For the proposer.
     pub answer: A,

@@ -74,7 +74,8 @@ impl Registration {
         }
     }
 
-    /// Answers with the incarnation of the folder, and records the node. `fresh` decides about a folder that is not known.
+    /// Answers with the incarnation of the folder, and records the node. `fresh` decides about a folder that is not
+    /// known.
     pub(crate) fn settle(
         self,
         txn: &mut Txn<'_>,

@@ -36,7 +36,8 @@ pub use self::keys::{BadKeys, KEYS_MAX, KeySet};
 
 /// Longest text of a token.
 pub const JWT_MAX_BYTES: usize = 16 * 1024;
-/// How long before its `nbf` a token is taken: the site's clock may be ahead by as much. After its `exp` it is never taken.
+/// How long before its `nbf` a token is taken: the site's clock may be ahead by as much. After its `exp` it is never
+/// taken.
 pub const NOT_BEFORE_LEEWAY_MS: u64 = 30_000;
 /// Longest name of an issuer or an audience.
 pub const ISSUER_MAX_BYTES: usize = 256;
@@ -213,7 +214,8 @@ pub struct TrustedIssuer {
 }
 
 impl TrustedIssuer {
-    /// An issuer with the name that its tokens have as `iss`, for any of these `aud`. The error says which of the two cannot be.
+    /// An issuer with the name that its tokens have as `iss`, for any of these `aud`. The error says which of the two
+    /// cannot be.
     pub fn new(name: String, audiences: Vec<String>) -> Result<Self, &'static str> {
         if audiences.is_empty() {
             return Err("audiences must list at least one audience, unless allow_missing_audience is set");
@@ -249,8 +251,8 @@ impl TrustedIssuer {
         Self { required_claims, ..self }
     }
 
-    /// Accounts are called what the tokens' `sub` says, and not by a hash of issuer and subject: for a world whose players had accounts by
-    /// those names before.
+    /// Accounts are called what the tokens' `sub` says, and not by a hash of issuer and subject: for a world whose
+    /// players had accounts by those names before.
     #[must_use]
     pub fn with_plain_subjects(self, plain_subjects: bool) -> Self {
         Self { plain_subjects, ..self }
@@ -332,8 +334,8 @@ fn is_environment(audience: &str) -> bool {
     audience.starts_with(ENVIRONMENT_PREFIX)
 }
 
-/// The account of an issuer's subject, the same for ever: `jwt:` and 60 hex digits of SHA-256 over issuer, line feed, subject. An issuer's
-/// name has no line feed, so no two of them can be cut from one text.
+/// The account of an issuer's subject, the same for ever: `jwt:` and 60 hex digits of SHA-256 over issuer, line feed,
+/// subject. An issuer's name has no line feed, so no two of them can be cut from one text.
 #[must_use]
 pub fn account_of(issuer: &str, subject: &str) -> String {
     let hash = Sha256::digest(format!("{issuer}\n{subject}"));

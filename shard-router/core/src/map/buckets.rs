@@ -78,7 +78,8 @@ impl Buckets {
         rows.flat_map(move |row| columns.clone().map(move |column| row * side + column))
     }
 
-    /// Column or row of a coordinate: never less for a greater one, which is all that looking up rests on. NaN goes to the first.
+    /// Column or row of a coordinate: never less for a greater one, which is all that looking up rests on. NaN goes to
+    /// the first.
     fn line(&self, axis: usize, v: f32) -> usize {
         (((f64::from(v) - self.low[axis]) * self.per_m[axis]) as usize).min(self.side - 1)
     }

@@ -179,7 +179,8 @@ type Op = (u32, u8, Option<u32>, u32);
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(192))]
 
-    /// Whoever asks in whatever order: no incarnation has two folders, a folder's never changes, and what is issued only grows.
+    /// Whoever asks in whatever order: no incarnation has two folders, a folder's never changes, and what is issued
+    /// only grows.
     #[test]
     fn no_incarnation_ever_belongs_to_two_folders(
         ops in proptest::collection::vec((1u32..4, 0u8..4, prop::option::weighted(0.3, 1u32..5), 0u32..5), 0..60)

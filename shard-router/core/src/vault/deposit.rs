@@ -60,8 +60,8 @@ pub(super) fn take(
     })
 }
 
-/// A region gave a character back that was on its way there. Regions keep what comes with its record; should one not, the
-/// character is here again, as after a deposit.
+/// A region gave a character back that was on its way there. Regions keep what comes with its record; should one not,
+/// the character is here again, as after a deposit.
 pub(super) fn take_back(
     txn: &mut Txn<'_>,
     own: GroupId,

@@ -1,6 +1,7 @@
-//! What goes wrong in a seed of the counter. Each seed has its own mixture, and few faults at a time: what overlaps everything finds
-//! nothing. Beside faults at any moment there are habits that uniform chance almost never has: to strike within an election, between
-//! a vote and the first entry of its term; and to strike twice, before what was recovered is written to again.
+//! What goes wrong in a seed of the counter. Each seed has its own mixture, and few faults at a time: what overlaps
+//! everything finds nothing. Beside faults at any moment there are habits that uniform chance almost never has: to
+//! strike within an election, between a vote and the first entry of its term; and to strike twice, before what was
+//! recovered is written to again.
 
 use rand::RngExt;
 use rand_pcg::Pcg64Mcg;
@@ -74,7 +75,8 @@ fn anything(stream: &mut Pcg64Mcg, at_ms: u64) -> Planned {
     Planned { when, target, fault, lasts_ms: one_of(stream, &LASTS_MS) }
 }
 
-/// The leader goes, and just after a vote for the next one another fault strikes whoever gave it, and some of the others.
+/// The leader goes, and just after a vote for the next one another fault strikes whoever gave it, and some of the
+/// others.
 fn in_an_election(stream: &mut Pcg64Mcg, at_ms: u64) -> [Planned; 2] {
     let leader_goes = Planned {
         when: When::AtMs(at_ms),

@@ -1,8 +1,8 @@
 //! Raft and its log alone: three nodes, one group that counts, and whoever leads writes to it.
 //!
-//! Small and fast, so it gets many seeds: power losses of leaders at any moment and at the crash points of the log, kills and
-//! isolations, on slow and fast disks, with checkpoints so frequent that replicas are often restored from a peer's snapshot; and nodes whose store is lost while the log
-//! is whole.
+//! Small and fast, so it gets many seeds: power losses of leaders at any moment and at the crash points of the log,
+//! kills and isolations, on slow and fast disks, with checkpoints so frequent that replicas are often restored from a
+//! peer's snapshot; and nodes whose store is lost while the log is whole.
 
 mod draw;
 pub(super) mod late_replies;

@@ -71,7 +71,8 @@ pub(super) fn replica(node: u32) -> ReplicaId {
     ReplicaId::new(NodeId(node), Incarnation(1))
 }
 
-/// Runs the node. One that `loses_store` finds it gone at every other boot, as if it had been damaged and set aside; the log is whole.
+/// Runs the node. One that `loses_store` finds it gone at every other boot, as if it had been damaged and set aside;
+/// the log is whole.
 pub(super) async fn run(
     node: u32,
     boot: Boot,

@@ -4,8 +4,9 @@
 //! quiet ─▶ everyone leaves ─▶ regions fall asleep, groups rest ─▶ a node goes ─▶ everyone comes back, and is served without it
 //! ```
 //!
-//! Whoever comes back wants something of groups that nobody has heard of for a while, and a third of which were led by that node. A node
-//! that returns would put right whatever the others missed, so this one returns only when everything else has been looked at.
+//! Whoever comes back wants something of groups that nobody has heard of for a while, and a third of which were led by
+//! that node. A node that returns would put right whatever the others missed, so this one returns only when everything
+//! else has been looked at.
 
 use std::rc::Rc;
 
@@ -24,8 +25,8 @@ use crate::world::World;
 
 /// Until then everyone has left: a goodbye waits for whatever the faults before have left behind.
 const OUT_WITHIN_MS: u64 = 10_000;
-/// After that, regions fall asleep three seconds later, groups rest five seconds after their log has last grown, and the last ones of
-/// these are told of the first.
+/// After that, regions fall asleep three seconds later, groups rest five seconds after their log has last grown, and
+/// the last ones of these are told of the first.
 const FALLS_ASLEEP_MS: u64 = 12_000;
 /// From the node's end until somebody wants something: its pulse has been missed.
 const GONE_MS: u64 = 2_000;
@@ -40,7 +41,8 @@ pub(super) fn draw(seed: Seed, share: f64) -> Option<u32> {
     stream.random_bool(share).then_some(number)
 }
 
-/// Has everyone leave, takes the node's power when everything rests, and calls everyone back. Returns the machine, which is still down.
+/// Has everyone leave, takes the node's power when everything rests, and calls everyone back. Returns the machine,
+/// which is still down.
 pub(super) fn lose(world: &mut World, number: u32, notes: &[Rc<Notes>]) -> Result<MachineName, Violation> {
     let everyone = |out: bool| notes.iter().for_each(|n| n.wanted_out.set(out));
     everyone(true);
@@ -60,8 +62,8 @@ pub(super) fn lose(world: &mut World, number: u32, notes: &[Rc<Notes>]) -> Resul
     Ok(name)
 }
 
-/// Every replica is looked at in the end, those of whoever was gone as well: they must have caught up before the cut, for a snapshot of
-/// after it would lead past it.
+/// Every replica is looked at in the end, those of whoever was gone as well: they must have caught up before the cut,
+/// for a snapshot of after it would lead past it.
 pub(super) fn bring_back(world: &mut World, name: &MachineName) -> Result<(), Violation> {
     world.start(name);
     pass(world, CATCHES_UP_MS)

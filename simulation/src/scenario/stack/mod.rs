@@ -1,8 +1,9 @@
-//! The whole cluster: nodes that host replicas, edge-only nodes, players in the demo world, and an operator who verifies it.
+//! The whole cluster: nodes that host replicas, edge-only nodes, players in the demo world, and an operator who
+//! verifies it.
 //!
-//! Everything is the released code. The players sign in, walk, gather, drop and pick up, while a scenario's plan happens. Then it is
-//! quiet, all must be served again, and at a cut every replica must hold what any player was ever told. Scenarios on the whole cluster
-//! differ in their [`Variation`] and in how they draw a plan.
+//! Everything is the released code. The players sign in, walk, gather, drop and pick up, while a scenario's plan
+//! happens. Then it is quiet, all must be served again, and at a cut every replica must hold what any player was ever
+//! told. Scenarios on the whole cluster differ in their [`Variation`] and in how they draw a plan.
 
 #[cfg(feature = "demo")]
 mod demo;
@@ -85,8 +86,8 @@ pub(super) struct Variation {
     pub(super) players_away_max: Duration,
     /// An operator verifies the world now and then: machine `admin`.
     pub(super) verified: bool,
-    /// In this share of the seeds, an operator moves the borders between the regions now and then: machine `admin`. Of four regions, where
-    /// nobody verifies.
+    /// In this share of the seeds, an operator moves the borders between the regions now and then: machine `admin`. Of
+    /// four regions, where nobody verifies.
     pub(super) borders_move: f64,
     /// Disks say that they have synced, and have not.
     pub(super) lying_disks: bool,

@@ -1,8 +1,8 @@
-//! An operator, who verifies the world at any moment, or moves the borders between its regions, by the code and over the wire of
-//! `marchland verify` and `marchland admin map`.
+//! An operator, who verifies the world at any moment, or moves the borders between its regions, by the code and over
+//! the wire of `marchland verify` and `marchland admin map`.
 //!
-//! No answer is no violation: nodes are down, regions have no owner. An answer that something is wrong is one, and so is a map that is older
-//! than one that was in force.
+//! No answer is no violation: nodes are down, regions have no owner. An answer that something is wrong is one, and so
+//! is a map that is older than one that was in force.
 
 use std::rc::Rc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! A player: the headless client of the released code, doing what its [`Mind`] wants, coming back after every lost socket, and telling
-//! everything that it was told.
+//! A player: the headless client of the released code, doing what its [`Mind`] wants, coming back after every lost
+//! socket, and telling everything that it was told.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -52,11 +52,13 @@ const LEAVES_IN_A_RUSH: f64 = 0.04;
 const FAREWELL_WITHIN: Duration = Duration::from_secs(3);
 /// How likely it is that a player who wanders leaves a sound connection instead of an input.
 const WANDERS: f64 = 0.05;
-/// Half of what such a player leaves behind is not closed, and stays open for so long: a network that is gone sends no farewell.
+/// Half of what such a player leaves behind is not closed, and stays open for so long: a network that is gone sends no
+/// farewell.
 const LEFT_OPEN_FOR: Duration = Duration::from_secs(4);
 /// Of a hundred resumptions of a player who wanders, so many are given up before they can be answered.
 const HASTY: f64 = 0.5;
-/// They are given up within a power of two of milliseconds, up to this one: while the network is slow, the greeting alone takes long.
+/// They are given up within a power of two of milliseconds, up to this one: while the network is slow, the greeting
+/// alone takes long.
 const HASTE_MAX_LOG2: u64 = 11;
 
 /// What a player does beside playing.
@@ -70,8 +72,8 @@ pub(super) struct Habits {
     pub(super) away_max: Duration,
     /// Does so much more often.
     pub(super) rushes: bool,
-    /// Goes from one edge to the other without need, as a telephone does that changes its network, and often does not wait for the
-    /// answer. What was sent last may then arrive first.
+    /// Goes from one edge to the other without need, as a telephone does that changes its network, and often does not
+    /// wait for the answer. What was sent last may then arrive first.
     pub(super) wanders: bool,
 }
 
@@ -254,7 +256,8 @@ impl<P: Mind> Player<P> {
         }
     }
 
-    /// Waits for a connection no longer than this. One that is not waited for may come about all the same, and nobody is there.
+    /// Waits for a connection no longer than this. One that is not waited for may come about all the same, and nobody
+    /// is there.
     async fn hasty<C: 'static>(&self, haste: Duration, connecting: impl Future<Output = C> + 'static) -> Option<C> {
         let mut connecting = Box::pin(connecting);
         let connected = timeout(haste, connecting.as_mut()).await.ok();
@@ -379,9 +382,9 @@ impl<P: Mind> Player<P> {
         self.notes.unacked.set(0);
     }
 
-    /// A sign-in without an answer may still be carried out, and then ends the session of a later one: the last to sign in has the
-    /// character, and only the directory knows who was the last. An edge that gives up waiting for the directory's answer says that it is
-    /// not available, or that it stops, and knows no more.
+    /// A sign-in without an answer may still be carried out, and then ends the session of a later one: the last to sign
+    /// in has the character, and only the directory knows who was the last. An edge that gives up waiting for the
+    /// directory's answer says that it is not available, or that it stops, and knows no more.
     fn gave_up(&self, login: &Login, error: &ClientError) {
         if matches!(login, Login::SignIn { .. }) && is_unanswered(error) {
             self.in_doubt_until.set(Some(Instant::now() + SIGN_IN_IN_DOUBT));

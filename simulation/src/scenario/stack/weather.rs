@@ -1,7 +1,7 @@
 //! Network and limits of a simulated world: drawn from the seed, printed at the top of the trace.
 //!
-//! Limits are part of it. What happens once an hour with the released ones happens in seconds with small ones; but some mistakes only
-//! show when a log is *not* purged, so each seed has its own.
+//! Limits are part of it. What happens once an hour with the released ones happens in seconds with small ones; but some
+//! mistakes only show when a log is *not* purged, so each seed has its own.
 
 use std::fmt;
 

@@ -1,8 +1,8 @@
 //! The scenario that long sweeps are made of: three nodes, two edges, eight players who come and go, an operator.
 //!
-//! Swarm testing (Groce and others 2012): each seed enables few kinds of faults and few crash points, and so gets at states that a
-//! mixture of everything never reaches. Every entry of the plan is drawn from a stream of its own, so one that is taken out changes no
-//! other.
+//! Swarm testing (Groce and others 2012): each seed enables few kinds of faults and few crash points, and so gets at
+//! states that a mixture of everything never reaches. Every entry of the plan is drawn from a stream of its own, so one
+//! that is taken out changes no other.
 
 mod points;
 
@@ -53,14 +53,17 @@ const VARIATION: Variation = Variation {
 const FAULTS_MAX: usize = 16;
 /// Of the kinds of faults, and of the crash points, a seed enables about so many.
 const ENABLED: f64 = 0.25;
-/// How long faults last, in milliseconds: an instant, less than an election, an election, longer than the log remembers.
+/// How long faults last, in milliseconds: an instant, less than an election, an election, longer than the log
+/// remembers.
 const LASTS_MS: [u64; 5] = [5, 50, 300, 1_500, 5_000];
 
-/// Kinds that often come to nothing: the disk is not written to while it is full, or nobody can take over. Drawn so much more often.
+/// Kinds that often come to nothing: the disk is not written to while it is full, or nobody can take over. Drawn so
+/// much more often.
 const OFTEN_IN_VAIN: [&str; 2] = [FullDisk::NAME, PassOn::NAME];
 const IN_VAIN_TIMES: usize = 3;
 
-/// A fault strikes so long after a crash point, where it does not strike at it: while an acknowledgement is on its way, or a vote.
+/// A fault strikes so long after a crash point, where it does not strike at it: while an acknowledgement is on its way,
+/// or a vote.
 const DELAY_MAX_MS: u64 = 40;
 
 fn expects() -> Vec<Expected> {
@@ -137,7 +140,8 @@ fn absence(stream: &mut Pcg64Mcg, at_ms: u64, met: Met) -> Planned {
 /// Something that happens at a crash point, or just after.
 fn at_point(stream: &mut Pcg64Mcg, point: CrashPoint, at_ms: u64, lasts_ms: u64, regions: u32) -> Planned {
     let role = one_of(stream, point.roles);
-    // A point that is met rarely is waited for from early on, and its first hits count; another may be met a hundred times a second.
+    // A point that is met rarely is waited for from early on, and its first hits count; another may be met a hundred
+    // times a second.
     let (after_ms, magnitudes, whoever) = match point.met {
         Met::Often => (at_ms, 7, 0.0),
         Met::Rarely => (at_ms / 2, 3, 0.6),

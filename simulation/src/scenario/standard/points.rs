@@ -1,7 +1,7 @@
 //! Every crash point of the code, with the roles in which a machine can meet it once players are in the world.
 //!
-//! Whoever leads a group of its own meets a point as `owner`, another node as `follower`. A point that only one of them passes is
-//! said so here, and a test compares the names with the code.
+//! Whoever leads a group of its own meets a point as `owner`, another node as `follower`. A point that only one of them
+//! passes is said so here, and a test compares the names with the code.
 
 use crate::point::Role;
 
@@ -118,7 +118,8 @@ pub(super) const POINTS: &[CrashPoint] = &[
     rarely("keyed.before_apply", NODES),
     rarely("keyed.applied", NODES),
     rarely("keyed.persisted", NODES),
-    // A snapshot for whoever was away for too long: of the region its owner sends it; the directory's leader may be anyone.
+    // A snapshot for whoever was away for too long: of the region its owner sends it; the directory's leader may be
+    // anyone.
     after_absence("raft.snapshot_begun", NODES),
     after_absence("raft.chunk_sent", NODES),
     after_absence("raft.chunk_received", FOLLOWER),
@@ -263,7 +264,8 @@ pub(in crate::scenario) const INSTANCE_POINTS: &[CrashPoint] = &[
     after_absence("raft.install", FOLLOWER),
 ];
 
-/// Points that nobody meets in this scenario once players are in the world: a node's folder is made when it first starts.
+/// Points that nobody meets in this scenario once players are in the world: a node's folder is made when it first
+/// starts.
 #[cfg(test)]
 const BEFORE: [&str; 2] = ["folder.before_save", "folder.moving"];
 

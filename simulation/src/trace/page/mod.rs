@@ -1,7 +1,7 @@
 //! A run as one page: open the file in a browser, nothing else is needed.
 //!
-//! What is drawn is computed here, in `model.rs`, and handed to the page as JSON; the page's own script only draws it. Texts come from
-//! the code under test, so none of them reaches the page as markup.
+//! What is drawn is computed here, in `model.rs`, and handed to the page as JSON; the page's own script only draws it.
+//! Texts come from the code under test, so none of them reaches the page as markup.
 
 mod model;
 

@@ -1,4 +1,5 @@
-//! What the page draws, computed from a recording: lanes of groups, machines and clients, faults, and the list of events.
+//! What the page draws, computed from a recording: lanes of groups, machines and clients, faults, and the list of
+//! events.
 //!
 //! Times are in milliseconds since the simulation began.
 

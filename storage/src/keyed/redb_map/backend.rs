@@ -61,7 +61,8 @@ impl<F> Backend<F> {
 }
 
 impl<F: DiskFile> Backend<F> {
-    /// Brings the file to where redb believes it to be, after a fault: writes everything since the last sync anew, and syncs it.
+    /// Brings the file to where redb believes it to be, after a fault: writes everything since the last sync anew, and
+    /// syncs it.
     pub fn restore(&self) -> io::Result<()> {
         self.dropped.store(true, Ordering::Release);
         self.state().sync(&self.patience, &self.dropped)

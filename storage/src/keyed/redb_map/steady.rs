@@ -19,8 +19,8 @@ use crate::keyed::layout::COMMITS_KEY;
 use crate::keyed::map::{Changes, DAMAGED, Map, Visit, damaged};
 use crate::patience::Patience;
 
-/// Before each attempt to go on after a fault. Together they are well below the time after which a group's replicas give up on one
-/// that does not answer.
+/// Before each attempt to go on after a fault. Together they are well below the time after which a group's replicas
+/// give up on one that does not answer.
 const PAUSES_MS: [u64; 11] = [0, 50, 100, 200, 400, 800, 1000, 1000, 1000, 1000, 1000];
 /// Changes after which they are committed unasked. Each may replace a page, whose predecessor stays until the commit:
 /// this bounds how much larger than its content the file grows.

@@ -483,8 +483,8 @@ fn step() -> impl Strategy<Value = Step> {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(192))]
-    /// Whoever walks where, in whatever order regions tick: a client that believes frames alone sees what was published, and nobody who
-    /// stays near leaves its view or changes its alias.
+    /// Whoever walks where, in whatever order regions tick: a client that believes frames alone sees what was
+    /// published, and nobody who stays near leaves its view or changes its alias.
     #[test]
     fn borders_are_not_noticed(
         places in proptest::collection::vec((-1500..1500i32, -1500..1500i32), 2..12),

@@ -346,8 +346,8 @@ fn turn() -> impl Strategy<Value = Turn> {
 }
 
 proptest! {
-    /// Whatever order notices, answers and batches come in, how often, and how late: inputs go where the session is known to be, and
-    /// once the world answers, it is found and everything is given.
+    /// Whatever order notices, answers and batches come in, how often, and how late: inputs go where the session is
+    /// known to be, and once the world answers, it is found and everything is given.
     #[test]
     fn a_session_is_followed_wherever_it_goes(turns in proptest::collection::vec(turn(), 1..80)) {
         let mut driven = playing();
