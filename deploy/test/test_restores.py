@@ -1,4 +1,4 @@
-"""Follows docs/restoring.md and docs/copies.md."""
+"""Follows docs/restoring.md and docs/restoring.md#copies-of-a-world."""
 
 import json
 import urllib.error

@@ -327,7 +327,7 @@ impl Finding {
                 "Give every node with replicas the same key in [built_in_accounts], and restart those that changed."
                     .into()
             }
-            Self::NearLimit { .. } => "See docs/growth.md for how to make room.".into(),
+            Self::NearLimit { .. } => "See docs/scaling.md#a-world-that-grows for how to make room.".into(),
             Self::Muted { setting, .. } => {
                 format!("If it cannot reach the original's systems, add {setting:?} to copy_may_use on every node.")
             }
