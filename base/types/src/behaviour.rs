@@ -1,92 +1,25 @@
-//! Named changes in how Marchland's own rules behave.
+//! The versions of how Marchland's own rules behave.
 //!
-//! Old logs must replay to the same hashes, so a world gets a change only with a logged upgrade, which raises its
-//! behaviour. Only this file knows which behaviour brings which change. A release adds at most one behaviour.
+//! A log must replay to the same hashes, so a world gets a change only with a logged upgrade, which raises its
+//! behaviour. An `App` runs the behaviours of this release and of the previous one. Older states are migrated.
 
 /// The behaviour that new worlds get.
 pub const LATEST: u32 = 7;
+/// The behaviour of the previous release, and the oldest whose logs an `App` can apply.
+pub const OLDEST: u32 = 6;
+/// The behaviour of a game that implements the engine's trait directly, without an `App`. It never changes.
+pub const BARE: u32 = 1;
 
-/// A change that is in force from some behaviour on.
+/// Whether this is the behaviour of a game without an `App`.
+#[must_use]
+pub const fn is_bare(behaviour: u32) -> bool {
+    behaviour <= BARE
+}
+
+/// A difference between [`OLDEST`] and [`LATEST`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Change {
-    /// Entries, checkpoints and backups have formats that releases without behaviours refuse.
-    VersionedFormats,
-    /// Every message is handled, returned or kept.
-    KeptMessages,
-    /// A message is refused unless its handler is the one that the service has registered.
-    CheckedHandlers,
-    /// A region records its stored types in detail, and reads stored JSON leniently.
-    DetailedSchema,
-    /// After `lead_out`, a teleport chooses the place in the world.
-    TeleportOnWayOut,
-    /// Parties notice absent members. A member who leaves also leaves the party's queue and instance.
-    PartyAttendance,
-
-    /// The routes and commands that `App::extend` adds exist.
-    Extensions,
-    /// A command accepts `5.0` as an integer.
-    WholeFloatsAsIntegers,
-    /// Services track the characters that they store, for renames, exports and erasure.
-    TrackedCharacters,
-    /// Mutes, blocks and the word filter cover all of a player's text.
-    ScreenedText,
-    /// Blocks and `chat.mute` cover whole accounts.
-    AccountBlocks,
-    /// Local lines and whispers are kept as evidence for reports.
-    ChatEvidence,
-    /// Guilds and channels follow the rules for characters' names, and are indexed by name.
-    GroupNames,
-    /// The social plugins accept `id:7` in place of a name.
-    IdsAsNames,
-    /// A character that accepts an invitation leaves its previous party.
-    PartySwitching,
-
-    /// `set_speed` accepts more than 1.
-    FasterSpeeds,
-    /// The built-in plugins respect audiences.
-    PluginAudiences,
-    /// A region whose borders move in its first tick creates its objects under the first map.
-    FirstTickRedraw,
-
-    /// Game masters can restore components from a backup.
-    RestoredComponents,
-
-    /// `Ctx::check_unmuted` and the `player` commands cover `chat.mute`.
-    UnifiedMutes,
-    /// The demo's leaderboard counts only ore, instead of all items.
-    DemoCountsOre,
-    /// Regions record their content, and entities, areas and goods follow a patch of it.
-    Patches,
-    /// Doors lock portals of any shape, rules win over portals, and pending moves end with a journey.
-    Journeys,
-    /// Items carry their binding and more data, and the ledger records both. Waiting goods have priority.
-    ItemDetails,
-    /// The economy plugins check prices, walls and distances, and have hooks and further routes.
-    FairEconomy,
-    /// Game masters can find and confiscate goods wherever they are.
-    Custody,
-    /// Regions know the members of a character's party.
-    PartyMembers,
-    /// Any entity can have speed factors.
-    EntitySpeeds,
-    /// Every sender announces a new behaviour to the service groups before it sends anything else.
-    OrderedAnnouncements,
-    /// The ledger has a part in each service group, and keeps lines by age and class.
-    LedgerParts,
-    /// An empty, persistent instance can give up its region.
-    ParkedInstances,
-    /// Leaderboards and matchmaking take any number of characters.
-    UncappedLists,
-    /// A region's ids continue beyond 32 bits.
-    WideIds,
-    /// A tick stores only the changes of its ghosts.
-    GhostChanges,
-    /// Entities store their paths on a map too, and the searches of a tick share a budget.
-    PathBudget,
-    /// Friends learn of a crossing from one push.
-    PushedCrossings,
-
     /// Random numbers come from a secret key, and stay drawn when their handler fails.
     SecretChance,
     /// Delays pause during an outage in sleeping regions and parked instances too.
@@ -141,75 +74,9 @@ pub enum Change {
 }
 
 impl Change {
-    /// The first behaviour that has this change.
-    #[must_use]
-    pub const fn since(self) -> u32 {
-        match self {
-            Self::VersionedFormats
-            | Self::KeptMessages
-            | Self::CheckedHandlers
-            | Self::DetailedSchema
-            | Self::TeleportOnWayOut
-            | Self::PartyAttendance => 2,
-            Self::Extensions
-            | Self::WholeFloatsAsIntegers
-            | Self::TrackedCharacters
-            | Self::ScreenedText
-            | Self::AccountBlocks
-            | Self::ChatEvidence
-            | Self::GroupNames
-            | Self::IdsAsNames
-            | Self::PartySwitching => 3,
-            Self::FasterSpeeds | Self::PluginAudiences | Self::FirstTickRedraw => 4,
-            Self::RestoredComponents => 5,
-            Self::UnifiedMutes
-            | Self::DemoCountsOre
-            | Self::Patches
-            | Self::Journeys
-            | Self::ItemDetails
-            | Self::FairEconomy
-            | Self::Custody
-            | Self::PartyMembers
-            | Self::EntitySpeeds
-            | Self::OrderedAnnouncements
-            | Self::LedgerParts
-            | Self::ParkedInstances
-            | Self::UncappedLists
-            | Self::WideIds
-            | Self::GhostChanges
-            | Self::PathBudget
-            | Self::PushedCrossings => 6,
-            Self::SecretChance
-            | Self::PausedDowntime
-            | Self::MissedTurns
-            | Self::BoundedQueries
-            | Self::AllGhosts
-            | Self::MergedResources
-            | Self::RefundedFees
-            | Self::AgreedPrices
-            | Self::RequestSetters
-            | Self::PrivateErrors
-            | Self::AttestedTicks
-            | Self::OwedWork
-            | Self::CallerShares
-            | Self::RealCosts
-            | Self::RepeatedInputs
-            | Self::LockedOut
-            | Self::Shrinking
-            | Self::LastingLimits
-            | Self::FollowedRules
-            | Self::FormerIds
-            | Self::WaysOut
-            | Self::AwaitedInstances
-            | Self::CallShapes
-            | Self::AwaitedClients
-            | Self::PersonalKeys => 7,
-        }
-    }
-
     /// Whether a world with this behaviour has the change.
     #[must_use]
     pub const fn is_in(self, behaviour: u32) -> bool {
-        behaviour >= self.since()
+        behaviour >= LATEST
     }
 }
