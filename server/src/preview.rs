@@ -11,13 +11,17 @@ use crate::served::Served;
 /// The level or side view at a path, and then the files that it names. `None` for any other map.
 fn files(path: &Path) -> Option<Vec<Content>> {
     let mut files = Vec::new();
-    let mut read = |path: &Path| from_disk(path).inspect(|it| files.push((path.display().to_string(), it.clone())));
+    let mut read = |path: &Path| {
+        let bytes = from_disk(path)?;
+        files.push((path.display().to_string(), bytes.clone()));
+        Ok(bytes)
+    };
     let bytes = from_disk(path).ok()?;
     if LevelFile::is_one(&path.to_string_lossy(), &bytes) {
         files.push((path.display().to_string(), bytes));
     } else {
-        // This saves reading an ordinary map twice. Without its zeros, UTF-16 has the word too.
-        String::from_utf8_lossy(&bytes).replace('\0', "").find("movement")?;
+        // This saves reading an ordinary map twice.
+        marchland_types::text::decode(&bytes).ok()?.find("movement")?;
         Reader::LATEST.load_with(path, &[], &mut read).ok()?.level?;
     }
     // Content is normally compiled in. A process serves one world, so this leaks once.

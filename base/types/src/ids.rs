@@ -119,7 +119,7 @@ impl SecretTag {
     /// The tag of a secret with this hash; never [`SecretTag::UNSAID`].
     #[must_use]
     pub fn of_hash(hash: &[u8]) -> Self {
-        // Planted: numbers alone name a session, so that whoever counts to them speaks for it.
+        // Planted: numbers alone name a session, so any client that guesses them can use it.
         if planted!("session-named-by-numbers") {
             return Self(1);
         }

@@ -1,4 +1,4 @@
-//! Planted bugs: mistakes that somebody could have made, each a line in the code, which the simulation must find.
+//! Planted bugs: plausible mistakes, each a line in the code, which the simulation must find.
 //!
 //! `planted!("vote-not-synced")` is `false`, and costs nothing, unless the feature `planted` is on. Only the simulator
 //! and the Jepsen-style tests turn it on, never the released binary. The simulator runs one seed on each thread, so it

@@ -1,28 +1,20 @@
-//! Reads hand-edited text files, as editors and shells save them.
-//!
-//! A leading byte order mark is skipped. PowerShell's `>` and an old Notepad write UTF-16. Such a file is refused with
-//! an error that names the encoding, because a parser's error would not help. All code reads hand-edited files through
-//! this module.
+//! Reads hand-edited text files, which must be UTF-8, or UTF-16 with a byte order mark.
 
+use std::borrow::Cow;
 use std::io::{self, Read};
 use std::path::Path;
 
+use encoding_rs::UTF_8;
+
 /// Far more than any configuration, key or list needs. A parser takes many times the size of its input.
 pub const FILE_MAX_MIB: u64 = 4;
-const MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// Why bytes are not the text that they should be.
+/// Bytes that are binary, or text in another encoding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum NotText {
-    /// Text in another encoding.
-    #[error("it is saved as UTF-16: save it as UTF-8")]
-    Utf16,
-    /// No text, or text in an old code page.
-    #[error("it is not UTF-8: byte {at} is invalid")]
-    NotUtf8 {
-        /// The first byte that cannot stand there, counted from 0.
-        at: usize,
-    },
+#[error("line {line} is not UTF-8 (or UTF-16 with a byte order mark); save the file as UTF-8")]
+pub struct NotText {
+    /// Counted from 1.
+    pub line: usize,
 }
 
 impl From<NotText> for io::Error {
@@ -31,20 +23,14 @@ impl From<NotText> for io::Error {
     }
 }
 
-/// The bytes without a byte order mark. For formats that are ASCII but may hold anything between, such as PEM.
-pub fn unmarked(bytes: &[u8]) -> Result<&[u8], NotText> {
-    match bytes {
-        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => Err(NotText::Utf16),
-        // Without a mark: no text begins with zeros in turn with something else.
-        [a, 0, b, 0, ..] | [0, a, 0, b, ..] if *a != 0 && *b != 0 => Err(NotText::Utf16),
-        _ => Ok(bytes.strip_prefix(MARK).unwrap_or(bytes)),
+/// The text, without its byte order mark. No text has a NUL.
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
+    let (text, _, is_malformed) = UTF_8.decode(bytes);
+    let invalid = if is_malformed { text.find(['\0', char::REPLACEMENT_CHARACTER]) } else { text.find('\0') };
+    match invalid {
+        Some(at) => Err(NotText { line: text[..at].split('\n').count() }),
+        None => Ok(text),
     }
-}
-
-/// The text, without a byte order mark.
-pub fn decode(bytes: &[u8]) -> Result<&str, NotText> {
-    let text = unmarked(bytes)?;
-    std::str::from_utf8(text).map_err(|error| NotText::NotUtf8 { at: bytes.len() - text.len() + error.valid_up_to() })
 }
 
 /// Reads a whole file, unless it is larger than a limit. It also ends for a device or a pipe.
@@ -68,15 +54,16 @@ pub fn read_at_most(path: &Path, max_mib: u64) -> io::Result<Vec<u8>> {
 /// # Errors
 /// Those of the file system; `InvalidData` with a [`NotText`] for a file that is no text.
 pub fn read(path: &Path) -> io::Result<String> {
-    Ok(decode(&read_at_most(path, FILE_MAX_MIB)?)?.to_owned())
+    Ok(decode(&read_at_most(path, FILE_MAX_MIB)?)?.into_owned())
 }
 
-/// Reads a file for which [`unmarked`] is right.
+/// Reads a file of keys or certificates as UTF-8, without its byte order mark. Invalid bytes are replaced, because PEM
+/// allows anything between its sections.
 ///
 /// # Errors
-/// As [`read`], but anything is text that is not UTF-16.
+/// Those of the file system.
 pub fn read_unmarked(path: &Path) -> io::Result<Vec<u8>> {
-    Ok(unmarked(&read_at_most(path, FILE_MAX_MIB)?)?.to_vec())
+    Ok(UTF_8.decode(&read_at_most(path, FILE_MAX_MIB)?).0.into_owned().into_bytes())
 }
 
 /// Makes a user's text safe for a terminal. Control characters are escaped, and further lines are indented so that they
@@ -113,34 +100,27 @@ mod tests {
     }
 
     #[test]
-    fn a_mark_is_skipped_once_and_only_in_front() {
-        assert_eq!(decode(b"\xef\xbb\xbfnode = 1"), Ok("node = 1"));
-        assert_eq!(decode(b"\xef\xbb\xbf"), Ok(""));
-        assert_eq!(decode("a\u{feff}b".as_bytes()), Ok("a\u{feff}b"));
-        assert_eq!(decode("\u{feff}\u{feff}a".as_bytes()), Ok("\u{feff}a"));
-    }
-
-    #[test]
-    fn utf_16_is_named_with_and_without_a_mark() {
-        for text in ["\u{feff}node = 1", "node = 1", "{}"] {
-            assert_eq!(decode(&utf16(text, u16::to_le_bytes)), Err(NotText::Utf16), "{text:?}");
-            assert_eq!(decode(&utf16(text, u16::to_be_bytes)), Err(NotText::Utf16), "{text:?}");
+    fn a_byte_order_mark_selects_the_encoding() {
+        let marked = "\u{feff}name = \"José\u{fffd}\"";
+        for bytes in [marked.into(), utf16(marked, u16::to_le_bytes), utf16(marked, u16::to_be_bytes)] {
+            assert_eq!(decode(&bytes).as_deref(), Ok(&marked[3..]));
         }
-        assert_eq!(unmarked(&utf16("-----BEGIN", u16::to_le_bytes)), Err(NotText::Utf16));
     }
 
     #[test]
-    fn rubbish_is_named_with_its_place_and_may_stand_in_pem() {
-        assert_eq!(decode(b"\xef\xbb\xbfJos\xe9"), Err(NotText::NotUtf8 { at: 6 }));
-        assert_eq!(unmarked(b"\xef\xbb\xbfJos\xe9"), Ok(&b"Jos\xe9"[..]));
+    fn other_encodings_are_refused_with_the_line() {
+        assert_eq!(decode(b"id\r\nAda\r\nJos\xe9\r\n"), Err(NotText { line: 3 }));
+        assert_eq!(decode(&utf16("node = 1", u16::to_le_bytes)), Err(NotText { line: 1 }));
+        assert_eq!(decode(b"\xff\xfe\0\0a\0\0\0"), Err(NotText { line: 1 }), "UTF-32");
     }
 
     #[test]
-    fn a_file_that_is_no_text_says_so() {
-        let folder = std::env::temp_dir().join(format!("marchland-text-{}", std::process::id()));
-        std::fs::write(&folder, b"\xff\xfea\0").expect("a temporary file");
-        let error = read(&folder).expect_err("UTF-16");
-        std::fs::remove_file(&folder).expect("it was there");
-        assert_eq!((error.kind(), error.to_string().contains("UTF-16")), (io::ErrorKind::InvalidData, true), "{error}");
+    fn only_a_file_of_keys_may_have_invalid_bytes() {
+        let path = std::env::temp_dir().join(format!("marchland-text-{}", std::process::id()));
+        std::fs::write(&path, b"\xef\xbb\xbfJos\xe9\n-----BEGIN").expect("a temporary file");
+        let (text, keys) = (read(&path), read_unmarked(&path));
+        std::fs::remove_file(&path).expect("it was there");
+        assert_eq!(text.expect_err("Latin-1").kind(), io::ErrorKind::InvalidData);
+        assert_eq!(keys.expect("a readable file"), "Jos\u{fffd}\n-----BEGIN".as_bytes());
     }
 }

@@ -78,15 +78,9 @@ pub enum Lack {
          in Map Properties"
     )]
     TooManyBytes(usize),
-    /// The bytes are not what the file declares.
-    #[error("the file is not valid {0}, the encoding that its first bytes indicate; save it in Tiled, or as UTF-8")]
-    NotText(&'static str),
-    /// A declared encoding that nobody knows.
-    #[error("the first line declares an unknown encoding {0:?}; save the file in Tiled, or as UTF-8")]
-    Encoding(String),
-    /// An encoding that is known and not read.
-    #[error("the file is in UTF-32; save it in Tiled, or as UTF-8")]
-    Utf32,
+    /// The file has another encoding, or is not text.
+    #[error(transparent)]
+    NotText(marchland_types::text::NotText),
     /// Not XML, or not all of it.
     #[error("the file is damaged or truncated ({0}); save it in Tiled again")]
     Xml(String),
@@ -95,7 +89,8 @@ pub enum Lack {
     Entities,
     /// More elements than a map may have.
     #[error(
-        "the file has more than {0} XML elements; choose Base64 (zlib compressed) as Tile Layer Format in Map Properties"
+        "the file has more than {0} XML elements; choose Base64 (zlib compressed) as Tile Layer Format in Map \
+         Properties"
     )]
     Elements(u32),
     /// Tiled's other format.

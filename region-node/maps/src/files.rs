@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use marchland_types::text;
 use roxmltree::{Document, Error, Node, ParsingOptions};
 
 use crate::fault::{Fault, Lack};
@@ -33,7 +33,7 @@ impl<'a> Files<'a> {
             let bytes = (self.read)(path).map_err(|error| Lack::Unreadable(error.to_string()))?;
             self.left = self.left.saturating_sub(bytes.len());
             if self.left > 0 {
-                return decode(&bytes).map(Cow::into_owned);
+                return text::decode(&bytes).map(Cow::into_owned).map_err(Lack::NotText);
             }
         }
         Err(Lack::TooManyBytes(BYTES_MAX >> 20))
@@ -42,45 +42,13 @@ impl<'a> Files<'a> {
 
 /// Reads up to 64 MiB of a regular file. The readers refuse one that is cut off there.
 pub fn from_disk(path: &Path) -> io::Result<Vec<u8>> {
-    // Opening a pipe would wait for somebody to write to it.
+    // Opening a pipe would wait for a writer.
     if !std::fs::metadata(path)?.is_file() {
         return Err(io::Error::other("not a regular file"));
     }
     let mut bytes = Vec::new();
     File::open(path)?.take(BYTES_MAX as u64).read_to_end(&mut bytes)?;
     Ok(bytes)
-}
-
-/// What the bytes say: by their byte order mark, else as the XML declaration has it, else in UTF-8.
-fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Lack> {
-    let (encoding, mark) = match (Encoding::for_bom(bytes), bytes) {
-        (
-            _,
-            [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] | [b'<' | b'{', 0, 0, 0, ..] | [0, 0, 0, b'<' | b'{', ..],
-        ) => {
-            return Err(Lack::Utf32);
-        }
-        (Some(marked), _) => marked,
-        (None, [b'<' | b'{', 0, ..]) => (UTF_16LE, 0),
-        (None, [0, b'<' | b'{', ..]) => (UTF_16BE, 0),
-        _ => (declared(bytes)?, 0),
-    };
-    let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes[mark..]);
-    text.ok_or(Lack::NotText(encoding.name()))
-}
-
-/// The encoding that `<?xml … encoding="…"?>` names.
-fn declared(bytes: &[u8]) -> Result<&'static Encoding, Lack> {
-    let start = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
-    let declaration = start.trim_start().strip_prefix("<?xml").and_then(|rest| rest.split_once("?>"));
-    let Some((_, value)) = declaration.and_then(|(declaration, _)| declaration.split_once("encoding")) else {
-        return Ok(UTF_8);
-    };
-    let label = value.split(['"', '\'']).nth(1).unwrap_or_default();
-    let encoding =
-        Encoding::for_label_no_replacement(label.as_bytes()).ok_or_else(|| Lack::Encoding(label.to_owned()))?;
-    // The declaration was read byte by byte, so the text is not in UTF-16 any more: an editor saved it anew.
-    Ok(if encoding == UTF_16LE || encoding == UTF_16BE { UTF_8 } else { encoding })
 }
 
 /// A parsed file.
@@ -141,45 +109,6 @@ impl<'a> Source<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    const TEXT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<map name=\"Bärenhöhle\"/>";
-
-    fn utf16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
-        text.encode_utf16().flat_map(bytes).collect()
-    }
-
-    #[test]
-    fn text_is_read_as_its_bytes_say() {
-        let marked = |text: &str| format!("\u{feff}{text}");
-        let latin = TEXT.replace("UTF-8", "ISO-8859-1");
-        let stale = TEXT.replace("UTF-8", "UTF-16");
-        for (bytes, text) in [
-            (TEXT.as_bytes().to_vec(), TEXT),
-            (marked(TEXT).into_bytes(), TEXT),
-            (utf16(&marked(TEXT), u16::to_le_bytes), TEXT),
-            (utf16(&marked(TEXT), u16::to_be_bytes), TEXT),
-            (utf16(TEXT, u16::to_le_bytes), TEXT),
-            (utf16(TEXT, u16::to_be_bytes), TEXT),
-            (latin.chars().map(|c| c as u8).collect(), &latin),
-            (stale.clone().into_bytes(), &stale),
-        ] {
-            assert_eq!(decode(&bytes).as_deref(), Ok(text));
-        }
-    }
-
-    #[test]
-    fn text_that_is_not_what_it_says_is_refused() {
-        let latin: Vec<u8> = TEXT.chars().map(|c| c as u8).collect();
-        assert_eq!(decode(&latin), Err(Lack::NotText("UTF-8")));
-        assert_eq!(decode(b"\xff\xfe<"), Err(Lack::NotText("UTF-16LE")));
-        for text in [TEXT, &format!("\u{feff}{TEXT}")] {
-            for bytes in [u32::to_le_bytes, u32::to_be_bytes] {
-                assert_eq!(decode(&text.chars().flat_map(|c| bytes(c.into())).collect::<Vec<_>>()), Err(Lack::Utf32));
-            }
-        }
-        let odd = TEXT.replace("UTF-8", "klingon");
-        assert_eq!(decode(odd.as_bytes()), Err(Lack::Encoding("klingon".into())));
-    }
 
     #[test]
     fn entities_are_refused_and_an_empty_document_type_is_not() {

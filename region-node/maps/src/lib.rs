@@ -136,8 +136,3 @@ impl TiledMap {
         self.objects.iter().filter(move |object| object.layer == layer).map(|object| object.at)
     }
 }
-
-/// The manual's example of this crate.
-#[cfg(doctest)]
-#[doc = include_str!("../../../docs/compatibility.md")]
-struct Page;

@@ -17,7 +17,8 @@ fn is_map(file: &Content, published: &Files) -> bool {
     match &*file.path.rsplit('.').next().unwrap_or_default().to_ascii_lowercase() {
         "tmx" | "tmj" | "level" => true,
         "json" => {
-            let text = String::from_utf8_lossy(&file.read(published)).replace(['\0', '\u{feff}', '\u{fffd}'], "");
+            let bytes = file.read(published);
+            let (text, ..) = encoding_rs::UTF_8.decode(&bytes);
             // The reader says what is wrong with a damaged one.
             serde_json::from_str::<serde_json::Value>(&text)
                 .map_or(text.contains("\"layers\""), |json| json["layers"].is_array() && json["tilewidth"].is_number())

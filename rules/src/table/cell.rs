@@ -107,6 +107,8 @@ fn number(cell: &str, scalar: Scalar, delimiter: u8) -> Result<String, JsonError
         _ => text.replace(',', "."),
     };
     // A column that is formatted with decimals shows 5 as 5.00.
-    let whole = [".0", ".00"].iter().find_map(|zeros| text.strip_suffix(zeros)).filter(|_| !is_float);
-    Ok(whole.unwrap_or(&text).to_owned())
+    match [".0", ".00"].iter().find_map(|zeros| text.strip_suffix(zeros)) {
+        Some(whole) if !is_float => Ok(whole.to_owned()),
+        _ => Ok(text.to_string()),
+    }
 }

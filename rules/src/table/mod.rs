@@ -213,10 +213,6 @@ impl<R> Table<R> {
             _ => Err(Fault::new("", "expected a .csv, .tsv or .toml file")),
         };
         let in_file = |Fault { place, problem }| TableError { file: path, place, problem };
-        let read = read.map(|mut doubts| {
-            doubts.misspelt.extend(mixed_encodings(bytes));
-            doubts
-        });
         match read {
             Ok(Doubts { warnings, misspelt }) if faults.is_empty() => {
                 let [warnings, misspelt] = [warnings, misspelt].map(|all| all.into_iter().map(in_file).collect());
@@ -246,26 +242,11 @@ impl<R> Table<R> {
     }
 }
 
-/// Decodes UTF-8, UTF-16 with a byte order mark, or else Windows-1252, which Excel writes for plain "CSV".
 fn text(bytes: &[u8]) -> Result<String, Fault> {
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         return Err(Fault::new("", "this is a spreadsheet's own format; save it as CSV"));
     }
-    let fallback = if str::from_utf8(bytes).is_ok() { encoding_rs::UTF_8 } else { encoding_rs::WINDOWS_1252 };
-    match fallback.decode(bytes) {
-        (text, _, false) if !text.contains('\0') => Ok(text.replace("\r\n", "\n").replace('\r', "\n")),
-        _ => Err(Fault::new("", "the text encoding is not recognised; save the file as UTF-8")),
-    }
-}
-
-/// Read as Windows-1252, a UTF-8 file with one pasted line in that encoding would have all its other accents garbled.
-fn mixed_encodings(bytes: &[u8]) -> Option<Fault> {
-    let first = str::from_utf8(bytes).err()?.valid_up_to();
-    // In Windows-1252, a `ß` or an `Ü` before a quotation mark looks like one of these letters.
-    let is_utf8 = |letter: &char| !letter.is_ascii() && !('\u{700}'..='\u{7ff}').contains(letter);
-    let valid = bytes.utf8_chunks().flat_map(|chunk| chunk.valid().chars()).filter(is_utf8).count();
-    let is_mixed = valid >= bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty()).count();
-    let line = bytes[..first].split(|byte| *byte == b'\n').count();
-    (is_mixed && encoding_rs::Encoding::for_bom(bytes).is_none())
-        .then(|| Fault::new(format!("line {line}"), "this line is not UTF-8, but others are; type it again"))
+    let text = marchland_types::text::decode(bytes)
+        .map_err(|error| Fault::new("", format!("{error} (in Excel, as \"CSV UTF-8\")")))?;
+    Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
 }

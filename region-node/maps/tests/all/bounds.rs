@@ -102,7 +102,8 @@ fn huge_maps_are_refused_for_what_they_declare_or_hold() {
         (text.replace("width=\"1\" height=\"1\"", largest), "expected 16777216 tiles, found 1"),
         (
             chunks(
-                "<chunk x=\"-2147483648\" y=\"0\" width=\"1\" height=\"1\">1</chunk><chunk x=\"9\" y=\"0\" width=\"1\" height=\"1\">1</chunk>",
+                "<chunk x=\"-2147483648\" y=\"0\" width=\"1\" height=\"1\">1</chunk>\
+                 <chunk x=\"9\" y=\"0\" width=\"1\" height=\"1\">1</chunk>",
             ),
             "look for a tile far away",
         ),

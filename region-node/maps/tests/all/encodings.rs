@@ -31,7 +31,7 @@ fn drawings() -> impl Strategy<Value = Drawn> {
 
 proptest! {
     #[test]
-    fn a_drawing_is_the_same_map_in_every_way_to_save_it(drawn in drawings(), ways in prop::collection::vec(ways(), 4)) {
+    fn a_drawing_is_the_same_map_however_it_is_saved(drawn in drawings(), ways in prop::collection::vec(ways(), 4)) {
         let plain = drawn.load(Way::PLAIN).unwrap();
         prop_assert_eq!(plain.ground.size()[0], drawn.width);
         let solid = drawn.layers[1].iter().map(|tile| tile & 0xfff_ffff == WATER);
@@ -49,8 +49,9 @@ proptest! {
 
 /// What `zstd -19` makes of 64 × 64 tiles, checksum and all. Other tests read what our own encoder writes, which
 /// compresses less.
-const BY_ZSTD: &str = "KLUv/QRo7QQARhYailISERESIBYAFwAXAM/pYrw+D3Zw8fI7XbwOPm6nk9/DyycnHxcPp4PPr7xuv8/B6WGckNfv4OHDBocf3eb1cfqJg9vJw71O6\
-    HN7+Xg4sNdLdXo5OPl8/C5u9Hq4Xfw+PicFvC4+LwMUKIAt1w0QpsX//3+9G/10YEGxvVB9N+oHfDvKalE9ZYTKlM+qSvZSeX9U/5cx+gQpA3ABy1w=";
+const BY_ZSTD: &str = "KLUv/QRo7QQARhYailISERESIBYAFwAXAM/pYrw+D3Zw8fI7XbwOPm6nk9/DyycnHxcPp4PPr7xuv8/B6WGc\
+    kNfv4OHDBocf3eb1cfqJg9vJw71O6HN7+Xg4sNdLdXo5OPl8/C5u9Hq4Xfw+PicFvC4+LwMUKIAt1w0QpsX/\
+    /3+9G/10YEGxvVB9N+oHfDvKalE9ZYTKlM+qSvZSeX9U/5cx+gQpA3ABy1w=";
 
 #[test]
 fn what_zstd_itself_compresses_is_read() {

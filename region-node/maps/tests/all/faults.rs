@@ -36,7 +36,8 @@ fn everything_is_told_at_once_by_file_line_layer_and_tile() {
         "  maps/map.tmx, line 2: the map has no property tile_m; ",
         "  maps/gone.tsx: the file cannot be read (entity not found); ",
         "  maps/map.tmx, line 6: the property solid of tile 1 of tileset \"town\" is \"maybe\"; ",
-        "  maps/map.tmx, line 9, layer \"floor\": tile 2 of tileset \"town\" does not exist, but is drawn 3 times, first at column 1, row 0; ",
+        "  maps/map.tmx, line 9, layer \"floor\": tile 2 of tileset \"town\" does not exist, \
+         but is drawn 3 times, first at column 1, row 0; ",
         "  maps/map.tmx, line 12, layer \"walls\": the tile data cannot be decoded (expected 6 tiles, found 3); ",
         "  maps/map.tmx, line 13, layer \"roofs\": the tiles are stored as base64, lzma, which is not supported; ",
         "  maps/map.tmx, line 14, layer \"ore\": <object> needs a number in y, but has \"east\"; ",

@@ -54,7 +54,8 @@ fn numbers_and_answers_may_be_of_any_type() {
 fn objects_are_where_their_middle_is_seen() {
     let drawn = draw(&[&["....", "....", "....", "...."]]);
     let objects = r#"<objectgroup name="ore" offsetx="16">
-        <object id="2" name="plain" type="copper" x="8" y="8"><properties><property name="rich" type="int" value="3"/></properties></object>
+        <object id="2" name="plain" type="copper" x="8" y="8">
+            <properties><property name="rich" type="int" value="3"/></properties></object>
         <object id="3" x="0" y="0" width="32" height="16"/>
         <object id="4" x="16" y="16" width="32" height="16" rotation="90"/>
         <object id="5" gid="1" x="0" y="48" width="32" height="32"/>
@@ -62,9 +63,11 @@ fn objects_are_where_their_middle_is_seen() {
         <object id="7" template="vein.tx" x="16" y="16"/>
         <object id="8" template="vein.tx" name="own" x="16" y="16" width="16" height="16"/>
     </objectgroup></map>"#;
-    let template = r#"<template><tileset firstgid="1" source="../sets/vein.tsx"/><object name="vein" class="iron" gid="1" width="32" height="32">
+    let template = r#"<template><tileset firstgid="1" source="../sets/vein.tsx"/>
+        <object name="vein" class="iron" gid="1" width="32" height="32">
         <properties><property name="rich" value="yes"/></properties></object></template>"#;
-    let tileset = r#"<tileset name="v" tilewidth="16" tileheight="16" objectalignment="topleft" tilecount="1"><image source="v.png"/></tileset>"#;
+    let tileset = r#"<tileset name="v" tilewidth="16" tileheight="16" objectalignment="topleft" tilecount="1">
+        <image source="v.png"/></tileset>"#;
     let map = drawn.text().replace("</map>", objects);
     let files = [("maps/map.tmx", map.as_str()), ("maps/vein.tx", template), ("maps/../sets/vein.tsx", tileset)];
     let files: BTreeMap<_, _> = files.into_iter().map(|(path, text)| (path.into(), text.into())).collect();

@@ -76,20 +76,18 @@ pub enum Saved {
     Utf8,
     Marked,
     Utf16,
-    Latin1,
     Windows,
     Mac,
 }
 
 impl Saved {
-    pub const ALL: [Self; 6] = [Self::Utf8, Self::Marked, Self::Utf16, Self::Latin1, Self::Windows, Self::Mac];
+    pub const ALL: [Self; 5] = [Self::Utf8, Self::Marked, Self::Utf16, Self::Windows, Self::Mac];
 
     pub fn bytes(self, text: &str) -> Vec<u8> {
         match self {
             Self::Utf8 => text.into(),
             Self::Marked => format!("\u{feff}{text}").into(),
             Self::Utf16 => format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            Self::Latin1 => text.replacen("UTF-8", "ISO-8859-1", 1).chars().map(|c| u8::try_from(c).unwrap()).collect(),
             Self::Windows => text.replace('\n', "\r\n").into(),
             Self::Mac => text.replace('\n', "\r").into(),
         }
@@ -132,7 +130,8 @@ impl Drawn {
         let Some((side, [east, south])) = way.infinite else {
             let tiles = way.format.tiles(tiles);
             return format!(
-                "<layer name=\"a\" x=\"{back}\" y=\"{back}\" width=\"{width}\" height=\"{height}\"><data{format}>{tiles}</data></layer>\n"
+                "<layer name=\"a\" x=\"{back}\" y=\"{back}\" width=\"{width}\" height=\"{height}\">\
+                 <data{format}>{tiles}</data></layer>\n"
             );
         };
         let at = |column: i64, row: i64| {
@@ -183,8 +182,10 @@ impl Drawn {
         };
         let text = format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>
-<map version=\"1.10\" orientation=\"orthogonal\" width=\"{}\" height=\"{}\" tilewidth=\"16\" tileheight=\"16\" infinite=\"{}\">
- <properties><property name=\"name\" value=\"Bärenhöhle\"/><property name=\"tile_m\" type=\"int\" value=\"2\"/></properties>
+<map version=\"1.10\" orientation=\"orthogonal\" width=\"{}\" height=\"{}\" \
+ tilewidth=\"16\" tileheight=\"16\" infinite=\"{}\">
+ <properties><property name=\"name\" value=\"Bärenhöhle\"/>\
+ <property name=\"tile_m\" type=\"int\" value=\"2\"/></properties>
  {tileset}
  {layers}
  <objectgroup name=\"spawn\"><object id=\"1\" x=\"{x}\" y=\"{y}\"><point/></object></objectgroup>
