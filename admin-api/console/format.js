@@ -12,7 +12,7 @@ export function time(/** @type {number} */ ms) {
   const minutes = -new Date(ms).getTimezoneOffset();
   const local = new Date(ms + minutes * 60_000).toISOString().slice(0, -5).replace('T', ' ');
   const offset = new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16);
-  return `${local} UTC${minutes === 0 ? '' : (minutes < 0 ? '-' : '+') + offset}`;
+  return `${local}${minutes < 0 ? '-' : '+'}${offset}`;
 }
 
 export const number = (/** @type {number | bigint} */ value) => NUMBER.format(value);
