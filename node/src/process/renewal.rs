@@ -3,6 +3,7 @@
 //! Related files are reloaded together. If they are unusable, the node reports that and keeps the current ones.
 //! Operators replace files one at a time, so a certificate without its key is checked again before it is reported.
 
+use std::cell::RefCell;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use std::time::Duration;
 use anyhow::Context;
 use marchland_admin::{AdminBackend, AdminToken};
 use marchland_proto::net::{
-    ClusterSecurity, Denied, Fault, Flaw, PlayersTls, TlsFiles, flaws_for_players, flaws_of_node,
+    ClusterSecurity, Denied, Fault, Flaw, PlayersTls, TlsFiles, flaws_for_players, flaws_of_node, is_valid_for,
 };
 use marchland_router::Accounts;
 use marchland_storage::disk::{RealDisk, replace_file};
@@ -59,7 +60,7 @@ impl Watched {
         Self { what, files, in_use, refused: None, take: Box::new(take) }
     }
 
-    /// `asked`: somebody wants them read again, changed or not, and waits for the answer.
+    /// `asked`: SIGHUP requests a reload, also of unchanged files.
     fn look(&mut self, asked: bool) {
         let found = read(&self.files);
         if found == self.in_use && !asked {
@@ -130,13 +131,31 @@ fn of_cluster<C: Clock>(config: &NodeConfig, security: ClusterSecurity, admin: A
 fn of_players<C: Clock>(config: &NodeConfig, players: PlayersTls, admin: Arc<NodeAdmin<C>>) -> Option<Watched> {
     let (config, files) = (config.clone(), config.edge.tls.clone()?);
     let all = vec![files.certificate.clone(), files.key.clone()];
+    let (host, in_use) = (public_host(&config), RefCell::new(Vec::new()));
     Some(Watched::new("the player-facing certificate", all, move || {
         worth_it(flaws_for_players(&files.certificate, &files.key, super::now()), &admin)?;
         let read = |path: &PathBuf| text::read_unmarked(path).with_context(|| path.display().to_string());
-        players.replace(&read(&files.certificate)?, &read(&files.key)?)?;
+        let chain = read(&files.certificate)?;
+        check_name(&host, &in_use.borrow(), &chain).with_context(|| files.certificate.display().to_string())?;
+        players.replace(&chain, &read(&files.key)?)?;
+        in_use.replace(chain);
         admin.set_certificates(certificates(&config)?);
         Ok(())
     }))
+}
+
+/// The name by which players reach this node.
+fn public_host(config: &NodeConfig) -> String {
+    let own = config.members.iter().find(|member| member.node == config.node);
+    let url = own.and_then(|own| own.ws.parse::<http::Uri>().ok());
+    url.as_ref().and_then(http::Uri::host).unwrap_or_default().to_owned()
+}
+
+/// Behind a proxy, a certificate need not have the public name. A replacement must not lose that name, though.
+fn check_name(host: &str, in_use: &[u8], replacement: &[u8]) -> anyhow::Result<()> {
+    let loses_name = is_valid_for(in_use, host) && !is_valid_for(replacement, host);
+    anyhow::ensure!(!loses_name, "it is not valid for {host}, so players would refuse it");
+    Ok(())
 }
 
 fn of_site(config: &NodeConfig, accounts: Accounts) -> Option<Watched> {
@@ -164,7 +183,7 @@ fn worth_it<C: Clock>(flaws: impl IntoIterator<Item = Flaw>, admin: &NodeAdmin<C
     }
 }
 
-/// Looks after them until nobody is left who could ask. On a thread of its own, because a disk may hang.
+/// Checks the files until the channel is closed. It has a thread of its own, because a disk may hang.
 pub(crate) fn watch(mut all: Vec<Watched>, asked: Receiver<()>) -> io::Result<()> {
     std::thread::Builder::new().name("renewal".into()).spawn(move || {
         loop {
@@ -204,6 +223,8 @@ fn store(files: &TlsFiles, pem: &str) -> anyhow::Result<()> {
 mod tests {
     use std::sync::Mutex;
 
+    use marchland_proto::net::{make_authority, make_server_certificate};
+
     use super::*;
 
     /// Two files that must hold the same to be taken.
@@ -220,6 +241,16 @@ mod tests {
     }
 
     #[test]
+    fn a_replacement_must_keep_the_name_that_players_use() {
+        let authority = make_authority("live").unwrap();
+        let [play, any, other] = ["play.example.com", "*.example.com", "www.example.com"]
+            .map(|name| make_server_certificate(&authority, "live", &[name]).unwrap().0.into_bytes());
+        let check = |in_use: &[u8], new: &[u8]| check_name("play.example.com", in_use, new).is_ok();
+        assert!(check(&play, &any) && check(&[], &other) && check(&other, &other));
+        assert!(!check(&play, &other) && !check(&any, &other));
+    }
+
+    #[test]
     fn files_are_taken_together_and_once() {
         let folder = tempfile::tempdir().unwrap();
         let put = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
@@ -231,15 +262,15 @@ mod tests {
         watched.look(false);
         assert!(
             watched.refused.as_ref().is_some_and(|refused| !refused.told),
-            "somebody may be about to replace the other one"
+            "the operator may be about to replace the other one"
         );
         watched.look(false);
-        assert!(watched.refused.as_ref().is_some_and(|refused| refused.told), "nobody is");
+        assert!(watched.refused.as_ref().is_some_and(|refused| refused.told), "the other one was not replaced");
         put("b", "2");
         watched.look(false);
         watched.look(false);
         assert_eq!(*taken.lock().unwrap(), ["1", "2"]);
         watched.look(true);
-        assert_eq!(*taken.lock().unwrap(), ["1", "2", "2"], "read again because somebody asked");
+        assert_eq!(*taken.lock().unwrap(), ["1", "2", "2"], "read again on request");
     }
 }

@@ -56,7 +56,8 @@ impl BackupArgs {
                 );
                 ensure!(
                     to.starts_with('/') || to.contains(':'),
-                    "--backup-to must be s3://BUCKET/PREFIX, or the absolute path of a folder that all nodes have mounted"
+                    "--backup-to must be s3://BUCKET/PREFIX, or the absolute path of a folder that all nodes have \
+                     mounted"
                 );
                 backup.to = to.into();
             }

@@ -5,11 +5,8 @@ use std::path::PathBuf;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
 use marchland_admin::command::NewWorldArgs;
-use marchland_proto::net::{PlayersTls, certificates_of, make_key, validity_of};
+use marchland_proto::net::{PlayersTls, certificates_of, is_valid_for, make_key, validity_of};
 use marchland_types::text;
-use rustls::client::verify_server_name;
-use rustls::pki_types::ServerName;
-use rustls::server::ParsedCertificate;
 use toml::Table;
 
 use super::machines::{Machine, is_loopback};
@@ -69,13 +66,11 @@ fn edge(settings: &Table, key: &str) -> bool {
 
 /// Checks what every client checks, except for the issuer: a studio's own clients may trust a private one.
 fn check_chain(pem: &[u8], names: &[String]) -> anyhow::Result<()> {
-    let pem = text::unmarked(pem)?;
-    let chain = certificates_of(pem)?;
-    let certificate = ParsedCertificate::try_from(chain.first().context("the file has no certificate")?)?;
+    let text = text::decode(pem)?;
+    let pem = text.as_bytes();
+    ensure!(!certificates_of(pem)?.is_empty(), "the file has no certificate");
     for name in names {
-        let name = name.trim_matches(['[', ']']);
-        let is_valid = ServerName::try_from(name).is_ok_and(|name| verify_server_name(&certificate, &name).is_ok());
-        ensure!(is_valid, "it is not valid for {name}");
+        ensure!(is_valid_for(pem, name), "it is not valid for {name}");
     }
     let has_expired = validity_of(pem)?.first().is_some_and(|it| u128::from(it.ends_ms) <= now().as_millis());
     ensure!(!has_expired, "it has expired");
