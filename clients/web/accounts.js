@@ -67,12 +67,8 @@ export class Accounts {
 
   /** @type {(username: string, password: string) => Promise<void>} */
   signIn = async (username, password) => {
-    const [body, known] = [{ username, password, label: this.#options.label }, this.#knownDevice(username)];
-    await this.#begin('sign-in', { ...body, known_device: known }).catch((error) => {
-      // Earlier releases refuse the field.
-      if (!known || error.code !== 'malformed') throw error;
-      return this.#begin('sign-in', body);
-    });
+    const known = this.#knownDevice(username);
+    return this.#begin('sign-in', { username, password, label: this.#options.label, known_device: known });
   };
 
   /** @type {(device: string) => Promise<void>} */

@@ -106,7 +106,11 @@ export class AnyGame {
   /** See `DemoWorld.reply`. */
   reply(code, message) {
     const { own } = this.guide;
-    if (own && ((code === undefined && message.command_seq === 0 && message.code === own.event) || (code === own.action && message.code === Code.Ok))) {
+    if (
+      own &&
+      ((code === undefined && message.command_seq === 0 && message.code === own.event) ||
+        (code === own.action && message.code === Code.Ok))
+    ) {
       this.own = readFields(own.tells, message.body);
       this.page.hud.own(this.own);
       return undefined;
@@ -134,8 +138,9 @@ export class AnyGame {
       return;
     }
     const values = readFields(known.tells, event.body);
-    // Two texts are somebody and what they say.
-    if (values.length === 2 && values.every(({ form }) => form === 'text')) this.page.said(String(values[0].value), String(values[1].value));
+    // Two texts are a speaker and a line.
+    if (values.length === 2 && values.every(({ form }) => form === 'text'))
+      this.page.said(String(values[0].value), String(values[1].value));
     else this.page.said('', [known.name, inWords(values)].filter(Boolean).join(': '));
   }
 
@@ -144,9 +149,13 @@ export class AnyGame {
     const values = readFields(kind.look, entity.look);
     return {
       dot: kind.colour,
-      bars: values.filter(({ form }) => form === 'bar').map(({ value, full }) => Math.min(1, Number(value) / (full || 1))),
+      bars: values
+        .filter(({ form }) => form === 'bar')
+        .map(({ value, full }) => Math.min(1, Number(value) / (full || 1))),
       // The name of a character comes from the world.
-      name: entity.name || [kind.name, ...values.filter(({ form }) => form !== 'bar').map(({ value }) => value)].join(' ').trim(),
+      name:
+        entity.name ||
+        [kind.name, ...values.filter(({ form }) => form !== 'bar').map(({ value }) => value)].join(' ').trim(),
     };
   }
 

@@ -3,7 +3,14 @@
 // Keys act only while the player is not typing; a lost focus lets go of all of them.
 
 const WALK = {
-  KeyW: [0, -1], ArrowUp: [0, -1], KeyS: [0, 1], ArrowDown: [0, 1], KeyA: [-1, 0], ArrowLeft: [-1, 0], KeyD: [1, 0], ArrowRight: [1, 0],
+  KeyW: [0, -1],
+  ArrowUp: [0, -1],
+  KeyS: [0, 1],
+  ArrowDown: [0, 1],
+  KeyA: [-1, 0],
+  ArrowLeft: [-1, 0],
+  KeyD: [1, 0],
+  ArrowRight: [1, 0],
 };
 const ACTIONS = {
   Space: 'gather', KeyG: 'gather', KeyE: 'pickUp', KeyB: 'borders', KeyP: 'people', Enter: 'talk',

@@ -25,7 +25,7 @@ const FORMS = [undefined, 'villager', 'sheep', 'chicken'];
  * @typedef {object} Page
  * @property {(code: number, body: Uint8Array) => void} send - an action
  * @property {(text: string) => void} notice - a line that passes
- * @property {(name: string, text: string) => HTMLElement} said - somebody near speaks; returns the log's line
+ * @property {(name: string, text: string) => HTMLElement} said - a character nearby speaks; returns the log's line
  * @property {() => string} name - of the player's character
  * @property {() => bigint} characterId
  * @property {() => void} refresh - fetches the bag again
@@ -84,7 +84,8 @@ export class DemoWorld {
       this.#showInventory();
     } else if (code !== ACTION.say) {
       // Any other action may have changed the bag, including one that was sent before a reload.
-      const found = code === ACTION.gather || code === ACTION.pickUp ? read(frontier.Gathered, message.body) : undefined;
+      const found =
+        code === ACTION.gather || code === ACTION.pickUp ? read(frontier.Gathered, message.body) : undefined;
       const verb = code === ACTION.gather ? 'gathered' : 'picked up';
       if (found?.item) this.page.notice(`You ${verb} ${ITEM_NAMES[stackOf(found.kind)].toLowerCase()}.`);
       this.entered();

@@ -60,7 +60,7 @@ export class Deal {
     else this.chosen = [...(same.length === this.#needed.get(lot.asset) ? without(same[0]) : this.chosen), lot];
   }
 
-  /** Asks for the price, once all items are chosen. In an older world, it is the offer's. */
+  /** Asks for the price, once all items are chosen. */
   async quote() {
     const serial = ++this.#quotes;
     this.isQuoted = false;
@@ -68,19 +68,17 @@ export class Deal {
     if (this.missing().length > 0) return;
     const quote = await this.goods.ask('vendor.quote', this.#request());
     if (serial !== this.#quotes) return;
-    this.isQuoted = Boolean(quote) || !this.goods.hasRoute('vendor.quote');
+    this.isQuoted = Boolean(quote);
     this.takes = quote?.takes ?? this.takes;
     this.gives = quote?.gives ?? this.gives;
     this.goods.changed();
   }
 
-  /** Returns whether the deal was made. An older world checks the items, but not the price. */
-  async accept() {
+  /** Returns whether the deal was made. */
+  accept() {
     const done = `You got ${this.#sideText(this.gives)}.`;
-    const request = this.#request();
     const shown = { ...this.order, takes: this.takes.map(brief), gives: this.gives.map(brief), stock: undefined };
-    if (await this.goods.act('vendor.accept', shown, done)) return true;
-    return !this.goods.hasRoute('vendor.accept') && this.goods.act('vendor.deal', request, done);
+    return this.goods.act('vendor.accept', shown, done);
   }
 
   /** Sorted, because a quote may order its lots differently from the offer. */

@@ -1,7 +1,7 @@
 // @ts-check
 // What the economy's panels share: the assets, the character's goods, and calls that report their refusals.
 
-import { Code, frontier } from './codec.js';
+import { frontier } from './codec.js';
 import { KIND } from './draw.js';
 import { ItemData } from './economy-data.js';
 import { icon } from './sprites.js';
@@ -13,8 +13,6 @@ import { icon } from './sprites.js';
 export const CURRENCY = 'coin';
 const PICK_UP_REACH_M = 3;
 const TRADE_REACH_M = 20;
-/** An older world lacks these. The panels work without them, so that is not reported. */
-const OPTIONAL_ROUTES = ['assets.categories', 'market.browse', 'vendor.accept', 'vendor.quote'];
 /** By frame of the sprite `goods`. Its last frame stands for any other asset. */
 const PICTURED = 'copper silver gold crystal berries mushrooms firewood pickaxe hat coin plank bread torch'.split(' ');
 
@@ -32,8 +30,6 @@ export class Goods {
   assets = new Map();
   /** @type {Set<string>} */
   #pending = new Set();
-  /** @type {Set<string>} */
-  #unknownRoutes = new Set();
 
   /**
    * @param {Client<GameTypes>} client
@@ -53,17 +49,11 @@ export class Goods {
    * Returns undefined after a refusal.
    * @type {<R extends keyof Routes>(route: R, request?: Routes[R]['request']) => Promise<Routes[R]['reply']|undefined>}
    */
-  ask = (route, request) => {
-    this.#unknownRoutes.delete(route);
-    return this.client.call(route, request).catch(({ code, message }) => {
-      if (code === Code.UnknownAction && OPTIONAL_ROUTES.includes(route)) this.#unknownRoutes.add(route);
-      else this.report(`${message.charAt(0).toUpperCase()}${message.slice(1)}.`, true);
+  ask = (route, request) =>
+    this.client.call(route, request).catch(({ message }) => {
+      this.report(`${message.charAt(0).toUpperCase()}${message.slice(1)}.`, true);
       return undefined;
     });
-  };
-
-  /** False if the world did not know the route at its last call. */
-  hasRoute = (/** @type {keyof Routes} */ route) => !this.#unknownRoutes.has(route);
 
   /**
    * Returns whether the action was applied. A route is ignored until its reply, so impatience does not pay twice.

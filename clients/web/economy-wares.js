@@ -1,7 +1,7 @@
 // @ts-check
 // Finds the assets on the market by category and by a part of the name.
 
-import { CURRENCY, iconOf, lotOf } from './economy-goods.js';
+import { iconOf, lotOf } from './economy-goods.js';
 import { button, column, fill, hint, labelled, line, make, pager, row, setOptions } from './economy-ui.js';
 
 /**
@@ -18,14 +18,10 @@ export function waresView(goods, choose) {
   category.onchange = search;
   text.onkeydown = ({ key }) => void (key === 'Enter' && search());
 
-  /** @type {(from: string) => Promise<[{ asset: string, price?: bigint }[], string]|undefined>} */
+  /** @type {(from: string) => Promise<[{ asset: string, price: bigint }[], string]|undefined>} */
   async function browse(from) {
     const page = await goods.ask('market.browse', { text: text.value, category: category.value, from });
-    if (goods.hasRoute('market.browse')) return page && [page.wares, page.next];
-    // An older world does not report which assets have listings.
-    const part = text.value.trim().toLowerCase();
-    const found = [...goods.assets.keys()].filter((id) => goods.name(id).toLowerCase().includes(part));
-    return [found.filter((id) => id !== CURRENCY).map((asset) => ({ asset })), ''];
+    return page && [page.wares, page.next];
   }
 
   async function load() {
@@ -37,7 +33,7 @@ export function waresView(goods, choose) {
 
   function draw() {
     const rows = pages.entries?.map(({ asset, price }) => row(iconOf(lotOf(asset, 1n)), goods.name(asset),
-      price === undefined ? '' : `from ${goods.money(price)}`, button('Show', () => choose(asset), asset)));
+      `from ${goods.money(price)}`, button('Show', () => choose(asset), asset)));
     fill(list, pages.buttons(), rows?.length === 0 && hint('Nothing found.'), ...(rows ?? []));
   }
 

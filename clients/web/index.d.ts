@@ -302,11 +302,11 @@ export interface Account {
   account: string;
   /** Null for a guest. */
   username: string | null;
-  /** The Steam account that can sign in to this one. Absent with an earlier server. */
-  steam_id?: string | null;
+  /** The Steam account that can sign in to this one. */
+  steam_id: string | null;
   created_ms: number;
-  /** When a deleted account is erased for good. Null unless it is deleted, and absent with an earlier server. */
-  erase_at_ms?: number | null;
+  /** When a deleted account is erased for good. Null unless it is deleted. */
+  erase_at_ms: number | null;
 }
 
 export interface Login {

@@ -33,7 +33,7 @@ export class Moves {
       else if (name === 'dash') await this.#client.call('move.dash');
       else await this.#client.call('move.sprint', { is_on: name === 'sprint' });
     } catch (error) {
-      // Older worlds lack these routes, and refuse them with another code.
+      // A demo world without movement lacks these routes, and refuses them with another code.
       if (!(error instanceof RefusedError) || error.code !== Code.Refused) return;
       this.#page.notice(`${error.message.charAt(0).toUpperCase()}${error.message.slice(1)}.`);
     }

@@ -45,7 +45,7 @@ const WORDS = {
   [Code.TokenKey]: 'This sign-in is out of date. Sign in again.',
   [Code.TokenSignature]: 'This sign-in is not valid. Sign in again.',
   [Code.BadName]: 'This name cannot be used. Choose another.',
-  [Code.NameTaken]: 'Somebody else has this name. Choose another.',
+  [Code.NameTaken]: 'Another character has this name. Choose another.',
   [Code.Superseded]: 'You are playing in another window now.',
   [Code.Full]: 'The world is full at the moment.',
   [Code.GoingAway]: 'This server is stopping; another one takes over.',

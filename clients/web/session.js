@@ -22,7 +22,14 @@ const REPLY_ACK_MS = 500;
 const BACKOFF_MS = [0, 250, 500, 1000, 2000, 4000, 5000];
 const SIGN_IN_AGAIN = new Set([Code.BadResume]);
 const TRY_AGAIN = new Set([
-  Code.TooMany, Code.Full, Code.GoingAway, Code.IdleTimeout, Code.SequenceGap, Code.Unavailable, Code.NotAdmitted, Code.Internal,
+  Code.TooMany,
+  Code.Full,
+  Code.GoingAway,
+  Code.IdleTimeout,
+  Code.SequenceGap,
+  Code.Unavailable,
+  Code.NotAdmitted,
+  Code.Internal,
 ]);
 
 /**
@@ -169,7 +176,7 @@ export class Session {
     const by = this.now() + ms;
     socket.welcomeBy = by;
     this.timer(ms, () => {
-      // Whoever was told to wait has another moment to wait for.
+      // A client that was told to wait has another moment to wait for.
       if (socket !== this.socket || this.state === 'playing' || socket.welcomeBy !== by) return;
       this.leave(socket, 'the server did not answer');
     });

@@ -18,7 +18,7 @@ const CHANGES = {
 const INVITATIONS_MAX = 5;
 
 export class Social {
-  /** Whether the world has these features. Older worlds do not. */
+  /** Whether the world has these features. A demo world can have them turned off. */
   isAvailable = false;
   #client;
   #page;
@@ -220,7 +220,7 @@ export class Social {
 
   /** @returns {Promise<Row[]>} */
   async #requests() {
-    // A world with earlier rules has guilds, but not this route.
+    // The call is refused for a plain member.
     const { requests } = await this.#client.call('guild.requests').catch(() => ({ requests: [] }));
     return requests.map(({ name }) => ({
       text: name,

@@ -36,7 +36,8 @@ export class World {
   apply(frame, now) {
     const before = this.serverMs;
     // The first frame of another region says nothing about how many were left out.
-    if (this.region === frame.region && !frame.full && frame.tick > this.tick + 1) this.skipped += frame.tick - this.tick - 1;
+    if (this.region === frame.region && !frame.full && frame.tick > this.tick + 1)
+      this.skipped += frame.tick - this.tick - 1;
     this.region = frame.region;
     this.tick = frame.tick;
     this.serverMs = Math.max(this.serverMs, frame.server_ms);
@@ -147,7 +148,8 @@ export function motions(bytes, each) {
     const kind = bytes[pos];
     const size = RECORD_BYTES[kind];
     const end = pos + 2 + size * bytes[pos + 1];
-    if (size === undefined || !(end <= bytes.length)) throw new Error(`motion run of kind ${kind} at byte ${pos} cannot be read`);
+    if (size === undefined || !(end <= bytes.length))
+      throw new Error(`motion run of kind ${kind} at byte ${pos} cannot be read`);
     for (pos += 2; pos < end; pos += size) {
       const at = pos;
       each(bytes[at], (entity) => {

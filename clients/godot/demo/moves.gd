@@ -37,7 +37,7 @@ func _is_in_reach(door: Node2D) -> bool:
 	return door.position.distance_to(_client.position) <= DOOR_REACH_M * _client.units_per_metre
 
 
-# Older worlds lack these routes, and refuse them with another code.
+# A demo world without movement lacks these routes, and refuses them with another code.
 func _report(reply: MarchlandReply) -> void:
 	if reply.code == MarchlandCode.REFUSED:
 		_hud.notice(reply.reason())

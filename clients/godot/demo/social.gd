@@ -25,7 +25,7 @@ const CHANGES: Dictionary[FrontierGame.GroupChange, String] = {
 }
 const INVITATIONS_MAX := 5
 
-## Whether the world has these features. Older worlds do not.
+## Whether the world has these features. A demo world can have them turned off.
 var is_available := false:
 	set(value):
 		is_available = value
@@ -194,7 +194,7 @@ func _find_guilds(text: String, after := "") -> void:
 	_refresh()
 
 
-# The call is refused for a plain member, and in a world with earlier rules.
+# The call is refused for a plain member.
 func _requests() -> Array:
 	var rows := []
 	for request in (await FrontierGame.guild_requests(_client)).requests:

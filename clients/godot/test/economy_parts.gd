@@ -1,6 +1,6 @@
 extends "economy_suite.gd"
 ## The economy's window with scripted replies, for what the demo's world does not have: item data,
-## alternative places, changing prices, an older world, and a game's own theme.
+## alternative places, changing prices, and a game's own theme.
 
 const INSCRIBED := '{"max_wear": 40, "note": "[b]Hi[/b]\\nBound to you", "gem": null}'
 const LINES := ["Max wear: 40", "Note: [b]Hi[/b] Bound to you"]
@@ -47,7 +47,7 @@ func _initialize() -> void:
 	_fill_bag()
 	_window.open()
 	for part: Callable in [
-		_tooltips, _places, _older_world, _new_price, _buy_back, _categories, _letters, _themes
+		_tooltips, _places, _chosen_item, _new_price, _buy_back, _categories, _letters, _themes
 	]:
 		await part.call()
 	print("economy parts: %s" % ("failed" if _exit_code else "ok"))
@@ -93,19 +93,17 @@ func _places() -> void:
 	_expect_request("bag_wear", "EconomyBagWear", {"item": 2, "place": "ring_left"})
 
 
-func _older_world() -> void:
-	_client.answers.erase("bag_wear")
-	await _drag(_window, "Slot 1", "Ring right: empty")
-	_expect_request("bag_equip", "BagItem", {"item": 1})
+func _chosen_item() -> void:
 	var offers := _answer("vendor_offers", "VendorOffers")
 	offers.offers.append(_goods.make("VendorOffer", _trade("ring", 1, "coin", 5, {"id": "sell"})))
 	offers.offers.append(_goods.make("VendorOffer", _trade("coin", 7, "axe", 1, {"id": "buy"})))
-	_answer("vendor_deal")
+	var quote := _trade("ring", 1, "coin", 5, {"offer": "sell", "times": 1})
+	_answer("vendor_quote", "EconomyVendorQuote", quote)
+	_answer("vendor_accept")
+	_answer("vendor_sold", "EconomyVendorSales")
 	await _press(_window, ["Vendor", "Sell", "Choose 1", "Choose 2", "Confirm"])
 	await _sees(_window, "You got coin ×5.")
-	_expect(FrontierGame.VendorDeal.decode(_client.requests["vendor_deal"]).items, [2])
-	await _press(_window, ["Market"])
-	await _find(_window, "Button", "Show axe")
+	_expect(FrontierGame.VendorDeal.decode(_client.requests["vendor_quote"]).items, [2])
 
 
 func _new_price() -> void:

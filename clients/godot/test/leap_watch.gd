@@ -17,7 +17,7 @@ var _seen := Vector3.INF
 var _seen_at := 0
 
 
-## Looks at whoever has this name, as [param client] sees them.
+## Watches the character with this name, as [param client] sees it.
 func _init(client: MarchlandClient, player: String) -> void:
 	_client = client
 	_name = player

@@ -10,12 +10,9 @@ walk_in yard.level --grid 2x2
 walk_in capsule.level --grid 2x2
 walk_in side.tmx --nodes 1
 
-# old_addon.sh has already reported a checkout without its history.
-if git -C "$checkout" cat-file -e "76ea886^{commit}" 2>/dev/null; then
-  echo "--- the addon of 76ea886 in its own levels"
-  mkdir "$work/cylinders"
-  git -C "$checkout" archive 76ea886:clients/godot | tar -x -C "$work/cylinders"
-  import "$work/cylinders"
-  walker=$work/cylinders walk_in yard.level --grid 2x2
-  walker=$work/cylinders walk_in side.tmx --nodes 1
+# released.sh has unpacked it, or has reported a checkout without its history.
+if [ -d "$work/released" ]; then
+  echo "--- the addon of release 0.2.0 in levels"
+  walker=$work/released walk_in yard.level --grid 2x2
+  walker=$work/released walk_in side.tmx --nodes 1
 fi

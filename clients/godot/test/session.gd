@@ -20,7 +20,7 @@ func _initialize() -> void:
 		_a_change_of_map_replaces_the_view_and_the_walls,
 		_nothing_happens_to_a_player_who_left,
 		_entities_are_shown_where_they_are_and_look,
-		_whoever_is_behind_walks_slower_until_the_world_has_caught_up,
+		_a_client_that_is_behind_walks_slower_until_the_world_has_caught_up,
 		_many_actions_keep_to_the_servers_limits,
 		_without_edges_it_says_so,
 		_an_edge_that_nobody_serves_is_given_up,
@@ -307,7 +307,7 @@ func _a_spawner_that_comes_later_shows_it_too(scene: PackedScene) -> void:
 	parent.queue_free()
 
 
-func _whoever_is_behind_walks_slower_until_the_world_has_caught_up() -> void:
+func _a_client_that_is_behind_walks_slower_until_the_world_has_caught_up() -> void:
 	await _enter()
 	_client.walk = Vector2.RIGHT
 	var normal := await _walked_in_a_second(0)

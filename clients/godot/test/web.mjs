@@ -81,7 +81,9 @@ try {
   // shows. What is typed in between is lost.
   const keyboardIsAt = async (where) => {
     const isCanvas = `document.activeElement?.id === 'canvas'`;
-    await tab.waitForFunction(where === 'the game' ? isCanvas : `!(${isCanvas}) && document.activeElement !== document.body`);
+    await tab.waitForFunction(
+      where === 'the game' ? isCanvas : `!(${isCanvas}) && document.activeElement !== document.body`,
+    );
   };
   const key = { delay: 60 }; // the engine looks at keys once a picture
   await keyboardIsAt('a field');

@@ -141,16 +141,16 @@ describe('an accounts client', { concurrency: 3, timeout: 240_000 }, () => {
     ]);
   });
 
-  test('proves a known device after signing out, and suits an earlier release', async (context) => {
+  test('proves a known device after signing out', async (context) => {
     const [proof, bodies] = ['the proof of this device', []];
-    const earlier = ({ body, response }) =>
-      bodies.push(body) && /known_device|\d\.0/.test(body) && refuse(response, 400, 'malformed');
-    const call = (await start(context))(await scriptedWorld(earlier, { known_device: proof }));
+    const note = ({ body }) => void bodies.push(body);
+    const call = (await start(context))(await scriptedWorld(note, { known_device: proof }));
     await call('signUp', 'Ada', PASSWORDS[0]);
     assert.equal((await call('createCharacter', 'Ada', { hair: [{ colour: 3 }, 0.5] })).code, '');
     assert.deepEqual(JSON.parse(bodies.at(-1)).options, { hair: [{ colour: 3 }, 0.5] });
+    assert.doesNotMatch(bodies.at(-1), /\d\.0/);
     await call('signOut');
     for (const username of ['ADA', 'Bo']) assert.equal((await call('signIn', username, PASSWORDS[0])).code, '');
-    assert.deepEqual(bodies.slice(-3).map((body) => JSON.parse(body).known_device), [proof, undefined, undefined]);
+    assert.deepEqual(bodies.slice(-2).map((body) => JSON.parse(body).known_device), [proof, undefined]);
   });
 });

@@ -18,7 +18,10 @@ const GUIDE = {
     { code: 3, name: 'look', takes: [], answers: LIFE },
     { code: 4, name: 'give', takes: GOLD, answers: [] },
   ],
-  events: [{ kind: 1, name: '', tells: [{ name: 'who', form: 'text' }, ...WORDS] }, { kind: 2, name: 'howls', tells: GOLD }],
+  events: [
+    { kind: 1, name: '', tells: [{ name: 'who', form: 'text' }, ...WORDS] },
+    { kind: 2, name: 'howls', tells: GOLD },
+  ],
   own: { action: 3, event: 7, tells: LIFE },
 };
 
@@ -27,7 +30,13 @@ function page() {
   const log = [];
   const note = (what) => (...values) => log.push([what, ...values]);
   const hud = { actions: note('actions'), talking: note('talking'), own: note('own') };
-  return { log, hud, notice: note('notice'), said: note('said'), send: (code, body) => log.push(['send', code, [...body]]) };
+  return {
+    log,
+    hud,
+    notice: note('notice'),
+    said: note('said'),
+    send: (code, body) => log.push(['send', code, [...body]]),
+  };
 }
 
 test('fields are read as the server writes them, and what is cut off is left out', () => {
@@ -66,8 +75,16 @@ test('what the player has is asked for, and kept up to date when the game tells 
 
 test('entities look as the game says; unknown ones are grey', () => {
   const game = new AnyGame(GUIDE, page());
-  assert.deepEqual(game.look({ kind: 2, name: '', look: writeFields(LIFE, ['25', '9']) }), { dot: '#445566', bars: [0.5], name: 'wolf 9' });
-  assert.deepEqual(game.look({ kind: 1, name: 'Ada', look: new Uint8Array() }), { dot: '#112233', bars: [], name: 'Ada' });
+  assert.deepEqual(game.look({ kind: 2, name: '', look: writeFields(LIFE, ['25', '9']) }), {
+    dot: '#445566',
+    bars: [0.5],
+    name: 'wolf 9',
+  });
+  assert.deepEqual(game.look({ kind: 1, name: 'Ada', look: new Uint8Array() }), {
+    dot: '#112233',
+    bars: [],
+    name: 'Ada',
+  });
   assert.equal(game.look({ kind: 9, name: '', look: new Uint8Array() }).name, '');
 });
 

@@ -29,7 +29,9 @@ function withoutNames(value, like) {
   if (Array.isArray(value)) return value.map((item, i) => withoutNames(item, like?.[i]));
   if (value === null || typeof value !== 'object') return value;
   return Object.fromEntries(
-    Object.entries(value).filter(([key]) => like && key in like).map(([key, item]) => [key, withoutNames(item, like[key])]),
+    Object.entries(value)
+      .filter(([key]) => like && key in like)
+      .map(([key, item]) => [key, withoutNames(item, like[key])]),
   );
 }
 
@@ -97,12 +99,24 @@ test('64-bit numbers keep every bit and have one form', () => {
 
 test('what cannot be written is refused', () => {
   for (const message of [
-    { alias: -1 }, { alias: 1.5 }, { alias: 2 ** 32 }, { alias: '1' }, { entity: -1 }, { entity: 2n ** 64n }, { entity: 2 ** 60 },
-    { x: 2 ** 31 }, { name: 5 }, { look: [1, 2] },
+    { alias: -1 },
+    { alias: 1.5 },
+    { alias: 2 ** 32 },
+    { alias: '1' },
+    { entity: -1 },
+    { entity: 2n ** 64n },
+    { entity: 2 ** 60 },
+    { x: 2 ** 31 },
+    { name: 5 },
+    { look: [1, 2] },
   ]) {
     assert.throws(() => codec.client.Enter.encode(message), codec.CodecError, Object.keys(message)[0]);
   }
-  assert.throws(() => codec.client.ClientMessage.encode({ ping: {}, goodbye: {} }), codec.CodecError, 'two members of a oneof');
+  assert.throws(
+    () => codec.client.ClientMessage.encode({ ping: {}, goodbye: {} }),
+    codec.CodecError,
+    'two members of a oneof',
+  );
 });
 
 test('the later member of a oneof wins, and equal ones are merged', () => {
@@ -116,7 +130,11 @@ test('the later member of a oneof wins, and equal ones are merged', () => {
 });
 
 test('numbers and bytes that stand in the middle of a larger buffer', () => {
-  const bytes = codec.client.Welcome.encode({ resume_secret: new Uint8Array(32).fill(9), max_speed: 5, world: 'aurora' });
+  const bytes = codec.client.Welcome.encode({
+    resume_secret: new Uint8Array(32).fill(9),
+    max_speed: 5,
+    world: 'aurora',
+  });
   const large = new Uint8Array(bytes.length + 7);
   large.set(bytes, 5);
   const message = codec.client.Welcome.decode(large.subarray(5, 5 + bytes.length));

@@ -46,7 +46,8 @@ function makeMap() {
   }
   for (const [x, z, w, h] of [[12, 15, 6, 5], [24, 27, 7, 5], [13, 27, 5, 5]]) {
     for (let i = 0; i < w; i++) {
-      for (let j = 0; j < h; j++) set(x + i, z + j, i === 0 || j === 0 || i === w - 1 || j === h - 1 ? 'wall' : 'floor');
+      for (let j = 0; j < h; j++)
+        set(x + i, z + j, i === 0 || j === 0 || i === w - 1 || j === h - 1 ? 'wall' : 'floor');
     }
     set(x + (w >> 1), z + h - 1, 'floor');
   }
@@ -81,7 +82,8 @@ export class MockWorld {
         : [4 + Math.random() * (this.ground.widthM - 8), 4 + Math.random() * (this.ground.depthM - 8)];
       const tile = [Math.floor(at[0] / 2), Math.floor(at[1] / 2)];
       let free = true;
-      for (let dx = -1; dx <= 1; dx++) for (let dz = -1; dz <= 1; dz++) free &&= !this.ground.isSolid(tile[0] + dx, tile[1] + dz);
+      for (let dx = -1; dx <= 1; dx++)
+        for (let dz = -1; dz <= 1; dz++) free &&= !this.ground.isSolid(tile[0] + dx, tile[1] + dz);
       if (free) return at;
     }
   }
@@ -95,7 +97,11 @@ export class MockWorld {
 
   bot(i) {
     const names = ['Ada', 'Bo', 'Cleo', 'Dag', 'Edda', 'Finn', 'Gro', 'Hal', 'Ida', 'Jon', 'Kaja', 'Leif'];
-    const bot = this.add({ kind: KIND.character, name: `${names[i % 12]}-${i}`, at: this.freePlace(i < 12 ? [40, 44] : undefined) });
+    const bot = this.add({
+      kind: KIND.character,
+      name: `${names[i % 12]}-${i}`,
+      at: this.freePlace(i < 12 ? [40, 44] : undefined),
+    });
     bot.heading = Math.random() * 6.28;
     bot.turnAt = 0;
   }
@@ -105,7 +111,8 @@ export class MockWorld {
   step() {
     this.tick++;
     this.serverMs = Math.max(this.serverMs + 1, Date.now());
-    for (const entity of this.entities.values()) entity.before = [quanta(entity.at[0]), quanta(entity.at[1]), entity.yaw];
+    for (const entity of this.entities.values())
+      entity.before = [quanta(entity.at[0]), quanta(entity.at[1]), entity.yaw];
     for (const bot of this.entities.values()) {
       if (bot.heading === undefined) continue;
       if (this.tick > bot.turnAt) {
@@ -157,7 +164,13 @@ export class MockWorld {
       let { x, z } = input.move;
       if (!Number.isFinite(x) || !Number.isFinite(z)) x = z = 0;
       const length = Math.max(1, Math.hypot(x, z));
-      session.queue.push({ seq: input.seq, x: x / length, z: z / length, yaw: input.move.yaw & 255, left: Math.min(input.duration_ms, 250) });
+      session.queue.push({
+        seq: input.seq,
+        x: x / length,
+        z: z / length,
+        yaw: input.move.yaw & 255,
+        left: Math.min(input.duration_ms, 250),
+      });
     }
     if (input.action) {
       const [code, body] = this.act(session, input.action);
@@ -210,7 +223,10 @@ export class MockWorld {
 
   say(entity, text) {
     this.events.push({
-      kind: 4, x: quanta(entity.at[0]), z: quanta(entity.at[1]), body: frontier.Said.encode({ name: entity.name, text }),
+      kind: 4,
+      x: quanta(entity.at[0]),
+      z: quanta(entity.at[1]),
+      body: frontier.Said.encode({ name: entity.name, text }),
     });
   }
 
@@ -249,7 +265,9 @@ export class MockWorld {
     }
     connection.started = true;
     const inView = [...this.entities.values()]
-      .filter((other) => other !== entity && Math.hypot(other.at[0] - entity.at[0], other.at[1] - entity.at[1]) < VIEW_M)
+      .filter(
+        (other) => other !== entity && Math.hypot(other.at[0] - entity.at[0], other.at[1] - entity.at[1]) < VIEW_M,
+      )
       .slice(0, VISIBLE_MAX);
     const wanted = new Set(inView.map((other) => other.id));
     const leaves = [];
@@ -276,9 +294,21 @@ export class MockWorld {
       const fits = Math.abs(x - bx) < 128 && Math.abs(z - bz) < 128;
       // Now and then absolute, so that both kinds are seen.
       if (fits && (this.tick + alias) % 16 !== 0) runs[0].push([alias, (x - bx) & 255, (z - bz) & 255, other.yaw]);
-      else runs[2].push([alias, x & 255, (x >> 8) & 255, (x >> 16) & 255, z & 255, (z >> 8) & 255, (z >> 16) & 255, other.yaw]);
+      else
+        runs[2].push([
+          alias,
+          x & 255,
+          (x >> 8) & 255,
+          (x >> 16) & 255,
+          z & 255,
+          (z >> 8) & 255,
+          (z >> 16) & 255,
+          other.yaw,
+        ]);
     }
-    frame.motion = Uint8Array.from(runs.flatMap((run, kind) => (run.length > 0 ? [kind, run.length, ...run.flat()] : [])));
+    frame.motion = Uint8Array.from(
+      runs.flatMap((run, kind) => (run.length > 0 ? [kind, run.length, ...run.flat()] : [])),
+    );
     connection.send({ frame });
   }
 
@@ -325,7 +355,8 @@ export class MockWorld {
     }
     const { body } = message;
     if (body === undefined) connection.refuse(Code.Malformed, 'an empty message');
-    else if (connection.state === 'fresh' ? body !== 'hello' : body === 'hello') connection.refuse(Code.WrongState, `${body} in ${connection.state}`);
+    else if (connection.state === 'fresh' ? body !== 'hello' : body === 'hello')
+      connection.refuse(Code.WrongState, `${body} in ${connection.state}`);
     else if (body === 'hello') this.hello(connection, message.hello);
     else if (body === 'ping') connection.send({ pong: { client_ms: message.ping.client_ms, server_ms: Date.now() } });
     else if (body === 'commands') this.commands(connection, message.commands);
@@ -345,7 +376,8 @@ export class MockWorld {
     if (hello.how === 'sign_in') {
       const name = hello.sign_in.character_name;
       if (hello.sign_in.token !== 'mock') return void connection.refuse(Code.BadToken, 'no such token');
-      if (!/^\S(.{0,30}\S)?$/u.test(name)) return void connection.refuse(Code.BadName, 'a name of 1 to 32 bytes without blanks at its ends');
+      if (!/^\S(.{0,30}\S)?$/u.test(name))
+        return void connection.refuse(Code.BadName, 'a name of 1 to 32 bytes without blanks at its ends');
       secret = new Uint8Array(randomBytes(32));
       const old = [...this.sessions.values()].find((other) => other.entity.name === name);
       const entity = old?.entity ?? this.add({ kind: KIND.character, name, at: this.freePlace([40, 44]) });
@@ -353,16 +385,34 @@ export class MockWorld {
       const epoch = (this.epochs.get(entity.id) ?? 0) + 1;
       this.epochs.set(entity.id, epoch);
       session = {
-        entity, epoch, secret, attach: 1, appliedSeq: 0, moveSeq: 0, moveLeft: 0, queue: [], credit: 0, velocity: [0, 0], replies: [], replySeq: 0,
+        entity,
+        epoch,
+        secret,
+        attach: 1,
+        appliedSeq: 0,
+        moveSeq: 0,
+        moveLeft: 0,
+        queue: [],
+        credit: 0,
+        velocity: [0, 0],
+        replies: [],
+        replySeq: 0,
       };
       this.sessions.set(entity.id, session);
     } else if (hello.how === 'resume') {
-      const { character_id: id, session_epoch: epoch, resume_secret: given, attach_number: attach, last_reply_seq: acked } = hello.resume;
+      const {
+        character_id: id,
+        session_epoch: epoch,
+        resume_secret: given,
+        attach_number: attach,
+        last_reply_seq: acked,
+      } = hello.resume;
       session = this.sessions.get(id);
       if (!session || session.epoch !== epoch || Buffer.compare(session.secret, given) !== 0) {
         return void connection.refuse(Code.BadResume, 'no such session');
       }
-      if (attach <= session.attach) return void connection.refuse(Code.Superseded, `attach ${attach}, ${session.attach} is in force`);
+      if (attach <= session.attach)
+        return void connection.refuse(Code.Superseded, `attach ${attach}, ${session.attach} is in force`);
       session.attach = attach;
       session.connection?.refuse(Code.Superseded, 'resumed elsewhere');
       session.replies = session.replies.filter((reply) => reply.reply_seq > acked);
@@ -375,9 +425,20 @@ export class MockWorld {
     if (this.walls) connection.send({ walls: this.walls });
     connection.send({
       welcome: {
-        protocol_version: 1, rules_version: 1, content_hash: 0xfeed_beef_dead_f00dn, character_id: session.entity.id, session_epoch: session.epoch,
-        resume_secret: secret, next_seq: session.appliedSeq + 1, self_entity: session.entity.id, tick_ms: TICK_MS, region: 1,
-        world: 'mock', max_speed: SPEED, attach_number: session.attach, edges: [],
+        protocol_version: 1,
+        rules_version: 1,
+        content_hash: 0xfeed_beef_dead_f00dn,
+        character_id: session.entity.id,
+        session_epoch: session.epoch,
+        resume_secret: secret,
+        next_seq: session.appliedSeq + 1,
+        self_entity: session.entity.id,
+        tick_ms: TICK_MS,
+        region: 1,
+        world: 'mock',
+        max_speed: SPEED,
+        attach_number: session.attach,
+        edges: [],
       },
     });
   }
@@ -445,6 +506,9 @@ export async function startMock({ port = 0, bots, delayMs, world = new MockWorld
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
-  const { url } = await startMock({ port: Number(process.argv[2] ?? 7280), delayMs: Number(process.env.MOCK_DELAY_MS ?? 0) });
+  const { url } = await startMock({
+    port: Number(process.argv[2] ?? 7280),
+    delayMs: Number(process.env.MOCK_DELAY_MS ?? 0),
+  });
   console.log(url);
 }

@@ -20,7 +20,10 @@ const address = new URL(process.env.MARCHLAND_PLAY_URL ?? mock.url);
 const picture = process.env.MARCHLAND_PLAY_PICTURE ?? join(tmpdir(), 'marchland-play.png');
 const problems = [];
 try {
-  const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, colorScheme: process.env.MARCHLAND_PLAY_SCHEME ?? 'light' });
+  const page = await browser.newPage({
+    viewport: { width: 1280, height: 800 },
+    colorScheme: process.env.MARCHLAND_PLAY_SCHEME ?? 'light',
+  });
   page.on('pageerror', (error) => problems.push(String(error.stack ?? error)));
   page.on('console', (message) => message.type() === 'error' && problems.push(message.text()));
   const see = (what) => page.evaluate(`window.marchland.${what}`);
@@ -87,7 +90,9 @@ try {
   let gathered = false;
   for (let attempt = 0; attempt < 24 && !gathered; attempt++) {
     const { x, z } = (await see('self')).server;
-    const ores = (await see('entities')).filter((one) => one.kind === 2).map((one) => [Math.hypot(one.x - x, one.z - z), one.x - x, one.z - z]);
+    const ores = (await see('entities'))
+      .filter((one) => one.kind === 2)
+      .map((one) => [Math.hypot(one.x - x, one.z - z), one.x - x, one.z - z]);
     const [far, dx, dz] = ores.sort((a, b) => a[0] - b[0])[attempt < 12 ? 0 : Math.min(1, ores.length - 1)] ?? [];
     if (far === undefined) break;
     if (far < 1.8) {
@@ -145,10 +150,22 @@ try {
       }
     }
   }
-  console.log(JSON.stringify({
-    passed: true, walked_m: walked, clicked_m: clicked, gathered, others: await see('others'), moved: moved.length, rtt_ms: figures.rtt_ms, ack_ms: figures.ack_ms,
-    corrections: figures.corrections, skipped: figures.skipped, ticks_per_s: rate, picture,
-  }));
+  console.log(
+    JSON.stringify({
+      passed: true,
+      walked_m: walked,
+      clicked_m: clicked,
+      gathered,
+      others: await see('others'),
+      moved: moved.length,
+      rtt_ms: figures.rtt_ms,
+      ack_ms: figures.ack_ms,
+      corrections: figures.corrections,
+      skipped: figures.skipped,
+      ticks_per_s: rate,
+      picture,
+    }),
+  );
 } catch (error) {
   console.error(error);
   for (const problem of problems) console.error(`in the page: ${problem}`);

@@ -7,8 +7,14 @@ import { findPath } from '../path.js';
 import { Prediction } from '../prediction.js';
 
 const draw = (rows) =>
-  new TileGround({ width: rows[0].length, height: rows.length, tile_m: 2, solid: rows.flatMap((row) => [...row].map((tile) => (tile === '#' ? 1 : 0))) });
-const small = () => draw(['........', '..#.....', '....##..', '........', '.#......', '........', '......#.', '........']);
+  new TileGround({
+    width: rows[0].length,
+    height: rows.length,
+    tile_m: 2,
+    solid: rows.flatMap((row) => [...row].map((tile) => (tile === '#' ? 1 : 0))),
+  });
+const small = () =>
+  draw(['........', '..#.....', '....##..', '........', '.#......', '........', '......#.', '........']);
 
 // Numbers that look random and are the same in every run.
 function seeded(seed) {
@@ -48,10 +54,23 @@ test('copies of a map that lie side by side are open to each other', () => {
   const solid = rows.flatMap((row) => [...row].map((tile) => (tile === '#' ? 1 : 0)));
   const ground = groundFrom({ width: 4, height: 4, tile_m: 2, solid, columns: 2, rows: 3 });
   assert.deepEqual([ground.widthM, ground.depthM], [16, 24]);
-  const drawn = Array.from({ length: 12 }, (_, z) => Array.from({ length: 8 }, (_, x) => (ground.isSolid(x, z) ? '#' : '.')).join(''));
+  const drawn = Array.from({ length: 12 }, (_, z) =>
+    Array.from({ length: 8 }, (_, x) => (ground.isSolid(x, z) ? '#' : '.')).join(''),
+  );
   // As the server's own test says.
   const joined = ['#......#', '#......#'];
-  assert.deepEqual(drawn, ['########', '#......#', '#.#...##', ...joined, '#......#', '#.#...##', ...joined, '#......#', '#.#...##', '########']);
+  assert.deepEqual(drawn, [
+    '########',
+    '#......#',
+    '#.#...##',
+    ...joined,
+    '#......#',
+    '#.#...##',
+    ...joined,
+    '#......#',
+    '#.#...##',
+    '########',
+  ]);
   assert.deepEqual(ground.walk([5, 3], [6, 0]), [11, 3]);
   assert.ok(ground.walk([13, 3], [9, 0])[0] < 13.7, 'the wall around all of it');
   assert.equal(ground.kind(3, 1), 'ground');
@@ -104,7 +123,14 @@ test('with a slow server, the prediction is right at every moment', () => {
       server = { ...server, moveSeq: move.seq, left: move.left };
       if (move.left === 0) server.queue.shift();
     }
-    down.push({ at: tick + 2, x: server.at[0], z: server.at[1], move_seq: server.moveSeq, move_left_ms: server.left, discontinuity: 1 });
+    down.push({
+      at: tick + 2,
+      x: server.at[0],
+      z: server.at[1],
+      move_seq: server.moveSeq,
+      move_left_ms: server.left,
+      discontinuity: 1,
+    });
     while (down.length > 0 && down[0].at <= tick) {
       const before = prediction.position;
       prediction.reconcile(down.shift());

@@ -11,7 +11,13 @@ function setUp({ signIn } = {}) {
   const table = { now: 0, timers: [], sockets: [], states: [], replies: [], signIns: 0, welcomes: 0 };
   const environment = {
     open(url) {
-      const socket = { url, readyState: 0, sent: [], close: () => {}, send: (bytes) => socket.sent.push(client.ClientMessage.decode(bytes)) };
+      const socket = {
+        url,
+        readyState: 0,
+        sent: [],
+        close: () => {},
+        send: (bytes) => socket.sent.push(client.ClientMessage.decode(bytes)),
+      };
       table.sockets.push(socket);
       return socket;
     },
@@ -66,10 +72,23 @@ function setUp({ signIn } = {}) {
     says: (message) => table.socket().onmessage({ data: client.ServerMessage.encode(message).slice().buffer }),
     welcomes_: (fields = {}) =>
       table.says({
-        welcome: { protocol_version: 1, character_id: 9, session_epoch: 3, resume_secret: SECRET, next_seq: 1, attach_number: 1, max_speed: 5, ...fields },
+        welcome: {
+          protocol_version: 1,
+          character_id: 9,
+          session_epoch: 3,
+          resume_secret: SECRET,
+          next_seq: 1,
+          attach_number: 1,
+          max_speed: 5,
+          ...fields,
+        },
       }),
     frame: (fields) => table.says({ frame: { region: 1, tick: 1, server_ms: 1, ...fields } }),
-    inputs: () => table.socket().sent.flatMap((message) => message.commands?.inputs ?? []).map((input) => input.seq),
+    inputs: () =>
+      table
+        .socket()
+        .sent.flatMap((message) => message.commands?.inputs ?? [])
+        .map((input) => input.seq),
   });
   return table;
 }
@@ -87,14 +106,17 @@ const step = { move: { x: 1, z: 0, yaw: 0 }, duration_ms: 50 };
 test('hello, welcome, inputs without gaps, acknowledgement', async () => {
   const table = await playing();
   const { hello } = table.socket().sent[0];
-  assert.deepEqual([hello.protocol_version, hello.how, hello.sign_in.character_name, hello.client_name], [1, 'sign_in', 'Ada', 'test']);
+  assert.deepEqual(
+    [hello.protocol_version, hello.how, hello.sign_in.character_name, hello.client_name],
+    [1, 'sign_in', 'Ada', 'test'],
+  );
   assert.deepEqual([1, 2, 3].map(() => table.session.input(step)), [1, 2, 3]);
   table.frame({ applied_seq: 2 });
   assert.deepEqual(table.session.unacked.map(({ input }) => input.seq), [3]);
   assert.equal(table.session.state, 'playing');
 });
 
-test('whoever is told to wait stays for as long as that goes on', async () => {
+test('a client that is told to wait stays for as long as that goes on', async () => {
   const table = setUp();
   await table.session.start();
   table.opened();
@@ -157,7 +179,10 @@ test('each reply is handed on once, and acknowledged within a second', async () 
   table.frame({ replies: [{ reply_seq: 2 }, { reply_seq: 3 }] });
   assert.deepEqual(table.replies, [1, 2, 3]);
   await table.pass(600);
-  const acks = table.socket().sent.filter((message) => message.commands).map((message) => message.commands.acked_reply_seq);
+  const acks = table
+    .socket()
+    .sent.filter((message) => message.commands)
+    .map((message) => message.commands.acked_reply_seq);
   assert.deepEqual(acks, [3]);
 });
 

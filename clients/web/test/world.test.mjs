@@ -7,7 +7,8 @@ import { client } from '../codec.js';
 import { World, motions } from '../world.js';
 
 const hex = (text) => new Uint8Array(Buffer.from(text.replace(/\s/g, ''), 'hex'));
-const frameOf = (fields) => client.Frame.decode(client.Frame.encode({ region: 1, server_ms: 1000 + 50 * fields.tick, ...fields }));
+const frameOf = (fields) =>
+  client.Frame.decode(client.Frame.encode({ region: 1, server_ms: 1000 + 50 * fields.tick, ...fields }));
 const enter = (alias, fields = {}) => ({ alias, entity: 100 + alias, kind: 1, name: `n${alias}`, ...fields });
 const apply = (world, fields) => world.apply(frameOf(fields), 50 * fields.tick);
 
@@ -39,7 +40,13 @@ test('height moves with kind 1 alone', () => {
 test('leaves come before enters, full before both, unknown aliases are skipped', () => {
   const world = new World();
   apply(world, { tick: 1, full: true, enters: [enter(1), enter(2)] });
-  apply(world, { tick: 2, leaves: hex('01'), enters: [enter(1, { entity: 900 })], motion: hex('0001 63 010100'), looks: [{ alias: 98 }] });
+  apply(world, {
+    tick: 2,
+    leaves: hex('01'),
+    enters: [enter(1, { entity: 900 })],
+    motion: hex('0001 63 010100'),
+    looks: [{ alias: 98 }],
+  });
   assert.equal(world.byAlias.get(1).entity, 900);
   assert.equal(world.byAlias.size, 2);
   apply(world, { tick: 3, full: true, enters: [enter(4)] });

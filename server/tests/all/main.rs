@@ -4,11 +4,11 @@
 mod catch_up;
 mod changed_folder;
 mod configuration_page;
-mod earlier_client;
 mod init;
 mod links;
 mod lone_binary;
 mod maps;
+mod released_client;
 mod replay;
 mod start;
 mod template_lints;

@@ -30,5 +30,5 @@ awk '
     next
   }
   inside && name != "" { print > name }' "$page"
-# Somebody may use the page's ports on this machine.
+# Another program may use the page's ports on this machine.
 sed -i -E "s/\b[78]([0-9]{3})\b/$((port / 1000))\1/g" ./*.mjs node.toml steps/*
