@@ -7,7 +7,7 @@ use crate::delivery::target::{Encoded, Terms};
 use crate::goods::{Goods, Place};
 use crate::schema::{Shape, Type, Types};
 use crate::wire::{self, DecodeError, Input, Key, Source};
-use crate::{App, Ctx, Entity, Outgoing, Result};
+use crate::{Outgoing, Result};
 
 /// Data with a protobuf encoding: a request, a reply, an event, a message to an entity, a row of a table, or a part of
 /// another message. Derive it for a struct or an enum.
@@ -49,8 +49,8 @@ pub trait Message: Sized + Send + Sync + 'static {
     }
 
     /// Attaches a refund: `ctx.send(to, gift.or_undo(Refund { gold }))`. If the message cannot be handled, the sending
-    /// entity gets `refund` in its [`on`](App::on) handler, or the sending key in its [`serve`](App::serve) handler.
-    /// A refund that is refused waits, and is tried again.
+    /// entity gets `refund` in its [`on`](crate::App::on) handler, or the sending key in its
+    /// [`serve`](crate::App::serve) handler. A refund that is refused waits, and is tried again.
     fn or_undo(self, refund: impl Message) -> Outgoing<Self> {
         Outgoing { message: self, terms: Terms { refunds: vec![Encoded::of(&refund)], ..Terms::default() } }
     }
@@ -128,77 +128,6 @@ pub trait Component: Message {
     label = "add `#[derive(Resource, Default)]` to it"
 )]
 pub trait Resource: Message + Default {}
-
-/// A component, or a tuple of up to eight. The first one is the kind of a new entity, by which clients choose how to
-/// draw it.
-#[diagnostic::on_unimplemented(
-    message = "`{Self}` is not a component or a tuple of components",
-    label = "add `#[derive(Component)]` to each type"
-)]
-pub trait Bundle: Send + Sync + 'static {
-    #[doc(hidden)]
-    const CODES: &'static [u32];
-    #[doc(hidden)]
-    fn register(app: &mut App);
-    #[doc(hidden)]
-    fn put(self, ctx: &mut Ctx<'_>, entity: Entity) -> Result;
-    #[doc(hidden)]
-    fn copy(&self) -> Self;
-    #[doc(hidden)]
-    fn stored(&self) -> Vec<Vec<u8>>;
-}
-
-#[diagnostic::do_not_recommend]
-impl<C: Component> Bundle for C {
-    const CODES: &'static [u32] = &[C::CODE];
-
-    fn register(app: &mut App) {
-        app.component::<C>();
-    }
-
-    fn put(self, ctx: &mut Ctx<'_>, entity: Entity) -> Result {
-        ctx.put(entity, self)
-    }
-
-    fn copy(&self) -> Self {
-        self.duplicate()
-    }
-
-    fn stored(&self) -> Vec<Vec<u8>> {
-        vec![crate::service::encode(self)]
-    }
-}
-
-macro_rules! tuples {
-    ($(($($component:ident $at:tt),+))*) => {$(
-        #[diagnostic::do_not_recommend]
-        impl<$($component: Component),+> Bundle for ($($component,)+) {
-            const CODES: &'static [u32] = &[$($component::CODE),+];
-
-            fn register(app: &mut App) {
-                $(app.component::<$component>();)+
-            }
-
-            fn put(self, ctx: &mut Ctx<'_>, entity: Entity) -> Result {
-                $(ctx.put(entity, self.$at)?;)+
-                Ok(())
-            }
-
-            fn copy(&self) -> Self {
-                ($(self.$at.duplicate(),)+)
-            }
-
-            fn stored(&self) -> Vec<Vec<u8>> {
-                vec![$(crate::service::encode(&self.$at)),+]
-            }
-        }
-    )*};
-}
-
-tuples! {
-    (A 0) (A 0, B 1) (A 0, B 1, C 2) (A 0, B 1, C 2, D 3) (A 0, B 1, C 2, D 3, E 4) (A 0, B 1, C 2, D 3, E 4, F 5)
-    (A 0, B 1, C 2, D 3, E 4, F 5, G 6) (A 0, B 1, C 2, D 3, E 4, F 5, G 6, H 7)
-}
 
 /// The code of everything that the framework itself sends or stores. Codes of names are above it, and those of a
 /// wrapped `Game` must be below it.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use marchland_types::exact::Exact;
 
-use crate::app::matches;
+use crate::route::matches;
 use crate::time::millis;
 use crate::{App, Change, Component, OrRefuse, Plugin, Rules, Time};
 

@@ -1,66 +1,161 @@
 //! The typed rules API. Games use it through the crate `marchland`, which adds the server.
 //!
-//! An [`App`] collects what plugins register, and [`App::build`] turns it into [`Rules`], an implementation of the
-//! engine's [`Game`](engine::Game) trait. Everything here is a deterministic function of a region's state.
+//! An [`App`] collects what plugins register, and [`App::build`] turns it into [`Rules`], which the engine runs. Each
+//! handler gets a [`Ctx`]. Everything here is a deterministic function of a region's state.
 //!
-//! | Module | Job |
-//! |---|---|
-//! | `app` | registration, and the checks at startup |
-//! | `ctx` | what a handler can do, and the transaction around it |
-//! | `rules` | dispatches the engine's calls to handlers |
-//! | `delivery` | the fate of a message that fails |
-//! | `service` | world-wide services, and what their handlers can do |
-//! | [`goods`] | currencies, stacks and unique items, and their ledger |
-//! | `map` | maps, their objects, trigger areas and doors |
-//! | [`instances`] | dungeons, rooms and matches |
-//! | [`patch`] | how a live world follows a change of its content |
-//! | [`references`] | checks of names in tables and maps |
-//! | [`wire`], [`schema`] | the protobuf codec, and the description of types |
-//! | [`drill`] | a game's own bots and invariants |
-//! | `dynamic` | what scripts use instead of Rust types |
-//! | [`testing`] | a world for tests of rules |
+//! # Reading order
+//!
+//! 1. `data.rs`: messages, components and resources.
+//! 2. `app/mod.rs` and `app/build.rs`: what a game registers, and the checks at startup.
+//! 3. `rules/dispatch.rs` and `rules/calls.rs`: the way from a tick or a player's call to its handler.
+//! 4. `ctx/mod.rs` and `ctx/transaction.rs`: what a handler can do, and how it is undone.
+//! 5. `delivery/mod.rs`: what becomes of a message.
+//! 6. The `mod.rs` of the feature that you want to change.
+//!
+//! # Layers
+//!
+//! | Layer | Module | Job |
+//! |---|---|---|
+//! | 1 | [`limits`], `time`, `content`, `spelling`, `effort`, `ground` | plain values |
+//! | 2 | `wire`, `data`, [`schema`], `stored`, `type_info` | a game's types, their codec and their description |
+//! | | `error`, `setup_error`, `schedule`, `table` | errors, the schedules of timers, and tables |
+//! | 3 | `log`, `hook`, `plugin`, `bundle`, `record`, `saved_character` | what the features share |
+//! | | [`references`] | checks of names in tables and maps |
+//! | 4 | `service` | world-wide services, and what their handlers can do |
+//! | | `delivery` | the way of a message, and its fate if it fails |
+//! | | [`goods`] | currencies, stacks and unique items, and their ledger |
+//! | | `map` | maps, their objects, trigger areas and doors |
+//! | | `work` | timers and hooks that wait for their turn |
+//! | | [`instances`] | dungeons, rooms and matches |
+//! | 5 | `ctx` | what a handler can do, and the transaction around it |
+//! | | `route`, [`filters`] | the calls of players and operators, and their rate limits |
+//! | | [`patch`] | how a live world follows a change of its content |
+//! | | [`drill`] | a game's own bots and invariants |
+//! | 6 | `rules` | dispatches the engine's calls to handlers |
+//! | | `migrate` | reads what earlier releases stored |
+//! | | `app` | registration |
+//! | 7 | `dynamic` | what scripts use instead of Rust types |
+//! | | [`testing`], `examples` | a world for tests of rules, and the types in these pages' examples |
+//!
+//! A module imports only from those that are declared above it. [`App`], [`Rules`] and [`Ctx`] are exempt: an app holds
+//! handlers that take a `Ctx`, which refers to the rules that hold the app, and each feature adds its methods to them.
+//! `tests/all/layers.rs` checks the order, and explains the few other exceptions.
+//!
+//! The public methods of [`Ctx`] are in `ctx/`, one file for each topic. Those of a feature are with it, in
+//! `goods/ctx.rs`, `instances/ctx.rs` and `patch/objects.rs`.
 
 // The derives refer to `::marchland`.
 extern crate self as marchland;
 
-mod app;
-mod content;
-mod ctx;
-mod data;
-mod delivery;
-pub mod drill;
-#[doc(hidden)]
-pub mod dynamic;
-mod error;
-#[doc(hidden)]
-pub mod examples;
-pub mod filters;
-pub mod goods;
-pub mod instances;
+// Layer 1: plain values.
+
 pub mod limits;
-mod map;
-pub mod patch;
-pub mod references;
-mod rules;
-mod schedule;
-pub mod schema;
-mod service;
-mod shorthands;
-mod table;
-pub mod testing;
+
 mod time;
+
+mod content;
+
+mod spelling;
+
+mod effort;
+
+mod ground;
+
+// Layer 2: types and their encoding.
+
 #[doc(hidden)]
 pub mod wire;
+
+mod error;
+
+mod data;
+
+pub mod schema;
+
+mod stored;
+
+mod type_info;
+
+mod schedule;
+
+mod table;
+
+mod setup_error;
+
+// Layer 3: what the features share.
+
+mod log;
+
+mod hook;
+
+mod plugin;
+
+mod bundle;
+
+mod record;
+
+mod saved_character;
+
+pub mod references;
+
+// Layer 4: the features.
+
+mod service;
+
+mod delivery;
+
+pub mod goods;
+
+mod map;
+
 mod work;
+
+pub mod instances;
+
+// Layer 5: what a handler can do, and what builds on it.
+
+mod ctx;
+
+mod route;
+
+pub mod filters;
+
+pub mod patch;
+
+pub mod drill;
+
+// Layer 6: the game as a whole.
+
+mod rules;
+
+mod migrate;
+
+mod app;
+
+// Layer 7: for scripts and tests.
+
+#[doc(hidden)]
+pub mod dynamic;
+
+pub mod testing;
+
+#[doc(hidden)]
+pub mod examples;
 
 pub use bytes::Bytes;
 pub use glam::{self, Vec2, Vec3};
 pub use libm;
 pub use marchland_derive::{Component, Message, Resource, content_folder, game_files};
+/// Reads Tiled maps, for a game that [`App::wrap`] runs.
+#[doc(hidden)]
+pub use marchland_maps as maps;
 pub use marchland_maps::{LevelFile, LevelObject, Reader as MapReader};
-/// The lower-level API: the `Game` trait and its context.
+/// The engine below this crate. Only a game that [`App::wrap`] runs may use it.
+#[doc(hidden)]
 pub use marchland_region_core as engine;
-pub use marchland_region_core::{Audience, Item, Pcg, Walk};
+#[doc(hidden)]
+pub use marchland_region_core::Item;
+pub use marchland_region_core::{Audience, Pcg, Walk};
 #[doc(hidden)]
 pub use marchland_types::behaviour::Change;
 pub use marchland_types::exact::Exact;
@@ -68,25 +163,35 @@ pub use marchland_types::{CharacterId, EntityId as Entity, ItemId, names};
 pub use serde_json::json;
 pub use tracing;
 
-pub use crate::app::{App, Call, Plugin, Publishable, SavedCharacter, Setting, SetupError, SetupErrors};
+pub use crate::app::{App, Publishable, Setting};
+pub use crate::bundle::Bundle;
 pub use crate::content::Content;
 #[doc(hidden)]
 pub use crate::content::{keep, keep_bytes};
 pub use crate::ctx::Ctx;
 pub use crate::ctx::mail::Postponed;
-pub use crate::data::{Bundle, Component, Message, Resource, SeenBy, code_of};
+pub use crate::data::{Component, Message, Resource, SeenBy, code_of};
 pub use crate::delivery::kept::{KeptMessage, KeptState};
 pub use crate::delivery::target::{InstanceTarget, Outgoing, Recipients, Sendable, Target};
 pub use crate::error::{Error, OrRefuse, Result, refuse};
+#[doc(hidden)]
+pub use crate::ground::AnyGround;
 pub use crate::instances::journey::Arrival;
 pub use crate::map::MapObject;
 pub use crate::map::wall::{Wall, WallHeight};
-pub use crate::rules::{AnyGround, Rules};
+pub use crate::migrate::Reindex;
+#[doc(hidden)]
+pub use crate::migrate::encodings::to_utf8;
+pub use crate::plugin::Plugin;
+pub use crate::route::Call;
+pub use crate::rules::Rules;
+pub use crate::saved_character::SavedCharacter;
 pub use crate::schedule::Schedule;
 pub use crate::service::{
     Answer, Character, CharacterChanged, CharacterEvent, Fate, Forward, Handler, LoggedEvent, PluginRetired, Presence,
-    Reindex, RowKey, ServiceCtx, Staff, Standing, Task, TaskError, To, forward, forward_event,
+    RowKey, ServiceCtx, Staff, Standing, Task, TaskError, To, forward, forward_event,
 };
+pub use crate::setup_error::{SetupError, SetupErrors};
 pub use crate::table::{Table, TableError};
 pub use crate::time::Time;
 

@@ -146,7 +146,7 @@ pub const FORMER_IDS_MAX: usize = 32;
 pub const CAUSE_MAX_BYTES: usize = 40;
 /// The different currencies and stacks on one entity.
 pub const HELD_ASSETS_MAX: usize = 128;
-/// The data of one item. It is 64 bytes before behaviour 6, and for `create_item`.
+/// The data of one item.
 pub const ITEM_DATA_MAX_BYTES: usize = 256;
 /// The data of all items on one entity.
 pub const HELD_DATA_MAX_BYTES: usize = INVENTORY_MAX_ITEMS * marchland_region_core::ITEM_DATA_MAX_BYTES;
@@ -154,8 +154,6 @@ pub const HELD_DATA_MAX_BYTES: usize = INVENTORY_MAX_ITEMS * marchland_region_co
 pub const ENCLOSED_LOTS_MAX: usize = 32;
 /// The lots in one slot of a service.
 pub const SLOT_LOTS_MAX: usize = 128;
-/// The lines that the ledger keeps by default before behaviour 6.
-pub const LEDGER_KEPT_DEFAULT: u64 = 1_000_000;
 /// The routine lines that each part of the ledger keeps by default. They take a few hundred megabytes.
 pub const LEDGER_ROUTINE_LINES_KEPT: u64 = 10_000_000;
 /// How long the ledger keeps routine lines by default.

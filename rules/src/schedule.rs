@@ -6,6 +6,9 @@ use crate::limits::SERVICE_TIMER_MIN;
 use crate::time::millis;
 use crate::{Message, Time};
 
+/// A due timer whose message is kept unread looks this often for its handler.
+pub(crate) const SHELVED_TIMER_EVERY: Duration = Duration::from_secs(60);
+
 /// A repeating timer makes up for runs that are at most this late, so that a slow tick loses none.
 const CATCH_UP_MAX: Duration = Duration::from_secs(1);
 

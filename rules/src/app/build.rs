@@ -4,14 +4,16 @@ use std::collections::BTreeSet;
 
 use marchland_region_core::{hash, mix};
 
-use super::{App, Route, SetupError, SetupErrors, TypeInfo};
-use crate::SeenBy;
+use super::App;
 use crate::data::code_of;
 use crate::map::Land;
 use crate::map::blueprint::MapEntity;
+use crate::route::Route;
 use crate::rules::Rules;
 use crate::schema::sent::shape_hash;
 use crate::schema::{ComponentSchema, EventSchema, RouteSchema, Schema, Types};
+use crate::type_info::TypeInfo;
+use crate::{SeenBy, SetupError, SetupErrors};
 
 impl App {
     /// Checks the game, loads its map, and returns its rules. The app is empty afterwards.
@@ -25,7 +27,8 @@ impl App {
         let (land, map_entities) = app.load_lands();
         app.stored.sort_by(|a, b| (a.role, &a.name).cmp(&(b.role, &b.name)));
 
-        let (content_hash, own_filters) = (app.content_hash(&land, &map_entities), app.filters.len());
+        let content_hash = app.content_hash(&land, &map_entities);
+        let own_filters = app.filters.len();
         app.add_extensions();
         app.check_routes(own_filters);
         app.routes.values_mut().for_each(Route::describe);
@@ -132,7 +135,7 @@ impl App {
         Schema { format: Schema::FORMAT, name: self.name.clone(), types, components, routes, events }
     }
 
-    pub(crate) fn is_hashed(&self, type_name: &str) -> bool {
+    fn is_hashed(&self, type_name: &str) -> bool {
         !self.unhashed.contains(&code_of(type_name))
     }
 
@@ -155,7 +158,7 @@ impl App {
             .chain(map_entities.iter().map(|entity| entity.key))
             .chain(self.max_speed.map(|speed| speed.to_bits().into()))
             .chain(self.linger.map(crate::time::millis))
-            .chain(self.wrapped.iter().flat_map(|game| <[u64; 2]>::from(<(u64, u64)>::from(game.rules_id()))))
+            .chain(self.wrapped.iter().flat_map(|rules| <[u64; 2]>::from(<(u64, u64)>::from(*rules))))
             .chain(self.services_hash())
             .chain(self.creation.iter().map(|creation| of(&creation.options)))
             .chain(self.templates.hash())

@@ -7,48 +7,56 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::App;
 use crate::limits::Headroom;
-use crate::service::decode;
 use crate::service::mail::Address;
+use crate::stored::decode;
 use crate::{Bytes, Change, Component, Ctx, Entity, Message, Result, Rules, code_of};
 
 pub(super) type Extension = Box<dyn FnOnce(&mut App) + Send + Sync>;
 type Gauge = Box<dyn Fn(&Rules, &[u8]) -> Option<Headroom> + Send + Sync>;
-pub(crate) type ActionFilter = fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>>;
 pub(crate) type MuteCheck = fn(&Ctx<'_>, Entity) -> Result;
 
 #[derive(Default)]
 pub(crate) struct Extensions {
-    pending: Vec<(Change, Extension)>,
+    pending: Vec<(Option<Change>, Extension)>,
     /// Whether the game's own registrations are complete.
     pub(super) has_begun: bool,
-    /// The codes of the routes, events, components and commands that were added, each with the change that it needs.
-    pub(crate) codes: BTreeMap<u32, Change>,
+    /// The codes of the routes, events, components and commands that were added, with the change that each needs.
+    pub(crate) codes: BTreeMap<u32, Option<Change>>,
     /// By the key of their record. See [`App::watch_limit`].
     pub(crate) gauges: BTreeMap<Bytes, Gauge>,
     /// See [`App::gained_on_ghosts`].
-    pub(crate) on_ghosts: BTreeMap<u32, Change>,
+    pub(crate) on_ghosts: BTreeSet<u32>,
 }
 
 impl Extensions {
     /// The behaviour that a route or command needs, if a world's is too old for it.
     pub(crate) fn needed(&self, code: u32, behaviour: u32) -> Option<u32> {
-        self.codes.get(&code).map(|change| change.since()).filter(|since| behaviour < *since)
+        let change = (*self.codes.get(&code)?)?;
+        if change.is_in(behaviour) { None } else { Some(crate::BEHAVIOUR) }
     }
 }
 
 impl App {
-    /// For Marchland's own plugins: registers what only worlds of behaviour 3 use. The types that it stores are not
-    /// checked at upgrades, so they may only ever gain fields.
+    /// For Marchland's own plugins: registers something without changing the content hash. The types that it stores
+    /// are not checked at upgrades, so they may only ever gain fields.
     #[doc(hidden)]
     pub fn extend(&mut self, extension: impl FnOnce(&mut Self) + Send + Sync + 'static) -> &mut Self {
-        self.extend_with(Change::Extensions, extension)
+        self.defer(None, extension)
     }
 
-    /// The same for a later change. Its routes and commands exist once a world has it, but hooks must check that.
+    /// The same for a change of behaviour. Its routes and commands exist once a world has it. Hooks must check that.
     #[doc(hidden)]
     pub fn extend_with(
         &mut self,
         change: Change,
+        extension: impl FnOnce(&mut Self) + Send + Sync + 'static,
+    ) -> &mut Self {
+        self.defer(Some(change), extension)
+    }
+
+    fn defer(
+        &mut self,
+        change: Option<Change>,
         extension: impl FnOnce(&mut Self) + Send + Sync + 'static,
     ) -> &mut Self {
         let is_retiring = self.is_retiring();
@@ -57,11 +65,19 @@ impl App {
         self
     }
 
-    /// For Marchland's own plugins: a released component has gained `on_ghosts` with this change.
+    /// For Marchland's own plugins: a component has gained `on_ghosts` since its release, which the hash must ignore.
     #[doc(hidden)]
-    pub fn gained_on_ghosts<C: Component>(&mut self, change: Change) -> &mut Self {
-        self.extensions.on_ghosts.insert(C::CODE, change);
+    pub fn gained_on_ghosts<C: Component>(&mut self) -> &mut Self {
+        self.extensions.on_ghosts.insert(C::CODE);
         self.components.entry(C::CODE).and_modify(|component| component.on_ghosts = false);
+        self
+    }
+
+    /// For Marchland's own plugins: `M` was added after their release, so it must not change the content hash. Unlike
+    /// the types of an extension, it is recorded in regions and checked at upgrades.
+    #[doc(hidden)]
+    pub fn unhashed<M: Message>(&mut self) -> &mut Self {
+        self.unhashed.insert(M::CODE);
         self
     }
 
@@ -70,14 +86,6 @@ impl App {
     pub fn watch_limit<S: Message>(&mut self, key: &str, read: fn(&Rules, S) -> Headroom) -> &mut Self {
         let gauge = move |rules: &Rules, record: &[u8]| decode(record).ok().map(|state| read(rules, state));
         self.extensions.gauges.insert(Address::of::<S>(key).state_key(), Box::new(gauge));
-        self
-    }
-
-    /// For the demo: from behaviour 3 on, `filter` refuses an action of the wrapped game or returns its new body.
-    /// Players who have muted the caller do not get what the action announces.
-    #[doc(hidden)]
-    pub fn filter_speech(&mut self, action: u32, filter: ActionFilter) -> &mut Self {
-        self.speech.insert(action, filter);
         self
     }
 

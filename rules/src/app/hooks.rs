@@ -4,54 +4,11 @@ use std::any::type_name;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{App, SetupError, TypeInfo};
-use crate::delivery::target::Encoded;
+use super::App;
+use crate::hook::{EntityHook, LandingHook, Named, Receiver, RegionReceiver, System};
 use crate::schema::Role;
-use crate::{Change, Component, Ctx, Entity, Error, Message, Resource, Result, wire};
-
-/// A hook, with its function's name for the log.
-pub(crate) struct Named<F: ?Sized> {
-    pub(crate) name: &'static str,
-    pub(crate) run: Box<F>,
-}
-
-pub(crate) type System = Named<dyn Fn(&mut Ctx<'_>) -> Result + Send + Sync>;
-pub(crate) type EntityHook = Named<dyn Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync>;
-type LandingHook = Named<dyn Fn(&mut Ctx<'_>, Entity, f32) -> Result + Send + Sync>;
-pub(crate) type Receiver = Named<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync>;
-pub(crate) type RegionReceiver = Named<dyn Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync>;
-
-impl System {
-    /// Without a name, it has that of its function.
-    pub(crate) fn new<F>(name: Option<&'static str>, run: F) -> Self
-    where
-        F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static,
-    {
-        Self { name: name.unwrap_or(type_name::<F>()), run: Box::new(run) }
-    }
-}
-
-impl EntityHook {
-    pub(crate) fn new<F>(name: Option<&'static str>, run: F) -> Self
-    where
-        F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
-    {
-        Self { name: name.unwrap_or(type_name::<F>()), run: Box::new(run) }
-    }
-}
-
-impl Receiver {
-    fn new<M: Message, F: Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static>(run: F) -> Self {
-        let decode = |bytes: &[u8]| wire::decode_stored(bytes).map_err(|error| Error::Malformed(error.to_string()));
-        Self { name: type_name::<F>(), run: Box::new(move |ctx, entity, bytes| run(ctx, entity, decode(bytes)?)) }
-    }
-}
-
-impl RegionReceiver {
-    pub(crate) fn new<M: Message, F: Fn(&mut Ctx<'_>, M) -> Result + Send + Sync + 'static>(run: F) -> Self {
-        Self { name: type_name::<F>(), run: Box::new(move |ctx, bytes| run(ctx, crate::service::decode(bytes)?)) }
-    }
-}
+use crate::type_info::TypeInfo;
+use crate::{Change, Component, Ctx, Entity, Message, Resource, Result, SetupError};
 
 pub(crate) struct MessageHandler {
     pub(crate) name: &'static str,
@@ -104,24 +61,6 @@ impl App {
         self.add_receiver(&TypeInfo::of::<M>(), "the handler of", |it| &mut it.received, Receiver::new(handler))
     }
 
-    /// Like [`App::on`]. The handler gets the message in its stored form.
-    #[doc(hidden)]
-    pub fn on_encoded<F>(&mut self, message: &TypeInfo, handler: F) -> &mut Self
-    where
-        F: Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result + Send + Sync + 'static,
-    {
-        let receiver = Receiver { name: self.name_of::<F>(), run: Box::new(handler) };
-        self.add_receiver(message, "the handler of", |it| &mut it.received, receiver)
-    }
-
-    /// The hooks that `add` registers get this name in logs and profiles, instead of that of their Rust function.
-    #[doc(hidden)]
-    pub fn naming(&mut self, name: &'static str, add: impl FnOnce(&mut Self) -> &mut Self) -> &mut Self {
-        self.handler_name = Some(name);
-        add(self).handler_name = None;
-        self
-    }
-
     pub(crate) fn name_of<F>(&self) -> &'static str {
         self.handler_name.unwrap_or(type_name::<F>())
     }
@@ -142,7 +81,7 @@ impl App {
         if is_returned { &handler.returned } else { &handler.received }.as_ref().map(|(receiver, _)| receiver)
     }
 
-    fn add_receiver(
+    pub(crate) fn add_receiver(
         &mut self,
         ty: &TypeInfo,
         what: &'static str,
@@ -210,12 +149,10 @@ impl App {
         &mut self,
         system: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.each_with(C::CODE, system).component::<C>()
+        self.add_entity_system(C::CODE, system).component::<C>()
     }
 
-    /// Like [`App::each`], but the caller registers the component.
-    #[doc(hidden)]
-    pub fn each_with<F>(&mut self, code: u32, system: F) -> &mut Self
+    pub(crate) fn add_entity_system<F>(&mut self, code: u32, system: F) -> &mut Self
     where
         F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     {
@@ -235,30 +172,15 @@ impl App {
         &mut self,
         hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.on_add_of(C::CODE, hook).component::<C>()
+        self.add_component_hook(C::CODE, hook).component::<C>()
     }
 
-    /// Like [`App::on_add`], but the caller registers the component.
-    #[doc(hidden)]
-    pub fn on_add_of(
+    pub(crate) fn add_component_hook(
         &mut self,
         code: u32,
         hook: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
         self.hooks.added.entry(code).or_default().push(EntityHook::new(self.handler_name, hook));
-        self
-    }
-
-    /// Like [`App::every_character`], but the caller registers the component.
-    #[doc(hidden)]
-    pub fn every_character_has(&mut self, component: Encoded) -> &mut Self {
-        let name = Some(component.name);
-        self.common.insert(component.code, component.body.clone());
-        let equip = move |ctx: &mut Ctx<'_>, who| match ctx.raw.has_component(who, component.code) {
-            true => Ok(()),
-            false => ctx.insert_encoded(who, std::slice::from_ref(&component)),
-        };
-        self.hooks.equip.push(EntityHook::new(name, equip));
         self
     }
 
@@ -299,16 +221,7 @@ impl App {
         self.resource::<R>().add_merge_hook(&TypeInfo::of::<R>(), RegionReceiver::new(hook))
     }
 
-    /// Like [`App::on_merged`], but the caller registers the resource, and the hook gets its stored form.
-    #[doc(hidden)]
-    pub fn on_merged_encoded<F>(&mut self, resource: &TypeInfo, hook: F) -> &mut Self
-    where
-        F: Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static,
-    {
-        self.add_merge_hook(resource, Named { name: self.name_of::<F>(), run: Box::new(hook) })
-    }
-
-    fn add_merge_hook(&mut self, ty: &TypeInfo, hook: RegionReceiver) -> &mut Self {
+    pub(crate) fn add_merge_hook(&mut self, ty: &TypeInfo, hook: RegionReceiver) -> &mut Self {
         let second = hook.name;
         if let Some(Named { name: first, .. }) = self.hooks.merged.insert(ty.code, hook) {
             self.errors.push(SetupError::Duplicate { what: "the `on_merged` hook of", name: ty.name, first, second });
@@ -336,16 +249,7 @@ impl App {
         self.add_region_receiver(&TypeInfo::of::<M>(), RegionReceiver::new(handler))
     }
 
-    /// Like [`App::on_region`]. The handler gets the message in its stored form.
-    #[doc(hidden)]
-    pub fn on_region_encoded<F>(&mut self, message: &TypeInfo, handler: F) -> &mut Self
-    where
-        F: Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static,
-    {
-        self.add_region_receiver(message, Named { name: self.name_of::<F>(), run: Box::new(handler) })
-    }
-
-    fn add_region_receiver(&mut self, ty: &TypeInfo, receiver: RegionReceiver) -> &mut Self {
+    pub(crate) fn add_region_receiver(&mut self, ty: &TypeInfo, receiver: RegionReceiver) -> &mut Self {
         self.store_type(ty, Role::Message);
         let second = receiver.name;
         if let Some(Named { name: first, .. }) = self.hooks.region_messages.insert(ty.code, receiver) {

@@ -2,7 +2,6 @@
 
 mod build;
 mod characters;
-mod error;
 mod extension;
 mod hooks;
 mod plugin;
@@ -19,26 +18,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_region_core::{Files, Game, mix};
+use marchland_region_core::{Files, RulesId, mix};
 
-pub use self::characters::SavedCharacter;
-pub use self::error::{SetupError, SetupErrors};
-pub(crate) use self::hooks::{EntityHook, Hooks, MessageHandler, Named, RegionReceiver, System};
-pub use self::plugin::Plugin;
+pub(crate) use self::characters::{Creation, encode_options};
+use self::hooks::{Hooks, MessageHandler};
 pub use self::publishable::Publishable;
-pub(crate) use self::retired::RETIRED_PLUGIN;
-pub use self::routes::{Call, CallKind};
-pub(crate) use self::routes::{Command, Filter, Route, matches};
 pub use self::setting::Setting;
-pub(crate) use self::types::{ComponentInfo, ResourceInfo};
-pub use self::types::{ComponentOptions, Description, TypeInfo};
+use crate::hook::EntityHook;
 use crate::map::blueprint::{Spawner, spawner};
+use crate::migrate::wrapped::ActionFilter;
 use crate::patch::past::Past;
-use crate::rules::{Wrapped, Wrapper};
+use crate::route::{Command, Filter, Route};
+use crate::rules::Dispatch;
+use crate::rules::registered::{ComponentInfo, ResourceInfo};
 use crate::schema::StoredType;
 use crate::service::Catalogue;
 use crate::table::{AnyTable, Table};
-use crate::{Bundle, Component, Content, Ctx, MapObject, Message, Resource, Result};
+use crate::type_info::TypeInfo;
+use crate::{Bundle, Component, Content, Ctx, MapObject, Message, Resource, Result, SetupError};
 
 /// Collects a game's components, routes, systems and content.
 ///
@@ -74,11 +71,10 @@ pub struct App {
     pub(crate) templates: crate::instances::template::Templates,
     pub(crate) settings: Vec<Box<dyn Any + Send + Sync>>,
     pub(crate) stored: Vec<StoredType>,
-    /// The codes of the stored types that built-in plugins add in behaviour 2. They are left out of the content hash,
-    /// which must stay the same for an unchanged game.
+    /// See [`App::unhashed`].
     pub(crate) unhashed: BTreeSet<u32>,
     pub(crate) extensions: extension::Extensions,
-    pub(crate) speech: BTreeMap<u32, extension::ActionFilter>,
+    pub(crate) speech: BTreeMap<u32, ActionFilter>,
     pub(crate) mute_checks: Vec<extension::MuteCheck>,
     pub(crate) name_checks: Vec<characters::NameCheck>,
     pub(crate) query_results: BTreeMap<&'static str, TypeInfo>,
@@ -93,8 +89,11 @@ pub struct App {
     pub(crate) limits: Vec<crate::filters::Limit>,
     pub(crate) past: Past,
     /// They run once the rules are built.
-    finishers: Vec<Finisher>,
-    pub(crate) wrapped: Option<Box<dyn Wrapped>>,
+    pub(crate) finishers: Vec<Finisher>,
+    /// Replaces the app's own answers to the engine's calls.
+    pub(crate) dispatch: Option<Box<dyn Dispatch>>,
+    /// The rules of the game that [`App::wrap`] runs.
+    pub(crate) wrapped: Option<RulesId>,
     pub(crate) parameters: Bytes,
     /// Published files, which replace the contents with the same paths.
     pub(crate) files: Arc<Files>,
@@ -110,7 +109,7 @@ pub struct App {
     pub(crate) areas: crate::map::areas::AreaHooks,
     pub(crate) portals: crate::map::portals::PortalHooks,
     pub(crate) has_areas: bool,
-    plugins: plugin::Plugins,
+    pub(crate) plugins: plugin::Plugins,
     /// Replaces the name of the function in hooks that are added now. See [`App::naming`].
     pub(crate) handler_name: Option<&'static str>,
     /// The type behind each code.
@@ -118,7 +117,7 @@ pub struct App {
     pub(crate) errors: Vec<SetupError>,
 }
 
-type Finisher = Box<dyn Fn(&crate::Rules) + Send + Sync>;
+pub(crate) type Finisher = Box<dyn Fn(&crate::Rules) + Send + Sync>;
 type Check = Box<dyn Fn(&crate::Rules) -> Result + Send + Sync>;
 
 impl App {
@@ -310,7 +309,7 @@ impl App {
     pub fn every_character<C: Component + Default>(&mut self) -> &mut Self {
         let equip = |ctx: &mut Ctx<'_>, who| if ctx.has::<C>(who) { Ok(()) } else { ctx.insert(who, C::default()) };
         self.hooks.equip.push(EntityHook::new(Some(type_name::<C>()), equip));
-        self.common.insert(C::CODE, crate::service::encode(&C::default()).into());
+        self.common.insert(C::CODE, crate::stored::encode(&C::default()).into());
         self.component::<C>()
     }
 
@@ -329,7 +328,7 @@ impl App {
     /// # });
     /// ```
     pub fn event<E: Message>(&mut self) -> &mut Self {
-        self.event_of(&TypeInfo::of::<E>())
+        self.add_event(&TypeInfo::of::<E>())
     }
 
     /// Allows an upgrade although the component, resource or message of this name no longer exists. Stored components
@@ -340,42 +339,6 @@ impl App {
     /// The refusal of the upgrade gives the name to pass. A retired class or layer of map objects may be unused.
     pub fn retire(&mut self, name: &'static str) -> &mut Self {
         self.retired.push(name);
-        self
-    }
-
-    /// Runs a game that implements the [`Game`] trait inside this app, so that it can gain plugins. It keeps its
-    /// ground, its placement of new characters, and its stored data. `parameters` are those of [`Game::ground`].
-    pub fn wrap<G: Game>(&mut self, game: G, parameters: impl Into<Bytes>) -> &mut Self {
-        self.wrapped = Some(Box::new(Wrapper(game)));
-        self.parameters = parameters.into();
-        self
-    }
-
-    /// For a game that has only scripts. See [`Game::is_sandboxed`].
-    #[doc(hidden)]
-    pub fn sandboxed(&mut self) -> &mut Self {
-        self.is_sandboxed = true;
-        self
-    }
-
-    /// For scripts: runs once the rules are built, before their checks.
-    #[doc(hidden)]
-    pub fn when_built(&mut self, finish: impl Fn(&crate::Rules) + Send + Sync + 'static) -> &mut Self {
-        self.finishers.push(Box::new(finish));
-        self
-    }
-
-    /// For scripts. See [`Game::entities_max`].
-    #[doc(hidden)]
-    pub fn entities_max(&mut self, count: usize) -> &mut Self {
-        self.entities_max = Some(count);
-        self
-    }
-
-    /// For Marchland's own plugins: `M` is only used from behaviour 2 on, so it must not change the content hash.
-    #[doc(hidden)]
-    pub fn since_behaviour_2<M: Message>(&mut self) -> &mut Self {
-        self.unhashed.insert(M::CODE);
         self
     }
 }

@@ -1,27 +1,12 @@
-//! Plugins, and their dependencies on each other.
+//! Adds plugins, and checks their dependencies on each other.
 
 use std::any::type_name;
 
-use super::{App, SetupError};
-
-/// A part of a game that registers itself. Any `fn(&mut App)` is a plugin; implement the trait for one with settings.
-#[diagnostic::on_unimplemented(
-    message = "`{Self}` is not a plugin",
-    label = "expected a function like `fn(app: &mut App)`"
-)]
-pub trait Plugin {
-    /// Registers the plugin's components, routes and hooks.
-    fn build(self, app: &mut App);
-}
-
-impl<F: FnOnce(&mut App)> Plugin for F {
-    fn build(self, app: &mut App) {
-        self(app);
-    }
-}
+use super::App;
+use crate::{Plugin, SetupError};
 
 #[derive(Default)]
-pub(super) struct Plugins {
+pub(crate) struct Plugins {
     pub(super) added: Vec<&'static str>,
     /// The one that is being built.
     current: Option<&'static str>,
@@ -30,7 +15,7 @@ pub(super) struct Plugins {
 }
 
 impl Plugins {
-    pub(super) fn current(&self) -> &'static str {
+    pub(crate) fn current(&self) -> &'static str {
         self.current.unwrap_or("the app")
     }
 
@@ -58,23 +43,15 @@ impl App {
     /// # });
     /// ```
     pub fn plugin<P: Plugin>(&mut self, plugin: P) -> &mut Self {
-        self.plugin_named(name_of::<P>(), plugin)
+        self.add_plugin(name_of::<P>(), plugin)
     }
 
-    /// Like [`App::plugin`], with the name that errors use.
-    #[doc(hidden)]
-    pub fn plugin_named(&mut self, name: &'static str, plugin: impl Plugin) -> &mut Self {
+    pub(crate) fn add_plugin(&mut self, name: &'static str, plugin: impl Plugin) -> &mut Self {
         self.plugins.added.push(name);
         let outer = self.plugins.current.replace(name);
         plugin.build(self);
         self.plugins.current = outer;
         self
-    }
-
-    /// Makes [`App::build`] fail with this error.
-    #[doc(hidden)]
-    pub fn reject(&mut self, error: Box<dyn std::error::Error + Send + Sync>) {
-        self.errors.push(SetupError::Script(error));
     }
 
     /// Stops the start unless the game adds this plugin too, before or after the current one.

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_region_core::{BACK_FILE, Files, GAME_FILE, PAST_FILE, Rebuild, Succession, TileGround};
 
-use super::{App, Plugin, SetupError};
+use super::App;
 use crate::content::keep;
 use crate::map::normalised;
+use crate::migrate::encodings::to_utf8;
 use crate::patch::past::Past;
 use crate::schema::plain_name;
-use crate::{Content, Rules};
+use crate::{Content, Plugin, Rules, SetupError};
 
 type SetUp = dyn Fn(&Arc<Files>) -> App + Send + Sync;
 
@@ -76,7 +77,9 @@ impl App {
         let mut app = Self { files: files.clone(), ..Self::new(name) };
         match Past::of(files) {
             Ok(past) => app.past = past,
-            Err(error) => app.reject(format!("the publication's {PAST_FILE} is damaged: {error}").into()),
+            Err(error) => {
+                app.errors.push(SetupError::Script(format!("the publication's {PAST_FILE} is damaged: {error}").into()))
+            }
         }
         let published = String::from_utf8_lossy(files.get(GAME_FILE).map_or(name.as_bytes(), |file| file));
         if plain_name(&published) != plain_name(name) {
@@ -109,7 +112,9 @@ impl Content {
     pub(crate) fn read(self, published: &Files) -> Bytes {
         let path = normalised(self.path.as_ref());
         let parts = Vec::from_iter(path.iter().map(|part| part.to_string_lossy()));
-        published.get(&parts.join("/")).cloned().unwrap_or_else(|| Bytes::from_static(self.bytes))
+        let Some(file) = published.get(&parts.join("/")).cloned() else { return Bytes::from_static(self.bytes) };
+        // Only the publications of release 0.2.0 lack this file.
+        if published.contains_key(GAME_FILE) { file } else { to_utf8(self.path, file) }
     }
 }
 

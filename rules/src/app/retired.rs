@@ -5,14 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use super::App;
 use super::extension::Extension;
 use super::plugin::name_of;
-use super::{App, Plugin};
+use crate::patch::changes::RETIRED_PLUGIN;
 use crate::service::{Registered, Selector};
-use crate::{Handler, Message, PluginRetired, code_of};
-
-/// Precedes a plugin's name among the tracked settings.
-pub(crate) const RETIRED_PLUGIN: &str = "retired plugin ";
+use crate::{Handler, Message, Plugin, PluginRetired, code_of};
 
 #[derive(Default)]
 pub(super) struct Retiring {

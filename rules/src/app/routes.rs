@@ -1,145 +1,10 @@
-//! Registers what callers outside the world can reach: routes with their filters, and admin commands.
+//! Registers routes, their filters, and admin commands.
 
-use super::{App, SetupError, TypeInfo};
-use crate::data::code_of;
-use crate::delivery::target::Encoded;
-use crate::schema::{Types, calls};
-use crate::service::mail::Outcome;
-use crate::wire::{self, Source};
-use crate::{Answer, Bytes, Ctx, Entity, Error, Forward, Message, Result};
-
-/// Decodes a request, runs a handler and encodes its reply.
-type Handler = Box<dyn Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>> + Send + Sync>;
-
-/// Each is named after the method of [`App`] that adds one.
-#[derive(Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "see the methods")]
-pub enum CallKind {
-    Route,
-    Notify,
-    Command,
-    CharacterCommand,
-}
-
-pub(crate) struct Route {
-    pub(crate) name: &'static str,
-    pub(crate) request: TypeInfo,
-    pub(crate) reply: TypeInfo,
-    pub(crate) notify: bool,
-    pub(crate) handler: Handler,
-    /// See [`App::route_variant`]. The handler then returns the request of this route.
-    pub(crate) variant_of: Option<u32>,
-    /// Indexes of the filters that match it.
-    pub(crate) filters: Vec<usize>,
-    /// See [`calls`]. Like the next field, it is set when the rules are built.
-    pub(crate) shape: Bytes,
-    /// Those of the request and the reply.
-    types: Types,
-    plugin: &'static str,
-}
-
-impl Route {
-    pub(super) fn describe(&mut self) {
-        self.request.describe(&mut self.types);
-        self.reply.describe(&mut self.types);
-        self.shape = calls::shape_of(self.roots()).into();
-    }
-
-    pub(crate) fn roots(&self) -> [calls::Root<'_>; 2] {
-        [(&self.types, self.request.name), (&self.types, self.reply.name)]
-    }
-
-    /// Whether a client with this shape means the same call.
-    pub(crate) fn takes(&self, shape: &[u8]) -> bool {
-        calls::takes(self.roots(), shape)
-    }
-}
-
-pub(crate) struct Filter {
-    pub(crate) is_before: bool,
-    /// See [`App::limit`].
-    pub(crate) is_limit: bool,
-    pub(crate) run: Box<FilterFn>,
-    pub(super) pattern: &'static str,
-}
-
-type FilterFn = dyn Fn(&mut Ctx<'_>, Entity, &Call<'_>) -> Result + Send + Sync;
-
-impl Filter {
-    pub(super) fn matches(&self, route: &str) -> bool {
-        matches(self.pattern, route)
-    }
-}
-
-pub(crate) fn matches(pattern: &str, route: &str) -> bool {
-    pattern.strip_suffix('*').map_or(pattern == route, |prefix| route.starts_with(prefix))
-}
-
-pub(crate) struct Command {
-    pub(crate) request: TypeInfo,
-    pub(crate) reply: TypeInfo,
-    pub(crate) for_character: bool,
-    /// The entity is the character, if the command is for one.
-    pub(crate) handler: Handler,
-    pub(super) plugin: &'static str,
-}
-
-/// The call of a route, as a filter sees it.
-pub struct Call<'a> {
-    pub(crate) route: &'a Route,
-    pub(crate) request: &'a [u8],
-    pub(crate) reply: Option<Vec<u8>>,
-}
-
-impl Call<'_> {
-    /// The route's name.
-    #[must_use]
-    pub fn route(&self) -> &'static str {
-        self.route.name
-    }
-
-    /// The request, if it is a valid `M`.
-    #[must_use]
-    pub fn request<M: Message>(&self) -> Option<M> {
-        self.route.request.stands_for::<M>().then(|| wire::decode(self.request, Source::Client).ok())?
-    }
-
-    /// The request's type, and its bytes as the client sent them.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn encoded_request(&self) -> (&TypeInfo, &[u8]) {
-        (&self.route.request, self.request)
-    }
-
-    /// The same for the reply.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn encoded_reply(&self) -> Option<(&TypeInfo, &[u8])> {
-        Some((&self.route.reply, self.reply.as_ref()?))
-    }
-
-    /// The reply, if the route has run, has not been forwarded, and its reply is an `M`.
-    #[must_use]
-    pub fn reply<M: Message>(&self) -> Option<M> {
-        M::decode(self.reply.as_ref().filter(|_| self.route.reply.stands_for::<M>())?).ok()
-    }
-}
-
-fn typed<Request: Message, Reply: Answer>(
-    handler: impl Fn(&mut Ctx<'_>, Entity, Request) -> Result<Reply> + Send + Sync + 'static,
-) -> Handler {
-    encoded(move |ctx, who, bytes| {
-        let request = wire::decode(bytes, Source::Client).map_err(|error| Error::Malformed(error.to_string()))?;
-        handler(ctx, who, request).map(Answer::into_forward)
-    })
-}
-
-fn encoded<R>(handler: impl Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Forward<R>> + Send + Sync + 'static) -> Handler {
-    Box::new(move |ctx, who, bytes| match handler(ctx, who, bytes)?.outcome {
-        Outcome::Reply(reply) => Ok(reply),
-        Outcome::Forward(draft, terms) => ctx.forward(who, *draft, terms).map(|()| Vec::new()),
-    })
-}
+use super::App;
+use crate::route::{Call, Command, Filter, Handler, Route, typed};
+use crate::schema::Types;
+use crate::type_info::TypeInfo;
+use crate::{Answer, Bytes, Ctx, Entity, Message, Result, SetupError, code_of};
 
 impl App {
     /// Adds a route that players call, such as `shop.buy`. The handler gets the caller's character and the request, and
@@ -193,24 +58,7 @@ impl App {
         self
     }
 
-    /// Adds a route or a command whose handler gets the request as it was sent.
-    #[doc(hidden)]
-    pub fn call_encoded(
-        &mut self,
-        kind: CallKind,
-        name: &'static str,
-        types: [TypeInfo; 2],
-        handler: impl Fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Forward<Encoded>> + Send + Sync + 'static,
-    ) -> &mut Self {
-        match kind {
-            CallKind::Route => self.add_route(name, types, false, encoded(handler)),
-            CallKind::Notify => self.add_route(name, types, true, encoded(handler)),
-            CallKind::Command => self.add_command(name, types, false, encoded(handler)),
-            CallKind::CharacterCommand => self.add_command(name, types, true, encoded(handler)),
-        }
-    }
-
-    fn add_route(
+    pub(crate) fn add_route(
         &mut self,
         name: &'static str,
         [request, reply]: [TypeInfo; 2],
@@ -235,9 +83,10 @@ impl App {
             plugin,
         };
         if let Some(other) = self.routes.insert(code_of(name), route) {
-            self.errors.push(match other.name == name {
-                true => SetupError::Duplicate { what: "route", name, first: other.plugin, second: plugin },
-                false => SetupError::SameCode { first: other.name, second: name },
+            self.errors.push(if other.name == name {
+                SetupError::Duplicate { what: "route", name, first: other.plugin, second: plugin }
+            } else {
+                SetupError::SameCode { first: other.name, second: name }
             });
         }
         self
@@ -302,7 +151,7 @@ impl App {
         self.add_command(name, [TypeInfo::of::<Request>(), TypeInfo::of::<Reply>()], true, typed(handler))
     }
 
-    fn add_command(
+    pub(crate) fn add_command(
         &mut self,
         name: &'static str,
         [request, reply]: [TypeInfo; 2],

@@ -7,15 +7,15 @@ use marchland_region_core::service::TaskHost;
 use marchland_region_core::{hash, mix};
 use marchland_types::limits::SERVICE_GROUPS_MAX;
 
-use super::{App, SetupError, TypeInfo};
-use crate::Forward;
-use crate::delivery::target::Encoded;
+use super::App;
 use crate::schema::Role;
-use crate::service::{CharacterQuery, Endpoint, HandlerId, Registered, Selector, encode};
+use crate::service::{CharacterQuery, Endpoint, HandlerId, Registered, Selector};
+use crate::stored::encode;
+use crate::type_info::TypeInfo;
 use crate::wire::{self, Source};
 use crate::{
     Answer, CharacterChanged, CharacterEvent, CharacterId, Ctx, Entity, Error, Handler, Message, Presence, Result,
-    ServiceCtx, Staff, Task,
+    ServiceCtx, SetupError, Staff, Task,
 };
 
 impl App {
@@ -88,12 +88,10 @@ impl App {
     /// Leaves the export and erasure of the service `S` to its hooks. Otherwise a key that is a character's id is
     /// exported in full, and removed when that character is erased.
     pub fn custom_privacy<S: Message>(&mut self) -> &mut Self {
-        self.custom_privacy_of(&TypeInfo::of::<S>())
+        self.add_custom_privacy(&TypeInfo::of::<S>())
     }
 
-    /// Like [`App::custom_privacy`].
-    #[doc(hidden)]
-    pub fn custom_privacy_of(&mut self, service: &TypeInfo) -> &mut Self {
+    pub(crate) fn add_custom_privacy(&mut self, service: &TypeInfo) -> &mut Self {
         self.services().services.custom_privacy.insert(service.code);
         self
     }
@@ -121,7 +119,12 @@ impl App {
         self.add_registered(selector, [&TypeInfo::of::<S>(), &TypeInfo::of::<M>()], new)
     }
 
-    fn add_registered(&mut self, selector: Selector, [state, message]: [&TypeInfo; 2], new: Registered) -> &mut Self {
+    pub(crate) fn add_registered(
+        &mut self,
+        selector: Selector,
+        [state, message]: [&TypeInfo; 2],
+        new: Registered,
+    ) -> &mut Self {
         self.services().store_type(state, Role::Message);
         if message.code != CharacterChanged::CODE {
             self.store_type(message, Role::Message);
@@ -132,41 +135,6 @@ impl App {
             let what = "the service handler of";
             self.errors.push(SetupError::Duplicate { what, name: message.name, first, second });
         }
-        self
-    }
-
-    /// Like [`App::serve`]. The handler gets the stored message, and uses [`ServiceCtx::with_encoded_state`].
-    #[doc(hidden)]
-    pub fn serve_encoded<F>(&mut self, [state, message]: [&TypeInfo; 2], handler: F) -> &mut Self
-    where
-        F: Fn(&mut ServiceCtx<'_>, &[u8]) -> Result<Forward<Encoded>> + Send + Sync + 'static,
-    {
-        let selector = Selector { service: state.code, message: message.code, is_returned: false };
-        let new = Registered::encoded(self.name_of::<F>(), self.plugins.current(), handler);
-        self.add_registered(selector, [state, message], new)
-    }
-
-    /// Makes the handler for a state and a request a [service command](App::service_command).
-    #[doc(hidden)]
-    pub fn endpoint_of(&mut self, name: &'static str, state: u32, [request, reply]: [TypeInfo; 2]) -> &mut Self {
-        self.check_outside_name(name);
-        let to = Selector { service: state, message: request.code, is_returned: false };
-        let store = |ty: &TypeInfo, plain: &[u8]| Ok(ty.to_stored(plain));
-        self.services.endpoints.insert(name, Endpoint { to, handler: HandlerId::named(name), request, reply, store });
-        self
-    }
-
-    /// Like [`App::on_character_export`]. `export` returns a stored value of the type `part`.
-    #[doc(hidden)]
-    pub fn export_character_encoded(
-        &mut self,
-        name: &'static str,
-        [state, part]: [&TypeInfo; 2],
-        export: impl Fn(&mut ServiceCtx<'_>, CharacterId) -> Result<Option<Encoded>> + Send + Sync + 'static,
-    ) -> &mut Self {
-        let part = part.clone();
-        let run = move |cx: &mut ServiceCtx<'_>, id| export(cx, id)?.map(|found| part.to_json(&found.body)).transpose();
-        self.services().services.add_exporter(state.code, name, Box::new(run));
         self
     }
 
@@ -184,11 +152,10 @@ impl App {
     /// # });
     /// ```
     pub fn rows<R: Message>(&mut self) -> &mut Self {
-        self.rows_of(&TypeInfo::of::<R>())
+        self.add_rows(&TypeInfo::of::<R>())
     }
 
-    #[doc(hidden)]
-    pub fn rows_of(&mut self, row: &TypeInfo) -> &mut Self {
+    pub(crate) fn add_rows(&mut self, row: &TypeInfo) -> &mut Self {
         self.services().store_type(row, Role::Message);
         self.services.rows.insert(row.code);
         self
@@ -274,11 +241,10 @@ impl App {
         name: &'static str,
         query: impl Fn(&Ctx<'_>, Entity) -> Result<R> + Send + Sync + 'static,
     ) -> &mut Self {
-        self.query_encoded(name, &TypeInfo::of::<R>(), move |ctx, who| query(ctx, who).map(|result| encode(&result)))
+        self.add_query(name, &TypeInfo::of::<R>(), move |ctx, who| query(ctx, who).map(|result| encode(&result)))
     }
 
-    #[doc(hidden)]
-    pub fn query_encoded(
+    pub(crate) fn add_query(
         &mut self,
         name: &'static str,
         result: &TypeInfo,
@@ -293,11 +259,10 @@ impl App {
 
     /// Registers a type of event for the [event log](Ctx::emit).
     pub fn export<E: Message>(&mut self) -> &mut Self {
-        self.export_of(&TypeInfo::of::<E>())
+        self.add_export(&TypeInfo::of::<E>())
     }
 
-    #[doc(hidden)]
-    pub fn export_of(&mut self, event: &TypeInfo) -> &mut Self {
+    pub(crate) fn add_export(&mut self, event: &TypeInfo) -> &mut Self {
         self.services().store_type(event, Role::Message);
         self.services.exports.insert(event.code, event.clone());
         self
@@ -333,7 +298,7 @@ impl App {
     }
 
     /// Commands and queries share their names, because an API key lists what it may call.
-    pub(super) fn check_outside_name(&mut self, name: &'static str) {
+    pub(crate) fn check_outside_name(&mut self, name: &'static str) {
         self.check_name(name);
         if self.has_outside_name(name) {
             let first = self.commands.get(name).map_or("one plugin", |command| command.plugin);

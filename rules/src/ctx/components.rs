@@ -27,7 +27,7 @@ impl Ctx<'_> {
         self.spawn_with(at, B::CODES, |ctx, entity| components.put(ctx, entity))
     }
 
-    pub(super) fn spawn_with(
+    pub(crate) fn spawn_with(
         &mut self,
         at: Vec3,
         codes: &[u32],
@@ -71,7 +71,7 @@ impl Ctx<'_> {
         self.attempt(|ctx| ctx.add(entity, B::CODES, |ctx, entity| components.put(ctx, entity)))
     }
 
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         entity: Entity,
         codes: &[u32],
@@ -153,7 +153,7 @@ impl Ctx<'_> {
     }
 
     #[cold]
-    pub(super) fn why_not(&self, entity: Entity, code: u32, component: &'static str) -> Error {
+    pub(crate) fn why_not(&self, entity: Entity, code: u32, component: &'static str) -> Error {
         match self.exists(entity) && !self.raw.has_component(entity, code) {
             true => Error::NoComponent { entity, component },
             false => self.not_local(entity),
@@ -166,7 +166,7 @@ impl Ctx<'_> {
     }
 
     #[inline]
-    pub(super) fn touch_code(&mut self, entity: Entity, slot: u32, code: u32, seen_by: SeenBy, settle: Option<Settle>) {
+    pub(crate) fn touch_code(&mut self, entity: Entity, slot: u32, code: u32, seen_by: SeenBy, settle: Option<Settle>) {
         let is_seen = seen_by != SeenBy::Server;
         if is_seen || settle.is_some() {
             let before = if is_seen { self.owned_hash(slot, code) } else { None };

@@ -1,10 +1,9 @@
 //! Events for clients.
 
-use marchland_region_core::{AREA_EVENTS_MAX, TellError};
+use marchland_region_core::AREA_EVENTS_MAX;
 
 use super::Ctx;
-use super::mail::Kind;
-use crate::delivery::Carrier;
+use crate::delivery::envelope::Kind;
 use crate::delivery::target::{Encoded, Players, Terms};
 use crate::limits::{ANNOUNCEMENT_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::service::mail::Draft;
@@ -29,11 +28,10 @@ impl Ctx<'_> {
     /// # Ok(()) });
     /// ```
     pub fn tell<E: Message>(&mut self, to: impl Into<Recipients>, event: E) -> Result {
-        self.tell_encoded(to.into(), &Encoded::of(&event))
+        self.tell_any(to.into(), &Encoded::of(&event))
     }
 
-    #[doc(hidden)]
-    pub fn tell_encoded(&mut self, to: Recipients, event: &Encoded) -> Result {
+    pub(crate) fn tell_any(&mut self, to: Recipients, event: &Encoded) -> Result {
         let speaker = self.speaker.and_then(|who| self.character_id(who));
         let draft = match to.0 {
             Players::Session(character) => return self.tell_session(character, event),
@@ -68,18 +66,12 @@ impl Ctx<'_> {
         self.tell_bytes(character, event.code, body)
     }
 
-    pub(super) fn tell_bytes(&mut self, entity: Entity, code: u32, body: bytes::Bytes) -> Result {
+    pub(crate) fn tell_bytes(&mut self, entity: Entity, code: u32, body: bytes::Bytes) -> Result {
         self.position(entity)?;
         let character = self.character_id(entity).ok_or(Error::NotACharacter(entity))?;
         let (code, body) = self.rules.inherited.marks.apply(code, body);
-        if self.keeps_messages() {
-            self.tell_or_queue(entity, character, code, body);
-            return Ok(());
-        }
-        self.raw.tell(character, code, body).map_err(|error| match error {
-            TellError::Absent(_) => Error::NoEntity(entity),
-            TellError::Full(_) | TellError::TooLarge(_) => Error::Congested,
-        })
+        self.tell_or_queue(entity, character, code, body);
+        Ok(())
     }
 
     fn tell_near(&mut self, near: Entity, event: &Encoded) -> Result {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use glam::Vec2;
-use marchland_region_core::Game;
+use marchland_region_core::{Game, World};
 use marchland_types::exact::Exact;
 use marchland_types::limits::TICK_MS;
 
@@ -13,7 +13,7 @@ use crate::data::Stored;
 use crate::limits::{DASH_MAX, SPEED_FACTORS_MAX, SPEED_MAX};
 use crate::service::mail::check_key;
 use crate::time::millis;
-use crate::{Change, Entity, Error, Message, Result, Time};
+use crate::{Entity, Error, Message, Result, Time};
 
 /// Keeps the product of all factors finite, so that a factor of 0 always roots.
 const FACTOR_MAX: f32 = 100.0;
@@ -34,15 +34,17 @@ struct Factor {
 
 impl Speed {
     /// `full` and `most` are the speed and the limit of a wrapped game, or else both the normal speed.
-    pub(crate) fn of(speed: Option<&Self>, full: f32, most: f32) -> f32 {
-        let Some(Self { share, factors }) = speed else { return full.clamp(0.0, most) };
+    pub(crate) fn of(world: &World, who: Entity, full: f32, most: f32) -> f32 {
+        let Some(Stored(Self { share, factors })) = world.get::<Stored<Self>>(who) else {
+            return full.clamp(0.0, most);
+        };
         let factor = factors.values().fold(share.exact_max(1.0), |product, factor| product * factor.by);
         ((full * share.exact_min(1.0)).clamp(0.0, most) * factor).clamp(0.0, most.exact_max(SPEED_MAX))
     }
 }
 
-fn within(factor: f32, most: f32) -> f32 {
-    if factor > 0.0 { factor.exact_min(most) } else { 0.0 }
+fn bounded(factor: f32) -> f32 {
+    if factor > 0.0 { factor.exact_min(FACTOR_MAX) } else { 0.0 }
 }
 
 impl Ctx<'_> {
@@ -66,11 +68,11 @@ impl Ctx<'_> {
         Ok((base * self.speed_factor(entity)?).exact_min(base.exact_max(SPEED_MAX)))
     }
 
-    /// Sets a character's own speed, as a multiple of [`App::max_speed`](crate::App::max_speed). In a world before
-    /// [behaviour](crate::BEHAVIOUR) 4, more than 1 counts as 1. For effects that overlap, use [`Ctx::scale_speed`].
+    /// Sets a character's own speed, as a multiple of [`App::max_speed`](crate::App::max_speed). For effects that
+    /// overlap, use [`Ctx::scale_speed`].
     pub fn set_speed(&mut self, character: Entity, share: f32) -> Result {
-        let share = within(share, if self.in_force(Change::FasterSpeeds) { FACTOR_MAX } else { 1.0 });
-        self.speed_mut(character).map(|speed| speed.share = share)
+        self.speed_mut(character)?.share = bounded(share);
+        Ok(())
     }
 
     /// Multiplies an entity's speed by a factor with a name, such as 1.6 for "sprint" or 0 for "root". It replaces
@@ -98,16 +100,13 @@ impl Ctx<'_> {
         factors.remove(name);
         if by != 1.0 {
             Error::check_limit(factors.len() + 1, SPEED_FACTORS_MAX, || "the speed factors of a character".into())?;
-            factors.insert(name.to_owned(), Factor { by: within(by, FACTOR_MAX), until });
+            factors.insert(name.to_owned(), Factor { by: bounded(by), until });
         }
         Ok(())
     }
 
     fn speed_mut(&mut self, character: Entity) -> Result<&mut Speed> {
         self.local(character)?;
-        if self.character_id(character).is_none() && !self.in_force(Change::EntitySpeeds) {
-            return Err(Error::NotACharacter(character));
-        }
         self.raw.report_speed(character);
         if self.raw.get::<Stored<Speed>>(character).is_none() {
             self.raw.set(character, Stored(Speed { share: 1.0, factors: BTreeMap::new() }));
@@ -120,7 +119,9 @@ impl Ctx<'_> {
         let is_over = |factor: &Factor| factor.until.is_some_and(|until| until <= now);
         let due = self.raw.with_wanted::<Stored<Speed>>(|speed| speed.0.factors.values().any(is_over));
         for who in Vec::from_iter(due.map(|(who, _)| who)) {
-            self.speed_mut(who).into_iter().for_each(|speed| speed.factors.retain(|_, factor| !is_over(factor)));
+            if let Ok(speed) = self.speed_mut(who) {
+                speed.factors.retain(|_, factor| !is_over(factor));
+            }
         }
     }
 

@@ -2,20 +2,17 @@
 
 pub(crate) mod backlog;
 mod components;
-mod encoded;
 mod events;
 pub(crate) mod gait;
 mod items;
-mod letters;
 pub(crate) mod mail;
-pub(crate) mod mailbox;
 pub(crate) mod replicate;
 pub(crate) mod restore;
 mod search;
 pub(crate) mod services;
 mod space;
 mod space_3d;
-pub(crate) mod timers;
+mod timers;
 pub(crate) mod transaction;
 mod visibility;
 
@@ -26,15 +23,14 @@ use std::time::Duration;
 
 use marchland_region_core::{Context, Lane, Writer};
 
-use self::mail::Envelope;
-
 use self::transaction::Touch;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::Refund;
+use crate::delivery::envelope::Envelope;
 use crate::delivery::kept::Kept;
-use crate::rules::{Account, Rules};
-use crate::work::effort::Effort;
-use crate::{Change, CharacterId, Entity, Error, Message, Pcg, Result, Table, Time};
+use crate::effort::Effort;
+use crate::goods::region::Moves;
+use crate::{Change, CharacterId, Entity, Error, Message, Pcg, Result, Rules, Table, Time};
 
 /// One region of the world, as a handler sees it.
 ///
@@ -45,7 +41,7 @@ pub struct Ctx<'a> {
     pub(crate) raw: Context<'a, Rules>,
     pub(crate) rules: &'a Rules,
     /// The entity for which the handler runs. It is the sender of messages.
-    subject: Option<Entity>,
+    pub(crate) subject: Option<Entity>,
     /// See [`Ctx::speak_for`].
     speaker: Option<Entity>,
     /// Writes that open transactions must check or replicate when they commit.
@@ -58,7 +54,7 @@ pub struct Ctx<'a> {
     untold: Vec<(Entity, backlog::Event)>,
     pub(crate) kept: Vec<Kept>,
     /// See [`Ctx::or_undo`].
-    refunds: Vec<Refund>,
+    pub(crate) refunds: Vec<Refund>,
     /// The name of the route that is running.
     pub(crate) route: Option<&'static str>,
     /// An operator has skipped this entry, so the handlers of messages fail without running.
@@ -85,24 +81,30 @@ pub struct Ctx<'a> {
     pub(crate) is_forwarded: bool,
     /// The hooks for an arrival are running.
     pub(crate) is_arriving: bool,
-    pub(crate) moves: crate::goods::region::Moves,
+    pub(crate) moves: Moves,
     scratch: Writer,
+}
+
+/// The account with which a character has signed in.
+#[derive(Message)]
+#[message(name = "MarchlandAccount")]
+pub(crate) struct Account {
+    pub(crate) id: String,
 }
 
 impl<'a> Ctx<'a> {
     pub(crate) fn new(raw: Context<'a, Rules>, rules: &'a Rules) -> Self {
-        let (touched, unsent, outbox, untold, kept, refunds, needed, moves, scratch) = Default::default();
         Self {
             raw,
             rules,
             subject: None,
             speaker: None,
-            touched,
-            unsent,
-            outbox,
-            untold,
-            kept,
-            refunds,
+            touched: Vec::new(),
+            unsent: Vec::new(),
+            outbox: VecDeque::new(),
+            untold: Vec::new(),
+            kept: Vec::new(),
+            refunds: Vec::new(),
             route: None,
             is_skipping: false,
             sent: 0,
@@ -110,15 +112,15 @@ impl<'a> Ctx<'a> {
             caller: None,
             effort: Effort::default(),
             removals: 0,
-            needed,
+            needed: Cell::new(None),
             failed_search: Cell::new(None),
             writes_before: 0,
             began_at: None,
             moved_for: None,
             is_forwarded: false,
             is_arriving: false,
-            moves,
-            scratch,
+            moves: Moves::default(),
+            scratch: Writer::new(),
         }
     }
 
@@ -153,13 +155,6 @@ impl<'a> Ctx<'a> {
     #[must_use]
     pub fn in_force(&self, change: Change) -> bool {
         change.is_in(self.behaviour())
-    }
-
-    /// For scripts: the text of an error that may reach a player.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn text_for_player(&self, error: Error) -> String {
-        self.rules.for_player(error, self.behaviour()).to_string()
     }
 
     /// For Marchland's own plugins: it changes with every patch of types, tables or settings.
@@ -245,9 +240,6 @@ impl<'a> Ctx<'a> {
         if let Some(notice) = self.raw.muted(character) {
             return crate::refuse(notice.to_owned());
         }
-        if !self.in_force(Change::UnifiedMutes) {
-            return Ok(());
-        }
         self.rules.app.mute_checks.iter().try_for_each(|check| check(self, character))
     }
 
@@ -261,12 +253,6 @@ impl<'a> Ctx<'a> {
     #[must_use]
     pub fn is_ghost(&self, entity: Entity) -> bool {
         self.raw.ghost_of(entity).is_some()
-    }
-
-    /// The engine's context, for the components of a [wrapped](crate::App::wrap) game. It checks no limits.
-    pub fn engine(&mut self) -> &mut Context<'a, Rules> {
-        self.removals += 1;
-        &mut self.raw
     }
 
     /// The slot of an entity that this region can change.

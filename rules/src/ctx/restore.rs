@@ -1,19 +1,15 @@
 //! A game master's command that sets components of a character to their values in a backup.
 //!
-//! It is in neither the content hash nor a region's record, and regions before behaviour 5 do not know it. It never
-//! removes a component, because that may be the only proof that a reward was claimed.
+//! It is in neither the content hash nor a region's record. It never removes a component, because that may be the
+//! only proof that a reward was claimed.
 
 use std::collections::BTreeMap;
 
 use marchland_region_core::{RESTORE_COMMAND, Restorable, Writer};
 
-use super::transaction::{Settle, Touch, settle_component};
-use crate::limits::{MESSAGE_MAX_BYTES, REFUNDS_MAX_BYTES};
+use super::transaction::{Settle, Touch};
 use crate::schema::{Scalar, Type};
-use crate::{App, Change, Ctx, Entity, Message, OrRefuse, Result, SeenBy, code_of, refuse};
-
-/// A command has no refunds, so its letter has their room too.
-pub(crate) const ARGUMENTS_MAX_BYTES: usize = MESSAGE_MAX_BYTES + REFUNDS_MAX_BYTES;
+use crate::{App, Ctx, Entity, Message, OrRefuse, Result, SeenBy, code_of, refuse};
 
 #[derive(Message)]
 struct RestoredComponents {
@@ -25,10 +21,6 @@ struct RestoredComponents {
 
 pub(crate) fn register(app: &mut App) {
     app.character_command(RESTORE_COMMAND, restore);
-}
-
-pub(crate) fn needs_upgrade(command: &str, behaviour: u32) -> bool {
-    command == RESTORE_COMMAND && !Change::RestoredComponents.is_in(behaviour)
 }
 
 pub(crate) fn restorable(app: &App, code: u32) -> Restorable {
@@ -60,28 +52,28 @@ fn contains(ty: &Type, wanted: Scalar) -> bool {
     }
 }
 
-fn from_hex(text: &str) -> Option<Vec<u8>> {
-    (0..text.len()).step_by(2).map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok()).collect()
-}
-
 /// Has the effects of [`Ctx::insert`], without any code for each type.
 fn restore(ctx: &mut Ctx<'_>, who: Entity, request: RestoredComponents) -> Result {
-    let (app, slot, mut hooks) = (&ctx.rules.app, ctx.local(who)?, Vec::new());
-    for (name, hex) in request.components {
+    let app = &ctx.rules.app;
+    let slot = ctx.local(who)?;
+    let mut hooks = Vec::new();
+    for (name, stored_hex) in request.components {
         let code = code_of(&name);
         match restorable(app, code) {
             Restorable::Yes => {}
             Restorable::No(why) => return refuse(format!("{name} cannot be restored: {why}")),
             Restorable::Internal => return refuse(format!("{name} cannot be restored: it belongs to the framework")),
         }
-        hooks.extend(app.hooks.added.get(&code).filter(|_| !ctx.raw.has_component(who, code)).into_iter().flatten());
+        if !ctx.raw.has_component(who, code) {
+            hooks.extend(app.hooks.added.get(&code).into_iter().flatten());
+        }
         let seen_by = app.components[&code].seen_by;
-        let settle: Option<Settle> = Some(|ctx, who, _| settle_component::<RestoredComponents>(ctx, who));
-        let before = ctx.owned_hash(slot, code).filter(|_| seen_by != SeenBy::Server);
+        let settle: Option<Settle> = Some(|ctx, who, _| ctx.settle_component::<RestoredComponents>(who));
+        let before = if seen_by == SeenBy::Server { None } else { ctx.owned_hash(slot, code) };
         ctx.touched.push(Touch { entity: who, slot, code, seen_by, before, settle });
         // The second write rounds the result of a migration, as a checkpoint would.
         let mut migrated = Writer::new();
-        let is_set = from_hex(&hex).is_some_and(|stored| ctx.raw.set_encoded(who, code, &stored))
+        let is_set = hex::decode(&stored_hex).is_ok_and(|stored| ctx.raw.set_encoded(who, code, &stored))
             && ctx.raw.put_component_at(slot, code, &mut migrated)
             && ctx.raw.set_encoded(who, code, migrated.as_slice());
         is_set.or_refuse(format!("these rules cannot read the backup's {name}"))?;

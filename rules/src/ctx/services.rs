@@ -1,30 +1,14 @@
 //! What a region's handlers can send to services, and through them to the whole world.
 
 use bytes::Bytes;
-use marchland_proto::storage::GameMessage;
-use marchland_region_core::service::MESSAGE_CODE;
-use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 
 use super::Ctx;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::target::{Encoded, Terms};
-use crate::goods::line::Party;
 use crate::limits::PINNED_MAX;
-use crate::service::home::Home;
-use crate::service::mail::{Address, Draft, Mail};
+use crate::service::mail::Draft;
 use crate::service::topics::{Subscribe, Topic};
 use crate::{Character, Entity, Error, Forward, Message, Result};
-
-/// How full a channel to a service group may be for each kind of message. What ends a piece of work has more room than
-/// what begins one.
-#[derive(Clone, Copy)]
-pub(crate) enum Room {
-    /// It can wait in the region.
-    Kept = (CHANNEL_MESSAGES_MAX / 4) as isize,
-    Game = (CHANNEL_MESSAGES_MAX / 2) as isize,
-    Report = (CHANNEL_MESSAGES_MAX * 3 / 4) as isize,
-    Reply = (CHANNEL_MESSAGES_MAX * 7 / 8) as isize,
-}
 
 #[derive(Message)]
 #[message(name = "MarchlandPinned")]
@@ -41,11 +25,10 @@ impl Ctx<'_> {
 
     /// Appends an event to the world's event log, which the studio's website reads.
     pub fn emit<E: Message>(&mut self, event: E) -> Result {
-        self.emit_encoded(Encoded::of(&event))
+        self.emit_any(Encoded::of(&event))
     }
 
-    #[doc(hidden)]
-    pub fn emit_encoded(&mut self, event: Encoded) -> Result {
+    pub(crate) fn emit_any(&mut self, event: Encoded) -> Result {
         self.send_draft(self.rules.export(event, self.now())?, Terms::default())
     }
 
@@ -91,38 +74,5 @@ impl Ctx<'_> {
         self.local(entity)?;
         let id = self.character_id(entity).ok_or(Error::NotACharacter(entity))?;
         Ok(Character { id, name: self.name(entity)?.to_owned() })
-    }
-
-    pub(crate) fn send_draft(&mut self, draft: Draft, terms: Terms) -> Result {
-        self.enclosing(Party::of_draft(&draft), terms, |ctx, terms| {
-            ctx.post_mail(&ctx.seal(ctx.subject, draft, terms)?, Room::Game)
-        })
-    }
-
-    /// Checks a message, and names `sender` as its caller if that is a character.
-    pub(super) fn seal(&self, sender: Option<Entity>, draft: Draft, terms: Terms) -> Result<Mail> {
-        let sender = sender.filter(|entity| self.raw.slot_of(*entity).is_some());
-        let caller = sender.and_then(|entity| self.character(entity).ok());
-        let home = caller.as_ref().map(|caller| Address::of::<Home>(caller.id));
-        let mail = self.rules.seal(draft, home, self.behaviour())?;
-        let fallback = self.fallback(sender, mail.payload(), terms)?;
-        Ok(Mail { caller_entity: sender.filter(|_| caller.is_some()), caller, fallback, ..mail })
-    }
-
-    pub(crate) fn has_room(&self, to: &Address, room: Room) -> bool {
-        self.has_room_at(to.hash(), room)
-    }
-
-    pub(crate) fn has_room_at(&self, hash: u64, room: Room) -> bool {
-        self.raw.unacknowledged(self.service_group_of(hash)) < room as usize
-    }
-
-    pub(crate) fn post_mail(&mut self, mail: &Mail, room: Room) -> Result {
-        let hash = mail.hash();
-        if !self.has_room_at(hash, room) {
-            return Err(Error::Congested);
-        }
-        let message = GameMessage { code: MESSAGE_CODE, body: mail.encode().into(), ..GameMessage::default() };
-        self.raw.post(self.service_group_of(hash), message).map_err(|_| Error::Congested)
     }
 }

@@ -8,8 +8,8 @@ use glam::Vec2;
 use marchland_region_core::Ground;
 
 use super::Ctx;
-use crate::work::effort::MAP_OBJECTS_PER_STEP;
-use crate::{Change, Entity, Error, MapObject, Result, Walk};
+use crate::effort::MAP_OBJECTS_PER_STEP;
+use crate::{Entity, Error, MapObject, Result, Walk};
 
 /// How far [`Ctx::walk_towards`] looks for a path.
 const PATH_WITHIN_M: f32 = 50.0;
@@ -113,7 +113,7 @@ impl<'a> Ctx<'a> {
     /// ```
     pub fn teleport(&mut self, entity: Entity, to: Vec2) -> Result {
         self.local(entity)?;
-        if self.is_led_out(entity) && self.in_force(Change::TeleportOnWayOut) {
+        if self.is_led_out(entity) {
             return self.lead_out_to(entity, to);
         }
         self.teleport_3d(entity, self.on_ground(to)?)

@@ -8,11 +8,10 @@ use marchland_region_core::level::Level;
 use marchland_types::exact::Exact;
 
 use super::Ctx;
-use crate::app::{EntityHook, Named};
 use crate::data::Stored;
+use crate::hook::{EntityHook, Named, run_hooks};
 use crate::map::at_zero;
-use crate::rules::run_hooks;
-use crate::{App, Change, Entity, Error, Result, Walk};
+use crate::{App, Entity, Error, Result, Walk};
 
 /// A hit is this far before the surface, so that it is clear on which side it is.
 const SHORT_M: f32 = 0.05;
@@ -73,7 +72,10 @@ impl Ctx<'_> {
 
     /// For the queries, which cannot fail.
     pub(super) fn best_guess(&self, at: Vec2) -> Vec3 {
-        let Some(level) = self.level_3d().filter(|_| self.is_on_map(at)) else { return at_zero(at) };
+        let Some(level) = self.level_3d() else { return at_zero(at) };
+        if !self.is_on_map(at) {
+            return at_zero(at);
+        }
         self.on_ground(at)
             .unwrap_or_else(|_| at_zero(at).with_y(self.own_height().unwrap_or_else(|| level.height(at.into()))))
     }
@@ -153,7 +155,7 @@ impl Ctx<'_> {
     /// Like [`Ctx::teleport`]. A character falls from a position in the air.
     pub fn teleport_3d(&mut self, entity: Entity, to: Vec3) -> Result {
         self.local(entity)?;
-        if self.is_led_out(entity) && self.in_force(Change::TeleportOnWayOut) {
+        if self.is_led_out(entity) {
             return self.lead_out_to_3d(entity, to);
         }
         let to = self.on_map(to)?;

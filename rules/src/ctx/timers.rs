@@ -1,78 +1,11 @@
-//! Timers that deliver a message.
-//!
-//! The engine's timer has room for 64 bits. A message of up to seven bytes is stored there. A longer one, or one for a
-//! fixed time, is stored in the entity's [`Pending`] component, and the timer holds its key.
-//!
-//! A timer whose handler fails stays with its entity until other rules run, so the game can still stop or replace it.
+//! Starts and stops an entity's timers. [`crate::work::timers`] stores and fires them.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::time::Duration;
 
-use bytes::Bytes;
-use marchland_region_core::{TIMERS_MAX, Timer, TimerId, World};
-use marchland_types::planted;
-
 use super::Ctx;
-use super::mail::{Envelope, Kind};
-use super::transaction::settle_component;
-use crate::data::Stored;
-use crate::delivery::Carrier;
 use crate::delivery::target::Encoded;
-use crate::limits::ENTITY_TIMERS_MAX;
-use crate::patch::past::SHELVED_TIMER_EVERY;
-use crate::schedule::Running;
-use crate::service::mail::check_key;
-use crate::time::millis;
-use crate::work::tasks::Task;
-use crate::{Change, Entity, Error, Message, Result, Schedule, Time};
-
-/// The top byte of a timer's argument is this, or else the length of the message in the other bytes.
-const KEYED: u64 = 0xff << 56;
-
-/// A change of one timer copies its entity's [`Pending`] up to three times. This also bounds the memory of the copies.
-const STEPS_PER_TIMER: usize = 56;
-const BODY_BYTES_PER_STEP: usize = 8;
-/// The delay of a timer that has met a full queue, or a neighbour that is not seen.
-const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// The delay of a failed timer that does not repeat.
-const NEVER: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
-
-#[derive(Message, Default)]
-#[message(name = "MarchlandTimers")]
-pub(crate) struct Pending {
-    by_key: BTreeMap<u64, Entry>,
-}
-
-#[derive(Message, Default)]
-struct Entry {
-    body: Bytes,
-    at: Option<Time>,
-    /// Set by [`Ctx::start_timer`].
-    running: Option<Running>,
-    /// Whether its last run is owed.
-    has_failed: bool,
-}
-
-impl Pending {
-    pub(crate) fn failed_count(world: &World, entity: Entity) -> usize {
-        let entries = world.get::<Stored<Self>>(entity).into_iter().flat_map(|pending| pending.0.by_key.values());
-        entries.filter(|entry| entry.has_failed).count()
-    }
-
-    /// The message of one of its entity's timers.
-    pub(crate) fn body(pending: Option<&Self>, timer: &Timer) -> Option<Bytes> {
-        let inline = timer.argument.to_le_bytes();
-        match key_of(timer) {
-            Some(key) => Some(pending?.by_key.get(&key)?.body.clone()),
-            None => inline.get(..usize::from(inline[7])).map(Bytes::copy_from_slice),
-        }
-    }
-}
-
-fn key_of(timer: &Timer) -> Option<u64> {
-    timer.argument.checked_sub(KEYED)
-}
+use crate::{Entity, Message, Result, Schedule, Time};
 
 impl Ctx<'_> {
     /// Delivers a message to an entity after a delay of game time. The timer crosses borders with the entity, ends with
@@ -85,25 +18,13 @@ impl Ctx<'_> {
     /// # Ok(()) });
     /// ```
     pub fn after<M: Message>(&mut self, delay: Duration, entity: Entity, message: M) -> Result {
-        self.after_encoded(delay, entity, &Encoded::of(&message))
-    }
-
-    #[doc(hidden)]
-    pub fn after_encoded(&mut self, delay: Duration, entity: Entity, message: &Encoded) -> Result {
-        let body = self.checked_message(message)?;
-        self.add_timer(entity, message.code, delay, Entry { body, ..Entry::default() })
+        self.after_any(delay, entity, &Encoded::of(&message))
     }
 
     /// Delivers a message to an entity at a point in real time, such as `ctx.now().next_utc(20, 0)`. If the character
     /// is offline or the world is down then, it is delivered as soon as they are back.
     pub fn at<M: Message>(&mut self, time: Time, entity: Entity, message: M) -> Result {
-        self.at_encoded(time, entity, &Encoded::of(&message))
-    }
-
-    #[doc(hidden)]
-    pub fn at_encoded(&mut self, time: Time, entity: Entity, message: &Encoded) -> Result {
-        let body = self.checked_message(message)?;
-        self.add_timer(entity, message.code, time - self.now(), Entry { body, at: Some(time), ..Entry::default() })
+        self.at_any(time, entity, &Encoded::of(&message))
     }
 
     /// Delivers a message to an entity on a schedule. It replaces the entity's timer with the same key and type of
@@ -123,208 +44,16 @@ impl Ctx<'_> {
         schedule: Schedule,
         message: M,
     ) -> Result {
-        self.start_encoded_timer(entity, key.to_string(), schedule, &Encoded::of(&message))
-    }
-
-    #[doc(hidden)]
-    pub fn start_encoded_timer(
-        &mut self,
-        entity: Entity,
-        key: String,
-        schedule: Schedule,
-        message: &Encoded,
-    ) -> Result {
-        let (body, running) = (self.checked_message(message)?, schedule.start(key, self.now()));
-        check_key(&running.key)?;
-        self.attempt(|ctx| {
-            ctx.stop_timers(entity, message.code, Some(&running.key))?;
-            let delay = running.due - ctx.now();
-            let entry = Entry { body, at: Some(running.due), running: Some(running), has_failed: false };
-            ctx.add_timer(entity, message.code, delay, entry)
-        })
+        self.start_any_timer(entity, key.to_string(), schedule, &Encoded::of(&message))
     }
 
     /// Stops the entity's timer with this key and type of message, if there is one.
     pub fn stop_timer<M: Message>(&mut self, entity: Entity, key: impl Display) -> Result {
-        self.stop_timers(entity, M::CODE, Some(&key.to_string()))
+        self.stop_any_timers(entity, M::CODE, Some(&key.to_string()))
     }
 
     /// Stops all of an entity's timers with messages of this type.
     pub fn cancel<M: Message>(&mut self, entity: Entity) -> Result {
-        self.stop_timers(entity, M::CODE, None)
-    }
-
-    /// Without a key, it stops all timers whose messages have this code.
-    #[doc(hidden)]
-    pub fn stop_timers(&mut self, entity: Entity, code: u32, key: Option<&str>) -> Result {
-        self.local(entity)?;
-        for (id, timer) in self.raw.timers_of(entity).into_iter().filter(|(_, timer)| timer.code == code) {
-            if key.is_none() || key == self.entry(&timer).and_then(|entry| Some(&*entry.running.as_ref()?.key)) {
-                self.raw.stop(id);
-            }
-        }
-        self.drop_unused_entries(entity);
-        self.review_owed(entity);
-        Ok(())
-    }
-
-    fn add_timer(&mut self, entity: Entity, code: u32, delay: Duration, entry: Entry) -> Result {
-        self.local(entity)?;
-        Error::check_limit(self.raw.timer_count(entity) + 1, ENTITY_TIMERS_MAX, || {
-            format!("the timers of entity {entity}")
-        })?;
-        let start = |ctx: &mut Self, argument| {
-            let started = ctx.raw.after(millis(delay), Timer { entity: Some(entity), code, argument });
-            let (found, limit) = (TIMERS_MAX + 1, TIMERS_MAX);
-            started.map(drop).ok_or(Error::Limit { what: "the region's timers".into(), found, limit })
-        };
-        if let Entry { body, at: None, .. } = &entry
-            && body.len() < 8
-        {
-            let mut argument = [body.len() as u8; 8];
-            argument[..body.len()].copy_from_slice(body);
-            return start(self, u64::from_le_bytes(argument));
-        }
-        self.attempt(|ctx| {
-            let argument = ctx.add_entry(entity, entry);
-            start(ctx, argument)?;
-            settle_component::<Pending>(ctx, entity)
-        })
-    }
-
-    /// Returns the argument of its timer.
-    fn add_entry(&mut self, entity: Entity, entry: Entry) -> u64 {
-        let mut pending = self.raw.get::<Stored<Pending>>(entity).cloned().unwrap_or(Stored(Pending::default()));
-        let key = pending.0.by_key.last_key_value().map_or(0, |(last, _)| last + 1);
-        pending.0.by_key.insert(key, entry);
-        self.raw.set(entity, pending);
-        KEYED + key
-    }
-
-    /// Also clears what a handler that panicked has left behind.
-    fn drop_unused_entries(&mut self, entity: Entity) {
-        let used: BTreeSet<u64> = self.raw.timers_of(entity).iter().filter_map(|(_, timer)| key_of(timer)).collect();
-        if used.is_empty() {
-            self.raw.remove::<Stored<Pending>>(entity);
-        } else if let Some(pending) = self.raw.get_mut::<Stored<Pending>>(entity) {
-            pending.0.by_key.retain(|key, _| used.contains(key));
-        }
-    }
-
-    /// The steps that starting, stopping or firing one of an entity's timers takes, beyond a flat price.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn timer_steps(&self, entity: Entity) -> usize {
-        if !self.in_force(Change::RealCosts) {
-            return 0;
-        }
-        let entries = self.raw.get::<Stored<Pending>>(entity).into_iter().flat_map(|it| it.0.by_key.values());
-        let copies = entries.map(|entry| STEPS_PER_TIMER + entry.body.len() / BODY_BYTES_PER_STEP);
-        2 * self.raw.timer_count(entity) + copies.sum::<usize>()
-    }
-
-    fn entry(&self, timer: &Timer) -> Option<&Entry> {
-        self.raw.get::<Stored<Pending>>(timer.entity?)?.0.by_key.get(&key_of(timer)?)
-    }
-
-    fn entry_mut(&mut self, timer: &Timer) -> Option<&mut Entry> {
-        self.raw.get_mut::<Stored<Pending>>(timer.entity?)?.0.by_key.get_mut(&key_of(timer)?)
-    }
-
-    pub(crate) fn fire(&mut self, entity: Entity, timer: &Timer) {
-        let Some(body) = Pending::body(self.raw.get::<Stored<Pending>>(entity).map(|it| &it.0), timer) else { return };
-        self.charge_lane(self.timer_steps(entity));
-        let running = self.entry(timer).and_then(|entry| entry.running.clone());
-        if self.rules.inherited.keeps_type(timer.code) {
-            return self.put_back(entity, timer, Entry { body, running, ..Entry::default() }, SHELVED_TIMER_EVERY);
-        }
-        // Before the handler, which may stop or replace it.
-        let next_run = self.repeat(timer);
-        if next_run.is_none() && key_of(timer).is_some() {
-            self.drop_unused_entries(entity);
-        }
-        if !self.keeps_messages() {
-            let Some(receiver) = self.rules.app.receiver(timer.code, false) else { return };
-            return self.run_logged(receiver.name, Some(entity), |ctx| (receiver.run)(ctx, entity, &body));
-        }
-        // This run makes up for an earlier one that has failed.
-        self.review_owed(entity);
-        let Err(error) = self.handle(entity, timer.code, &body, false) else { return };
-        // Planted: the message of a timer whose handler fails is dropped.
-        if planted!("timer-not-kept") {
-            return;
-        }
-        let keeps_work = self.in_force(Change::OwedWork);
-        // A handler that has hung could halt its region again, so only an operator retries it.
-        let needs_fix = error.leaves_work_owed() && !matches!(error, Error::Skipped | Error::Hung | Error::NoHandler);
-        let entry = Entry { body, at: None, running, has_failed: false };
-        match error {
-            Error::Congested | Error::Unseen | Error::Crossing if keeps_work => {
-                if let Some(id) = next_run {
-                    self.raw.stop(id);
-                }
-                self.put_back(entity, timer, entry, RETRY_AFTER);
-            }
-            _ if keeps_work && needs_fix => {
-                if next_run.is_none() {
-                    self.put_back(entity, timer, Entry { has_failed: true, ..entry }, NEVER);
-                } else if let Some(repeating) = self.entry_mut(timer) {
-                    repeating.has_failed = true;
-                }
-                let name = self.rules.app.receiver(timer.code, false).map_or("a timer", |receiver| receiver.name);
-                if error.is_refusal() {
-                    self.rules.log.fault(name, &error, self.now());
-                }
-                self.owe(Some(entity), Task::Timers, name, &error);
-            }
-            _ if next_run.is_some() => {}
-            _ => {
-                if let Some(to) = self.address(entity) {
-                    self.fail(Envelope::new(to, Kind::Message, timer.code, entry.body), &error);
-                }
-            }
-        }
-    }
-
-    /// Starts a timer again that has just fired, so no limit applies.
-    fn put_back(&mut self, entity: Entity, timer: &Timer, entry: Entry, delay: Duration) {
-        self.drop_unused_entries(entity);
-        let argument = self.add_entry(entity, entry);
-        self.raw.after(millis(delay), Timer { argument, ..*timer });
-    }
-
-    /// Makes them due. One that repeats runs once for all that it has missed, and keeps its schedule.
-    pub(crate) fn restart_failed_timers(&mut self, entity: Entity) {
-        self.charge_lane(self.timer_steps(entity));
-        for (id, timer) in self.raw.timers_of(entity) {
-            if let Some(entry) = self.entry_mut(&timer).filter(|entry| entry.has_failed) {
-                entry.has_failed = false;
-                if let Some(previous) = entry.running.as_ref().and_then(Running::previous) {
-                    (entry.at, entry.running) = (Some(previous.due), Some(previous));
-                }
-                self.raw.stop(id);
-                self.raw.after(0, timer);
-            }
-        }
-    }
-
-    /// Schedules the next run of a repeating timer, unless its message is retired.
-    fn repeat(&mut self, timer: &Timer) -> Option<TimerId> {
-        let next = self.entry(timer)?.running.as_ref()?.next(self.now())?;
-        self.rules.app.receiver(timer.code, false)?;
-        let id = self.raw.after(millis(next.due - self.now()), *timer)?;
-        let entry = self.entry_mut(timer)?;
-        (entry.at, entry.running, entry.has_failed) = (Some(next.due), Some(next), false);
-        Some(id)
-    }
-
-    /// The engine postpones timers by the time that an entity was absent. This moves those in real time back.
-    pub(crate) fn restart_fixed_timers(&mut self, entity: Entity) {
-        for (id, timer) in self.raw.timers_of(entity) {
-            if let Some(at) = self.entry(&timer).and_then(|entry| entry.at) {
-                self.raw.stop(id);
-                self.raw.after(millis(at - self.now()), timer);
-            }
-        }
+        self.stop_any_timers(entity, M::CODE, None)
     }
 }

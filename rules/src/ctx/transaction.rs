@@ -9,9 +9,9 @@ use marchland_region_core::Measured;
 
 use super::Ctx;
 use crate::data::Stored;
+use crate::effort::CHECKED_BYTES_PER_STEP;
 use crate::limits::{ENTITY_MAX_BYTES, RESOURCE_MAX_BYTES};
 use crate::wire::split_stored;
-use crate::work::effort::CHECKED_BYTES_PER_STEP;
 use crate::{Change, Component, Entity, Error, Message, Result, SeenBy, Wall, WallHeight};
 
 /// A write that needs work at the commit. Most components need none.
@@ -34,7 +34,7 @@ pub(crate) fn settle_of<C: Component>() -> Option<Settle> {
     if [TypeId::of::<Wall>(), TypeId::of::<WallHeight>()].contains(&TypeId::of::<C>()) {
         return Some(|ctx, entity, _| Wall::settle(ctx, entity));
     }
-    (!C::FIXED_SIZE || C::LOSSY).then_some(|ctx, entity, _| settle_component::<C>(ctx, entity))
+    (!C::FIXED_SIZE || C::LOSSY).then_some(|ctx, entity, _| ctx.settle_component::<C>(entity))
 }
 
 pub(crate) fn settle_resource_of<R: Message>() -> Option<Settle> {
@@ -48,15 +48,6 @@ pub(crate) fn settle_encoded(ctx: &mut Ctx<'_>, entity: Entity, code: u32) -> Re
 pub(crate) fn settle_encoded_resource(ctx: &mut Ctx<'_>, _: Entity, code: u32) -> Result {
     let size = ctx.raw.encoded_resource(code).map_or(0, |stored| split_stored(&stored).1.len());
     check_resource_size(ctx, size, code, ctx.rules.app.resources[&code].ty.name)
-}
-
-pub(super) fn settle_component<M: Message>(ctx: &mut Ctx<'_>, entity: Entity) -> Result {
-    if M::LOSSY
-        && let Some(value) = ctx.raw.get_mut::<Stored<M>>(entity)
-    {
-        *value = value.clone();
-    }
-    check_entity_size(ctx, entity, M::NAME)
 }
 
 fn check_entity_size(ctx: &Ctx<'_>, entity: Entity, written: &str) -> Result {
@@ -83,6 +74,16 @@ fn check_resource_size(ctx: &Ctx<'_>, size: usize, code: u32, name: &str) -> Res
 }
 
 impl Ctx<'_> {
+    /// Rounds a component that was written, and checks the size of its entity.
+    pub(crate) fn settle_component<M: Message>(&mut self, entity: Entity) -> Result {
+        if M::LOSSY
+            && let Some(value) = self.raw.get_mut::<Stored<M>>(entity)
+        {
+            *value = value.clone();
+        }
+        check_entity_size(self, entity, M::NAME)
+    }
+
     /// A migration can take a value over its limit. If every write then failed, no rule could bring it back.
     fn unless_shrunk(&self, measured: Measured, checked: Result) -> Result {
         let may_stay = checked.is_err()

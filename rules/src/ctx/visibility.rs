@@ -6,7 +6,7 @@ use marchland_types::limits::PRIORITY_ALWAYS;
 use super::Ctx;
 use crate::data::Stored;
 use crate::map::wall::HIDDEN_WALL;
-use crate::{Audience, Change, Entity, Error, Result, Wall};
+use crate::{Audience, Entity, Error, Result, Wall};
 
 impl Ctx<'_> {
     /// Limits which players see an entity, and get the events [near](crate::To::near) it. Rules still find it, so
@@ -41,13 +41,6 @@ impl Ctx<'_> {
     #[must_use]
     pub fn can_see(&self, character: Entity, entity: Entity) -> bool {
         self.exists(entity) && self.raw.is_in(&self.raw.audience_of(entity), character)
-    }
-
-    /// For Marchland's own plugins, which ignore audiences before behaviour 4.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn notices(&self, character: Entity, entity: Entity) -> bool {
-        !self.in_force(Change::PluginAudiences) || self.can_see(character, entity)
     }
 
     /// Sets whether every player in range sees an entity, however crowded it is. See also [`Ctx::pin`].

@@ -9,12 +9,11 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
 use super::Rules;
-use crate::app::{Call, Command, Route};
-use crate::ctx::restore;
 use crate::data::Stored;
 use crate::delivery::kept;
 use crate::goods::LineClass;
 use crate::limits::MESSAGE_MAX_BYTES;
+use crate::route::{Call, Command, Route};
 use crate::schema::Origin;
 use crate::schema::calls::split_shape;
 use crate::{App, Change, CharacterId, Ctx, Entity, Error, Message, Result};
@@ -184,13 +183,10 @@ impl Rules {
             return Ok(ctx.attempt(|ctx| code(ctx)).map(|()| Bytes::new())?);
         }
         let mut order: Order = serde_json::from_slice(body).map_err(|error| refusal(Code::Malformed, error))?;
-        if ctx.in_force(Change::WholeFloatsAsIntegers) {
-            crate::schema::json::make_integers(&mut order.arguments);
-        }
+        crate::schema::json::make_integers(&mut order.arguments);
         let Some(name) = order.command else { return Ok(self.list_commands().to_string().into()) };
-        let Some(command) =
-            self.app.commands.get(name.as_str()).filter(|_| name != RESTORE_COMMAND && self.has_command(ctx, &name))
-        else {
+        let found = if name == RESTORE_COMMAND { None } else { self.find_command(ctx, &name) };
+        let Some((_, command)) = found else {
             let known: Vec<_> = self.app.own_commands().map(|(name, _)| *name).collect();
             let known = if known.is_empty() { "no commands".to_owned() } else { known.join(", ") };
             return Err(refusal(Code::UnknownAction, format!("unknown command {name:?}; the game has {known}")));
@@ -222,15 +218,17 @@ impl Rules {
         name: &str,
         json: &[u8],
     ) -> Result<Result<Bytes>, Refusal> {
-        let command = self.app.commands.get_key_value(name).filter(|_| self.has_command(ctx, name));
-        let Some((name, command)) = command.filter(|(_, it)| it.for_character) else {
+        let Some((name, command)) = self.find_command(ctx, name).filter(|(_, it)| it.for_character) else {
             return Err(refusal(Code::UnknownAction, format!("the character's region has no command {name:?}")));
         };
-        let request = encode_arguments(command, &serde_json::from_slice(json).unwrap_or_default(), ctx.stored_json())?;
+        let request = encode_arguments(command, &serde_json::from_slice(json).unwrap_or_default(), Origin::Stored)?;
         let reply = ctx.attempt_guarded(who, |ctx| {
             checked_reply(ctx.with_ledger_class(LineClass::Grant, |ctx| (command.handler)(ctx, who, &request))?)
         });
-        Ok(reply.inspect_err(|error| self.log.route_failure(name, Some(who), error, ctx.now())))
+        if let Err(error) = &reply {
+            self.log.route_failure(name, Some(who), error, ctx.now());
+        }
+        Ok(reply)
     }
 
     /// The arguments of such a command, as the code and the stored form of its request.
@@ -241,9 +239,20 @@ impl Rules {
         Some((crate::code_of(command.request.name), [&version[..], &request].concat().into()))
     }
 
-    fn has_command(&self, ctx: &Ctx<'_>, name: &str) -> bool {
-        !restore::needs_upgrade(name, ctx.behaviour())
-            && self.app.extensions.needed(crate::code_of(name), ctx.behaviour()).is_none()
+    /// A command that this world's behaviour has, with its name.
+    fn find_command(&self, ctx: &Ctx<'_>, name: &str) -> Option<(&'static str, &Command)> {
+        if self.app.extensions.needed(crate::code_of(name), ctx.behaviour()).is_some() {
+            return None;
+        }
+        self.app.commands.get_key_value(name).map(|(name, command)| (*name, command))
+    }
+
+    /// A route that this behaviour has.
+    pub(crate) fn find_route(&self, code: u32, behaviour: u32) -> Option<&Route> {
+        if self.app.extensions.needed(code, behaviour).is_some() {
+            return None;
+        }
+        self.app.routes.get(&code)
     }
 
     fn list_commands(&self) -> Json {

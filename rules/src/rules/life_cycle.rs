@@ -4,24 +4,12 @@ use glam::{Vec2, Vec3Swizzles};
 use marchland_region_core::Entrance;
 
 use super::Rules;
-use super::log::with_details;
-use super::record::record;
-use crate::app::{EntityHook, System};
 use crate::delivery::target::Encoded;
+use crate::hook::{run_hooks, run_systems};
+use crate::log::with_details;
+use crate::record::record;
 use crate::work::tasks::{HookName, Task};
 use crate::{Change, Ctx, Entity, Message, Wall};
-
-pub(crate) fn run_systems(ctx: &mut Ctx<'_>, systems: &[System]) {
-    for system in systems {
-        ctx.run_logged(system.name, None, |ctx| (system.run)(ctx));
-    }
-}
-
-pub(crate) fn run_hooks(ctx: &mut Ctx<'_>, hooks: &[EntityHook], entity: Entity) {
-    for hook in hooks {
-        ctx.run_moment(hook.name, Some(entity), |ctx| (hook.run)(ctx, entity));
-    }
-}
 
 impl Rules {
     /// Runs in a new region's first tick. Its genesis is too early, because the region does not know the time yet.
@@ -29,16 +17,12 @@ impl Rules {
         if record(ctx).is_redrawn_at_once {
             return;
         }
-        let announces_first = ctx.in_force(Change::OrderedAnnouncements);
-        if announces_first && !ctx.raw.is_pooled() {
+        if !ctx.raw.is_pooled() {
             ctx.announce_behaviour();
         }
         ctx.greet_registry();
         ctx.spawn_map_objects(area, |_, _, _| {});
         if ctx.owns(area, self.land.spawn_points[0].xz()) {
-            if !announces_first {
-                ctx.announce_behaviour();
-            }
             let hooks = &self.app.hooks.world_created;
             if ctx.in_force(Change::OwedWork) {
                 ctx.start_tasks(None, HookName::all(hooks).map(|hook| Task::WorldCreated { hook }));
@@ -48,13 +32,12 @@ impl Rules {
         }
     }
 
+    /// Takes over a region's state, which may have any earlier behaviour. The region already has the new one.
+    ///
     /// # Panics
     /// If a step fails. The engine tries an upgrade on a copy first, and refuses it if it panics.
     pub(super) fn upgrade(&self, ctx: &mut Ctx<'_>, has_new_rules: bool) {
-        let follows_patches = ctx.in_force(Change::Patches);
-        if follows_patches {
-            ctx.begin_patch();
-        }
+        ctx.begin_patch();
         self.record_schema(ctx);
         if !ctx.raw.is_pooled() {
             ctx.announce_behaviour();
@@ -64,12 +47,10 @@ impl Rules {
             ctx.await_parked();
         }
         let is_standby = ctx.raw.is_pooled() && ctx.info().is_none();
-        if follows_patches {
-            ctx.stamp_region(has_new_rules);
-            for entity in Vec::from_iter(ctx.raw.entities().map(|view| view.identity.entity)) {
-                if let Err(error) = ctx.follow_patch(entity) {
-                    panic!("{}: {}", ctx.describe_entity(entity), with_details(&error));
-                }
+        ctx.stamp_region(has_new_rules);
+        for entity in Vec::from_iter(ctx.raw.entities().map(|view| view.identity.entity)) {
+            if let Err(error) = ctx.follow_patch(entity) {
+                panic!("{}: {}", ctx.describe_entity(entity), with_details(&error));
             }
         }
         if !is_standby {
@@ -83,16 +64,16 @@ impl Rules {
             self.equip(ctx, entity);
             if let Err(error) = ctx.catch_up_goods(entity) {
                 // No goods of this entity could move.
-                assert!(!(follows_patches && has_new_rules), "`on_goods_changed` fails: {}", with_details(&error));
+                assert!(!has_new_rules, "`on_goods_changed` fails: {}", with_details(&error));
                 ctx.log_failure("showing goods", &error);
             }
-            if follows_patches {
-                ctx.leave_changed_areas(entity);
-            }
+            ctx.leave_changed_areas(entity);
         }
-        for hook in self.app.hooks.upgraded.iter().filter(|_| has_new_rules && !is_standby) {
-            if let Err(error) = ctx.attempt(|ctx| (hook.run)(ctx)) {
-                panic!("{} failed: {}", hook.name, with_details(&error));
+        if has_new_rules && !is_standby {
+            for hook in &self.app.hooks.upgraded {
+                if let Err(error) = ctx.attempt(|ctx| (hook.run)(ctx)) {
+                    panic!("{} failed: {}", hook.name, with_details(&error));
+                }
             }
         }
         if has_new_rules && ctx.in_force(Change::OwedWork) {
@@ -104,9 +85,9 @@ impl Rules {
     pub(crate) fn upgrade_parked(&self, ctx: &mut Ctx<'_>) {
         let entities = |ctx: &Ctx<'_>| Vec::from_iter(ctx.raw.entities().map(|view| view.identity.entity));
         ctx.stamp_region(true);
-        entities(ctx)
-            .into_iter()
-            .for_each(|entity| ctx.run_late_step("following a patch", |ctx| ctx.follow_patch(entity)));
+        for entity in entities(ctx) {
+            ctx.run_late_step("following a patch", |ctx| ctx.follow_patch(entity));
+        }
         ctx.run_late_step("spawning a map object", |ctx| {
             ctx.spawn_map_objects(None, |_, _, _| {});
             Ok(())
@@ -130,9 +111,11 @@ impl Rules {
     }
 
     pub(super) fn redraw(&self, ctx: &mut Ctx<'_>, before: Option<[Vec2; 2]>) {
-        if ctx.raw.tick().0 == 1 && ctx.in_force(Change::FirstTickRedraw) {
+        if ctx.raw.tick().0 == 1 {
             // Other regions may have begun under the first map. All must use that one, or objects are lost or doubled.
-            before.inspect(|_| self.create(ctx, before));
+            if before.is_some() {
+                self.create(ctx, before);
+            }
             record(ctx).is_redrawn_at_once = true;
         }
         if before.is_none() {
@@ -183,9 +166,7 @@ impl Rules {
         if ctx.take_stamp(entity) && !ctx.raw.is_pooled() {
             ctx.run_logged("following a patch", None, |ctx| ctx.follow_patch(entity));
         }
-        if ctx.in_force(Change::Patches) {
-            ctx.leave_changed_areas(entity);
-        }
+        ctx.leave_changed_areas(entity);
         has_returned
     }
 

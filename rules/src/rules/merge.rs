@@ -8,8 +8,8 @@ use glam::Vec2;
 use marchland_region_core::World;
 
 use super::Rules;
-use crate::app::ResourceInfo;
 use crate::limits::MERGED_MAX_BYTES;
+use crate::rules::registered::ResourceInfo;
 use crate::{Change, Ctx};
 
 impl Rules {

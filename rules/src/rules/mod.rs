@@ -1,12 +1,13 @@
 //! [`Rules`]: a built [`App`], as the engine runs it.
 
 mod calls;
+mod dispatch;
 mod game;
 mod life_cycle;
-pub(crate) mod log;
 mod merge;
-pub(crate) mod record;
-mod wrapped;
+pub(crate) mod registered;
+mod registry;
+mod stored_types;
 
 use std::any::{Any, type_name};
 use std::sync::Mutex;
@@ -14,21 +15,18 @@ use std::sync::Mutex;
 use marchland_maps::TiledMap;
 use marchland_region_core::{Context, hash};
 
-pub(crate) use self::life_cycle::{run_hooks, run_systems};
-use self::log::Log;
-pub use self::wrapped::AnyGround;
-pub(crate) use self::wrapped::{Wrapped, Wrapper};
+pub(crate) use self::dispatch::{Direct, Dispatch};
+use crate::log::Log;
 use crate::map::Land;
 use crate::map::blueprint::MapEntity;
-use crate::patch::past::Inherited;
 use crate::patch::trial::Changed;
-use crate::schema::Schema;
+use crate::schema::{Inherited, Schema};
 use crate::{App, Bytes, Ctx, Error, Message, Result, SeenBy, Table, code_of};
 
 /// The kind of every character.
 const CHARACTER_KIND: u32 = 1;
 
-/// A checked game. It implements the engine's [`Game`](crate::engine::Game) trait.
+/// A checked game, which a server can run.
 pub struct Rules {
     pub(crate) app: App,
     pub(crate) land: Land,
@@ -51,12 +49,6 @@ pub struct Rules {
 }
 
 pub(crate) type TestCode = Box<dyn Fn(&mut Ctx<'_>) -> Result + Send>;
-
-#[derive(Message)]
-#[message(name = "MarchlandAccount")]
-pub(crate) struct Account {
-    pub(crate) id: String,
-}
 
 impl Rules {
     pub(crate) fn new(
@@ -83,15 +75,15 @@ impl Rules {
         let seen = |by: &[SeenBy]| -> Vec<u32> {
             app.components.iter().filter(|(_, it)| by.contains(&it.seen_by)).map(|(code, _)| *code).collect()
         };
-        let (public, owned) = (seen(&[SeenBy::Everyone]), seen(&[SeenBy::Everyone, SeenBy::Owner]));
-        let (log, test_code) = Default::default();
+        let public = seen(&[SeenBy::Everyone]);
+        let owned = seen(&[SeenBy::Everyone, SeenBy::Owner]);
         Self {
             app,
             land,
             public,
             owned,
-            log,
-            test_code,
+            log: Log::default(),
+            test_code: Mutex::default(),
             is_under_test: false,
             map_entities,
             inherited,
@@ -149,6 +141,7 @@ impl Rules {
     }
 
     /// The parameters of a new world's regions. Only a [wrapped](App::wrap) game has any.
+    #[doc(hidden)]
     #[must_use]
     pub fn parameters(&self) -> Bytes {
         self.app.parameters.clone()
@@ -170,8 +163,13 @@ impl Rules {
         self.app.settings.iter().filter_map(|setting| setting.downcast_ref())
     }
 
+    /// Runs the checks of [`App::check_names`].
+    pub(crate) fn check_character_name(&self, name: &str) -> Result<(), String> {
+        self.app.name_checks.iter().try_for_each(|check| check(name)).map_err(|error| error.to_string())
+    }
+
     /// Runs the framework's part of one call from the engine.
-    fn with_ctx<T>(&self, raw: &mut Context<'_, Self>, work: impl FnOnce(&mut Ctx<'_>) -> T) -> T {
+    pub(crate) fn with_ctx<T>(&self, raw: &mut Context<'_, Self>, work: impl FnOnce(&mut Ctx<'_>) -> T) -> T {
         let mut ctx = Ctx::new(raw.lend(), self);
         let result = work(&mut ctx);
         ctx.finish();

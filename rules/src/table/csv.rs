@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value as Json};
 
 use super::{Doubts, Fault, Row, cell};
-use crate::references::nearest;
 use crate::schema::{Definition, Field, JsonError, Kind, Scalar, Type, Types, plain_name};
+use crate::spelling::nearest;
 
 /// Passes each row to `add` until that returns false.
 pub(super) fn read(

@@ -2,7 +2,6 @@
 
 mod cell;
 mod csv;
-mod encoded;
 mod toml;
 
 use std::collections::BTreeMap;
@@ -11,10 +10,10 @@ use std::ops::Deref;
 use marchland_region_core::hash;
 use serde_json::Value as Json;
 
-use crate::app::TypeInfo;
 use crate::limits::TABLE_MAX_BYTES;
-use crate::references::suggest;
 use crate::schema::{JsonError, Origin, Scalar, Type, Types};
+use crate::spelling::suggest;
+use crate::type_info::TypeInfo;
 use crate::{Message, OrRefuse, refuse};
 
 /// The field by which [`Table::by_id`] finds a row.
@@ -178,7 +177,7 @@ impl<R> Table<R> {
         &self.warnings
     }
 
-    fn load_as(
+    pub(crate) fn load_as(
         (types, name): (&Types, &str),
         path: &'static str,
         bytes: &[u8],

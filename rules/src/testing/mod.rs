@@ -31,6 +31,7 @@ mod levels;
 mod players;
 mod random;
 mod services;
+mod stored;
 mod upgrades;
 
 use std::collections::BTreeMap;
@@ -42,6 +43,7 @@ use marchland_proto::storage::AdminOrder;
 use marchland_region_core::testing::Country;
 use marchland_region_core::{Code, Game, Ground, OrderOutcome, Refusal, Region, World};
 use marchland_types::RegionId;
+use marchland_types::behaviour::{LATEST, OLDEST};
 use serde_json::{Value as Json, json};
 
 use self::client::Client;
@@ -122,8 +124,12 @@ impl TestWorld {
         Self::with_behaviour(game, columns, rows, crate::BEHAVIOUR)
     }
 
-    /// A world that an earlier Marchland created. It keeps that [behaviour](crate::BEHAVIOUR) until it is upgraded.
+    /// A world that the previous release created. It keeps that [behaviour](crate::BEHAVIOUR) until it is upgraded.
+    ///
+    /// # Panics
+    /// Unless the behaviour is that of this release or of the previous one.
     pub fn with_behaviour(game: impl Plugin, columns: u32, rows: u32, behaviour: u32) -> Self {
+        assert!((OLDEST..=LATEST).contains(&behaviour), "an app runs behaviours {OLDEST} to {LATEST}, not {behaviour}");
         let rules = build(game, Past::default());
         let (origin, size) = cell(&rules, columns, rows);
         let mut country =
@@ -172,7 +178,9 @@ impl TestWorld {
         if self.each_region().any(|region| region.world().session_count() > 0 || region.is_busy()) {
             self.active_ms = self.country.now_ms();
         }
-        if let Some(failure) = self.rules.log.take_unseen().filter(|_| !self.allows_failures) {
+        if let Some(failure) = self.rules.log.take_unseen()
+            && !self.allows_failures
+        {
             panic!("{failure}");
         }
         if let Some((handler, text)) = self.country.take_last_panic() {
@@ -251,7 +259,11 @@ impl TestWorld {
                 break;
             }
         }
-        (0..if self.regions > 1 || self.rules.services().is_some() { 4 } else { 0 }).for_each(|_| self.tick());
+        if self.regions > 1 || self.rules.services().is_some() {
+            for _ in 0..4 {
+                self.tick();
+            }
+        }
     }
 
     fn each_region(&self) -> impl Iterator<Item = &Region<Rules>> {

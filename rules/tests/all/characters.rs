@@ -44,7 +44,7 @@ fn every_key_that_tracks_a_character_hears_of_it_in_order_and_is_exported() {
     let mut world = TestWorld::new(|app: &mut App| {
         app.service_groups(1)
             .serve(put)
-            .route("put", |ctx, _, (): ()| (0..=300).try_for_each(|key| ctx.submit(put, key, ())));
+            .route("put", |ctx, _, (): ()| (0..=300).try_for_each(|key| ctx.send(To::key(put, key), ())));
         app.on_character_export("signs", |_, sign: &Sign, _| Ok(Some(sign.clone())));
         app.on_character_event(|_: &mut ServiceCtx, sign: &mut Sign, event: CharacterEvent| {
             sign.by =

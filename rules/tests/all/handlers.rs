@@ -69,7 +69,7 @@ fn a_failed_attempt_undoes_only_its_own_work() {
             ctx.create_item(ada, 1, "")?;
             ctx.send(ada, Diary { text: "sent".into() })?;
             ctx.after(SECOND, ada, Diary { text: "a timer with a long message".into() })?;
-            ctx.tell(ada, Gold { gold: 1 }).and(ctx.announce(ada, Gold { gold: 2 }))?;
+            ctx.tell(ada, Gold { gold: 1 }).and(ctx.tell(To::near(ada), Gold { gold: 2 }))?;
             note(ctx, "noted").and(refuse::<()>("no"))
         });
         Ok((failed, ctx.items(ada)?.len()))

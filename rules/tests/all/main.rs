@@ -13,6 +13,7 @@ mod drill;
 mod flights;
 mod handlers;
 mod instances;
+mod layers;
 mod levels;
 mod limits;
 mod lost_tick;

@@ -33,13 +33,11 @@ fn factors_multiply_and_each_ends_by_itself() {
 }
 
 #[test]
-fn set_speed_makes_a_character_faster_only_from_behaviour_4() {
-    for (behaviour, metres) in [(3, 5.0), (4, 15.0)] {
-        let mut world = TestWorld::with_behaviour(base, 1, 1, behaviour);
-        let ada = world.join("Ada");
-        world.run(ada, move |ctx| ctx.set_speed(ada, 3.0)).unwrap();
-        assert_eq!(walked(&mut world, ada, Vec2::X), metres);
-    }
+fn set_speed_can_make_a_character_faster() {
+    let mut world = TestWorld::new(base);
+    let ada = world.join("Ada");
+    world.run(ada, move |ctx| ctx.set_speed(ada, 3.0)).unwrap();
+    assert_eq!(walked(&mut world, ada, Vec2::X), 15.0);
 }
 
 #[test]

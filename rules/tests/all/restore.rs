@@ -28,7 +28,7 @@ fn game(app: &mut App) {
 }
 
 fn hex(value: impl Message) -> String {
-    value.encode().iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(value.encode())
 }
 
 /// Returns whether the command has run.
@@ -105,17 +105,6 @@ fn an_erasure_removes_the_values_that_wait() {
     world.erase(ada);
     assert!(!world.services_contain(&secret));
     assert_contains(restore(&mut world, "b", json!({ "Diary": secret })).unwrap_err(), "no character");
-}
-
-#[test]
-fn an_earlier_behaviour_does_not_know_the_command() {
-    let mut world = TestWorld::with_behaviour(game, 1, 1, 4);
-    world.join("Ada");
-    assert_contains(restore(&mut world, "a", json!({ "Diary": "" })).unwrap_err(), "world upgrade");
-    assert_contains(world.character_command(RESTORE_COMMAND, "Ada", json!({})).unwrap_err(), "unknown command");
-    world.upgrade(game).unwrap();
-    world.advance(SECOND);
-    assert!(restore(&mut world, "a", json!({ "Diary": "" })).unwrap());
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! Tables are read as people save them, and mistakes are reported with their place.
 
-use marchland::engine::Game;
+use std::sync::Arc;
+
+use marchland::engine::{Files, GAME_FILE, Game};
 use marchland::prelude::*;
 use marchland::{Content, Table};
 use proptest::prelude::*;
@@ -50,11 +52,10 @@ fn every_way_of_saving_gives_the_same_rows_and_content_hash() {
         tags = ['sharp', 'metal']\n[\"a, \\\"b\\\"\\nc\"]\n\
         base_price = 5\nweight = 0.25\nstacks = true\nrarity = 'Common'\n";
     let listed = keyed.replace("[\"", "[[ware]]\nid = \"").replace("\"]", "\"");
-    let files: [(&str, Vec<u8>); 10] = [
+    let files: [(&str, Vec<u8>); 9] = [
         ("bom.csv", format!("\u{feff}{PLAIN}").into()),
         ("mac.csv", PLAIN.replace('\n', "\r").into()),
         ("grouped.CSV", PLAIN.replace("1200", "\"1,200\"").trim_end().into()),
-        ("latin.csv", PLAIN.chars().map(|letter| letter as u8).collect()),
         ("german.csv", semicolons.into()),
         ("named.csv", format!("sep=;\r\n{semicolons}").into()),
         ("tabs.tsv", tabs.into()),
@@ -70,6 +71,22 @@ fn every_way_of_saving_gives_the_same_rows_and_content_hash() {
         assert_eq!(hash(path, bytes), hash("wares.csv", PLAIN.into()), "{path}");
     }
     assert_ne!(hash("wares.csv", PLAIN.replace("1200", "1201").into()), hash("wares.csv", PLAIN.into()));
+}
+
+#[test]
+fn a_table_in_latin_1_is_refused_unless_the_previous_release_has_published_it() {
+    let latin = Vec::from_iter(PLAIN.chars().map(|letter| letter as u8));
+    assert_contains(load("wares.csv", &latin).unwrap_err(), "line 2 is not UTF-8");
+
+    let build = |files: &Files| {
+        let table = Content { path: "wares.csv", bytes: PLAIN.as_bytes() };
+        let rules = App::with_files("game", &Arc::new(files.clone())).table::<Ware>(table).build();
+        rules.map(|rules| rules.content_hash()).map_err(|errors| errors.to_string())
+    };
+    let mut files = Files::from([("wares.csv".into(), latin.into())]);
+    assert_eq!(build(&files).unwrap(), build(&Files::new()).unwrap());
+    files.insert(GAME_FILE.into(), "game".into());
+    assert_contains(build(&files).unwrap_err(), "line 2 is not UTF-8");
 }
 
 #[test]

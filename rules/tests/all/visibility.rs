@@ -22,7 +22,7 @@ fn only_its_group_sees_and_hears_an_entity_on_either_side_of_a_border() {
         assert_eq!([ada, bo, spy].map(|who| world.seen_by::<Sign>(who, spy).is_some()), expected);
         for side in [ada, spy] {
             assert_eq!(world.run(side, move |ctx| Ok([ada, bo, spy].map(|who| ctx.can_see(who, spy)))), Ok(expected));
-            world.run(side, move |ctx| ctx.announce(spy, Gold::default())).unwrap();
+            world.run(side, move |ctx| ctx.tell(To::near(spy), Gold::default())).unwrap();
             assert_eq!([ada, bo, spy].map(|who| world.events::<Gold>(who).len() == 1), expected);
         }
         world.run(ada, move |ctx| ctx.leave_audience(ada, "red").and(ctx.join_audience(bo, "staff"))).unwrap();

@@ -10,18 +10,15 @@ use marchland_region_core::service::MESSAGE_CODE;
 use marchland_region_core::{REPLY_MAX_BYTES, Session};
 use marchland_types::planted;
 
-use super::Ctx;
-use super::services::Room;
-use super::transaction::settle_component;
+use super::target::Terms;
+use super::to_service::Room;
 use crate::data::Stored;
-use crate::delivery::Carrier;
-use crate::delivery::target::Terms;
 use crate::goods::fee::wrap_refunds;
 use crate::goods::line::Party;
 use crate::limits::{MESSAGE_MAX_BYTES, OPEN_CALLS_MAX};
 use crate::service::home::{Home, Report, Snapshot, WINDOW};
 use crate::service::mail::{Address, Draft, Mail, ReplyTo};
-use crate::{Change, CharacterId, Entity, Error, Message, OrRefuse, Result, Time};
+use crate::{Change, CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandMailbox")]
@@ -44,7 +41,7 @@ pub(crate) struct Mailbox {
     pub(crate) waiting: Vec<Mail>,
     /// The first letter for which the client had no room. It has been shown no later one.
     pub(super) skipped: Option<u64>,
-    /// `received` at the last report. It stays 0 in behaviour 1.
+    /// `received` at the last report.
     reported: u64,
     /// Since when the next letter has failed for a reason that may pass.
     pub(super) blocked_since: Option<Time>,
@@ -71,9 +68,9 @@ impl Mailbox {
         unseen.or(self.skipped).map_or(self.received, |letter| letter - 1)
     }
 
-    fn report(&mut self, region: Option<u32>, keeps_messages: bool) -> Report {
-        self.reported = if keeps_messages { self.received } else { 0 };
-        let applied = keeps_messages.then_some(self.applied);
+    fn report(&mut self, region: Option<u32>) -> Report {
+        self.reported = self.received;
+        let applied = Some(self.applied);
         Report { number: self.report, region, received: self.received, confirmed: self.confirmed, applied }
     }
 
@@ -102,17 +99,6 @@ impl Ctx<'_> {
         self.enclosing(Party::of_draft(&draft), terms, |ctx, terms| ctx.call_service(who, draft, terms, seq))
     }
 
-    /// Attaches a refund to the call of the running route, like [`Forward::or_undo`](crate::Forward::or_undo). It is
-    /// for a filter that uses up something other than goods for a route which another plugin forwards.
-    pub fn or_undo(&mut self, refund: impl Message) -> Result {
-        if self.route.is_none() {
-            return Err(Error::Misused("`ctx.or_undo` is for routes and filters; use `message.or_undo` elsewhere"));
-        }
-        let fallback = self.fallback(self.subject, None, ().or_undo(refund).terms)?;
-        self.refunds.extend(fallback.unwrap_or_default().refunds);
-        Ok(())
-    }
-
     /// Adds those refunds to the route's call, and one for what the route has burned since the ledger's `first_line`.
     /// The call is posted before the last filters run, to keep the order of messages.
     pub(crate) fn attach_refunds(&mut self, who: Entity, first_line: usize) -> Result {
@@ -136,7 +122,7 @@ impl Ctx<'_> {
         }
         let mail = self.mailbox_mut(who).waiting.iter_mut().rfind(|mail| is_call(mail));
         attach(mail.expect("a call is posted or waits"))?;
-        settle_component::<Mailbox>(self, who)
+        self.settle_component::<Mailbox>(who)
     }
 
     pub(super) fn end_call(&mut self, who: Entity) {
@@ -145,7 +131,7 @@ impl Ctx<'_> {
         self.send_waiting_calls(who);
     }
 
-    pub(super) fn call_service(&mut self, who: Entity, draft: Draft, terms: Terms, seq: u64) -> Result {
+    pub(crate) fn call_service(&mut self, who: Entity, draft: Draft, terms: Terms, seq: u64) -> Result {
         let (character, mail) = (self.character(who)?.id, self.seal(Some(who), draft, terms)?);
         let epoch = self.raw.session(character).ok_or(Error::NotACharacter(who))?.epoch.0;
         let (mail, here) = (Mail { reply_to: ReplyTo::Session { character, epoch, seq }, ..mail }, self.raw.region().0);
@@ -158,7 +144,7 @@ impl Ctx<'_> {
                 return ctx.post_mail(&mail, Room::Game);
             }
             mailbox.waiting.push(mail);
-            settle_component::<Mailbox>(ctx, who)
+            ctx.settle_component::<Mailbox>(who)
         })
     }
 
@@ -191,19 +177,22 @@ impl Ctx<'_> {
 
     /// Tells the home what has changed. It is safe to call at any time, and what it cannot do is done the next time.
     pub(crate) fn tend_mailbox(&mut self, who: Entity) {
-        let Some(character) = self.character_id(who).filter(|_| self.rules.app.services.groups > 0) else { return };
+        if self.rules.app.services.groups == 0 {
+            return;
+        }
+        let Some(character) = self.character_id(who) else { return };
         if self.raw.get::<Stored<Mailbox>>(who).is_none() {
             // It comes from a region whose rules have no services yet.
             self.mailbox_mut(who);
         }
         let Some((mailbox, session)) = self.mailbox(who) else { return };
         let (here, confirmed) = (self.raw.region().0, mailbox.confirmable(session));
-        let keeps_messages = self.keeps_messages();
-        let repeats_from = mailbox.skipped.filter(|_| session.has_room_for_event(REPLY_MAX_BYTES, WINDOW as usize, 0));
-        // In behaviour 1, a client that is far behind could not take the letters that a report brings.
-        let can_take = keeps_messages || session.has_room_for_event(REPLY_MAX_BYTES, 0, 0);
-        let is_new = mailbox.reported_in != here && can_take || repeats_from.is_some();
-        let needs_more = keeps_messages && mailbox.received >= mailbox.reported + WINDOW / 2;
+        let repeats_from = match mailbox.skipped {
+            Some(letter) if session.has_room_for_event(REPLY_MAX_BYTES, WINDOW as usize, 0) => Some(letter),
+            _ => None,
+        };
+        let is_new = mailbox.reported_in != here || repeats_from.is_some();
+        let needs_more = mailbox.received >= mailbox.reported + WINDOW / 2;
         let is_due = is_new || (confirmed > mailbox.confirmed || needs_more) && mailbox.reported_in == here;
         if is_due && self.has_room(&Address::of::<Home>(character), Room::Report) {
             let mailbox = self.mailbox_mut(who);
@@ -213,7 +202,7 @@ impl Ctx<'_> {
                 (mailbox.received, mailbox.skipped) = (letter - 1, None);
             }
             mailbox.unseen.retain(|letter, _| *letter > confirmed);
-            let report = mailbox.report(Some(here), keeps_messages);
+            let report = mailbox.report(Some(here));
             let _ = self.post_mail(&Mail::new::<Home, _>(character, &report), Room::Report);
         }
         self.send_waiting_calls(who);
@@ -223,11 +212,11 @@ impl Ctx<'_> {
     /// a game master has changed it meanwhile.
     pub(super) fn is_outdated(&mut self, who: Entity, known_report: u64, is_next: bool) -> bool {
         let Some((mailbox, &Session { character, .. })) = self.mailbox(who) else { return false };
-        let is_outdated = (1..mailbox.report).contains(&known_report) && self.in_force(Change::Custody);
+        let is_outdated = (1..mailbox.report).contains(&known_report);
         let here = self.raw.region().0;
         if is_outdated && is_next && mailbox.reported_in == here {
             // After a recovery from several nodes, the home may have lost that report.
-            let report = self.mailbox_mut(who).report(Some(here), true);
+            let report = self.mailbox_mut(who).report(Some(here));
             let _ = self.post_mail(&Mail::new::<Home, _>(character, &report), Room::Report);
         }
         is_outdated
@@ -247,11 +236,10 @@ impl Ctx<'_> {
     pub(crate) fn close_mailbox(&mut self, who: Entity) {
         let Some((mailbox, session)) = self.mailbox(who) else { return };
         let (character, confirmed) = (session.character, mailbox.confirmable(session));
-        let keeps_messages = self.keeps_messages();
         let mailbox = self.mailbox_mut(who);
         (mailbox.report, mailbox.reported_in, mailbox.unseen) = (mailbox.report + 1, 0, BTreeMap::new());
         (mailbox.received, mailbox.confirmed, mailbox.skipped) = (confirmed, confirmed, None);
-        let report = mailbox.report(None, keeps_messages);
+        let report = mailbox.report(None);
         for &query in self.rules.app.services.queries.keys() {
             let kept = self.run_query(who, query).and_then(|body| {
                 let snapshot = Snapshot { query: query.to_owned(), report: report.number, body };

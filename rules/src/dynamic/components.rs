@@ -1,12 +1,12 @@
-//! Components and resources in their stored form, for [scripts](crate::dynamic). Each method is like the typed one.
+//! Components and resources in their stored form. Each method is like the typed one.
 
 use bytes::Bytes;
 use glam::{Vec2, Vec3};
 
-use super::Ctx;
-use crate::app::{ComponentInfo, TypeInfo};
 use crate::delivery::target::Encoded;
-use crate::{Entity, Error, Result, SeenBy};
+use crate::rules::registered::ComponentInfo;
+use crate::type_info::TypeInfo;
+use crate::{Ctx, Entity, Error, Result, SeenBy};
 
 #[doc(hidden)]
 impl<'a> Ctx<'a> {

@@ -46,7 +46,7 @@ pub enum SetupError {
     #[error(
         "{file}: no object has the class or layer `{selector}`; the map has {known}{}. If you deleted the last one, \
          call app.retire({selector:?})",
-        crate::references::suggest(.selector, .known.split(", "))
+        crate::spelling::suggest(.selector, .known.split(", "))
     )]
     UnusedSelector { file: &'static str, selector: &'static str, known: String },
     #[error("{file}: object {id} of `{selector}`: {error}")]

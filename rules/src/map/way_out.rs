@@ -6,7 +6,7 @@ use glam::{Vec2, Vec3, Vec3Swizzles};
 use marchland_region_core::TileGround;
 use marchland_region_core::level::Level;
 
-use crate::map::{Land, at_zero};
+use super::{Land, at_zero};
 use crate::{Change, Ctx};
 
 /// Beyond this, the character goes to a spawn point.

@@ -5,7 +5,9 @@
 
 use std::cell::Cell;
 
-use crate::{Change, Ctx, ServiceCtx};
+use marchland_region_core::{Lane, World};
+
+use crate::limits::LANE_TICK_STEPS_MAX;
 
 /// Each use of a bag or a slot copies it, and so does the undo journal.
 pub(crate) const STEPS_PER_LOT: usize = 28;
@@ -23,21 +25,14 @@ impl Effort {
     pub(crate) fn add(&self, steps: usize) {
         self.0.set(self.0.get() + steps);
     }
-}
 
-impl Ctx<'_> {
-    /// For scripts: the steps since this was last called. `None` in a world whose calls have flat prices.
-    #[doc(hidden)]
     #[inline]
-    pub fn take_effort(&self) -> Option<usize> {
-        self.in_force(Change::RealCosts).then_some(self.effort.0.take())
+    pub(crate) fn take(&self) -> usize {
+        self.0.take()
     }
 }
 
-impl ServiceCtx<'_> {
-    /// See [`Ctx::take_effort`].
-    #[doc(hidden)]
-    pub fn take_effort(&self) -> Option<usize> {
-        self.in_force(Change::RealCosts).then_some(self.effort.0.take())
-    }
+/// Whether more work may start in a lane that can wait.
+pub(crate) fn has_steps(world: &World, lane: Lane) -> bool {
+    world.lane_work(lane) < LANE_TICK_STEPS_MAX
 }

@@ -1,80 +1,14 @@
-//! A region's record of the types that its world has stored, against which a new build is checked.
-//!
-//! The record is part of the state hash, so the bytes that each behaviour version writes cannot change.
+//! Writes a region's [`Record`] of stored types, and checks a build against it.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use marchland_region_core::{Ground, StoredState, World};
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
+use marchland_region_core::{Ground, StoredState};
 
 use super::Rules;
-use crate::app::TypeInfo;
 use crate::data::Stored;
 use crate::instances::EntryRefused;
-use crate::schema::{Notes, Origin, Queue, QueuedType, Refused, Role, StoredType};
-use crate::{App, Change, Ctx, Message, Vec2};
-
-/// What a region remembers about the rules that it has had.
-#[derive(Message, Default)]
-#[message(name = "MarchlandRecord")]
-pub(crate) struct Record {
-    /// The JSON of every [`StoredType`], including retired ones.
-    schema: String,
-    /// The map objects of the whole world that have been spawned. Regions record the same ones, so that an object is
-    /// not spawned again when its place passes to another region.
-    pub(crate) map_objects: BTreeSet<u64>,
-    /// The JSON of [`Detail`]. In behaviour 1 it is empty, and therefore not encoded.
-    detail: String,
-    /// The signature of every asset, including retired ones.
-    pub(crate) assets: BTreeMap<String, String>,
-    /// Its area changed in its first tick, so it has already filled the area that it began with.
-    pub(super) is_redrawn_at_once: bool,
-    /// The corners of the 3D level that the world began with.
-    level_bounds: Vec<Vec2>,
-    /// The current id of each asset that was renamed or merged.
-    pub(crate) renamed_assets: BTreeMap<String, String>,
-}
-
-#[derive(Default, Serialize, Deserialize)]
-struct Detail {
-    /// For each version of a stored type, by [`key`]. A type that was retired in behaviour 1 has none.
-    notes: BTreeMap<String, Vec<Notes>>,
-    /// Including retired ones.
-    queued: Vec<QueuedType>,
-}
-
-pub(crate) fn key(ty: &StoredType) -> String {
-    format!("{} {}", ty.role, ty.name)
-}
-
-impl Record {
-    pub(crate) fn of(world: &World) -> Option<&Self> {
-        world.resource::<Stored<Self>>().map(|record| &record.0)
-    }
-
-    pub(crate) fn types(&self) -> Vec<StoredType> {
-        serde_json::from_str(&self.schema).unwrap_or_default()
-    }
-
-    fn parse(&self) -> serde_json::Result<(Vec<StoredType>, Detail)> {
-        fn parse<T: Default + DeserializeOwned>(json: &str) -> serde_json::Result<T> {
-            if json.is_empty() { Ok(T::default()) } else { serde_json::from_str(json) }
-        }
-        Ok((parse(&self.schema)?, parse(&self.detail)?))
-    }
-}
-
-pub(crate) fn record<'a>(ctx: &'a mut Ctx<'_>) -> &'a mut Record {
-    &mut ctx.raw.resource_mut(|| Stored(Record::default())).expect("the framework registers it").0
-}
-
-impl Ctx<'_> {
-    /// How to read JSON that may have been stored before an upgrade.
-    pub(crate) fn stored_json(&self) -> Origin {
-        if self.in_force(Change::DetailedSchema) { Origin::Stored } else { Origin::Caller }
-    }
-}
+use crate::record::{Record, key, record};
+use crate::schema::{Queue, QueuedType, Refused, Role, StoredType};
+use crate::type_info::TypeInfo;
+use crate::{App, Ctx, Message, Vec2};
 
 impl Rules {
     pub(super) fn check_stored(&self, state: StoredState<'_>) -> Result<(), String> {
@@ -137,51 +71,48 @@ impl Rules {
     }
 
     pub(super) fn record_schema(&self, ctx: &mut Ctx<'_>) {
-        if ctx.in_force(Change::Patches) {
-            ctx.stamp_region(false);
-            ctx.record_manifest();
-        }
-        let has_detail = ctx.in_force(Change::DetailedSchema);
+        ctx.stamp_region(false);
+        ctx.record_manifest();
         let record = record(ctx);
-        if let Some(level) = self.land.level_3d().filter(|_| record.level_bounds.is_empty()) {
+        if record.level_bounds.is_empty()
+            && let Some(level) = self.land.level_3d()
+        {
             record.level_bounds = level.bounds().map(Vec2::from).into();
         }
         let signatures = self.app.goods.assets.signatures().into_iter();
         record.assets.extend(signatures.filter(|(id, _)| !self.app.goods.shelved.contains_key(id)));
         record.renamed_assets.clone_from(&self.app.goods.assets.renamed);
         let (mut types, mut detail) = record.parse().expect("it was checked before the upgrade");
-        let stored = || self.app.stored.iter().filter(|ty| has_detail || self.app.is_hashed(&ty.name));
+        let stored = || self.app.stored.iter();
         let earlier = Vec::from_iter(types.extract_if(.., |old| stored().any(|new| new.is(old))));
         let recorded = |new: &StoredType| earlier.iter().find(|old| old.is(new)).map(|old| new.remembering(old));
         types.extend(stored().map(|new| recorded(new).unwrap_or_else(|| new.clone())));
         record.schema = serde_json::to_string(&types).expect("a schema is plain data");
-        if has_detail {
-            let notes = |ty: &StoredType| ty.versions.iter().map(|shape| shape.types.notes.clone()).collect();
-            detail.notes.extend(stored().map(|ty| (key(ty), notes(ty))));
-            let queued = self.app.queued_types();
-            detail.queued.retain(|old| !queued.iter().any(|new| new.is(old)));
-            detail.queued.extend(queued);
-            record.detail = serde_json::to_string(&detail).expect("a schema is plain data");
-        }
+        let notes = |ty: &StoredType| ty.versions.iter().map(|shape| shape.types.notes.clone()).collect();
+        detail.notes.extend(stored().map(|ty| (key(ty), notes(ty))));
+        let queued = self.app.queued_types();
+        detail.queued.retain(|old| !queued.iter().any(|new| new.is(old)));
+        detail.queued.extend(queued);
+        record.detail = serde_json::to_string(&detail).expect("a schema is plain data");
     }
 }
 
 impl App {
     pub(crate) fn queued_types(&self) -> Vec<QueuedType> {
-        let (app, mut all) = (self, Vec::new());
+        let mut all = Vec::new();
         let mut add = |queue, name: &str, ty: &TypeInfo| all.push(QueuedType::new(queue, name, ty.name, ty.types()));
-        app.creation.iter().for_each(|creation| add(Queue::Options, "character_options", &creation.options));
-        if app.services.groups > 0 {
-            let is_own = |name| !app.extensions.codes.contains_key(&crate::code_of(name));
-            app.events.values().filter(|it| is_own(it.name)).for_each(|event| add(Queue::Event, event.name, event));
-            app.query_results.iter().for_each(|(name, result)| add(Queue::Query, name, result));
+        self.creation.iter().for_each(|creation| add(Queue::Options, "character_options", &creation.options));
+        if self.services.groups > 0 {
+            let is_own = |name| !self.extensions.codes.contains_key(&crate::code_of(name));
+            self.events.values().filter(|it| is_own(it.name)).for_each(|event| add(Queue::Event, event.name, event));
+            self.query_results.iter().for_each(|(name, result)| add(Queue::Query, name, result));
             for (name, command) in self.own_commands().filter(|(_, command)| command.for_character) {
                 add(Queue::Command, name, &command.request);
                 add(Queue::Reply, name, &command.reply);
             }
-            for (name, endpoint) in app.services.endpoints.iter().filter(|(name, _)| is_own(name)) {
+            for (name, endpoint) in self.services.endpoints.iter().filter(|(name, _)| is_own(name)) {
                 // A release must be able to extend a built-in reply without changing the state hash.
-                if app.services.handlers.get(&endpoint.to).is_some_and(|handler| handler.plugin.is_some()) {
+                if self.services.handlers.get(&endpoint.to).is_some_and(|handler| handler.plugin.is_some()) {
                     add(Queue::Reply, name, &endpoint.reply);
                 }
             }

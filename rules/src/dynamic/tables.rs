@@ -1,8 +1,8 @@
-//! Tables for [scripts](crate::dynamic), whose rows stay encoded.
+//! Tables whose rows stay encoded.
 
-use super::{AnyTable, Table};
-use crate::app::TypeInfo;
 use crate::schema::JsonError;
+use crate::table::{AnyTable, Table};
+use crate::type_info::TypeInfo;
 use crate::{App, Bytes, Content, Error, Result, Rules, SetupError};
 
 /// A table whose rows have no Rust type.
@@ -18,7 +18,7 @@ impl AnyTable for EncodedTable {
     }
 
     fn encoded_rows(&self) -> Vec<Bytes> {
-        self.1.rows.clone()
+        self.1[..].to_vec()
     }
 
     fn encoded_row(&self, id: &str) -> Option<Bytes> {

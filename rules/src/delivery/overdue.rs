@@ -5,10 +5,10 @@
 use bytes::Bytes;
 use marchland_region_core::{Lane, World};
 
-use super::has_steps;
-use crate::ctx::mail::Envelope;
+use super::Carrier;
+use super::envelope::Envelope;
 use crate::data::Stored;
-use crate::delivery::Carrier;
+use crate::effort::has_steps;
 use crate::{Ctx, Error, Message};
 
 /// Beyond either, a message is returned or retried as if a channel were full.

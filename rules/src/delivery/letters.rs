@@ -7,12 +7,11 @@ use std::time::Duration;
 
 use marchland_types::{CommandSeq, planted};
 
-use super::Ctx;
+use super::Carrier;
 use super::mailbox::Mailbox;
-use crate::delivery::Carrier;
 use crate::service::home::{Numbered, OFFLINE};
 use crate::service::mail::{Content, Letter, ReplyTo};
-use crate::{CharacterId, Entity, Error, Message, Result};
+use crate::{CharacterId, Ctx, Entity, Error, Message, Result};
 
 /// How long a mailbox waits for a full channel or for its region's upgrade, to keep its letters in order.
 const BLOCKED_MAX: Duration = Duration::from_secs(3);
@@ -32,21 +31,20 @@ impl Ctx<'_> {
         if number <= received || self.is_outdated(who, report, number == received + 1) {
             return;
         }
-        let is_taken = if number != received + 1 {
-            false
-        } else if self.keeps_messages() {
+        let is_taken = if number == received + 1 {
             if skipped.is_none() && self.show_letter(who, number, &letter).is_err() {
                 self.mailbox_mut(who).skipped = Some(number);
             }
             number <= applied || self.open_letter(who, character, letter)
         } else {
-            number <= applied && !matches!(letter.content, Content::Event)
-                || self.open_letter_v1(who, number, letter).is_ok()
+            false
         };
         let mailbox = self.mailbox_mut(who);
-        match is_taken {
-            true => (mailbox.received, mailbox.applied) = (number, applied.max(number)),
-            false => mailbox.reported_in = 0,
+        if is_taken {
+            mailbox.received = number;
+            mailbox.applied = applied.max(number);
+        } else {
+            mailbox.reported_in = 0;
         }
     }
 
@@ -61,7 +59,9 @@ impl Ctx<'_> {
             return false;
         }
         // Planted: a letter that fails is dropped.
-        if let Some(error) = result.err().filter(|_| !planted!("letter-not-returned")) {
+        if let Err(error) = result
+            && !planted!("letter-not-returned")
+        {
             self.fail(letter.resent(character), &error);
         }
         true
@@ -72,7 +72,7 @@ impl Ctx<'_> {
     }
 
     /// Gives the client its part of a letter, if there is one. It fails if the client has no room.
-    pub(crate) fn show_letter(&mut self, who: Entity, number: u64, letter: &Letter) -> Result {
+    fn show_letter(&mut self, who: Entity, number: u64, letter: &Letter) -> Result {
         let (character, body) = (self.character_id(who).ok_or(Error::NotACharacter(who))?, letter.body.clone());
         if let Content::Event = letter.content {
             let seq = self.raw.next_reply_seq(character);
@@ -91,11 +91,7 @@ impl Ctx<'_> {
     }
 
     /// Runs the part of a letter that happens only once.
-    pub(crate) fn apply_letter(
-        &mut self,
-        who: Entity,
-        Letter { content, code, body, fallback, .. }: &Letter,
-    ) -> Result {
+    fn apply_letter(&mut self, who: Entity, Letter { content, code, body, fallback, .. }: &Letter) -> Result {
         match content {
             Content::Expired => return Err(OFFLINE),
             Content::Reply { epoch, .. } if self.is_in_session(who, *epoch) => self.end_call(who),

@@ -1,0 +1,32 @@
+//! What the crate `marchland-script` uses instead of Rust types. It is not a stable interface.
+//!
+//! A type is a [`TypeInfo`], and a value is [`Encoded`]. Each generic method that scripts need has a hidden form that
+//! takes these. The files here add those forms to `App`, `Ctx` and the other types, by topic.
+
+mod characters;
+mod components;
+mod drill;
+mod goods;
+mod hooks;
+mod instances;
+mod maps;
+mod messages;
+mod routes;
+mod service_handlers;
+mod services;
+mod steps;
+mod tables;
+mod types;
+
+pub use self::routes::CallKind;
+pub use self::types::ComponentOptions;
+pub use crate::delivery::target::Encoded;
+pub use crate::log::{add_details, set_load_failure, take_details, with_details};
+pub use crate::service::chat_mutes::{ChatMutes, MuteChange, MuteChanges};
+pub use crate::service::personal::Key;
+pub use crate::type_info::{Description, TypeInfo};
+
+/// Decodes a value of a Rust type from its stored form.
+pub fn decode_stored<M: crate::Message>(stored: &[u8]) -> crate::Result<M> {
+    crate::stored::decode(stored)
+}
