@@ -1,12 +1,13 @@
-//! Worlds that use this API must replay to the same hashes, and open, in every later release.
+//! Logs of the previous release must replay to the same hashes, and the checkpoints of every release must open.
 //!
-//! `stored.state` is the region's checkpoint at the end of the log below. A change that makes this test fail needs a
-//! logged upgrade; do not update the numbers.
+//! Release 0.2.0 computed the hashes of behaviour 6. `stored.state` and `stored_level.state` are the checkpoints at the
+//! ends of the first two logs in behaviour 1. A change that makes a test fail needs a logged upgrade; do not update the
+//! numbers.
 
 use std::sync::Arc;
 
 use marchland::engine::testing::{Country, Script};
-use marchland::engine::{Game, LogIndex, Region};
+use marchland::engine::{Game, LogIndex, Region, activate_rules, order_rules, state_facts, upgrade_state};
 use marchland::prelude::*;
 use marchland::{Rules, Vec3, Wall};
 use marchland_proto::storage::{StoredMove, stored_input::What};
@@ -38,19 +39,60 @@ fn rules() -> Rules {
 }
 
 #[test]
-fn a_log_replays_to_the_recorded_hashes_and_its_checkpoint_opens() {
-    let rules = rules();
+fn a_log_replays_to_the_recorded_hashes() {
+    let rules = Arc::new(rules());
     let (route, content_hash) = (rules.client_schema().routes[0].code, rules.former_content_hash());
-    let mut country = Country::new(rules, &[], 2, 1, 320.0 / 2.0);
+    let mut country = Country::with_behaviour(rules, &[], [2, 1], [[0.0; 2], [160.0; 2]], 6);
     country.enter(2, 1, "Ada");
     country.ticks(2);
     country.act(1, route, vec![]);
     country.ticks(40);
     let hashes = [1, 2].map(|region| country.region(region).state_hash());
     assert_eq!((route, content_hash), (230828576, 14481418357226929503));
-    assert_eq!(hashes, [11947262322421939301, 12966084460054949440]);
-    let stored = Region::decode(Arc::new(self::rules()), include_bytes!("stored.state")).unwrap();
-    assert_eq!(stored.state_hash(), hashes[1]);
+    assert_eq!(hashes, [3683107606893171349, 11332349024908986008]);
+}
+
+/// Gives a region the activation that a node gives it when it opens an older world.
+fn raise_to_6(region: &mut Region<Rules>, state: &[u8]) {
+    let own = state_facts(state).unwrap().rules;
+    for entry in [order_rules(own, false), activate_rules(own, 6)] {
+        region.apply(LogIndex(region.applied().0 + 1), &entry).unwrap();
+    }
+    assert_eq!(region.world().behaviour(), 6);
+}
+
+/// The game's own data: each entity's position, components and timers, and the resource.
+fn contents(region: &Region<Rules>) -> String {
+    let world = region.world();
+    let mut text = format!("{:?}\n", world.encoded_resource(Visits::CODE));
+    for entity in world.entities().map(|view| view.identity.entity) {
+        let components = [Purse::CODE, Sign::CODE, Diary::CODE, Wall::CODE].map(|code| world.encoded(entity, code));
+        let timers = world.timers_of(entity);
+        text += &format!("{entity} {:?} {components:?} {timers:?}\n", world.position(entity));
+    }
+    text
+}
+
+#[test]
+fn checkpoints_of_behaviour_1_are_upgraded_whole() {
+    let checkpoints: [(_, &[u8], u64, u64); 2] = [
+        (Arc::new(rules()), include_bytes!("stored.state"), 12966084460054949440, 3143296361196420950),
+        (level_rules(), include_bytes!("stored_level.state"), 4951294568765420176, 9574979210836639003),
+    ];
+    for (rules, state, stored_hash, raised_hash) in checkpoints {
+        let mut region = Region::decode(rules.clone(), state).unwrap();
+        assert_eq!((region.world().behaviour(), region.state_hash()), (1, stored_hash));
+        assert!(region.world().entity_of(CharacterId(1)).is_some());
+        let stored = contents(&region);
+
+        raise_to_6(&mut region, state);
+        assert_eq!(region.state_hash(), raised_hash);
+        assert_eq!(contents(&region), stored);
+
+        let latest = Region::decode(rules.clone(), &upgrade_state(&rules, state).unwrap()).unwrap();
+        assert_eq!(latest.world().behaviour(), marchland::BEHAVIOUR);
+        assert_eq!(contents(&latest), stored);
+    }
 }
 
 fn level_rules() -> Arc<Rules> {
@@ -77,9 +119,7 @@ fn so_does_a_log_on_a_level() {
     }
     (1..).zip(script.log()).for_each(|(index, entry)| drop(region.apply(LogIndex(index), entry).unwrap()));
     assert!(region.own_state(CharacterId(1)).unwrap().gait.is_some_and(|gait| gait.rise.is_some()));
-    assert_eq!([region.content_hash(), region.state_hash()], [2789855980778382592, 4951294568765420176]);
-    let stored = Region::decode(level_rules(), include_bytes!("stored_level.state")).unwrap();
-    assert_eq!(stored.state_hash(), region.state_hash());
+    assert_eq!([region.content_hash(), region.state_hash()], [2789855980778382592, 5223115311493496343]);
 }
 
 /// It ends with one search under way, and others in the queue.
