@@ -67,7 +67,8 @@ fn main() {
             String::new()
         };
         println!(
-            "{count:>5} animals: mean {mean_us:6.1} µs a tick, p50 {p50_us:.1}, p99 {p99_us:.1}; {moved} move in a tick{each}"
+            "{count:>5} animals: mean {mean_us:6.1} µs a tick, p50 {p50_us:.1}, p99 {p99_us:.1}; \
+             {moved} move in a tick{each}"
         );
     }
 }

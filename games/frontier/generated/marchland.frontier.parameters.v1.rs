@@ -10,8 +10,8 @@ pub struct Parameters {
     /// of each region
     #[prost(uint32, tag = "5")]
     pub animals: u32,
-    /// Whether a saying that would change how others are shown is refused. Worlds that were made before this was decided let it pass, and
-    /// take such characters out of what is heard: their rules must answer as they did.
+    /// Whether speech that would change how other text is shown is refused. Older worlds accept it and remove such
+    /// characters, because their logs must replay as they ran.
     #[prost(bool, tag = "6")]
     pub plain_talk: bool,
     /// Whether the world has the village edition of the demo, or else the classic one.

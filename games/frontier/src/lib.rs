@@ -15,7 +15,7 @@
 //! - [`instances`]: a cave, an arena and a house;
 //! - [`movement`]: a sprint, a dash, a door, and an inn on a map of its own;
 //! - `tests/simulated/`: the game on a failing cluster, with its invariants;
-//! - `classic/`: the map, ore and animals, which are older than `App`.
+//! - `classic/`: the map, ore and animals, which are frozen because stored logs replay through them.
 //!
 //! Rules are functions of the state. They must not read a clock, draw random numbers of their own, read files or
 //! iterate over a `HashMap`, because three replicas run them and must agree exactly. `clippy.toml` forbids these.

@@ -168,7 +168,10 @@ fn begin_walk(
 
 /// Says which animal is where none can be.
 pub(crate) fn check(world: &World, ground: &FrontierGround) -> Result<(), String> {
-    let own = world.own_ground().filter(|_| world.map().0.0 <= 1).unwrap_or_else(|| ground.bounds());
+    let own = match world.own_ground() {
+        Some(own) if world.map().0.0 <= 1 => own,
+        _ => ground.bounds(),
+    };
     for (entity, animal) in world.with::<Animal>() {
         let [x, _, z] = world.position(entity).ok_or_else(|| format!("animal {entity} is nowhere"))?;
         if !ground.is_free([x, z]) || !ground::holds(own, [x, z]) {

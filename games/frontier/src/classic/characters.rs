@@ -33,6 +33,9 @@ pub(crate) fn summary(character: &Record) -> String {
 }
 
 pub(crate) fn component_json(tag: u32, bytes: &[u8]) -> Option<String> {
-    let Hands { free_at_ms } = Hands::take(&mut Reader::new(bytes)).ok().filter(|_| tag == Hands::TAG)?;
+    if tag != Hands::TAG {
+        return None;
+    }
+    let Hands { free_at_ms } = Hands::take(&mut Reader::new(bytes)).ok()?;
     Some(json!({ "free_at_ms": free_at_ms }).to_string())
 }

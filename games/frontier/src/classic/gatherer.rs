@@ -62,7 +62,11 @@ impl Gatherer {
     /// # Errors
     /// The reply is malformed.
     pub fn succeeded(&mut self, code: u32, reply: &[u8]) -> Result<Option<u64>, prost::DecodeError> {
-        let got = [action::GATHER, action::PICK_UP].contains(&code).then(|| Gathered::decode(reply)).transpose()?;
-        Ok(got.map(|got| got.item).inspect(|item| self.bag.push(*item)))
+        if ![action::GATHER, action::PICK_UP].contains(&code) {
+            return Ok(None);
+        }
+        let item = Gathered::decode(reply)?.item;
+        self.bag.push(item);
+        Ok(Some(item))
     }
 }

@@ -76,7 +76,8 @@ impl FrontierGround {
                 None => {
                     let side_m = aurora.ground().bounds()[1];
                     bad(format!(
-                        "{columns} times {rows} copies of a map of {} m times {} m are too long for exact positions; 16384 m a side at most",
+                        "{columns} times {rows} copies of a map of {} m times {} m are too long for exact \
+                         positions; 16384 m a side at most",
                         side_m[0], side_m[1]
                     ))
                 }

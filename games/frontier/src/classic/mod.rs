@@ -1,6 +1,8 @@
 //! The oldest part of the demo: a map, ore to gather, animals and a village. It implements the engine's [`Game`] trait
-//! directly, and the rest of the demo wraps it. It stays that way because stored worlds replay their logs with it, and
-//! released clients send its actions. A new game uses `App` instead.
+//! directly, and the rest of the demo wraps it. It is no example for a game, which uses `App`.
+//!
+//! **This module is frozen.** Every world that `marchland up` has created logs its inputs, and only this code replays
+//! them to the stored hashes after a crash. Do not port it or change what it does. New features are plugins beside it.
 //!
 //! - `actions/`: one file for each thing that a player can do;
 //! - `animals.rs`: cheap movement for thousands of entities in a region;

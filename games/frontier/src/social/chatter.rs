@@ -237,7 +237,10 @@ impl Chatter {
         if code == GroupInvitation::CODE {
             self.invitation = GroupInvitation::decode(body).ok();
         }
-        let Some(ChatLine { name, text, .. }) = ChatLine::decode(body).ok().filter(|_| code == ChatLine::CODE) else {
+        if code != ChatLine::CODE {
+            return;
+        }
+        let Ok(ChatLine { name, text, .. }) = ChatLine::decode(body) else {
             return;
         };
         let Some(Ok(number)) = text.strip_prefix(&format!("{} ", self.ledger.run)).map(str::parse::<u64>) else {

@@ -3,9 +3,9 @@
 
 mod chatter;
 
+use marchland::Bytes;
 use marchland::engine::Game;
 use marchland::prelude::*;
-use marchland::{Bytes, Change};
 use marchland_social::{Chat, Keep, Leaderboards, Reset, chat, friends, guilds, leaderboards, parties};
 
 pub use self::chatter::{Chatter, Ledger, Verdict};
@@ -95,7 +95,7 @@ fn assemble(game: Frontier, parameters: Bytes) -> App {
     app.character_command("shop.grant", grant).export::<OreGranted>().character_query("profile", profile);
     app.serve(count).route("tally.add", |ctx, who, add: TallyAdd| Ok(forward(count, ctx.character(who)?.id, add)));
     app.service_command("tally.seed", |cx: &mut ServiceCtx<'_>, _: &mut Tally, TallySeed { keys }| {
-        (0..keys).try_for_each(|at| cx.submit(count, format!("{} {at}", cx.key()), TallyAdd { number: 1 }))
+        (0..keys).try_for_each(|at| cx.send(To::key(count, format!("{} {at}", cx.key())), TallyAdd { number: 1 }))
     });
     app
 }
@@ -114,8 +114,7 @@ fn count(_: &mut ServiceCtx<'_>, tally: &mut Tally, TallyAdd { number }: TallyAd
 /// Gathering is an action of the wrapped game, which has no hook for it.
 fn weigh(ctx: &mut Ctx<'_>) -> Result {
     for who in ctx.all::<Prospector>() {
-        let counts = |kind| kind < ORE_KINDS || !ctx.in_force(Change::DemoCountsOre);
-        let ore = ctx.items(who)?.iter().filter(|item| counts(item.kind)).count() as u32;
+        let ore = ctx.items(who)?.iter().filter(|item| item.kind < ORE_KINDS).count() as u32;
         if ore != ctx.get::<Prospector>(who)?.carried {
             // If the services are busy, the next round tries again.
             let _ = ctx.attempt(|ctx| {

@@ -111,16 +111,18 @@ proptest! {
             pasture.tick_after(ticks_of_this_length(at, odd_ms));
             for ((entity, was, _), (same, at, animal)) in first.iter().zip(pasture.animals()) {
                 prop_assert_eq!(*entity, same);
-                prop_assert!((0..2).all(|axis| land[0][axis] <= at[axis] && at[axis] < land[1][axis]), "{at:?} is not in {land:?}");
+                let is_inside = (0..2).all(|axis| land[0][axis] <= at[axis] && at[axis] < land[1][axis]);
+                prop_assert!(is_inside, "{at:?} is not in {land:?}");
                 prop_assert!(ground.is_free(at), "{at:?} is in a wall");
-                prop_assert!((0..2).all(|axis| (at[axis] - animal.home[axis]).abs() <= LEASH_M), "{at:?} from {:?}", animal.home);
+                let is_near_home = (0..2).all(|axis| (at[axis] - animal.home[axis]).abs() <= LEASH_M);
+                prop_assert!(is_near_home, "{at:?} from {:?}", animal.home);
                 if (at[0] - was[0]).hypot(at[1] - was[1]) > 1.0 {
                     went.insert(same);
                 }
             }
         }
         pasture.region.check().unwrap();
-        // Between walls somebody may be shut in.
+        // Between walls an animal may be shut in.
         prop_assert!(went.len() > 12, "{} of 24 ever went farther than a metre", went.len());
     }
 }
@@ -165,7 +167,7 @@ fn a_region_with_animals_sleeps_and_they_go_on_where_they_were() {
     let before = pasture.animals();
     let asleep = pasture.apply(region_entry::Body::Sleep(Sleep { wake_at_ms: u64::MAX, now_ms: pasture.now_ms }));
     assert_eq!(asleep, Applied::Asleep);
-    // An hour later somebody comes.
+    // An hour later a player comes.
     pasture.tick_after(3_600_000);
     let mut decided = 0;
     for ((_, was, before), (_, at, animal)) in before.iter().zip(pasture.animals()) {

@@ -1,8 +1,8 @@
 //! What the demo's leaderboard and its events count as ore.
 
 use frontier::{Features, Frontier, open_parameters};
+use marchland_rules::json;
 use marchland_rules::prelude::*;
-use marchland_rules::{Change, json};
 
 fn demo(app: &mut App) {
     *app = Features::default().app(Frontier::new().unwrap(), open_parameters(96.0, 0));
@@ -15,13 +15,11 @@ fn reported_ore(world: &mut TestWorld) -> Vec<u64> {
 }
 
 #[test]
-fn a_pickaxe_counts_as_ore_only_until_the_upgrade() {
-    let mut world = TestWorld::with_behaviour(demo, 1, 1, Change::DemoCountsOre.since() - 1);
+fn a_pickaxe_does_not_count_as_ore() {
+    let mut world = TestWorld::new(demo);
     let ada = world.join("Ada");
     world.act(ada, "kit.claim", ()).unwrap();
-    assert_eq!(reported_ore(&mut world), [1]);
-    world.upgrade(demo).unwrap();
-    assert_eq!(reported_ore(&mut world), [1, 0]);
+    assert!(reported_ore(&mut world).is_empty());
     world.character_command("shop.grant", "Ada", json!({ "ore": 2 })).unwrap();
-    assert_eq!(reported_ore(&mut world), [1, 0, 2]);
+    assert_eq!(reported_ore(&mut world), [2]);
 }

@@ -89,7 +89,8 @@ proptest! {
         // Open ground with much ore in little space: everyone reaches everything.
         let parameters = if open { open_parameters(12.0, 8) } else { map_parameters() };
         let log = log(parameters, &events);
-        restore_midway(|| Frontier::new().unwrap(), &log, &restores).map_err(|difference| TestCaseError::fail(difference.to_string()))?;
+        restore_midway(|| Frontier::new().unwrap(), &log, &restores)
+            .map_err(|difference| TestCaseError::fail(difference.to_string()))?;
     }
 }
 

@@ -9,7 +9,7 @@ use marchland_region_core::{
 };
 use prost::Message;
 
-/// What somebody got wrong.
+/// A mistake that is planted in the rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mistake {
     /// Walkers go where they want to.
