@@ -12,7 +12,9 @@ use marchland_launcher as launcher;
 use marchland_script::Pack;
 
 use crate::command::{self, block_on, report};
-use crate::{arguments, bench, bots, completions, demo, dev, drill, generate, new, publish, scripts, workload};
+use crate::{arguments, bots, completions, demo, dev, drill, generate, new, publish, scripts};
+#[cfg(feature = "bench")]
+use crate::{bench, workload};
 
 /// The server for online worlds that cannot be rolled back.
 #[derive(Parser)]
@@ -55,6 +57,7 @@ enum Command {
         demo: bool,
     },
     /// Measure the game in the current folder with its own bots, and estimate the machines that it needs.
+    #[cfg(feature = "bench")]
     Size {
         /// Binary to run, if the project has more than one.
         #[arg(long, value_name = "NAME")]
@@ -74,6 +77,7 @@ enum Command {
     /// Connect headless players to a running cluster and check the responses they get.
     Bots(bots::BotsArgs),
     /// Run a benchmark and compare it with a baseline from the same run.
+    #[cfg(feature = "bench")]
     Bench(bench::BenchArgs),
     /// Print a shell completion script.
     Completions(completions::CompletionsArgs),
@@ -86,6 +90,7 @@ pub fn main() -> ExitCode {
 
 /// [`main`] for a binary that has embedded Marchland's [`sources!`].
 pub fn main_with(embedded: new::Embedded<'_>) -> ExitCode {
+    #[cfg(feature = "bench")]
     if workload::is_invoked() {
         return command::main_of_app(workload::serve);
     }
@@ -121,6 +126,7 @@ fn run(embedded: new::Embedded<'_>) -> ExitCode {
         Command::Drill { args, release, bin, .. } => block_on(async {
             args.exec(&dev::Project::here(release, bin)?.build().await?.context("the game does not compile")?)
         }),
+        #[cfg(feature = "bench")]
         Command::Size { bin, program, args } => block_on(async {
             let program = match program {
                 Some(program) => program.canonicalize().with_context(|| format!("--program {}", program.display()))?,
@@ -132,6 +138,7 @@ fn run(embedded: new::Embedded<'_>) -> ExitCode {
         Command::Manifest(args) => launcher::manifest::publish(args).map(|()| ExitCode::SUCCESS),
         Command::Launcher(args) => launcher::run(&args).map(|()| ExitCode::SUCCESS),
         Command::Bots(args) => block_on(bots::run(args)),
+        #[cfg(feature = "bench")]
         Command::Bench(args) => block_on(bench::run(args)),
         Command::Completions(args) => completions::run(&args, Cli::command()),
     })

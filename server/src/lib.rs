@@ -1,9 +1,10 @@
 //! The command line of a Marchland server: `up`, `node`, `admin`, `replay` and the other commands.
 //!
-//! A game's `main` calls [`command::main`]. The parts with a job of their own are separate crates, re-exported here.
+//! This crate is internal. A game depends only on `marchland`, whose `App::run` calls it. The parts with a job of their
+//! own are separate crates, which are re-exported here for Marchland's tests.
 //!
-//! The default feature `demo` adds the demo game, the benchmarks and the `marchland` binary. Games turn it off with
-//! `default-features = false`.
+//! The features `demo`, `tools` and `bench` add the demo world, the `marchland` binary and its benchmarks. They are on
+//! by default, and the crate `marchland` turns them off.
 
 // The standard macros panic on a closed pipe. Use those of `marchland_types::output`.
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
@@ -13,7 +14,7 @@ pub mod app;
 mod arguments;
 pub mod bots;
 pub mod certs;
-#[cfg(feature = "demo")]
+#[cfg(feature = "tools")]
 pub mod cli;
 pub mod command;
 mod completions;
@@ -22,9 +23,12 @@ pub mod demo;
 mod deployment;
 pub mod dev;
 mod fork;
-#[cfg(feature = "demo")]
+#[cfg(feature = "tools")]
 mod generate;
 mod help;
+#[cfg(feature = "tools")]
+mod names;
+#[cfg(feature = "tools")]
 pub mod new;
 #[cfg(feature = "demo")]
 mod preview;
@@ -33,16 +37,21 @@ mod publish;
 pub mod replay;
 pub mod revive;
 mod schema;
-#[cfg(feature = "demo")]
+#[cfg(feature = "tools")]
 mod scripts;
-#[cfg(feature = "demo")]
+#[cfg(feature = "bench")]
 mod workload;
 
-#[cfg(feature = "demo")]
+#[cfg(feature = "bench")]
+#[doc(hidden)]
 pub use marchland_bench as bench;
+#[doc(hidden)]
 pub use marchland_drill as drill;
+#[doc(hidden)]
 pub use marchland_node as node;
+#[doc(hidden)]
 pub use marchland_node::{config, seams, served, signals};
+#[doc(hidden)]
 pub use marchland_up::{self as up, cluster};
 
 /// The release and the commit of this build, as in `0.2.0 (abc1234)`, or only the release if the commit is unknown.

@@ -77,7 +77,7 @@ fn read(path: &Path) -> anyhow::Result<String> {
 }
 
 /// The demo would otherwise bootstrap its own world in a game's folder, and write to the game's backups.
-#[cfg(feature = "demo")]
+#[cfg(feature = "tools")]
 pub(crate) fn check_is_for_demo(config: &Path) -> anyhow::Result<()> {
     let marker = config.with_file_name(node_folder::GAME_FILE);
     if !marker.exists() || crate::config::NodeConfig::load_with_environment(config)?.world.published {

@@ -88,7 +88,7 @@ async fn follow(
     clock: SystemClock,
 ) -> anyhow::Result<()> {
     let since = |begun_ms: u64| clock.wall_ms().saturating_sub(begun_ms) as f64 / 1000.0;
-    #[cfg(feature = "demo")]
+    #[cfg(feature = "tools")]
     if server.runs() && crate::scripts::is_game(std::path::Path::new(".")) {
         if publish(server).await {
             let reloaded = saved_ms.map(since);
@@ -114,7 +114,7 @@ async fn follow(
         return Ok(());
     }
     // Only now, because clients must keep matching the previous build if the world refuses this one.
-    #[cfg(feature = "demo")]
+    #[cfg(feature = "tools")]
     crate::generate::after_build(&program).await;
     if let Some(saved_ms) = saved_ms {
         println!("reloaded {:.1} s after the change was saved; the build took {built:.1} s", since(saved_ms));
@@ -123,7 +123,7 @@ async fn follow(
 }
 
 /// Returns whether the world runs the scripts as they are saved. If not, it has printed why.
-#[cfg(feature = "demo")]
+#[cfg(feature = "tools")]
 async fn publish(server: &Server) -> bool {
     let (error, outcome) = match crate::publish::files_of(std::path::Path::new("."), true) {
         Err(error) => (error, "build failed; the previous build is still running"),

@@ -7,7 +7,7 @@ use anyhow::{Context, bail, ensure};
 use serde::Deserialize;
 use tokio::process::Command;
 
-#[cfg(feature = "demo")]
+#[cfg(feature = "tools")]
 use crate::scripts;
 
 /// The project in the current folder.
@@ -43,7 +43,7 @@ impl Project {
 
     /// Every file whose change is one of the game.
     pub(super) fn watched(&self) -> Vec<PathBuf> {
-        #[cfg(feature = "demo")]
+        #[cfg(feature = "tools")]
         if scripts::is_game(Path::new(".")) {
             // A folder's time changes when it gains or loses a file. The next build reports what cannot be listed.
             let listed = scripts::list(Path::new(".")).unwrap_or_else(|_| vec!["rules".into(), "content".into()]);
@@ -60,7 +60,7 @@ impl Project {
 
     /// Returns the server, or nothing if the game does not compile. The errors are then already printed.
     pub(crate) async fn build(&self) -> anyhow::Result<Option<PathBuf>> {
-        #[cfg(feature = "demo")]
+        #[cfg(feature = "tools")]
         if scripts::is_game(Path::new(".")) {
             return Ok(scripts::build().inspect_err(|error| marchland_types::output::eprintln!("{error:#}")).ok());
         }
@@ -117,9 +117,8 @@ mod tests {
     #[test]
     fn cargo_names_the_program_and_what_it_is_made_of() {
         let artifact = |name: &str, executable: &str| {
-            format!(
-                r#"{{"reason":"compiler-artifact","target":{{"name":"{name}","kind":["bin"]}},"executable":{executable}}}"#
-            )
+            let target = format!(r#"{{"name":"{name}","kind":["bin"]}}"#);
+            format!(r#"{{"reason":"compiler-artifact","target":{target},"executable":{executable}}}"#)
         };
         let (library, game) = (artifact("rules", "null"), artifact("game", r#""/built/game""#));
         let said = |lines: &[&str]| program(format!("{}\nno JSON\n", lines.join("\n")).as_bytes());

@@ -14,7 +14,7 @@ use marchland_types::output::println;
 use tokio::process::Command;
 
 use crate::dev::Project;
-use crate::schema::{class_name, file_stem};
+use crate::names::{class_name, file_stem};
 use crate::scripts;
 
 /// Far more than the client of any game.

@@ -1,6 +1,6 @@
 //! The game's side of `marchland publish`: its files, and what their changes mean for clients.
 
-#[cfg(feature = "demo")]
+#[cfg(feature = "tools")]
 mod game;
 
 use std::io::{IsTerminal, Read};
@@ -14,7 +14,7 @@ use marchland_rules::schema::Schema;
 use marchland_types::output::println;
 use marchland_types::text;
 
-#[cfg(feature = "demo")]
+#[cfg(feature = "tools")]
 pub(crate) use self::game::{files_of, to_local_worlds};
 use crate::command::{block_on, exit};
 
@@ -33,7 +33,7 @@ pub(crate) fn run(args: &PublishArgs) -> anyhow::Result<ExitCode> {
     block_on(async { Ok(exit(args.print(files, compare).await?)) })
 }
 
-#[cfg(not(feature = "demo"))]
+#[cfg(not(feature = "tools"))]
 fn files_of(_game: &Path, _shows_warnings: bool) -> anyhow::Result<Files> {
     anyhow::bail!("a game's own server needs --from: use the stock `marchland publish` in the game's folder")
 }

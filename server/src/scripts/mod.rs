@@ -15,7 +15,7 @@ use marchland_types::output::{eprintln, println};
 use marchland_types::text;
 use serde::Deserialize;
 
-use crate::schema::file_stem;
+use crate::names::file_stem;
 
 /// Marks the folder of such a game.
 pub(crate) const MANIFEST: &str = "marchland.toml";
