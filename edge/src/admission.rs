@@ -76,7 +76,7 @@ impl Admission {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A number and a place for a connection from this address, if there is room or somebody silent makes some.
+    /// Admits and numbers a connection from this address, if there is room or a silent connection can be evicted.
     fn enter(&self, now: Duration, worker: usize, address: IpAddr, is_proxy: bool) -> Option<(u64, Arc<Notify>)> {
         let mut counts = self.counts();
         let here = counts.by_address.get(&address).map_or(0, |here| here.open);
@@ -98,8 +98,8 @@ impl Admission {
         Some((number, leave))
     }
 
-    /// An address that would still have more silent connections than this one loses one at once; else whoever has
-    /// been silent for long.
+    /// Evicts a connection of an address that would still have more silent ones than this one, or else a connection
+    /// that has been silent for long.
     fn make_room(&self, counts: &mut Counts, now: Duration, address: IpAddr) -> Option<()> {
         let own = counts.by_address.get(&address).map_or(0, |here| here.silent.len());
         let (most, other) = counts.by_address.iter().map(|(address, here)| (here.silent.len(), *address)).max()?;
@@ -143,7 +143,7 @@ pub(crate) fn admit(shared: &Arc<Shared>, now: Duration, worker: usize, from: Ip
     Some(Admitted { shared: shared.clone(), address, worker, number, has_spoken: false, leave })
 }
 
-/// Whoever has an IPv6 address has 2^64 of them: all of a network count as one.
+/// An IPv6 client has 2^64 addresses, so a whole network counts as one.
 fn counted_as(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(v6) => IpAddr::V6(Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64)),
@@ -152,7 +152,7 @@ fn counted_as(address: IpAddr) -> IpAddr {
 }
 
 impl Admitted {
-    /// The client has said `Hello`: it keeps its place. `false` if somebody else has just taken it.
+    /// The client has sent `Hello`, and keeps its place. Returns `false` if another connection has just taken it.
     pub(crate) fn has_spoken(&mut self) -> bool {
         let mut counts = self.shared.admission.counts();
         let here = counts.by_address.get_mut(&self.address);
@@ -160,7 +160,7 @@ impl Admitted {
         self.has_spoken
     }
 
-    /// Told when somebody else has taken the place.
+    /// Notified when another connection has taken the place.
     pub(crate) fn leave(&self) -> Arc<Notify> {
         self.leave.clone()
     }
@@ -214,7 +214,7 @@ mod tests {
         assert!(admission.enter(ms(10_000), 0, silent, false).is_none(), "not for one of their own at once");
         let mut inside = Vec::new();
         for _ in 0..5 {
-            let (number, _) = admission.enter(ms(10_001), 0, player, false).expect("somebody silent goes");
+            let (number, _) = admission.enter(ms(10_001), 0, player, false).expect("a silent connection is evicted");
             speaks(&admission, number, player);
             inside.push(number);
         }

@@ -228,7 +228,7 @@ pub(crate) async fn welcome<T: Transport, C: Clock, E: Entropy>(
         Err(_) => return tracing::debug!(%from, "player: handshake took too long"),
     };
     if let Some(client) = client {
-        // From now on it counts for whoever it comes from, not for the proxy.
+        // From now on the connection counts against the client's address, not the proxy's.
         drop(admitted.take());
         admitted = admit(shared, worker.clock.monotonic(), worker.number, client);
         if admitted.is_none() && courtesy.is_none() {
@@ -276,7 +276,7 @@ async fn read<T: Transport, C: Clock, E: Entropy>(
     leave: Arc<Notify>,
     _courtesy: Option<OwnedSemaphorePermit>,
 ) {
-    // Until the client has said `Hello`, somebody else may take its place.
+    // Until the client has sent `Hello`, another connection may take its place.
     let mut may_be_displaced = conn.borrow().admitted.is_some();
     loop {
         let heard = tokio::select! {

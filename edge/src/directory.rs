@@ -31,10 +31,10 @@ pub(crate) const BACKOFF: Backoff = Backoff {
     pause: Duration::from_millis(50),
     pause_max: Duration::from_millis(400),
 };
-/// How long the directory is asked to sign somebody in: a second less than the client waits, so that it hears why it is
-/// refused.
+/// The timeout of a sign-in at the directory. It is a second less than the client's, so that the client gets the reason
+/// for a refusal.
 const SIGN_IN_MS: u64 = JOIN_DEADLINE_MS - 1_000;
-/// How often somebody who waits in line is told how long it will take.
+/// How often a queued client gets an estimate of its wait.
 const TELL_EVERY: Duration = Duration::from_secs(1);
 /// Pause before the map is asked for again.
 const MAP_PAUSE: Duration = Duration::from_millis(500);
@@ -144,15 +144,13 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
     /// The region, if the world is known to have exactly one, and never had another.
     pub(crate) fn only_region(&self) -> Option<Located> {
         let map = self.map.borrow();
-        map.only().filter(|_| map.epoch().max(self.named_epoch.get()) <= FIRST_MAP_EPOCH).map(|only| Located {
-            group: only.group,
-            region: only.region,
-            move_number: 0,
-            is_only: true,
-        })
+        if map.epoch().max(self.named_epoch.get()) > FIRST_MAP_EPOCH {
+            return None;
+        }
+        map.only().map(|only| Located { group: only.group, region: only.region, move_number: 0, is_only: true })
     }
 
-    /// Somebody speaks of a group: if it is a region that is neither on the map nor spare, the map is old.
+    /// Notes that a message named a group. If that is a region that is neither on the map nor spare, the map is stale.
     pub(crate) fn group_named(&self, group: GroupId) {
         let is_ours = group.kind() == Some(GroupKind::Region) && group.world() == self.shared.options.world;
         if is_ours && self.map.borrow().get(group).is_none() && !self.planned.borrow().contains(&group) {

@@ -141,7 +141,7 @@ impl Frames {
 impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Inbound<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if self.frames.fragments > 0 {
-            // Whoever reads takes them first.
+            // The reader takes them first.
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
@@ -195,7 +195,10 @@ mod tests {
     proptest! {
         #[test]
         fn fragments_are_counted_however_the_bytes_are_cut(
-            frames in proptest::collection::vec((any::<bool>(), prop_oneof![0..3usize, 120..130usize, 65_530..65_540usize]), 0..12),
+            frames in proptest::collection::vec(
+                (any::<bool>(), prop_oneof![0..3usize, 120..130usize, 65_530..65_540usize]),
+                0..12,
+            ),
             cut in 1..5_000usize,
         ) {
             let bytes: Vec<u8> = frames.iter().flat_map(|(is_last, payload)| frame(*is_last, *payload)).collect();

@@ -30,7 +30,7 @@ pub(crate) fn pause_ms(players: u64, per_mille: u64) -> u64 {
     1_000_000 / players.max(PLAYERS_MIN).saturating_mul(per_mille).max(1_000)
 }
 
-/// What somebody asks for.
+/// What a client requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Errand {
     /// Where a character is whose session goes on.
@@ -66,14 +66,14 @@ struct Place {
     is_left: Cell<bool>,
 }
 
-/// How long it takes until somebody's turn.
+/// The estimated wait for a client's turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Outlook {
     pub(crate) ahead: u64,
     pub(crate) wait: Duration,
 }
 
-/// Somebody in the line. Whoever drops it leaves.
+/// A place in the queue. Dropping it leaves the queue.
 pub(crate) struct Waiting {
     line: Rc<Line>,
     place: Rc<Place>,
@@ -132,7 +132,9 @@ impl Line {
         state.under_way -= 1;
         if errand == Errand::SignIn {
             let now = Instant::now();
-            if let Some(last) = state.last_done.replace(now).filter(|_| !state.sign_ins.is_empty()) {
+            if let Some(last) = state.last_done.replace(now)
+                && !state.sign_ins.is_empty()
+            {
                 state.pace = (state.pace * (MEASURED_OVER - 1) + (now - last)) / MEASURED_OVER;
             }
         }
@@ -141,7 +143,7 @@ impl Line {
 }
 
 impl State {
-    /// Calls whoever is next, as long as there is room.
+    /// Starts the next requests while there is room.
     fn call(&mut self) {
         while self.under_way < UNDER_WAY_MAX {
             let Some(next) = self.resumes.pop_front().or_else(|| self.next_sign_in()) else { return };
@@ -232,7 +234,7 @@ mod tests {
         busy.pop();
         assert!(is_called(&first) && !is_called(&third));
         drop(first);
-        assert!(is_called(&third), "whoever has left is passed over, and who is called and goes makes room");
+        assert!(is_called(&third), "a client that has left is skipped, and frees its place");
         drop((resumes, third, busy));
         assert_eq!(line.0.borrow().under_way, 0);
     }

@@ -66,7 +66,9 @@ async fn run<T: Transport, C: Clock, E: Entropy>(worker: Rc<Worker<T, C, E>>, no
                             // after 128 of them: every later socket would seem to take nothing.
                             let mut message = Some(message);
                             let pass = poll_fn(|_| {
-                                message.take().into_iter().for_each(|message| worker.handle_node(node, message));
+                                if let Some(message) = message.take() {
+                                    worker.handle_node(node, message);
+                                }
                                 Poll::Ready(())
                             });
                             unconstrained(pass).await;

@@ -179,7 +179,7 @@ mod tests {
             "before what cannot be read, anything may stand"
         );
         assert_eq!(client("10.0.0.1", &[]), None);
-        assert_eq!(client("203.0.113.1", &["203.0.113.9"]), None, "whoever is no proxy speaks for itself");
+        assert_eq!(client("203.0.113.1", &["203.0.113.9"]), None, "only a proxy may forward an address");
     }
 
     #[test]

@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_hears_nobody_else_is_cut_off() {
+    fn an_edge_that_hears_no_other_node_is_cut_off() {
         let mut reach = Reach::new(Some(NodeId(1)));
         reach.heard(ms(999), NodeId(2));
         assert_eq!(reach.look(ms(1_000), true, &NODES), Look::Ask);
@@ -107,7 +107,7 @@ mod tests {
         reach.heard(ms(1_030), NodeId(1));
         assert_eq!(reach.look(ms(1_100), true, &NODES), Look::Ask);
         assert_eq!(reach.look(ms(1_400), true, &NODES), Look::CutOff);
-        assert_eq!(reach.look(ms(1_420), true, &NODES), Look::Ask, "whoever comes next is given as much time");
+        assert_eq!(reach.look(ms(1_420), true, &NODES), Look::Ask, "the next node gets as much time");
     }
 
     #[test]

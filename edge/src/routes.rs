@@ -24,8 +24,8 @@ const NEXT_PAUSE: Duration = Duration::from_millis(30);
 /// Most regions whose owners are remembered: more than a world has that is served by one edge.
 const OWNERS_MAX: usize = 65_536;
 
-/// Who said last that it owns a region. Owners tell every edge, so that whoever wants the region first knows where to
-/// ask.
+/// The node that last announced itself as each region's owner. Owners notify every edge, so that even the first request
+/// for a region goes to the right node.
 #[derive(Debug, Default)]
 pub(crate) struct Owners(BTreeMap<GroupId, (LogIndex, NodeId)>);
 
@@ -76,7 +76,7 @@ impl Route {
         self.served_at = now;
     }
 
-    /// Whether no owner has ticked for so long that somebody else should be asked, too.
+    /// Whether no owner has ticked for so long that another node should be asked too.
     pub(crate) fn is_unserved(&self, now: Duration, time_rate: u32) -> bool {
         now.saturating_sub(self.served_at) >= ASK_AFTER * 100 / time_rate.clamp(1, 100)
     }
@@ -96,7 +96,7 @@ impl Route {
         self.heard_at = now;
     }
 
-    /// There was a new tick in it. An owner that stands still says that it is one, and no more, to whoever asks.
+    /// The batch had a new tick. A stalled owner still answers, but only to announce that it is the owner.
     pub(crate) fn served(&mut self, now: Duration) {
         self.served_at = now;
     }
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn asks_around_until_somebody_answers() {
+    fn asks_around_until_a_node_answers() {
         let mut route = Route::new(ms(0), NodeId(2));
         assert_eq!(route.handle_time(ms(0), 100, &NODES), Some(Asked { node: NodeId(2), left: None }));
         route.lost(ms(1), None, &NODES);
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn unserved_is_who_hears_no_owner_whoever_is_asked() {
+    fn a_region_is_unserved_while_no_node_answers_as_its_owner() {
         let mut route = Route::new(ms(0), NodeId(1));
         route.handle_time(ms(0), 100, &NODES);
         route.served(ms(100));
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn the_owner_is_whoever_has_committed_most() {
+    fn the_owner_is_the_node_that_has_committed_most() {
         let (mut owners, group) = (Owners::default(), GroupId(7));
         assert_eq!(owners.of(group), None);
         owners.heard(group, NodeId(1), LogIndex(10));

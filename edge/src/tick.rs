@@ -55,10 +55,10 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             let Some(region) = state.regions.get_mut(&group) else { return };
             let view = &mut state.views[region.view];
             let believed = region.route.target() == Some(node) && region.subscribed;
-            // Planted: whoever speaks is believed (see also the view).
+            // Planted: a batch from any node is trusted (see also the view).
             if !(believed || planted!("late-frame") && batch.gone.is_none()) {
-                // Whoever was asked before may still speak; it is not believed. But a new owner says by itself that it
-                // is one, and what it has committed is newer than all that came from the one before.
+                // A previous owner may still send batches, which are not trusted. A new owner announces itself, and
+                // what it has committed is newer than everything from the previous one.
                 let owns = batch.gone.is_none() && batch.index > view.index();
                 if owns && region.route.target() != Some(node) {
                     region.subscribed = false;
@@ -94,7 +94,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             self.tell_sessions(region, batch, applied, &mut pending);
             applied
         };
-        // Whoever has just arrived here is sent this tick.
+        // Players who have just arrived get this tick.
         for (conn, effects) in pending.drain(..) {
             self.perform(&conn, effects);
         }

@@ -1,4 +1,4 @@
-//! The WebSocket handshake, as browsers and proxies send it, and an HTTP answer to whoever sends something else.
+//! The WebSocket handshake, as browsers and proxies send it, and an HTTP response to any other request.
 //!
 //! The library checks the request and writes the response. What is done here is what it leaves out: fields that stand
 //! on several lines count as one (RFC 9110, section 5.3), and a request that is no handshake of ours is told so,
@@ -53,7 +53,8 @@ impl No {
         };
         let length = reason.len() + 1;
         format!(
-            "HTTP/1.1 {status}\r\n{upgrade}Content-Type: text/plain; charset=utf-8\r\nContent-Length: {length}\r\n\r\n{reason}\n"
+            "HTTP/1.1 {status}\r\n{upgrade}Content-Type: text/plain; charset=utf-8\r\n\
+             Content-Length: {length}\r\n\r\n{reason}\n"
         )
     }
 }

@@ -88,7 +88,7 @@ pub enum Fit {
     Waits = 1,
     /// The same, and a state that it wanted was given to it and could not be used.
     Refuses = 2,
-    /// It can, and the state waits for this very build: whoever leads and has another one hands over to it.
+    /// It can, and the state waits for this build. A leader with another build transfers leadership to it.
     Awaited = 3,
 }
 

@@ -58,7 +58,7 @@ pub(crate) struct GroupInner {
     pub(crate) unanswered: Unanswered,
     pub(crate) node: std::sync::Weak<NodeInner>,
     pub(crate) proposals: Semaphore,
-    /// Held by whoever tells the library of a checkpoint.
+    /// Held while the library is notified of a checkpoint.
     telling: tokio::sync::Mutex<()>,
     propose: Duration,
     pub(crate) limits: crate::options::Limits,
@@ -127,7 +127,7 @@ impl GroupInner {
         status_of(&self.state, &self.raft.metrics().borrow_watched())
     }
 
-    /// What this replica says of itself to whoever leads.
+    /// What this replica reports about itself to the leader.
     pub(crate) fn word(&self) -> Word {
         let applied = self.state.applied().unwrap_or_default().index;
         let short_of_room =
@@ -178,8 +178,7 @@ impl GroupInner {
         let deadline = Duration::from_millis(self.timings.install_ms);
         let work = async {
             if !self.state.is_durable(applied) {
-                // In a task of its own: a checkpoint that was begun is finished, though whoever asked for it may give
-                // up waiting.
+                // A separate task finishes the checkpoint even if the caller stops waiting.
                 let state = self.state.clone();
                 let made = tokio::spawn(async move { state.persist(applied).await });
                 made.await.map_err(|e| e.to_string())??;
@@ -191,7 +190,9 @@ impl GroupInner {
         let mut stuck = self.state.halts().watch_stuck();
         tokio::select! {
             biased;
-            done = tokio::time::timeout(deadline, work) => done.unwrap_or_else(|_| Err(format!("not durable within {deadline:?}"))),
+            done = tokio::time::timeout(deadline, work) => {
+                done.unwrap_or_else(|_| Err(format!("not durable within {deadline:?}")))
+            }
             // Nothing is made durable before the group goes on, which may take as long as it takes. Others must not
             // wait for it.
             Ok(index) = stuck.wait_for(Option::is_some) => Err(stands_still(index.unwrap_or_default())),
@@ -298,7 +299,8 @@ fn status_of(state: &MachineState, metrics: &RaftMetrics<TypeConfig>) -> GroupSt
     let fault = state.fault_now();
     let stopped = fault.is_some() || metrics.running_state.is_err();
     let index = |id: &types::LogId| LogIndex(id.index);
-    let matched = metrics.replication.as_ref().filter(|_| !stopped).map(|replication| {
+    let replication = if stopped { None } else { metrics.replication.as_ref() };
+    let matched = replication.map(|replication| {
         replication
             .iter()
             .map(|(id, matched)| {
@@ -324,7 +326,7 @@ fn status_of(state: &MachineState, metrics: &RaftMetrics<TypeConfig>) -> GroupSt
     }
 }
 
-/// Tells the machine its role, and whoever watches the status, whenever role, term, leader, members or fault change.
+/// Notifies the machine and the watchers of the status whenever the role, term, leader, members or fault change.
 async fn watch_role(group: Arc<GroupInner>) {
     let mut server = group.raft.server_metrics();
     let mut fault = group.state.fault();
@@ -496,7 +498,7 @@ impl Group {
     #[must_use]
     pub fn is_settled(&self) -> bool {
         let status = self.status();
-        let me = status.leader.filter(|_| matches!(status.role, Role::Leader(_)));
+        let me = if matches!(status.role, Role::Leader(_)) { status.leader } else { None };
         let applied = status.applied.unwrap_or_default();
         status.applied == status.last && me.is_none_or(|me| self.0.standby.have_applied(me, applied, &status.voters))
     }
@@ -577,7 +579,7 @@ impl Group {
     pub fn read_barrier(&self) -> BoxFuture<'_, Result<LogIndex, ProposeError>> {
         Box::pin(async move {
             self.check_running()?;
-            // Planted: whoever thinks that it leads reads what it has.
+            // Planted: a replica that believes that it leads reads its local state.
             if planted!("stale-read") {
                 return Ok(self.applied().unwrap_or_default().index);
             }
@@ -597,8 +599,8 @@ impl Group {
         })
     }
 
-    /// A new leader answers no reads until it has committed an entry of its own term. Without room it does not, and
-    /// whoever asks is told so at once.
+    /// A new leader answers no reads until it has committed an entry of its own term. With a full disk it cannot, so
+    /// the caller gets an error at once.
     fn can_begin(&self) -> Result<(), ProposeError> {
         let status = self.0.status();
         let has_begun = self.applied().is_some_and(|applied| applied.term == status.term);

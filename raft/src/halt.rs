@@ -181,7 +181,7 @@ impl Halts {
         self.halted.borrow().clone()
     }
 
-    /// Where this replica stands still, for whoever looks for help.
+    /// The entry at which this replica is stalled, which a rescue starts from.
     pub(crate) fn stuck(&self) -> Option<LogIndex> {
         *self.stuck.borrow()
     }

@@ -164,7 +164,7 @@ impl Endpoint {
                 }
             };
             tracing::debug!(from = %self.from, to = %self.to, lane = ?self.lane, %why, "raft link down");
-            // Whoever asks while there is no connection hears so at once.
+            // Calls fail at once while there is no connection.
             let until = tokio::time::sleep(pause);
             pause = (pause * 2).min(PAUSE_MAX);
             tokio::pin!(until);

@@ -2,9 +2,9 @@
 //!
 //! - Entries are applied in batches, under a gate that a checkpoint also takes: the machine's view is taken between two
 //!   batches, after everything in the log up to there is durable.
-//! - Checkpoints are written by [`Machine::persist`] whenever somebody asks for one; the library, which would drop what
-//!   is asked for while it builds a snapshot, is told afterwards. The snapshot that a follower needs is taken from the
-//!   live state, when it is needed.
+//! - Checkpoints are written by [`Machine::persist`] on request; the library, which would drop what is asked for while
+//!   it builds a snapshot, is told afterwards. The snapshot that a follower needs is taken from the live state, when it
+//!   is needed.
 //! - A machine that fails, or panics, stops its own group: the first reason is kept and shown, later calls are refused.
 //! - A machine that cannot apply one entry halts its group: see [`crate::halt`].
 
@@ -308,7 +308,7 @@ impl MachineState {
 
     /// Takes a peer's state in the middle of applying. The gate is held.
     async fn take(&self, snapshot: Snapshot) -> io::Result<()> {
-        // Whoever makes the state durable lets go of this while the group stands still: see [`Self::persist`].
+        // A running checkpoint releases this lock while the group is stalled: see [`Self::persist`].
         let _exclusive = self.persisting.lock().await;
         let state = snapshot.applied.clone();
         let membership = record::to_membership(&state.membership).map_err(io::Error::other)?;
@@ -403,8 +403,8 @@ impl MachineState {
     }
 
     /// Makes the machine's state durable, at least up to `wanted`, after the log up to it. Entries are applied
-    /// meanwhile. Whoever asks while another checkpoint is written gets one of his own after that, unless that one
-    /// reaches as far. What the system refuses for now fails and ends nothing.
+    /// meanwhile. A call during another checkpoint writes its own afterwards, unless that one reaches as far. A
+    /// temporary I/O error fails the call, but does not stop the group.
     pub(crate) async fn persist(&self, wanted: Position) -> Result<(), String> {
         let _exclusive = self.persisting.lock().await;
         self.check_unsealed().map_err(|error| error.to_string())?;
@@ -525,7 +525,7 @@ fn to_machine(entry: &RaftEntry) -> Entry {
     Entry { position: position(&entry.log_id), payload }
 }
 
-/// An entry of a log, as machines see it when it is applied: for whoever replays a log without a group.
+/// A log entry as a machine sees it when it is applied, for tools that replay a log without a group.
 ///
 /// # Errors
 /// The record is none of a format that this build knows.

@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_wakes_is_looked_for_until_after_its_time() {
+    fn a_group_that_wakes_is_looked_for_until_after_its_time() {
         let pulses = Pulses::new(EVERY);
         let now = Instant::now();
         assert!(!pulses.any_wakes(now));

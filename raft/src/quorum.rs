@@ -90,7 +90,8 @@ impl GroupInner {
         if is_alone || matches!(rest, Rest::Idle(_)) {
             return Some(Duration::ZERO);
         }
-        let answered = metrics.last_quorum_acked.as_ref().filter(|_| leads).map(|at| at.into_inner().elapsed());
+        let acked = if leads { metrics.last_quorum_acked.as_ref() } else { None };
+        let answered = acked.map(|at| at.into_inner().elapsed());
         // Kept, for the library forgets it with the leader's term.
         let last = self.sign.seen_at(answered.and_then(|ago| Instant::now().checked_sub(ago)));
         last.map(|at| at.elapsed())

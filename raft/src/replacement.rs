@@ -8,7 +8,7 @@
 //!   change voters 1.1 2.1 3.2     joint: a majority of the old *and* of the new voters commits it
 //! ```
 //!
-//! The step depends on the state alone, so whoever leads goes on where the last leader stopped, and doing a step twice
+//! The step depends on the state alone, so a new leader continues where the last one stopped, and doing a step twice
 //! changes nothing. One replica of a group is replaced at a time. A change that the live members could not commit is
 //! not begun.
 

@@ -58,7 +58,7 @@ pub(crate) async fn run(group: Weak<GroupInner>, index: LogIndex) {
 enum Rescue {
     /// A state was given.
     Helped,
-    /// Somebody did not answer, or is not that far yet.
+    /// A peer did not answer, or has not reached the entry yet.
     Later,
     /// All others stand still as well.
     Nowhere,

@@ -103,7 +103,7 @@ fn wake_groups(node: &Arc<NodeInner>, now: Instant, full: bool) {
             Rest::Wakes(_) => rests = true,
             Rest::Idle(_) => {
                 rests = true;
-                // Planted: whoever rests does not look who is gone.
+                // Planted: a quiescent group does not check whether its leader is gone.
                 if !planted!("rest-outlives-leader")
                     && !changes.is_empty()
                     && group.others(node).into_iter().any(|member| changes.contains(&Change(member)))
@@ -125,7 +125,9 @@ impl GroupInner {
     fn tick(&self) {
         let is_muted = self.is_muted.load(Ordering::Relaxed);
         self.run_timers(!is_muted && *self.store.held_up().borrow() == 0);
-        self.node.upgrade().inspect(|node| node.awake.add(self.id()));
+        if let Some(node) = self.node.upgrade() {
+            node.awake.add(self.id());
+        }
     }
 
     /// The voters and learners on other nodes.
@@ -161,8 +163,8 @@ impl GroupInner {
         *self.rest_mut()
     }
 
-    /// It was opened just now, perhaps with a thousand others: its election timer starts when it is its turn. Entries,
-    /// and whoever else elects, are heard before.
+    /// The group was just opened, perhaps with a thousand others, so its election timer waits for its turn. It accepts
+    /// entries and other candidates' requests before that.
     pub(crate) fn take_turn(self: &Arc<Self>, node: &Arc<NodeInner>) {
         let Some(turn) = node.next_turn().or_else(|| (!node.try_turn(self, Act::Tick)).then(Instant::now)) else {
             return;
@@ -198,7 +200,7 @@ impl GroupInner {
         let status = self.status();
         let now = Instant::now();
         let others = self.others(node);
-        // Whoever is wanted is asked for its pulse from now on: if not this time, it is known the next time.
+        // Asking for a node's pulse subscribes to it, so one that is unknown now is known next time.
         let pulses: Vec<Option<bool>> =
             others.iter().map(|member| node.pulses().want(*member, self.id(), now, false)).collect();
         // A voter that lives and is not asked would hear nothing more, and its first pulse wakes no group.
@@ -214,7 +216,10 @@ impl GroupInner {
             // A region's learner is about to become a voter.
             && (status.learners.is_empty() || self.id().kind() != Some(GroupKind::Region))
             && status.halted.is_none();
-        let Some((vote, last)) = self.settled().filter(|_| ready && self.is_unused()) else { return false };
+        let Some((vote, last)) = self.settled() else { return false };
+        if !ready || !self.is_unused() {
+            return false;
+        }
         if matches!(self.rest(), Rest::Idle(_)) {
             return true;
         }
@@ -333,7 +338,7 @@ impl GroupInner {
                 || metrics.last_quorum_acked.is_some_and(|at| at.into_inner().elapsed() <= woken.elapsed())
         };
         let patience = Duration::from_millis(self.timings.heartbeat_ms * u64::from(LOST_AFTER_BEATS));
-        // Whoever proposes hears from raft why it is refused.
+        // Raft tells the proposer why it is refused.
         drop(self.raft().wait(Some(patience)).metrics(heard, "a majority after the rest").await);
     }
 

@@ -5,8 +5,8 @@
 //! out   hand over, if it leads ─▶ no voter
 //! ```
 //!
-//! Whoever comes is seated before anybody goes. Nodes that are not named keep what they have, so a leader that has not
-//! heard of a new node yet does not put it out.
+//! New members join before any member leaves. Nodes that are not named keep their membership, so a leader that has not
+//! heard of a new node yet does not remove it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

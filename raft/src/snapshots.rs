@@ -210,12 +210,12 @@ where
     let Some(last) = &begin.last else { return Err(refusal(RaftRefusal::Malformed, "snapshot has no last entry")) };
     let last = wire::id_in(last)?;
     let applied = Applied { position: Some(crate::types::position(&last)), membership: begin.membership.clone() };
-    let body: Box<dyn SnapshotBody> = match spooled.filter(|_| spooled_bytes > 0) {
-        Some(mut file) => {
+    let body: Box<dyn SnapshotBody> = match spooled {
+        Some(mut file) if spooled_bytes > 0 => {
             file.append(chunks).await.map_err(unstored)?;
             Box::new(file)
         }
-        None => Box::new(Collected { chunks: chunks.into_iter() }),
+        _ => Box::new(Collected { chunks: chunks.into_iter() }),
     };
     Ok(Received { snapshot: Snapshot { applied, body }, begin })
 }

@@ -1,7 +1,7 @@
 //! Followers' progress and disk space, which they report with every append that they answer.
 //!
 //! A member whose log is complete and whose state is far behind is no hot standby: if it came to lead, it would first
-//! apply what it missed. Whoever proposes can therefore ask how far behind the majority is, and propose less.
+//! apply what it missed. A proposer can therefore ask how far behind the majority is, and propose less.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -47,7 +47,7 @@ impl Standby {
         let mut heard = self.words.lock().unwrap_or_else(PoisonError::into_inner);
         let known = heard.entry(from).or_default();
         let applied = match word.applied {
-            // Nobody waits for whoever applies nothing.
+            // The leader does not wait for a replica that applies nothing.
             _ if word.fit.waits() => LogIndex(0),
             LogIndex(0) => known.applied,
             applied => applied,
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_is_alone_waits_for_nobody_and_strangers_do_not_count() {
+    fn a_lone_voter_does_not_wait_and_strangers_do_not_count() {
         let standby = Standby::default();
         standby.heard(ReplicaId(2), at(1));
         assert_eq!(standby.lag(ME, LogIndex(100), &VOTERS[..1]), 0);
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_has_no_room_says_so_until_there_is_some() {
+    fn a_replica_reports_a_full_disk_until_there_is_room() {
         let standby = Standby::default();
         assert!(!standby.is_short_of_room(ReplicaId(2)), "nobody said anything yet");
         standby.heard(ReplicaId(2), Word { short_of_room: true, ..at(5) });

@@ -42,7 +42,7 @@ pub(crate) enum Act {
 /// Who has a turn, and who waits for one.
 #[derive(Default)]
 pub(crate) struct Turns {
-    /// Turns that are over stay here until somebody needs the room.
+    /// Finished turns stay here until another group needs the room.
     taken: BTreeMap<GroupId, Turn>,
     waiting: BTreeMap<GroupId, Waiting>,
     places: u64,

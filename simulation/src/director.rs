@@ -188,7 +188,7 @@ impl Director {
             }
         };
         match (&planned.when, target) {
-            (When::AtMs(_), None) => trace_line!("no effect, only a crash point can befall whoever comes: {planned}"),
+            (When::AtMs(_), None) => trace_line!("no effect, this target needs a crash point: {planned}"),
             (When::AtMs(_), Some(target)) => {
                 let until_ms = if planned.fault.lasts_until_quiet() { u64::MAX } else { now_ms + planned.lasts_ms };
                 let name = planned.fault.name().to_owned();

@@ -50,7 +50,7 @@ pub struct MachineDisk {
     claims_room: Arc<AtomicBool>,
 }
 
-/// A disk that hangs answers nothing until some time, whoever asks, over boots as well.
+/// A hanging disk answers no request until a given time, even across boots.
 #[derive(Debug, Default)]
 struct Hangs {
     until_ms: AtomicU64,
@@ -111,7 +111,7 @@ impl MachineDisk {
         }
     }
 
-    /// The disk that a power loss at this moment leaves; whoever has this one writes into nothing from here on.
+    /// The disk that a power loss at this moment leaves. Later writes through this handle are lost.
     #[must_use]
     pub fn after_power_loss(&self, chance: u64) -> Self {
         let disk = self.disk.copy();
@@ -146,7 +146,7 @@ impl MachineDisk {
         Self::new(seed, self.usual_latency, self.lies)
     }
 
-    /// How long the next sync takes, for whoever drives a writer.
+    /// How long the next sync takes, for the code that drives a writer.
     #[must_use]
     pub fn latency(&self) -> Duration {
         let (usual, hangs) = (self.disk.latency(), self.hangs.left());

@@ -88,7 +88,7 @@ impl Line {
             let Some(job) = self.waiting().front_mut().map(|job| std::mem::replace(job, Box::new(|| ()))) else {
                 return;
             };
-            // As on a real worker: whoever waits for its answer hears that there is none.
+            // As on a real worker, a caller that waits for the result learns that there is none.
             if catch_unwind(AssertUnwindSafe(job)).is_err() {
                 tracing::error!("a region's job panicked; that region stops");
             }

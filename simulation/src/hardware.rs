@@ -74,8 +74,7 @@ impl Hardware {
         Self { clock: SimClock::new(seed, machine), disk, sockets: Sockets::default(), workers: Workers::default() }
     }
 
-    /// From here on the disk is what a power loss at this moment leaves. Whoever still has the old one writes into
-    /// nothing.
+    /// Replaces the disk by what a power loss at this moment leaves. Later writes to the old one are lost.
     pub(crate) fn take_image_after_power_loss(&mut self, chance: u64) {
         self.disk = self.disk.after_power_loss(chance);
     }

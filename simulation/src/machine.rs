@@ -1,6 +1,6 @@
 //! A simulated machine, which one runs at this moment, and whether it still has power.
 //!
-//! All machines share one thread, a turn each. Whoever is called from inside one (a crash point, an observer, the
+//! All machines share one thread, a turn each. Code that is called from inside one (a crash point, an observer, the
 //! trace) learns whose turn it is from the tokio runtime that is entered: every boot of a machine has its own.
 //!
 //! Code cannot be stopped in the middle of a function, so a machine that dies there runs on for a moment as a *ghost*:
@@ -155,7 +155,7 @@ pub(crate) struct Machine {
 pub(crate) struct Pause {
     /// Time of the world at its beginning.
     pub(crate) since: Duration,
-    /// At its end; without one, until somebody says so.
+    /// When it ends. Without an end, it lasts until the machine is resumed.
     pub(crate) until: Option<Duration>,
     /// The machine's clock has jumped to the end already: it stopped in the middle of a function, which saw the jump.
     pub(crate) clock_is_ahead: bool,

@@ -46,7 +46,7 @@ impl Transport for SimTransport {
             pending::<()>().await;
         }
         self.sockets.take()?;
-        // Whoever gives up closes what has begun.
+        // A caller that gives up closes the half-open connection.
         let stream = self.stream(self.wire.connect(self.host, address)?);
         let connected = poll_fn(|cx| self.wire.poll_connected(stream.end, cx));
         match tokio::time::timeout(CONNECT_TIMEOUT, connected).await {

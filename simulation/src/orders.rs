@@ -1,6 +1,6 @@
 //! What an operator would do by hand, done to a running node at any moment: pass leadership on, make a snapshot now.
 //!
-//! A fault gives the order from outside; whoever watches the node carries it out within, and counts what was done.
+//! A fault gives the order from outside. The task that watches the node carries it out, and counts what was done.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -50,7 +50,7 @@ pub fn withdraw(machine: &MachineName) {
     ORDERS.with(|orders| orders.borrow_mut().given.remove(machine));
 }
 
-/// Begins what the machine whose turn it is was told. Called by whoever watches its node.
+/// Starts the orders of the current machine. The task that watches its node calls this.
 pub fn carry_out(groups: impl FnOnce() -> Vec<Group>) {
     let name = machine::current_name();
     let given = ORDERS.with(|orders| orders.borrow_mut().given.remove(&name)).unwrap_or_default();

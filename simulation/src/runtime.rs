@@ -14,7 +14,7 @@ use tokio::task::LocalSet;
 use crate::seed::Seed;
 use crate::wire::Wire;
 
-/// Runs the software of one boot. A panic of any of its tasks is a panic of whoever moves it on.
+/// Runs the software of one boot. A panic in any of its tasks propagates to the caller that steps it.
 pub(crate) struct MachineRuntime {
     // The runtime goes first: its tasks may hold what local tasks have.
     runtime: Runtime,

@@ -163,7 +163,9 @@ struct After {
 impl After {
     fn run(self) {
         drop(self.drop);
-        self.wake.into_iter().for_each(Waker::wake);
+        for waker in self.wake {
+            waker.wake();
+        }
     }
 }
 
@@ -381,7 +383,7 @@ impl Wire {
         Ok(address_of(host, port))
     }
 
-    /// Waits until somebody waits to be accepted.
+    /// Waits until a connection is ready to be accepted.
     pub(crate) fn poll_backlog(&self, host: Host, port: u16, cx: &Context<'_>) -> Poll<io::Result<()>> {
         let mut state = self.state();
         let Some(backlog) = state.backlogs.get_mut(&(host, port)) else { return Poll::Ready(Err(reset())) };

@@ -1,4 +1,4 @@
-//! Machines on a simulated network, stepped a millisecond at a time by whoever drives the run.
+//! Machines on a simulated network, which the scenario steps a millisecond at a time.
 //!
 //! Each machine has a runtime of its own with a clock that only moves here, and all share the wires. So power can fail
 //! in the middle of a function, hardware outlives a boot, a machine can stand still while the others go on, and faults
@@ -228,8 +228,8 @@ impl World {
         excuses.set(excuses.get() + 1);
     }
 
-    /// Undoes one [`World::excuse_start`]. Whoever was refused something and has not started yet may still find that it
-    /// cannot.
+    /// Undoes one [`World::excuse_start`]. A node that was refused a resource and has not started yet may still fail to
+    /// start.
     pub fn excuse_start_no_more(&mut self, name: &MachineName, refused: bool) {
         let machine = &self.machines[self.position(name)];
         machine.start_excuses.set(machine.start_excuses.get().saturating_sub(1));
@@ -428,7 +428,9 @@ impl World {
     /// Undoes [`World::pause`]: everything that was due meanwhile is overdue.
     pub fn resume(&mut self, name: &MachineName) {
         let machine = &self.machines[self.position(name)];
-        if let Some(pause) = machine.pause.get().filter(|_| machine.is_running()) {
+        if let Some(pause) = machine.pause.get()
+            && machine.is_running()
+        {
             machine.tell(MachineState::Up { boot: machine.boots.get() }, format_args!("RESUME of {name}"));
             machine.pause.set(Some(Pause { until: Some(self.elapsed), ..pause }));
         }

@@ -102,7 +102,10 @@ impl FrameWriter {
         replies: &mut Replies,
         out: &mut BytesMut,
     ) -> bool {
-        let Some(view) = viewer.parts.first().map(|part| &views[part.view]).filter(|_| own.known) else { return false };
+        if !own.known {
+            return false;
+        }
+        let Some(view) = viewer.parts.first().map(|part| &views[part.view]) else { return false };
         let full = viewer.is_new;
         let quanta = |m: f32| (m * QUANTA_PER_M) as i32;
         let at = [quanta(own.state.position[0]), quanta(own.state.position[1]), quanta(own.state.position[2])];
@@ -151,7 +154,7 @@ impl FrameWriter {
             put_events(body, views, viewer, config, at);
             put_uint(body, 14, u64::from(frame_seq));
             viewer.pushes.write(body);
-            if let Some(instance) = view.instance().filter(|_| full) {
+            if full && let Some(instance) = view.instance() {
                 // The client's message has the same fields as the stored one.
                 prost::encoding::message::encode(17, instance, body);
             }

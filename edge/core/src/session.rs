@@ -9,8 +9,8 @@
 //! Getters first, then `handle_*` (something happened; effects are appended to `out`). Invariants: a message that is
 //! not legal in the state closes the connection with a reason; inputs go on in order, each number once; what was given
 //! to the region and is not applied yet is kept, at most [`marchland_types::limits::UNACKED_COMMANDS_MAX`] of it, and
-//! goes again to whoever owns the region next, or to the region that the character moved to, once that has shown that
-//! it has the session.
+//! goes again to the region's next owner, or to the region that the character moved to, once that has shown that it has
+//! the session.
 
 mod calls;
 mod close;

@@ -73,7 +73,7 @@ impl Uplink {
     /// A client arrived; its session is watched from now on.
     pub fn attach(&mut self, order: AttachOrder) {
         self.want(order.character);
-        // A later attach stands in for an earlier one of the same client. One with another secret is somebody else's.
+        // A later attach replaces an earlier one of the same client. One with another secret is from another client.
         let same = |other: &AttachOrder| (other.character, &other.secret_hash) == (order.character, &order.secret_hash);
         self.pending.attaches.retain(|other| !same(other) || other.attach > order.attach);
         self.pending.attaches.push(order);
@@ -217,7 +217,7 @@ mod tests {
         up.attach(order.clone());
         let sent = up.take();
         assert_eq!((sent.watch_sessions, sent.unwatch_sessions, sent.attaches.len()), (vec![5], vec![], 1));
-        assert_eq!(sent.proofs, [order], "whoever comes over a border is known to the next owner by its secret");
+        assert_eq!(sent.proofs, [order], "the next owner knows a handed-off session by its secret");
         // It went on before the order was sent: of no use any more.
         up.attach(AttachOrder { character: 5, ..Default::default() });
         up.unwatch(5);

@@ -34,8 +34,8 @@ const EVENT_TICKS: u32 = 4;
 const HANDED_TICKS: u32 = 40;
 /// Entities of which that is kept. Of more, clients are shown that they leave and enter.
 const HANDED_MAX: usize = 4096;
-/// Ticks for which a cell stays subscribed after its last viewer left: whoever walks along a cell's edge does not make
-/// the owner send its content again and again.
+/// Ticks for which a cell stays subscribed after its last viewer left, so that a player who walks along its edge does
+/// not make the owner resend its content.
 pub const CELL_LINGER_TICKS: u32 = 40;
 /// Positions beyond this do not fit in a client's 24-bit records, in quanta: deltas would drift from what was clamped.
 const PACKED_MAX: i32 = (1 << 23) - 1;
@@ -58,7 +58,7 @@ pub(crate) struct Hot {
     pub(crate) rose: u32,
     /// Revision at which the appearance last changed.
     pub(crate) looked: u32,
-    /// Odd while somebody is here; another number for every occupant.
+    /// Odd while the slot is occupied, and different for every occupant.
     pub(crate) generation: u32,
 }
 
@@ -173,7 +173,7 @@ pub struct RegionView {
     revision: u32,
     /// The batches before were of the tick before: a client that was sent the revision before can take deltas.
     continuous: bool,
-    /// Revision at which somebody became visible to others than before.
+    /// The revision at which an entity's audience last changed.
     audiences: u32,
     /// Half the sides, and the height, of the entities that are walls, by slot.
     pub(crate) walls: BTreeMap<u32, [u32; 3]>,
@@ -193,7 +193,7 @@ pub struct RegionView {
     /// Entities that went to other regions: the number under which they arrive there, and the revision.
     handed: BTreeMap<u64, (u64, u32)>,
     handed_order: VecDeque<(u32, u64)>,
-    /// Revision at which a new owner's content of a cell lacked somebody: nobody says where they went.
+    /// The revision at which a new owner's content of a cell lacked an entity, with no report of where it went.
     dropped: Option<u32>,
     asked: Asked,
     /// Viewers that see something of it.
@@ -309,7 +309,7 @@ impl RegionView {
         self.continuous && revision.wrapping_add(1) == self.revision
     }
 
-    /// Whether somebody became visible to others than before since `revision`.
+    /// Whether an entity's audience has changed since `revision`.
     pub(crate) fn audiences_changed(&self, revision: u32) -> bool {
         self.audiences > revision
     }
@@ -337,7 +337,7 @@ impl RegionView {
         if self.handed.is_empty() { None } else { self.handed.get(&entity).map(|(move_number, _)| *move_number) }
     }
 
-    /// Whether somebody was gone without a word after `revision`, because the region has another owner.
+    /// Whether an entity vanished without a report after `revision`, because the region has a new owner.
     pub(crate) fn dropped_after(&self, revision: u32) -> bool {
         self.dropped.is_some_and(|dropped| dropped > revision)
     }
@@ -692,7 +692,7 @@ impl RegionView {
         }
     }
 
-    /// After a `full` part: whoever it did not name is not there.
+    /// Removes the entities that a `full` part did not list.
     fn drop_unnamed(&mut self, cell: u32) {
         let revision = self.revision;
         let gone: Vec<u32> = self.cells[cell as usize]

@@ -1,7 +1,7 @@
 //! All regions that an edge's loop follows, in one table.
 //!
 //! Invariants: a region has one view; a [`ViewId`] is good from [`Views::open`] until [`Views::close`], which refuses
-//! as long as somebody follows the view.
+//! while the view has a follower.
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -14,7 +14,7 @@ use crate::view::RegionView;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ViewId(u32);
 
-/// Views by number and by group. There are no more of them than regions that somebody here plays in or sees.
+/// Views by number and by group. There is at most one for each region that this worker's players are in or can see.
 #[derive(Debug, Default)]
 pub struct Views {
     views: Vec<RegionView>,
@@ -50,7 +50,7 @@ impl Views {
         std::mem::take(&mut self.opened)
     }
 
-    /// Forgets a region that nobody follows. `false`, and nothing changes, if somebody does.
+    /// Forgets a region that has no follower. Returns `false` and changes nothing if it has one.
     pub fn close(&mut self, group: GroupId) -> bool {
         let Some(&id) = self.by_group.get(&group) else { return true };
         if self[id].is_followed() {

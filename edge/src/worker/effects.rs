@@ -69,9 +69,11 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 });
             }
             // The only region has lost a character that was playing, so only the directory knows what became of it.
-            Effect::Locate { character } => match self.only_region().filter(|_| !conn.borrow().session.is_playing()) {
-                Some(only) => conn.borrow_mut().session.handle_located(now, Whereabouts::At(only), more),
-                None => {
+            Effect::Locate { character } => match self.only_region() {
+                Some(only) if !conn.borrow().session.is_playing() => {
+                    conn.borrow_mut().session.handle_located(now, Whereabouts::At(only), more);
+                }
+                _ => {
                     let (worker, conn) = (self.clone(), conn.clone());
                     spawn_local(async move {
                         let found = worker.locate(character).await;

@@ -190,7 +190,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                     }
                     self.follow_services(heard.service_groups);
                     let feeds = &mut *self.feeds.borrow_mut();
-                    heard.notices.into_iter().for_each(|notice| feeds.take(at, notice));
+                    for notice in heard.notices { feeds.take(at, notice); }
                     deadline = Instant::now() + SILENT_FOR;
                 }
                 () = wake.notified() => {}

@@ -224,14 +224,14 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             let State { regions, views, links, .. } = &mut *self.state.borrow_mut();
             let mut by_node: BTreeMap<NodeId, bool> = BTreeMap::new();
             for region in regions.values_mut() {
-                match region.route.target().filter(|_| region.subscribed) {
+                match region.route.target() {
                     // A little early counts: timers have whole milliseconds.
-                    Some(node) => {
+                    Some(node) if region.subscribed => {
                         let is_due = region.leave_by.is_some_and(|at| at <= now + TIMER) || region.uplink.is_urgent();
                         *by_node.entry(node).or_default() |= is_due;
                     }
                     // Its sessions give them again to the next owner.
-                    None => region.leave_by = None,
+                    _ => region.leave_by = None,
                 }
             }
             by_node.retain(|_, is_due| *is_due);

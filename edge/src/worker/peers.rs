@@ -26,7 +26,9 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 }
                 Ok(()) = walls.changed() => {
                     let new = walls.borrow_and_update().clone();
-                    new.into_iter().for_each(|new| self.take_walls(new));
+                    if let Some(new) = new {
+                        self.take_walls(new);
+                    }
                 }
                 else => return,
             }
@@ -62,8 +64,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         }
     }
 
-    /// Whether the stream to a node is up: whoever has lost its power does not say so, and a call to it would be waited
-    /// for.
+    /// Whether the stream to a node is up. A node that has lost power does not close it, and a call to it would hang.
     pub(crate) fn is_reached(&self, node: NodeId) -> bool {
         self.state.borrow().links.get(&node).is_none_or(|link| link.up.is_some())
     }

@@ -25,7 +25,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             tokio::time::sleep(STEER_EVERY).await;
             let (now, mut due) = (self.clock.monotonic(), Vec::new());
             for (group, region) in &self.state.borrow().regions {
-                let better = self.better_edge(*group).filter(|_| region.players.len() < CROWD);
+                let better = if region.players.len() < CROWD { self.better_edge(*group) } else { None };
                 for conn in region.players.values() {
                     let since = &mut conn.borrow_mut().misplaced_since;
                     *since = better.as_ref().map(|_| since.unwrap_or(now));
@@ -48,7 +48,10 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let address = all.get(self.map.borrow().area_of(region, all.len())?)?;
         // An edge that has no area keeps its players, and so do edges behind one load balancer.
         let is_distinct = all.len() > others.len() && all.iter().filter(|edge| *edge == address).count() == 1;
+        if !is_distinct {
+            return None;
+        }
         let other = others.iter().find(|other| other.ws == *address && self.is_reached(other.node));
-        other.filter(|_| is_distinct).map(|other| other.ws.clone())
+        other.map(|other| other.ws.clone())
     }
 }

@@ -210,7 +210,7 @@ async fn a_border_comes_from_far_away_and_passes_the_player() {
         let near = |at: [f32; 2]| (at[0] - view.own().x).hypot(at[1] - view.own().z) < 45.0;
         let there = [1, 2].into_iter().flat_map(|number| world.region(number).places());
         let missing: Vec<_> = there.filter(|(entity, at)| near(*at) && !seen.contains(entity)).collect();
-        assert_eq!(missing, [], "whoever is near is seen, whosever they are");
+        assert_eq!(missing, [], "nearby entities of any region are seen");
     }
     walker.check_applied().await;
     assert_eq!(walker.regions, [1, 2]);

@@ -146,6 +146,9 @@ async fn a_close_is_answered_whatever_came_before() {
         None
     };
     assert_eq!(timeout(latency_bound(3000), ended).await.expect("in time"), Some(4000 + Code::Malformed as u16));
-    let refused = |body: &server_message::Body| matches!(body, server_message::Body::Refused(why) if why.code == Code::Malformed as u32);
+    let refused = |body: &server_message::Body| match body {
+        server_message::Body::Refused(why) => why.code == Code::Malformed as u32,
+        _ => false,
+    };
     assert!(heard.iter().any(refused), "{heard:?}");
 }

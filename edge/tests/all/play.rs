@@ -155,7 +155,7 @@ async fn owners_come_and_go_and_the_client_does_not_notice() {
         match round {
             10 => world.move_owner(3),
             30 => world.move_owner(2),
-            // Nobody for a while, and then somebody whom nobody names.
+            // No owner for a while, and then one that no node names.
             50 => {
                 world.move_owner(0);
                 let world = world.clone();
@@ -337,7 +337,7 @@ async fn a_player_over_tls() {
     // Without TLS nobody gets in.
     assert!(join(edge.local_addr(), "bob").await.is_err());
 
-    // One of an authority that the client does not know: it is shown to newcomers, and whoever is there stays.
+    // A certificate of an authority that the client does not know. New clients get it, and connected ones stay.
     let other = marchland_proto::net::make_authority("test").unwrap();
     let (certificate, key) = marchland_proto::net::make_node_certificate(&other, &identity).unwrap();
     tls.replace(certificate.as_bytes(), key.as_bytes()).unwrap();

@@ -29,7 +29,7 @@ async fn from(last: u8, to: SocketAddr) -> TcpStream {
     socket.connect(to).await.unwrap()
 }
 
-/// Signs somebody in. `None`, and the connection, if they are let in; else the refusal's code.
+/// Signs a player in. Returns the code of the refusal, if any, and the connection.
 async fn enter(stream: TcpStream, forwarded_for: &str, name: &str) -> (Option<Code>, Raw) {
     let mut request = "ws://edge/".into_client_request().unwrap();
     for (field, value) in [("sec-websocket-protocol", "marchland.v1"), ("x-forwarded-for", forwarded_for)] {
@@ -63,7 +63,7 @@ async fn x_forwarded_for_is_believed_of_a_named_proxy_alone() {
         // What a player invents stands before what the proxy says.
         (PROXY, "203.0.113.3, 203.0.113.1", Some(Code::Full)),
         (PROXY, "203.0.113.3", None),
-        // Whoever is no proxy counts for itself.
+        // A peer that is not a proxy counts against its own address.
         (1, "203.0.113.4", None),
         (1, "203.0.113.5", None),
         (1, "203.0.113.6", Some(Code::Full)),
@@ -89,6 +89,6 @@ async fn so_is_the_proxy_protocol() {
         assert_eq!(code, refused, "{name}, for {client}");
         inside.push(ws);
     }
-    let (code, _ws) = enter(from(1, at).await, "203.0.113.1", "somebody else").await;
-    assert_eq!(code, None, "whoever is no proxy says nothing first");
+    let (code, _ws) = enter(from(1, at).await, "203.0.113.1", "another player").await;
+    assert_eq!(code, None, "only a proxy must send a header first");
 }

@@ -97,7 +97,7 @@ async fn with_the_default_receive_buffer() {
 /// As a game that loads a scene for longer than the kernel would wait for it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn whoever_speaks_and_does_not_read_stays() {
+async fn a_client_that_sends_and_does_not_read_stays() {
     let world = World::start(100).await;
     let mut options = world.options();
     options.interest.visible_max = 64;

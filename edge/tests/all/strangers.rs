@@ -1,4 +1,4 @@
-//! Whoever knows a session's numbers, which count up, and not its secret: refused, and the player notices nothing.
+//! A client that knows a session's sequential numbers but not its secret is refused, and the player notices nothing.
 
 use std::time::Duration;
 

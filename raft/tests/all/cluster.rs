@@ -295,7 +295,7 @@ async fn an_isolated_leader_commits_nothing_and_is_replaced() {
     propose(&new, 3, 3).await;
     assert!(old.read_barrier().await.is_err(), "a deposed leader answered a read");
     cluster.cuts.heal();
-    // Its entry was given up for the new leader's: unknown to whoever proposed, and in truth nowhere.
+    // The new leader's entry replaced it. The proposer does not learn the outcome, and no replica has the entry.
     let outcome = lost.await.unwrap().unwrap_err();
     assert!(matches!(outcome, ProposeError::Unknown { .. }), "{outcome:?}");
     cluster.converge(6).await;

@@ -20,7 +20,9 @@ async fn late_replies_do_not_confirm_a_read_on_a_deposed_leader() {
     let holds = &cluster.cuts.holds;
 
     // Both followers store an entry, and their replies stay on the way.
-    followers.into_iter().for_each(|follower| holds.hold(replies(follower)));
+    for follower in followers {
+        holds.hold(replies(follower));
+    }
     let before = old.status().last;
     assert!(old.propose("late".into()).now_or_never().is_none());
     let is_stored = || followers.iter().all(|follower| cluster.group(*follower).status().last > before);

@@ -96,7 +96,7 @@ async fn role_world_sender_receiver_and_group_are_checked() {
     let elsewhere = PeerIdentity { worlds: Some([WorldId(2)].into()), ..mine() };
     assert_eq!(code(&ask(&cluster, elsewhere.clone(), me, you, group_id(), Some(vote(99))).await), FORBIDDEN);
 
-    // The realm belongs to no world: whoever hosts it may speak, of whichever world, and nobody else.
+    // The realm belongs to no world. Its hosts may send to it, whatever their world, and no other node may.
     let realm = GroupId::realm();
     assert_eq!(code(&ask(&cluster, mine(), me, you, realm, Some(vote(99))).await), FORBIDDEN);
     cluster.book.enter_realm_host(NodeId(2));

@@ -98,7 +98,7 @@ async fn a_checkpoint_that_is_asked_for_while_another_is_written_follows_it() {
         let group = group.clone();
         tokio::spawn(async move { group.persist_now().await.unwrap() })
     };
-    // Whoever asked for the first one does not wait for it.
+    // The caller of the first one does not wait for it.
     let first = ask(&leader);
     tokio::time::sleep(TAKES / 4).await;
     first.abort();
@@ -208,7 +208,7 @@ async fn a_full_disk_refuses_proposals_and_recovers_when_space_returns() {
 }
 
 #[tokio::test]
-async fn a_leader_that_is_elected_without_room_says_so_to_whoever_reads() {
+async fn a_leader_that_is_elected_without_room_refuses_reads() {
     let mut cluster = Cluster { reserve_bytes: 1 << 20, ..Cluster::default() };
     cluster.boot().await;
     let (node, leader) = cluster.leader().await;

@@ -61,9 +61,11 @@ pub(super) async fn run(args: &BackupArgs, dir: &Site) -> anyhow::Result<Outcome
         encrypt_to: vec![generate_key(&key)?],
         keep_days: 1,
     };
-    for (path, config) in layout.nodes.iter_mut().filter(|_| !args.by_hand) {
-        config.backup = Some(schedule.clone());
-        std::fs::write(path, config.to_toml()?)?;
+    if !args.by_hand {
+        for (path, config) in &mut layout.nodes {
+            config.backup = Some(schedule.clone());
+            std::fs::write(path, config.to_toml()?)?;
+        }
     }
     let servers = LocalCluster::start(layout, None, None)?;
     let mut outcome = on_started(servers, async |servers| measure(args, servers, &backups).await).await?;

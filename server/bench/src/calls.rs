@@ -103,7 +103,10 @@ async fn play(
     timed: std::ops::Range<Instant>,
 ) -> anyhow::Result<[Histogram<u64>; 2]> {
     let (mut random, mut times) = (SmallRng::seed_from_u64(number as u64), [histogram(), histogram()]);
-    for turn in (0..).take_while(|_| Instant::now() < timed.end) {
+    for turn in 0.. {
+        if Instant::now() >= timed.end {
+            break;
+        }
         idle(&mut client, Instant::now() + Duration::from_micros(random.random_range(0..800_000))).await?;
         let (sent, kind) = (Instant::now(), turn as usize % 2);
         let (code, body) =

@@ -105,7 +105,13 @@ pub(super) async fn failover(args: &FailoverArgs, dir: &Site, talk: bool) -> any
         }
         anyhow::Ok(began.elapsed())
     };
-    let params = json!({ "players": args.players, "rounds": args.rounds, "fate": format!("{fate:?}").to_lowercase(), "nodes": 3, "fsync": true });
+    let params = json!({
+        "players": args.players,
+        "rounds": args.rounds,
+        "fate": format!("{fate:?}").to_lowercase(),
+        "nodes": 3,
+        "fsync": true,
+    });
     measure("failover", params, args.players, args.rounds, start("failover", dir)?, talk, strike).await
 }
 
@@ -217,7 +223,7 @@ async fn rounds_of(
         bots.begin_window(Window::Struck);
         let began = Instant::now();
         took_ms.push(strike(servers, &cluster).await?.as_millis() as u64);
-        // Whoever waits for longer is measured all the same.
+        // A player who waits longer is still measured.
         sleep(STRUCK.saturating_sub(began.elapsed())).await;
         everybody().await?;
         bar.inc(1);

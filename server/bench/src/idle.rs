@@ -360,7 +360,7 @@ async fn first_frame(target: &Target, name: &str) -> anyhow::Result<(RegionId, D
     Ok((region, took))
 }
 
-/// Stops all nodes, whoever plays, and starts them again.
+/// Stops all nodes, even with players online, and starts them again.
 async fn restart(servers: &mut LocalCluster, cluster: &Cluster, regions: usize) -> anyhow::Result<Restart> {
     // Other regions that are awake may fall asleep while the nodes stop.
     let played = regions_that(cluster, |group| group.sessions > 0).await;

@@ -240,8 +240,10 @@ impl ScaleArgs {
         for &nodes in &self.nodes {
             runs.push(self.measure(Shape { nodes, regions: self.regions, players: self.players }, dir, talk).await?);
         }
-        let tables = [("The busiest node", true), ("All nodes", false)];
-        for (title, is_busiest) in tables.into_iter().filter(|_| talk) {
+        if !talk {
+            return Ok(runs);
+        }
+        for (title, is_busiest) in [("The busiest node", true), ("All nodes", false)] {
             let row = |run: &Run| {
                 let first = [run.shape.nodes.to_string(), format!("{:.1}", run.ticks_per_region_s)];
                 first.into_iter().chain(if is_busiest { run.busiest } else { run.all }.cells(1)).collect()

@@ -139,7 +139,7 @@ async fn settle(regions: u32, cluster: &Cluster, targets: &[Target]) -> anyhow::
     for layer in 0..MOST {
         let without = regions / MOST * layer;
         if without > 0 {
-            // Whoever comes first enters the first region, and so on: these stand for those who are not there.
+            // New characters enter the regions in turn, so these take the turns of the regions that get no players.
             seed(cluster.admin(), u64::from(without), ABSENT, |_| {}).await?;
         }
         let options = BotOptions {

@@ -143,7 +143,11 @@ async fn measure(args: &SurgeArgs, servers: &LocalCluster) -> anyhow::Result<Out
             "operations": ordered,
             "regions_in_corner": crowded.len(),
             "owners_in_corner": crowded.iter().map(|region| region.owner).collect::<BTreeSet<_>>().len(),
-            "time_rate": { "min": rates.iter().min(), "looks": rates.len(), "at_100": rates.iter().filter(|r| **r >= 100).count() },
+            "time_rate": {
+                "min": rates.iter().min(),
+                "looks": rates.len(),
+                "at_100": rates.iter().filter(|r| **r >= 100).count(),
+            },
             "tick_to_client_ms": busy,
             "commands_acked": report.commands_acked,
             "disconnects": report.disconnects,
@@ -160,7 +164,8 @@ fn picture(panels: &[(Duration, WorldView)]) -> String {
     let [width, height] = [across * PANELS_IN_ROW, down * panels.len().div_ceil(PANELS_IN_ROW)];
     let mut lines = vec![
         format!(
-            "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 {width} {height}' font-family='sans-serif' font-size='26'>"
+            "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 {width} {height}' \
+             font-family='sans-serif' font-size='26'>"
         ),
         "<rect width='100%' height='100%' fill='white'/>".to_owned(),
     ];

@@ -181,7 +181,7 @@ impl Bots {
         let name_of = |number: usize| format!("{}-{}", options.name, number % options.count);
         let (traders, report) = (options.behaviour == Behaviour::Trade).then(trade::game).transpose()?.unzip();
         *shared.trade() = report;
-        let game = game.filter(|_| options.behaviour == Behaviour::Populate).or(traders);
+        let game = if options.behaviour == Behaviour::Populate { game } else { traders };
         let mut scripts = game.map(|game| scripts::start(game, options.count)).transpose()?.into_iter().flatten();
         let players = (0..options.count).map(|number| Player {
             number,

@@ -100,7 +100,7 @@ impl Walk {
         true
     }
 
-    /// A step of somebody who walks about. The way is redrawn every one to three seconds, and jittered at every step,
+    /// A step of a wandering bot. The way is redrawn every one to three seconds, and jittered at every step,
     /// so that nobody can guess it.
     pub(super) fn step(&mut self, rng: &mut SmallRng, here: [f32; 2], goal: Option<[f32; 2]>) {
         let stuck = self.is_stuck(here);
@@ -148,7 +148,7 @@ impl Walk {
         true
     }
 
-    /// A step of somebody who goes back and forth over the borders of regions.
+    /// A step of a bot that goes back and forth over the borders of regions.
     pub(super) fn cross(&mut self, rng: &mut SmallRng, here: [f32; 2], region: u32) {
         let crossing = &mut self.crossing;
         let held_up = crossing.aside == 0 && crossing.is_held_up(here);

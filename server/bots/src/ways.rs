@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 /// Side of a tile of open ground, in metres.
 const OPEN_TILE_M: f32 = 2.0;
-/// How far behind the border a way ends, in metres: more than the 4 m at which a region hands somebody off.
+/// How far behind the border a way ends, in metres: more than the 4 m at which a region hands a bot off.
 const BEHIND_M: f32 = 5.5;
 /// Two players this close can trade, even after both have taken a few more steps.
 const NEAR_M: f32 = 6.0;

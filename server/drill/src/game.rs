@@ -29,8 +29,8 @@ pub(super) async fn play(
 ) {
     let mut quiet_turns = QUIET_TURNS_MAX;
     loop {
-        match session.view().filter(|_| !rests.get()) {
-            Some(view) => {
+        match session.view() {
+            Some(view) if !rests.get() => {
                 observe(&mut turn, view);
                 turn.events = std::mem::take(&mut session.events);
                 (turn.name, turn.entity) = (session.character.clone(), session.entity);
@@ -39,7 +39,7 @@ pub(super) async fn play(
                 session.heading = turn.heading;
                 session.jumps |= std::mem::take(&mut turn.jumps);
             }
-            None => session.heading = [0.0; 2],
+            _ => session.heading = [0.0; 2],
         }
         quiet_turns = if turn.actions.is_empty() { quiet_turns + 1 } else { 0 };
         if quiet_turns > QUIET_TURNS_MAX {

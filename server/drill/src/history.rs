@@ -10,6 +10,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context, ensure};
+use marchland_types::text;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::Instant;
@@ -181,10 +182,10 @@ impl History {
 
     /// Reads a history's file.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let read = || anyhow::Ok(String::from_utf8(marchland_types::text::read_at_most(path, super::FILE_MAX_MIB)?)?);
+        let read = || anyhow::Ok(text::decode(&text::read_at_most(path, super::FILE_MAX_MIB)?)?.into_owned());
         let text = read().with_context(|| format!("cannot read {}", path.display()))?;
         let mut history = Self::default();
-        for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
+        for (number, line) in (1..).zip(text.lines()) {
             if !line.trim().is_empty() {
                 history.add(serde_json::from_str(line).with_context(|| format!("{}, line {number}", path.display()))?);
             }

@@ -273,7 +273,9 @@ impl Session {
                 self.reply = Some(reply);
             }
         }
-        broken.into_iter().for_each(|(kind, what)| self.alarm(kind, what));
+        for (kind, what) in broken {
+            self.alarm(kind, what);
+        }
         self.events.drain(..self.events.len().saturating_sub(EVENTS_MAX));
         Ok(())
     }

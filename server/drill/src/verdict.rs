@@ -154,12 +154,15 @@ impl Verdict {
                 injections.recovery_ms_max = injections.recovery_ms_max.max(recovery_ms.unwrap_or(0));
             }
             let name = format!("\"{}\" at {} s", fault.what, fault.start_ns / NS_PER_MS / 1000);
-            if let Some((workload, client, wait_ms)) = slowest.filter(|_| recovery_ms.is_none_or(|ms| ms > limit_ms)) {
+            if let Some((workload, client, wait_ms)) = slowest
+                && recovery_ms.is_none_or(|ms| ms > limit_ms)
+            {
                 let when = wait_ms.map_or("never".into(), |ms| format!("only {ms} ms"));
                 let what = format!("{client} was served {when} after the healing of {name}");
                 anomalies.push(Anomaly::new(workload, Kind::Unavailable, what));
             }
-            if let Some((workload, client, gap_ms)) = fault.is_tolerated.then(|| answers.longest_gap(fault)).flatten()
+            if fault.is_tolerated
+                && let Some((workload, client, gap_ms)) = answers.longest_gap(fault)
                 && gap_ms > limit_ms
             {
                 let what = format!("{client} was not served for {gap_ms} ms during {name}, which left a majority");

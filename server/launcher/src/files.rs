@@ -10,17 +10,13 @@ use ring::digest;
 
 use crate::manifest::Entry;
 
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// Copies bytes, and returns their number and their SHA-256 in hex.
 pub fn copy_hashed(mut from: impl Read, to: &mut impl Write) -> io::Result<(u64, String)> {
     let (mut hash, mut size, mut buffer) = (digest::Context::new(&digest::SHA256), 0, vec![0; 64 * 1024]);
     loop {
         let read = from.read(&mut buffer)?;
         if read == 0 {
-            return Ok((size, hex(hash.finish().as_ref())));
+            return Ok((size, hex::encode(hash.finish())));
         }
         hash.update(&buffer[..read]);
         to.write_all(&buffer[..read])?;

@@ -79,7 +79,7 @@ fn device(args: &LauncherArgs) -> anyhow::Result<String> {
     let path = args.dir.join("device");
     if !path.exists() {
         let secret = ring::rand::generate::<[u8; 16]>(&SystemRandom::new()).ok().context("no random numbers")?;
-        files::replace_private(&path, files::hex(&secret.expose()).as_bytes())?;
+        files::replace_private(&path, hex::encode(secret.expose()).as_bytes())?;
     }
     Ok(text::read(&path)?.trim().to_owned())
 }

@@ -62,7 +62,9 @@ pub fn update(agent: &Agent, url: &str, dir: &Path, key: Option<&PublicKey>) -> 
 
     let address = url.split('?').next().unwrap_or(url);
     let newer = Version::installed(dir, address, key).filter(|it| it.manifest.serial > offered.manifest.serial);
-    let newer = newer.inspect(|_| println!("the server offers an older version, which is ignored"));
+    if newer.is_some() {
+        println!("the server offers an older version, which is ignored");
+    }
     let Version { id, text, manifest } = newer.unwrap_or(offered);
     let versions = os::canonicalize(dir.join("versions"))?;
     let (folder, others) = (versions.join(&id), other_versions(&versions, &id)?);

@@ -15,7 +15,8 @@ use crate::edge::proxy::{NamedBy, Proxies};
 use crate::edge::upgrade::upgrade;
 use crate::player_stream::PlayerStream;
 
-const REQUEST: &str = "GET / HTTP/1.1\r\nHost: x\r\nConnection: keep-alive\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
+const REQUEST: &str = "GET / HTTP/1.1\r\nHost: x\r\nConnection: keep-alive\r\nConnection: Upgrade\r\n\
+                       Upgrade: websocket\r\n\
                        Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\
                        Sec-WebSocket-Protocol: marchland.v1\r\n\r\n";
 

@@ -11,7 +11,8 @@ const JWKS: &str =
     r#"{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"1","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}"#;
 const OTHER_KEYS: &str =
     r#"{"keys":[{"kty":"RSA","use":"sig","e":"AQAB","n":"ofgW"},{"kty":"EC","crv":"P-256","x":"","y":""}]}"#;
-const PEM: &str = "-----BEGIN PUBLIC KEY-----\nMCowBQYDK2VwAyEA11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo=\n-----END PUBLIC KEY-----\n";
+const PEM: &str = "-----BEGIN PUBLIC KEY-----\nMCowBQYDK2VwAyEA11qYAYKxCrfVS/7TyWQHOg7hcvPapiMlrwIaaPcHURo=\n\
+                   -----END PUBLIC KEY-----\n";
 /// Header, claims and signature, a line each.
 const PARTS: &str = r#"{"alg":"EdDSA","kid":"1"}
 {"iss":"site","sub":"ada","aud":["game"],"exp":2.5,"nbf":0,"iat":1}

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use marchland_maps::TiledMap;
 
-const TILES: &str = r#"<tileset><tile id="0"/><tile id="1" type="rock"><properties><property name="solid" type="bool" value="true"/>
+const TILES: &str = r#"<tileset><tile id="0"/><tile id="1" type="rock">
+<properties><property name="solid" type="bool" value="true"/>
 </properties></tile></tileset>"#;
 const NAMED_TILES: &str = r#"<tileset firstgid="1" source="t.tsx"/>"#;
 const OWN_TILES: &str = r#"<tileset firstgid="1" tilecount="2"><image/></tileset>"#;
@@ -19,7 +20,8 @@ const DATA: [&str; 6] = [
     r#"<data encoding="base64" compression="zstd">KLUv/SAIQQAAAQAAAAIAAAA=</data>"#,
 ];
 const CHUNKS: &str = r#"<data encoding="csv"><chunk x="-2" y="0" width="2" height="1">1,2</chunk></data>"#;
-const OBJECTS: &str = r#"<group offsetx="1"><objectgroup name="a"><object x="1" y="2" width="2" height="2" rotation="9"/></objectgroup></group>"#;
+const OBJECTS: &str = r#"<group offsetx="1"><objectgroup name="a">
+<object x="1" y="2" width="2" height="2" rotation="9"/></objectgroup></group>"#;
 const JSON: &str = r#"{"width":2,"height":1,"tilewidth":8,"tileheight":8,
 "tilesets":[{"firstgid":1,"source":"t.tsx"}],
 "layers":[{"width":2,"height":1,"data":[1,1]},{"type":"objectgroup","name":"walls","objects":[{"width":3,"height":2,
@@ -27,8 +29,10 @@ const JSON: &str = r#"{"width":2,"height":1,"tilewidth":8,"tileheight":8,
 
 fn map(infinite: u8, before: &str, data: &str) -> String {
     format!(
-        r#"<map orientation="orthogonal" width="2" height="1" tilewidth="8" tileheight="8" infinite="{infinite}">{before}
-<properties><property name="tile_m" value="2"/></properties><layer width="2" height="1" offsetx="0">{data}</layer></map>"#
+        r#"<map orientation="orthogonal" width="2" height="1" tilewidth="8"
+tileheight="8" infinite="{infinite}">{before}
+<properties><property name="tile_m" value="2"/></properties>
+<layer width="2" height="1" offsetx="0">{data}</layer></map>"#
     )
 }
 
@@ -44,7 +48,7 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
 }
 
 pub(crate) fn run(data: &[u8]) {
-    // An error is told to whoever started the server: it must have words.
+    // The operator who starts the server reads the error, so it must not be empty.
     assert_ne!(load(data), Err(String::new()));
 }
 

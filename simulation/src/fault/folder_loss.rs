@@ -1,4 +1,4 @@
-//! A node loses everything that it kept: the disk is replaced by an empty one. Later it boots again, as somebody else.
+//! A node loses all of its data: its disk is replaced by an empty one. Later it boots as a new incarnation.
 //!
 //! Once in a run: what is acknowledged survives the loss of a minority, and the next one could be half of the rest
 //! before this one has its place again. So it is planned by those scenarios that are about it, and by no sweep of all

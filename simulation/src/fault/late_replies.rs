@@ -57,7 +57,9 @@ impl FaultKind for LateReplies {
         let target = target.clone();
         Begun::effect(move |world| {
             trace_line!("{target} is back on the network");
-            ends.into_iter().for_each(|end| end(world));
+            for end in ends {
+                end(world);
+            }
         })
     }
 }

@@ -1,5 +1,5 @@
 //! The whole site reboots, and no node has its disk: it is mounted later, on one node after the other. Until then an
-//! empty folder is where the data should be, and whoever founded a world on it would lose the one that there is.
+//! empty folder is where the data should be, and a node that bootstrapped a world on it would lose the existing one.
 
 use std::time::Duration;
 

@@ -99,7 +99,7 @@ impl Begun {
     }
 }
 
-/// Which machines a fault can befall, for whoever draws a target.
+/// Which machines a fault can hit, for drawing a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Befalls {
     /// A node that hosts replicas.

@@ -1,5 +1,5 @@
-//! Sessions' epochs only grow, and so do the numbers of connections within one: whoever comes back is newer than who it
-//! replaces.
+//! Session epochs only grow, and so do attach numbers within a session: a returning client is newer than the one that
+//! it replaces.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,8 @@ impl EpochsForward {
         }
     }
 
-    /// A region may know a session that nobody was told of, and none that is older than one that somebody was.
+    /// A region may have a session that no client was told of, but none that is older than one that a client was told
+    /// of.
     fn ends(&self, state: &FinalState) -> Result<(), String> {
         let old =
             state.sessions.iter().find(|held| self.newest.get(&held.person()).is_some_and(|newest| newest > held));

@@ -1,5 +1,5 @@
-//! A name stands for one character, whoever asks and how often, and no two names for the same one. (Nothing deletes
-//! characters yet.)
+//! Every lookup of a name gives the same character, and no two names give the same one. (Nothing deletes characters
+//! yet.)
 
 use std::collections::BTreeMap;
 

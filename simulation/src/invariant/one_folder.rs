@@ -1,4 +1,4 @@
-//! An incarnation of a node belongs to one data folder, whoever says so: the realm, a directory, or the folder itself.
+//! An incarnation of a node belongs to one data folder, according to the realm, the directories and the folders alike.
 
 use std::collections::BTreeMap;
 

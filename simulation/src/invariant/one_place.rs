@@ -1,4 +1,4 @@
-//! A character is in one place, a person has one session, and whatever somebody holds is held by nobody else.
+//! A character is in one place, a player has one session, and an item has one holder.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -26,7 +26,8 @@ impl Invariant for OwnWrites {
                 // Each region counts its own ticks.
                 if (before_region == *region && before_tick > *tick) || before > *applied {
                     return Err(format!(
-                        "{client} had seen tick {before_tick} with {before} applied, and is shown tick {tick} with {applied}"
+                        "{client} had seen tick {before_tick} with {before} applied, \
+                         and is shown tick {tick} with {applied}"
                     ));
                 }
                 Ok(())

@@ -1,5 +1,5 @@
-//! A read after a barrier sees everything that was acknowledged to anyone before it began, whoever thinks that it leads
-//! (linearizability of reads).
+//! Reads are linearizable: a read after a barrier sees every write that was acknowledged before it began, even on a
+//! replica that wrongly believes that it leads.
 
 use super::Invariant;
 use crate::fact::Fact;

@@ -1,10 +1,9 @@
-//! A node says that it is ready if and only if its players are served. Whoever balances players over nodes goes by
-//! that.
+//! A node reports ready if and only if its players are served. Load balancers rely on that.
 //!
 //! ```text
-//! ready, and one of its players is shown nothing, or nobody is let in      more players are sent to where they are not served
-//! not ready, and all of its players are served all the time                they are taken away for nothing
-//! not ready, long after the last fault                                     it does not recover by itself
+//! ready, but a player gets no frames or no sign-in succeeds      more players are sent to a node that fails them
+//! not ready, although all of its players are served              they are moved away needlessly
+//! not ready, long after the last fault                           it does not recover by itself
 //! ```
 //!
 //! Neither the node nor its players know of a change at once: nothing is held against anybody that is not so for

@@ -9,7 +9,7 @@ use crate::fact::{ClientId, Fact};
 use crate::interpose;
 
 /// An election (0.8 s), the boot of whatever was down, the longest pause between two attempts of client, edge and raft
-/// to reach somebody who was gone, and a snapshot if need be.
+/// to reach a node that was down, and a snapshot if need be.
 const AGAIN_WITHIN: Duration = Duration::from_millis(4_500);
 
 #[derive(Default)]

@@ -38,7 +38,10 @@ impl Player {
         if self.wants_to_play(now) && now >= self.waits_since + UNSERVED_MAX {
             return Some(format!("was shown nothing for {:?}", now - self.waits_since));
         }
-        let (command, sent_at) = self.calls.first_key_value().filter(|_| self.failed_at.is_none())?;
+        if self.failed_at.is_some() {
+            return None;
+        }
+        let (command, sent_at) = self.calls.first_key_value()?;
         (now >= *sent_at + UNSERVED_MAX).then(|| format!("has had no reply to {command} for {:?}", now - *sent_at))
     }
 }
@@ -62,7 +65,7 @@ impl WellIsTrue {
     }
 
     fn judged(&mut self, well: bool, now: Duration) -> Result<(), String> {
-        let previous = self.well_since.filter(|_| now <= self.judged_at + JUDGED_WITHIN);
+        let previous = if now <= self.judged_at + JUDGED_WITHIN { self.well_since } else { None };
         self.well_since = well.then(|| previous.unwrap_or(now));
         self.judged_at = now;
         let Some(well_for) = self.well_since.map(|since| now - since).filter(|time| *time >= UNSERVED_MAX) else {

@@ -97,7 +97,7 @@ fn rules(app: &mut App) {
     app.on_landed(|ctx, who, _| ctx.get_mut::<Diary>(who).map(|diary| diary.ticks_aloft = 0).or(Ok(())));
     app.on_area_entered("hut", |ctx, who, _| expect(ctx, who, false, "it has passed a wall"));
     app.on_left(|ctx, who| {
-        let at = ctx.position_3d(who).ok().filter(|_| ctx.map_name() == "world");
+        let at = if ctx.map_name() == "world" { ctx.position_3d(who).ok() } else { None };
         ctx.get_mut::<Diary>(who).map(|diary| diary.left_world_at = at)
     });
     app.on_entered(|ctx, who| {

@@ -1,5 +1,5 @@
-//! A node loses its data folder and comes back as somebody else, while others stumble: it asks for an incarnation,
-//! which the realm issues and the directory records, and takes its place in every group again.
+//! A node loses its data folder and returns as a new incarnation, while others fail: it asks for an incarnation, which
+//! the realm issues and the directory records, and takes its place in every group again.
 
 use rand::RngExt;
 

@@ -117,7 +117,7 @@ fn mishap(stream: &mut Pcg64Mcg, at_ms: u64, is_quota: bool) -> Vec<Planned> {
                 MissingMounts { back_after_ms: (0..SHARDS).map(|_| stream.random_range(500..lasts_ms)).collect() };
             (Fault::MissingMounts(missing), lasts_ms + 1_000)
         }
-        // Whoever waits for a dark site sees nothing, and nothing happens there.
+        // A player who waits for a site without power sees nothing, and nothing happens there.
         DaysDown::NAME => (Fault::DaysDown(DaysDown { days: stream.random_range(1..=3) }), lasts_ms.min(20_000)),
         WrongClock::NAME => {
             (Fault::WrongClock(WrongClock { by_ms: [-3_600_000, 3_600_000][stream.random_range(0..2)] }), lasts_ms)

@@ -105,6 +105,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.behaviour()
     }
 
+    fn oldest_behaviour(&self) -> u32 {
+        self.game.oldest_behaviour()
+    }
+
     fn skipped(&self, ctx: &mut Context<'_, Self>, code: u32, body: &[u8]) {
         self.game.skipped(&mut ctx.lend(), code, body);
     }

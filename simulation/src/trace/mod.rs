@@ -117,10 +117,7 @@ pub fn end() -> (Fingerprint, io::Result<()>) {
     let Some(sink) = sink else {
         return (Fingerprint { hash: String::new(), lines: 0 }, Ok(()));
     };
-    let mut hash = String::with_capacity(32);
-    for byte in sink.hash.finalize().iter().take(16) {
-        let _ = write!(hash, "{byte:02x}");
-    }
+    let hash = hex::encode(&sink.hash.finalize()[..16]);
     let fingerprint = Fingerprint { hash, lines: sink.lines };
     let written = match (sink.failed, sink.out) {
         (Some(error), _) => Err(error),

@@ -58,7 +58,7 @@ impl TextTrace {
             writeln!(self.out, "#")?;
         }
         if let Mark::Fact(Fact::Joined { resumed: false, .. }) = entry.mark {
-            // Whoever left and came anew was not kept waiting.
+            // A player who left and signed in again was not kept waiting.
             let key = (entry.lane.clone(), FRAMES);
             if let Some(flood) = self.floods.remove(&key) {
                 self.summary(entry.at, &entry.lane, FRAMES, &flood)?;

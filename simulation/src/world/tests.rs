@@ -48,7 +48,7 @@ async fn echo(boot: Boot) -> anyhow::Result<()> {
     }
 }
 
-/// What somebody who sends a byte every ten milliseconds has heard, and what became of the connection.
+/// What a client that sends a byte every ten milliseconds has received, and what became of its connection.
 #[derive(Default)]
 struct Heard {
     bytes: RefCell<Vec<u8>>,

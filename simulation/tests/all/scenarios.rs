@@ -104,7 +104,7 @@ fn faults_of_every_kind_lose_nothing_either() {
 
 #[test]
 #[ignore = "slow"]
-fn a_lost_folder_comes_back_as_somebody_else() {
+fn a_lost_folder_returns_as_a_new_incarnation() {
     let report = sweep("lost-folder", "6");
     assert_eq!(count(&report, "fired", "folder-loss"), 6, "{report}");
     assert!(count(&report, "sometimes", "folders that were replaced") >= 6, "{report}");
@@ -122,7 +122,7 @@ fn what_lasts_for_minutes_heals_by_itself_and_nodes_say_truly_whether_they_serve
 
 #[test]
 #[ignore = "slow"]
-fn an_upgrade_comes_to_its_end_whoever_crashes() {
+fn an_upgrade_finishes_whichever_node_crashes() {
     let report = sweep("upgrade", "4");
     assert_eq!(count(&report, "sometimes", "upgrades"), 4, "{report}");
     assert!(count(&report, "sometimes", "met rules.activated") >= 8, "{report}");

@@ -124,7 +124,8 @@ fn step() -> impl Strategy<Value = Step> {
         1 => (slot.clone(), position()).prop_map(|(slot, at)| Step::Jump(slot, at)),
         1 => slot.clone().prop_map(Step::Look),
         1 => (slot, proptest::option::of(0..3u64)).prop_map(|(slot, who)| Step::Hide(slot, who)),
-        8 => (proptest::bool::weighted(0.8), any::<bool>()).prop_map(|(writable, backwards)| Step::Tick { writable, backwards }),
+        8 => (proptest::bool::weighted(0.8), any::<bool>())
+            .prop_map(|(writable, backwards)| Step::Tick { writable, backwards }),
         1 => (0..7usize).prop_map(Step::FailOver),
     ]
 }
@@ -147,12 +148,17 @@ proptest! {
                     if let Some(ent) = scene.owner.ent(slot) { ent.audience = who.map(|who| vec![who, 9]); }
                     scene.owner.change_look(slot);
                 }
-                Step::Tick { writable, backwards } => if scene.tick(writable, backwards).is_some() { scene.check_truth(); },
+                Step::Tick { writable, backwards } => {
+                    if scene.tick(writable, backwards).is_some() {
+                        scene.check_truth();
+                    }
+                }
                 Step::FailOver(by) => {
                     let me = scene.owner.slots[scene.me as usize].as_ref().unwrap().entity;
                     let own = scene.views.open(group());
                     scene.owner.fail_over(&mut scene.views[own], by);
-                    scene.me = scene.owner.slots.iter().position(|s| s.as_ref().is_some_and(|e| e.entity == me)).unwrap() as u32;
+                    let slot = scene.owner.slots.iter().position(|s| s.as_ref().is_some_and(|e| e.entity == me));
+                    scene.me = slot.unwrap() as u32;
                 }
                 Step::Spawn(_) | Step::Despawn(_) | Step::Hide(..) => {}
             }
@@ -162,7 +168,9 @@ proptest! {
         scene.check_truth();
         let truth = scene.owner.by_entity();
         let me = scene.owner.slots[scene.me as usize].clone().unwrap();
-        let distance = |at: [i32; 3]| (((at[0] - me.at[0]) as f64).powi(2) + ((at[2] - me.at[2]) as f64).powi(2)).sqrt() / 64.0;
+        let distance = |at: [i32; 3]| {
+            (((at[0] - me.at[0]) as f64).powi(2) + ((at[2] - me.at[2]) as f64).powi(2)).sqrt() / 64.0
+        };
         let may = |e: &crate::test_owner::Ent| e.audience.as_ref().is_none_or(|list| list.contains(&1));
         let shown: Vec<_> = scene.client.others.values().map(|s| s.entity).collect();
         for entity in &shown {
@@ -171,8 +179,13 @@ proptest! {
         }
         let farthest = shown.iter().map(|e| distance(truth[e].at)).fold(0.0, f64::max);
         for ent in truth.values().filter(|e| may(e) && e.entity != me.entity && !shown.contains(&e.entity)) {
-            let reason = distance(ent.at) > 49.99 || (shown.len() == CONFIG.visible_max && distance(ent.at) >= farthest - 2.01);
-            prop_assert!(reason, "{} at {} m is not shown, {} are, the farthest at {} m", ent.entity, distance(ent.at), shown.len(), farthest);
+            let reason = distance(ent.at) > 49.99
+                || (shown.len() == CONFIG.visible_max && distance(ent.at) >= farthest - 2.01);
+            prop_assert!(
+                reason,
+                "{} at {} m is not shown, {} are, the farthest at {} m",
+                ent.entity, distance(ent.at), shown.len(), farthest
+            );
         }
     }
 }

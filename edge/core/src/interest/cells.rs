@@ -160,7 +160,9 @@ fn serial(view: &RegionView) -> u64 {
 impl Part {
     fn release(self, views: &mut Views) {
         let view = &mut views[self.view];
-        self.cells.into_iter().for_each(|cell| view.release(cell));
+        for cell in self.cells {
+            view.release(cell);
+        }
         view.unfollow();
     }
 

@@ -154,8 +154,7 @@ impl Viewer {
         self.limbo = limbo;
     }
 
-    /// Whether somebody who is gone may be on the way to another region without a word, since their own has another
-    /// owner.
+    /// Whether a missing entity may be in an unreported handoff, because its region has a new owner.
     fn is_unsaid(&self, views: &Views, seen: Seen) -> bool {
         let part = &self.parts[usize::from(seen.part)];
         self.parts.len() > 1 && part.sent.is_some_and(|sent| views[part.view].dropped_after(sent))

@@ -31,7 +31,7 @@ const RESUME_PATIENCE: Duration = Duration::from_secs(2);
 /// After how long without being admitted one who signed in asks the directory where the character went.
 const ADMIT_PATIENCE: Duration = Duration::from_secs(1);
 
-/// All that a client is told whose `Resume` is refused. Which of its parts was wrong would help whoever guesses.
+/// The only reason given for a refused `Resume`. Naming the wrong part would help an attacker to guess.
 const NOT_KNOWN: &str = "no session matches these identifiers and this secret";
 
 /// Where a character is.
@@ -62,7 +62,7 @@ pub enum Whereabouts {
     Unknown,
 }
 
-/// Why the directory did not sign somebody in.
+/// Why the directory did not sign a player in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignInRefused {
     /// A stable code, as it came.
@@ -131,7 +131,7 @@ impl Joining {
         }
     }
 
-    /// When to come back, in milliseconds, for somebody whose turn has not come.
+    /// How long a queued client should wait before it tries again, in milliseconds.
     pub(super) fn wait_ms(&self) -> u32 {
         match self.stage {
             Stage::SigningIn => millis(self.wait),

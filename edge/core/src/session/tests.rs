@@ -302,7 +302,7 @@ fn who_waits_in_the_queue_is_told_and_who_cannot_wait_is_told_when_to_come_back(
 fn what_a_region_says_of_the_same_numbers_with_another_secret_is_not_for_this_client() {
     let tag = |secret: &[u8]| SecretTag::of_hash(&secret_hash(secret)).0;
     let (own, other) = (tag(&SECRET), tag(b"a stranger's"));
-    // Who resumes is not let in by an answer to somebody else.
+    // A reply to another client does not admit the one that resumes.
     let mut driven = Driven::fresh();
     driven.say(resume(4));
     let found = Whereabouts::At(Located { group: group(), region: RegionId(1), move_number: 0, is_only: true });
@@ -672,7 +672,9 @@ proptest! {
     /// No order of events panics; nothing follows the end; what goes to the region is in order, and starts after what
     /// it has.
     #[test]
-    fn whatever_happens_inputs_are_in_order_and_the_end_is_the_end(events in proptest::collection::vec(event(), 1..60)) {
+    fn whatever_happens_inputs_are_in_order_and_the_end_is_the_end(
+        events in proptest::collection::vec(event(), 1..60),
+    ) {
         let mut driven = Driven::fresh();
         let mut over = false;
         let mut highest = 0;

@@ -63,11 +63,11 @@ impl Entropy for CountedEntropy {
     }
 }
 
-/// How far somebody goes beyond the border before they are handed over, in metres.
+/// How far an entity goes beyond the border before its handoff, in metres.
 const HYSTERESIS_M: f32 = 4.0;
 /// Ticks of the receiver until it has what was handed over.
 const CHANNEL_TICKS: u64 = 3;
-/// Ticks for which a region remembers where somebody went.
+/// Ticks for which a region remembers where a character went.
 const STUB_TICKS: u64 = 60;
 
 pub fn group() -> GroupId {
@@ -138,7 +138,7 @@ struct Queue {
     detaches: Vec<marchland_proto::storage::DetachOrder>,
 }
 
-/// Somebody who goes to another region, with their session.
+/// A character on its way to another region, with its session.
 struct Handoff {
     ent: Ent,
     session: Option<(u64, Sess)>,
@@ -276,7 +276,8 @@ impl World {
                     };
                     for handoff in leaving {
                         let mut to = ticking.regions.iter().map(|to| to.lock().unwrap());
-                        let mut to = to.find(|to| to.is_ground(handoff.ent.at[0], 0.0)).expect("somebody's ground");
+                        let mut to =
+                            to.find(|to| to.is_ground(handoff.ent.at[0], 0.0)).expect("a region has this position");
                         let due = to.tick + CHANNEL_TICKS;
                         to.inbox.push(Handoff { due, ..handoff });
                     }
@@ -295,8 +296,7 @@ impl World {
         self.regions.iter().all(|region| !region.lock().unwrap().sessions.contains_key(&character))
     }
 
-    /// Whoever goes to another region stays on the way until this is taken back: a test that looks from frame to frame
-    /// may look late.
+    /// Holds all handoffs in flight until it is turned off, because a test that checks each frame may check late.
     pub fn keep_on_the_way(&self, keep: bool) {
         self.regions.iter().for_each(|region| region.lock().unwrap().keeps_out = keep);
     }
@@ -602,7 +602,10 @@ impl Inner {
                 parts.entry(*cell).or_default();
             }
             let mut own = Vec::new();
-            for character in edge.watched.iter().filter(|_| !*is_deserted) {
+            for character in &edge.watched {
+                if *is_deserted {
+                    break;
+                }
                 let Some(session) = sessions.get(character) else { continue };
                 let at = ents[session.slot].as_ref().unwrap().at;
                 OwnState {
@@ -617,7 +620,7 @@ impl Inner {
             }
             let mine = |character: &u64| edge.watched.contains(character);
             let fresh = std::mem::take(&mut edge.fresh);
-            // Whoever has just come knows nothing yet.
+            // An edge that has just subscribed knows nothing yet.
             let mut owed = std::mem::take(&mut edge.fresh_sessions);
             owed.extend(attached.iter().map(|answer| answer.character));
             let session_of = |character: &u64| {
@@ -697,7 +700,7 @@ impl Node {
                 edge.fresh.clear();
                 edge.watched.clear();
                 edge.fresh_sessions.clear();
-                // An owner says that it is one to whoever comes, before it has looked at what they want.
+                // An owner announces itself to a new edge before it reads the edge's requests.
                 let (group, tick, index) = (region.group, inner.tick, inner.index);
                 let announcement = RegionBatch { group, region: inner.region, tick, index, ..RegionBatch::default() };
                 let _ = up.try_send(Ok(NodeToEdge { regions: vec![announcement] }));

@@ -25,7 +25,7 @@ impl Snapshot {
         self.all.iter().copied()
     }
 
-    /// Where somebody stood.
+    /// Where an entity stood.
     pub(super) fn position(&self, entity: u64) -> Option<[i32; 2]> {
         self.index.get(&entity).map(|&i| self.all[i].1)
     }

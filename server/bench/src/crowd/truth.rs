@@ -57,11 +57,11 @@ pub enum Wrong {
     Unknown,
     /// Its player is not in that state, but on the way to another region: there is nothing to compare it with.
     Away,
-    /// Somebody who must be shown is not.
+    /// An entity that must be shown is not.
     Missing,
-    /// Somebody is shown who must not be, or does not exist.
+    /// An entity is shown that must not be, or does not exist.
     Extra,
-    /// Somebody is shown in the wrong place.
+    /// An entity is shown in the wrong place.
     Place,
 }
 
@@ -114,7 +114,7 @@ impl World {
         for (i, region) in around.iter().enumerate() {
             for (entity, at) in region.now.all().filter(|(entity, _)| *entity != shown.own) {
                 let d = distance(at);
-                // Two regions that tick at different moments may both have somebody who went from one to the other.
+                // Two regions that tick at different moments may both have an entity that went from one to the other.
                 if d <= radius && !around[..i].iter().any(|earlier| earlier.now.position(entity).is_some()) {
                     distances.push(d);
                 }
@@ -235,8 +235,7 @@ mod tests {
         }
     }
 
-    /// Somebody in region 1 who looks on, and one who goes from region 1 to region 2 with tick 2, and arrives with tick
-    /// 4.
+    /// An observer in region 1, and a player who leaves region 1 at tick 2 and arrives in region 2 at tick 4.
     fn two_regions() -> World {
         let mut world = World::default();
         let here = CellPart { full: true, entities: vec![record(1, 0.0), record(2, 10.0)], ..CellPart::default() };

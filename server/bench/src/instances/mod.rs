@@ -186,7 +186,11 @@ async fn visit(args: &InstancesArgs, servers: &mut LocalCluster) -> anyhow::Resu
     let verdict = meanwhile(&mut parties, async { Ok(verify(admin, SETTLED_WITHIN).await?) }).await?;
     ensure!(verdict.sound() && verdict.items == 2 * (count * PARTY) as u64, "the world is not sound: {verdict:?}");
     Ok(json!({
-        "entry_ms": { "without_standby": Times::of(&cold), "from_standby": Times::of(&warm), "during_kills": Times::of(&killed) },
+        "entry_ms": {
+            "without_standby": Times::of(&cold),
+            "from_standby": Times::of(&warm),
+            "during_kills": Times::of(&killed),
+        },
         "instances": visited, "regions": left["regions"], "kills": kills, "resumed_sessions": resumes,
         "items": verdict.items, "sound": verdict.sound(),
         "after_first_round": usages[0], "after_second_round": usages[1],

@@ -165,8 +165,10 @@ async fn game(args: &SizingArgs, dir: &Site, talk: bool) -> anyhow::Result<Measu
     let sparse = measure(Shape { players: fitted.regions, ..fitted }).await?;
     let full = measure(fitted).await?;
     let mut runs = Vec::new();
-    for &nodes in args.scale.nodes.iter().filter(|_| !args.no_check) {
-        runs.push(measure(Shape { nodes, regions, players }).await?);
+    if !args.no_check {
+        for &nodes in &args.scale.nodes {
+            runs.push(measure(Shape { nodes, regions, players }).await?);
+        }
     }
     announce("nodes, sign-ins and crossings");
     let totals = [idle_nodes(dir).await?, sparse.all, full.all];

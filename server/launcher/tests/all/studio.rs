@@ -103,7 +103,10 @@ fn respond(mut stream: TcpStream, site: &Path, mut server: Server) -> io::Result
         server = Server::Plain;
     }
     let range = head.iter().find_map(|line| line.strip_prefix("range: bytes=")?.trim_end_matches('-').parse().ok());
-    let (status, from) = range.filter(|_| server != Server::IgnoresRanges).map_or((200, 0), |from| (206, from));
+    let (status, from) = match range {
+        Some(from) if server != Server::IgnoresRanges => (206, from),
+        _ => (200, 0),
+    };
     let body = fs::read(site.join(path))?;
     let to = match server {
         Server::Plain | Server::IgnoresRanges | Server::RefusesOnce(_) => body.len(),

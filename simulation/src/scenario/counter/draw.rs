@@ -75,8 +75,7 @@ fn anything(stream: &mut Pcg64Mcg, at_ms: u64) -> Planned {
     Planned { when, target, fault, lasts_ms: one_of(stream, &LASTS_MS) }
 }
 
-/// The leader goes, and just after a vote for the next one another fault strikes whoever gave it, and some of the
-/// others.
+/// The leader fails. Just after a vote for the next one, another fault hits the voter and some of the others.
 fn in_an_election(stream: &mut Pcg64Mcg, at_ms: u64) -> [Planned; 2] {
     let leader_goes = Planned {
         when: When::AtMs(at_ms),

@@ -1,4 +1,4 @@
-//! Raft and its log alone: three nodes, one group that counts, and whoever leads writes to it.
+//! Raft and its log alone: three nodes, and one group with a counter, to which the leader writes.
 //!
 //! Small and fast, so it gets many seeds: power losses of leaders at any moment and at the crash points of the log,
 //! kills and isolations, on slow and fast disks, with checkpoints so frequent that replicas are often restored from a

@@ -113,7 +113,7 @@ pub(super) async fn run(
     let peers: Vec<ReplicaId> = (1..=NODES).map(replica).collect();
     let group = loop {
         match raft.rebuild_group(GROUP, counter.clone(), &peers).await {
-            // Whoever has the state is down, or was not told of it yet.
+            // The node that has the state is down, or has not received it yet.
             Err(OpenError::NoSnapshot { .. }) => tokio::time::sleep(ASK_AGAIN_AFTER).await,
             opened => break opened?,
         }

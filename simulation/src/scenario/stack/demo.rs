@@ -82,9 +82,15 @@ impl Player for Forager {
     }
 
     fn told(&mut self, code: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String> {
-        let Some(code) = code.filter(|_| reply.code == Code::Ok as u32) else { return Ok(Vec::new()) };
+        let Some(code) = code else { return Ok(Vec::new()) };
+        if reply.code != Code::Ok as u32 {
+            return Ok(Vec::new());
+        }
         let item = self.0.succeeded(code, &reply.body).map_err(|error| error.to_string())?;
-        Ok(Vec::from_iter(item.filter(|_| code == action::GATHER).map(ItemId)))
+        match item {
+            Some(item) if code == action::GATHER => Ok(vec![ItemId(item)]),
+            _ => Ok(Vec::new()),
+        }
     }
 }
 

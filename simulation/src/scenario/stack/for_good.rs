@@ -1,12 +1,12 @@
 //! A node goes for good while nobody is in the world and everything rests.
 //!
 //! ```text
-//! quiet ─▶ everyone leaves ─▶ regions fall asleep, groups rest ─▶ a node goes ─▶ everyone comes back, and is served without it
+//! quiet ─▶ everyone leaves ─▶ regions fall asleep, groups rest ─▶ a node goes
+//!       ─▶ everyone comes back, and is served without it
 //! ```
 //!
-//! Whoever comes back wants something of groups that nobody has heard of for a while, and a third of which were led by
-//! that node. A node that returns would put right whatever the others missed, so this one returns only when everything
-//! else has been looked at.
+//! Returning players need groups that have been quiescent for a while, a third of which that node led. A returning node
+//! would repair whatever the others missed, so this one returns only after all other checks.
 
 use std::rc::Rc;
 
@@ -28,7 +28,7 @@ const OUT_WITHIN_MS: u64 = 10_000;
 /// After that, regions fall asleep three seconds later, groups rest five seconds after their log has last grown, and
 /// the last ones of these are told of the first.
 const FALLS_ASLEEP_MS: u64 = 12_000;
-/// From the node's end until somebody wants something: its pulse has been missed.
+/// The time from the node's failure to the first request, in which its pulse is missed.
 const GONE_MS: u64 = 2_000;
 
 /// From the boot of a node until its replicas have what the others have.
@@ -62,8 +62,8 @@ pub(super) fn lose(world: &mut World, number: u32, notes: &[Rc<Notes>]) -> Resul
     Ok(name)
 }
 
-/// Every replica is looked at in the end, those of whoever was gone as well: they must have caught up before the cut,
-/// for a snapshot of after it would lead past it.
+/// The final check covers every replica, including those of the failed node. They must catch up before the cut, because
+/// a later snapshot would skip it.
 pub(super) fn bring_back(world: &mut World, name: &MachineName) -> Result<(), Violation> {
     world.start(name);
     pass(world, CATCHES_UP_MS)

@@ -28,7 +28,10 @@ const ASK_EVERY: Duration = Duration::from_millis(100);
 pub(super) async fn police(boot: Boot, stage: Rc<Stage>, players: u64, mut random: Pcg64Mcg) -> anyhow::Result<()> {
     let cluster = super::operator::connect(&boot)?;
     stage.is_policing.set(true);
-    for number in (0..u32::MAX).take_while(|_| !stage.is_quiet.get()) {
+    for number in 0..u32::MAX {
+        if stage.is_quiet.get() {
+            break;
+        }
         sleep(Duration::from_millis(random.random_range(1..PAUSE_MAX_MS))).await;
         let who = name_of(random.random_range(1..=players));
         let letter = json!({ "text": "Sorry", "goods": "5 coin + 1 hat" });

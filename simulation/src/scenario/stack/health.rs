@@ -23,7 +23,7 @@ pub(super) async fn tell_health<C: Clock>(node: NodeId, admin: Arc<NodeAdmin<C>>
     let mut was_ready = false;
     loop {
         sleep(ASK_EVERY).await;
-        // Whoever asks needs a connection, as players do.
+        // A health check needs a connection, as players do.
         if sockets.are_short() {
             continue;
         }

@@ -319,7 +319,10 @@ async fn watch(number: u32, edition: Edition, node: &Node<SimSeams>, stage: &Sta
     }
     let mut is_checked = false;
     let (mut progress, mut hosting) = (Vec::new(), placing::Hosting::default());
-    for look in (0_u32..).take_while(|_| installed_edition() == edition) {
+    for look in 0_u32.. {
+        if installed_edition() != edition {
+            break;
+        }
         tokio::time::sleep(LOOK_EVERY).await;
         if look.is_multiple_of(LOOKS_AT_FOLDERS) {
             leaders::tell_missing();
@@ -436,7 +439,8 @@ struct Known {
 /// Takes the last cut, if the region is owned here, and tells what was held at it, once it is there.
 async fn last_cut(number: u32, group: GroupId, node: &Node<SimSeams>, stage: &Stage) -> bool {
     let admin = node.admin();
-    // Whoever does not own it refuses, and whoever has taken it already, by a message that carried it, says so.
+    // A replica that is not the owner refuses. One that has already taken the cut, from a message that carried it,
+    // reports that.
     let taken = admin.take_cut(group, LAST_CUT).await;
     if taken.code == Code::Ok as u32 && taken.index != 0 {
         tell(&Fact::CutTaken { group, cut: LAST_CUT, at: LogIndex(taken.index) });

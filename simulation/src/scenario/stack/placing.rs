@@ -108,7 +108,9 @@ async fn change_nodes(operator: &mut Operator, random: &mut Pcg64Mcg) {
     let (add, remove) = (any(&[Membership::Outside, Membership::Drained]), any(&[Membership::Active]));
     let (add, remove) = [(add, 0), (add, 0), (0, remove), (add, remove)][random.random_range(0..4)];
     let change = Change::Nodes(NodeChange { add, remove, forget: random.random(), ignore_zones: false });
-    if let Some(id) = operator.order(change).await.filter(|_| random.random_bool(0.15)) {
+    if let Some(id) = operator.order(change).await
+        && random.random_bool(0.15)
+    {
         sleep(Duration::from_millis(random.random_range(0..3_000))).await;
         operator.order(Change::Cancel(id)).await;
     }

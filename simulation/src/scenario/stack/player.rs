@@ -38,7 +38,7 @@ const INPUT_EVERY_MS: u32 = 100;
 const TOKEN_VALID_MS: u64 = 365 * 24 * 3_600_000;
 /// A session without a client lingers for longer than this.
 const SESSION_LASTS: Duration = Duration::from_millis(LINGER_MS - 3_000);
-/// An edge tries to sign somebody in for less than this, and the network delivers nothing that is older.
+/// An edge tries a sign-in for less than this, and the network delivers nothing that is older.
 const SIGN_IN_IN_DOUBT: Duration = Duration::from_secs(15);
 /// How often a player who is away checks whether it is wanted back.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
@@ -187,7 +187,10 @@ pub(super) async fn play<S: Studio>(
             }
             End::Lost(error) => {
                 ended(&error);
-                if let Some(code) = error.code().filter(|_| had_session && !retry.has_session()) {
+                if let Some(code) = error.code()
+                    && had_session
+                    && !retry.has_session()
+                {
                     player.session_lost(code);
                 }
                 if player.random.borrow_mut().random_bool(SKIPS_AN_EDGE) {

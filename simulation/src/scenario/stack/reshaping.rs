@@ -61,7 +61,9 @@ pub(super) async fn reshape(boot: Boot, stage: Rc<Stage>, mut random: Pcg64Mcg, 
             oracle::report(Violation::new("map-covers", format!("{world:?}")));
         }
         let begun = operator.order(any_change(&world, REGIONS_MAX, |below| random.random_range(0..below))).await;
-        if let Some(id) = begun.filter(|_| random.random_bool(0.1)) {
+        if let Some(id) = begun
+            && random.random_bool(0.1)
+        {
             operator.order(Change::Cancel(id)).await;
         }
         sleep(Duration::from_millis(random.random_range(0..1_200))).await;

@@ -1,4 +1,4 @@
-//! A stranger: knows character, epoch and attach number of whoever plays, which count up from 1, and guesses at the
+//! An attacker who knows the players' character ids, epochs and attach numbers, which count up from 1, and guesses the
 //! secret.
 //!
 //! One that is let in is a violation; so is whatever a player loses by it, which the player tells.

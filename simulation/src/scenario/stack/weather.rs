@@ -14,7 +14,7 @@ use crate::seed::Seed;
 pub(crate) struct Weather {
     /// Most time that a packet takes.
     pub(crate) latency_max_ms: u64,
-    /// Entries that a group's log keeps behind its checkpoint: with few of them, whoever was away is given a snapshot.
+    /// Entries that a group's log keeps behind its checkpoint. With few of them, a node that was down needs a snapshot.
     pub(crate) kept_entries: u64,
     /// Size of the log's segments.
     pub(crate) segment_bytes: u64,
@@ -55,7 +55,8 @@ impl fmt::Display for Weather {
         let Self { latency_max_ms, kept_entries, segment_bytes, persist_age_ms, erase_within_ms } = self;
         write!(
             f,
-            "packets take 1 to {latency_max_ms} ms; logs keep {kept_entries} entries in segments of {segment_bytes} bytes; "
+            "packets take 1 to {latency_max_ms} ms; \
+             logs keep {kept_entries} entries in segments of {segment_bytes} bytes; "
         )?;
         write!(f, "groups are persisted every {persist_age_ms} ms")?;
         if let Some(within_ms) = erase_within_ms {

@@ -1,7 +1,7 @@
 //! Every crash point of the code, with the roles in which a machine can meet it once players are in the world.
 //!
-//! Whoever leads a group of its own meets a point as `owner`, another node as `follower`. A point that only one of them
-//! passes is said so here, and a test compares the names with the code.
+//! A group's leader meets a point as `owner`, another node as `follower`. A point that only one of them passes is said
+//! so here, and a test compares the names with the code.
 
 use crate::point::Role;
 
@@ -32,14 +32,14 @@ pub(super) enum Met {
     Often,
     /// A few times in a run.
     Rarely,
-    /// Only when somebody was away for so long that a snapshot of the region must be sent.
+    /// Only when a node was down for so long that it needs a snapshot of the region.
     AfterAbsence,
     /// The same of the directory, which has an entry now and then.
     AfterLongAbsence,
 }
 
 impl Met {
-    /// Whether somebody must have been away.
+    /// Whether a node must have been down.
     pub(super) fn needs_absence(self) -> bool {
         matches!(self, Self::AfterAbsence | Self::AfterLongAbsence)
     }
@@ -118,8 +118,8 @@ pub(super) const POINTS: &[CrashPoint] = &[
     rarely("keyed.before_apply", NODES),
     rarely("keyed.applied", NODES),
     rarely("keyed.persisted", NODES),
-    // A snapshot for whoever was away for too long: of the region its owner sends it; the directory's leader may be
-    // anyone.
+    // A snapshot for a node that was down for too long. The owner sends the region's, and any node may lead the
+    // directory.
     after_absence("raft.snapshot_begun", NODES),
     after_absence("raft.chunk_sent", NODES),
     after_absence("raft.chunk_received", FOLLOWER),

@@ -27,8 +27,8 @@ pub fn write(path: &Path, recording: &Recording) -> io::Result<()> {
 pub(super) fn write_unfinished(path: &Path, recording: &Recording) -> io::Result<()> {
     let about = &recording.about;
     let text = format!(
-        "The run of scenario {} under seed {} has not ended, or its process was ended before it could be drawn. A trace in text is \
-         written as the run goes on: give --trace a name that does not end in .html.",
+        "The run of scenario {} under seed {} has not ended, or its process was ended before it could be drawn. \
+         A trace in text is written as the run goes on: give --trace a name that does not end in .html.",
         about.scenario, about.seed
     );
     fs::write(

@@ -292,7 +292,7 @@ impl Watched {
     fn close(self, name: String, end: f64) -> Client {
         let least = ms(BLACKOUT);
         let ends = self.frames.iter().copied().skip(1).chain([end]);
-        // Whoever left and came anew was not kept waiting.
+        // A player who left and signed in again was not kept waiting.
         let came_anew =
             |from: f64, to: f64| self.marks.iter().any(|m| m.name == "signed in" && from < m.at && m.at < to);
         let gaps =

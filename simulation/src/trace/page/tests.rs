@@ -85,7 +85,7 @@ fn the_page_holds_lanes_faults_blackouts_and_the_violation() {
     assert_eq!(times(&run["machines"][0]["states"]), [(0.0, 80.0), (80.0, 600.0), (600.0, 700.0)]);
     assert_eq!(times(&run["faults"]), [(80.0, 600.0)]);
     assert_eq!(times(&run["clients"][0]["blackouts"]), [(70.0, 500.0)]);
-    assert_eq!(times(&run["clients"][1]["blackouts"]), [], "whoever left and came anew was not kept waiting");
+    assert_eq!(times(&run["clients"][1]["blackouts"]), [], "signing in again is not a blackout");
     assert_eq!(run["clients"][0]["acknowledged"], serde_json::json!([[70.0, 4]]));
     assert_eq!(run["events"].as_array().unwrap().len(), recording().entries.len());
 }

@@ -483,8 +483,8 @@ fn step() -> impl Strategy<Value = Step> {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(192))]
-    /// Whoever walks where, in whatever order regions tick: a client that believes frames alone sees what was
-    /// published, and nobody who stays near leaves its view or changes its alias.
+    /// For any movement and any order of ticks, a client that reads only frames sees the published state, and a nearby
+    /// entity neither leaves its view nor changes its alias.
     #[test]
     fn borders_are_not_noticed(
         places in proptest::collection::vec((-1500..1500i32, -1500..1500i32), 2..12),
@@ -537,7 +537,8 @@ proptest! {
             if !frames {
                 continue;
             }
-            let now: BTreeMap<_, _> = corner.client.others.iter().map(|(alias, shown)| (shown.entity, *alias)).collect();
+            let now: BTreeMap<_, _> =
+                corner.client.others.iter().map(|(alias, shown)| (shown.entity, *alias)).collect();
             let me = corner.own.state().unwrap().position;
             let near = |at: [i32; 3]| {
                 let (dx, dz) = (at[0] as f32 / 64.0 - me[0], at[2] as f32 / 64.0 - me[2]);

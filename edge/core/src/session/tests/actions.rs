@@ -41,7 +41,7 @@ fn what_waits_is_given_to_no_new_owner_and_is_no_reason_to_ask_again() {
 }
 
 #[test]
-fn whoever_does_not_slow_down_fills_the_window_and_is_told_so() {
+fn a_client_that_does_not_slow_down_fills_the_window_and_is_told_so() {
     let mut driven = Driven::playing();
     let (mut seq, mut at_ms, mut taken, mut effects) = (1, 0, 0, Vec::new());
     while closed_with(&effects).is_none() {

@@ -351,7 +351,8 @@ proptest! {
     #[test]
     fn a_session_is_followed_wherever_it_goes(turns in proptest::collection::vec(turn(), 1..80)) {
         let mut driven = playing();
-        let mut model = Model { serial: 1, number: 4, told: 4, seen: [0, 4, 0, 0], shows: vec![(1, 4)], ..Model::default() };
+        let mut model =
+            Model { serial: 1, number: 4, told: 4, seen: [0, 4, 0, 0], shows: vec![(1, 4)], ..Model::default() };
         let mut next_seq = 1;
         for turn in turns {
             let effects = match turn {
@@ -398,7 +399,9 @@ proptest! {
                     }
                     driven.at(at)
                 }
-                Turn::OwnerChanged(serial) => driven.effects(|s, now, _, out| s.handle_owner_changed(now, region(serial), out)),
+                Turn::OwnerChanged(serial) => {
+                    driven.effects(|s, now, _, out| s.handle_owner_changed(now, region(serial), out))
+                }
             };
             model.check(&effects);
             prop_assert_eq!(closed_with(&effects), None);
