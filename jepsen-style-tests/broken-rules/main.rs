@@ -1,7 +1,7 @@
 //! The demo world with rules that fail on demand, as a whole server: what a studio's mistakes do to a cluster is tested
 //! with it.
 //!
-//! Nothing of it is in the released server. A rule fails where somebody says so: a player with [`SAY_PANIC`], another
+//! Nothing of it is in the released server. A rule fails on request: from a player with [`SAY_PANIC`], or from another
 //! group with one of the letters. A letter that makes a *tick* fail leaves a thing in the world that tells which one,
 //! so that it fails on every replica, whenever that one comes to it. And a node whose configuration has a file
 //! [`SLOW_FILE`] beside it takes that long for every tick; one with a file [`RULES_FILE`] has rules of that version, as

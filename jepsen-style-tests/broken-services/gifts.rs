@@ -42,7 +42,7 @@ pub fn by_mail(app: &mut App) {
     app.service_groups(2);
     game(app, |ctx, _, Give { to, gold, note }| {
         ctx.resource_mut::<Ledger>()?.given += u64::from(gold);
-        ctx.send_to(to.as_str(), Gift { gold, note })
+        ctx.send(to.as_str(), Gift { gold, note })
     });
     app.resource::<Ledger>().route("thank", thank).bot(giver).invariant("no gold is lost", no_gold_is_lost);
 }

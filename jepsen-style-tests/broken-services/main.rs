@@ -4,6 +4,7 @@
 
 mod ageing;
 mod gifts;
+mod meadow;
 mod patched;
 mod seasons;
 
@@ -71,7 +72,7 @@ fn skills(app: &mut App) {
 fn main() -> ExitCode {
     match std::env::var(GAME_VARIABLE).as_deref() {
         Ok("ageing") => ageing::app().run(),
-        Ok("meadow") => App::new("meadow").plugin(released_app::game).run(),
+        Ok("meadow") => App::new("meadow").plugin(meadow::game).run(),
         Ok("gifts") => App::new("gifts").plugin(gifts::by_mail).run(),
         Ok("gifts-without-services") => App::new("gifts").plugin(gifts::by_hand).run(),
         Ok("patched") => patched::app().run(),

@@ -40,7 +40,10 @@ pub const REGION: GroupId = GroupId::region(WorldId(1), RegionId(1));
 
 /// The binary under test and where its clusters are.
 #[derive(Clone, Debug)]
-pub struct Binary(PathBuf, Option<&'static str>);
+pub struct Binary {
+    path: PathBuf,
+    environment: Vec<(String, String)>,
+}
 
 impl Binary {
     /// `MARCHLAND_BIN` if it is set, else the one that was built with the tests. A relative path is taken from the
@@ -49,40 +52,52 @@ impl Binary {
         let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let path = std::env::var_os("MARCHLAND_BIN").map_or_else(|| PathBuf::from(built), |path| workspace.join(path));
         ensure!(path.is_file(), "{} is not there", path.display());
-        Ok(Self(path, None))
+        Ok(Self { path, environment: Vec::new() })
     }
 
     /// One that no setting replaces.
     pub fn at(path: &str) -> anyhow::Result<Self> {
         ensure!(Path::new(path).is_file(), "{path} is not there");
-        Ok(Self(PathBuf::from(path), None))
+        Ok(Self { path: path.into(), environment: Vec::new() })
     }
 
     /// Chooses one of the games in `broken-services/main.rs`.
     #[must_use]
-    pub fn with_game(self, game: &'static str) -> Self {
-        Self(self.0, Some(game))
+    pub fn with_game(mut self, game: &str) -> Self {
+        self.environment.push((GAME_VARIABLE.into(), game.into()));
+        self
+    }
+
+    /// Shifts its wall clock, with the library that [`crate::host::libfaketime`] finds.
+    #[must_use]
+    pub fn with_clock(mut self, library: &Path, offset_s: i64) -> Self {
+        self.environment.extend([
+            ("LD_PRELOAD".into(), library.display().to_string()),
+            ("FAKETIME".into(), format!("{offset_s:+}s")),
+            ("FAKETIME_DONT_FAKE_MONOTONIC".into(), "1".into()),
+        ]);
+        self
     }
 
     /// Its file.
     #[must_use]
     pub fn path(&self) -> &Path {
-        &self.0
+        &self.path
     }
 
     /// A call of it, without input.
     #[must_use]
     pub fn command(&self) -> Command {
-        let mut command = Command::new(&self.0);
-        command.stdin(Stdio::null()).kill_on_drop(true).envs(self.1.map(|game| (GAME_VARIABLE, game)));
+        let mut command = Command::new(&self.path);
+        command.stdin(Stdio::null()).kill_on_drop(true).envs(self.environment.clone());
         command
     }
 
     /// How a test starts it as a node.
     #[must_use]
     pub fn launch(&self) -> Launch {
-        let environment = Vec::from_iter(self.1.map(|game| (GAME_VARIABLE.into(), game.into())));
-        Launch { command: vec![self.0.clone().into()], environment, is_disposable: true, ..Launch::default() }
+        let environment = self.environment.clone();
+        Launch { command: vec![self.path.clone().into()], environment, is_disposable: true, ..Launch::default() }
     }
 
     /// Runs it to its end, within `within`; returns status and everything that it printed.

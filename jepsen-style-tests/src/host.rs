@@ -41,7 +41,7 @@ pub fn limit_that_leaves(pid: u32, free: usize) -> anyhow::Result<libc::rlim_t> 
     (0..).filter(|number| !open.contains(number)).nth(free).context("no number is free")
 }
 
-/// Fills the disk on which `filler` is, but for `left_bytes`. It is as full as if somebody had written that much.
+/// Fills the disk that has `filler`, except for `left_bytes`, as if a program had written that much.
 pub fn fill_disk(filler: &Path, left_bytes: u64) -> anyhow::Result<()> {
     // The file only grows if it can: a disk that is emptied first gives its node room for a moment.
     if filler.exists() && free_bytes(filler)? <= left_bytes {
@@ -61,7 +61,7 @@ pub fn fill_disk(filler: &Path, left_bytes: u64) -> anyhow::Result<()> {
             return Ok(());
         }
         error = std::io::Error::last_os_error();
-        // Somebody else wrote something meanwhile.
+        // Another process has written to the disk meanwhile.
         if error.raw_os_error() != Some(libc::ENOSPC) {
             break;
         }

@@ -89,7 +89,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Fills the disk but for `left_bytes`. It is as full as if somebody had written that much.
+    /// Fills the disk except for `left_bytes`, as if a program had written that much.
     pub fn fill(&self, left_bytes: u64) -> anyhow::Result<()> {
         fill_disk(&self.filler(), left_bytes)
     }
@@ -106,7 +106,7 @@ impl Disk {
         self.mount.join("lost+found").join("filler")
     }
 
-    /// Power is back: the file system is mounted anew and replays its journal. Whoever had files open must be gone.
+    /// Restores power: the file system is mounted again and replays its journal. No process may have its files open.
     pub fn restore(&self) -> anyhow::Result<()> {
         self.unmount()?;
         self.mount()

@@ -161,9 +161,11 @@ impl Stage<'_> {
             self.fault.named_after_ms = missing.is_empty().then(|| began.elapsed().as_millis() as u64);
             sleep(Duration::from_millis(500)).await;
         }
-        for Sign { node, any_of } in missing.iter().filter(|_| self.checks_health) {
-            let what = format!("health did not report {any_of:?} for node {node}, but: {}", health.causes());
-            self.recorder.add(Line::Anomaly(Anomaly::new(&self.fault.nemesis, Kind::Unhealthy, what)));
+        if self.checks_health {
+            for Sign { node, any_of } in &missing {
+                let what = format!("health did not report {any_of:?} for node {node}, but: {}", health.causes());
+                self.recorder.add(Line::Anomaly(Anomaly::new(&self.fault.nemesis, Kind::Unhealthy, what)));
+            }
         }
         sleep_until(began + self.lasts).await;
     }

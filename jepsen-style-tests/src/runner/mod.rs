@@ -122,7 +122,9 @@ pub fn main() -> ExitCode {
         .nth(1)
         .is_some_and(|word| ["init", "node", "admin", "verify", "replay", "publish"].iter().any(|it| word == *it))
     {
-        std::env::var(PLANT_VARIABLE).into_iter().for_each(marchland_types::planted::install_in_process);
+        if let Ok(bug) = std::env::var(PLANT_VARIABLE) {
+            marchland_types::planted::install_in_process(bug);
+        }
         let version = std::env::var(RULES_VARIABLE).ok().and_then(|version| version.parse().ok());
         let game = move |app: &mut App| {
             app.version(version.unwrap_or(1)).plugin(workload::game).plugin(nemesis::publish::plugin);

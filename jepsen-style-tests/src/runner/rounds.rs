@@ -80,7 +80,11 @@ pub async fn run(mut schedule: Schedule, mut setup: Setup) -> anyhow::Result<Exi
             command: schedule.command.clone(),
             seed: schedule.seed,
             workloads: schedule.workloads.iter().map(|workload| workload.name.into()).collect(),
-            nemeses: schedule.nemeses.iter().filter(|_| !schedule.is_chaos()).map(|it| it.name.into()).collect(),
+            nemeses: if schedule.is_chaos() {
+                Vec::new()
+            } else {
+                schedule.nemeses.iter().map(|it| it.name.into()).collect()
+            },
             skipped,
             recover_within_ms: schedule.recover_within_s * 1000,
         };

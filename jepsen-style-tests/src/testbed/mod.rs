@@ -105,7 +105,9 @@ impl Testbed {
         init.args(["init", "--cluster", CLUSTER, "--hosts", &hosts, "--grid", &grid, "--out", &out]);
         // The disks are small, and only this machine can reach the nodes.
         init.args(["--no-backups", "--plain-text"]);
-        if let Some(library) = libfaketime().filter(|_| bed.setup.needs.contains(&Need::Clocks)) {
+        if bed.setup.needs.contains(&Need::Clocks)
+            && let Some(library) = libfaketime()
+        {
             // A node whose clock is a day behind would rightly refuse certificates that were issued today.
             init.env("LD_PRELOAD", library).env("FAKETIME", "-2d");
         }

@@ -102,9 +102,10 @@ impl Network {
         while let Ok(length) = (&self.devices[&from]).read(&mut buffer) {
             let packet = &buffer[..length];
             // The last byte of an IPv4 packet's destination is the machine's number.
-            let Some(to) = packet.get(19).filter(|_| packet[0] >> 4 == 4).map(|byte| u32::from(*byte)) else {
+            if packet.len() < 20 || packet[0] >> 4 != 4 {
                 continue;
-            };
+            }
+            let to = u32::from(packet[19]);
             let rule = self.rules.read().unwrap_or_else(PoisonError::into_inner).get(&(from, to)).copied();
             self.affected.fetch_add(rule.is_some().into(), Ordering::Relaxed);
             match rule {

@@ -86,9 +86,11 @@ async fn play(clients: &mut [Client]) {
                 _ if client.chance(3) => held.extend(client.call("items.mint", ()).await.map(|Minted { item }| item)),
                 (Some(item), neighbour) => {
                     held.retain(|other| *other != item);
-                    match neighbour.filter(|_| !client.chance(3)) {
-                        Some((entity, to)) => client.call::<()>("items.give", Give { item, entity, to }).await,
-                        None => client.call::<()>("items.burn", Minted { item }).await,
+                    match neighbour {
+                        Some((entity, to)) if !client.chance(3) => {
+                            client.call::<()>("items.give", Give { item, entity, to }).await
+                        }
+                        _ => client.call::<()>("items.burn", Minted { item }).await,
                     };
                 }
                 (None, _) => {}
@@ -133,13 +135,17 @@ fn check(ops: &Ops<'_>) -> Checked {
             if to.is_some() { &mut maybe_given } else { &mut maybe_burnt }.insert(item);
         } else if let Some(balance) = balances.get_mut(&item) {
             *balance.entry(op.client.clone()).or_default() -= 1;
-            to.into_iter().for_each(|to| *balance.entry(to).or_default() += 1);
+            if let Some(to) = to {
+                *balance.entry(to).or_default() += 1;
+            }
         }
     }
     let lists = ops.typed::<(), Held>(&["items.list"])?.into_iter().filter_map(|it| Some((&it.op.client, it.output?)));
     let mut holders = BTreeMap::<u64, Vec<&str>>::new();
     for (client, Held { items }) in BTreeMap::from_iter(lists) {
-        items.into_iter().for_each(|item| holders.entry(item).or_default().push(client));
+        for item in items {
+            holders.entry(item).or_default().push(client);
+        }
     }
     for (item, balance) in &balances {
         let found = holders.get(item).cloned().unwrap_or_default();

@@ -53,7 +53,8 @@ struct Sent {
 }
 
 fn send(ctx: &mut Ctx, _: Entity, letter: Letter) -> Result<Sent> {
-    ctx.send_to(letter.to.clone(), letter)?;
+    let to = letter.to.clone();
+    ctx.send(to.as_str(), letter)?;
     Ok(Sent { region: ctx.engine().region().0 })
 }
 
@@ -129,17 +130,17 @@ fn check(ops: &Ops<'_>) -> Checked {
     let (mut arrived, mut newest) = (BTreeSet::new(), BTreeMap::new());
     for ((receiver, _), number) in inboxes {
         let sent = sends.get(&number).filter(|it| it.op.outcome != Outcome::Fail && it.input.to == receiver);
-        match sent.filter(|_| arrived.insert(number)) {
-            None => anomalies
-                .push((Kind::Duplicated, format!("{receiver} got letter {number} more often than it was sent"))),
-            Some(it) if let Some(Sent { region }) = it.output => {
-                if let Some(later) =
-                    newest.insert((&it.op.client, region, receiver), number).filter(|other| *other > number)
-                {
-                    anomalies.push((Kind::Reordered, format!("letter {later} overtook {number}: {}", describe(it.op))));
-                }
+        if let Some(it) = sent
+            && arrived.insert(number)
+        {
+            if let Some(Sent { region }) = it.output
+                && let Some(later) = newest.insert((&it.op.client, region, receiver), number)
+                && later > number
+            {
+                anomalies.push((Kind::Reordered, format!("letter {later} overtook {number}: {}", describe(it.op))));
             }
-            Some(_) => {}
+        } else {
+            anomalies.push((Kind::Duplicated, format!("{receiver} got letter {number} more often than it was sent")));
         }
     }
     for (number, it) in sends.iter().filter(|(number, it)| it.op.outcome == Outcome::Ok && !arrived.contains(*number)) {

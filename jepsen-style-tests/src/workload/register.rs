@@ -143,7 +143,8 @@ impl Model for Specification {
             Observed::Mismatch => !applies,
             Observed::Nothing => true,
         };
-        (is_legal, access.value.filter(|_| applies).unwrap_or(*state))
+        let next = if applies { access.value.unwrap_or(*state) } else { *state };
+        (is_legal, next)
     }
 }
 

@@ -15,32 +15,16 @@ use crate::scene::{Outcome, Scene};
 const REGION: GroupId = GroupId::region(WorldId(1), RegionId(1));
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
-    // A placed world, or one with services, knows the versions of its nodes from the start.
-    let mut cluster = scene.cluster(&["--open-ground-m", "256", "--social=false"])?.unplaced();
-    start_without_accounts(&mut cluster).await?;
+    let mut cluster = scene.cluster(&["--open-ground-m", "256"])?.unplaced();
+    cluster.start_by_hand().await?;
     let desk = Desk::of(scene, &cluster);
     desk.until_well(&cluster, 3).await?;
     one_endpoint(&desk, &cluster).await?;
     cuts_do_not_jump(&cluster).await?;
-    // These two need a world in which no operation has checked the nodes' versions.
-    first_operation_is_cancelled(&desk, &mut cluster).await?;
-    move_is_recorded_late(&desk, &mut cluster).await?;
+    stuck_operation_is_cancelled(&desk, &mut cluster).await?;
+    move_is_recorded(&desk, &mut cluster).await?;
     backups(&desk, &mut cluster).await?;
     Ok(Outcome::Shown("3 of 3 nodes through one endpoint; one record for a move with a node down".into()))
-}
-
-/// A world with built-in accounts checks the versions of its nodes as soon as it starts, and `up` makes only those.
-async fn start_without_accounts(cluster: &mut Cluster) -> anyhow::Result<()> {
-    cluster.make().await?;
-    for node in 1..=3 {
-        let path = cluster.node_config(node);
-        let mut config: toml::Table = std::fs::read_to_string(&path)?.parse()?;
-        config.remove("built_in_accounts").context("no accounts")?;
-        std::fs::write(&path, toml::to_string(&config)?)?;
-        std::fs::remove_file(path.with_extension("world"))?;
-        std::fs::remove_dir_all(cluster.node_data(node))?;
-    }
-    cluster.start_all_by_hand().await
 }
 
 async fn one_endpoint(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {
@@ -95,8 +79,8 @@ async fn cuts_do_not_jump(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn first_operation_is_cancelled(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow::Result<()> {
-    // The replacement cannot finish or be checked: both of its nodes are dead.
+async fn stuck_operation_is_cancelled(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow::Result<()> {
+    // The replacement cannot finish: both of its nodes are dead.
     start_new(desk, cluster, 4).await?;
     cluster.kill_node(3).await?;
     let order = "node replace 3 --with 4 --no-wait --key first";
@@ -108,7 +92,7 @@ async fn first_operation_is_cancelled(desk: &Desk<'_>, cluster: &mut Cluster) ->
     Ok(())
 }
 
-async fn move_is_recorded_late(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow::Result<()> {
+async fn move_is_recorded(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow::Result<()> {
     let from = cluster.leader(REGION).await?;
     move_owner(&cluster.admin()?, RegionId(1), Some(NodeId(3 - from))).await?;
     let tick = cluster.replica(from, REGION).await?.tick;
@@ -117,10 +101,9 @@ async fn move_is_recorded_late(desk: &Desk<'_>, cluster: &mut Cluster) -> anyhow
     let rate = cluster.replica(from, REGION).await?.time_rate;
     ensure!(rate == 100, "the former owner reports {rate} %");
 
-    ensure!(desk.admin("operation list").await?[0]["id"] == 2, "recorded before node 3 told its version");
-    cluster.start_node(3)?;
     let is_recorded = async || Ok(desk.admin("operation list").await?[0]["kind"] == "move");
     cluster.until("the move is recorded", is_recorded).await?;
+    cluster.start_node(3)?;
     desk.until_well(cluster, 3).await
 }
 

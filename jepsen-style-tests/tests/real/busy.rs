@@ -58,8 +58,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(verified.sound(), "verify: {}", serde_json::to_string_pretty(&verified)?);
     cluster.stop().await?;
     Ok(Outcome::Shown(format!(
-        "{seconds} s, {players} players beside {with}: 0 elections, time at {slowest} % or more, {} of {} commands acknowledged, ack p50 {} p99 {} ms, \
-         blackouts {} at most {} ms",
+        "{seconds} s, {players} players beside {with}: 0 elections, time at {slowest} % or more, \
+         {} of {} commands acknowledged, ack p50 {} p99 {} ms, blackouts {} at most {} ms",
         report["commands_acked"],
         report["commands_sent"],
         report["ack_ms"]["p50"],

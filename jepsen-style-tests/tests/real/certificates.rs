@@ -82,7 +82,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         }
     }
     for group in [REGION, GroupId::realm()] {
-        ensure!(term(&cluster, group).await? < FORGED_TERM, "somebody's vote was counted in {group}");
+        ensure!(term(&cluster, group).await? < FORGED_TERM, "a forged vote was counted in {group}");
     }
     cluster.unharmed()?;
     ensure!(cluster.verify().await?.sound(), "the world is damaged");

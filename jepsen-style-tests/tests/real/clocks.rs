@@ -1,5 +1,5 @@
 //! Clocks that are wrong: the owner's by an hour, and then all of them by the day for which the world was down. Region
-//! time passes like time, and whoever lost the connection when the world went down goes on with the same session.
+//! time passes like time, and a player who lost the connection when the world went down resumes the same session.
 //!
 //! Needs `libfaketime` (Debian's package `faketime`); reported as skipped without it.
 

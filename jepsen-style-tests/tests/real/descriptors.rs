@@ -1,5 +1,5 @@
-//! Nodes run out of file descriptors for a minute, the region's owner first and then all at once. Whoever plays goes on
-//! playing, nothing ends, and when descriptors are free again, everything is as before without a restart.
+//! Nodes run out of file descriptors for a minute, the region's owner first and then all at once. Connected players
+//! keep playing, no process exits, and when descriptors are free again, everything is as before without a restart.
 //!
 //! Takes three minutes, and so is run when `MARCHLAND_ROOT_TESTS` is set, with the others that take long.
 

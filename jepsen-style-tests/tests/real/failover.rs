@@ -88,7 +88,7 @@ pub async fn run(scene: &Scene, fate: Fate) -> anyhow::Result<Outcome> {
             strike(scene, &mut cluster, &wall, fate, owner).await?;
             cluster.node_ready(owner).await?;
             all_here(&cluster, players).await?;
-            // Whoever may be struck next must be able to be replaced.
+            // The cluster must be able to replace the next node that fails.
             cluster.leader(DIRECTORY).await?;
         }
         sleep(REST).await;
@@ -106,7 +106,9 @@ pub async fn run(scene: &Scene, fate: Fate) -> anyhow::Result<Outcome> {
     }
     let Shown { loads, waits, p99_ms, max_ms, disconnects, on_its_edge, sent, acked } = shown;
     Ok(Outcome::Shown(format!(
-        "{rounds} owners, {players} players, {loads} times anew: {waits} blackouts, p99 {p99_ms} max {max_ms} ms at worst; {disconnects} disconnects, \
+        "{rounds} owners, {players} players, {loads} times anew: {waits} blackouts, \
+         p99 {p99_ms} max {max_ms} ms at worst; \
+         {disconnects} disconnects, \
          {on_its_edge} of that node's edge; {acked} of {sent} commands acknowledged, 0 lost, 0 doubled, 0 rollbacks"
     )))
 }

@@ -33,7 +33,7 @@ const RUBBISH_PER_S: usize = 200;
 const PLAYERS: usize = 100;
 /// Players who are on their way in at a time.
 const AT_ONCE: usize = 10;
-/// Longest time for anything that a player does: whoever waits for longer thinks that the game is down.
+/// The timeout of every action of a player, who would assume after it that the game is down.
 const PATIENCE: Duration = Duration::from_secs(5);
 /// Sockets of the players, and what the runtime and the cluster's pages need.
 const OTHER_DESCRIPTORS: usize = 512;
@@ -57,8 +57,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.unharmed()?;
     cluster.stop().await?;
     Ok(Outcome::Shown(format!(
-        "{PLAYERS} players; before: {before}; beside {silent} silent connections and rubbish {rubbish_per_s:.0} times a second: \
-         {meanwhile}"
+        "{PLAYERS} players; before: {before}; beside {silent} silent connections and rubbish \
+         {rubbish_per_s:.0} times a second: {meanwhile}"
     )))
 }
 

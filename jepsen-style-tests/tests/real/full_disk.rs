@@ -88,13 +88,13 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let verdict = load.judge(&cluster, &["gather"]).await?;
     cluster.unharmed()?;
     cluster.stop().await?;
-    Ok(Outcome::Shown(format!("one disk, then all; whoever signs in is told: {refusal}; {verdict}")))
+    Ok(Outcome::Shown(format!("one disk, then all; a sign-in gets: {refusal}; {verdict}")))
 }
 
-/// What somebody hears who signs in now.
+/// The refusal that a player gets who signs in now.
 async fn refused(cluster: &Cluster) -> anyhow::Result<String> {
     match sign_in(&cluster.ready()?.nodes[0], "late", ANSWER_WITHIN).await? {
-        Ok(_) => bail!("somebody could sign in with no room anywhere"),
+        Ok(_) => bail!("a player could sign in although all disks are full"),
         Err(error @ ClientError::Refused(_)) if error.to_string().contains("bytes") => Ok(error.to_string()),
         Err(error) => bail!("no refusal that says why: {error}"),
     }

@@ -16,7 +16,7 @@ use crate::patron::Patron;
 use crate::scene::{Outcome, Scene};
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
-    let mut cluster = scene.cluster(&["--social"])?;
+    let mut cluster = scene.cluster(&[])?;
     cluster.start().await?;
     let desk = Desk::of(scene, &cluster);
     commands(&desk).await?;

@@ -1,8 +1,8 @@
-//! A node that lost its whole data folder comes back as somebody else, and takes its place again without an operator.
+//! A node that lost its whole data folder returns as a new incarnation, and rejoins its groups without an operator.
 //!
-//! Under load: first the region's owner loses its folder; then another node does, and whoever leads a group is killed
-//! as soon as it has begun to replace the lost replica. At the end the newcomers are what a majority rests on, and
-//! nothing acknowledged is lost.
+//! Under load: first the region's owner loses its folder; then another node does, and a group's leader is killed as
+//! soon as it has begun to replace the lost replica. At the end the majority depends on the new replicas, and nothing
+//! acknowledged is lost.
 
 use std::time::Duration;
 
@@ -98,7 +98,7 @@ pub async fn replaced(cluster: &Cluster, node: u32, incarnation: u32) -> anyhow:
     Ok(())
 }
 
-/// Waits until somebody has begun to take in the new replica of a node, and tells who.
+/// Waits until a leader has begun to add the node's new replica, and returns that leader.
 async fn begun_by(cluster: &Cluster, node: u32) -> anyhow::Result<u32> {
     let leaders = std::cell::Cell::new(0);
     cluster

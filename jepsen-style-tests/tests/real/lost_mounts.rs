@@ -62,7 +62,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         );
     }
 
-    // Somebody insists. The new world is made, and then the old disk of one node returns, and of another.
+    // The operator insists. The new world is created, and then the old disk of one node returns, and of another.
     for node in 1..=3 {
         let config = cluster.node_config(node);
         let arguments = ["node", "--config", config.to_str().unwrap_or_default(), "--found-anew"];

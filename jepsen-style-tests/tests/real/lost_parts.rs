@@ -1,5 +1,5 @@
-//! A node that lost a part of its data folder: what can be rebuilt is, and who has forgotten its votes comes back as
-//! somebody else.
+//! A node that lost a part of its data folder rebuilds what it can. If it has lost its votes, it returns as a new
+//! incarnation.
 //!
 //! Under load, one after the other: the keyed store gone, and unreadable; the newest checkpoint damaged, and all of
 //! them; the log gone; a byte of the log rotten, which is refused until an operator says so. Nothing is deleted, and

@@ -58,6 +58,7 @@ mod rot;
 mod rubbish;
 mod rules;
 mod rules_log;
+mod samples;
 mod scene;
 mod seasons;
 mod services;
@@ -180,17 +181,17 @@ const TESTS: &[Test] = &[
     }),
     // Five nodes of a development build need more than a core.
     alone(
-        Gate,
+        Soak,
         "stored_grown: a cluster of five nodes with operations, of an earlier version, is opened whole",
         |scene| Box::pin(stored::grown(scene)),
     ),
-    alone(Gate, "stored_placed: a placed cluster of an earlier version is opened whole", |scene| {
+    alone(Soak, "stored_placed: a placed cluster of an earlier version is opened whole", |scene| {
         Box::pin(stored::placed(scene))
     }),
     shared(Gate, "stored_reports: a stored world keeps its reports and names", |scene| {
         Box::pin(stored::reports(scene))
     }),
-    shared(Gate, "stored_economy: a stored world keeps its goods and its ledger", |scene| {
+    shared(Soak, "stored_economy: a stored world keeps its goods and its ledger", |scene| {
         Box::pin(stored::economy(scene))
     }),
     shared(Gate, "stored_restored: a stored world keeps the ids of its era", |scene| Box::pin(stored::restored(scene))),
@@ -372,11 +373,24 @@ const TESTS: &[Test] = &[
     shared(Gate, "stored_kept: a stored world of behaviour 2 has its kept messages", |scene| {
         Box::pin(kept::stored(scene))
     }),
-    shared(Gate, "stored_app: a released App's world replays, continues and is upgraded", |scene| {
+    shared(Gate, "behaviour_running: a world of 0.2.0 continues, and is upgraded", |scene| {
         Box::pin(behaviour::running(scene))
     }),
-    shared(Soak, "stored_app_stopped: `up --upgrade` raises its behaviour", |scene| {
+    shared(Soak, "behaviour_stopped: `up --upgrade` raises an old behaviour", |scene| {
         Box::pin(behaviour::stopped(scene))
+    }),
+    shared(Soak, "behaviour_migrated: a node rejoins a migrated world", |scene| Box::pin(behaviour::migrated(scene))),
+    shared(Gate, "behaviour_killed: a killed world of an old behaviour is refused untouched", |scene| {
+        Box::pin(behaviour::killed(scene))
+    }),
+    shared(Gate, "samples_quick: stored worlds have everything that 0.2.0 lists", |scene| {
+        Box::pin(samples::run(scene, samples::QUICK))
+    }),
+    shared(Soak, "samples_slow: the same for larger and upgraded worlds", |scene| {
+        Box::pin(samples::run(scene, samples::SLOW))
+    }),
+    shared(Soak, "samples_released: a refused world opens whole after an upgrade on 0.2.0", |scene| {
+        Box::pin(samples::through_release(scene))
     }),
     shared(Soak, "other_build: a build with other rules touches nothing", |scene| Box::pin(other_build::run(scene))),
     shared(Gate, "upgrade: a world gets other rules while players are there", |scene| Box::pin(upgrade::run(scene))),
@@ -445,7 +459,9 @@ fn main() -> anyhow::Result<ExitCode> {
     };
     let conclusion = libtest_mimic::run(&arguments, tests.into_iter().map(trial).collect());
     let keep = conclusion.has_failed() || std::env::var_os("MARCHLAND_KEEP").is_some();
-    Arc::into_inner(run).into_iter().for_each(|run| run.finish(keep));
+    if let Some(run) = Arc::into_inner(run) {
+        run.finish(keep);
+    }
     Ok(conclusion.exit_code())
 }
 

@@ -15,12 +15,12 @@ use crate::scene::{Outcome, Scene};
 const PLAYERS: usize = 40;
 /// An operator's command, which waits until every region knows the map.
 const CHANGED_WITHIN: Duration = Duration::from_secs(60);
-/// Between two changes. Whoever stands beyond goes over meanwhile.
+/// The pause between two changes, in which the players beyond the new border are handed off.
 const REST: Duration = Duration::from_millis(2_000);
 /// The longest that anybody may wait while no node is away, in milliseconds: as for an owner that hands over, times
 /// three for a build for tests, times two for machines that do other work.
 const WAIT_MAX_MS: u64 = 1_200;
-/// How far a border moves, in metres: many stand farther behind it than a region may ever have somebody.
+/// How far a border moves, in metres. Many players are then farther beyond it than a region normally allows.
 const BY_M: f64 = 60.0;
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
@@ -42,7 +42,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let acked = judge(&quiet)?;
     let wait_max = quiet["blackout_ms"]["max"].as_u64().context("no blackouts in the report")?;
     ensure!(quiet["disconnects"] == 0, "connections ended: {quiet}");
-    ensure!(wait_max <= WAIT_MAX_MS, "somebody waited for {wait_max} ms, at most {WAIT_MAX_MS} expected: {quiet}");
+    ensure!(wait_max <= WAIT_MAX_MS, "a player waited for {wait_max} ms, at most {WAIT_MAX_MS} expected: {quiet}");
 
     let mut bots = start_bots(scene, &cluster, "cross", PLAYERS)?;
     all_here(&cluster, PLAYERS).await?;
@@ -82,8 +82,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.unharmed()?;
     cluster.stop_all().await?;
     Ok(Outcome::Shown(format!(
-        "7 maps, {PLAYERS} players, 2 nodes killed: {acked} commands acknowledged, 0 lost, 0 doubled, 0 rollbacks; without kills nobody \
-         waited for more than {wait_max} ms"
+        "7 maps, {PLAYERS} players, 2 nodes killed: {acked} commands acknowledged, 0 lost, 0 doubled, \
+         0 rollbacks; without kills nobody waited for more than {wait_max} ms"
     )))
 }
 

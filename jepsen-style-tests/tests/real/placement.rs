@@ -182,8 +182,10 @@ async fn replace_nodes(
         cluster.node_ready(node).await?;
         after(&desk, node).await?;
         // Their edge is replaced last.
-        for player in players.iter_mut().filter(|_| node != 1) {
-            stalled_ms(player).await?;
+        if node != 1 {
+            for player in players.iter_mut() {
+                stalled_ms(player).await?;
+            }
         }
     }
     until_well(&desk, &cluster).await?;

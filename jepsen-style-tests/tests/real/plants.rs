@@ -24,7 +24,7 @@ const PLAYERS: usize = 6;
 const VERIFY_WITHIN: Duration = Duration::from_secs(60);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
-/// A stopped cluster in whose world somebody has walked and gathered.
+/// A stopped cluster in whose world a player has walked and gathered.
 async fn lived_in(scene: &Scene) -> anyhow::Result<(Cluster, Vec<u64>)> {
     let mut cluster = scene.cluster(&[])?;
     cluster.start().await?;

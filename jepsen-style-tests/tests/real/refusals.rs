@@ -112,7 +112,7 @@ async fn folders(scene: &Scene, cluster: &Cluster) -> anyhow::Result<Vec<String>
     shown.push(refused(scene, &config, "data folder of another node", &["belongs to node 2"]).await?);
     std::fs::rename(&data, &other)?;
 
-    // Somebody's documents.
+    // A folder with a user's documents.
     std::fs::create_dir(&data)?;
     std::fs::write(data.join("thesis.txt"), "x")?;
     shown.push(refused(scene, &config, "folder with something else in it", &["thesis.txt"]).await?);

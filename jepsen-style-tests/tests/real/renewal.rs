@@ -1,6 +1,6 @@
 //! A cluster whose certificates are those of an earlier version gets another authority, other certificates, operators
-//! with names and a list of denied certificates, node by node, while players are there. Whoever is denied is out within
-//! seconds, and nobody else notices.
+//! with names and a list of denied certificates, node by node, while players are there. The holder of a denied
+//! certificate is locked out within seconds, and no other client notices.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -59,7 +59,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         said.1
     );
 
-    // People with names. An order is in the log of whoever obeyed it.
+    // Named operators. The node that runs an admin command logs it.
     let [ada, eve] = ["ada", "eve"].map(|name| scene.folder.join(name));
     desk.sign(&["operator", "--name", "ada", "--role", "operator"], &ada).await?;
     desk.sign(&["operator", "--name", "eve", "--role", "viewer"], &eve).await?;
@@ -95,7 +95,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     std::fs::write(&list, line)?;
     cluster.until("ada is denied", async || Ok(!desk.admin(&cluster, &ada, &["cluster", "status"]).await?.0)).await?;
     cluster.until("ada's ticket has ended", async || Ok(with_ticket().await? == 401)).await?;
-    ensure!(desk.admin(&cluster, &eve, &["cluster", "status"]).await?.0, "somebody else is denied, too");
+    ensure!(desk.admin(&cluster, &eve, &["cluster", "status"]).await?.0, "another operator is denied, too");
 
     load.settle().await?;
     let verdict = load.judge(&cluster, &[]).await?;

@@ -20,7 +20,8 @@ use crate::scene::{Load, Outcome, Scene, setting};
 const PLAYERS: usize = 6;
 /// Connections of rubbish to one port at a time.
 const AT_ONCE: usize = 8;
-const UPGRADE: &str = "GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
+const UPGRADE: &str = "GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
+                       Sec-WebSocket-Version: 13\r\n\
                        Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: marchland.v1\r\n\r\n";
 
 pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {

@@ -70,7 +70,7 @@ pub async fn panics(scene: &Scene) -> anyhow::Result<Outcome> {
     load.healed();
     load.until_acknowledged(4 * PLAYERS).await?;
 
-    // Whoever begins anew below the entry obeys the order at once.
+    // A replica that restarts before the entry obeys the order at once.
     cluster.kill_node(1).await?;
     cluster.start_node(1)?;
     cluster.node_ready(1).await?;

@@ -18,7 +18,7 @@ const KILL_EVERY: Duration = Duration::from_secs(10);
 
 pub async fn kills(scene: &Scene) -> anyhow::Result<Outcome> {
     let (kills, players) = (setting("MARCHLAND_KILLS", 3)?, setting("MARCHLAND_PLAYERS", 8)? as usize);
-    let mut cluster = scene.cluster(&["--grid", "2x2", "--open-ground-m", "128", "--social"])?;
+    let mut cluster = scene.cluster(&["--grid", "2x2", "--open-ground-m", "128"])?;
     cluster.start_by_hand().await?;
     let mut bots = start_bots(scene, &cluster, "social", players)?;
     all_here(&cluster, players).await?;

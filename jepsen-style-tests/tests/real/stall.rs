@@ -46,7 +46,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         ensure!(behind <= granted, "behind for {behind:?} and {frames} frames with {buffers} buffers");
     }
     Ok(Outcome::Shown(format!(
-        "up to date {} ms after its return with usual buffers ({} frames), {} ms with small ones ({} frames); {} in view",
+        "up to date {} ms after its return with usual buffers ({} frames), \
+         {} ms with small ones ({} frames); {} in view",
         usual.behind.as_millis(),
         usual.frames,
         small.behind.as_millis(),

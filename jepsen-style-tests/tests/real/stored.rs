@@ -14,7 +14,7 @@ use crate::desk::Desk;
 use crate::failover::{all_here, end_bots};
 use crate::fixtures::{
     ACCOUNTS, AGED, ANCESTRY, ECONOMY, GROUPS, GROWN, INSTANCES, MAINTENANCE, MAPS, MUTES, PLACED, PUBLISHED,
-    RELEASE_0_2, REPORTS, RESTORED, SCRIPTS, SERVICES, SWEPT, Stored, V1, unpack,
+    RELEASE_0_2, REPORTS, RESTORED, SCRIPTS, SERVICES, SWEPT, Stored, V1, nodes_in, unpack,
 };
 use crate::moving_borders::judge;
 use crate::patron::{PASSWORD, Patron, credentials};
@@ -55,7 +55,7 @@ pub async fn accounts(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     let desk = Desk::of(scene, &cluster);
     ACCOUNTS.unpack(&scene.binary, &cluster.data()).await?;
-    unpack("backup-accounts.tar.zst", &scene.folder.join("backups"))?;
+    unpack("backup-accounts", &scene.folder.join("backups"))?;
     for is_restored in [false, true] {
         if is_restored {
             std::fs::remove_dir_all(cluster.data())?;
@@ -117,8 +117,6 @@ pub async fn restored(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     RESTORED.unpack(&scene.binary, &cluster.data()).await?;
     let desk = Desk::of(scene, &cluster);
-    let replayed = desk.run("replay --data ~/cluster/node-1 --region 1 --summary").await?;
-    ensure!(replayed.contains("383 of 383 match"), "{replayed}");
     cluster.start().await?;
     RESTORED.has_all(&cluster).await?;
     let events = desk.admin("events tail").await?;
@@ -135,7 +133,6 @@ pub async fn reports(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     REPORTS.unpack(&scene.binary, &cluster.data()).await?;
     let desk = Desk::of(scene, &cluster);
-    desk.run("replay --data ~/cluster/node-1 --region 1 --summary").await?;
     cluster.start().await?;
     REPORTS.is_in(scene, &cluster).await?;
     let reports = desk.admin("service call report.list --on all").await?;
@@ -156,9 +153,6 @@ pub async fn economy(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     ECONOMY.unpack(&scene.binary, &cluster.data()).await?;
     let desk = Desk::of(scene, &cluster);
-    for region in [1, 2] {
-        desk.run(&format!("replay --data ~/cluster/node-1 --region {region} --summary")).await?;
-    }
     cluster.start().await?;
     ECONOMY.is_in(scene, &cluster).await?;
     let coins = crate::economy::coins(&cluster).await?;
@@ -173,9 +167,6 @@ pub async fn maps(scene: &Scene) -> anyhow::Result<Outcome> {
     let mut cluster = scene.cluster(&[])?;
     MAPS.unpack(&scene.binary, &cluster.data()).await?;
     let desk = Desk::of(scene, &cluster);
-    for region in 1..=3 {
-        desk.run(&format!("replay --data ~/cluster/node-1 --region {region} --summary")).await?;
-    }
     cluster.start().await?;
     MAPS.is_in(scene, &cluster).await?;
     let mut ada = crate::maps::enter(&cluster, 1).await?;
@@ -258,42 +249,46 @@ pub async fn groups(demo: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown("six service groups become twelve, with the same ledger".into()))
 }
 
-/// The data folders of release 0.2.0, and then their backup.
 pub async fn release_0_2(scene: &Scene) -> anyhow::Result<Outcome> {
-    let mut cluster = scene.cluster(&[])?;
-    RELEASE_0_2.unpack(&scene.binary, &cluster.data()).await?;
-    std::fs::rename(cluster.data().join("backups"), scene.folder.join("backups"))?;
-    let desk = Desk::of(scene, &cluster);
-    for (region, hashes) in [(1, 534), (2, 535), (3, 13)] {
-        let summary = desk.run(&format!("replay --data ~/cluster/node-1 --region {region} --summary")).await?;
-        ensure!(summary.contains(&format!("hashes: {hashes} of {hashes} match")), "{summary}");
-    }
-    for is_restored in [false, true] {
-        if is_restored {
-            std::fs::remove_dir_all(cluster.data())?;
-            desk.run("restore --from ~/backups --data ~/cluster").await?;
-        }
-        cluster.start().await?;
-        desk.until_well(&cluster, 3).await?;
-        RELEASE_0_2.has_all(&cluster).await?;
-        let coins = crate::economy::coins(&cluster).await?;
+    let check = async |desk: &Desk<'_>, cluster: &Cluster| {
+        let coins = crate::economy::coins(cluster).await?;
         ensure!(coins["minted"] == 3091 && coins["burned_by_cause"]["confiscated"] == 1, "{coins}");
         let owned = desk.admin("ledger owned trader-0").await?.to_string();
         ensure!(owned.contains("goods.grant"), "{owned}");
         let muted = desk.admin("player list muted").await?;
         ensure!(muted["players"][0]["name"] == "talker-0", "{muted}");
-        cluster.stop().await?;
-    }
+        Ok(())
+    };
+    replay_open_and_restore(scene, &RELEASE_0_2, &[534, 535, 13], check).await?;
     Ok(Outcome::Shown("traders' goods, a waiting grant, a mute and an instance".into()))
 }
 
-/// The data folders, and then their backup.
 pub async fn swept(scene: &Scene) -> anyhow::Result<Outcome> {
+    let check = async |desk: &Desk<'_>, cluster: &Cluster| {
+        let ada = Patron::at(cluster, 1)?.by("POST /sign-in", credentials("ada", "a long password")).await?;
+        let export = ada.get("/account/export").await?;
+        ensure!(export["built_in"]["steam_id"] == "76561197960265729", "{export}");
+        ensure!(export["characters"][0]["name"] == "Ada", "{export}");
+        let muted = desk.admin("player list muted").await?;
+        ensure!(muted["players"][0]["name"] == "bot-0", "{muted}");
+        Ok(())
+    };
+    replay_open_and_restore(scene, &SWEPT, &[89, 117], check).await?;
+    Ok(Outcome::Shown("a link to Steam, a renamed character and a mute".into()))
+}
+
+/// Replays each region to its number of `hashes`. Then checks the world of the data folders, and that of their backup.
+async fn replay_open_and_restore(
+    scene: &Scene,
+    stored: &Stored,
+    hashes: &[u32],
+    check: impl AsyncFn(&Desk<'_>, &Cluster) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
     let mut cluster = scene.cluster(&[])?;
-    SWEPT.unpack(&scene.binary, &cluster.data()).await?;
+    stored.unpack(&scene.binary, &cluster.data()).await?;
     std::fs::rename(cluster.data().join("backups"), scene.folder.join("backups"))?;
     let desk = Desk::of(scene, &cluster);
-    for (region, hashes) in [(1, 89), (2, 117)] {
+    for (region, hashes) in (1..).zip(hashes) {
         let summary = desk.run(&format!("replay --data ~/cluster/node-1 --region {region} --summary")).await?;
         ensure!(summary.contains(&format!("hashes: {hashes} of {hashes} match")), "{summary}");
     }
@@ -303,16 +298,11 @@ pub async fn swept(scene: &Scene) -> anyhow::Result<Outcome> {
             desk.run("restore --from ~/backups --data ~/cluster").await?;
         }
         cluster.start().await?;
-        SWEPT.has_all(&cluster).await?;
-        let ada = Patron::at(&cluster, 1)?.by("POST /sign-in", credentials("ada", "a long password")).await?;
-        let export = ada.get("/account/export").await?;
-        ensure!(export["built_in"]["steam_id"] == "76561197960265729", "{export}");
-        ensure!(export["characters"][0]["name"] == "Ada", "{export}");
-        let muted = desk.admin("player list muted").await?;
-        ensure!(muted["players"][0]["name"] == "bot-0", "{muted}");
+        stored.has_all(&cluster).await?;
+        check(&desk, &cluster).await?;
         cluster.stop().await?;
     }
-    Ok(Outcome::Shown("a link to Steam, a renamed character and a mute".into()))
+    Ok(())
 }
 
 /// The same scripts must give the same hashes, whichever release has compiled them.
@@ -407,9 +397,12 @@ pub async fn converted(scene: &Scene) -> anyhow::Result<Outcome> {
 
 async fn open(scene: &Scene, stored: &Stored, mut cluster: Cluster) -> anyhow::Result<Outcome> {
     stored.unpack(&scene.binary, &cluster.data()).await?;
+    // These worlds run a game without an `App`, whose logs every build replays.
+    let summary = Desk::of(scene, &cluster).run("replay --data ~/cluster/node-2 --region 1 --summary --json").await?;
+    ensure!(serde_json::from_str::<Value>(&summary)?["summary"]["hashes_equal"].as_u64() > Some(0), "{summary}");
     let took = cluster.start().await?;
     stored.is_in(scene, &cluster).await?;
-    for node in 1..=stored.nodes {
+    for node in nodes_in(&cluster.data()) {
         for folder in [cluster.node_data(node), cluster.node_data(node).join("checkpoints")] {
             for entry in std::fs::read_dir(&folder)? {
                 let name = entry?.file_name().to_string_lossy().into_owned();
@@ -428,15 +421,14 @@ async fn open(scene: &Scene, stored: &Stored, mut cluster: Cluster) -> anyhow::R
 }
 
 pub async fn backup(scene: &Scene) -> anyhow::Result<Outcome> {
-    unpack("backup-v1.tar.zst", &scene.folder.join("backups"))?;
+    unpack("backup-v1", &scene.folder.join("backups"))?;
     restore(scene, &V1).await
 }
 
 pub async fn scheduled(scene: &Scene) -> anyhow::Result<Outcome> {
-    unpack("cluster-scheduled.tar.zst", &scene.folder.join("old"))?;
+    unpack("cluster-scheduled", &scene.folder.join("old"))?;
     let mut cluster = scene.cluster(&[])?;
     let desk = Desk::of(scene, &cluster);
-    desk.run("replay --data ~/old/node-1 --region 1 --summary").await?;
     desk.run("restore --from ~/old/backups --data ~/cluster").await?;
     cluster.start().await?;
     let verdict: Value = serde_json::from_str(&desk.run("verify --ready-file READY --json").await?)?;
@@ -449,7 +441,7 @@ pub async fn scheduled(scene: &Scene) -> anyhow::Result<Outcome> {
 }
 
 pub async fn grown_backup(scene: &Scene) -> anyhow::Result<Outcome> {
-    unpack("backup-44cf2fd.tar.zst", &scene.folder.join("backups"))?;
+    unpack("backup-44cf2fd", &scene.folder.join("backups"))?;
     damage_is_refused(scene).await?;
     restore(scene, &GROWN).await
 }

@@ -1,6 +1,6 @@
 //! One character, several clients: of two that resume at once over two edges the one with the higher attach number
-//! stays, whoever signs in again takes over, and each of the others is told so. All the same while the owner of the
-//! region is killed.
+//! stays, a client that signs in again takes over, and each of the others is told so. All the same while the owner of
+//! the region is killed.
 
 use std::time::Duration;
 
@@ -70,7 +70,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         for client in [one?, other?] {
             match client {
                 Ok(client) => here.push(client),
-                Err(error) => ensure!(error.code() == Some(Code::Superseded), "whoever signs in is told {error}"),
+                Err(error) => ensure!(error.code() == Some(Code::Superseded), "a sign-in failed with {error}"),
             }
         }
         here.sort_by_key(|client| client.welcome().session_epoch);
@@ -79,7 +79,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         for client in here {
             superseded(client).await?;
         }
-        answered(&mut last, RESUMES + round).await.context("whoever signed in last is not served")?;
+        answered(&mut last, RESUMES + round).await.context("the client that signed in last is not served")?;
         match resume(&cluster, at(2), key).await? {
             Ok(_) => bail!("a session that was taken over can be resumed"),
             Err(error) => ensure!(error.code() == Some(Code::Superseded), "the one before is told {error}"),
@@ -92,7 +92,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         cluster.stop_node(node).await?;
     }
     Ok(Outcome::Shown(format!(
-        "{RESUMES} races of two that resumed, {refused} refused at once and {} thrown out; {SIGN_INS} of two that signed in; {verdict}",
+        "{RESUMES} races of two that resumed, {refused} refused at once and {} thrown out; \
+         {SIGN_INS} of two that signed in; {verdict}",
         RESUMES - refused
     )))
 }

@@ -129,7 +129,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let receiver = Receiver::default();
     let (address, mut listening) = receiver.listen(([127, 0, 0, 1], 0).into()).await?;
     let url = format!("http://{address}/events");
-    let mut cluster = scene.cluster(&["--grid", "2x1", "--open-ground-m", "64", "--social", "--webhook", &url])?;
+    let mut cluster = scene.cluster(&["--grid", "2x1", "--open-ground-m", "64", "--webhook", &url])?;
     cluster.start_by_hand().await?;
     let desk = Desk::of(scene, &cluster);
     let secret = &std::fs::read_to_string(cluster.data().join("website.key"))?.trim().to_owned();
