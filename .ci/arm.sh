@@ -32,10 +32,9 @@ replay_stored_logs() {
   local folder each name region summary
   need zstd
   folder=$(mktemp -d)
-  # Each with its number of regions. The rules of `app` and `kept` are not in the demo's server.
-  for each in v1:4 44cf2fd:6 placed:5 services:2 accounts:1 instances:3 maintenance:1 restored:1 reports:1 economy:2 \
-    maps:3 scheduled:1 mutes:1 0.2.0:3; do
-    name=cluster-${each%:*}
+  # Each with its number of regions. The others have older behaviours, or rules that are not in the demo's server.
+  for each in cluster-{v1:4,44cf2fd:6,placed:5,accounts:1,maintenance:1,mutes:1,0.2.0:3,swept:2} killed-0.2.0:2; do
+    name=${each%:*}
     tar --extract --file "jepsen-style-tests/fixtures/$name.tar.zst" --directory "$folder"
     for region in $(seq "${each#*:}"); do
       summary=$("$@" replay --data "$folder/data/node-1" --region "$region" --summary) || return

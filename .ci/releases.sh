@@ -1,22 +1,24 @@
-# Builds the servers of earlier releases from the repository's history, and keeps them in target/releases.
+# Builds the server of the previous release from the repository's history, and keeps it in target/releases.
 # shellcheck shell=bash
 
+# Release 0.2.0. Exported, because each step runs in a new shell.
+export RELEASE=ed9004f
+
 released_binary() {
-  echo "$PWD/target/releases/$1/marchland"
+  echo "$PWD/target/releases/$RELEASE/marchland"
 }
 
-# build_release COMMIT
 build_release() {
   local binary folder
-  binary=$(released_binary "$1")
+  binary=$(released_binary)
   folder=$(dirname "$binary")
   [ ! -x "$binary" ] || return 0
-  if ! git -C "$MARCHLAND_CHECKOUT" cat-file -e "$1^{commit}"; then
-    echo "this checkout does not have commit $1; fetch the full history with git fetch --unshallow"
+  if ! git -C "$MARCHLAND_CHECKOUT" cat-file -e "$RELEASE^{commit}"; then
+    echo "this checkout does not have commit $RELEASE; fetch the full history with git fetch --unshallow"
     return 1
   fi
   mkdir -p "$folder/source"
-  git -C "$MARCHLAND_CHECKOUT" archive "$1" | tar --extract --directory "$folder/source"
+  git -C "$MARCHLAND_CHECKOUT" archive "$RELEASE" | tar --extract --directory "$folder/source"
   (cd "$folder/source" && CARGO_TARGET_DIR=target cargo build --release --locked --bin marchland)
   mv "$folder/source/target/release/marchland" "$binary"
   rm -rf "$folder/source"
