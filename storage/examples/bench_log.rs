@@ -26,7 +26,8 @@ fn main() -> std::io::Result<()> {
         let bench = LogBench { batch, in_flight, ..LogBench::default() };
         let result = bench_log(&dir.join(format!("{batch}-{in_flight}")), bench, Machine(std::time::Instant::now()))?;
         println!(
-            "batch {batch:3} x {in_flight}: raw {:7.0}/s, log {:7.0}/s, ratio {:.2}; p50/p99 us raw {:.0}/{:.0}, log {:.0}/{:.0}; written/given {:.2}, appends/sync {:.0}",
+            "batch {batch:3} x {in_flight}: raw {:7.0}/s, log {:7.0}/s, ratio {:.2}; \
+             p50/p99 us raw {:.0}/{:.0}, log {:.0}/{:.0}; written/given {:.2}, appends/sync {:.0}",
             result.raw_appends_per_s,
             result.log_appends_per_s,
             result.log_to_raw,

@@ -207,13 +207,6 @@ impl<D: Disk> Checkpoints<D> {
         self.candidates(group)?.first().map(|info| self.read(info)).transpose()
     }
 
-    /// Up to where a group's log may be purged: everything that it keeps at least reaches that far. `None`: nowhere
-    /// yet.
-    pub fn purgeable(&self, group: GroupId) -> Result<Option<Position>, CheckpointError> {
-        let candidates = self.candidates(group)?;
-        Ok(candidates.get(self.options.keep_min.max(1) - 1).or(candidates.last()).map(|info| info.position))
-    }
-
     /// Puts every checkpoint of a group aside, for a person to look at: `NAME.checkpoint.WHY`, or `.WHY-2` and so on.
     pub fn set_aside(&self, group: GroupId, why: &str) -> Result<(), CheckpointError> {
         for info in self.candidates(group)? {

@@ -69,7 +69,7 @@ pub trait Disk: Clone + Send + Sync + 'static {
     fn free_bytes(&self, path: &Path) -> io::Result<u64>;
 
     /// Takes the folder for this process alone; released when the guard is dropped or the process dies. `WouldBlock`
-    /// when somebody else has it.
+    /// when another process has it.
     fn lock(&self, dir: &Path) -> io::Result<Box<dyn Send + Sync>>;
 }
 

@@ -20,8 +20,6 @@ use crate::disk::{Disk, LOCK_FILE, create_dir_synced, is_refusal, read_small_fil
 
 /// The format of a new folder. Earlier releases refuse it, because they would drop records that they do not know.
 pub const FOLDER_FORMAT_VERSION: u32 = 3;
-/// The first format in which a folder may lack some groups, as those of a placed world do.
-const PLACED_FORMAT: u32 = 2;
 
 const RECORD_FILE: &str = "node";
 const RECORD_MAX_BYTES: u64 = 4096;
@@ -37,7 +35,7 @@ pub struct FolderId(pub [u8; 16]);
 
 impl fmt::Display for FolderId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        f.write_str(&hex::encode(self.0))
     }
 }
 
@@ -50,12 +48,7 @@ impl FolderId {
 
     fn parse(text: &str) -> Option<Self> {
         let mut id = [0; 16];
-        if text.len() != 32 || !text.is_ascii() {
-            return None;
-        }
-        for (at, byte) in id.iter_mut().enumerate() {
-            *byte = u8::from_str_radix(&text[at * 2..at * 2 + 2], 16).ok()?;
-        }
+        hex::decode_to_slice(text, &mut id).ok()?;
         Some(Self(id))
     }
 }
@@ -202,15 +195,9 @@ pub fn checkpoints_dir(folder: &Path) -> PathBuf {
     folder.join("checkpoints")
 }
 
-/// Gives a running node's folder the format of a placed world, which earlier releases refuse.
-pub fn mark_placed<D: Disk>(disk: &D, path: &Path) -> Result<(), FolderError> {
-    let record = read_record(disk, path)?;
-    if record.format >= PLACED_FORMAT {
-        return Ok(());
-    }
-    let text = Record { format: PLACED_FORMAT, ..record }.encode();
-    replace_file(disk, &path.join(RECORD_FILE), text.as_bytes())
-        .map_err(|source| FolderError::Io { path: path.to_owned(), source })
+/// Whether an earlier release has created the folder, and can therefore open it. Changes nothing.
+pub fn is_of_earlier_release<D: Disk>(disk: &D, path: &Path) -> bool {
+    read_record(disk, path).is_ok_and(|record| record.format < FOLDER_FORMAT_VERSION)
 }
 
 fn read_record<D: Disk>(disk: &D, path: &Path) -> Result<Record, FolderError> {
@@ -375,7 +362,8 @@ impl<D: Disk> DataFolder<D> {
         let mut id = FolderId::default();
         entropy.fill(&mut id.0);
         let path = self.path.join(&aside);
-        self.record = Record { id, incarnation: None, anew: Some(Anew { aside, moved: false }), ..self.record };
+        let anew = Some(Anew { aside, moved: false });
+        self.record = Record { format: FOLDER_FORMAT_VERSION, node: self.record.node, id, incarnation: None, anew };
         self.save()?;
         self.finish_moving()?;
         Ok(path)

@@ -40,6 +40,7 @@ pub use error::OpenError;
 pub use format::FORMAT_VERSION;
 pub use history::{History, groups};
 pub use options::LogOptions;
+pub use recover::live_entries;
 pub use scrub::{SegmentFile, SegmentScrub, finished_segments, no_longer_retained};
 pub use shared::{LogStats, SharedLog};
 pub use writer::{LogWriter, Turn};

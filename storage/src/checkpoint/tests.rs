@@ -82,7 +82,7 @@ fn a_checkpoint_comes_back_as_it_was() {
 }
 
 #[test]
-fn two_are_kept_and_the_log_may_be_purged_up_to_the_older() {
+fn the_two_newest_of_each_group_are_kept() {
     let disk = SimDisk::new(1);
     let checkpoints = open(&disk, 0);
     let other = GroupId(GROUP.0 + 1);
@@ -91,8 +91,6 @@ fn two_are_kept_and_the_log_may_be_purged_up_to_the_older() {
         checkpoints.write(&header(GROUP, index), body(index)).unwrap();
     }
     assert_eq!((indices(&checkpoints, GROUP), indices(&checkpoints, other)), (vec![100, 20], vec![1]));
-    assert_eq!(checkpoints.purgeable(GROUP).unwrap(), Some(header(GROUP, 20).position));
-    assert_eq!(checkpoints.purgeable(other).unwrap(), Some(header(other, 1).position));
     checkpoints.remove_group(GROUP).unwrap();
     assert_eq!((indices(&checkpoints, GROUP), indices(&checkpoints, other)), (vec![], vec![1]));
     let generous = open(&disk, 1 << 20);
@@ -154,7 +152,8 @@ proptest! {
         open(&disk, 0);
         disk.cut_after(cut);
         let mut durable = 0;
-        let opened = Checkpoints::open(disk.clone(), Path::new("/n/checkpoints"), CheckpointOptions { keep_min: 2, retain_bytes: 0 });
+        let options = CheckpointOptions { keep_min: 2, retain_bytes: 0 };
+        let opened = Checkpoints::open(disk.clone(), Path::new("/n/checkpoints"), options);
         if let Ok(checkpoints) = opened {
             for index in 1..6 {
                 match checkpoints.write(&header(GROUP, index), body(index)) {

@@ -1,4 +1,4 @@
-//! [`ReadOnlyDisk`]: the machine's own file system, for whoever must not change anything in it.
+//! [`ReadOnlyDisk`]: the machine's own file system, for tools that must not change anything in it.
 //!
 //! Files are opened for reading alone, so that a folder of another user, of a backup or of a node that runs can be
 //! looked at. Whatever would write, sync, rename, remove or lock is refused.

@@ -108,7 +108,7 @@ impl SimDisk {
         lock(&self.state)
     }
 
-    /// A second disk that holds what this one does, with its pending writes. Whoever has this one goes on with it
+    /// A second disk that holds what this one does, with its pending writes. The owner of this one goes on with it
     /// alone: a simulator that cuts the power in the middle of a function gives the machine's next boot a copy.
     #[must_use]
     pub fn copy(&self) -> Self {
@@ -165,7 +165,7 @@ impl SimDisk {
         self.lock().latency = latency;
     }
 
-    /// For whoever drives a writer: how long the next sync takes, between half and one and a half of what was set.
+    /// For the driver of a writer: how long the next sync takes, between half and one and a half of what was set.
     pub fn latency(&self) -> Duration {
         self.lock().next_latency()
     }

@@ -135,7 +135,7 @@ pub struct DiskKeyedNode {
     scratches: Scratches,
 }
 
-/// While somebody uses the store, its threads wait for the disk.
+/// While the store is in use, its threads wait for the disk.
 struct Used(Patience);
 
 impl Drop for Used {
@@ -163,7 +163,7 @@ impl KeyedThreads {
 pub struct Opened {
     /// The store.
     pub node: DiskKeyedNode,
-    /// Its threads, for whoever wants to see it closed. May be dropped.
+    /// Its threads, for a caller that waits until it is closed. May be dropped.
     pub threads: KeyedThreads,
     /// Where a store that could not be opened was put: every keyed group of the node must be rebuilt from a peer.
     pub set_aside: Option<PathBuf>,

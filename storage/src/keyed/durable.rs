@@ -29,8 +29,8 @@ pub unsafe extern "C" fn sync_file_range(_fd: i32, _offset: i64, _size_bytes: i6
     -1
 }
 
-/// How often somebody asked. It must have grown after sled has written something; elsewhere than on Linux sled syncs
-/// anyway.
+/// How often a sync was requested. It must have grown after sled has written something; elsewhere than on Linux sled
+/// syncs anyway.
 pub(super) fn calls() -> u64 {
     CALLS.load(Ordering::Relaxed)
 }

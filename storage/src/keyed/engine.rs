@@ -292,7 +292,7 @@ impl Engine {
                 read_bytes += pair_bytes;
                 is_all
             })?;
-        let last = pairs.last().filter(|_| !is_all).map(|(key, _)| key.clone());
+        let last = if is_all { None } else { pairs.last().map(|(key, _)| key.clone()) };
         Ok((pairs, last))
     }
 

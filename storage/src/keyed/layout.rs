@@ -200,7 +200,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn pairs_sort_like_their_keys_and_spaces_do_not_mix(a in prop::collection::vec(any::<u8>(), 0..20), b in prop::collection::vec(any::<u8>(), 0..20), group in any::<u64>(), generation in any::<u64>()) {
+        fn pairs_sort_like_their_keys_and_spaces_do_not_mix(
+            a in prop::collection::vec(any::<u8>(), 0..20),
+            b in prop::collection::vec(any::<u8>(), 0..20),
+            group in any::<u64>(),
+            generation in any::<u64>(),
+        ) {
             let space = Space { group: GroupId(group), generation };
             prop_assert_eq!(space.pair(&a).cmp(&space.pair(&b)), a.cmp(&b));
             prop_assert_eq!(Space::of(&space.pair(&a)), Some(space));
@@ -213,7 +218,9 @@ mod tests {
         }
 
         #[test]
-        fn values_round_trip_in_pieces_that_the_engine_likes(size in prop_oneof![0usize..10, 4_090usize..4_100, 8_190usize..8_200, 0usize..70_000]) {
+        fn values_round_trip_in_pieces_that_the_engine_likes(
+            size in prop_oneof![0usize..10, 4_090usize..4_100, 8_190usize..8_200, 0usize..70_000],
+        ) {
             let value = vec![9; size];
             let (stored, pieces) = encode_value(&value, SLED_PIECE_BYTES);
             prop_assert!(stored.len() <= SLED_PIECE_BYTES);

@@ -346,9 +346,10 @@ impl<D: Disk> KeyedStore for SimKeyed<D> {
     async fn range(&self, from: &[u8], to: &[u8], limit: usize) -> Result<Pairs, KeyedError> {
         let state = self.node.lock();
         state.check()?;
-        let Some(map) = state.groups.get(&self.group).filter(|_| to.is_empty() || from < to) else {
+        if !to.is_empty() && from >= to {
             return Ok(Vec::new());
-        };
+        }
+        let Some(map) = state.groups.get(&self.group) else { return Ok(Vec::new()) };
         let end = if to.is_empty() { Bound::Unbounded } else { Bound::Excluded(to) };
         let range = map.range::<[u8], _>((Bound::Included(from), end));
         Ok(range.take(limit).map(|(key, value)| (key.clone(), value.clone())).collect())

@@ -126,9 +126,9 @@ pub(super) fn open(dir: &Path, cache_bytes: u64, patience: &Patience) -> Result<
     Ok((SledMap { tree: (*db).clone(), room: room.clone() }, SledSync { db, file, room }))
 }
 
-/// Waits until nobody holds sled's lock. sled tells whoever flushes that a write is done before its thread lets go of
-/// the file, and joins no thread when it is dropped: a store that is opened just after it was closed would be refused.
-/// One that somebody uses is refused all the same, after [`RELEASED_WITHIN`].
+/// Waits until nobody holds sled's lock. sled tells the flushing thread that a write is done before its thread lets go
+/// of the file, and joins no thread when it is dropped: a store that is opened just after it was closed would be
+/// refused. One that another process uses is refused all the same, after [`RELEASED_WITHIN`].
 pub(super) fn wait_released(data: &Path) -> std::io::Result<()> {
     let file = match File::open(data) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),

@@ -18,8 +18,8 @@ const GATHER_ROUNDS: u32 = 32;
 /// Pauses of the processor between two looks: some three microseconds.
 const GATHER_SPINS: u32 = 100;
 
-/// Somebody who submits again as soon as he is answered does so within this; to be woken would take the writer about as
-/// long.
+/// A caller that submits again as soon as it is answered does so within this; to be woken would take the writer about
+/// as long.
 const SHORT_WAIT: Duration = Duration::from_micros(60);
 
 /// The thread of a [`LogWriter`]. Dropping it does not stop the thread; dropping every

@@ -4,8 +4,10 @@
 //!
 //! ```text
 //! segment  magic[8] version:u32 crc:u32 salt:u64 number:u64 created_ms:u64 synced_segment:u64 synced_offset:u64
-//!          body_bytes:u32 groups:u32, then for each group: id:u64 flags:u8 [vote: u16 length, bytes] [committed] [purged]
-//! batch    magic:u32 crc:u32 payload_bytes:u32 payload_crc:u32 segment:u64 offset:u64 synced_segment:u64 synced_offset:u64
+//!          body_bytes:u32 groups:u32, then for each group:
+//!          id:u64 flags:u8 [vote: u16 length, bytes] [committed] [purged]
+//! batch    magic:u32 crc:u32 payload_bytes:u32 payload_crc:u32 segment:u64 offset:u64
+//!          synced_segment:u64 synced_offset:u64
 //!          batch:u64 records:u32 0:u32, then the payload
 //! position term:u64 index:u64
 //! ```
@@ -312,12 +314,17 @@ mod tests {
         }
 
         #[test]
-        fn every_changed_byte_of_a_batch_is_noticed(payload in prop::collection::vec(any::<u8>(), 0..200), at: prop::sample::Index, flip in 1u8..) {
+        fn every_changed_byte_of_a_batch_is_noticed(
+            payload in prop::collection::vec(any::<u8>(), 0..200),
+            at: prop::sample::Index,
+            flip in 1u8..,
+        ) {
             let place = Place { segment: 7, offset: 0 };
             let mut batch = vec![0; BATCH_HEADER_BYTES];
             batch.extend_from_slice(&payload);
             BatchHeader { place, records: 1, ..BatchHeader::default() }.seal(5, &mut batch);
-            let whole = |batch: &[u8]| BatchHeader::decode(5, place, batch).and_then(|h| h.payload(5, batch).map(<[u8]>::to_vec));
+            let whole = |batch: &[u8]|
+                BatchHeader::decode(5, place, batch).and_then(|h| h.payload(5, batch).map(<[u8]>::to_vec));
             prop_assert_eq!(whole(&batch), Some(payload));
             prop_assert!(BatchHeader::decode(6, place, &batch).is_none(), "another salt");
             let at = at.index(batch.len());

@@ -7,8 +7,8 @@
 //! - An entry that was taken back, or that may have been, is not shown. Where a part of the log is not readable, only
 //!   entries that were known to be committed before it are kept of what came before it, for the unreadable part may
 //!   have replaced the others.
-//! - Damage below what was synced is never taken for an end. It is kept with file and offset, for whoever needs what
-//!   stood there.
+//! - Damage below what was synced is never taken for an end. It is kept with file and offset, for a caller that needs
+//!   what stood there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -303,8 +303,8 @@ impl<D: Disk> History<D> {
         }
         let Some(loaded) = &mut self.loaded else { return Ok(None) };
         if loaded.batch != noted.batch {
-            // It was whole when it was noted. The node that writes the log has let go of the segment since, or somebody
-            // wrote to it.
+            // It was whole when it was noted. The node that writes the log has let go of the segment since, or another
+            // process wrote to it.
             let changed = || OpenError::rot(&segment.path, noted.batch.offset, "changed while it was read");
             let (header, payload) =
                 Batches::new(&segment.header, noted.batch.offset, &loaded.bytes).next().ok_or_else(changed)?;

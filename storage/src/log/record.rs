@@ -190,7 +190,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn records_round_trip_and_know_their_size(records in prop::collection::vec((any::<u64>().prop_map(GroupId), record()), 0..6)) {
+        fn records_round_trip_and_know_their_size(
+            records in prop::collection::vec((any::<u64>().prop_map(GroupId), record()), 0..6),
+        ) {
             let mut bytes = Vec::new();
             for (group, record) in &records {
                 let before = bytes.len() as u64;

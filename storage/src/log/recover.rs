@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use marchland_types::{GroupId, planted};
+use marchland_types::{GroupId, LogIndex, planted};
 
 use super::error::OpenError;
 use super::format::{FORMAT_VERSION, HeaderFault, Place, SegmentHeader};
@@ -21,6 +21,7 @@ use super::options::LogOptions;
 use super::replay::{Batches, Replay, records};
 use super::segment::{FileKind, Spare, kind, part_path, read_file, second_spare_path, segment_path, spare_path};
 use crate::disk::{Disk, DiskFile};
+use crate::raft_log::LogEntry;
 
 /// A purged segment that is kept.
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +53,27 @@ pub(super) struct Recovered<F> {
     pub cleared_bytes: u64,
 }
 
+impl<F> Recovered<F> {
+    fn nothing() -> Self {
+        Self {
+            groups: BTreeMap::new(),
+            segments: BTreeMap::new(),
+            journals: BTreeMap::new(),
+            spare: Spare::None,
+            second_spare: false,
+            tail: None,
+            cleared_bytes: 0,
+        }
+    }
+}
+
+/// What to do with the end of the last segment.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum TornTail {
+    Repair,
+    Leave,
+}
+
 /// Decodes the header of the segment in `path`, which must have this number.
 pub(super) fn segment_header(path: &Path, number: u64, bytes: &[u8]) -> Result<(SegmentHeader, u64), OpenError> {
     let (header, first_offset) = SegmentHeader::decode(bytes).map_err(|fault| match fault {
@@ -68,15 +90,7 @@ pub(super) fn segment_header(path: &Path, number: u64, bytes: &[u8]) -> Result<(
 
 /// Reads the log in `dir`, which exists and is locked.
 pub(super) fn recover<D: Disk>(disk: &D, dir: &Path, options: &LogOptions) -> Result<Recovered<D::File>, OpenError> {
-    let mut recovered = Recovered {
-        groups: BTreeMap::new(),
-        segments: BTreeMap::new(),
-        journals: BTreeMap::new(),
-        spare: Spare::None,
-        second_spare: false,
-        tail: None,
-        cleared_bytes: 0,
-    };
+    let mut recovered = Recovered::nothing();
     for path in disk.list(dir).map_err(OpenError::io(dir))? {
         take_file(disk, dir, &path, options, &mut recovered)?;
     }
@@ -93,9 +107,22 @@ pub(super) fn recover<D: Disk>(disk: &D, dir: &Path, options: &LogOptions) -> Re
             return Err(OpenError::MissingSegment { dir: dir.to_owned(), segment });
         }
     }
-    read_segments(disk, dir, &mut recovered)?;
+    read_segments(disk, dir, &mut recovered, TornTail::Repair)?;
     disk.sync_dir(dir).map_err(OpenError::io(dir))?;
     Ok(recovered)
+}
+
+/// The entries that each group would have if the log in `dir` were opened, committed or not. Changes nothing.
+pub fn live_entries<D: Disk>(disk: &D, dir: &Path) -> Result<BTreeMap<GroupId, Vec<LogEntry>>, OpenError> {
+    let mut recovered = Recovered::nothing();
+    for path in disk.list(dir).map_err(OpenError::io(dir))? {
+        if let FileKind::Segment(number) = kind(&path) {
+            recovered.segments.insert(number, Kept { size_bytes: 0, created_ms: 0 });
+        }
+    }
+    read_segments(disk, dir, &mut recovered, TornTail::Leave)?;
+    let entries = |(group, log): (GroupId, GroupLog)| (group, log.entries(LogIndex(0)..LogIndex(u64::MAX)));
+    Ok(recovered.groups.into_iter().map(entries).collect())
 }
 
 fn take_file<D: Disk>(
@@ -111,7 +138,7 @@ fn take_file<D: Disk>(
             recovered.segments.insert(number, Kept { size_bytes: size()?, created_ms: 0 });
         }
         FileKind::Journal(number) => {
-            // Whatever is wrong with a journal is told to whoever reads it; it never keeps a node from starting.
+            // Whatever is wrong with a journal is reported when it is read; it never keeps a node from starting.
             let mut head = [0; 64];
             let file = disk.open(path).map_err(OpenError::io(path))?;
             let created_ms = match file.read_exact_at(&mut head, 0) {
@@ -132,7 +159,12 @@ fn take_file<D: Disk>(
     Ok(())
 }
 
-fn read_segments<D: Disk>(disk: &D, dir: &Path, recovered: &mut Recovered<D::File>) -> Result<(), OpenError> {
+fn read_segments<D: Disk>(
+    disk: &D,
+    dir: &Path,
+    recovered: &mut Recovered<D::File>,
+    torn_tail: TornTail,
+) -> Result<(), OpenError> {
     let numbers: Vec<u64> = recovered.segments.keys().copied().collect();
     let mut replay: Option<Replay> = None;
     let mut batch_number = None;
@@ -174,7 +206,7 @@ fn read_segments<D: Disk>(disk: &D, dir: &Path, recovered: &mut Recovered<D::Fil
         }
         let mut file = file;
         // Planted: what a killed process had written is reported without being synced.
-        if !planted!("unsynced-recovered") {
+        if torn_tail == TornTail::Repair && !planted!("unsynced-recovered") {
             recovered.cleared_bytes =
                 rewrite_tail(&mut file, &bytes, highest.offset, batches.place.offset).map_err(OpenError::io(&path))?;
         }

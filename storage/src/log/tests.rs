@@ -217,7 +217,7 @@ fn a_full_disk_delays_and_recovers_when_space_returns() {
     }
     assert!(matches!(log.room(), Err(LogError::Full { needed_bytes: 40_000, .. })));
     submit(&log, &mut writer, GROUP, LogOp::Vote(Bytes::from_static(b"v"))).unwrap();
-    // Whoever appends all the same is stopped by the log itself, without losing what was accepted.
+    // A caller that appends all the same is stopped by the log itself, without losing what was accepted.
     let mut waiting = Vec::new();
     let refused = loop {
         let (slot, done) = outcome();

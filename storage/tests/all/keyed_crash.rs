@@ -70,7 +70,8 @@ proptest! {
                     let mut next = states.last().unwrap().clone();
                     match step {
                         Step::Apply(writes) => {
-                            let writes: Vec<_> = writes.iter().map(|(key, byte)| (Bytes::from(vec![*key]), byte.map(value))).collect();
+                            let writes: Vec<_> =
+                                writes.iter().map(|(key, byte)| (Bytes::from(vec![*key]), byte.map(value))).collect();
                             for (key, value) in &writes {
                                 match value {
                                     Some(value) => next.insert(key.clone(), value.clone()),
@@ -89,7 +90,8 @@ proptest! {
                             durable = states.len() - 1;
                         }
                         Step::Install(bytes) => {
-                            let writes: Vec<_> = bytes.iter().map(|byte| (Bytes::from(vec![*byte]), Some(value(*byte)))).collect();
+                            let writes: Vec<_> =
+                                bytes.iter().map(|byte| (Bytes::from(vec![*byte]), Some(value(*byte)))).collect();
                             let known = source.range(b"", b"", usize::MAX).await.unwrap();
                             let clear = known.into_iter().map(|(key, _)| (key, None));
                             if source.apply(Batch { writes: clear.chain(writes.clone()).collect() }).await.is_err() {
@@ -109,7 +111,10 @@ proptest! {
             drop((node, store, source));
             disk.crash(seed.wrapping_add(life as u64));
             content = block_on(read(&open(&disk).namespace(group)));
-            prop_assert!(states[durable..].contains(&content), "{content:?} is none of the states from {durable} on of {states:?}");
+            prop_assert!(
+                states[durable..].contains(&content),
+                "{content:?} is none of the states from {durable} on of {states:?}"
+            );
         }
     }
 }

@@ -86,7 +86,12 @@ fn step() -> impl Strategy<Value = (u64, Step)> {
 }
 
 fn end() -> impl Strategy<Value = End> {
-    prop_oneof![4 => (0u64..60).prop_map(End::Cut), 2 => Just(End::Crash), 1 => Just(End::Kill), 2 => Just(End::FailedSync)]
+    prop_oneof![
+        4 => (0u64..60).prop_map(End::Cut),
+        2 => Just(End::Crash),
+        1 => Just(End::Kill),
+        2 => Just(End::FailedSync),
+    ]
 }
 
 /// The operation that a step stands for in this state, and the state after it.

@@ -232,7 +232,10 @@ proptest! {
     }
 
     #[test]
-    fn a_power_cut_while_the_store_is_made_or_opened_does_no_harm(cuts in prop::collection::vec(0u64..60, 1..6), seed in any::<u64>()) {
+    fn a_power_cut_while_the_store_is_made_or_opened_does_no_harm(
+        cuts in prop::collection::vec(0u64..60, 1..6),
+        seed in any::<u64>(),
+    ) {
         let disk = SimDisk::new(seed);
         let mut content = Content::new();
         for (at, cut) in cuts.iter().enumerate() {

@@ -147,3 +147,16 @@ fn a_torn_tail_is_the_end() {
     // It held entry 5, and the word that entry 4 is committed.
     assert_eq!((all(&mut history).last(), history.undecided()), (Some(&entry(1, 3, 10)), 1));
 }
+
+#[test]
+fn live_entries_are_those_that_raft_would_get_and_reading_them_writes_nothing() {
+    let disk = SimDisk::new(1);
+    let (log, mut writer) = SharedLog::open(disk.clone(), dir(), small()).unwrap();
+    fill(&log, &mut writer, 0..100, 1000);
+    submit(&log, &mut writer, GROUP, LogOp::Append(vec![entry(1, 100, 9)])).unwrap();
+    // Any write would now fail.
+    disk.cut_after(0);
+    let live = crate::log::live_entries(&disk, dir()).unwrap();
+    assert_eq!(live[&GROUP], log.entries(GROUP, LogIndex(0)..LogIndex(200)));
+    assert_eq!(live[&GROUP].last(), Some(&entry(1, 100, 9)));
+}
