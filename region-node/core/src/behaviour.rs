@@ -3,8 +3,9 @@
 //! A rebuild keeps a game's rules but may correct the layer below them. Old logs must still replay, so a region keeps
 //! its version until a logged upgrade raises it. See [`Game::behaviour`](crate::Game::behaviour).
 
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::{BARE, is_bare};
 
+use crate::checkpoint::StoredState;
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
 use crate::game::Game;
@@ -13,14 +14,14 @@ use crate::view::RegionView;
 use crate::world::World;
 use crate::world::state::State;
 
-/// Encoded like [`ENTRY_FORMAT`]. It stops the builds that know nothing of behaviours, and would run the wrong one.
+/// Encoded like [`ENTRY_FORMAT`]. Every game but a bare one writes it.
 pub(crate) const VERSIONED_ENTRY_FORMAT: u32 = 2;
 
 /// The format of the genesis and the ticks of a region with this behaviour. Barriers keep [`ENTRY_FORMAT`], because the
 /// old build must read them during a rolling upgrade.
 #[must_use]
 pub fn entry_format(behaviour: u32) -> u32 {
-    if Change::VersionedFormats.is_in(behaviour) { VERSIONED_ENTRY_FORMAT } else { ENTRY_FORMAT }
+    if is_bare(behaviour) { ENTRY_FORMAT } else { VERSIONED_ENTRY_FORMAT }
 }
 
 /// A state or an entry needs a later release of the framework.
@@ -61,9 +62,15 @@ impl State {
     }
 }
 
+impl StoredState<'_> {
+    pub(crate) fn behaviour(&self) -> u32 {
+        self.resource::<Behaviour>().map_or(BARE, |version| version.0)
+    }
+}
+
 impl crate::Registry {
     pub(crate) fn behaviour(&self) -> u32 {
-        self.resource::<Behaviour>().map_or(1, |version| version.0)
+        self.resource::<Behaviour>().map_or(BARE, |version| version.0)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use marchland_proto::storage::{Genesis, Neighbour};
 use marchland_types::MapEpoch;
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::is_bare;
 
 use crate::channel::Body;
 use crate::game::Game;
@@ -47,7 +47,7 @@ impl<G: Game> Region<G> {
         };
         let posted = self.outbox().flat_map(|(_, messages)| messages);
         let under_way = posted.filter(|message| match &message.body {
-            // Who merely walks over a border does not count: at a busy one somebody always does.
+            // Who merely walks over a border does not count: at a busy one a character always does.
             Some(Body::Handoff(handoff)) => {
                 world.is_spare()
                     || Record::take(&handoff.record).is_ok_and(|record| world.reach().is_far_out(&record.body))
@@ -58,9 +58,7 @@ impl<G: Game> Region<G> {
             model: Genesis {
                 rules_version: self.rules_version(),
                 content_hash: self.content_hash(),
-                behaviour: Some(world.behaviour())
-                    .filter(|version| Change::VersionedFormats.is_in(*version))
-                    .unwrap_or_default(),
+                behaviour: if is_bare(world.behaviour()) { 0 } else { world.behaviour() },
                 ..self.genesis_entry()?.clone()
             },
             map_epoch: world.map().0,

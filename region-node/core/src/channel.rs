@@ -1,7 +1,7 @@
 //! Both ends of the ordered channels between groups: what was taken from whom, and what waits for whom.
 //!
 //! Invariants: a message is taken at last + 1 only, and stays in the outbox until its receiver acknowledged it; an
-//! outbox never exceeds [`CHANNEL_MESSAGES_MAX`], whoever posts is refused before.
+//! outbox never exceeds [`CHANNEL_MESSAGES_MAX`], because a post is refused before that.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -139,6 +139,17 @@ impl Channels {
         trims
     }
 
+    /// Changes the messages that wait, and hashes them again.
+    pub(crate) fn rewrite(&mut self, change: impl Fn(&mut ChannelMessage)) {
+        for (to, outbox) in Arc::make_mut(&mut self.outboxes) {
+            for posted in &mut outbox.messages {
+                let mut message = ChannelMessage::clone(&posted.message);
+                change(&mut message);
+                *posted = Posted::new(*to, message);
+            }
+        }
+    }
+
     pub(crate) fn sum(&self) -> u64 {
         let mut state = 0;
         for (group, inbox) in &self.inboxes {
@@ -154,11 +165,7 @@ impl Channels {
     /// The same with every message hashed anew.
     pub(crate) fn full_sum(&self) -> u64 {
         let mut copy = self.clone();
-        for (to, outbox) in Arc::make_mut(&mut copy.outboxes) {
-            for posted in &mut outbox.messages {
-                *posted = Posted::new(*to, ChannelMessage::clone(&posted.message));
-            }
-        }
+        copy.rewrite(|_| {});
         copy.sum()
     }
 

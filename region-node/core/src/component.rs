@@ -230,7 +230,9 @@ impl<T: Row> Column for Typed<T> {
 
     fn old_row_len(&self, old: &OldRow) -> usize {
         let mut out = Writer::new();
-        old.as_ref().and_then(|old| old.downcast_ref::<T>()).inspect(|row| row.put(&mut out));
+        if let Some(row) = old.as_ref().and_then(|old| old.downcast_ref::<T>()) {
+            row.put(&mut out);
+        }
         out.as_slice().len()
     }
 

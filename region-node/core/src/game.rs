@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use marchland_proto::codes::Code;
 use marchland_proto::patch::PatchItem;
+use marchland_types::behaviour::BARE;
 use marchland_types::{CharacterId, EntityId, GroupId, limits};
 
 use crate::checkpoint::StoredState;
@@ -194,14 +195,20 @@ pub trait Game: Send + Sync + Sized + 'static {
         &[]
     }
 
-    /// The newest version of the framework's behaviour that this build has. Unlike the rules, a build also runs every
-    /// earlier version, and asks [`World::behaviour`] which one is in force. An upgrade that raises only this version
+    /// The newest version of the framework's behaviour that this build has. Unlike the rules, a build also runs
+    /// earlier versions, and asks [`World::behaviour`] which one is in force. An upgrade that raises only this version
     /// calls [`Game::upgraded`] with the game's own rules.
     fn behaviour(&self) -> u32 {
-        1
+        BARE
     }
 
-    /// From behaviour 2 on, gets each message of an entry that an operator has skipped. It must not run the rules.
+    /// The oldest version that this build runs. A stored region with an older one is raised to it before its first
+    /// tick, and a log with older ticks is refused.
+    fn oldest_behaviour(&self) -> u32 {
+        BARE
+    }
+
+    /// Unless the game is bare, gets each message of an entry that an operator has skipped. It must not run the rules.
     fn skipped(&self, _ctx: &mut Context<'_, Self>, _code: u32, _body: &[u8]) {}
 
     /// Gets one of the [errands](crate::service::Output::errands) of the services, with the character's record if it is
@@ -228,8 +235,8 @@ pub trait Game: Send + Sync + Sized + 'static {
         None
     }
 
-    /// What the page `/play` shows of the game, for whoever tries it before it has a client of its own. `None` is for
-    /// the demo world, whose messages the page knows by itself.
+    /// What the page `/play` shows of the game, for a developer who tries it before it has a client of its own. `None`
+    /// is for the demo world, whose messages the page knows by itself.
     fn guide(&self) -> Option<Guide> {
         Some(Guide::of_actions(self.actions()))
     }

@@ -105,14 +105,19 @@ impl<G: Game> Context<'_, G> {
 
     /// The oldest change of this handler that the game has not read. A rollback also undoes the reading.
     pub fn next_goods_change(&mut self) -> Option<GoodsChange> {
-        self.outputs.goods.get(self.outputs.goods_read).cloned().inspect(|_| self.outputs.goods_read += 1)
+        let change = self.outputs.goods.get(self.outputs.goods_read)?.clone();
+        self.outputs.goods_read += 1;
+        Some(change)
     }
 }
 
 impl<G: Game> Region<G> {
     /// Reports entities that the engine has destroyed outside a handler.
     pub(crate) fn report_destroyed(&mut self, records: Vec<Record>, why: Destruction, effects: &mut Effects<G>) {
-        let Some(first) = records.first().filter(|_| self.world.state.components.goods.is_some()) else { return };
+        if self.world.state.components.goods.is_none() {
+            return;
+        }
+        let Some(first) = records.first() else { return };
         let _ = self.handle(effects, Handler::Leaving(first.entity()), |_, ctx| {
             ctx.outputs.goods.extend(records.into_iter().map(|record| GoodsChange::Destroyed(record.into(), why)));
             Ok::<_, std::convert::Infallible>(())

@@ -37,12 +37,14 @@ mod invariants;
 mod inventory;
 pub mod level;
 mod locked_out;
+mod migrate;
 mod muted;
 mod profile;
 mod random;
 mod rebuild;
 mod record;
 mod region;
+mod revoke;
 pub mod service;
 mod session;
 mod step;
@@ -89,11 +91,13 @@ pub use crate::guide::{ActionGuide, EventGuide, Field, Form, Guide, KindGuide, O
 pub use crate::hash::{hash, mix};
 pub use crate::invariants::InvariantViolation;
 pub use crate::inventory::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES, Inventory, Item, Ledger};
+pub use crate::migrate::{OutdatedLog, migrate_state};
 pub use crate::profile::{HandlerTimes, Stopwatch, Timing};
 pub use crate::random::Pcg;
 pub use crate::rebuild::{Files, Rebuild, Succession};
 pub use crate::record::Record;
 pub use crate::region::{ApplyFault, ENTRY_FORMAT, ERA_ENTRY_FORMAT, Region, SessionInfo};
+pub use crate::revoke::revoke_sessions_in;
 pub use crate::session::{
     MOVE_CREDIT_MAX_MS, MOVE_DURATION_MAX_MS, Mover, Presence, QueuedMove, REPLY_MAX_BYTES, Session,
 };

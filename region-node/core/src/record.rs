@@ -48,7 +48,7 @@ impl Record {
         Some(Self {
             identity: view.identity.clone(),
             body: *view.body,
-            session: session.filter(|_| with_session),
+            session: if with_session { session } else { None },
             inventory: world.state.inventories.get(slot).cloned().unwrap_or_default(),
             components,
             timers: timers.into_iter().map(|(id, timer)| (id.due_ms.saturating_sub(world.now_ms()), timer)).collect(),

@@ -23,6 +23,7 @@ use crate::deed::Deed;
 use crate::doing::{Doing, Handler};
 use crate::effects::{Applied, Effects};
 use crate::game::{BadParameters, Game};
+use crate::migrate::OutdatedLog;
 use crate::session::{Mover, Session};
 use crate::upgrade::RulesId;
 use crate::view::RegionView;
@@ -83,8 +84,8 @@ pub enum ApplyFault {
     },
     /// The region needs rules that this build does not have.
     #[error(
-        "entry {index} needs rules {wanted_rules} with content {wanted_content:#018x}, this build has {found_rules} with \
-         {found_content:#018x}"
+        "entry {index} needs rules {wanted_rules} with content {wanted_content:#018x}, this build has {found_rules} \
+         with {found_content:#018x}"
     )]
     Rules {
         /// Its position in the group's log.
@@ -101,6 +102,9 @@ pub enum ApplyFault {
     /// The entry gives the region a behaviour that this build lacks.
     #[error(transparent)]
     Behaviour(#[from] NewerBehaviour),
+    /// The entry would run the game at a behaviour that is older than this build has.
+    #[error("the entry has {0}")]
+    Outdated(OutdatedLog),
     /// A handler panicked that answers to nobody: there is nothing that could be refused in its place. What was written
     /// before it stays written, so the region must be restored; and the entry fails again until it is skipped.
     #[error("entry {index}: {handler} panicked")]
@@ -146,7 +150,7 @@ pub struct Region<G: Game> {
     pub(crate) doing: Arc<Doing>,
     /// Not part of the state: what a panic says may differ between builds.
     pub(crate) last_panic: Option<(Handler, String)>,
-    /// What handlers did, while somebody asks for it. Not part of the state either.
+    /// What handlers did, while tracing is on. Not part of the state either.
     pub(crate) deeds: Option<Vec<Deed>>,
     state_hash: u64,
     hashes: VecDeque<(Tick, u64)>,
@@ -435,14 +439,14 @@ impl<G: Game> Region<G> {
         self.world.state.timers.next_due_ms()
     }
 
-    /// Whether neighbours show it somebody, or something that moves.
+    /// Whether neighbours show it a character, or something that moves.
     #[must_use]
     pub fn sees_life(&self) -> bool {
         self.world.state.borders.ghosts.are_lively()
     }
 
     /// Whether it has something to do by itself: messages that wait, places that the directory was not told, what was
-    /// set aside, life beyond a border, somebody whom a border that moved has left far behind.
+    /// set aside, life beyond a border, an entity that a moved border has left far behind.
     #[must_use]
     pub fn is_busy(&self) -> bool {
         let state = &self.world.state;

@@ -82,7 +82,7 @@ impl Session {
         self.presence == Presence::Attached
     }
 
-    /// Whether somebody who presents a secret with this hash may speak for the session. No hash is no proof, whatever
+    /// Whether a client that presents a secret with this hash may speak for the session. No hash is no proof, whatever
     /// the session has.
     #[must_use]
     pub fn is_proved_by(&self, secret_hash: &[u8]) -> bool {
@@ -216,7 +216,7 @@ pub struct QueuedMove {
 
 /// The part of a session that changes with every input and every step: numbers and movement.
 ///
-/// The saved-up time is stored as of a tick, so that whoever stands still is not written at all.
+/// The saved-up time is stored as of a tick, so that a character that stands still is not written at all.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Mover {
     /// The newest input that was taken; the next one carries this plus 1.

@@ -203,7 +203,9 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_sum_is_a_function_of_the_content(writes in prop::collection::vec((0u32..300, prop::option::of(0u64..9)), 0..200)) {
+        fn the_sum_is_a_function_of_the_content(
+            writes in prop::collection::vec((0u32..300, prop::option::of(0u64..9)), 0..200),
+        ) {
             let mut table = Table::new(5);
             let mut model = std::collections::BTreeMap::new();
             let mut scratch = Writer::new();

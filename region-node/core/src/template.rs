@@ -26,7 +26,7 @@ pub enum NoTemplate {
 }
 
 /// What a new character of a game is, once it has entered a region of this genesis and left it. The record names no
-/// entity and nobody: whoever is admitted with it gets an entity of its own, and its own name.
+/// entity and no name: a character that is admitted with it gets an entity of its own, and its own name.
 pub fn character_template<G: Game>(game: &Arc<G>, genesis: &Genesis) -> Result<Bytes, NoTemplate> {
     let mut region = Region::new(game.clone());
     let genesis = Genesis { vaults: 1, ..genesis.clone() };

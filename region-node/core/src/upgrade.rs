@@ -134,6 +134,8 @@ pub struct StateFacts {
     pub rules: RulesId,
     /// Those that it waits for.
     pub awaited: Option<RulesId>,
+    /// See [`World::behaviour`](crate::World::behaviour).
+    pub behaviour: u32,
     /// Number of its last tick.
     pub tick: Tick,
     /// See [`World::downtime_ms`](crate::World::downtime_ms).
@@ -153,13 +155,14 @@ pub fn state_facts(bytes: &[u8]) -> Result<StateFacts, DecodeError> {
     Ok(StateFacts {
         rules: core.rules(),
         awaited: core.barrier,
+        behaviour: StoredState(bytes).behaviour(),
         tick: core.tick,
         downtime_ms: StoredState(bytes).resource::<Downtime>().map_or(0, |downtime| downtime.0),
         state_hash: state.hash(true, &mut Writer::new()),
     })
 }
 
-/// Rules that cannot take a state over. In words, for whoever wrote them.
+/// Rules that cannot take a state over. In words, for their author.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Untaken(pub String);
@@ -190,7 +193,7 @@ pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchIt
 /// The rules cannot take the state over.
 pub fn preview_publish<G: Game>(game: &Arc<G>, running: &G, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
     catch_panic(|| {
-        let (region, plan) = take_over(game, state, 0)?;
+        let (region, plan) = take_over(game, state, game.oldest_behaviour())?;
         if let Some((new, running)) = game.rebuild().zip(running.rebuild()) {
             new.succession().try_unread(running.succession(), &region.world).map_err(Untaken)?;
         }
@@ -210,7 +213,7 @@ pub fn upgrade_state<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<u8>, Un
     })
 }
 
-fn catch_panic<T>(run: impl FnOnce() -> Result<T, Untaken>) -> Result<T, Untaken> {
+pub(crate) fn catch_panic<T>(run: impl FnOnce() -> Result<T, Untaken>) -> Result<T, Untaken> {
     catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
         Err(Untaken(format!("they panic: {}", text.unwrap_or("no text"))))
@@ -234,7 +237,7 @@ fn take_over<G: Game>(game: &Arc<G>, state: &[u8], behaviour_min: u32) -> Result
     Ok((region, plan))
 }
 
-fn try_tick<G: Game>(mut region: Region<G>) -> Result<(), Untaken> {
+pub(crate) fn try_tick<G: Game>(mut region: Region<G>) -> Result<(), Untaken> {
     let tick = TickEntry { now_ms: region.now_ms() + TICK_MS, ..TickEntry::default() };
     apply_whole(
         &mut region,
@@ -243,7 +246,7 @@ fn try_tick<G: Game>(mut region: Region<G>) -> Result<(), Untaken> {
 }
 
 /// Applies an entry. A handler that panics counts, also one that a region would go on without.
-fn apply_whole<G: Game>(region: &mut Region<G>, entry: &[u8]) -> Result<(), Untaken> {
+pub(crate) fn apply_whole<G: Game>(region: &mut Region<G>, entry: &[u8]) -> Result<(), Untaken> {
     let applied = region.apply(LogIndex(region.applied().0 + 1), entry);
     if let Some((handler, text)) = region.take_last_panic() {
         return Err(Untaken(format!("{handler} panicked: {text}")));

@@ -12,7 +12,7 @@ use crate::game::Game;
 use crate::record::{self, Record};
 use crate::world::state::State;
 
-/// A region's state at one moment. Sending and keeping it is cheap; whoever writes the region copies what it changes.
+/// A region's state at one moment. Sending and keeping it is cheap; a write to the region copies what it changes.
 pub struct RegionView<G: Game> {
     pub(crate) game: Arc<G>,
     pub(crate) state: State,

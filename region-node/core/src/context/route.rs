@@ -3,7 +3,7 @@
 //! A search is too expensive to repeat in every tick, so each entity stores its path. `search_queue.rs` rations them.
 
 use marchland_types::EntityId;
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::is_bare;
 
 use super::Context;
 use crate::codec::{CodecError, Reader, Writer};
@@ -133,9 +133,10 @@ impl<G: Game> Context<'_, G> {
             _ => is_due && moved_m > slack_m,
         };
         if is_stale || moved_m > slack_m + 2.0 {
-            match Change::PathBudget.is_in(self.behaviour()) {
-                true => self.request_path(entity, &mut route, target)?,
-                false => self.search_at_once(&mut route, target)?,
+            if is_bare(self.behaviour()) {
+                self.search_at_once(&mut route, target)?;
+            } else {
+                self.request_path(entity, &mut route, target)?;
             }
         }
         let walk = self.advance(&mut route, reach_m)?;
@@ -153,7 +154,7 @@ impl<G: Game> Context<'_, G> {
         self.blocks(route.at, distance(route.at, target) + DETOUR_M)
     }
 
-    /// Before behaviour 6, only the average work is limited.
+    /// In a bare game, only the average work is limited.
     fn search_at_once(&mut self, route: &mut Route, target: [f32; 3]) -> Option<()> {
         let now_ms = self.now_ms();
         let debt_ms = self.resource::<Searches>().map_or(0, |paid| paid.0.saturating_sub(now_ms));

@@ -3,7 +3,7 @@
 //! An entity stores the start of its path, and searches again a few times a second.
 
 use marchland_types::EntityId;
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::is_bare;
 
 use super::Context;
 use super::route::{Route, SEARCH_EVERY_MS, Walk};
@@ -72,7 +72,7 @@ impl<G: Game> Context<'_, G> {
         let from = [x, z];
         let ground = self.ground();
         let obstacles = self.obstacles();
-        if !Change::PathBudget.is_in(self.behaviour()) || !obstacles.needs_tiles(ground, from, to, within_m) {
+        if is_bare(self.behaviour()) || !obstacles.needs_tiles(ground, from, to, within_m) {
             return obstacles.way(ground, from, to, within_m).ok_or(Walk::NoPath);
         }
         let way = Way::new(ground, obstacles, from, to, within_m).ok_or(Walk::NoPath)?;
@@ -114,7 +114,9 @@ impl<G: Game> Context<'_, G> {
         if stored != Some(&route) {
             self.set(entity, route);
         }
-        lane.inspect(|lane| self.world.searched_tiles[*lane as usize] += tiles);
+        if let Some(lane) = lane {
+            self.world.searched_tiles[lane as usize] += tiles;
+        }
         self.resource_mut(PathWork::default).into_iter().for_each(|stored| *stored = work);
         next
     }

@@ -135,7 +135,9 @@ mod tests {
         let ghosts = btree_map(1..12_u64, (0..3_u8, vec(0..2_u8, 0..3)), 0..10);
         (any::<bool>(), ghosts, vec(any::<u8>(), 0..2)).prop_map(|(is_detailed, ghosts, end)| {
             let mut out = Writer::new();
-            out.as_mut_vec().extend(DETAILED.iter().filter(|_| is_detailed));
+            if is_detailed {
+                out.as_mut_vec().extend(DETAILED.iter());
+            }
             for (entity, (x, details)) in ghosts {
                 out.as_mut_vec().extend(packed(&[(entity, x.into(), 1)]));
                 if is_detailed {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use marchland_proto::storage::{GhostBatch, TickEntry};
 use marchland_types::GroupId;
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::is_bare;
 use marchland_types::limits::TICKS_IN_FLIGHT;
 
 use super::{GHOSTS_MAX_BYTES, is_silent, shrink_ghosts, whole_ghosts};
@@ -23,7 +23,7 @@ impl LoggedGhosts {
     /// Call it for every tick, just before that is proposed.
     pub fn shrink(&mut self, world: &World, tick: &mut TickEntry) {
         let mut previous = std::mem::take(&mut self.0);
-        if !Change::GhostChanges.is_in(world.behaviour()) {
+        if is_bare(world.behaviour()) {
             return;
         }
         let ghosts = &world.state.borders.ghosts;

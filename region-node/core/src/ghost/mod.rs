@@ -132,7 +132,7 @@ impl Ghosts {
         self.0.get(&from).map_or(&[], |shown| &shown.bytes)
     }
 
-    /// Whoever was silent for too long shows nothing.
+    /// A neighbour that was silent for too long shows nothing.
     pub(crate) fn expire(&mut self, now_ms: u64) {
         for shown in self.0.values_mut() {
             if shown.count > 0 && is_silent(shown, now_ms) {
@@ -170,7 +170,7 @@ impl Ghosts {
         self.0.get(&from).is_some_and(|shown| !is_silent(shown, now_ms))
     }
 
-    /// Whether any neighbour shows somebody, or something that moves.
+    /// Whether any neighbour shows a character, or something that moves.
     pub(crate) fn are_lively(&self) -> bool {
         self.0.values().any(|shown| shown.is_lively)
     }

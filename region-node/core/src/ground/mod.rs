@@ -32,8 +32,8 @@ pub trait Ground: Send + Sync + 'static {
     /// How far one sees from `from` towards `to`, as a share of the way, 0 to 1; 1 when nothing is between.
     fn sight(&self, from: [f32; 2], to: [f32; 2]) -> f32;
 
-    /// Where to walk next, straight on, for whoever is at `from` and wants to get to `to` around what is solid. `None`
-    /// when there is no way that stays within `within_m` of `from`, to the east and to the south. Costs time in
+    /// Where to walk next, straight on, for a walker that is at `from` and wants to get to `to` around what is solid.
+    /// `None` when there is no way that stays within `within_m` of `from`, to the east and to the south. Costs time in
     /// proportion to that area: for some hundred monsters, not for herds.
     fn way(&self, _from: [f32; 2], to: [f32; 2], _within_m: f32) -> Option<[f32; 2]> {
         Some(to)

@@ -219,7 +219,7 @@ fn is_straight(ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> bool {
     let farther = by[0].abs().exact_max(by[1].abs());
     let tries = (farther / TRY_EVERY_M) as u32 + 1;
     let point = |at: u32| [0, 1].map(|axis| from[axis] + by[axis] * (at as f32 / tries as f32));
-    let tiles = ground.tiles().filter(|_| ground.has_tile_paths());
+    let tiles = if ground.has_tile_paths() { ground.tiles() } else { None };
     // Most stretches are far from any wall, so one test covers all their points.
     let is_free = |first: u32| {
         let last = tries.min(first + TRIES_AT_ONCE - 1);
@@ -297,11 +297,15 @@ mod tests {
         }
 
         #[test]
-        fn who_finds_a_way_arrives(solid in prop::collection::vec(prop::bool::weighted(0.35), 100), from in 0usize..100, to in 0usize..100) {
+        fn who_finds_a_way_arrives(
+            solid in prop::collection::vec(prop::bool::weighted(0.35), 100),
+            from in 0usize..100,
+            to in 0usize..100,
+        ) {
             let ground = TileGround::new(10, 1.0, solid.clone()).unwrap();
             prop_assume!(!solid[from] && !solid[to]);
             let middle = |at: usize| [(at % 10) as f32 + 0.5, (at / 10) as f32 + 0.5];
-            // `follow` panics when somebody is sent on and does not arrive.
+            // `follow` panics when a walker is sent on and does not arrive.
             let there = follow(&ground, middle(from), middle(to));
             let back = follow(&ground, middle(to), middle(from));
             prop_assert_eq!(there.is_some(), back.is_some());

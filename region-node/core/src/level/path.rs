@@ -169,13 +169,18 @@ impl Search<'_> {
             let before = body.feet;
             self.shifts += self.shift_cost;
             self.allowance.reaches(self.shifts).await;
-            let stride = self.level.stride_towards(body, to).filter(|_| self.shifts < self.limit);
+            let stride = self.level.stride_towards(body, to);
+            if self.shifts >= self.limit {
+                return (before, false);
+            }
             // The ends may be anywhere, and only its rim carries a walker on steep stairs.
             let climbs = (body.feet[1] - before[1]).abs() > self.level.radius / 2.0;
             let is_at_end = || self.ends.iter().any(|end| apart(*end, body.feet) < self.level.radius);
-            match stride.filter(|_| body.overhang_sq() <= overhang * overhang || climbs || is_at_end()) {
-                Some(stride) => is_straight &= stride,
-                None => return (before, false),
+            match stride {
+                Some(stride) if body.overhang_sq() <= overhang * overhang || climbs || is_at_end() => {
+                    is_straight &= stride;
+                }
+                Some(_) | None => return (before, false),
             }
         }
         (body.feet, is_straight)

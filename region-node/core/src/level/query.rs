@@ -60,7 +60,10 @@ impl Level {
         let (by, mut nearest) = (minus(to, from), 1.0_f64);
         let (length, [low, high]) = (dot(by, by).sqrt(), self.bounds);
         let inside = crossing(&[low, [high[0], high[1] + self.height, high[2]]], from, by);
-        let Some([first, last]) = inside.filter(|_| length < 1e7) else { return f64::from(length < 1e7) };
+        if length.is_nan() || length >= 1e7 {
+            return 0.0;
+        }
+        let Some([first, last]) = inside else { return 1.0 };
         let pieces = ((last - first) * length / PIECE_M).floor() + 1.0;
         for piece in 0..pieces as u32 {
             let shares = [piece, piece + 1].map(|it| first + (last - first) * f64::from(it) / pieces);
@@ -71,7 +74,10 @@ impl Level {
             let low = [0, 1, 2].map(|axis| a[axis].exact_min(b[axis]) - END_M);
             self.index.each_face([low, [0, 1, 2].map(|axis| a[axis].exact_max(b[axis]) + END_M)], &mut |face| {
                 let hit = face.hit(from, by).filter(|share| share.exact_min(1.0 - share) * length > END_M);
-                if let Some(share) = hit.filter(|_| face.kind != Kind::OneWay && face.slope <= slope_max) {
+                if let Some(share) = hit
+                    && face.kind != Kind::OneWay
+                    && face.slope <= slope_max
+                {
                     nearest = nearest.exact_min(share);
                 }
             });

@@ -5,14 +5,12 @@
 //! from 1, so they prove nothing. Each answer carries the tag of its secret. A detach that names another secret is
 //! ignored.
 
-use bytes::Bytes;
 use marchland_proto::cluster::{AttachAnswer, SessionEnd, SessionMoved};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{AttachOrder, DetachOrder};
 use marchland_types::limits::SESSIONS_PER_REGION_MAX;
 use marchland_types::{AttachNumber, CharacterId, RegionId, SecretTag, SessionEpoch, planted};
 
-use crate::dormant::Dormant;
 use crate::effects::Effects;
 use crate::game::Game;
 use crate::region::Region;
@@ -95,7 +93,7 @@ impl<G: Game> Region<G> {
         }
     }
 
-    /// Where a character went, for whoever asks here for its session.
+    /// Where a character went, for an edge that asks here for its session.
     #[must_use]
     pub fn where_to(&self, character: CharacterId, epoch: u64) -> Option<SessionMoved> {
         let stub = self.world.stub(character).filter(|stub| stub.region.0 != 0)?;
@@ -156,20 +154,6 @@ impl<G: Game> Region<G> {
             return Err(Code::Full);
         }
         self.wake(character, record, None, effects).ok_or(Code::Unavailable)
-    }
-
-    /// Makes every client sign in again. After a restore, a session may belong to a login that was revoked since, and
-    /// its client has counted inputs and replies that the region has lost.
-    pub(crate) fn revoke_sessions(&mut self) {
-        let sessions = Vec::from_iter(self.world.state.sessions.iter().map(|(slot, session)| (slot, session.clone())));
-        for (slot, session) in sessions {
-            self.world.put_session(slot, Some(Session { secret_hash: Bytes::new(), ..session }));
-        }
-        let dormants = &mut self.world.state.dormants;
-        let resumable = dormants.iter().filter(|(_, dormant)| dormant.resumable);
-        for (character, dormant) in Vec::from_iter(resumable.map(|(character, dormant)| (character, dormant.clone()))) {
-            dormants.insert(character, Dormant { resumable: false, ..dormant });
-        }
     }
 
     /// Ends the attach that is in force. The session stays and may be resumed.

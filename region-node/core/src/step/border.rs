@@ -67,7 +67,7 @@ impl<G: Game> Region<G> {
         may_go && self.hand_off(slot, to, effects)
     }
 
-    /// Hands off whoever has gone far enough.
+    /// Hands off the entities that have gone far enough.
     pub(crate) fn cross_borders(&mut self, effects: &mut Effects<G>) {
         let now_ms = self.world.now_ms();
         let borders = &mut self.world.state.borders;
@@ -92,7 +92,7 @@ impl<G: Game> Region<G> {
             if !has_to && !self.is_free_to_go(entity) {
                 continue;
             }
-            let to = self.ground_of(position).or_else(|| self.way_to(position).filter(|_| has_to));
+            let to = self.ground_of(position).or_else(|| if has_to { self.way_to(position) } else { None });
             let to = to.filter(|to| self.world.is_open(GroupId(to.group)));
             let gone = left > 0 && to.is_some_and(|to| self.hand_off(slot, &to, effects));
             if gone {
@@ -162,8 +162,8 @@ impl<G: Game> Region<G> {
         here.is_none_or(|here| away(nearest) < away(here)).then_some(*nearest)
     }
 
-    /// Whoever went farther out than this region may have it, and can go nowhere, comes back to where its authority
-    /// ends. Whom a border left behind farther out stays there, and goes no farther.
+    /// An entity that went farther out than this region may have it, and can go nowhere, comes back to where its
+    /// authority ends. Whom a border left behind farther out stays there, and goes no farther.
     fn hold_back(&mut self, slot: u32) {
         let Some(mut body) = self.world.state.bodies.get(slot).copied() else { return };
         let [x, height, z] = body.position;

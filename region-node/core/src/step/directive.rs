@@ -58,7 +58,9 @@ impl<G: Game> Region<G> {
                 Some(mute) => drop(ctx.set(who, Muted { until_ms: mute.until_ms, notice: mute.notice })),
                 None => drop(ctx.remove::<Muted>(who)),
             }
-            directive.and_then(|directive| directive.move_to.as_ref()).inspect(|point| move_to(game, ctx, who, point));
+            if let Some(point) = directive.and_then(|directive| directive.move_to.as_ref()) {
+                move_to(game, ctx, who, point);
+            }
             Ok::<_, std::convert::Infallible>(())
         });
     }
@@ -79,7 +81,9 @@ impl<G: Game> Region<G> {
             self.end_attach_because(slot, Code::Kicked, "Your character was deleted.", effects);
             self.say_leaving(slot, effects);
             self.note_location(slot, false);
-            self.world.entity_of(character).inspect(|entity| self.note_destroyed(slot, *entity));
+            if let Some(entity) = self.world.entity_of(character) {
+                self.note_destroyed(slot, entity);
+            }
             let holder = self.world.holder_at(slot);
             self.world.despawn(slot);
             return self.report_destroyed(Vec::from_iter(holder), Destruction::Erased, effects);

@@ -102,7 +102,10 @@ impl World {
     /// The placed walls that a character can touch within a distance of a position, if the ground is a level.
     #[must_use]
     pub fn blocks(&self, [x, _, z]: [f32; 3], within_m: f32) -> Vec<Block> {
-        let Some(level) = self.level().filter(|_| !self.obstacles().is_empty()) else { return Vec::new() };
+        if self.obstacles().is_empty() {
+            return Vec::new();
+        }
+        let Some(level) = self.level() else { return Vec::new() };
         let area = crate::boxes::around([[x, z]; 2], within_m + 2.0 * level.character_size()[1]);
         self.obstacles().boxes(area).map(|corners| level.block(corners)).collect()
     }
@@ -111,7 +114,10 @@ impl World {
 impl<G: Game> Context<'_, G> {
     /// Sets an entity's upward speed in a level, up to [`FALL_SPEED_MAX`]. It then falls until it lands.
     pub fn launch(&mut self, entity: EntityId, rise: f32) -> bool {
-        let Some(view) = self.own(entity).filter(|_| self.level().is_some() && rise.is_finite()) else { return false };
+        if self.level().is_none() || !rise.is_finite() {
+            return false;
+        }
+        let Some(view) = self.own(entity) else { return false };
         let (flight, discontinuity) = (self.flight_at(view.slot).unwrap_or_default(), view.body.discontinuity);
         let rise = Some(rise.clamp(-FALL_SPEED_MAX, FALL_SPEED_MAX));
         self.report_speed(entity);
@@ -304,7 +310,8 @@ impl<G: Game> Region<G> {
                         run.wait();
                     }
                 }
-                if let Some(credit_ms) = credit_ms.filter(|_| run.used_ms > 0)
+                if let Some(credit_ms) = credit_ms
+                    && run.used_ms > 0
                     && let Some(mover) = movers.get_mut(slot)
                 {
                     (mover.credit_ms, mover.credit_tick) = (credit_ms.saturating_sub(run.used_ms), tick);

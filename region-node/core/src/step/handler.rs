@@ -66,7 +66,8 @@ impl<G: Game> Region<G> {
                 Err(Failure::Panicked)
             }
         };
-        let reuse = outputs.reuse.take().filter(|_| result.is_ok());
+        let requested = outputs.reuse.take();
+        let reuse = if result.is_ok() { requested } else { None };
         outputs.clear();
         self.outputs = outputs;
         if let Some(reuse) = reuse {

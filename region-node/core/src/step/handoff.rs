@@ -132,7 +132,7 @@ impl<G: Game> Region<G> {
         self.world.state.borders.entered.remove(&entity);
     }
 
-    /// A character is elsewhere from now on: whoever asks here is sent on.
+    /// A character is elsewhere from now on: an edge that asks here is redirected.
     pub(crate) fn moved_on(&mut self, character: CharacterId, stub: Stub, effects: &mut Effects<G>) {
         self.world.state.borders.stubs.insert(character, stub);
         effects.sessions_moved.push(SessionMoved {

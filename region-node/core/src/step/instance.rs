@@ -46,7 +46,9 @@ impl<G: Game> Region<G> {
     pub(crate) fn start_journeys(&mut self, effects: &mut Effects<G>) {
         for Journey { entity, region, position } in std::mem::take(&mut self.journeys) {
             let group = GroupId::region(self.world.world(), region);
-            if let Some(slot) = self.world.slot_of(entity).filter(|_| group != self.world.group()) {
+            if let Some(slot) = self.world.slot_of(entity)
+                && group != self.world.group()
+            {
                 let (to, shown) =
                     (Neighbour { region: region.0, group: group.0, ..Neighbour::default() }, effects.handed.len());
                 self.hand_off_at(slot, &to, Some(position), effects);

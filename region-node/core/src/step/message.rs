@@ -15,7 +15,7 @@ use crate::effects::Effects;
 use crate::game::{Game, Letter};
 use crate::region::Region;
 
-/// How often a message for a character is sent on after it. Whoever moves faster than its messages gets none.
+/// How often a message for a character is sent on after it. A character that moves faster than its messages gets none.
 const FORWARDS_MAX: u32 = 8;
 
 impl<G: Game> Region<G> {
@@ -127,7 +127,9 @@ impl<G: Game> Region<G> {
                 game.redrawn(ctx, before);
                 Ok::<_, std::convert::Infallible>(())
             });
-            before.inspect(|before| self.pass_walls_on(*before));
+            if let Some(before) = before {
+                self.pass_walls_on(before);
+            }
         }
     }
 

@@ -1,9 +1,9 @@
 //! What entries do to the state, in a fixed order.
 //!
 //! ```text
-//! tick entry:  secret, leap, clock, number → ghosts → messages (a higher cut first) → acknowledgements → attaches → detaches → orders
-//!              → inputs of sessions → timers → the game's tick → path searches → journeys → dashes, movement → borders
-//!              → lingering sessions → locations → changes, hashes
+//! tick entry:  secret, leap, clock, number → ghosts → messages (a higher cut first) → acknowledgements → attaches
+//!              → detaches → orders → inputs of sessions → timers → the game's tick → path searches → journeys
+//!              → dashes, movement → borders → lingering sessions → locations → changes, hashes
 //! ```
 
 mod attach;
@@ -61,6 +61,7 @@ impl<G: Game> Region<G> {
             effects.applied = Applied::Barred;
             return Ok(());
         }
+        self.check_not_outdated(self.world.state.core.rules(), 0)?;
         effects.divergence = self.compare(entry);
         self.world.rekey(&entry.secret);
         self.begin_tick(entry);

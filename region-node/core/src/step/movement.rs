@@ -37,7 +37,10 @@ impl<G: Game> Region<G> {
     /// Moves the characters on whom a door has closed to its nearer side.
     fn leave_obstacles(&mut self) {
         let (world, obstacles) = (&self.world, self.world.obstacles());
-        let Some(ground) = self.ground.as_deref().filter(|_| !obstacles.is_empty()) else { return };
+        if obstacles.is_empty() {
+            return;
+        }
+        let Some(ground) = self.ground.as_deref() else { return };
         let freed = world.state.movers.iter().filter_map(|(slot, _)| {
             let body = world.state.bodies.get(slot)?;
             let at = [body.position[0], body.position[2]];

@@ -8,6 +8,7 @@ use marchland_types::limits::{CARRIED_MAX_BYTES, CHANNEL_MESSAGES_MAX, LINGER_MS
 use marchland_types::{CharacterId, GroupId, MoveNumber, RegionId, SessionEpoch, planted, vault_of};
 
 use crate::channel::Body as MessageBody;
+use crate::component::Component;
 use crate::context::Context;
 use crate::doing::Handler;
 use crate::dormant::Dormant;
@@ -15,6 +16,7 @@ use crate::effects::Effects;
 use crate::entity::Body;
 use crate::game::{Entrance, Game};
 use crate::ground::{Ground, WALKER_RADIUS_M};
+use crate::muted::Muted;
 use crate::record::Record;
 use crate::region::Region;
 use crate::session::{Mover, Presence, Session};
@@ -305,6 +307,10 @@ impl<G: Game> Region<G> {
         let Some(mut record) = Record::of(&self.world, slot, false) else { return false };
         let move_number = record.identity.move_number.next();
         record.identity.move_number = move_number;
+        // A mute's notice may name another player, and a vault would keep it for ever. Each sign-in brings it again.
+        if Change::DroppedMutes.is_in(self.world.behaviour()) && self.world.get::<Muted>(record.entity()).is_some() {
+            record.components.retain(|(tag, _)| *tag != Muted::TAG);
+        }
         let Some(vault) = self.post_deposit(character, epoch, &record) else { return false };
         self.moved_on(character, Stub { group: vault, region: RegionId(0), move_number, epoch }, effects);
         self.note_put_away(slot, record.entity(), character);

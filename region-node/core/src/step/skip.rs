@@ -10,7 +10,7 @@ use marchland_proto::storage::{
     ChannelMessage, DeadLetter, RegionEntry, SessionInputs, SkipEntry, SkippedEntry, StoredInput, TickEntry,
     region_entry, stored_input,
 };
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::is_bare;
 use marchland_types::limits::INPUTS_PER_TICK_MAX;
 use marchland_types::{GroupId, LogIndex};
 use prost::Message as _;
@@ -65,6 +65,9 @@ impl<G: Game> Region<G> {
     pub fn skip_into(&mut self, index: LogIndex, entry: &[u8], effects: &mut Effects<G>) -> Result<(), ApplyFault> {
         effects.clear();
         self.check_order(index)?;
+        if self.ground.is_some() && self.awaited_rules().is_none() {
+            self.check_not_outdated(self.world.state.core.rules(), 0)?;
+        }
         effects.applied = Applied::Skipped;
         let core = &mut self.world.state.core;
         core.counters.skipped_entries += 1;
@@ -162,7 +165,7 @@ impl<G: Game> Region<G> {
 
     fn report_skipped(&mut self, message: &ChannelMessage, effects: &mut Effects<G>) {
         let returned = if let Some(Body::Moved(moved)) = &message.body { moved.message.as_deref() } else { None };
-        if Change::KeptMessages.is_in(self.world.behaviour())
+        if !is_bare(self.world.behaviour())
             && let Some(Body::Game(letter)) = &returned.unwrap_or(message).body
         {
             let _ = self.handle(effects, Handler::Letter(GroupId(message.from_group), letter.code), |game, ctx| {

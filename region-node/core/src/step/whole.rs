@@ -39,6 +39,7 @@ impl<G: Game> Region<G> {
         }
         self.check_rules(index, genesis.rules_version, genesis.content_hash)?;
         NewerBehaviour::check(&*self.game, genesis.behaviour)?;
+        self.check_not_outdated((genesis.rules_version, genesis.content_hash).into(), genesis.behaviour)?;
         let ground =
             self.game.ground(&genesis.parameters).map_err(|reason| ApplyFault::Parameters { index, reason })?;
         self.set_ground(Arc::new(ground));
@@ -107,6 +108,7 @@ impl<G: Game> Region<G> {
         if barrier.activate {
             self.check_rules(index, to.rules_version, to.content_hash)?;
             NewerBehaviour::check(&*self.game, barrier.behaviour)?;
+            self.check_not_outdated(to, barrier.behaviour)?;
             return self.activate(index, barrier, effects);
         }
         self.world.state.core.barrier = Some(to);

@@ -14,7 +14,6 @@ use marchland_proto::storage::{
     SessionInputs, Sleep, StoredAction, StoredInput, StoredMove, TickEntry, channel_message, region_entry,
     stored_input,
 };
-use marchland_types::behaviour::Change;
 use marchland_types::exact::Exact;
 use marchland_types::limits::{NEIGHBOURS_WITHIN_M, TICK_MS};
 use marchland_types::{CharacterId, EntityId, GroupId, LogIndex, RegionId};
@@ -121,7 +120,8 @@ impl<G: Game> Country<G> {
     /// # Panics
     /// When the game cannot make a region of them.
     pub fn with_cells(game: Arc<G>, parameters: &[u8], grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) -> Self {
-        Self::with_behaviour(game, parameters, grid, [origin, size], 1)
+        let behaviour = game.oldest_behaviour();
+        Self::with_behaviour(game, parameters, grid, [origin, size], behaviour)
     }
 
     /// Like [`Country::with_cells`], for a world that starts with this [behaviour](Game::behaviour).
@@ -152,10 +152,7 @@ impl<G: Game> Country<G> {
                 region: number,
                 seed: u64::from(number),
                 rules_version: country.game.rules_version(),
-                content_hash: match Change::Patches.is_in(behaviour) {
-                    true => country.game.content_hash(),
-                    false => country.game.former_content_hash(),
-                },
+                content_hash: country.game.content_hash(),
                 parameters: Bytes::copy_from_slice(parameters),
                 map: country.map.iter().filter(|other| are_neighbours(&own, other)).copied().collect(),
                 map_epoch: 1,

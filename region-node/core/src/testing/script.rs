@@ -7,6 +7,7 @@ use marchland_proto::storage::{
     Admit, AttachOrder, ChannelMessage, DetachOrder, Genesis, RegionEntry, SessionInputs, StoredAction, StoredInput,
     StoredMove, TickEntry, channel_message, region_entry, stored_input,
 };
+use marchland_types::behaviour::is_bare;
 use marchland_types::limits::TICK_MS;
 use marchland_types::{GroupId, SecretTag, WorldId};
 use prost::Message as _;
@@ -37,7 +38,9 @@ struct Client {
 /// #     fn content_hash(&self) -> u64 { 0 }
 /// #     fn components(&self, _: &mut Registry) {}
 /// #     fn ground(&self, _: &[u8]) -> Result<OpenGround, BadParameters> { Ok(OpenGround::new(100.0)) }
-/// #     fn enter(&self, _: &mut Context<'_, Self>, _: CharacterId, _: &str) -> Spawn { Spawn::new(1).at([50.0, 0.0, 50.0]) }
+/// #     fn enter(&self, _: &mut Context<'_, Self>, _: CharacterId, _: &str) -> Spawn {
+/// #         Spawn::new(1).at([50.0, 0.0, 50.0])
+/// #     }
 /// #     fn command(&self, _: &mut Context<'_, Self>, _: EntityId, _: Action<'_>) -> Result<bytes::Bytes, Refusal> {
 /// #         Err(Refusal::unknown_action())
 /// #     }
@@ -86,6 +89,7 @@ impl Script {
             parameters: parameters.into(),
             map: Vec::new(),
             map_epoch: 1,
+            behaviour: if is_bare(game.oldest_behaviour()) { 0 } else { game.oldest_behaviour() },
             ..Genesis::default()
         }));
         script

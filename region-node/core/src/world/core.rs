@@ -11,7 +11,7 @@ use crate::upgrade::RulesId;
 /// Ids of admin orders that are remembered, so that one that comes twice is taken once.
 pub const ORDERS_REMEMBERED: usize = 256;
 
-/// What happened that somebody should look at. Part of the state, so every replica counts alike.
+/// What happened that an operator should look at. Part of the state, so every replica counts alike.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     /// Entries that an operator had skipped.

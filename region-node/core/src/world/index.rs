@@ -18,7 +18,7 @@ impl CellIndex {
     }
 
     pub(crate) fn remove(&mut self, cell: CellId, slot: u32) {
-        // An empty list stays: whoever walks to and fro over a border would allocate it again and again.
+        // An empty list stays: a character that walks to and fro over a border would allocate it again and again.
         if let Some(slots) = self.cells.get_mut(&cell.pack())
             && let Ok(at) = slots.binary_search(&slot)
         {

@@ -318,7 +318,7 @@ impl World {
         self.reach
     }
 
-    /// What happened that somebody should look at.
+    /// What happened that an operator should look at.
     #[must_use]
     pub fn counters(&self) -> &Counters {
         &self.state.core.counters

@@ -8,7 +8,7 @@ use crate::ground::Ground;
 /// Farthest that an entity may be from its region's ground, in metres: authority is not ground.
 pub const AUTHORITY_MAX_M: f32 = 30.0;
 
-/// Whoever is farther out than that by no more than this, in metres, is there by rounding.
+/// An entity that is farther out than that by no more than this, in metres, is there by rounding.
 const LIMIT_SLACK_M: f32 = 0.05;
 
 /// The rectangle of a region that has neighbours; without any, there is nothing outside.
@@ -30,7 +30,7 @@ impl Reach {
         by(0, position[0]).exact_max(by(1, position[2]))
     }
 
-    /// How far out somebody may be who was at `from`: as far as authority reaches. Whoever is farther out already,
+    /// How far out an entity may be that was at `from`: as far as authority reaches. One that is farther out already,
     /// because a border has moved, need not come back, but goes no farther.
     fn limit_m(self, from: [f32; 2]) -> f32 {
         let by = self.outside_by([from[0], 0.0, from[1]]);
@@ -43,7 +43,7 @@ impl Reach {
         self.outside_by(body.position) > AUTHORITY_MAX_M + LIMIT_SLACK_M
     }
 
-    /// The place nearest to (east, south) that the region may still have somebody on who was at `from`.
+    /// The place nearest to (east, south) that the region may still have an entity on that was at `from`.
     pub(crate) fn nearest(self, from: [f32; 2], [x, z]: [f32; 2]) -> [f32; 2] {
         let Some([low, high]) = self.0 else { return [x, z] };
         let limit_m = self.limit_m(from);

@@ -2,7 +2,7 @@
 //! that a handler that panics is undone exactly, newest write first.
 
 use bytes::Bytes;
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::{Change, is_bare};
 use marchland_types::headroom::{Headroom, Limited};
 use marchland_types::limits::NAME_MAX_BYTES;
 use marchland_types::{CellId, CharacterId, EntityId, Era, ItemId, MoveNumber, era};
@@ -287,9 +287,9 @@ impl World {
         [core.next_entity, core.next_item] = [core.next_entity, core.next_item].map(|it| it.max(era.minted_floor()));
     }
 
-    /// Before behaviour 6, only eras have numbers beyond 32 bits. The floor of any later era is billions above those.
+    /// In a bare game, only eras have numbers beyond 32 bits. The floor of any later era is billions above those.
     fn last_number(&self, counter: u64) -> u64 {
-        if counter >= 1 << 32 || Change::WideIds.is_in(self.behaviour()) { era::MINTED_MAX } else { u32::MAX.into() }
+        if counter >= 1 << 32 || !is_bare(self.behaviour()) { era::MINTED_MAX } else { u32::MAX.into() }
     }
 
     fn next_number(&self, counter: u64) -> Option<u64> {

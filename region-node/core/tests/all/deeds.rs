@@ -32,7 +32,7 @@ proptest! {
             prop_assert_eq!(&faults.0, &faults.1);
             prop_assert_eq!(plain.state_hash(), traced.state_hash());
             if faults.0.is_some() {
-                // Whoever meets a fault restores an older state.
+                // A replica that meets a fault restores an older state.
                 break;
             }
             for deed in traced.take_deeds() {

@@ -60,7 +60,8 @@ proptest! {
         for (at, entry) in log(events).iter().enumerate() {
             let Ok(effects) = arena::apply_or_skip(&mut region, LogIndex(at as u64 + 1), entry) else { continue };
             hear(&mut mirror, &effects, &region);
-            let world: BTreeMap<u32, Seen> = region.world().entities().map(|view| (view.slot, seen(&region, view.slot))).collect();
+            let world: BTreeMap<u32, Seen> =
+                region.world().entities().map(|view| (view.slot, seen(&region, view.slot))).collect();
             prop_assert_eq!(&mirror, &world);
             // Cells hold exactly who is in them.
             for (slot, known) in &world {

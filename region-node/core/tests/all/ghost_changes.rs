@@ -5,6 +5,7 @@ use std::sync::Arc;
 use marchland_proto::storage::TickEntry;
 use marchland_region_core::testing::Country;
 use marchland_region_core::{LoggedGhosts, Pcg};
+use marchland_types::behaviour::{BARE, OLDEST};
 use prost::Message;
 
 use crate::marches::*;
@@ -39,7 +40,7 @@ fn watch(behaviour: u32, seed: u64, loses_tick: Option<u32>) -> (Vec<String>, us
         if number == 120 {
             country.redraw([2, 1], [0.0; 2], [SIDE_M - 20.0, SIDE_M]);
         }
-        let batch = country.region(1).ghosts_for(&country.map()[1]).filter(|_| number >= silent_until);
+        let batch = if number >= silent_until { country.region(1).ghosts_for(&country.map()[1]) } else { None };
         let mut next =
             TickEntry { now_ms: country.now_ms() + 100, ghosts: Vec::from_iter(batch), ..TickEntry::default() };
         logged.shrink(country.region(2).world(), &mut next);
@@ -59,7 +60,8 @@ fn watch(behaviour: u32, seed: u64, loses_tick: Option<u32>) -> (Vec<String>, us
 #[test]
 fn lost_batches_failovers_and_a_moved_border_make_no_difference() {
     for seed in 0..20 {
-        let [(whole, whole_bytes), (changed, changed_bytes)] = [5, 6].map(|behaviour| watch(behaviour, seed, None));
+        let [(whole, whole_bytes), (changed, changed_bytes)] =
+            [BARE, OLDEST].map(|behaviour| watch(behaviour, seed, None));
         assert_eq!(whole, changed, "seed {seed}");
         assert!(3 * changed_bytes < whole_bytes, "seed {seed}: {changed_bytes} of {whole_bytes} bytes");
     }
@@ -67,6 +69,6 @@ fn lost_batches_failovers_and_a_moved_border_make_no_difference() {
 
 #[test]
 fn a_lost_proposal_costs_one_more_batch() {
-    let [whole, changed] = [5, 6].map(|behaviour| watch(behaviour, 1, Some(50)).0);
+    let [whole, changed] = [BARE, OLDEST].map(|behaviour| watch(behaviour, 1, Some(50)).0);
     assert_eq!(Vec::from_iter((0..200).filter(|tick| whole[*tick] != changed[*tick])), [51]);
 }

@@ -1,4 +1,4 @@
-//! What happens when a border moves: whoever stands beyond it afterwards goes over, from where they are.
+//! What happens when a border moves: an entity that stands beyond it afterwards goes over, from where it is.
 
 use crate::marches::*;
 use marchland_proto::storage::{MapChange, Neighbour, channel_message::Body};

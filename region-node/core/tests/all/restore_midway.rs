@@ -20,7 +20,8 @@ proptest! {
         restores in prop::collection::btree_set(0usize..250, 0..8),
     ) {
         arena::quiet();
-        restore_midway(|| Arena, &log(events), &restores).map_err(|difference| TestCaseError::fail(difference.to_string()))?;
+        restore_midway(|| Arena, &log(events), &restores)
+            .map_err(|difference| TestCaseError::fail(difference.to_string()))?;
     }
 }
 

@@ -166,7 +166,7 @@ fn the_higher_attach_number_wins() {
     assert_eq!(play.region.session(ONE).unwrap().attach.0, 2);
 }
 
-/// Whoever counts up to a session's numbers, and does not know its secret.
+/// A client that counts up to a session's numbers, and does not know its secret.
 fn strangers(epoch: u64, attach: u32) -> Vec<AttachOrder> {
     let guesses = [Bytes::new(), Bytes::from_static(b"guess"), secret_of(1, epoch + 1), secret_of(2, epoch)];
     let attaches = [attach - 1, attach, attach + 1, u32::MAX];
@@ -511,4 +511,32 @@ fn a_region_sleeps_only_when_nobody_needs_it() {
     let before = play.region.now_ms();
     play.pass(1_000_000);
     assert!(play.region.now_ms() > before + 900_000 && play.region.asleep_until_ms().is_none());
+}
+
+#[test]
+fn a_character_takes_no_mute_to_its_vault() {
+    use marchland_proto::storage::{Directive, Sanction};
+    let mut script = Script::new(&Brief, Vec::new());
+    script.enter(1, "one");
+    script.tick();
+    let mute = Some(Sanction { until_ms: u64::MAX, reason: String::new(), notice: "rude to Zenobia".into() });
+    script.tell(channel_message::Body::Directive(Directive { character: 1, mute, ..Directive::default() }));
+    script.tick();
+    script.detach(1, true);
+    script.tick();
+    for (behaviour, is_kept) in [(LATEST - 1, true), (LATEST, false)] {
+        let mut log = script.log().to_vec();
+        let mut first = RegionEntry::decode(&log[0][..]).unwrap();
+        let Some(region_entry::Body::Genesis(genesis)) = &mut first.body else { panic!("no genesis") };
+        genesis.behaviour = behaviour;
+        genesis.vaults = 1;
+        log[0] = first.encode_to_vec();
+        let region = restore_midway(|| Brief, &log, &[2].into()).unwrap();
+        let mut posted = region.outbox().flat_map(|(_, messages)| messages);
+        let record = posted.find_map(|message| match &message.body {
+            Some(channel_message::Body::Deposit(deposit)) => Some(deposit.record.clone()),
+            _ => None,
+        });
+        assert_eq!(String::from_utf8_lossy(&record.unwrap()).contains("Zenobia"), is_kept);
+    }
 }

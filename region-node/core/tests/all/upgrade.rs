@@ -21,7 +21,7 @@ const BOB: CharacterId = CharacterId(2);
 /// A version that cannot read what the others wrote.
 const FORGETFUL: u64 = 9;
 
-/// How skilled somebody is; from version 2 on also in what.
+/// How skilled a character is; from version 2 on also in what.
 #[derive(Clone, Debug, PartialEq)]
 struct Skill<const VERSION: u64> {
     level: u32,

@@ -54,7 +54,8 @@ pub fn event() -> impl Strategy<Value = Event> {
         20 => (character(), 0..ACTIONS_END, bytes()).prop_map(|(c, a, b)| Event::Act(c, a, b)),
         2 => character().prop_map(Event::Empty),
         3 => (character(), 0u64..30).prop_map(|(c, s)| Event::Acknowledge(c, s)),
-        2 => (character(), 0u64..3, 0u32..4, 0u64..40, any::<u32>()).prop_map(|(c, e, a, s, w)| Event::RawInputs(c, e, a, s, w)),
+        2 => (character(), 0u64..3, 0u32..4, 0u64..40, any::<u32>())
+            .prop_map(|(c, e, a, s, w)| Event::RawInputs(c, e, a, s, w)),
         3 => (0u64..3, 0u64..6, 0u64..9, any::<u8>()).prop_map(|(g, s, c, k)| Event::RawMessage(g, s, c, k)),
         3 => (any::<u8>(), character()).prop_map(|(k, c)| Event::Told(k, c)),
         2 => (0u64..3, 0u64..20).prop_map(|(g, s)| Event::Ack(g, s)),
