@@ -148,7 +148,7 @@ impl Backlog {
         let mut taken = std::mem::take(&mut self.waiting);
         self.messages.clear();
         for (order, ticks) in std::mem::take(&mut self.attaches) {
-            // Whoever has left again is told apart by the region, by both orders in one tick.
+            // A client that has left again is told apart by the region, by both orders in one tick.
             let leaves = || taken.detaches.iter().any(|detach| detach.character == order.character);
             let comes = || taken.messages.iter().any(|message| may_admit(message, order.character));
             if ticks < HOLD_TICKS && !leaves() && awaits(&order) && !comes() {

@@ -72,7 +72,7 @@ pub struct TickChanges {
     pub ended: Vec<SessionEnd>,
     /// Characters that went elsewhere.
     pub gone_on: Vec<SessionMoved>,
-    /// Characters that came from elsewhere: whoever waits for them is told everything.
+    /// Characters that came from elsewhere: an edge that waits for them is told everything.
     pub arrived: Vec<CharacterId>,
     /// Characters that joined or left the group of an audience.
     pub regrouped: Vec<CharacterId>,
@@ -176,7 +176,7 @@ impl Link {
     /// Puts into a batch what a tick has for the sessions of this edge.
     fn tell_sessions(&mut self, batch: &mut RegionBatch, changes: &TickChanges, source: &impl ViewSource) {
         let speaks_for = |character| self.speaks_for(CharacterId(character), source);
-        // Whoever was refused, and whose session is over, has a secret that is not the session's.
+        // A client that was refused, and whose session is over, has a secret that is not the session's.
         let asked = |character, tag| self.sessions.have_tag(CharacterId(character), tag);
         let is_answered = |answer: &&AttachAnswer| match answer.code == Code::Ok as u32 {
             true => speaks_for(answer.character),
@@ -191,7 +191,7 @@ impl Link {
         batch.moved = moved.filter(|moved| follows(CharacterId(moved.character))).copied().collect();
         self.missed_ends.clear();
         self.missed_moves.clear();
-        // Whoever has just come knows nothing yet: what went before was another session's, perhaps, of the same
+        // A client that has just come knows nothing yet: what went before was another session's, perhaps, of the same
         // character.
         self.fresh_sessions.extend(batch.attached.iter().map(|answer| CharacterId(answer.character)));
         self.fresh_sessions

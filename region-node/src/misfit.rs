@@ -7,7 +7,7 @@
 use std::fmt;
 
 use marchland_raft::MachineFault;
-use marchland_region_core::DecodeError;
+use marchland_region_core::{DecodeError, OutdatedLog};
 use marchland_types::{GroupId, LogIndex, Tick};
 
 use crate::outlets::Outlets;
@@ -46,6 +46,8 @@ pub enum Misfit {
     Parts(String),
     /// A component has changed, and no longer decodes its stored values. The error names it.
     Component(DecodeError),
+    /// An earlier release still runs the region, with a behaviour that this one has no code for.
+    Outdated(OutdatedLog),
     /// Replaying another build's log gives a different state hash than that build recorded.
     History {
         /// The region's group.
@@ -76,6 +78,7 @@ impl fmt::Display for Misfit {
             }
             Self::Parts(reason) => write!(f, "the world's state is incompatible with this build: {reason}")?,
             Self::Component(error) => write!(f, "the world's state is incompatible with this build: {error}")?,
+            Self::Outdated(outdated) => return write!(f, "the world runs {outdated}. {}", OutdatedLog::REMEDY),
             Self::History { group, tick } => write!(
                 f,
                 "this build's rules would change history: replaying the log of {group} gives a different state after \
@@ -96,7 +99,7 @@ impl fmt::Display for Misfit {
                 ". Changed rules can take over after a clean stop of that build, or through an upgrade to a higher \
                  rules_version",
             ),
-            Self::Format { .. } | Self::Parts(_) => Ok(()),
+            Self::Format { .. } | Self::Parts(_) | Self::Outdated(_) => Ok(()),
         }
     }
 }
@@ -122,7 +125,7 @@ impl Misfit {
 }
 
 impl Outlets {
-    /// Tells the node, and whoever called.
+    /// Tells the node, and the caller.
     pub(crate) fn misfits(&self, group: GroupId, misfit: Misfit) -> MachineFault {
         let reason = misfit.to_string();
         self.misfit.send_replace(Some(misfit));

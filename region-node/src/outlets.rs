@@ -41,7 +41,7 @@ pub(crate) struct Outlets {
     pub(crate) arrivals: Arrivals,
     /// What neighbours show.
     pub(crate) ghosts: GhostsShown,
-    /// Somebody wants something of a region that may be asleep.
+    /// An edge or a group wants something of a region that may be asleep.
     pub(crate) demand: Arc<Notify>,
     /// Messages of another group wait for a tick.
     pub(crate) delivered: Arc<Notify>,
@@ -57,7 +57,7 @@ pub(crate) struct Outlets {
     pub(crate) rules: Arc<watch::Sender<RulesFacts>>,
 }
 
-/// When the next tick is due, in the node's monotonic time: the ticker says it, and whoever publishes tells edges.
+/// When the next tick is due, in the node's monotonic time: the ticker says it, and the owner tells edges.
 /// Clones share it.
 #[derive(Clone, Default)]
 pub(crate) struct NextTick(Arc<AtomicU64>);

@@ -1,6 +1,6 @@
 //! A region's tick rate: full with players, four ticks a second when it is only watched, and none when it is idle.
 //!
-//! Falling asleep is an entry of the log, so every replica agrees, and whoever owns the region next finds it asleep.
+//! Falling asleep is an entry of the log, so every replica agrees, and the next owner finds it asleep.
 //! Any demand wakes it: an edge that wants to see something, a message, an order, a neighbour that shows something, a
 //! timer that runs down.
 //!
@@ -71,7 +71,7 @@ fn slot_ms(region: RegionId, length_ms: u64) -> u64 {
 pub enum Next {
     /// Proposes this; the tick after it is due so much later.
     Propose(Bytes, Duration),
-    /// The region sleeps: waits until somebody wants something, or for so long.
+    /// The region sleeps: waits until an edge or a group wants something, or for so long.
     Sleep(Duration),
     /// Looks again a little later.
     Wait,

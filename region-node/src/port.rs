@@ -105,6 +105,8 @@ pub struct RulesFacts {
     pub build_behaviour: u32,
     /// The behaviour in force, or 0 while this replica has no state.
     pub behaviour: u32,
+    /// Whether that is older than this build runs, so that the region waits for its migration.
+    pub is_outdated: bool,
     /// What the state has; as of its beginning, there is none.
     pub state: Option<RulesId>,
     /// What the region waits for: ticks have no effect meanwhile.

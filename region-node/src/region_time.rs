@@ -4,9 +4,10 @@
 //! clock of the world ([`marchland_types::seam::Clock::agreed_ms`]) only corrects it:
 //!
 //! ```text
-//! behind by up to 250 ms   a few percent faster. What ticks are late now and then is made up for at once, as long as that is seldom
-//! behind by more           one leap, marked in the entry, which deadlines do not count: the world was down, or a clock was wrong.
-//!                          While ticks are late, it waits: time runs slower then, and leaps when that is over, or a minute is missing
+//! behind by up to 250 ms   a few percent faster, which makes up at once for ticks that are seldom late
+//! behind by more           one leap, marked in the entry, which deadlines do not count: the world was down, or a
+//!                          clock was wrong. While ticks are late, it waits: time runs slower then, and leaps when
+//!                          that is over, or a minute is missing
 //! ahead                    a few percent slower: time never goes back
 //! ```
 //!

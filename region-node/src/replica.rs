@@ -22,7 +22,9 @@ use std::time::Duration;
 use marchland_proto::cluster::{InspectCode, InspectReply};
 use marchland_proto::storage::Genesis;
 use marchland_raft::{Applied, Halt, MachineFault, Role};
-use marchland_region_core::{Census, Doing, Effects, Game, LoggedGhosts, Region, RegionView, RulesId, TakenCut};
+use marchland_region_core::{
+    Census, Doing, Effects, Game, LoggedGhosts, OutdatedLog, Region, RegionView, RulesId, TakenCut,
+};
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, RegionId, ReplicaId, Tick};
 use tokio::sync::oneshot;
 
@@ -71,6 +73,8 @@ pub(crate) enum NotApplied {
         /// Whether this build ran the region until now.
         ran: bool,
     },
+    /// One of them is older than the migration of the region. The state has the entries before it.
+    Outdated(OutdatedLog),
 }
 
 impl From<MachineFault> for NotApplied {
@@ -137,12 +141,14 @@ pub(crate) struct Replica<G: Game> {
     provenance: Provenance,
     /// What was proposed as region time.
     time: RegionTime,
-    /// When somebody last wanted something of this owner.
+    /// When an edge or a group last wanted something of this owner.
     wanted_at: Option<Duration>,
     owner_since: Duration,
     ticked_at: Option<Duration>,
     /// An entry by which the region falls asleep is on its way.
     falls_asleep: bool,
+    /// The entry that migrates the region is on its way. A second one would lift a barrier that came in between.
+    migrates: bool,
     /// When the last tick was proposed, while it ticks at the rate of a region that is only watched.
     slow_since: Option<Duration>,
     /// The time to apply an entry, as a moving average.
@@ -213,6 +219,7 @@ impl<G: Game> Replica<G> {
             owner_since: Duration::ZERO,
             ticked_at: None,
             falls_asleep: false,
+            migrates: false,
             slow_since: None,
             step_time: Duration::ZERO,
             unshown_ticks: 0,
@@ -288,12 +295,16 @@ impl<G: Game> Replica<G> {
             let now = (self.now)().0;
             self.rate.restart(now);
             self.time = RegionTime::default();
-            (self.falls_asleep, self.wanted_at, self.slow_since, self.owner_since) = (false, None, None, now);
+            self.falls_asleep = false;
+            self.migrates = false;
+            self.wanted_at = None;
+            self.slow_since = None;
+            self.owner_since = now;
             self.orphans.clear();
             self.hold_for_take_over();
             let hidden = self.region.world().entities().filter(|view| view.is_hidden());
             self.hub.announce(self.stamp(), hidden.map(|view| (view.record(), view.cell())));
-            // What waits there was posted when this replica delivered nothing: whoever looked, saw an empty outbox.
+            // What waits there was posted when this replica delivered nothing: the pump saw an empty outbox.
             self.outlets.posted.send_modify(|changes| *changes += 1);
             tracing::info!(group = %self.group, tick = %self.region.world().tick(), "owns the region");
         }
@@ -315,6 +326,7 @@ impl<G: Game> Replica<G> {
                 state,
                 build_behaviour: known.build_behaviour,
                 behaviour: region.world().behaviour(),
+                is_outdated: region.is_outdated(),
                 awaited: region.awaited_rules(),
                 ..RulesFacts::default()
             };
@@ -355,7 +367,7 @@ impl<G: Game> Replica<G> {
             entities: world.entity_count() as u32,
             time_rate: self.percent(),
             owner: self.is_owner(),
-            asleep: self.region.asleep_until_ms().is_some(),
+            asleep: self.region.asleep_until_ms().is_some() && !self.region.is_outdated(),
             // Depends on the time, so it is added when the facts are read.
             diverged: false,
             checked: self.checks.checked,

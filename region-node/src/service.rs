@@ -169,7 +169,9 @@ impl RegionsService {
             if let Some(region) = self.region(group) {
                 long |= region.backlog().is_long();
                 region.edge_message(edge, part);
-            } else if let Some(host) = self.host_of(group).filter(|_| !is_question(&part)) {
+            } else if let Some(host) = self.host_of(group)
+                && !is_question(&part)
+            {
                 // Without a hint, the edge asks the next node after half a second of silence.
                 let gone = Some(RegionGone { leader: host.0 });
                 answer.regions.push(RegionBatch { group: group.0, gone, ..RegionBatch::default() });

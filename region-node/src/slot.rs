@@ -91,7 +91,7 @@ impl<G: Game> Slot<G> {
         }
         let mut next = Some(job);
         while let Some(job) = next {
-            // A job that panicked dropped its answer channel, which stops the group; whoever still looks sees the last
+            // A job that panicked dropped its answer channel, which stops the group; a later reader sees the last
             // state.
             let done = catch_unwind(AssertUnwindSafe(|| {
                 job(&mut self.replica.lock().unwrap_or_else(PoisonError::into_inner))

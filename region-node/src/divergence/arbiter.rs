@@ -39,8 +39,6 @@ pub(super) enum Answer {
     Silent,
     /// It waits for other rules, and has no state.
     Waits,
-    /// It runs an earlier release, which ignores checks and follows the majority. This is its hash after the tick.
-    Earlier(Option<u64>),
     /// Its hash after the entry, if it has one.
     Report(Option<u64>, ReplicaReport),
 }
@@ -51,7 +49,7 @@ impl Answer {
     fn of(reply: Option<CompareReply>) -> Self {
         let Some(reply) = reply.filter(|reply| reply.code() != CompareCode::NoReplica) else { return Self::Silent };
         let hash = (reply.code() == CompareCode::Known).then_some(reply.hash);
-        reply.report.map_or(Self::Earlier(hash), |report| Self::Report(hash, report))
+        reply.report.map_or(Self::Silent, |report| Self::Report(hash, report))
     }
 
     /// Whether the voter is still applying the entries up to `index`.
@@ -125,10 +123,9 @@ impl Arbiter {
         self.machine.release(duty);
     }
 
-    /// Asks for the hash after `index`. An earlier release is asked about a tick, and compares the given hash itself.
-    pub(super) fn question(&self, index: LogIndex, earlier: Option<(Tick, u64)>) -> CompareRequest {
-        let (tick, hash) = earlier.unwrap_or_default();
-        CompareRequest { group: self.group.id().0, tick: tick.0, hash, index: index.0, ..CompareRequest::default() }
+    /// Asks for the hash after `index`.
+    pub(super) fn question(&self, index: LogIndex) -> CompareRequest {
+        CompareRequest { group: self.group.id().0, index: index.0, ..CompareRequest::default() }
     }
 
     /// Keeps asking all other voters until `decide`, which also gets the time since the start, returns a decision.
@@ -155,7 +152,7 @@ impl Arbiter {
             tokio::select! {
                 biased;
                 Some((voter, pause, answer)) = asks.next() => {
-                    if answer.is_behind(LogIndex(question.index)) || answer == Answer::Earlier(None) {
+                    if answer.is_behind(LogIndex(question.index)) {
                         self.group.announce_commit();
                     }
                     answers.insert(voter, answer);

@@ -110,7 +110,7 @@ impl Arbiter {
             let is_replaying = answers.values().any(|answer| answer.is_behind(index));
             (waited >= MISSING_FOR && !is_replaying && loss.is_accepted()).then_some(Outcome::Lost)
         };
-        self.poll(self.question(index, None), decide).await
+        self.poll(self.question(index), decide).await
     }
 }
 

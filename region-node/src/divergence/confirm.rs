@@ -31,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Verdict {
     Confirmed,
-    /// This voter and others do not adopt the state: they run an earlier release, or cannot decode it.
+    /// This voter and others do not adopt the state, because they cannot decode it.
     Rejected(ReplicaId),
     /// Too few have answered.
     Open,
@@ -55,14 +55,12 @@ impl Arbiter {
     }
 
     async fn confirm_by_log(&self, term: Term, point: Point, is_unpublished: bool) {
-        let tick = self.agreement.history().at_tick(point.tick);
         loop {
             let check = StateCheck { index: point.index.0, hash: point.hash, build: self.executable, is_unpublished };
             let index = self.commit_check(check).await;
             let Some(checked) = self.agreement.history().at_index(index) else { continue };
-            let question = self.question(index, tick.map(|tick| (tick.tick, tick.hash)));
-            let tick_hash = tick.map(|tick| tick.hash);
-            match self.poll(question, |all, waited| judge(term, checked, tick_hash, all, waited >= PATIENCE)).await {
+            let question = self.question(index);
+            match self.poll(question, |all, waited| judge(term, checked, all, waited >= PATIENCE)).await {
                 Verdict::Confirmed => {
                     let attestation = Attestation { term, index, hash: checked.hash };
                     if !self.agreement.attests() || self.group.attest_alone(attestation).await {
@@ -81,15 +79,13 @@ impl Arbiter {
     }
 }
 
-/// Judges the answers about the state `checked`, which follows the check. `tick_hash` is the hash after the last tick.
-fn judge(term: Term, checked: Point, tick_hash: Option<u64>, answers: &Answers, is_overdue: bool) -> Option<Verdict> {
+/// Judges the answers about the state `checked`, which follows the check.
+fn judge(term: Term, checked: Point, answers: &Answers, is_overdue: bool) -> Option<Verdict> {
     let confirms = |answer: &Answer| match answer {
         // A voter in a later term may already have told a new leader that it lacks the state.
         Answer::Report(hash, report) => {
             report.term == term.0 && (*hash == Some(checked.hash) || report.loaded >= checked.index.0)
         }
-        // A replica that was just restored has no hash of a tick, and gets none while the owner waits.
-        Answer::Earlier(hash) => tick_hash.is_none() || *hash == tick_hash || (hash.is_none() && is_overdue),
         Answer::Pending | Answer::Silent | Answer::Waits => false,
     };
     let count = |is_meant: &dyn Fn(&Answer) -> bool| answers.values().filter(|answer| is_meant(answer)).count();
@@ -100,16 +96,11 @@ fn judge(term: Term, checked: Point, tick_hash: Option<u64>, answers: &Answers, 
     if is_majority(confirmed, answers) || (has_all && is_majority(confirmed + waiting, answers)) {
         return Some(Verdict::Confirmed);
     }
-    let will_not_follow = |answer: &Answer| match answer {
-        Answer::Earlier(hash) => hash.is_some() && *hash != tick_hash,
-        Answer::Report(_, report) => report.is_stopped && is_overdue,
-        Answer::Pending | Answer::Silent | Answer::Waits => false,
-    };
-    let is_blocked = is_overdue || !is_majority(answers.len() - count(&will_not_follow), answers);
-    match answers.iter().find(|(_, answer)| will_not_follow(answer)) {
-        Some((heir, _)) if is_blocked => Some(Verdict::Rejected(*heir)),
-        Some(_) | None => is_overdue.then_some(Verdict::Open),
+    if !is_overdue {
+        return None;
     }
+    let stopped = answers.iter().find(|(_, answer)| matches!(answer, Answer::Report(_, report) if report.is_stopped));
+    Some(stopped.map_or(Verdict::Open, |(heir, _)| Verdict::Rejected(*heir)))
 }
 
 #[cfg(test)]
@@ -124,7 +115,7 @@ mod tests {
 
     fn verdict<const N: usize>(others: [Answer; N], is_overdue: bool) -> Option<Verdict> {
         let checked = Point { index: LogIndex(10), hash: 1, ..Point::default() };
-        judge(Term(5), checked, Some(7), &answers(others), is_overdue)
+        judge(Term(5), checked, &answers(others), is_overdue)
     }
 
     fn has(hash: u64) -> Answer {
@@ -153,9 +144,6 @@ mod tests {
     #[test]
     fn an_owner_gives_way_to_replicas_that_will_not_follow_it() {
         let rejected = Some(Verdict::Rejected(ReplicaId(2)));
-        assert_eq!(verdict([Answer::Earlier(Some(7)), Answer::Earlier(Some(8))], false), CONFIRMED);
-        assert_eq!(verdict([Answer::Earlier(Some(8)), Answer::Earlier(None)], false), None);
-        assert_eq!(verdict([Answer::Earlier(Some(8)), Answer::Earlier(Some(8))], false), rejected);
         assert_eq!(verdict([stopped(9), stopped(9)], false), None);
         assert_eq!(verdict([stopped(9), stopped(9)], true), rejected);
     }

@@ -88,18 +88,11 @@ impl History {
 
     pub(crate) fn answer(&self, request: &CompareRequest, executable: u32) -> CompareReply {
         let latest = self.latest();
-        let (point, is_ahead) = match LogIndex(request.index) {
-            // An owner of 0.1.0 would give up its published state for the majority's, so it hears only agreement.
-            LogIndex(0) if self.is_stopped => (None, false),
-            LogIndex(0) => {
-                let tick = Tick(request.tick);
-                (self.at_tick(tick).filter(|point| point.hash == request.hash), tick > latest.tick)
-            }
-            index => (self.at_index(index), index > latest.index),
-        };
+        let index = LogIndex(request.index);
+        let point = self.at_index(index);
         let code = match point {
             Some(_) => CompareCode::Known,
-            None if is_ahead => CompareCode::NotReached,
+            None if index > latest.index => CompareCode::NotReached,
             None => CompareCode::Forgotten,
         };
         let report = ReplicaReport {
@@ -111,7 +104,7 @@ impl History {
             is_stopped: self.is_stopped,
             authority: self.authority.into(),
             executable,
-            parts: if request.is_repair { self.parts_at(LogIndex(request.index)) } else { Vec::new() },
+            parts: if request.is_repair { self.parts_at(index) } else { Vec::new() },
         };
         CompareReply { code: code.into(), hash: point.map_or(0, |point| point.hash), replica: 0, report: Some(report) }
     }
@@ -130,26 +123,17 @@ mod tests {
         history
     }
 
-    fn ask(history: &History, tick: u64, index: u64) -> (CompareCode, u64) {
-        let reply = history.answer(&CompareRequest { tick, index, hash: tick * 7, ..CompareRequest::default() }, 1);
+    fn ask(history: &History, index: u64) -> (CompareCode, u64) {
+        let reply = history.answer(&CompareRequest { index, ..CompareRequest::default() }, 1);
         (reply.code(), reply.hash)
     }
 
     #[test]
-    fn it_answers_by_index_and_for_earlier_releases_by_tick() {
-        let history = history(200);
-        assert_eq!([ask(&history, 0, 210), ask(&history, 200, 0)], [(CompareCode::Known, 1400); 2]);
-        assert_eq!([ask(&history, 0, 211), ask(&history, 201, 0)], [(CompareCode::NotReached, 0); 2]);
-        assert_eq!([ask(&history, 0, 11), ask(&history, 1, 0)], [(CompareCode::Forgotten, 0); 2]);
+    fn it_answers_by_index_even_when_it_has_stopped() {
+        let history = History { is_stopped: true, ..history(200) };
+        assert_eq!(ask(&history, 210), (CompareCode::Known, 1400));
+        assert_eq!(ask(&history, 211), (CompareCode::NotReached, 0));
+        assert_eq!(ask(&history, 11), (CompareCode::Forgotten, 0));
         assert_eq!(history.parts_at(LogIndex(205)), [ComponentHash { name: "purse".into(), hash: 195 }]);
-    }
-
-    #[test]
-    fn a_replica_that_differs_or_has_stopped_has_no_voice_in_an_earlier_release() {
-        let other = CompareRequest { tick: 3, hash: 1, ..CompareRequest::default() };
-        assert_eq!(history(3).answer(&other, 1).code(), CompareCode::Forgotten);
-        let history = History { is_stopped: true, ..history(3) };
-        assert_eq!(ask(&history, 3, 0), (CompareCode::Forgotten, 0));
-        assert_eq!(ask(&history, 0, 13), (CompareCode::Known, 21));
     }
 }

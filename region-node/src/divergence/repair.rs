@@ -51,7 +51,7 @@ enum Step {
 impl Arbiter {
     pub(super) async fn repair(&self, mismatch: Mismatch) {
         let Mismatch { entry, check, own, .. } = mismatch;
-        let question = self.question(own.index, own.is_tick.then_some((own.tick, check.hash)));
+        let question = self.question(own.index);
         let question = CompareRequest { is_repair: true, ..question };
         let own_parts = self.agreement.history().parts_at(own.index);
         if self.group.attestation().is_none_or(|attested| attested.index < entry.index) {
@@ -150,9 +150,8 @@ impl Arbiter {
 
 fn next_step(own: &Stopped<'_>, answers: &Answers, waited: Duration) -> Option<Step> {
     let Mismatch { entry, check, is_history, .. } = own.mismatch;
-    let has_passed = |(voter, answer): &(&ReplicaId, &Answer)| match answer {
+    let has_passed = |(_, answer): &(&ReplicaId, &Answer)| match answer {
         Answer::Report(_, report) => !report.is_stopped && report.applied >= entry.index.0,
-        Answer::Earlier(hash) => *hash == Some(check.hash) || own.leader == Some(**voter),
         Answer::Pending | Answer::Silent | Answer::Waits => false,
     };
     let is_complete = !answers.values().any(|answer| *answer == Answer::Pending);
@@ -163,9 +162,9 @@ fn next_step(own: &Stopped<'_>, answers: &Answers, waited: Duration) -> Option<S
     }
     let may_have_it = |answer: &Answer| match answer {
         Answer::Pending => true,
-        Answer::Silent | Answer::Earlier(None) => !check.is_unpublished && waited < SILENT_FOR,
+        Answer::Silent => !check.is_unpublished && waited < SILENT_FOR,
         Answer::Report(..) => answer.is_behind(entry.index) && waited < BEHIND_FOR,
-        Answer::Waits | Answer::Earlier(Some(_)) => false,
+        Answer::Waits => false,
     };
     if answers.values().any(may_have_it) {
         return None;
@@ -173,7 +172,7 @@ fn next_step(own: &Stopped<'_>, answers: &Answers, waited: Duration) -> Option<S
     if is_history || ((unusable.is_empty() || check.is_unpublished) && may_keep_own_state(own, answers)) {
         return Some(Step::KeepOwnState);
     }
-    unusable.first().filter(|_| own.leader == Some(own.me)).map(|heir| Step::HandOver(*heir))
+    if own.leader == Some(own.me) { unusable.first().map(|heir| Step::HandOver(*heir)) } else { None }
 }
 
 /// Whether a majority lacks the state and can no longer confirm it, and this replica got further than the others.
@@ -182,7 +181,7 @@ fn may_keep_own_state(own: &Stopped<'_>, answers: &Answers) -> bool {
     let cannot_confirm = |term: Term| term > entry.term || (own.leader == Some(own.me) && term == own.term);
     let lacks_it = |answer: &&Answer| match answer {
         Answer::Report(_, report) => report.applied < entry.index.0 && cannot_confirm(Term(report.term)),
-        Answer::Waits | Answer::Earlier(_) => true,
+        Answer::Waits => true,
         Answer::Pending | Answer::Silent => false,
     };
     let rank = |replica: ReplicaId, applied: u64| (applied, own.leader == Some(replica), replica);
@@ -203,13 +202,13 @@ fn may_be_published(own: &Stopped<'_>, answers: &Answers) -> bool {
     let never_had_it = |answer: &&Answer| match answer {
         Answer::Report(_, report) => report.applied.max(report.logged) < entry.index.0,
         Answer::Waits => true,
-        Answer::Pending | Answer::Silent | Answer::Earlier(_) => false,
+        Answer::Pending | Answer::Silent => false,
     };
     let witnesses = answers.values().filter(never_had_it).count() + usize::from(own.logged < entry.index.0);
     let is_unconfirmed = 2 * witnesses > answers.len();
     let never_attested = |answer: &Answer| match answer {
         Answer::Report(_, report) => report.unattested == entry.index.0 && report.applied < entry.index.0,
-        Answer::Pending | Answer::Silent | Answer::Waits | Answer::Earlier(_) => false,
+        Answer::Pending | Answer::Silent | Answer::Waits => false,
     };
     let is_unattested = own.is_unattested && answers.values().all(never_attested);
     !(check.is_unpublished && (is_unconfirmed || is_unattested))
@@ -274,8 +273,8 @@ mod tests {
     fn any_voter_that_passed_the_check_supplies_the_state() {
         let step = |others| next_step(&leader(false), &answers(others), AT_ONCE);
         assert_eq!(step([Answer::Pending, passed()]), Some(Step::Fetch(ReplicaId(3))));
-        assert_eq!(step([Answer::Earlier(Some(7)), stopped(9)]), Some(Step::Fetch(ReplicaId(2))));
-        assert_eq!(step([Answer::Earlier(Some(8)), Answer::Report(None, report(9, Authority::Follower))]), None);
+        assert_eq!(step([passed(), stopped(9)]), Some(Step::Fetch(ReplicaId(2))));
+        assert_eq!(step([stopped(9), Answer::Report(None, report(9, Authority::Follower))]), None);
         let again = Stopped { failures: 1, ..leader(false) };
         assert_eq!(next_step(&again, &answers([passed(), passed()]), AT_ONCE), Some(Step::Fetch(ReplicaId(3))));
     }

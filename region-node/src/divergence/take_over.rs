@@ -56,7 +56,7 @@ impl Arbiter {
             let choice = choose(own, point.index, answers, waited)?;
             (!(choice.is_guess && may_be_exposed) || loss.is_accepted()).then_some(choice)
         };
-        let mut asking = pin!(self.poll(self.question(point.index, None), decide));
+        let mut asking = pin!(self.poll(self.question(point.index), decide));
         let choice = match timeout(PATIENCE, &mut asking).await {
             Ok(choice) => choice,
             Err(_) => {
@@ -92,7 +92,7 @@ fn choose(own: Candidate, index: LogIndex, answers: &Answers, waited: Duration) 
         Answer::Report(Some(hash), report) if !report.is_stopped => {
             Some(Candidate { hash: *hash, authority: report.authority(), executable: report.executable })
         }
-        Answer::Report(..) | Answer::Pending | Answer::Silent | Answer::Waits | Answer::Earlier(_) => None,
+        Answer::Report(..) | Answer::Pending | Answer::Silent | Answer::Waits => None,
     });
     // This replica comes last, so it wins a tie.
     let candidates: Vec<Candidate> = others.chain([own]).collect();
@@ -111,7 +111,7 @@ fn choose(own: Candidate, index: LogIndex, answers: &Answers, waited: Duration) 
             breaks_tie || (is_in_time && (is_weak || report.authority() == Authority::Publisher))
         }
         Answer::Silent => breaks_tie,
-        Answer::Report(..) | Answer::Waits | Answer::Earlier(_) => false,
+        Answer::Report(..) | Answer::Waits => false,
     };
     (is_published || !answers.values().any(may_matter)).then_some(Choice { best, rival, is_guess })
 }

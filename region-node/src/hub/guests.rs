@@ -49,7 +49,7 @@ impl Guests {
         self.here = players;
     }
 
-    /// Region time went on, and characters went next door. `true` if somebody is no guest any more.
+    /// Region time went on, and characters went next door. `true` if a character is no guest any more.
     pub(super) fn pass(&mut self, now_ms: u64, gone: impl Iterator<Item = CharacterId>) -> bool {
         self.now_ms = now_ms;
         let mut gone = gone.peekable();

@@ -53,7 +53,7 @@ impl Hidden {
     pub(super) fn take(&mut self, changes: &mut TickChanges) -> Secrets {
         let mut secrets = Secrets::default();
         let TickChanges { moved, entities, appeared_hidden, left, handed, events, .. } = changes;
-        // Edges know these: to whoever may not see them any more, they leave.
+        // Edges know these: to clients that may not see them any more, they leave.
         let mut covered = BTreeSet::new();
         entities.retain(|(record, cell)| {
             let slot = record.slot;
@@ -74,7 +74,9 @@ impl Hidden {
                 let Some(veiled) = self.0.get_mut(&motion.slot) else { return true };
                 veiled.cell = *cell;
                 secrets.changed.insert(motion.slot);
-                if let Some(previous) = previous.filter(|_| covered.contains(&motion.slot)) {
+                if let Some(previous) = *previous
+                    && covered.contains(&motion.slot)
+                {
                     left.push((motion.slot, previous));
                 }
                 false
@@ -99,7 +101,7 @@ impl Hidden {
         secrets
     }
 
-    /// Adds to an edge's batch what its clients may see. `all`: not only what changed, for somebody may see more or
+    /// Adds to an edge's batch what its clients may see. `all`: not only what changed, for a client may see more or
     /// less than before.
     pub(super) fn show(&self, secrets: &Secrets, all: bool, edge: Edge<'_>, batch: &mut RegionBatch) {
         let Edge { cells, shown, has, record } = edge;

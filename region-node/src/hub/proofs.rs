@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 use marchland_types::{CharacterId, SecretTag};
 use smallvec::SmallVec;
 
-/// Hashes that are kept for one character: whoever knows no secret can come over an honest edge too, again and again.
+/// Hashes that are kept for one character: a client that knows no secret can come over an honest edge too, again and
+/// again.
 const HASHES_MAX: usize = 8;
 /// Longest hash that is kept. A session's is SHA-256.
 const HASH_MAX_BYTES: usize = 32;

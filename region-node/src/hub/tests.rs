@@ -238,7 +238,7 @@ fn who_follows_a_character_hears_where_it_went_and_that_it_came() {
     hub.publish(stamp(1), TickChanges::default(), &Place);
     next(&mut batches);
 
-    // It comes from elsewhere: everything that is kept for it follows, to whoever waits for it.
+    // It comes from elsewhere: everything that is kept for it follows, to the edge that waits for it.
     hub.publish(
         stamp(2),
         TickChanges { arrived: vec![CharacterId(5), CharacterId(6)], ..TickChanges::default() },

@@ -8,7 +8,7 @@ use marchland_raft::{Applied, MachineFault, PersistError};
 use marchland_region_core::{Game, Region, RegionView, RulesId};
 use marchland_storage::checkpoint::{CheckpointError, CheckpointHeader as StoredHeader, CheckpointInfo, Checkpoints};
 use marchland_storage::disk::Disk;
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::is_bare;
 use marchland_types::limits::SNAPSHOT_CHUNK_BYTES;
 use marchland_types::{GroupId, Tick, point};
 use prost::Message;
@@ -17,8 +17,7 @@ use crate::misfit::Misfit;
 
 /// Format of a region's checkpoint header.
 pub(super) const CHECKPOINT_FORMAT: u32 = 1;
-/// The same header, for a behaviour above 1. It stops the builds that know nothing of behaviours. The state keeps its
-/// own format, because those builds must still store it during a rolling upgrade.
+/// The same header, for every game but a bare one.
 const VERSIONED_CHECKPOINT_FORMAT: u32 = 2;
 
 pub(super) fn encode_and_write<G: Game, D: Disk>(
@@ -28,8 +27,7 @@ pub(super) fn encode_and_write<G: Game, D: Disk>(
     view: &RegionView<G>,
     applied: &Applied,
 ) -> Result<(), PersistError> {
-    let format =
-        if Change::VersionedFormats.is_in(view.behaviour()) { VERSIONED_CHECKPOINT_FORMAT } else { CHECKPOINT_FORMAT };
+    let format = if is_bare(view.behaviour()) { CHECKPOINT_FORMAT } else { VERSIONED_CHECKPOINT_FORMAT };
     let about =
         About { format, tick: view.tick(), state_hash: view.state_hash_full(), rules: view.rules().into(), build };
     write(checkpoints, group, about, Bytes::from(view.encode()), applied)

@@ -40,7 +40,10 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     /// The game with these rules, or else the replica's own.
     pub(super) async fn game_for(&self, rules: RulesId) -> Arc<G> {
         let own = self.game();
-        let Some(library) = self.library.get().filter(|_| !rules.fits(&*own)) else { return own };
+        if rules.fits(&*own) {
+            return own;
+        }
+        let Some(library) = self.library.get() else { return own };
         library.find(rules).await.and_then(|game| game.downcast().ok()).unwrap_or(own)
     }
 
@@ -58,7 +61,10 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
 
     /// Tries loaded rules on a copy of this replica's state. `None` unless they are published rules that it lacks.
     pub(super) async fn try_loaded(&self, rules: RulesId) -> Option<Result<Vec<PatchItem>, String>> {
-        let library = self.library.get().filter(|_| !self.is_strange() && !rules.fits(&*self.game()))?;
+        if self.is_strange() || rules.fits(&*self.game()) {
+            return None;
+        }
+        let library = self.library.get()?;
         let running = self.game();
         let game = library.loaded(rules)?.downcast::<G>().ok()?;
         let state = async {

@@ -55,13 +55,23 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         durable: Applied,
         refused: Option<String>,
     ) -> Result<(), MachineFault> {
-        *lock(&self.whole) = durable.position.is_some().then(|| durable.clone());
-        *lock(&self.durable) = durable;
-        *lock(&self.halted) = None;
         tracing::warn!(
             group = %self.group, state = %rules, build = %RulesId::of(&*self.game()), refused,
             "the region's rules differ from this build's; the replica waits until the region is upgraded to them"
         );
+        self.drop_state(rules, durable, refused).await
+    }
+
+    /// [`Self::leave_off`] without its warning.
+    pub(super) async fn drop_state(
+        &self,
+        rules: RulesId,
+        durable: Applied,
+        refused: Option<String>,
+    ) -> Result<(), MachineFault> {
+        *lock(&self.whole) = durable.position.is_some().then(|| durable.clone());
+        *lock(&self.durable) = durable;
+        *lock(&self.halted) = None;
         point!("rules.left_off");
         let empty = Region::new(self.game());
         self.run(move |replica| replica.leave_off(empty)).await?;
@@ -71,6 +81,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
                 build: known.build,
                 build_behaviour: known.build_behaviour,
                 behaviour: 0,
+                is_outdated: false,
                 state: Some(rules),
                 awaited: None,
                 waits: true,
@@ -170,7 +181,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         let submitted = self.executor.submit_background(
             self.group,
             Box::new(move || {
-                // Whoever asked may have given up.
+                // The caller may have given up.
                 let _ = done.send(trial().map_err(|untaken| untaken.0));
             }),
         );

@@ -36,6 +36,9 @@ impl<G: Game, D: Disk, X: Executor> RegionUnit for RegionMachine<G, D, X> {
 
     fn activation(&self, rules: RulesId, behaviour: u32) -> Bytes {
         let (_, clock_ms) = (self.options.now)();
+        let game = self.game();
+        // An outdated region can leave a barrier only by its migration.
+        let behaviour = if rules.fits(&*game) { behaviour.max(game.oldest_behaviour()) } else { behaviour };
         activate_rules_at(rules, behaviour, clock_ms.unwrap_or(0), (self.options.downtime)()).into()
     }
 

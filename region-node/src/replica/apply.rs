@@ -75,7 +75,7 @@ impl<G: Game> Replica<G> {
         let is_live = self.is_owner() && position.index > self.provenance.logged;
         let scope = if is_live { RulesScope::Live(RegionId(self.group.serial())) } else { RulesScope::Other };
         let (region, effects) = (&mut self.region, &mut self.effects);
-        let mut twin = self.twin.as_mut().filter(|_| is_live);
+        let mut twin = if is_live { self.twin.as_mut() } else { None };
         if let Some(twin) = &mut twin {
             twin.synchronise(region);
         }
@@ -114,6 +114,7 @@ impl<G: Game> Replica<G> {
                 let rules = RulesId { rules_version, content_hash };
                 return Err(NotApplied::Rules { rules, ran: self.region.genesis_entry().is_some() });
             }
+            Ok(Err(ApplyFault::Outdated(outdated))) => return Err(NotApplied::Outdated(outdated)),
             Ok(Err(ApplyFault::Behaviour(newer))) => {
                 return Err(self.outlets.misfits(self.group, Misfit::Parts(newer.to_string())).into());
             }
@@ -215,7 +216,7 @@ impl<G: Game> Replica<G> {
         match self.effects.applied {
             // No time has passed.
             CoreApplied::Barred => self.time = RegionTime::default(),
-            // Whoever drives the region may be at rest with it.
+            // The ticker may be at rest with it.
             CoreApplied::Barrier => self.outlets.demand.notify_one(),
             // What came with ticks under the barrier had no effect, and is sent again.
             CoreApplied::Activated => self.stumble(),
@@ -227,7 +228,7 @@ impl<G: Game> Replica<G> {
         // The term's own entry makes the owner; a command before it cannot be one of ours.
         self.settle_ownership();
         if self.is_owner() {
-            // Whoever subscribed since the last tick is shown this one.
+            // An edge that subscribed since the last tick is shown this one.
             self.look_at_arrivals();
             if self.effects.tick.is_some() {
                 self.rate.tick((self.now)().0);

@@ -3,7 +3,7 @@
 use marchland_proto::cluster::Authority;
 use marchland_proto::storage::{EntryChecks, StateCheck};
 use marchland_region_core::{Applied as CoreApplied, Game, RegionView, RulesId};
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::{Change, is_bare};
 use marchland_types::{LogIndex, Position, Term, Tick, planted};
 
 use super::{NotApplied, Replica};
@@ -93,7 +93,10 @@ impl<G: Game> Replica<G> {
         if (is_tick && !is_own_term) || self.effects.applied == CoreApplied::Asleep {
             self.outlets.agreement.expose(false);
         }
-        let Some(tick) = checks.tick.filter(|_| is_tick) else { return };
+        if !is_tick {
+            return;
+        }
+        let Some(tick) = checks.tick else { return };
         self.checks.are_expected = tick.checked_hash != 0;
         self.outlets.agreement.history().authority = match tick.build == self.provenance.build {
             _ if is_own_term => Authority::Publisher,
@@ -110,7 +113,7 @@ impl<G: Game> Replica<G> {
         let parts = region.component_hashes();
         let game = region.game();
         // A bare game has no behaviours, so it has no upgrade to wait for.
-        let is_in_force = Change::AttestedTicks.is_in(region.world().behaviour()) || game.behaviour() == 1;
+        let is_in_force = Change::AttestedTicks.is_in(region.world().behaviour()) || is_bare(game.behaviour());
         self.outlets.agreement.set_attests(is_in_force && !game.is_sandboxed());
         self.outlets.agreement.record(point, &parts);
     }

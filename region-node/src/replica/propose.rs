@@ -6,7 +6,7 @@ use bytes::Bytes;
 use marchland_proto::cluster::CallAnswer;
 use marchland_proto::storage::{AdminOrder, Genesis, RegionEntry, Sleep, StateCheck, TickEntry, region_entry};
 use marchland_region_core::{Game, entry_format};
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::{Change, is_bare};
 use marchland_types::{CharacterId, Tick, planted};
 use tokio::sync::oneshot;
 
@@ -36,7 +36,8 @@ impl<G: Game> Replica<G> {
             return Next::NotOwner;
         }
         if self.region.genesis_entry().is_none() {
-            let genesis = Genesis { secret: self.secret(self.genesis.behaviour), ..self.genesis.clone() };
+            let behaviour = self.first_behaviour();
+            let genesis = Genesis { behaviour, secret: self.secret(behaviour), ..self.genesis.clone() };
             return self.propose(region_entry::Body::Genesis(genesis), TICK);
         }
         if self.region.awaited_rules().is_some() {
@@ -46,6 +47,9 @@ impl<G: Game> Replica<G> {
         if self.hold.is_some() {
             return Next::Wait;
         }
+        if self.region.is_outdated() {
+            return self.migrate();
+        }
         let ((now, clock_ms), region_ms) = ((self.now)(), self.region.now_ms());
         if region_ms == 0 && clock_ms.is_none() {
             // Its time begins with the clock of the world, which will be known soon.
@@ -53,7 +57,9 @@ impl<G: Game> Replica<G> {
         }
         let (mut wanted, late) = (self.is_wanted(), self.percent() < 100);
         let asleep_until_ms = self.region.asleep_until_ms();
-        if let Some(until_ms) = asleep_until_ms.filter(|_| !wanted) {
+        if let Some(until_ms) = asleep_until_ms
+            && !wanted
+        {
             match clock_ms {
                 None => return Next::Sleep(REST_UNKNOWN),
                 Some(now_ms) if now_ms < until_ms => {
@@ -119,7 +125,9 @@ impl<G: Game> Replica<G> {
         };
         (tick.now_ms, tick.leap_ms) = (time.now_ms, time.leap_ms);
         // Planted: region time follows the clock, at up to twenty times the speed.
-        if let Some(clock_ms) = clock_ms.filter(|_| planted!("time-chases-clock")) {
+        if let Some(clock_ms) = clock_ms
+            && planted!("time-chases-clock")
+        {
             (tick.now_ms, tick.leap_ms) = (clock_ms, 0);
         }
         if is_outdated {
@@ -133,7 +141,7 @@ impl<G: Game> Replica<G> {
         tick.build = self.provenance.build;
         tick.checked_tick = self.region.tick().0;
         tick.checked_hash = self.region.hash_after(self.region.tick()).unwrap_or(0);
-        // Whoever is near a border may come over it with the next tick, and a delivery may bring somebody with this
+        // A character near a border may come over it with the next tick, and a delivery may bring a player with this
         // one.
         let expects_players = self.region.sees_life() || !self.deliveries.is_empty();
         let slow = self.may_sleep() && self.region.world().session_count() == 0 && !expects_players;
@@ -146,13 +154,28 @@ impl<G: Game> Replica<G> {
         self.propose(region_entry::Body::Tick(tick), then)
     }
 
+    /// An earlier release may have planned this region with a behaviour that is outdated now.
+    fn first_behaviour(&self) -> u32 {
+        let oldest = self.region.game().oldest_behaviour();
+        if is_bare(oldest) { self.genesis.behaviour } else { self.genesis.behaviour.max(oldest) }
+    }
+
+    fn migrate(&mut self) -> Next {
+        if std::mem::replace(&mut self.migrates, true) {
+            return Next::Wait;
+        }
+        let (from, to) = (self.region.world().behaviour(), self.region.game().oldest_behaviour());
+        tracing::info!(group = %self.group, from, to, "migrating the region to a newer behaviour");
+        Next::Propose(self.region.migration().into(), TICK)
+    }
+
     fn secret(&self, behaviour: u32) -> Bytes {
         if Change::SecretChance.is_in(behaviour) { self.secrets.next() } else { Bytes::new() }
     }
 
     fn propose(&self, body: region_entry::Body, then: Duration) -> Next {
         let is_new = self.region.genesis_entry().is_none();
-        let format = entry_format(if is_new { self.genesis.behaviour } else { self.region.world().behaviour() });
+        let format = entry_format(if is_new { self.first_behaviour() } else { self.region.world().behaviour() });
         // No further tick will carry the hash of the last one.
         let check = matches!(body, region_entry::Body::Sleep(_)).then(|| {
             let Point { index, hash, .. } = self.outlets.agreement.history().latest();
@@ -161,7 +184,7 @@ impl<G: Game> Replica<G> {
         Next::Propose(with_check(&RegionEntry { format, body: Some(body) }, check), then)
     }
 
-    /// Only where there are other regions: a world that has one is never without somebody who looks at it for long.
+    /// Only where there are other regions: a world that has one is never without a client that looks at it for long.
     pub(super) fn may_sleep(&self) -> bool {
         let world = self.region.world();
         world.map().1.len() > 1 || world.is_spare() || world.is_pooled()
@@ -188,6 +211,7 @@ impl<G: Game> Replica<G> {
             self.deliveries.clear();
             self.calls.abandon();
             self.falls_asleep = false;
+            self.migrates = false;
             self.time = RegionTime::default();
             self.hub.gone(Some(self.me));
         }

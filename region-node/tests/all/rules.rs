@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::storage::Genesis;
-use marchland_raft::{Entry, Fit, Machine, Payload};
-use marchland_region::{GhostPosts, RegionMachine, RegionMachineOptions, RegionPort, StepBudget, ThreadExecutor};
+use marchland_raft::{Entry, Fit, Machine, Payload, Role};
+use marchland_region::{
+    GhostPosts, Misfit, Next, RegionMachine, RegionMachineOptions, RegionPort, RegionUnit, StepBudget, ThreadExecutor,
+};
 use marchland_region_core::testing::Script;
 use marchland_region_core::{
     Action, BadParameters, CharacterId, Context, EntityId, Game, OpenGround, Refusal, Registry, RulesId, Spawn,
@@ -16,13 +18,15 @@ use marchland_region_core::{
 };
 use marchland_storage::checkpoint::{CheckpointOptions, Checkpoints};
 use marchland_storage::disk::SimDisk;
+use marchland_types::behaviour::{BARE, OLDEST};
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, Incarnation, LogIndex, NodeId, Position, RegionId, ReplicaId, Term, WorldId};
 
 /// Rules of this version cannot take over a region.
 const BAD: u64 = 13;
 
-struct Hamlet(u64);
+/// The version of its rules, and the only behaviour that it runs.
+struct Hamlet(u64, u32);
 
 impl Game for Hamlet {
     type Ground = OpenGround;
@@ -33,6 +37,14 @@ impl Game for Hamlet {
 
     fn content_hash(&self) -> u64 {
         0
+    }
+
+    fn behaviour(&self) -> u32 {
+        self.1
+    }
+
+    fn oldest_behaviour(&self) -> u32 {
+        self.1
     }
 
     fn components(&self, _: &mut Registry) {}
@@ -71,8 +83,12 @@ impl Clock for Still {
 type Replica = RegionMachine<Hamlet, SimDisk, ThreadExecutor>;
 
 fn replica(disk: &SimDisk, rules: u64) -> Arc<Replica> {
+    replica_of(disk, Hamlet(rules, BARE))
+}
+
+fn replica_of(disk: &SimDisk, game: Hamlet) -> Arc<Replica> {
     Arc::new(RegionMachine::new(
-        Arc::new(Hamlet(rules)),
+        Arc::new(game),
         RegionMachineOptions {
             group: GroupId::region(WorldId(1), RegionId(1)),
             region: RegionId(1),
@@ -103,7 +119,7 @@ struct Log(Script);
 
 impl Log {
     fn new() -> Self {
-        let mut script = Script::new(&Hamlet(1), Vec::new());
+        let mut script = Script::new(&Hamlet(1, BARE), Vec::new());
         script.enter(1, "Ada");
         script.tick();
         Self(script)
@@ -215,4 +231,69 @@ async fn it_needs_nobody_for_a_region_of_which_it_has_everything() {
             assert_eq!((new.fit(), state(&new), new.facts().sessions), (Fit::Fits, Some(2), 1));
         }
     }
+}
+
+/// A replica of this release, on the checkpoint that an earlier one has left after the whole log.
+async fn opened_after(log: &Log) -> Arc<Replica> {
+    let disk = SimDisk::new(1);
+    let old = replica(&disk, 1);
+    old.restored().await.unwrap();
+    old.apply(log.entries(1)).await.unwrap();
+    old.persist().await.unwrap();
+    let new = replica_of(&disk, Hamlet(1, OLDEST));
+    new.restored().await.unwrap();
+    new
+}
+
+#[tokio::test]
+async fn an_owner_migrates_an_outdated_region_once_and_before_any_tick() {
+    let mut log = Log::new();
+    let owner = opened_after(&log).await;
+    owner.role(Role::Leader(Term(1)));
+    // Jobs run in order, so it has its role after this one.
+    owner.clone().census().await;
+    owner.release(owner.agreement().duty());
+    let Next::Propose(entry, _) = owner.next().await else { panic!("it proposes nothing") };
+    assert_eq!(entry, marchland_region_core::activate_rules(rules(1), OLDEST));
+    assert!(matches!(owner.next().await, Next::Wait));
+    owner.apply(log.next(|script| script.raw(entry.to_vec()))).await.unwrap();
+    owner.apply(log.next(Script::tick)).await.unwrap();
+    assert_eq!(owner.rules().borrow().behaviour, OLDEST);
+}
+
+#[tokio::test]
+async fn a_lagging_or_new_replica_takes_the_migrated_state_instead_of_old_entries() {
+    let mut log = Log::new();
+    let lagging = opened_after(&log).await;
+    let missed = log.next(Script::tick);
+    let peer = opened_after(&log).await;
+    let new = replica_of(&SimDisk::new(2), Hamlet(1, OLDEST));
+    new.restored().await.unwrap();
+    lagging.apply(missed).await.unwrap_err();
+    new.apply(log.entries(1)).await.unwrap_err();
+    assert!(!peer.offers(&new.wants()), "it is not migrated yet");
+
+    let migration = marchland_region_core::activate_rules(rules(1), OLDEST);
+    peer.apply(log.next(|script| script.raw(migration))).await.unwrap();
+    let tick = log.next(Script::tick);
+    for replica in [lagging, new] {
+        assert_eq!((replica.fit(), replica.misfit().borrow().clone()), (Fit::Waits, None));
+        assert!(peer.offers(&replica.wants()));
+        replica.install(peer.snapshot().await.unwrap()).await.unwrap();
+        replica.apply(tick.clone()).await.unwrap();
+        assert_eq!((replica.fit(), replica.rules().borrow().behaviour), (Fit::Fits, OLDEST));
+    }
+}
+
+#[tokio::test]
+async fn a_replica_stops_if_an_earlier_release_keeps_running_the_old_behaviour() {
+    let mut log = Log::new();
+    let (old, new) = (replica(&SimDisk::new(1), 1), replica_of(&SimDisk::new(2), Hamlet(1, OLDEST)));
+    old.restored().await.unwrap();
+    new.restored().await.unwrap();
+    old.apply(log.entries(1)).await.unwrap();
+    new.install(old.snapshot().await.unwrap()).await.unwrap();
+    let fault = new.apply(log.next(Script::tick)).await.unwrap_err();
+    assert!(fault.reason.contains("0.2.0") && fault.reason.contains("world upgrade"), "{fault}");
+    assert!(matches!(*new.misfit().borrow(), Some(Misfit::Outdated(_))));
 }

@@ -1,4 +1,4 @@
-//! Things that not everybody may see, and edges that hear of them only while they have somebody who may.
+//! Things that not everybody may see, and edges that hear of them only while they have a client that may.
 
 use marchland_proto::cluster::Audience;
 use proptest::prelude::*;
@@ -120,7 +120,11 @@ proptest! {
     #[test]
     fn each_edge_knows_what_its_clients_may_see_and_hears_of_nothing_else(
         stages in proptest::collection::vec(
-            (proptest::collection::btree_map(0..4u32, ((0..CELLS).prop_map(cell), audience()), 0..4), 0..8u32, 0..CELLS),
+            (
+                proptest::collection::btree_map(0..4u32, ((0..CELLS).prop_map(cell), audience()), 0..4),
+                0..8u32,
+                0..CELLS,
+            ),
             1..25,
         ),
     ) {
@@ -146,7 +150,9 @@ proptest! {
             hub.publish(stamp(tick as u64 + 1), before.changes_to(&stage), &stage);
             for ((edge, character), ((batches, known), cells)) in PLAYERS.iter().zip(edges.iter_mut().zip(&followed)) {
                 let may_see = |stage: &Stage, slot: &u32| {
-                    stage.0.get(slot).is_some_and(|(_, audience)| audience.as_ref().is_none_or(|names| names.contains(character)))
+                    stage.0.get(slot).is_some_and(|(_, audience)| {
+                        audience.as_ref().is_none_or(|names| names.contains(character))
+                    })
                 };
                 let knew: BTreeSet<u32> = known.0.keys().copied().collect();
                 let named = known.take(&next(batches));
