@@ -66,7 +66,7 @@ impl Shelf {
     }
 
     pub(crate) fn checks(&self, name: &str) -> Result<Checks, ShelfError> {
-        let decode = |bytes: Vec<u8>| Checks::deserialize(unseal(text::decode(&bytes).ok()?).ok()?).ok();
+        let decode = |bytes: Vec<u8>| Checks::deserialize(unseal(&text::decode(&bytes).ok()?).ok()?).ok();
         let stored = self.fetch(name)?.and_then(decode);
         Ok(self.remembered(name, |remembered| {
             let mut checks = stored.unwrap_or_else(|| remembered.last.clone());

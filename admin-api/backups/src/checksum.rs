@@ -11,7 +11,7 @@ const FIELD: &str = "checksum";
 
 /// SHA-256 in hex.
 pub(crate) fn checksum(bytes: &[u8]) -> String {
-    Sha256::digest(bytes).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(Sha256::digest(bytes))
 }
 
 /// A chunk's size and hash after encryption. It is short, because each manifest has one for every chunk.

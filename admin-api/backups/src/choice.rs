@@ -85,7 +85,7 @@ impl Shelf {
             } else {
                 // A world whose manifests are all gone was not among the candidates.
                 let is_unseen = || readable.iter().all(|(_, manifest)| checks_name(manifest) != file);
-                lost.expected.last().copied().filter(|_| names.contains(&lost.world) && is_unseen())
+                if names.contains(&lost.world) && is_unseen() { lost.expected.last().copied() } else { None }
             };
             if let Some(number) = meant {
                 return Err(ShelfError::Vanished(self.location.clone(), number, chosen.to_string()));

@@ -35,7 +35,7 @@ pub use self::error::ShelfError;
 pub use self::history::{Backup, History};
 pub use self::inventory::Condition;
 pub use self::keys::{NotPublicKey, PublicKeys, generate_key, make_key_pair};
-pub use self::manifest::{ACCOUNTS_FORMAT, Chain, FIRST_FORMAT, FORMAT, GroupState, Manifest, Origin};
+pub use self::manifest::{Chain, FORMAT, GroupState, Manifest, Origin};
 pub use self::retention::Retention;
 pub use self::scrub::{Effort, Report, Scrub};
 pub use self::selection::Wanted;

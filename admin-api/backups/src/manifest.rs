@@ -9,13 +9,10 @@ use crate::{Fork, Member, Source, Stored};
 
 /// Adds tags in the names of chunks, encryption and deltas.
 pub(crate) const TAGGED_FORMAT: u32 = 4;
-/// For a world with a behaviour above 1, an era or a placed realm, and for a backup that lacks its accounts. Earlier
-/// versions would restore it wrongly.
+/// The format of every other new backup.
 pub const FORMAT: u32 = 3;
-/// Adds accounts. A backup without any has the first format, so that earlier versions can restore it.
-pub const ACCOUNTS_FORMAT: u32 = 2;
-/// Every release can read it.
-pub const FIRST_FORMAT: u32 = 1;
+/// Earlier formats differ only in the fields that they can have, so they need no reader of their own.
+pub(crate) const FIRST_FORMAT: u32 = 1;
 
 pub(crate) const HOUR_MS: u64 = 3_600_000;
 pub(crate) const DAY_MS: u64 = 24 * HOUR_MS;

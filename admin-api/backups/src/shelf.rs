@@ -256,7 +256,7 @@ impl Shelf {
         let path = || self.location.join(manifest_name(number));
         let text = text::decode(&bytes).map_err(|error| ShelfError::Damaged(path(), error.to_string()))?;
         let damaged = |error: serde_json::Error| ShelfError::Damaged(path(), error.to_string());
-        let document = unseal(text).map_err(damaged)?;
+        let document = unseal(&text).map_err(damaged)?;
         match Head::deserialize(&document).map_err(damaged)? {
             Head { format: FIRST_FORMAT..=TAGGED_FORMAT } => Manifest::deserialize(document).map_err(damaged),
             Head { format } => Err(ShelfError::Newer(path(), format)),

@@ -201,7 +201,8 @@ impl<'a> Writer<'a> {
     /// The backup to which this one may add deltas.
     #[must_use]
     pub fn base(&self) -> Option<&Manifest> {
-        self.parent.as_ref().filter(|_| self.extends_parent).map(|(_, parent)| parent)
+        let (_, parent) = self.parent.as_ref()?;
+        self.extends_parent.then_some(parent)
     }
 
     /// Returns the chunk's name. It may be written later, together with others.
@@ -268,7 +269,10 @@ impl<'a> Writer<'a> {
                 self.is_in_doubt &= self.shelf.numbers()?.contains(&number);
             }
             let is_taken = error.is(ErrorKind::AlreadyExists) && number - first < COMMIT_TRIES;
-            number = number.checked_add(1).filter(|_| is_taken).ok_or(error)?;
+            if !is_taken {
+                return Err(error);
+            }
+            number = number.checked_add(1).ok_or(error)?;
         }
         let checked = self.check_protection().and_then(|()| self.shelf.read_back(&manifest_name(number), &text));
         checked.inspect_err(|_| drop(self.shelf.remove(&manifest_name(number))))?;

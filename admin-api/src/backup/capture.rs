@@ -18,14 +18,11 @@ use futures::future::try_join_all;
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::cluster::{Changes, GroupStatus, InspectRequest, StatusReply};
 use marchland_proto::role::ReplicaRole;
-use marchland_types::behaviour::Change;
 use marchland_types::{GroupId, GroupKind, NodeId};
 use tokio::time::{Instant, timeout};
 
 use super::draft::{draft_from, statuses};
-use super::{
-    ACCOUNTS_FORMAT, BackupError, Chain, FIRST_FORMAT, FORMAT, GroupState, Manifest, Member, Origin, TRY_FOR, Writer,
-};
+use super::{BackupError, Chain, FORMAT, GroupState, Manifest, Member, Origin, TRY_FOR, Writer};
 use crate::Pieces;
 use crate::client::{AdminCluster, AdminNode};
 use crate::verify::{
@@ -115,7 +112,7 @@ pub(super) async fn attempt(
     let is_by_node = writer.origin != Origin::Command;
     found.hash_only = is_by_node;
     // One failure is usually a node that has stopped, or another tool's cut. After two, the deltas may be the cause.
-    let parent = writer.base().filter(|_| turn < 2).cloned().unwrap_or_default();
+    let parent = if turn < 2 { writer.base().cloned().unwrap_or_default() } else { Manifest::default() };
     let before = |group| parent.groups.iter().find(|state| state.id() == group);
 
     let cut = next_cut(&found).await?;
@@ -162,19 +159,9 @@ pub(super) async fn attempt(
         .unwrap_or_default();
     let Chain { length, began_ms, .. } = parent.chain.unwrap_or(Chain { began_ms: taken_ms, ..Chain::default() });
     let bytes = account_bytes + groups.iter().map(|state| state.bytes).sum::<u64>();
-    let is_recent = |node: &StatusReply| {
-        node.groups.iter().any(|replica| Change::VersionedFormats.is_in(replica.behaviour))
-            || node.roster.as_ref().is_some_and(|roster| roster.era != 0)
-            || node.placement.as_ref().is_some_and(|table| table.get(GroupId::realm()).is_some())
-    };
-    let format = match said.iter().any(is_recent) || lacks_accounts.is_some() {
-        true => FORMAT,
-        false if account_chunks.is_empty() => FIRST_FORMAT,
-        false => ACCOUNTS_FORMAT,
-    };
     let manifest = Manifest {
-        format,
-        accounts: accounts.filter(|_| !account_chunks.is_empty()),
+        format: FORMAT,
+        accounts: if account_chunks.is_empty() { None } else { accounts },
         account_chunks,
         lacks_accounts,
         other_worlds: said.iter().flat_map(|node| node.other_worlds.clone()).collect(),
@@ -270,7 +257,8 @@ async fn receive(
             None => return Err(failed("its state stream ended early")),
         }
     };
-    let mut state = match before.filter(|_| changes.is_delta) {
+    let base = if changes.is_delta { before } else { None };
+    let mut state = match base {
         Some(before) => {
             let mut state =
                 GroupState::new(group, hash.wrapping_add(before.hash().unwrap_or(0)), before.chunks.clone());

@@ -176,7 +176,7 @@ impl Destination {
             }
             let finished = writer.finish(self.retention, manifest);
             Ok(Made {
-                other_backups: others.as_ref().copied().ok().filter(|_| origin == Origin::Command).unwrap_or(0),
+                other_backups: if origin == Origin::Command { others.as_ref().copied().unwrap_or(0) } else { 0 },
                 not_removed: others.and(finished).err().map(|error| error.to_string()),
                 ..written?.0
             })

@@ -112,7 +112,8 @@ impl Credentials {
         }
         let is_amazon = settings.other_provider()?.is_none();
         let url = settings.url("AWS_EC2_METADATA_SERVICE_ENDPOINT", "ec2_metadata_service_endpoint")?;
-        let url = url.or(http_url(INSTANCE_METADATA).filter(|_| is_amazon)).ok_or(BucketError::NoCredentials)?;
+        let default = if is_amazon { http_url(INSTANCE_METADATA) } else { None };
+        let url = url.or(default).ok_or(BucketError::NoCredentials)?;
         let builder = AmazonS3Builder::new().with_metadata_endpoint(url.as_str().trim_end_matches('/'));
         let agent = direct_agent(&settings.authorities()?);
         let source = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE or the instance's role";
@@ -133,7 +134,7 @@ fn container_url(settings: &Settings) -> Result<Option<Url>, BucketError> {
     const RELATIVE: &str = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
     const FULL: &str = "AWS_CONTAINER_CREDENTIALS_FULL_URI";
     if let Some(path) = settings.variable(RELATIVE) {
-        let url = http_url(&format!("http://{ECS_AGENT}{path}")).filter(|_| path.starts_with('/'));
+        let url = if path.starts_with('/') { http_url(&format!("http://{ECS_AGENT}{path}")) } else { None };
         return url.map(Some).ok_or_else(|| BucketError::setting(RELATIVE, "expected a path that starts with /"));
     }
     let Some(text) = settings.variable(FULL) else { return Ok(None) };

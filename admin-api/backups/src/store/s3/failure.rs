@@ -83,7 +83,9 @@ impl Failure {
             message += &format!(" \"{}\"", quote(text, secrets));
         }
         let region = field("Region").or(header(reply, "x-amz-bucket-region"));
-        if let Some(region) = region.filter(|_| hint == Some(CHECK_REGION)) {
+        if let Some(region) = region
+            && hint == Some(CHECK_REGION)
+        {
             message += &format!(" for a bucket in {}", quote(region, secrets));
         }
 

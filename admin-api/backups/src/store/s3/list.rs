@@ -7,8 +7,6 @@ use std::io;
 
 use percent_encoding::percent_decode_str;
 use roxmltree::Node;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use super::client::{Call, Client, Query};
 use super::failure::Failure;
@@ -42,10 +40,10 @@ pub(super) fn versions(client: &Client, prefix: &str) -> io::Result<Vec<(String,
         root: "ListVersionsResult",
         entries: &["Version", "DeleteMarker"],
         read_entry: |entry| {
-            let written = OffsetDateTime::parse(xml::text(entry, "LastModified")?, &Rfc3339).ok()?;
+            let written = xml::text(entry, "LastModified")?.parse::<jiff::Timestamp>().ok()?;
             Some(Version {
                 id: xml::text(entry, "VersionId")?.into(),
-                written_ms: (written.unix_timestamp_nanos() / 1_000_000).try_into().ok()?,
+                written_ms: written.as_millisecond().try_into().ok()?,
                 is_delete_marker: entry.tag_name().name() == "DeleteMarker",
                 is_latest: xml::text(entry, "IsLatest")?.parse().ok()?,
             })

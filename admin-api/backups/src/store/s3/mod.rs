@@ -51,7 +51,10 @@ pub fn split_url(url: &str) -> Result<(&str, String), BucketError> {
     let mut parts = url.strip_prefix("s3://").ok_or(BucketError::Url)?.split('/');
     let is_name =
         |name: &&str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
-    let name = parts.next().filter(is_name).filter(|_| !url.contains('?')).ok_or(BucketError::Url)?;
+    if url.contains('?') {
+        return Err(BucketError::Url);
+    }
+    let name = parts.next().filter(is_name).ok_or(BucketError::Url)?;
     let part = |part: &str| if matches!(part, "." | "..") { Err(BucketError::Url) } else { Ok(format!("{part}/")) };
     Ok((name, parts.filter(|part| !part.is_empty()).map(part).collect::<Result<_, _>>()?))
 }

@@ -11,7 +11,7 @@ pub(super) fn section(file: &str, title: &str) -> Option<Section> {
     let mut is_inside = false;
     // The last setting without a value, and its indentation.
     let mut parent = None::<(String, usize)>;
-    for line in file.trim_start_matches('\u{feff}').lines() {
+    for line in file.lines() {
         let indentation = line.len() - line.trim_start().len();
         let words = line.split_whitespace().take_while(|word| !word.starts_with(['#', ';']));
         let line = Vec::from_iter(words).join(" ");

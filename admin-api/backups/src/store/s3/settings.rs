@@ -1,8 +1,9 @@
 //! Finds the store as Amazon's tools do: in the environment first, and then in the shared profile.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use marchland_types::text;
 use ureq::tls::{Certificate, PemItem, parse_pem};
 use url::Url;
 
@@ -30,7 +31,7 @@ impl<'a> Settings<'a> {
         let credentials = settings.shared_file("AWS_SHARED_CREDENTIALS_FILE", "credentials")?;
         let name = settings.variable("AWS_PROFILE").unwrap_or("default".into());
         let sections = [
-            section(&config, "default").filter(|_| name == "default"),
+            if name == "default" { section(&config, "default") } else { None },
             section(&config, &format!("profile {name}")),
             section(&credentials, &name),
         ];
@@ -49,9 +50,9 @@ impl<'a> Settings<'a> {
         let Some(path) = self.variable(variable) else {
             // A service often may not read its home folder.
             let home = self.variable("HOME").or(self.variable("USERPROFILE")).map(PathBuf::from);
-            return Ok(home.and_then(|home| fs::read_to_string(home.join(".aws").join(name)).ok()).unwrap_or_default());
+            return Ok(home.and_then(|home| text::read(&home.join(".aws").join(name)).ok()).unwrap_or_default());
         };
-        match fs::read_to_string(&path) {
+        match text::read(Path::new(&path)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
             read => read.map_err(|error| BucketError::setting(variable, format!("cannot read {path}: {error}"))),
         }
@@ -83,7 +84,10 @@ impl<'a> Settings<'a> {
         let region = self.region();
         let is_label = region.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
         let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
-        http_url(&format!("https://{service}.{region}.{domain}")).filter(|_| is_label).ok_or(BucketError::Endpoint)
+        if !is_label {
+            return Err(BucketError::Endpoint);
+        }
+        http_url(&format!("https://{service}.{region}.{domain}")).ok_or(BucketError::Endpoint)
     }
 
     fn custom_endpoint(&self) -> Result<Option<Url>, BucketError> {
@@ -113,7 +117,7 @@ impl<'a> Settings<'a> {
         let path = url.path().trim_end_matches('/').to_owned();
         url.set_query(None);
         if is_virtual {
-            let host = url.domain().filter(|_| bucket == bucket.to_lowercase());
+            let host = if bucket == bucket.to_lowercase() { url.domain() } else { None };
             let problem = "virtual needs a host name in the endpoint, and a bucket name in lower case";
             let host = host.ok_or_else(|| BucketError::setting(STYLE, problem))?;
             url.set_host(Some(&format!("{bucket}.{host}"))).map_err(|_| BucketError::Endpoint)?;
