@@ -28,6 +28,8 @@ mod clocks;
 
 mod game;
 
+pub mod migrate;
+
 mod storage;
 
 mod leadership;

@@ -172,7 +172,7 @@ impl NodeSettings {
             http: m.http.clone().unwrap_or_default(),
         };
         // An edge passes requests on, and needs no key.
-        let built_in = config.built_in_accounts.as_ref().filter(|_| config.is_shard());
+        let built_in = if config.is_shard() { config.built_in_accounts.as_ref() } else { None };
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Ok(Self {
             cluster: config.cluster.clone(),

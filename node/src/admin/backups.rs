@@ -44,7 +44,10 @@ pub(crate) struct Runs {
 
 impl<C: Clock> NodeAdmin<C> {
     fn usable_schedule(&self) -> Option<&Schedule> {
-        let schedule = self.schedule.get().filter(|_| self.waits_for().is_none() && !self.members.is_outside())?;
+        if self.waits_for().is_some() || self.members.is_outside() {
+            return None;
+        }
+        let schedule = self.schedule.get()?;
         (schedule.runs_in_copy || !self.members.registry.roster().is_copy).then_some(schedule)
     }
 

@@ -20,7 +20,7 @@ impl<C: Clock> NodeAdmin<C> {
         let host = self.host.facts();
         // Its replicas are in no group, and say nothing of the world.
         let is_outside = self.members.is_outside();
-        let groups = self.groups.get().filter(|_| !is_outside);
+        let groups = if is_outside { None } else { self.groups.get() };
         let is_short = groups.is_some_and(|groups| groups.raft.groups().first().is_some_and(Group::is_short_of_room));
         let disk = |free_bytes| DiskFacts { free_bytes, reserve_bytes: self.reserve_bytes, is_short };
         let troubles = self.services.troubles().into_iter().chain(groups.and_then(stuck_queues));

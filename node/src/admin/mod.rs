@@ -338,7 +338,8 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
     }
 
     fn inspect_as(&self, InspectRequest { group, cut, hash_only, .. }: InspectRequest) -> Answer<'_, InspectReply> {
-        match self.hosted(GroupId(group)).filter(|_| hash_only) {
+        let hosted = if hash_only { self.hosted(GroupId(group)) } else { None };
+        match hosted {
             Some((_, hosted)) => Box::pin(async move { hosted.audited().inspect_hash(CutNumber(cut)).await }),
             None => self.inspect(GroupId(group), CutNumber(cut)),
         }
@@ -478,7 +479,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
     }
 
     fn accounts(&self) -> Option<Arc<Api>> {
-        self.players().filter(|_| !self.members.is_outside())
+        if self.members.is_outside() { None } else { self.players() }
     }
 
     fn tickets(&self) -> &Tickets {

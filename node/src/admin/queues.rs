@@ -18,6 +18,6 @@ pub(super) fn add_channels(replicas: &mut [ReplicaFacts], stalls: &Stalls) {
     }
     for replica in replicas {
         let all = channels.remove(&replica.group).into_iter().flatten().chain(replica.queue);
-        replica.queue = all.max_by_key(|queue| queue.age_ms).filter(|_| replica.leads);
+        replica.queue = if replica.leads { all.max_by_key(|queue| queue.age_ms) } else { None };
     }
 }

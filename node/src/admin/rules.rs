@@ -147,6 +147,9 @@ async fn order(
     if rules.awaited.is_some() {
         return refuse(Code::Unavailable, "the region is currently waiting for different rules");
     }
+    if rules.is_outdated {
+        return refuse(Code::Unavailable, "the region is being migrated from an earlier release");
+    }
     if rules.waits && !rules.complete {
         if !raft.heirs().is_empty() {
             return refuse(

@@ -60,7 +60,7 @@ impl AccountsConfig {
     }
 }
 
-/// Whoever can change what comes from there can sign in as anyone.
+/// An attacker who can change what comes from there can sign in as anyone.
 pub(super) fn check_url(url: &str) -> Result<(), String> {
     let uri: Uri = url.parse().map_err(|error| format!("is not a valid URL: {error}"))?;
     let host = uri.host().unwrap_or_default();

@@ -24,9 +24,9 @@ pub fn flaws(config: &NodeConfig, now: Duration) -> Vec<String> {
     if let (Some(tls), None) = (&config.edge.tls, &config.edge.acme) {
         let of_players = flaws_for_players(&tls.certificate, &tls.key, now);
         // `up` serves players by the node's own certificate, which was looked at.
-        found.extend(
-            of_players.iter().map(|flaw| format!("{flaw} (edge.tls)")).filter(|_| tls.certificate != files.certificate),
-        );
+        if tls.certificate != files.certificate {
+            found.extend(of_players.iter().map(|flaw| format!("{flaw} (edge.tls)")));
+        }
     }
     found.extend(config.unusable_urls());
     if let Some(admin) = &config.admin {
@@ -44,7 +44,9 @@ pub fn flaws(config: &NodeConfig, now: Duration) -> Vec<String> {
     if let Some(keys) = config.accounts.as_ref().and_then(|accounts| accounts.keys_file.as_ref()) {
         found.extend(read_site_keys(keys).err().map(|error| format!("{error:#} (accounts.keys_file)")));
     }
-    if let Some(built_in) = config.built_in_accounts.as_ref().filter(|_| config.is_shard()) {
+    if let Some(built_in) = config.built_in_accounts.as_ref()
+        && config.is_shard()
+    {
         let remedy = "(built_in_accounts.key_file): make one with `openssl rand -hex 32`, and give it to all nodes";
         found.extend(built_in.settings().err().map(|reason| format!("{reason} {remedy}")));
         found.extend(built_in.steam.as_ref().and_then(|steam| steam.key().err()).map(|error| error.to_string()));
@@ -55,7 +57,7 @@ pub fn flaws(config: &NodeConfig, now: Duration) -> Vec<String> {
     found
 }
 
-/// The certificate of somebody else.
+/// The certificate of another node.
 pub(crate) fn other_node(config: &NodeConfig, security: &ClusterSecurity) -> Option<String> {
     let (identity, path) = (security.identity(), config.tls.certificate.display());
     let is_own = identity.cluster == config.cluster && identity.node == config.node_id();

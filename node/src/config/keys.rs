@@ -44,16 +44,8 @@ pub(crate) fn read_seed(path: &Path) -> Result<TokenSigner, SettingsError> {
 /// Reads 32 bytes in hex.
 pub(super) fn read_secret(path: &Path) -> Result<[u8; 32], SettingsError> {
     let text = text::read(path).map_err(|error| SettingsError::Unreadable(path.to_owned(), error))?;
-    let text = text.trim();
     let mut seed = [0; 32];
-    let digits = (text.len() == 64 && text.is_ascii()).then_some(text);
-    let parsed = digits.and_then(|text| {
-        (0..32).try_for_each(|i| {
-            seed[i] = u8::from_str_radix(&text[2 * i..2 * i + 2], 16).ok()?;
-            Some(())
-        })
-    });
-    parsed.ok_or_else(|| SettingsError::NotASeed(path.to_owned()))?;
+    hex::decode_to_slice(text.trim(), &mut seed).map_err(|_| SettingsError::NotASeed(path.to_owned()))?;
     Ok(seed)
 }
 

@@ -412,7 +412,7 @@ pub enum TokensFor {
     /// Callers on the node's own machine.
     #[default]
     Loopback,
-    /// Whoever reaches the HTTP port.
+    /// Any client that reaches the HTTP port.
     Anyone,
 }
 

@@ -93,7 +93,7 @@ impl Library {
         };
         Self {
             node: settings.node.0,
-            first_node: settings.members.keys().next().filter(|_| !settings.joins).map_or(0, |node| node.0),
+            first_node: if settings.joins { 0 } else { settings.members.keys().next().map_or(0, |node| node.0) },
             is_blank: served.game.is_blank(),
             current: watch::Sender::new(built_in.clone()),
             built_in,
@@ -274,7 +274,7 @@ impl Library {
     /// In memory, and on disk.
     fn ready(&self, list: u64) -> Option<Arc<Loaded>> {
         let is_kept = list == 0 || self.shelf().index.kept.iter().any(|kept| kept.files == list);
-        self.in_memory(|loaded| loaded.version.files == list).filter(|_| is_kept)
+        if is_kept { self.in_memory(|loaded| loaded.version.files == list) } else { None }
     }
 
     /// Stores and builds the version with this list of files. 0 stands for a Rust game's own content.
@@ -340,7 +340,8 @@ impl Library {
 
     /// Like [`Self::load`], but it goes on if the caller gives up. If the version names its rules, they must come out.
     pub(crate) async fn load_for_request(self: &Arc<Self>, version: GameVersion) -> Result<Arc<Loaded>, NotLoaded> {
-        let loaded = match self.ready(version.files).filter(|_| version.files != 0) {
+        let ready = if version.files == 0 { None } else { self.ready(version.files) };
+        let loaded = match ready {
             Some(loaded) => loaded,
             None => {
                 let permit = self.requested.clone().try_acquire_owned().map_err(|_| NotLoaded::Busy)?;

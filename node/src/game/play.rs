@@ -85,7 +85,8 @@ fn guide_value(guide: &Guide) -> Value {
     let kinds = kinds
         .map(|kind| json!({ "code": kind.code, "name": kind.name, "colour": kind.colour, "look": fields(kind.look) }));
     let actions = guide.actions.iter().map(|action| {
-        json!({ "code": action.code, "name": action.name, "takes": fields(action.takes), "answers": fields(action.answers) })
+        let (takes, answers) = (fields(action.takes), fields(action.answers));
+        json!({ "code": action.code, "name": action.name, "takes": takes, "answers": answers })
     });
     let events = guide
         .events

@@ -1,8 +1,7 @@
 //! A game as a server runs it.
 //!
 //! The server knows a game by its [`Game`] implementation and nothing else. What a new world of it is made from, an
-//! operator chooses in `node.toml`; [`Serve`] turns that into the game's own parameters. `docs/compatibility.md`
-//! shows a whole server of one's own.
+//! operator chooses in `node.toml`; [`Serve`] turns that into the game's own parameters.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,9 +14,11 @@ use marchland_proto::storage::Genesis;
 use marchland_region::{AnyRules, RegionMachine, RegionMachineOptions, RegionUnit};
 use marchland_region_core::service::Services;
 use marchland_region_core::{
-    DecodeError, Dossier, Files, Game, Ground, Region, Succession, Untaken, character_template, upgrade_state,
+    DecodeError, Dossier, Files, Game, Ground, Region, Succession, Untaken, character_template, migrate_state,
+    upgrade_state,
 };
 use marchland_router_core::{RegionMap, grid};
+use marchland_types::behaviour::BARE;
 use marchland_types::{MapEpoch, WorldId};
 
 use crate::clocks::NodeClock;
@@ -74,7 +75,11 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     }
     /// See [`Game::behaviour`].
     fn behaviour(&self) -> u32 {
-        1
+        BARE
+    }
+    /// See [`Game::oldest_behaviour`].
+    fn oldest_behaviour(&self) -> u32 {
+        BARE
     }
     /// See [`Game::schema`].
     fn schema(&self) -> Option<String> {
@@ -109,6 +114,13 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     /// These rules cannot take the state over.
     fn upgrade_state(&self, _state: &[u8]) -> Result<Vec<u8>, Untaken> {
         Err(Untaken("they upgrade only running regions".into()))
+    }
+    /// See [`migrate_state`].
+    ///
+    /// # Errors
+    /// The game fails on the state.
+    fn migrate_state(&self, _state: &[u8]) -> Result<Vec<u8>, Untaken> {
+        Err(Untaken("it migrates only running regions".into()))
     }
     /// The game, for its services.
     fn with_services(&self) -> Option<Arc<dyn WithServices>> {
@@ -208,6 +220,10 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
         self.0.behaviour()
     }
 
+    fn oldest_behaviour(&self) -> u32 {
+        self.0.oldest_behaviour()
+    }
+
     fn schema(&self) -> Option<String> {
         self.0.schema()
     }
@@ -239,6 +255,10 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
 
     fn upgrade_state(&self, state: &[u8]) -> Result<Vec<u8>, Untaken> {
         upgrade_state(&self.0, state)
+    }
+
+    fn migrate_state(&self, state: &[u8]) -> Result<Vec<u8>, Untaken> {
+        migrate_state(&self.0, state)
     }
 
     fn with_services(&self) -> Option<Arc<dyn WithServices>> {

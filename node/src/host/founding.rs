@@ -119,12 +119,17 @@ pub(crate) async fn found_world<S: Seams>(
             nodes: voters.iter().map(|voter| voter.node().0).collect(),
             plan: Some(plan(id, &voters)),
         },
-        others: others.into_iter().filter_map(|group| raft.group(group)).filter(|_| !is_placed).collect(),
+        others: if is_placed {
+            Default::default()
+        } else {
+            others.into_iter().filter_map(|group| raft.group(group)).collect()
+        },
         own: raft.replica(),
         voters,
         fatal: fatal.clone(),
     };
-    let founding = OptionFuture::from(founding.needed().filter(|_| context.founds).map(Founding::run));
+    let needed = if context.founds { founding.needed() } else { None };
+    let founding = OptionFuture::from(needed.map(Founding::run));
     futures::join!(
         propose_directory_genesis(directory, genesis, context.library.current().can_resize, fatal.clone()),
         founding
@@ -250,7 +255,7 @@ impl<K: KeyedStore, C: Clock, T: Transport> Founding<K, C, T> {
             sleep(TURN).await;
             others.retain(|(group, _)| is_pristine(&group.status()));
             if others.len() == left {
-                // Whoever's turn it is may be away.
+                // The node whose turn it is may be down.
                 return initialise_all(others).await;
             }
         }

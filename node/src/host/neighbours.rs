@@ -134,7 +134,7 @@ impl<T: Transport> Neighbours<T> {
     }
 }
 
-/// The messages of one call. An older node shows ghosts only when the call ends, so it gets one message.
+/// The messages of one call. Until a node has answered, it gets one message, so that its redirections come at once.
 fn requests(
     first: GhostRequest,
     later: mpsc::Receiver<GhostRequest>,

@@ -14,7 +14,6 @@ use marchland_proto::storage::Placement;
 use marchland_raft::OpenError;
 use marchland_region::Executor;
 use marchland_storage::checkpoint::CheckpointError;
-use marchland_storage::folder::{FolderError, mark_placed};
 use marchland_storage::keyed::{KeyedError, KeyedNode, KeyedStore};
 use marchland_types::{GroupId, GroupKind, LogIndex, WorldId, planted, point};
 use tokio::sync::oneshot;
@@ -43,8 +42,6 @@ pub(super) enum Unfit {
     Checkpoints(#[from] CheckpointError),
     #[error(transparent)]
     Keyed(#[from] KeyedError),
-    #[error(transparent)]
-    Folder(#[from] FolderError),
 }
 
 /// Whether this node's table has every change that the directory committed before the call.
@@ -89,7 +86,8 @@ impl<S: Seams> Context<S> {
         if self.members.registry.placement().is_some() {
             return Ok(false);
         }
-        let directory = self.front.directories().get(self.settings.world).filter(|_| self.settings.replicas.is_some());
+        let directory =
+            if self.settings.replicas.is_some() { self.front.directories().get(self.settings.world) } else { None };
         let Some(directory) = directory else { return Ok(self.members.is_placed()) };
         // In this order, because one entry writes both.
         let is_born = directory.view().world().await?.is_some();
@@ -116,21 +114,18 @@ impl<S: Seams> Context<S> {
 /// Deletes the state of the replicas that have left their groups.
 #[derive(Default)]
 pub(super) struct Sweeper {
-    is_marked: bool,
+    has_begun: bool,
     /// Retired since the node started. After a crash in the middle, the next start does it again.
     swept: BTreeSet<GroupId>,
 }
 
 impl Sweeper {
     pub(super) async fn sweep<S: Seams>(&mut self, context: &Context<S>) -> Result<(), Unfit> {
-        let Context { seams, settings, raft, members, keyed, checkpoints, replicas, .. } = context;
+        let Context { raft, members, keyed, checkpoints, replicas, .. } = context;
         let Some(table) = members.registry.placement() else { return Ok(()) };
-        if !self.is_marked {
-            let (disk, data) = (seams.disk(), settings.data.clone());
-            context.on_disk(move || mark_placed(&disk, &data)).await??;
-            self.is_marked = true;
-            // Planted: what a crash left behind is not looked for.
-            self.swept.extend(raft.known_groups().into_iter().filter(|_| planted!("orphan-after-crash")));
+        // Planted: what a crash left behind is not looked for.
+        if !std::mem::replace(&mut self.has_begun, true) && planted!("orphan-after-crash") {
+            self.swept.extend(raft.known_groups());
         }
         let has_left = |table: &Placement, group: &GroupId| {
             group.kind() != Some(GroupKind::Directory)
@@ -145,8 +140,10 @@ impl Sweeper {
         if left.is_empty() {
             return Ok(());
         }
-        let is_current = context.confirm().await;
-        let table = members.registry.placement().filter(|_| is_current).ok_or(Unfit::Unconfirmed)?;
+        if !context.confirm().await {
+            return Err(Unfit::Unconfirmed);
+        }
+        let table = members.registry.placement().ok_or(Unfit::Unconfirmed)?;
         context.make_durable(&table).await?;
         let listed = checkpoints.clone();
         let saved: BTreeSet<_> = context.on_disk(move || listed.list()).await??.iter().map(|info| info.group).collect();

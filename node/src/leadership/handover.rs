@@ -34,7 +34,7 @@ pub(crate) fn no_replica(node: NodeId, group: GroupId) -> String {
     )
 }
 
-/// Hands one group to the replica of a node, or to whoever is furthest.
+/// Hands one group to the replica of a node, or to the most up-to-date one.
 pub(crate) async fn move_owner(group: &Group, to: Option<NodeId>) -> MoveOwnerReply {
     let status = group.status();
     let answer = |code: Code, leader: Option<ReplicaId>, reason: String| MoveOwnerReply {
@@ -142,11 +142,13 @@ fn leads(group: &Group) -> bool {
     matches!(group.status().role, Role::Leader(_))
 }
 
-/// Asks the other voters, whoever is furthest first, until one leads.
+/// Asks the other voters, the most up-to-date first, until one leads.
 async fn find_heir(group: &Group) -> ReplicaId {
     loop {
         let status = group.status();
-        if let Some(leader) = status.leader.filter(|_| !leads(group)) {
+        if let Some(leader) = status.leader
+            && !leads(group)
+        {
             return leader;
         }
         for heir in group.heirs() {

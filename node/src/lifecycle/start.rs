@@ -204,7 +204,9 @@ impl<'a, S: Seams> Start<'a, S> {
 
     /// The stock server waits here until its world has rules. An edge alone can serve players without them.
     pub(crate) async fn load_rules(&mut self, library: &Arc<Library>, keyed: Option<&S::KeyedNode>) {
-        if let Some(keyed) = keyed.filter(|_| library.is_publishable()) {
+        if let Some(keyed) = keyed
+            && library.is_publishable()
+        {
             library.open(DirectoryView::new(keyed.namespace(GroupId::directory(self.settings.world)))).await;
         }
         self.source.library.get_or_init(|| library.clone());

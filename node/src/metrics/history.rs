@@ -97,16 +97,12 @@ impl History {
         let Some(previous) = own.replace(owned) else { return };
         let (at_ms, peers) = (at_ms - at_ms % SAMPLE_EVERY_MS, std::mem::take(peers));
         let mut sum = peers.values().map(|(sample, _)| *sample).fold(LoadSample { at_ms, ..previous }, add);
-        // An earlier release reports only its totals, which may include regions that no other node reports.
-        if peers.values().all(|(sample, busy)| sample.players == 0 || !busy.is_empty()) {
-            (sum.players, sum.handoffs_per_min) = (0, 0);
-        }
         replicas.extend(peers.into_values().flat_map(|(_, busy)| busy));
         replicas.sort_by_key(|replica| (replica.group, std::cmp::Reverse(replica.tick)));
         replicas.dedup_by_key(|replica| replica.group);
         let total = |count: fn(&ReplicaLoad) -> u32| replicas.iter().map(count).fold(0, u32::saturating_add);
-        sum.players = sum.players.max(total(|replica| replica.players));
-        sum.handoffs_per_min = sum.handoffs_per_min.max(total(|replica| replica.handoffs_per_min));
+        sum.players = total(|replica| replica.players);
+        sum.handoffs_per_min = total(|replica| replica.handoffs_per_min);
         world.retain(|earlier| (at_ms.saturating_sub(HISTORY_MS)..at_ms).contains(&earlier.at_ms));
         world.push_back(sum);
     }
@@ -132,7 +128,8 @@ mod tests {
     fn owners_are_counted_once_and_a_silent_node_drops_out() {
         let history = History::default();
         history.record(10_000, &[region(1, true, 0, 50), region(2, false, 0, 80)]);
-        history.hear(NodeId(2), Some(LoadSample { players: 7, step_max_us: 300, ..LoadSample::default() }), Vec::new());
+        let busy = vec![ReplicaLoad { group: 3, players: 7, ..ReplicaLoad::default() }];
+        history.hear(NodeId(2), Some(LoadSample { players: 7, step_max_us: 300, ..LoadSample::default() }), busy);
         history.record(20_000, &[region(1, true, 200, 50), region(2, true, 200, 80)]);
         history.record(30_000, &[region(1, true, 400, 52), region(2, true, 400, 81)]);
         assert_eq!(seen(&history), [(12, 300, 0), (10, 100, 18)]);

@@ -491,7 +491,8 @@ mod tests {
 
     #[test]
     fn old_names_can_be_left_out() {
-        let text = "# HELP a_ms x\n# TYPE a_ms summary\na_ms{quantile=\"0\"} 1\na_ms_sum 1\n\n# HELP a_seconds y\na_seconds 1\n";
+        let text = "# HELP a_ms x\n# TYPE a_ms summary\na_ms{quantile=\"0\"} 1\na_ms_sum 1\n\n\
+                    # HELP a_seconds y\na_seconds 1\n";
         assert_eq!(without(text, &["a_ms"]), "\n# HELP a_seconds y\na_seconds 1\n");
     }
 }

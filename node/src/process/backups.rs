@@ -56,7 +56,10 @@ struct Runner {
 }
 
 pub(super) fn start(node: &NodeConfig, admin: &Arc<NodeAdmin<SystemClock>>) -> anyhow::Result<()> {
-    let Some(config) = node.backup.clone().filter(|_| node.is_shard()) else { return Ok(()) };
+    if !node.is_shard() {
+        return Ok(());
+    }
+    let Some(config) = node.backup.clone() else { return Ok(()) };
     let runner = Runner {
         admin: admin.clone(),
         node: node.node,
@@ -223,5 +226,8 @@ fn log(made: &Result<Made, String>) -> Option<String> {
         }
         Err(error) => Some(error.clone()),
     };
-    failure.inspect(|reason| tracing::warn!(reason, "the backup schedule is failing"))
+    if let Some(reason) = &failure {
+        tracing::warn!(reason, "the backup schedule is failing");
+    }
+    failure
 }

@@ -133,6 +133,9 @@ pub fn main_with_version(args: NodeArgs, serve: ServeAny<'_>, version: &'static 
         });
         served.with_context(|| format!("configuration {}", args.config.display()))
     };
+    if config.is_shard() && !(args.rejoin || args.found_anew) {
+        crate::migrate::check_log(&config.data, || serve(&config.world))?;
+    }
     acme::prepare(&config, !(args.check || args.rejoin || args.found_anew))?;
     if args.check {
         map_report::printed(|| serve(&config.world))?;
@@ -181,7 +184,7 @@ pub(crate) fn now() -> Duration {
     Duration::from_millis(SystemClock::start().wall_ms())
 }
 
-/// Makes the node somebody else at its next start.
+/// Gives the node a new incarnation at its next start.
 fn start_anew(config: &NodeConfig) -> anyhow::Result<ExitCode> {
     // Refuses a folder that is not there, is not this node's, or is in use.
     FolderOwner::read(&RealDisk, &config.data)?;
@@ -277,9 +280,11 @@ async fn run(
     drop(admin.renewals.set(renewal::serve(config.tls_files())?));
     let (upkeep, sampled) = (metrics.clone(), Arc::downgrade(&admin));
     admin.host.watch(settings.shard.then(|| settings.data.clone()), move || {
-        // Or what is measured is kept until somebody asks for it.
+        // Otherwise samples pile up until the metrics are scraped.
         upkeep.run_upkeep();
-        sampled.upgrade().inspect(|admin| admin.sample_load());
+        if let Some(admin) = sampled.upgrade() {
+            admin.sample_load();
+        }
     })?;
     let privacy = pages::privacy(&config, settings.edge_tls.clone())?;
     let pages = PagesServer::start(http, marchland_admin::http::router(admin.clone()), privacy)?;
@@ -378,7 +383,9 @@ fn edge_limits(settings: &NodeSettings) -> EdgeLimits {
         }
     };
     let (limits, needed) = open_files::fit(asked.clone(), open_files, settings.edge_workers);
-    if let Some(needed) = needed.filter(|_| settings.listen_ws.is_some()) {
+    if let Some(needed) = needed
+        && settings.listen_ws.is_some()
+    {
         tracing::warn!(
             open_files,
             connections = limits.connections_max,

@@ -67,7 +67,7 @@ pub(crate) fn was_part(file: &Path, config: &NodeConfig) -> bool {
         Err(error) if error.kind() == io::ErrorKind::NotFound => config.world.exists,
         // A note that cannot be read is one: only an empty data folder depends on it.
         Err(_) => true,
-        // One of another world was left by whoever had this configuration before.
+        // One of another world was left by the node that had this configuration before.
         Ok(text) => config.world.exists || toml::from_str::<Note>(&text).map_or(true, |note| note == of(config)),
     }
 }

@@ -38,7 +38,10 @@ const NO_KEYS: &str = r#"{"keys":[]}"#;
 /// # Errors
 /// There is no file of keys, or no keys in it.
 pub(crate) fn accounts(file: &Path, config: &NodeConfig) -> anyhow::Result<Option<Accounts>> {
-    let Some(accounts) = config.accounts.as_ref().filter(|_| config.is_shard()) else { return Ok(None) };
+    if !config.is_shard() {
+        return Ok(None);
+    }
+    let Some(accounts) = config.accounts.as_ref() else { return Ok(None) };
     let site = accounts.site().map_err(anyhow::Error::msg)?;
     let keys = SiteKeys::default();
     let fetcher = match (&accounts.keys_file, &accounts.keys_url) {
@@ -106,7 +109,7 @@ struct Source {
 }
 
 impl Source {
-    /// On a thread of its own, because an answer may take long. It ends with whoever could ask for keys.
+    /// On a thread of its own, because an answer may take long. It ends when its last sender is dropped.
     fn begin(mut self, wanted: Receiver<()>) -> io::Result<()> {
         let agent = agent(&self.url);
         let mut last = self.recall();
@@ -120,7 +123,7 @@ impl Source {
                 };
                 self.tell(fetched);
                 self.keys.asked();
-                // Whoever asked meanwhile is answered by this.
+                // This also answers the requests that came meanwhile.
                 while wanted.try_recv().is_ok() {}
                 if wanted.recv_timeout(pause) == Err(RecvTimeoutError::Disconnected) {
                     return;

@@ -88,7 +88,9 @@ impl Host {
         let mut runs = self.admin.services.runs_tasks.subscribe();
         let failures = metrics::counter!("marchland_task_failures_total", "task" => self.name.clone());
         while self.runtime.block_on(runs.wait_for(|runs| *runs)).map(drop).is_ok() {
-            if let Some(kind) = self.muted_as.filter(|_| self.admin.members.registry.roster().is_copy) {
+            if let Some(kind) = self.muted_as
+                && self.admin.members.registry.roster().is_copy
+            {
                 tracing::warn!("{} does not run, because this world is a copy: see copy_may_use", self.name);
                 return self.admin.services.set_trouble(TroubleKind::Muted, &self.name, Some(kind.name().into()));
             }

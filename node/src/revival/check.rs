@@ -7,7 +7,7 @@ use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use marchland_admin::backup::{GroupState, Manifest, Shelf};
 use marchland_proto::storage::{DirectoryGenesis, DirectoryOperations, Publications};
-use marchland_region_core::{RulesId, state_facts};
+use marchland_region_core::{RulesId, StateFacts, state_facts};
 use marchland_router::chunk_records;
 use marchland_router_core::{Key, MapRegion};
 use marchland_types::{GroupId, GroupKind, WorldId};
@@ -19,26 +19,26 @@ use crate::game::served::AnyServed;
 use crate::members::incarnation::check_shape;
 use crate::seams::Production;
 
-/// The barrier and the activation.
+/// The barrier and the activation. A migration has only the latter.
 const UPGRADE_ENTRIES: u64 = 2;
 
 /// What the backup's directory says of its world.
 #[derive(Default)]
 struct Described {
     world: Option<DirectoryGenesis>,
-    /// Regions that it began with; 0 before its first operation.
-    founded: usize,
+    operations: DirectoryOperations,
     groups: Vec<GroupId>,
     /// An upgrade or a publish changes these before any region's.
     newest_rules: Option<RulesId>,
 }
 
-/// Whether a backup is whole, and fits a configuration and this build.
+/// Whether a backup is whole, and fits a configuration and this build. If the restore `upgrades`, the build's rules
+/// need only be able to take it over.
 pub fn check(
     world: &WorldConfig,
     served: &AnyServed<Production>,
-    shelf: &Shelf,
-    backup: &Manifest,
+    (shelf, backup): (&Shelf, &Manifest),
+    upgrades: bool,
 ) -> anyhow::Result<()> {
     let was = WorldConfig::of_backup(backup)?;
     ensure!(was.id == world.id, "the backup is of {}: choose another one, or correct world.id", backup.source());
@@ -50,7 +50,7 @@ pub fn check(
     let (id, mut present, mut described) = (WorldId(world.id), BTreeSet::new(), Described::default());
     let build = rules_of(served);
     let mut has_own_rules = false;
-    let mut with_other_rules = Vec::new();
+    let mut to_change = Vec::new();
     for state in &backup.groups {
         let group = state.id();
         ensure!(state.index < u64::MAX / 2 && group.world() == id, "the manifest is damaged at {group}");
@@ -59,8 +59,10 @@ pub fn check(
         let hash = match group.kind() {
             Some(GroupKind::Region) => whole(shelf, state).and_then(|bytes| {
                 let facts = state_facts(&bytes)?;
+                if needed(served, &facts, upgrades) != Needed::Nothing {
+                    to_change.push((state, facts.rules));
+                }
                 if !fits(served, facts.rules) {
-                    with_other_rules.push((state, facts.rules));
                     return Ok(facts.state_hash);
                 }
                 has_own_rules = true;
@@ -75,21 +77,29 @@ pub fn check(
         hash.and_then(|hash| same_hash(state, hash)).with_context(|| format!("cannot restore {group}"))?;
     }
     let is_upgrade_to_build = described.newest_rules.map_or(has_own_rules, |rules| fits(served, rules));
-    for (state, rules) in with_other_rules {
+    if upgrades {
+        super::upgrade::check(served, &described.operations)?;
+    }
+    for (state, rules) in to_change {
         ensure!(
-            is_upgrade_to_build,
+            upgrades || is_upgrade_to_build || fits(served, rules),
             "cannot restore {}: it has {rules}, but this build has {build}: restore with the build and map that were \
-             in use when the backup was taken, or with the new ones if that was during an upgrade",
+             in use when the backup was taken, or add --upgrade to give the world this build's",
             state.id()
         );
-        region_to_install(served, (shelf, backup), state).with_context(|| format!("cannot restore {}", state.id()))?;
+        region_to_install(served, (shelf, backup), state, upgrades)
+            .with_context(|| format!("cannot restore {}", state.id()))?;
     }
     super::accounts::pages(shelf, backup).try_for_each(|page| page.map(drop))?;
     let genesis = described.world.context("the backup has no directory")?;
     if let Some(group) = described.groups.iter().find(|group| !present.contains(group)) {
         bail!("the backup lacks {group}");
     }
-    let founded = if described.founded == 0 { genesis.map.len() } else { described.founded };
+    let founded = match described.operations.founded {
+        // The world has had no operation yet.
+        0 => genesis.map.len(),
+        founded => founded as usize,
+    };
     let first_map = served.first_map(id, world.grid).map_err(anyhow::Error::msg)?;
     let configured: Vec<_> = first_map.regions().iter().map(MapRegion::record).collect();
     check_shape(&(founded, genesis), &configured, world.vault_count(), served.can_resize())
@@ -121,31 +131,57 @@ pub(super) struct RegionToInstall {
     pub(super) game: Option<AnyServed<Production>>,
 }
 
-/// A region that an upgrade or a publish had not reached yet gets the new rules, if they can take it over.
+/// What a region of the backup needs before this build can run it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Needed {
+    Nothing,
+    /// The oldest behaviour that this build runs.
+    Migration,
+    /// The rules and the newest behaviour of this build.
+    Upgrade,
+}
+
+fn needed(served: &AnyServed<Production>, facts: &StateFacts, upgrades: bool) -> Needed {
+    let is_current = facts.rules == rules_of(served) && facts.behaviour >= served.game.behaviour();
+    if !fits(served, facts.rules) || upgrades && !is_current {
+        Needed::Upgrade
+    } else if facts.behaviour < served.game.oldest_behaviour() {
+        Needed::Migration
+    } else {
+        Needed::Nothing
+    }
+}
+
+/// A region with other rules gets this build's, if they can take it over. Unless the restore `upgrades`, it is one that
+/// an upgrade or a publish had not reached yet.
 pub(super) fn region_to_install(
     served: &AnyServed<Production>,
     (shelf, backup): (&Shelf, &Manifest),
     state: &GroupState,
+    upgrades: bool,
 ) -> anyhow::Result<RegionToInstall> {
     let bytes = whole(shelf, state)?;
-    let rules = state_facts(&bytes)?.rules;
-    if fits(served, rules) {
-        return Ok(RegionToInstall { state: state.clone(), bytes, game: None });
-    }
-    match served.game.upgrade_state(&bytes) {
-        Ok(bytes) => {
-            let mut upgraded = GroupState::new(state.id(), served.game.state_hash(&bytes)?, Vec::new());
-            upgraded.index = state.index + UPGRADE_ENTRIES;
-            Ok(RegionToInstall { state: upgraded, bytes: bytes.into(), game: None })
+    let facts = state_facts(&bytes)?;
+    let changed = match needed(served, &facts, upgrades) {
+        Needed::Nothing => return Ok(RegionToInstall { state: state.clone(), bytes, game: None }),
+        Needed::Migration => served.game.migrate_state(&bytes).context("cannot migrate it from an earlier release")?,
+        Needed::Upgrade if upgrades => {
+            served.game.upgrade_state(&bytes).context("this build's rules cannot take it over")?
         }
-        Err(untaken) => {
-            let game = earlier_game(served, (shelf, backup), rules)?.ok_or(untaken).context(
-                "the backup was taken during an upgrade, and the new rules fail on this region; \
-                 use the backup before it",
-            )?;
-            Ok(RegionToInstall { state: state.clone(), bytes, game: Some(game) })
-        }
-    }
+        Needed::Upgrade => match served.game.upgrade_state(&bytes) {
+            Ok(upgraded) => upgraded,
+            Err(untaken) => {
+                let game = earlier_game(served, (shelf, backup), facts.rules)?.ok_or(untaken).context(
+                    "the backup was taken during an upgrade, and the new rules fail on this region; \
+                     use the backup before it",
+                )?;
+                return Ok(RegionToInstall { state: state.clone(), bytes, game: Some(game) });
+            }
+        },
+    };
+    let mut changed_state = GroupState::new(state.id(), served.game.state_hash(&changed)?, Vec::new());
+    changed_state.index = state.index + UPGRADE_ENTRIES;
+    Ok(RegionToInstall { state: changed_state, bytes: changed.into(), game: None })
 }
 
 fn records_hash(
@@ -165,9 +201,8 @@ impl Described {
         match Key::decode(key) {
             Ok(Key::World) => self.world = Some(DirectoryGenesis::decode(value)?),
             Ok(Key::Operations) => {
-                let operations = DirectoryOperations::decode(value)?;
-                self.founded = operations.founded as usize;
-                let services = operations.services.map(|it| RulesId::from((it.rules_version, it.content_hash)));
+                self.operations = DirectoryOperations::decode(value)?;
+                let services = self.operations.services.map(|it| RulesId::from((it.rules_version, it.content_hash)));
                 self.newest_rules = services.or(self.newest_rules);
             }
             Ok(Key::Publications) => {

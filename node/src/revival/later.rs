@@ -13,16 +13,18 @@ use marchland_admin::backup::{Manifest, Shelf};
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{
-    CharacterName, CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryCounters, DirectoryOperations,
-    Operation, RecordPage, Sanction, StoredAccount,
+    CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryOperations, Operation, RecordPage, Sanction,
+    StoredAccount,
 };
-use marchland_router_core::{Key, record_hash};
-use marchland_storage::keyed::{Batch, KeyedNode, KeyedStore};
+use marchland_router_core::Key;
+use marchland_storage::keyed::{KeyedNode, KeyedStore};
 use marchland_types::{CharacterId, GroupId, GroupKind};
 use prost::Message;
 
 use super::accounts::{is_of_deletion, read_accounts};
 use super::credentials::Credentials;
+use super::records::{counters, replace};
+use super::renames::{Rename, Renames};
 
 /// The end of a grace period that is long over.
 const OVERDUE_MS: u64 = 1;
@@ -69,8 +71,8 @@ pub struct LaterChanges {
     pub chat_mutes: BTreeMap<String, Vec<(GroupId, Bytes, Bytes)>>,
     /// The accounts that have lost their staff access. A later grant is not repeated, because losing one is safe.
     pub revoked_staff: BTreeSet<String>,
-    /// The characters that a game master has renamed, as the later backup has them, in the order of the renames.
-    pub renamed: Vec<DirectoryCharacter>,
+    /// The characters that a game master has renamed.
+    pub renamed: Renames,
     /// The later records of the audit log.
     audited: Vec<Operation>,
     /// The accounts of any kind that were erased with all of their characters.
@@ -96,6 +98,7 @@ impl LaterChanges {
         let mut erased = BTreeSet::new();
         let mut staff = BTreeSet::new();
         let mut named_by_staff = BTreeMap::new();
+        let mut renamed = Vec::new();
         for (index, backup) in later.iter().enumerate() {
             read_directory(shelf, backup, &mut |record| match record {
                 Record::Character(it) if !known.insert(it.character) => {}
@@ -130,7 +133,7 @@ impl LaterChanges {
                     && later.name_locked_until_ms != it.name_locked_until_ms
                     && later.name != it.name
                 {
-                    changes.renamed.push(later);
+                    renamed.push(later);
                 }
                 if it.erased_index == 0 && erased.contains(&it.character) {
                     changes.erased_owners.insert(it.account.clone());
@@ -165,7 +168,14 @@ impl LaterChanges {
         }
         // An erasure has removed these, and no game master has lifted them.
         changes.mutes.retain(|owner, _| !changes.erased_owners.contains(owner));
-        changes.renamed.sort_by_key(|character| character.name_locked_until_ms);
+        let salt = newest.groups.iter().fold(0, |salt, group| salt ^ group.hash().unwrap_or(0));
+        changes.renamed = Renames::new(renamed, salt, |visit| {
+            read_directory(shelf, earlier, &mut |record| {
+                if let Record::Character(it) = record {
+                    visit(*it);
+                }
+            })
+        })?;
         changes.audited = audited_between(shelf, earlier, newest)?;
         changes.new_characters = live.len();
         Ok(changes)
@@ -274,6 +284,12 @@ impl LaterChanges {
         BTreeSet::from_iter(self.mutes.keys().chain(self.chat_mutes.keys())).len()
     }
 
+    /// The renames of game masters, as they will be repeated.
+    #[must_use]
+    pub fn renames(&self) -> Vec<Rename> {
+        self.renamed.plan(&self.erased_owners)
+    }
+
     /// Changes the restored service groups.
     pub(super) async fn apply_to_services(&self, keyed: &impl KeyedNode) -> anyhow::Result<()> {
         let mut groups = BTreeSet::new();
@@ -344,8 +360,9 @@ impl LaterChanges {
         };
         let mut orders = Vec::from_iter(bans.chain(mutes).chain(erasures).map(order));
         // Only an order also updates the index of names, and tells the services. An erasure may have freed the name.
-        for DirectoryCharacter { character, account, name, folded_name, skeletons, .. } in self.renamed.clone() {
-            let what = Some(What::Rename(CharacterName { name, folded_name, skeletons, options: String::new() }));
+        for rename in self.renames() {
+            let what = Some(What::Rename(rename.name()));
+            let DirectoryCharacter { character, account, .. } = rename.character;
             orders.push(CharacterOrder { account, character, what, ..CharacterOrder::default() });
         }
         // The directory skips an order that it has seen, as after an earlier restore.
@@ -383,22 +400,6 @@ fn audited_between(shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyho
         Ok(())
     })?;
     Ok(audited)
-}
-
-async fn counters(store: &impl KeyedStore) -> anyhow::Result<DirectoryCounters> {
-    Ok(DirectoryCounters::decode(store.get(&Key::Counters.encode()).await?.unwrap_or_default())?)
-}
-
-/// Writes a record, or removes it if `value` is empty, and keeps the state hash right.
-async fn replace(store: &impl KeyedStore, key: &Key, value: Vec<u8>) -> anyhow::Result<()> {
-    let key = key.encode();
-    let old = store.get(&key).await?;
-    let new = Some(Bytes::from(value)).filter(|value| !value.is_empty());
-    let hash = |value: &Option<Bytes>| value.as_ref().map_or(0, |value| record_hash(&key, value));
-    let mut counters = counters(store).await?;
-    counters.state_hash = counters.state_hash.wrapping_sub(hash(&old)).wrapping_add(hash(&new));
-    let writes = [(key, new), (Key::Counters.encode(), Some(counters.encode_to_vec().into()))];
-    Ok(store.apply(Batch { writes: writes.into() }).await?)
 }
 
 enum Record {

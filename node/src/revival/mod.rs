@@ -10,9 +10,13 @@ mod credentials;
 mod later;
 mod nodes;
 mod published;
+mod records;
+mod renames;
 mod restore;
+mod sessions;
 mod survivors;
 mod undo;
+mod upgrade;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -26,7 +30,7 @@ use marchland_proto::cluster::clocks_client::ClocksClient;
 use marchland_proto::net::{ClusterClient, ClusterSecurity, TokioTransport, node_channel};
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{
-    Ancestry, CharacterOrder, Fork, NodeState, RegionEntry, Revival, Roster, RosterNode, realm_entry, region_entry,
+    Ancestry, Fork, NodeState, RegionEntry, Revival, Roster, RosterNode, realm_entry, region_entry,
 };
 use marchland_raft::go_on_alone;
 use marchland_region_core::ERA_ENTRY_FORMAT;
@@ -46,6 +50,7 @@ pub use self::credentials::Credentials;
 pub use self::later::{ChatMute, LaterChanges};
 pub use self::nodes::LastKnown;
 pub use self::published::game_of_backup;
+pub use self::renames::{Rename, Renames};
 pub use self::restore::{AccountSource, RestorePlan, restore, restore_with};
 pub use self::survivors::Sources;
 pub use self::undo::FolderBefore;
@@ -85,7 +90,7 @@ struct Restart {
     /// What a restore knows of the fork. The data folder supplies the rest.
     fork: Fork,
     /// The directory applies these before any player can sign in.
-    orders: Vec<CharacterOrder>,
+    entries: Vec<Body>,
 }
 
 impl Stopped {
@@ -175,7 +180,7 @@ impl<S: Seams> Stopped<S> {
     /// Harmless to repeat, also after a crash.
     async fn revive(&self, restart: Restart, copied: &[(GroupId, &Self)]) -> anyhow::Result<()> {
         let Self { settings, storage, members, .. } = self;
-        let Restart { own, floor, last_era, nodes, is_copy, fork, orders } = restart;
+        let Restart { own, floor, last_era, nodes, is_copy, fork, entries } = restart;
         let placed = self.directory().operations().await?.placement.is_some();
         let seat = |RosterNode { node, realm, state }| {
             let is_own = NodeId(node) == own.node();
@@ -219,7 +224,7 @@ impl<S: Seams> Stopped<S> {
         let alone = async |group: &GroupId| {
             let mut commands = Vec::from_iter(command(*group));
             if group.kind() == Some(GroupKind::Directory) {
-                commands.extend(orders.iter().map(|order| encode_entry(0, Body::Characters(order.clone()))));
+                commands.extend(entries.iter().map(|entry| encode_entry(0, entry.clone())));
             }
             for op in go_on_alone(&storage.log.state(*group), own, commands.iter().map(|it| &it[..]))? {
                 self.log(*group, op).await?;

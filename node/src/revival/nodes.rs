@@ -40,7 +40,11 @@ impl LastKnown {
     /// none, because it may hand their numbers out again.
     pub(super) fn former(&self, configured: &[Member], chosen: &[Member]) -> Vec<Member> {
         let is_in_place = chosen.iter().any(|member| self.members.contains(member));
-        let known = self.left.iter().chain(&self.members).filter(|_| is_in_place).chain(configured);
+        let mut known = Vec::new();
+        if is_in_place {
+            known.extend(self.left.iter().chain(&self.members));
+        }
+        let known = known.into_iter().chain(configured);
         let former = known.filter(|known| chosen.iter().all(|member| member.node != known.node));
         BTreeMap::from_iter(former.map(|it| (it.node, it.clone()))).into_values().collect()
     }

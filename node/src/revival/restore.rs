@@ -7,6 +7,7 @@ use anyhow::{Context, ensure};
 use bytes::Bytes;
 use futures::future::LocalBoxFuture;
 use marchland_admin::backup::{GroupState, Manifest, Member, Shelf};
+use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{AccountPage, Fork, Genesis, NodeState, RosterNode};
 use marchland_raft::{Applied, Snapshot};
 use marchland_region::{GhostPosts, MemoryBody, RegionMachineOptions};
@@ -21,7 +22,7 @@ use marchland_types::{
 };
 
 use super::check::{RegionToInstall, check, region_to_install, same_hash};
-use super::{FolderBefore, LastKnown, LaterChanges, Restart, Stopped, UNFINISHED, accounts};
+use super::{FolderBefore, LastKnown, LaterChanges, Restart, Stopped, UNFINISHED, accounts, sessions};
 use crate::clocks::NodeClock;
 use crate::config::NodeConfig;
 use crate::game::served::AnyServed;
@@ -67,6 +68,8 @@ pub struct RestorePlan {
     pub last_backup_ms: u64,
     /// The erasures and bans to apply again.
     pub later: LaterChanges,
+    /// The world gets the rules and the behaviour of this build.
+    pub upgrades: bool,
 }
 
 /// Restores a backup into a node's data folder. The world gets the name and the members of this configuration.
@@ -93,7 +96,7 @@ pub fn restore_with<'a>(
             "data folder {} is not empty: stop all nodes of the world, and move their data folders away first",
             data.display()
         );
-        check(&config.world, served, shelf, backup)?;
+        check(&config.world, served, (shelf, backup), plan.upgrades)?;
         if let AccountSource::Backup(other) = &plan.accounts {
             shelf.check_key(other)?;
             accounts::pages(shelf, other).try_for_each(|page| page.map(drop))?;
@@ -129,13 +132,15 @@ async fn fill(
     let mut uptime = marchland_proto::cluster::Uptime { seen_ms: backup.taken_ms, downtime_ms: 0 };
     for state in &backup.groups {
         let downtime_ms = stopped
-            .install(served, (shelf, backup), state)
+            .install(served, (shelf, backup), state, plan.upgrades)
             .await
             .with_context(|| format!("cannot restore {}", state.id()))?;
         uptime.downtime_ms = uptime.downtime_ms.max(downtime_ms);
     }
     crate::clocks::uptime::write(&RealDisk, data, uptime)?;
-    stopped.install_rules(served).await.context("cannot restore the published rules")?;
+    if !plan.upgrades {
+        stopped.install_rules(served).await.context("cannot restore the published rules")?;
+    }
     let directory = GroupId::directory(stopped.settings.world);
     let orders = plan
         .later
@@ -188,7 +193,10 @@ async fn fill(
         addresses: backup.members.iter().map(|member| member.grpc.clone()).collect(),
         ..Fork::default()
     };
-    let restart = Restart { own, floor, last_era, nodes, is_copy: plan.is_copy, fork, orders };
+    // First, so that new service groups hear of the orders too.
+    let mut entries = if plan.upgrades { stopped.upgrade(served, own).await? } else { Vec::new() };
+    entries.extend(orders.into_iter().map(Body::Characters));
+    let restart = Restart { own, floor, last_era, nodes, is_copy: plan.is_copy, fork, entries };
     stopped.revive(restart, &[]).await?;
     stopped.storage.folder.set_incarnation(own.incarnation())?;
     RealDisk.remove(&data.join(UNFINISHED))?;
@@ -252,9 +260,10 @@ impl Stopped {
         served: &AnyServed<Production>,
         (shelf, backup): (&Shelf, &Manifest),
         state: &GroupState,
+        upgrades: bool,
     ) -> anyhow::Result<u64> {
         let is_region = state.id().kind() == Some(GroupKind::Region);
-        let region = is_region.then(|| region_to_install(served, (shelf, backup), state)).transpose()?;
+        let region = is_region.then(|| region_to_install(served, (shelf, backup), state, upgrades)).transpose()?;
         let state = region.as_ref().map_or(state, |region| &region.state);
         // A cut may lie in the middle of the entry after its index.
         let (group, position) = (state.id(), Position { term: Term(1), index: LogIndex(state.index + 1) });
@@ -292,6 +301,9 @@ impl Stopped {
             store.persist().await?;
         }
         same_hash(state, state_hash)?;
+        if matches!(group.kind(), Some(GroupKind::Directory | GroupKind::Vault)) {
+            sessions::revoke(&self.keyed.namespace(group)).await?;
+        }
         self.log(group, LogOp::Purge(position)).await?;
         Ok(downtime_ms)
     }

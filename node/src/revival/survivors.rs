@@ -143,7 +143,7 @@ impl<S: Seams> Stopped<S> {
             KeyedMachine::vault(group, self.keyed.namespace(group)).await?.restored().await?.position
         };
         let has_state = stored.map(|stored| stored.index) >= log.purged.map(|purged| purged.index);
-        Ok(log.last.filter(|_| has_state).map(|last| (last.term, last.index)))
+        Ok(if has_state { log.last.map(|last| (last.term, last.index)) } else { None })
     }
 
     /// Whether this folder's replica was to bootstrap the group, and has no entry of it. The group was then planned

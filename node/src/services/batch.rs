@@ -264,7 +264,7 @@ impl<'a, S: Seams> Batch<'a, S> {
         let found = match query {
             Query::Get(key) => {
                 // Planted: a handler does not see what earlier ones of its batch have written.
-                let written = self.writes.0.get(key).filter(|_| !planted!("stale-service-read"));
+                let written = if planted!("stale-service-read") { None } else { self.writes.0.get(key) };
                 let value = match written {
                     Some(value) => value.clone(),
                     None => self.leader.get(&self.split, key).await?,

@@ -46,7 +46,7 @@ const TIMERS_AT_ONCE: usize = 128;
 const CONGESTED_AT: u64 = 8192;
 const CONGESTION_VALID_FOR: Duration = Duration::from_millis(100);
 
-/// How long a new group keeps calls waiting for the world's behaviour. A world of behaviour 1 never announces it.
+/// How long a new group keeps calls waiting for the world's behaviour. A bare game never announces it.
 const BEHAVIOUR_WITHIN: Duration = Duration::from_secs(5);
 
 /// Why the loop starts again.
@@ -243,7 +243,7 @@ impl<S: Seams> Leader<S> {
                 now_ms,
                 ..Conditions::default()
             },
-            kept_key: self.services()?.kept_key().filter(|_| has_keys),
+            kept_key: if has_keys { self.services()?.kept_key() } else { None },
             setup,
             split: ServiceSplit { first_groups: setup.first_groups(), groups, ..stored_split.clone() },
             split_at: (has_keys && setup.added > 0).then(Instant::now),

@@ -45,7 +45,9 @@ impl<S: Seams> Leader<S> {
         let mut found = Pairs::new();
         let mut next = Some(keys.start.clone());
         let page_size = limit.max(PAGE_MIN);
-        while let Some(from) = next.filter(|_| found.len() < limit) {
+        while let Some(from) = next
+            && found.len() < limit
+        {
             let page = self.group.range(&from, keys.end, page_size).await?;
             next = page.get(page_size - 1).map(|(key, _)| after(key));
             let own = page.into_iter().filter_map(|(key, value)| self.visible(split, &key, value).map(|it| (key, it)));

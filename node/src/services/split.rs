@@ -91,7 +91,9 @@ impl<S: Seams> Batch<'_, S> {
             size_bytes += value.len();
             size_bytes - value.len() < PAGE_BYTES
         });
-        page.last().inspect(|(key, _)| self.split.from = after(key));
+        if let Some((key, _)) = page.last() {
+            self.split.from = after(key);
+        }
         Ok(page)
     }
 
@@ -199,7 +201,10 @@ impl<S: Seams> Batch<'_, S> {
 
     /// The group through which `sender` reached the keys of `to` before that existed, unless it is one of the two.
     fn former_way(&self, sender: GroupId, to: GroupId) -> Option<GroupId> {
-        let parent = self.layout().parent_of(to.serial()).filter(|_| to.kind() == Some(GroupKind::Service))?;
+        if to.kind() != Some(GroupKind::Service) {
+            return None;
+        }
+        let parent = self.layout().parent_of(to.serial())?;
         Some(self.sibling(parent)).filter(|parent| ![*parent, to].contains(&sender))
     }
 

@@ -115,7 +115,7 @@ impl<D: Disk, X: Executor> Scrubber<D, X> {
     async fn step<T: Send + 'static>(&self, job: impl FnOnce() -> (u64, T) + Send + 'static) -> Option<T> {
         let (done, result) = oneshot::channel();
         let job = Box::new(move || {
-            // Whoever waits may have gone.
+            // The caller may have gone.
             let _ = done.send(job());
         });
         self.executor.submit_background(GroupId(0), job).ok()?;

@@ -1,0 +1,71 @@
+//! `restore --upgrade`: the services and the published rules follow the regions to the rules of this build.
+
+use anyhow::{anyhow, ensure};
+use marchland_admin::files::by_digest;
+use marchland_proto::storage::directory_entry::Body;
+use marchland_proto::storage::{
+    DirectoryOperations, FileChunk, GameVersion, GroupPlan, RulesIndex, ServiceOrder, ServiceSetup,
+};
+use marchland_router_core::Key;
+use marchland_router_core::operation::{check_service_groups, running_publish};
+use marchland_storage::keyed::{KeyedNode, KeyedStore};
+use marchland_types::{GroupId, ReplicaId};
+use prost::Message;
+
+use super::Stopped;
+use super::records::replace;
+use crate::game::folder::{Folder, RulesFolder};
+use crate::game::served::AnyServed;
+use crate::operations::FILE_CHUNK_BYTES;
+use crate::seams::{Production, Seams};
+
+fn service_groups(served: &AnyServed<Production>) -> u32 {
+    served.game.with_services().and_then(|game| Some(game.services()?.groups())).unwrap_or(0)
+}
+
+/// Refuses what the backup's directory would refuse once the world runs.
+pub(super) fn check(served: &AnyServed<Production>, operations: &DirectoryOperations) -> anyhow::Result<()> {
+    ensure!(!served.game.is_blank(), "this server has no rules of its own: use --upgrade in the game's folder");
+    ensure!(running_publish(operations).is_none(), "the backup was taken during a publish: upgrade another backup");
+    check_service_groups(operations, service_groups(served)).map_err(|objection| anyhow!("{objection}"))
+}
+
+impl Stopped {
+    /// Returns the entries for the directory's log. The replica `own` bootstraps the service groups if they are new.
+    pub(super) async fn upgrade(&self, served: &AnyServed<Production>, own: ReplicaId) -> anyhow::Result<Vec<Body>> {
+        let mut entries = Vec::new();
+        if !self.directory().publications().await?.is_empty() {
+            entries.push(Body::Upgraded(self.store_own_rules(served).await?));
+        }
+        let (rules, groups) = (served.rules().current, service_groups(served));
+        let has_services = self.directory().operations().await?.services.is_some();
+        if has_services || groups > 0 {
+            let (rules_version, content_hash) = (rules.rules_version, rules.content_hash);
+            let setup = ServiceSetup { groups, rules_version, content_hash, ..ServiceSetup::default() };
+            let plan =
+                |number| GroupPlan { group: GroupId::service(self.settings.world, number).0, replicas: vec![own.0] };
+            let plans = if has_services { Vec::new() } else { (1..=groups).map(plan).collect() };
+            entries.push(Body::Services(ServiceOrder { setup: Some(setup), plans }));
+        }
+        Ok(entries)
+    }
+
+    /// Stores this build's files as a publish does, so that later backups have them.
+    async fn store_own_rules(&self, served: &AnyServed<Production>) -> anyhow::Result<GameVersion> {
+        let (rules, own) = (served.rules().current, served.game.files());
+        let (list, files) = if own.is_empty() { Default::default() } else { by_digest(&own) };
+        let version = GameVersion { rules_version: rules.rules_version, content_hash: rules.content_hash, files: list };
+        let folder = RulesFolder::new(self.seams.disk(), &self.settings.data);
+        let directory = self.keyed.namespace(GroupId::directory(self.settings.world));
+        for (digest, bytes) in files {
+            folder.write(digest, &bytes)?;
+            for (index, chunk) in (0..).zip(bytes.chunks(FILE_CHUNK_BYTES as usize)) {
+                let chunk = FileChunk { digest, index, bytes: bytes.slice_ref(chunk) };
+                replace(&directory, &Key::File(digest, index), chunk.encode_to_vec()).await?;
+            }
+        }
+        directory.persist().await?;
+        folder.set_index(&RulesIndex { kept: vec![version], current: Some(version) })?;
+        Ok(version)
+    }
+}
