@@ -7,7 +7,7 @@ use marchland_types::output::{eprintln, println};
 
 use crate::command::block_on;
 use crate::config::NodeConfig;
-use crate::node::{NodeSettings, keep_files_private, revival};
+use crate::node::{NodeSettings, ServeAny, keep_files_private, migrate, revival};
 use crate::revive::{announce, copy_warnings};
 
 /// Arguments of `marchland fork`.
@@ -20,10 +20,11 @@ pub struct ForkArgs {
     config: PathBuf,
 }
 
-pub(crate) fn run(args: &ForkArgs) -> anyhow::Result<()> {
+pub(crate) fn run(args: &ForkArgs, serve: ServeAny<'_>) -> anyhow::Result<()> {
     keep_files_private();
     let config = NodeConfig::load_with_environment(&args.config)?;
     config.check_for_copy()?;
+    migrate::check_log(&config.data, || serve(&config.world))?;
     announce(&config, &args.config);
     let lineage = block_on(revival::fork_here(NodeSettings::without_players(&config)?))?;
     let members: Vec<_> = config.members.iter().map(|member| format!("{} at {}", member.node, member.grpc)).collect();

@@ -15,9 +15,9 @@ use self::loss::Undo;
 pub(crate) use self::plan::copy_warnings;
 use self::plan::{Choices, owns_realm};
 use crate::command::block_on;
-use crate::config::{NodeConfig, WorldConfig};
+use crate::config::{NodeConfig, Reader, WorldConfig};
 use crate::node::revival::AccountSource;
-use crate::node::{ServeAny, keep_files_private, note, revival};
+use crate::node::{ServeAny, keep_files_private, migrate, note, revival};
 use crate::seams::SystemEntropy;
 use crate::up::layout::{Asked, Layout, LayoutError, OwnMap};
 
@@ -46,6 +46,10 @@ pub struct RestoreArgs {
     /// Path to the world's map, if the file has moved.
     #[arg(long, value_name = "FILE", conflicts_with = "config")]
     map: Option<PathBuf>,
+    /// Give the world the rules and content of this build, if the backup has others or published ones. Nothing is
+    /// restored if they cannot load its state.
+    #[arg(long)]
+    upgrade: bool,
     #[command(flatten)]
     choices: Choices,
     #[command(flatten)]
@@ -115,7 +119,9 @@ fn restore_backup(
             "`up` would run the demo: use --data in the game's folder, or --config"
         );
     }
-    if let Some(config) = config.as_ref().filter(|_| is_published) {
+    if let Some(config) = config.as_ref()
+        && is_published
+    {
         ensure!(
             serve(&config.world)?.game.publishable().is_some(),
             "the backup's world runs published rules, but this configuration would run the demo: create the deployment \
@@ -127,11 +133,15 @@ fn restore_backup(
     {
         args.choices.check_intent(config, &backup)?;
     }
-    let serve = |world: &WorldConfig| revival::game_of_backup(serve(world)?, (shelf, &backup));
+    let serve = |world: &WorldConfig| {
+        let own = serve(world)?;
+        if args.upgrade { Ok(own) } else { revival::game_of_backup(own, (shelf, &backup)) }
+    };
     let mut plan = match args.config.as_deref().zip(config.as_ref()) {
         Some(node) => args.choices.plan(node, shelf, (number, &backup))?,
         None => args.choices.plan_for_up(args.name.as_deref(), &backup),
     };
+    plan.upgrades = args.upgrade;
     match args.choices.accounts(config.as_ref(), &plan, shelf, (number, &backup)) {
         Err(objection) if args.check && !args.choices.names_accounts() => warnings.push(format!("{objection:#}")),
         accounts => plan.accounts = accounts?,
@@ -148,7 +158,7 @@ fn restore_backup(
     };
     let (name, next) = if let Some((file, config)) = args.config.as_deref().zip(config) {
         if args.check {
-            revival::check(&config.world, &serve(&config.world)?, shelf, &backup)?;
+            revival::check(&config.world, &serve(&config.world)?, (shelf, &backup), args.upgrade)?;
         } else {
             restore(file, &config)?;
         }
@@ -159,8 +169,11 @@ fn restore_backup(
         let mut world = WorldConfig::of_backup(&backup)?;
         world.name = args.name.clone().unwrap_or(world.name);
         world.map = args.map.clone().or(world.map).map(std::path::absolute).transpose()?;
+        if args.upgrade && world.map.is_some() {
+            world.map_reader = Reader::LATEST.version();
+        }
         let served = serve(&world)?;
-        revival::check(&world, &served, shelf, &backup)?;
+        revival::check(&world, &served, (shelf, &backup), args.upgrade)?;
         if let Some(data) = &args.data {
             let before = revival::FolderBefore::note(data)?;
             let layout = new_cluster(data.clone(), &world, served.game.former_content_hash());
@@ -270,9 +283,14 @@ fn new_cluster(data: PathBuf, world: &WorldConfig, content_hash: u64) -> anyhow:
     Ok(Layout::open(asked, &SystemEntropy)?)
 }
 
-pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
+pub(crate) fn recover(args: &RecoverArgs, serve: ServeAny<'_>) -> anyhow::Result<()> {
     keep_files_private();
     let config = NodeConfig::load_with_environment(&args.config)?;
+    // `up` keeps each node's data folder inside the node's own.
+    let survivors = args.survivor.iter().flat_map(|path| [path.clone(), path.join("data")]);
+    for data in std::iter::once(config.data.clone()).chain(survivors) {
+        migrate::check_log(&data, || serve(&config.world))?;
+    }
     let others = note::last_known(&args.config, &config).unwrap_or_default().other_worlds;
     if args.accept_loss && !args.without_accounts && !others.is_empty() {
         ensure!(
@@ -329,7 +347,8 @@ pub(crate) fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
          2. Add two nodes with `marchland admin node invite`. Or start them with empty data folders, and run\n   \
             `marchland admin node add` for each.\n\
          Never start nodes from the old data folders again: together they would form a second copy of the world.\n\
-         Move the `data` folders of all removed nodes away now, especially before `marchland up`, which starts them all."
+         Move the `data` folders of all removed nodes away now, especially before `marchland up`, which starts them \
+         all."
     );
     Ok(())
 }

@@ -65,7 +65,7 @@ pub(super) struct Engine<'a, G: Game> {
 }
 
 impl<'a, G: Game> Engine<'a, G> {
-    /// Puts a region at the start. A checkpoint that is damaged is passed over for an older one.
+    /// Puts a region at the start. It passes over a damaged checkpoint, and over ticks from before a migration.
     pub fn new(source: &'a mut Source, game: Arc<G>, wanted: Wanted) -> anyhow::Result<(Self, Start)> {
         let (region, start) = begin(source, &game, wanted.from)?;
         let mut engine = Self {
@@ -134,7 +134,7 @@ impl<'a, G: Game> Engine<'a, G> {
         let Some(end) = self.source.history.committed() else { return Ok(()) };
         let first = start.first();
         bar.set_length((end.0 + 1).saturating_sub(first.0));
-        // An order to skip an entry stands above it, and is obeyed by whoever has it in the log.
+        // An order to skip an entry stands above it, and is obeyed by every replica that has it in the log.
         for index in first.0..=end.0 {
             if let Some(entry) = self.source.history.entry(LogIndex(index)).map_err(anyhow::Error::from)?
                 && let Payload::Command(body) = logged_entry(&entry).map_err(anyhow::Error::from)?.payload
@@ -250,7 +250,10 @@ impl<'a, G: Game> Engine<'a, G> {
 
     /// Compares what an entry says of an earlier tick.
     fn compare(&mut self, told: &TickEntry, index: LogIndex) {
-        let Some(own) = self.hashes.get(&told.checked_tick).copied().filter(|_| told.checked_hash != 0) else { return };
+        if told.checked_hash == 0 {
+            return;
+        }
+        let Some(own) = self.hashes.get(&told.checked_tick).copied() else { return };
         self.summary.hashes_compared += 1;
         if told.checked_tick > self.last_compared {
             self.last_compared = told.checked_tick;
@@ -378,6 +381,15 @@ impl From<anyhow::Error> for ReplayError {
 fn begin<G: Game>(source: &mut Source, game: &Arc<G>, from: Option<u64>) -> anyhow::Result<(Region<G>, Start)> {
     let mut start = source.start(from)?;
     loop {
+        if let Some(outdated) = source.outdated_from(&start)
+            && outdated.behaviour < game.oldest_behaviour()
+        {
+            source.earliest = start.first().next();
+            start = source
+                .start(from)
+                .map_err(|_| anyhow!("the log of {} has {outdated}: replay it with Marchland 0.2.0", source.group))?;
+            continue;
+        }
         let Start::Checkpoint(stored) = &start else {
             let first = source.genesis().map(|it| source.game_with((it.rules_version, it.content_hash).into(), game));
             return Ok((Region::new(first.unwrap_or_else(|| game.clone())), start));

@@ -95,7 +95,7 @@ pub fn main<G: Game>(
             None => Ok(ExitCode::SUCCESS),
             Some(reason) => Err(anyhow::anyhow!(reason)),
         },
-        // Whoever read it has seen enough.
+        // The reader of the pipe has seen enough.
         Err(error) if is_broken_pipe(&error) => Ok(ExitCode::SUCCESS),
         Err(error) => Err(error),
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use anyhow::{Context, bail, ensure};
 use marchland_proto::storage::{CheckpointHeader, Genesis, RegionEntry, region_entry};
 use marchland_raft::{Payload, logged_entry};
-use marchland_region_core::{Game, Region, RulesId};
+use marchland_region_core::{Game, OutdatedLog, Region, RulesId, state_facts};
 use marchland_storage::checkpoint::{CheckpointInfo, Checkpoints};
 use marchland_storage::disk::ReadOnlyDisk;
 use marchland_storage::folder::{FolderError, FolderOwner, checkpoints_dir, log_dir};
@@ -32,6 +32,8 @@ pub(super) struct Source {
     pub checkpoints: BTreeMap<LogIndex, Stored>,
     /// Checkpoints that are not readable.
     pub damage: Vec<String>,
+    /// No replay begins before this entry, because this release cannot apply some that come before it.
+    pub earliest: LogIndex,
     reader: Checkpoints<ReadOnlyDisk>,
 }
 
@@ -120,6 +122,7 @@ impl Source {
             group,
             checkpoints: BTreeMap::new(),
             damage: Vec::new(),
+            earliest: LogIndex(0),
             reader,
         };
         source.damage.extend(source.history.damage().iter().map(ToString::to_string));
@@ -170,7 +173,7 @@ impl Source {
     /// The game with these rules: that of the build, or one that was published. Otherwise it is the build's too.
     pub fn game_with<G: Game>(&self, rules: RulesId, own: &Arc<G>) -> Arc<G> {
         let published = || marchland_node::published_game(ReadOnlyDisk, &self.folder, &**own, rules);
-        (!rules.fits(&**own)).then(published).flatten().unwrap_or_else(|| own.clone())
+        if rules.fits(&**own) { own.clone() } else { published().unwrap_or_else(|| own.clone()) }
     }
 
     fn decode<G: Game>(&self, stored: &Stored, game: &Arc<G>) -> anyhow::Result<Region<G>> {
@@ -218,7 +221,26 @@ impl Source {
                 starts.push(Start::Checkpoint(Box::new(stored.clone())));
             }
         }
+        starts.retain(|start| start.first() >= self.earliest);
         starts
+    }
+
+    /// Whether an `App` would refuse an entry of the replay from `start`. Damage is left for the replay to report.
+    pub fn outdated_from(&mut self, start: &Start) -> Option<OutdatedLog> {
+        let state = match start {
+            Start::Nothing => None,
+            Start::Checkpoint(stored) => {
+                let body = self.reader.read(&stored.info).and_then(|reader| reader.body()).ok()?;
+                Some(state_facts(&body.concat()).ok()?)
+            }
+        };
+        let commands = (start.first().0..=self.history.committed()?.0).filter_map(|index| {
+            match logged_entry(&self.history.entry(LogIndex(index)).ok()??).ok()?.payload {
+                Payload::Command(command) => Some(command),
+                Payload::Blank | Payload::Membership(_) => None,
+            }
+        });
+        OutdatedLog::find(state, commands)
     }
 
     /// The start from which `from` is reached, or without it, the earliest from which the end is.

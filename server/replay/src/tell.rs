@@ -184,7 +184,7 @@ impl Teller {
 
 /// By how much region time leapt. A tick that was skipped, or had no effect, does not leap.
 pub(super) fn leap_ms<G: Game>(effects: &Effects<G>, told: Option<&TickEntry>) -> u64 {
-    told.filter(|_| effects.applied == Applied::Tick).map_or(0, |told| told.leap_ms)
+    if effects.applied == Applied::Tick { told.map_or(0, |told| told.leap_ms) } else { 0 }
 }
 
 fn name(world: &World, entity: EntityId) -> String {
@@ -217,10 +217,7 @@ fn answered<G: Game>(game: &G, action: u32, code: u32, body: &[u8]) -> String {
 }
 
 fn hex(bytes: &[u8]) -> String {
-    let mut text = String::from("0x");
-    for byte in bytes.iter().take(BYTES_SHOWN) {
-        text.push_str(&format!("{byte:02x}"));
-    }
+    let mut text = format!("0x{}", hex::encode(&bytes[..bytes.len().min(BYTES_SHOWN)]));
     if bytes.len() > BYTES_SHOWN {
         text.push('…');
     }

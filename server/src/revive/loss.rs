@@ -6,7 +6,7 @@ use clap::Args;
 use marchland_admin::backup::{Backup, History, Manifest, Shelf, timestamp};
 use serde::Serialize;
 
-use crate::node::revival::{AccountSource, Credentials, LaterChanges, RestorePlan};
+use crate::node::revival::{AccountSource, Credentials, LaterChanges, Rename, Renames, RestorePlan};
 
 #[derive(Args, Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Undo {
@@ -44,10 +44,20 @@ pub(super) struct Loss {
     revoked_staff: usize,
     /// By game masters.
     renames: usize,
+    /// Those of them whose new name another character has in the backup.
+    renamed_to_placeholder: Vec<Placeholder>,
     /// Accounts with another password, username or link to Steam.
     passwords: usize,
     #[serde(flatten)]
     undo: Undo,
+}
+
+#[derive(Serialize)]
+struct Placeholder {
+    character: u64,
+    /// The name that a game master chose.
+    taken: String,
+    name: String,
 }
 
 impl Undo {
@@ -83,7 +93,9 @@ impl Undo {
             AccountSource::Backup(other) => Some(&**other),
             AccountSource::Folders { .. } => None,
         };
-        if let Some(accounts) = accounts.filter(|_| has_accounts) {
+        if let Some(accounts) = accounts
+            && has_accounts
+        {
             let source =
                 all.iter().find(|(_, it)| it.taken_ms == accounts.taken_ms).map_or(number, |(number, _)| *number);
             let mut newer = [later.clone(), vec![Backup { number, manifest: backup }], history.after(source)].concat();
@@ -92,7 +104,7 @@ impl Undo {
             newer.dedup_by_key(|it| it.number);
             changes.compare_accounts(shelf, accounts, &last_of_each_lineage(shelf, &newer, warnings).1)?;
         }
-        let loss = Loss {
+        let mut loss = Loss {
             number,
             taken_ms: backup.taken_ms,
             later_backups: later.len(),
@@ -106,7 +118,8 @@ impl Undo {
             bans: changes.bans.len(),
             mutes: changes.count_mutes(),
             revoked_staff: changes.revoked_staff.len(),
-            renames: changes.renamed.len(),
+            renames: changes.renames().len(),
+            renamed_to_placeholder: Vec::new(),
             passwords: changes.credentials.count(),
             undo: self,
         };
@@ -118,10 +131,16 @@ impl Undo {
             changes.mutes.clear();
             changes.chat_mutes.clear();
             changes.revoked_staff.clear();
-            changes.renamed.clear();
+            changes.renamed = Renames::default();
         }
         if self.undo_passwords {
             changes.credentials = Credentials::default();
+        }
+        for Rename { character, placeholder } in changes.renames() {
+            if let Some(name) = placeholder {
+                let placeholder = Placeholder { character: character.character, taken: character.name, name };
+                loss.renamed_to_placeholder.push(placeholder);
+            }
         }
         plan.later = changes;
         plan.number = Some(number);
@@ -208,6 +227,10 @@ impl fmt::Display for Loss {
                 _ if is_undone => writeln!(f, "{what}: {count}. This is UNDONE, because of {flag}.")?,
                 _ => writeln!(f, "{what}: {count}. This is applied again, unless you add {flag}.")?,
             }
+        }
+        for Placeholder { character, taken, name } in &self.renamed_to_placeholder {
+            write!(f, "Another character is called {taken:?} in this backup, so character {character} becomes ")?;
+            writeln!(f, "{name:?}. Choose a name for it with `admin player rename`.")?;
         }
         match self.compared_with {
             Some(later) => write!(f, "Later backups are kept. Nothing after backup {later} is known. ")?,

@@ -203,9 +203,11 @@ fn has_moved(config: &NodeConfig, backup: &Manifest) -> bool {
 
 /// Whether most of the original's nodes answer, while this node is not one of them.
 fn runs_elsewhere(config: &NodeConfig, backup: &Manifest) -> anyhow::Result<bool> {
-    let is_known = is_among(config, &backup.members);
+    if is_among(config, &backup.members) {
+        return Ok(false);
+    }
     // A restore needs no certificates otherwise.
-    let Some(security) = ClusterSecurity::load(&config.tls_files()).ok().filter(|_| !is_known) else {
+    let Ok(security) = ClusterSecurity::load(&config.tls_files()) else {
         return Ok(false);
     };
     let answers = async |Member { node, grpc }: &Member| {

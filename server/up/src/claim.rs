@@ -50,7 +50,7 @@ fn lock(folder: &Path, who: &str) -> Result<Box<dyn Send + Sync>, LayoutError> {
     })
 }
 
-/// Refuses ports that somebody else has, all of them named.
+/// Refuses ports that another process has, all of them named.
 pub(super) fn ports_are_free<'a>(nodes: impl IntoIterator<Item = &'a NodeConfig>) -> Result<(), LayoutError> {
     let addresses = nodes.into_iter().flat_map(|node| [&node.listen.grpc, &node.listen.http, &node.listen.ws]);
     let taken: Vec<_> =

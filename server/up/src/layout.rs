@@ -17,7 +17,6 @@
 //! Every world has as many nodes as the others, and shares none. Nodes are numbered over all worlds: the first ones are
 //! the first world's, and host the realm of all.
 
-use std::fmt::Write as _;
 use std::io;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -132,7 +131,6 @@ pub enum LayoutError {
          --data folder{}",
         match *what {
             "map" => ", or add --upgrade to give the world this map",
-            "social" | "instances" | "economy" | "movement" => ", or add --upgrade to change it",
             "nodes" => ". To add a node while the cluster runs, use `up --add-node`",
             "replicas" => ". To change them while the cluster runs, use `admin world replicas`",
             _ => "",
@@ -156,7 +154,7 @@ pub enum LayoutError {
         /// What runs.
         who: String,
     },
-    /// Somebody else has ports that the nodes need.
+    /// Another process has ports that the nodes need.
     #[error("some ports are unavailable (use --base-port to choose others): {0}")]
     Ports(String),
     /// Made by a newer version.
@@ -375,7 +373,7 @@ impl Layout {
 
 /// What may lie in a folder whose cluster was never finished: its maker died between the lock and `cluster.toml`.
 fn is_begun(name: &std::ffi::OsStr) -> bool {
-    // Release 0.1 called its temporary file `cluster.new`.
+    // An earlier release called its temporary file `cluster.new`.
     [LOCK_FILE, "cluster.new", "lost+found"].iter().any(|begun| name == *begun) || os::is_part_of(name, "cluster.toml")
 }
 
@@ -403,10 +401,10 @@ impl Claimed {
         let (cluster, plan) = match found {
             Some(found) => {
                 no_node_runs(&data, found.nodes_in(&data))?;
-                let social = asked.social.or(found.social).or(asked.changes_map.then_some(true));
-                let instances = asked.instances.or(found.instances).or(asked.changes_map.then_some(true));
-                let movement = asked.movement.or(found.movement).or(instances.filter(|_| asked.changes_map));
-                let economy = asked.economy.or(found.economy).or(asked.changes_map.then_some(true));
+                // A folder that is older than a feature of the demo gets it with its next upgrade.
+                let added = asked.changes_map.then_some(true);
+                let (social, instances) = (found.social.or(added), found.instances.or(added));
+                let (economy, movement) = (found.economy.or(added), found.movement.or(added.and(instances)));
                 let (webhook, plan) = (asked.webhook.clone(), asked.of(&found, serves_by_tls(&data))?);
                 (
                     ClusterFile {
@@ -449,7 +447,7 @@ impl Claimed {
         self.is_new.then(|| (entries.collect(), self.claim.clone()))
     }
 
-    /// Refuses ports that somebody else has.
+    /// Refuses ports that another process has.
     pub(super) fn ports_are_free(&self) -> Result<(), LayoutError> {
         ports_are_free(&self.nodes)
     }
@@ -628,12 +626,7 @@ fn secret(path: &Path, prefix: &str, entropy: &impl Entropy) -> Result<String, L
     if !path.exists() {
         let mut bytes = [0; 32];
         entropy.fill(&mut bytes);
-        let hex = bytes.iter().fold(prefix.to_owned(), |mut hex, b| {
-            // Writing to a String cannot fail.
-            let _ = write!(hex, "{b:02x}");
-            hex
-        });
-        write(path, hex.as_bytes(), true)?;
+        write(path, format!("{prefix}{}", hex::encode(bytes)).as_bytes(), true)?;
     }
     Ok(text::read(path).map_err(|e| at(path, e))?.trim().to_owned())
 }

@@ -33,9 +33,9 @@ use futures::future::OptionFuture;
 use marchland_admin::backup;
 use marchland_bots::Drilled;
 use marchland_bots::{Behaviour, BotOptions, Bots};
-use marchland_node::config::{DemoEdition, GridConfig, GroundConfig, Override, Reader, WorldConfig};
+use marchland_node::config::{GridConfig, GroundConfig, NodeConfig, Override, Reader, WorldConfig};
 use marchland_node::seams::SystemEntropy;
-use marchland_node::{ServeAny, map_report, note};
+use marchland_node::{ServeAny, map_report, migrate, note};
 use marchland_types::output::println;
 use marchland_types::{WorldId, output};
 use tokio::time::{Instant, sleep};
@@ -90,29 +90,6 @@ pub struct UpArgs {
     /// Number of grazing animals per region, at most 10,000. [default: 0]
     #[arg(long, value_name = "N")]
     pub animals: Option<u32>,
-    /// Edition of the demo game. [default: village]
-    #[arg(long, hide = true)]
-    pub edition: Option<DemoEdition>,
-    /// Give the demo chat, friends, parties, guilds and a leaderboard. An existing world needs --upgrade to change it.
-    /// [default: on in the village edition, and after the upgrade of a world that is older than this option]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    #[arg(hide = true)]
-    pub social: Option<bool>,
-    /// Give the demo a cave, an arena and houses. An existing world needs --upgrade to change it. [default: like
-    /// --social]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    #[arg(hide = true)]
-    pub instances: Option<bool>,
-    /// Give the demo a bag, a vendor, trade, mail and a market. An existing world needs --upgrade to get them.
-    /// [default: like --social]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    #[arg(hide = true)]
-    pub economy: Option<bool>,
-    /// Give the demo a sprint, a dash, a door and an inn. An existing world needs --upgrade to get them.
-    /// [default: like --instances]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    #[arg(hide = true)]
-    pub movement: Option<bool>,
     /// Post the event log to this URL, signed with website.key in the data folder.
     #[arg(long, value_name = "URL")]
     pub webhook: Option<String>,
@@ -174,16 +151,22 @@ impl UpArgs {
     }
 
     /// Loads the game once before any node starts, so that a bad map or grid is reported here instead of in each
-    /// node's log, and prints how the map was read.
+    /// node's log, and prints how the map was read. Also refuses a world that only an earlier release can open.
     pub fn read_map(&mut self, serve: ServeAny<'_>) -> anyhow::Result<()> {
         // A damaged folder is reported when it is claimed.
         let found = ClusterFile::read(&self.data.join("cluster.toml")).ok().flatten();
+        if let Some(cluster) = &found {
+            self.check_logs(cluster, serve)?;
+        }
         let stored = found.as_ref().and_then(|cluster| cluster.map.as_ref());
         let given = self.map.as_ref().map(|map| std::path::absolute(map).unwrap_or_else(|_| map.clone()));
         let world = WorldConfig {
             map: given.or_else(|| stored.map(|map| map.file.clone())),
             // An existing world keeps its walls until it is upgraded.
-            map_reader: stored.filter(|_| !self.upgrade).map_or(Reader::LATEST.version(), |map| map.reader),
+            map_reader: match stored {
+                Some(map) if !self.upgrade => map.reader,
+                Some(_) | None => Reader::LATEST.version(),
+            },
             grid: self.grid.unwrap_or_default(),
             animals: self.animals.unwrap_or_default(),
             ..WorldConfig::new(1, "map")
@@ -199,6 +182,15 @@ impl UpArgs {
             served.first_map(WorldId(world.id), world.grid).map_err(anyhow::Error::msg)?;
             let content = format!("{:#018x}", served.game.former_content_hash());
             self.own_map = world.map.map(|file| OwnMap { file, content, reader: world.map_reader });
+        }
+        Ok(())
+    }
+
+    /// Each node checks its own log too, but by then `up` and the other nodes would have written to the folder.
+    fn check_logs(&self, cluster: &ClusterFile, serve: ServeAny<'_>) -> anyhow::Result<()> {
+        for node in 1..=cluster.nodes_in(&self.data) {
+            let folder = self.data.join(format!("node-{node}"));
+            migrate::check_log(&folder.join("data"), || serve(&NodeConfig::load(&folder.join("node.toml"))?.world))?;
         }
         Ok(())
     }
@@ -231,15 +223,10 @@ impl UpArgs {
             vaults: self.vaults,
             replicas: self.replicas()?,
             animals: self.animals,
-            edition: self.edition,
-            social: self.social.or(self.instances.max(self.economy).max(self.movement).filter(|is_on| *is_on)),
-            economy: self.economy,
-            movement: self.movement,
-            instances: self.instances,
-            first_world: None,
             webhook: self.webhook.clone(),
             base_port: self.base_port,
             tls: self.tls,
+            ..Asked::default()
         })
     }
 }

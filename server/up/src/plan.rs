@@ -64,7 +64,8 @@ pub struct Asked {
     pub replicas: Option<u32>,
     /// Animals of each region.
     pub animals: Option<u32>,
-    /// The edition of the demo.
+    /// The edition of the demo. Like its four features, this applies only to a new cluster, and `up` has no option for
+    /// it.
     pub edition: Option<DemoEdition>,
     /// Whether the demo has its social features.
     pub social: Option<bool>,
@@ -169,11 +170,6 @@ impl Asked {
         same(data, "grid", self.grid, found.grid)?;
         same(data, "vaults", self.vaults, found.vaults.unwrap_or(DEFAULT_VAULTS))?;
         same(data, "animals", self.animals, found.animals)?;
-        same(data, "edition", self.edition, found.edition.unwrap_or(DemoEdition::Classic))?;
-        same(data, "social", self.social.filter(|_| !self.changes_map), found.social.unwrap_or(false))?;
-        same(data, "instances", self.instances.filter(|_| !self.changes_map), found.instances.unwrap_or(false))?;
-        same(data, "economy", self.economy.filter(|_| !self.changes_map), found.economy.unwrap_or(false))?;
-        same(data, "movement", self.movement.filter(|_| !self.changes_map), found.movement.unwrap_or(false))?;
         let plan = ClusterPlan {
             data: self.data,
             nodes: found.nodes,
