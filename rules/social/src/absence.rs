@@ -1,6 +1,5 @@
 //! Keeps a party member's place for a short time after it has left the world, so that it can rejoin after a disconnect.
 
-use marchland::Change;
 use marchland::prelude::*;
 
 use crate::groups::{GroupKind, Memberships, PARTY_MAX, PARTY_WAITS};
@@ -23,18 +22,11 @@ struct Overdue {
 }
 
 pub(crate) fn register(app: &mut App) {
-    app.serve(attend)
-        .serve(overdue)
-        .rows::<Attendance>()
-        .since_behaviour_2::<Attendance>()
-        .since_behaviour_2::<Overdue>();
+    app.serve(attend).serve(overdue).rows::<Attendance>().unhashed::<Attendance>().unhashed::<Overdue>();
     app.on_entered(|ctx, who| report(ctx, who, false)).on_left(|ctx, who| report(ctx, who, true));
 }
 
 fn report(ctx: &mut Ctx<'_>, who: Entity, is_away: bool) -> Result {
-    if !ctx.in_force(Change::PartyAttendance) {
-        return Ok(());
-    }
     let Ok(seat) = Memberships::need(ctx, who, GroupKind::Party) else { return Ok(()) };
     let (id, number) = (ctx.character(who)?.id, ctx.get_mut::<Memberships>(who)?.next_ticket());
     ctx.send(To::key(attend, seat.key), Attendance { id, is_away, number })

@@ -4,11 +4,11 @@
 //! depends on those, because that would reveal which characters share an account: what they stop is dropped silently.
 
 use marchland::prelude::*;
-use marchland::{Change, CharacterEvent, Fate, Reindex};
+use marchland::{CharacterEvent, Fate};
 
 use crate::contacts::{ACCOUNT_BLOCKS_MAX, Contacts, Relation};
-use crate::history;
 use crate::mutes::{self, Mute};
+use crate::{history, migrate};
 
 /// An account has at most 32 live characters, and as many deleted ones.
 const LISTS_MAX: usize = 64;
@@ -33,7 +33,7 @@ pub(crate) fn register(app: &mut App) {
     app.serve(store)
         .serve(mutes::spread)
         .serve(catch_up)
-        .serve(reindex)
+        .serve(migrate::reindex_contacts)
         .rows::<List>()
         .rows::<Mute>()
         .on_character_event(hear);
@@ -62,7 +62,7 @@ pub(crate) fn check_room(cx: &ServiceCtx<'_>) -> Result {
 /// Makes the character's own list match its contacts.
 pub(crate) fn update(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts) -> Result {
     let owner = cx.key_character()?;
-    let Some(me) = cx.standing(owner)?.filter(|_| cx.in_force(Change::AccountBlocks)) else { return Ok(()) };
+    let Some(me) = cx.standing(owner)? else { return Ok(()) };
     let mut accounts = cx.row::<List>(owner)?.map(|list| list.accounts).unwrap_or_default();
     accounts.extract_if(.., |id, _| contacts.relation(*id) != Relation::Blocked).for_each(|(id, _)| cx.untrack(id));
     for id in contacts.blocked() {
@@ -73,7 +73,7 @@ pub(crate) fn update(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts) -> Result
         }
     }
     let list = List { owner, accounts };
-    me.siblings.into_iter().try_for_each(|sibling| cx.submit(store, sibling, list.clone()))?;
+    me.siblings.into_iter().try_for_each(|sibling| cx.send(To::key(store, sibling), list.clone()))?;
     store(cx, contacts, list)
 }
 
@@ -96,19 +96,14 @@ fn store(cx: &mut ServiceCtx<'_>, _: &mut Contacts, list: List) -> Result {
 
 pub(crate) fn signed_in(cx: &mut ServiceCtx<'_>) -> Result {
     let sibling = cx.key_character()?;
-    siblings(cx)?.into_iter().try_for_each(|other| cx.submit(catch_up, other, CatchUp { sibling }))
+    siblings(cx)?.into_iter().try_for_each(|other| cx.send(To::key(catch_up, other), CatchUp { sibling }))
 }
 
 fn catch_up(cx: &mut ServiceCtx<'_>, _: &mut Contacts, CatchUp { sibling }: CatchUp) -> Result {
     if let Some(running) = mutes::running(cx)? {
-        cx.submit(mutes::spread, sibling, running)?;
+        cx.send(To::key(mutes::spread, sibling), running)?;
     }
-    cx.row::<List>(cx.key_character()?)?.map_or(Ok(()), |list| cx.submit(store, sibling, list))
-}
-
-fn reindex(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, _: Reindex) -> Result {
-    mutes::reindex(cx)?;
-    if contacts.blocked().is_empty() { Ok(()) } else { update(cx, contacts) }
+    cx.row::<List>(cx.key_character()?)?.map_or(Ok(()), |list| cx.send(To::key(store, sibling), list))
 }
 
 fn hear(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, event: CharacterEvent) -> Result {

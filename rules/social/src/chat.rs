@@ -7,14 +7,14 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use marchland::prelude::*;
-use marchland::{Change, CharacterChanged, Reindex, Staff};
+use marchland::{CharacterChanged, Staff};
 
 use crate::contacts::{Contacts, friends, unless_blocked};
 use crate::groups::{GroupKind, Memberships};
-use crate::mutes::{self, Muted, check_unmuted};
+use crate::mutes::{self, Muted};
 use crate::names::{self, CHANNELS, Claim, key_of_name};
 use crate::rosters::Roster;
-use crate::{ByName, check_text, find_live, history, reports};
+use crate::{ByName, check_text, find_live, history, migrate, reports};
 
 /// The text of one line.
 pub const LINE_MAX_BYTES: usize = 256;
@@ -109,7 +109,7 @@ pub struct LineRemoved {
 #[derive(Message, Default)]
 #[message(name = "SocialChannel")]
 pub(crate) struct Channel {
-    members: u64,
+    pub(crate) members: u64,
 }
 
 /// Undoes joining a channel whose name is refused.
@@ -194,8 +194,8 @@ impl Plugin for Chat {
         app.check_names(move |name| self.check_name(name));
         app.route("chat.say", say).route("chat.history", history).plugin(mutes::register_command);
         for (route, is_wanted) in [("chat.join", true), ("chat.leave", false)] {
-            app.route(route, move |ctx, _, ByName { name }| {
-                Ok(forward(listen, key_of_name(ctx.behaviour(), "#", &name)?, Listen { is_wanted }))
+            app.route(route, move |_, _, ByName { name }| {
+                Ok(forward(listen, key_of_name("#", &name)?, Listen { is_wanted }))
             });
         }
         app.serve(post::<Channel>).serve(post::<Roster>).serve(recall::<Channel>).serve(recall::<Roster>);
@@ -206,7 +206,11 @@ impl Plugin for Chat {
 }
 
 fn moderation(app: &mut App) {
-    app.plugin(names::register).plugin(reports::register).serve(evict).serve(reindex).serve(history::expire);
+    app.plugin(names::register)
+        .plugin(reports::register)
+        .serve(evict)
+        .serve(migrate::reindex_channel)
+        .serve(history::expire);
     app.plugin(mutes::register);
     app.track_all::<Channel>(|_| vec![WORLD.into()]).on_character_event(history::hear::<Channel>);
     app.on_character_export("chat", history::export::<Channel>).on_character_export("chat", history::export::<Roster>);
@@ -246,7 +250,7 @@ impl Place {
 pub(crate) fn place(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, name: &str) -> Result<Place> {
     match channel {
         ChatChannel::World => Ok(Place::Channel(WORLD.into())),
-        ChatChannel::Named => key_of_name(ctx.behaviour(), "#", name).map(Place::Channel),
+        ChatChannel::Named => key_of_name("#", name).map(Place::Channel),
         ChatChannel::Party => Memberships::need(ctx, who, GroupKind::Party).map(|seat| Place::Roster(seat.key)),
         ChatChannel::Guild => Memberships::need(ctx, who, GroupKind::Guild).map(|seat| Place::Roster(seat.key)),
         ChatChannel::Local | ChatChannel::Whisper => refuse("this channel has no history"),
@@ -255,7 +259,7 @@ pub(crate) fn place(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, name: &str
 
 fn line_of(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, text: &str) -> Result<ChatLine> {
     let (chat, Character { id, name }) = (ctx.setting::<Chat>()?, ctx.character(who)?);
-    check_unmuted(ctx, who)?;
+    ctx.check_unmuted(who)?;
     let text = chat.filtered(text, LINE_MAX_BYTES)?;
     (!text.is_empty()).or_refuse("the line is empty")?;
     Ok(ChatLine { channel, to: String::new(), from: id, name, text, time: ctx.now(), number: 0 })
@@ -267,7 +271,7 @@ fn say(ctx: &mut Ctx<'_>, who: Entity, ChatSay { channel, to, text }: ChatSay) -
     Ok(match channel {
         ChatChannel::Local => {
             let radius_m = chat.radius_m.exact_min(ctx.search_max_m());
-            let near = ctx.near_3d(ctx.position_3d(who)?, radius_m).into_iter().filter(|it| ctx.notices(*it, who));
+            let near = ctx.near_3d(ctx.position_3d(who)?, radius_m).into_iter().filter(|it| ctx.can_see(*it, who));
             let near = near.filter_map(|it| ctx.character_id(it));
             let others = near.filter(|other| *other != id).take(marchland::limits::PUSH_RECIPIENTS_MAX - 1);
             forward(relay, id, Relay { line, nearby: others.chain([id]).collect() })
@@ -300,7 +304,7 @@ fn relay(cx: &mut ServiceCtx<'_>, _: &mut Contacts, Relay { line, nearby }: Rela
     }
     history::keep_evidence(cx, &line, None)?;
     cx.speak_for(line.from);
-    cx.push(nearby, line).map(Forward::reply)
+    cx.tell(To::online(nearby), line).map(Forward::reply)
 }
 
 fn check_member(cx: &ServiceCtx<'_>) -> Result {
@@ -340,9 +344,6 @@ fn listen(cx: &mut ServiceCtx<'_>, channel: &mut Channel, Listen { is_wanted }: 
     }
     let is_new = channel.members == 0;
     channel.members += u64::from(cx.subscribe(id)?);
-    if !cx.in_force(Change::GroupNames) {
-        return Ok(Forward::reply(()));
-    }
     if is_new {
         names::check_new(cx, name)?;
     }
@@ -363,9 +364,4 @@ fn shrink(cx: &mut ServiceCtx<'_>, channel: &mut Channel) -> Result {
 /// Only a named channel has subscribers.
 fn changed(cx: &mut ServiceCtx<'_>, channel: &mut Channel, change: CharacterChanged) -> Result {
     if change.name.is_some() || channel.members == 0 { Ok(()) } else { shrink(cx, channel) }
-}
-
-fn reindex(cx: &mut ServiceCtx<'_>, channel: &mut Channel, _: Reindex) -> Result {
-    history::track_speakers(cx)?;
-    names::announce(cx, CHANNELS, cx.key().strip_prefix('#').filter(|_| channel.members > 0))
 }

@@ -9,7 +9,7 @@
 //! Whatever one player sends to another passes the receiver's key, which is where blocks apply.
 
 use marchland::prelude::*;
-use marchland::{Change, CharacterChanged, Presence};
+use marchland::{CharacterChanged, Presence};
 
 use crate::{ByName, blocks, crossings, find, find_live, history};
 
@@ -119,11 +119,11 @@ pub fn friends(app: &mut App) {
     }
     app.route("friends.list", |ctx, who, (): ()| Ok(forward(list, ctx.character(who)?.id, ())));
     app.untracked_setting(crate::extend::HasBlocks);
-    // Each request notifies somebody.
+    // Each request notifies another player.
     app.plugin(rate_limit("friends.add", 20, Duration::from_secs(60)));
     app.serve(relate).serve(asked).serve_returned(not_asked).serve(hear).serve(list).on_presence(moved);
     app.on_character_changed(changed).event::<Contact>();
-    app.extend_with(Change::PushedCrossings, crossings::register);
+    app.extend(crossings::register);
     app.extend(|app| {
         app.plugin(blocks::register).plugin(history::keep).on_character_export("contacts", |cx, all: &Contacts, id| {
             Ok((cx.key_character()? == id && !all.all.is_empty()).then(|| ContactList { contacts: all.all.clone() }))
@@ -161,7 +161,7 @@ impl Contacts {
         if relation != Relation::None {
             self.all.insert(self.all.partition_point(|other| other.id < id), contact.clone());
         }
-        cx.push([cx.key_character()?], contact)
+        cx.tell(To::online([cx.key_character()?]), contact)
     }
 
     fn tell(&self, cx: &mut ServiceCtx<'_>, to: CharacterId, what: Happened) -> Result {
@@ -169,7 +169,7 @@ impl Contacts {
         if !matches!(what, Happened::Removed) {
             crossings::note_message(cx, self.region)?;
         }
-        cx.submit(hear, to, News { from: cx.key_character()?, what, region: self.region })
+        cx.send(To::key(hear, to), News { from: cx.key_character()?, what, region: self.region })
     }
 }
 
@@ -189,7 +189,7 @@ fn relate(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Relate { name, wish 
     (other.id != me).or_refuse("that is your own name")?;
     let (id, was) = (other.id, contacts.relation(other.id));
     // The character that set the block may be deleted.
-    if wish == Wish::Unblock && cx.caller().is_ok() && cx.in_force(Change::AccountBlocks) {
+    if wish == Wish::Unblock && cx.caller().is_ok() {
         for sibling in blocks::siblings(cx)? {
             cx.send(To::key(relate, sibling), Relate { name: name.clone(), wish }.or_drop())?;
         }
@@ -276,7 +276,7 @@ fn hear(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, News { from, what, reg
         _ => return Ok(()),
     }
     if *contact != before {
-        cx.push([cx.key_character()?], contact.clone())?;
+        cx.tell(To::online([cx.key_character()?]), contact.clone())?;
     }
     if what == Happened::Moved { Ok(()) } else { contacts.tell(cx, from, Happened::Moved) }
 }
@@ -284,12 +284,12 @@ fn hear(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, News { from, what, reg
 /// Offline friends are not told of moves. They ask when they sign in.
 fn moved(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, presence: Presence) -> Result {
     let was_offline = std::mem::replace(&mut contacts.region, presence.region.unwrap_or(0)) == 0;
-    if was_offline && cx.in_force(Change::AccountBlocks) {
+    if was_offline {
         unless_congested(blocks::signed_in(cx))?;
     }
     let is_told = |contact: &&Contact| contact.relation == Relation::Friend && (was_offline || contact.region != 0);
     match presence.region {
-        Some(region) if !was_offline && cx.in_force(Change::PushedCrossings) => {
+        Some(region) if !was_offline => {
             return crossings::announce(cx, contacts.all.iter().filter(is_told).map(|it| it.id).collect(), region);
         }
         Some(_) => {}
@@ -310,7 +310,7 @@ pub(crate) fn unless_congested(result: Result) -> Result {
 fn changed(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, change: CharacterChanged) -> Result {
     let me = cx.key_character()?;
     if change.id == me {
-        contacts.all.iter().try_for_each(|contact| cx.submit(changed, contact.id, change.clone()))?;
+        contacts.all.iter().try_for_each(|contact| cx.send(To::key(changed, contact.id), change.clone()))?;
         if change.name.is_none() {
             crossings::note_message(cx, 0)?;
             let blocked = std::mem::take(contacts).all.into_iter().filter(|it| it.relation == Relation::Blocked);
@@ -319,7 +319,7 @@ fn changed(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, change: CharacterCh
         return Ok(());
     }
     let Some(contact) = contacts.all.iter_mut().find(|contact| contact.id == change.id) else { return Ok(()) };
-    if contact.relation == Relation::Blocked && cx.in_force(Change::AccountBlocks) {
+    if contact.relation == Relation::Blocked {
         // See `blocks.rs`.
         return Ok(());
     }
@@ -328,7 +328,7 @@ fn changed(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, change: CharacterCh
         return cx.mute(me, gone.id, false).and_then(|()| contacts.set(cx, gone, Relation::None));
     };
     contact.name = name;
-    cx.push([me], crossings::located(cx, contact)?)
+    cx.tell(To::online([me]), crossings::located(cx, contact)?)
 }
 
 /// Ends a call by sending an event to this key's player, unless the player has blocked the caller.

@@ -4,7 +4,6 @@
 //! message can overtake each other. So a crossing soon after a message takes the same way as that, and a removal soon
 //! after a push is shown again.
 
-use marchland::Change;
 use marchland::prelude::*;
 
 use crate::contacts::{Contact, Contacts, Relation, unless_congested};
@@ -42,7 +41,6 @@ fn own_entry(cx: &ServiceCtx<'_>, relation: Relation, region: u32) -> Result<Opt
 /// The current key is sending its region to another one. An offline character needs no row.
 pub(crate) fn note_message(cx: &mut ServiceCtx<'_>, region: u32) -> Result {
     match region {
-        _ if !cx.in_force(Change::PushedCrossings) => Ok(()),
         0 => cx.remove_row::<LastTold>(()),
         _ => cx.put_row((), &LastTold { by_message: cx.now(), ..last_told(cx)? }),
     }
@@ -58,10 +56,13 @@ pub(crate) fn announce(cx: &mut ServiceCtx<'_>, friends: Vec<CharacterId>, regio
     let last = last?;
     if cx.now() >= last.by_message + DELIVERED_WITHIN {
         cx.put_row((), &LastTold { by_push: cx.now(), ..last })?;
-        return cx.push(friends, contact);
+        return cx.tell(To::online(friends), contact);
     }
     note_message(cx, region)?;
-    friends.into_iter().try_for_each(|to| unless_congested(cx.submit(show, to, Show { contact: contact.clone() })))
+    for friend in friends {
+        unless_congested(cx.send(To::key(show, friend), Show { contact: contact.clone() }))?;
+    }
+    Ok(())
 }
 
 /// A former friend may have got a push after it had removed this character.
@@ -69,7 +70,7 @@ pub(crate) fn correct(cx: &mut ServiceCtx<'_>, former_friend: CharacterId) -> Re
     if cx.now() < last_told(cx)?.by_push + DELIVERED_WITHIN
         && let Some(contact) = own_entry(cx, Relation::None, 0)?
     {
-        return unless_congested(cx.submit(show, former_friend, Show { contact }));
+        return unless_congested(cx.send(To::key(show, former_friend), Show { contact }));
     }
     Ok(())
 }
@@ -79,12 +80,11 @@ fn show(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Show { contact }: Show
     if (relation == Relation::Friend) != (contact.relation == Relation::Friend) {
         return Ok(());
     }
-    cx.push([cx.key_character()?], Contact { relation, ..contact })
+    cx.tell(To::online([cx.key_character()?]), Contact { relation, ..contact })
 }
 
 /// The entry with a friend's current region.
 pub(crate) fn located(cx: &ServiceCtx<'_>, contact: &Contact) -> Result<Contact> {
-    let is_uncertain = contact.region != 0 && cx.in_force(Change::PushedCrossings);
-    let found = if is_uncertain { cx.region_of(contact.id)? } else { None };
+    let found = if contact.region == 0 { None } else { cx.region_of(contact.id)? };
     Ok(Contact { region: found.unwrap_or(contact.region), ..contact.clone() })
 }

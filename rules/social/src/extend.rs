@@ -7,7 +7,7 @@ use marchland::prelude::*;
 use crate::contacts::{Contacts, Relation};
 use crate::groups::{GroupKind, GroupRank, Memberships};
 use crate::rosters::Roster;
-use crate::{Chat, blocks, mutes};
+use crate::{Chat, blocks};
 
 /// Marks a game that has block lists.
 pub(crate) struct HasBlocks;
@@ -18,7 +18,7 @@ pub fn screen_text(ctx: &Ctx<'_>, author: Entity, text: &str, max_bytes: usize) 
     if text.trim().is_empty() {
         return Ok(String::new());
     }
-    mutes::check_unmuted(ctx, author)?;
+    ctx.check_unmuted(author)?;
     let screen = |line: &str| match ctx.setting::<Chat>() {
         Ok(chat) if !line.trim().is_empty() => chat.filtered(line, max_bytes),
         _ => Ok(line.to_owned()),

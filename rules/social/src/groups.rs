@@ -4,7 +4,6 @@
 //! given back if the roster refuses. Each attempt has its own ticket, so a late message about an earlier seat in the
 //! same group changes nothing.
 
-use marchland::Change;
 use marchland::dynamic::{Encoded, Key, TypeInfo};
 use marchland::prelude::*;
 
@@ -13,7 +12,7 @@ use crate::names::key_of_name;
 use crate::rosters::Roster;
 use crate::rosters::{self, Act, Action, Join, Seated};
 use crate::switching::{self, Switch};
-use crate::{ByName, Chat, absence, check_text, guild_tools, mutes, party};
+use crate::{ByName, Chat, absence, check_text, guild_tools, party};
 
 /// The members of a party.
 pub const PARTY_MAX: usize = 8;
@@ -209,25 +208,17 @@ pub fn parties(app: &mut App) {
         if Memberships::need(ctx, who, GroupKind::Party).is_err() {
             let key = format!("party {} {}", ctx.character(who)?.id, ctx.get::<Memberships>(who)?.tickets);
             let seat = Memberships::take(ctx, who, GroupKind::Party, key)?;
-            ctx.submit(rosters::join, seat.key.clone(), Join { seat, founds: Some(String::new()) })?;
+            ctx.send(To::key(rosters::join, &seat.key), Join { seat, founds: Some(String::new()) })?;
         }
         act(ctx, who, GroupKind::Party, Action::Invite { name })
     });
     app.on_returned(|ctx, _, Act { seat, action }| match (seat.kind, action) {
         (GroupKind::Party, Action::Invite { .. }) => {
-            ctx.submit(rosters::act, seat.key.clone(), Act { seat, action: Action::LeaveIfUnused })
+            ctx.send(To::key(rosters::act, &seat.key), Act { seat, action: Action::LeaveIfUnused })
         }
         _ => Ok(()),
     });
-    app.extend(switching::register).plugin(absence::register).on_left(|ctx, who| {
-        // Behaviour 1 does not wait for absent members.
-        if ctx.in_force(Change::PartyAttendance) {
-            return Ok(());
-        }
-        let Ok(seat) = Memberships::need(ctx, who, GroupKind::Party) else { return Ok(()) };
-        Memberships::give_up(ctx, who, &seat)?;
-        ctx.submit(rosters::act, seat.key.clone(), Act { seat, action: Action::Leave })
-    });
+    app.extend(switching::register).plugin(absence::register);
 }
 
 /// Adds the routes `guild.create`, `guild.invite`, `guild.accept`, `guild.leave`, `guild.kick`, `guild.promote`,
@@ -237,17 +228,19 @@ pub fn guilds(app: &mut App) {
     let routes = ["guild.accept", "guild.leave", "guild.kick", "guild.promote", "guild.info"];
     add_common(app, GroupKind::Guild, routes).plugin(rate_limit("guild.invite", 20, Duration::from_secs(60)));
     app.route("guild.create", |ctx, who, ByName { name }| {
-        check_unmuted(ctx, who)?;
-        let seat = Memberships::take(ctx, who, GroupKind::Guild, key_of_name(ctx.behaviour(), "guild ", &name)?)?;
+        // A guild's name is a player's text, and an invitation carries it to another player.
+        ctx.check_unmuted(who)?;
+        let seat = Memberships::take(ctx, who, GroupKind::Guild, key_of_name("guild ", &name)?)?;
         Ok(forward(rosters::join, seat.key.clone(), Join { seat, founds: Some(name.trim().to_owned()) }))
     });
     app.route("guild.invite", |ctx, who, ByName { name }| {
-        check_unmuted(ctx, who).and_then(|()| act(ctx, who, GroupKind::Guild, Action::Invite { name }))
+        ctx.check_unmuted(who)?;
+        act(ctx, who, GroupKind::Guild, Action::Invite { name })
     });
     app.route("guild.set_motd", |ctx, who, GuildMotd { mut text }| {
-        check_text(&text, MOTD_MAX_BYTES).and_then(|()| mutes::check_unmuted(ctx, who))?;
-        if ctx.in_force(Change::ScreenedText)
-            && !text.is_empty()
+        check_text(&text, MOTD_MAX_BYTES)?;
+        ctx.check_unmuted(who)?;
+        if !text.is_empty()
             && let Ok(chat) = ctx.setting::<Chat>()
         {
             text = chat.filtered(&text, MOTD_MAX_BYTES)?;
@@ -255,11 +248,6 @@ pub fn guilds(app: &mut App) {
         act(ctx, who, GroupKind::Guild, Action::SetMotd { text })
     });
     app.plugin(guild_tools::register);
-}
-
-/// A guild's name is a player's text, and an invitation carries it to another player.
-fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
-    if ctx.in_force(Change::ScreenedText) { mutes::check_unmuted(ctx, who) } else { Ok(()) }
 }
 
 /// Lets parties enter the template whose parameters are `P`. See [`lead_party`]. A character that leaves the party
@@ -296,7 +284,7 @@ fn watch_attendance(app: &mut App, parameters: u32) {
         let Some(party) = ctx.instance().map(|instance| instance.id.clone()).filter(|id| is_party_key(id)) else {
             return Ok(());
         };
-        if !ctx.in_force(Change::PartyAttendance) || ctx.encoded_parameters(parameters).is_err() {
+        if ctx.encoded_parameters(parameters).is_err() {
             return Ok(());
         }
         // Looking again and again also covers a member that was kicked on its way in.
@@ -328,8 +316,7 @@ fn add_common<'a>(app: &'a mut App, kind: GroupKind, routes: [&'static str; 5]) 
     let [accept, leave, kick, promote, info] = routes;
     app.route(accept, move |ctx, who, GroupAccept { key }| {
         key.starts_with(kind.word()).or_refuse("you are not invited")?;
-        if ctx.in_force(Change::PartySwitching)
-            && kind == GroupKind::Party
+        if kind == GroupKind::Party
             && let Ok(old) = Memberships::need(ctx, who, kind)
         {
             return ctx.get_mut::<Memberships>(who)?.switch(old.key, key);
@@ -351,7 +338,7 @@ fn add_common<'a>(app: &'a mut App, kind: GroupKind, routes: [&'static str; 5]) 
     });
     if !app.has_setting::<Registered>() {
         app.untracked_setting(Registered).every_character::<Memberships>().plugin(rosters::register).on(seated);
-        app.gained_on_ghosts::<Memberships>(marchland::Change::PartyMembers).extend(party::register);
+        app.gained_on_ghosts::<Memberships>().extend(party::register);
         app.on_returned(|ctx, who, join: Join| Memberships::give_up(ctx, who, &join.seat));
     }
     app.requires(friends)
@@ -368,6 +355,6 @@ fn seated(ctx: &mut Ctx<'_>, who: Entity, Seated { seat, is_member, companions }
         (true, true) if seat.kind == GroupKind::Party => ctx.pin(who, companions),
         (true, true) => Ok(()),
         // The character signed out while it was joining, and that message came first.
-        (true, false) => ctx.submit(rosters::act, seat.key.clone(), Act { seat, action: Action::Leave }),
+        (true, false) => ctx.send(To::key(rosters::act, &seat.key), Act { seat, action: Action::Leave }),
     }
 }

@@ -1,12 +1,11 @@
 //! What reaches a guild by its name: search, requests to join, and the commands of game masters.
 
-use marchland::Change;
 use marchland::Staff;
 use marchland::prelude::*;
 
 use crate::contacts::Contacts;
 use crate::groups::{GroupInfo, GroupKind, GroupRank, Memberships};
-use crate::names::{self, Claim, GUILDS, GuildSearch, Names, key_of_name};
+use crate::names::{self, Claim, GUILDS, GuildSearch, Names};
 use crate::rosters::{self, Roster};
 use crate::{ByName, find};
 
@@ -80,17 +79,10 @@ struct Disband;
 
 pub(crate) fn register(app: &mut App) {
     app.service_command("guild.show", |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, (): ()| {
-        if cx.in_force(Change::GroupNames) {
-            return Ok(forward(show, GUILDS, ByName { name: cx.key().to_owned() }));
-        }
-        Ok(forward(rosters::info, key_of_name(cx.behaviour(), "guild ", cx.key())?, ()))
+        Ok(forward(show, GUILDS, ByName { name: cx.key().to_owned() }))
     });
-    let expel = |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, ByName { name }| {
-        if cx.in_force(Change::GroupNames) {
-            return by_name(cx.key(), Errand::Expel { name });
-        }
-        Ok(forward(rosters::expel, key_of_name(cx.behaviour(), "guild ", cx.key())?, ByName { name }))
-    };
+    let expel =
+        |cx: &mut ServiceCtx<'_>, _: &mut GuildNames, ByName { name }| by_name(cx.key(), Errand::Expel { name });
     app.serve(rosters::expel).service_command("guild.expel", expel).open_to(Staff::GameMaster, "guild.expel");
     app.open_to(Staff::Viewer, "guild.show").read_only("guild.show").extend(extension);
 }
@@ -169,7 +161,7 @@ fn run(cx: &mut ServiceCtx<'_>, roster: &mut Roster, errand: Errand) -> Result {
             ids.push(id);
             cx.put_row((), &Applicants { ids })?;
             cx.speak_for(id);
-            cx.push(officers(roster), GuildRequest { name })
+            cx.tell(To::online(officers(roster)), GuildRequest { name })
         }
         Errand::Decline { name } => {
             check_officer(cx, roster)?;
@@ -178,7 +170,7 @@ fn run(cx: &mut ServiceCtx<'_>, roster: &mut Roster, errand: Errand) -> Result {
         Errand::Expel { name } => rosters::expel(cx, roster, ByName { name }),
         Errand::Rename { name } => {
             roster.name.clone_from(&name);
-            cx.publish(GuildRenamed { name })
+            cx.tell(To::subscribers(), GuildRenamed { name })
         }
         Errand::Disband => roster.disband(cx, true),
     }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use marchland::prelude::*;
-use marchland::{Change, CharacterEvent, Fate};
+use marchland::{CharacterEvent, Fate};
 
 use crate::chat::{ChatLine, EVIDENCE_KEPT, HISTORY_MAX, LineRemoved, WORLD};
 use crate::contacts::Contacts;
@@ -58,16 +58,16 @@ pub(crate) fn append(cx: &mut ServiceCtx<'_>, mut line: ChatLine) -> Result<Chat
 /// Stores a line in its speaker's key. A whisper names its receiver by id, which outlasts renames and erasure.
 pub(crate) fn keep_evidence(cx: &mut ServiceCtx<'_>, line: &ChatLine, to: Option<CharacterId>) -> Result {
     let line = ChatLine { to: to.map(|id| format!("id:{id}")).unwrap_or_default(), ..line.clone() };
-    match cx.in_force(Change::ChatEvidence) && append(cx, line)?.number == 1 {
-        true => cx.at(cx.now() + EVIDENCE_KEPT, expire, Expire),
-        false => Ok(()),
+    if append(cx, line)?.number == 1 {
+        cx.start_timer(expire, "", Schedule::at(cx.now() + EVIDENCE_KEPT), Expire)?;
     }
+    Ok(())
 }
 
 pub(crate) fn expire(cx: &mut ServiceCtx<'_>, _: &mut Contacts, _: Expire) -> Result {
     for line in all(cx)? {
         if line.time + EVIDENCE_KEPT > cx.now() {
-            return cx.at(line.time + EVIDENCE_KEPT, expire, Expire);
+            return cx.start_timer(expire, "", Schedule::at(line.time + EVIDENCE_KEPT), Expire);
         }
         cx.remove_row::<ChatLine>(Reverse(line.number))?;
     }
@@ -81,10 +81,6 @@ pub(crate) fn forget(cx: &mut ServiceCtx<'_>) -> Result {
         cx.remove_row::<ChatLine>(Reverse(line.number))?;
     }
     cx.remove_row::<LineCount>(())
-}
-
-pub(crate) fn track_speakers(cx: &mut ServiceCtx<'_>) -> Result {
-    all(cx)?.iter().try_for_each(|line| cx.track(line.from))
 }
 
 pub(crate) fn hear<S>(cx: &mut ServiceCtx<'_>, _: &mut S, CharacterEvent { id, fate }: CharacterEvent) -> Result {
@@ -108,5 +104,6 @@ pub(crate) fn remove<S>(cx: &mut ServiceCtx<'_>, _: &mut S, Remove { number }: R
 
 /// Tells the members of this key's channel.
 pub(crate) fn push(cx: &mut ServiceCtx<'_>, event: impl Message) -> Result {
-    if cx.key() == WORLD { cx.broadcast(event) } else { cx.publish(event) }
+    let members = if cx.key() == WORLD { To::everyone() } else { To::subscribers() };
+    cx.tell(members, event)
 }

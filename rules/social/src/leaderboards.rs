@@ -2,7 +2,7 @@
 //! no work, and happens even while the world is down.
 
 use marchland::prelude::*;
-use marchland::{Change, CharacterChanged, Staff};
+use marchland::{CharacterChanged, Staff};
 
 use crate::ranking::{Position, Ranked, Ranking};
 use crate::seasons;
@@ -231,7 +231,7 @@ pub fn submit(ctx: &mut Ctx<'_>, who: Entity, board: &str, score: i64) -> Result
     let season = ctx.setting::<Leaderboards>()?.get(board)?.1.season(ctx.now());
     let deleted_at = season.map(|(start, length)| Time::from_unix_ms(start.saturating_add(length.saturating_mul(2))));
     let character = ctx.character(who)?;
-    ctx.submit(record, key(board, season), Score { board: board.to_owned(), character, score, deleted_at })
+    ctx.send(To::key(record, key(board, season)), Score { board: board.to_owned(), character, score, deleted_at })
 }
 
 fn record(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, mut new: Score) -> Result {
@@ -240,10 +240,10 @@ fn record(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, mut new: Score) -> Res
             return Ok(());
         }
         if ranking.len() == 0 {
-            cx.at(time, delete, Delete)?;
+            cx.start_timer(delete, "", Schedule::at(time), Delete)?;
         }
     }
-    if cx.in_force(Change::TrackedCharacters) && !seasons::admits(cx, &mut new.character)? {
+    if !seasons::admits(cx, &mut new.character)? {
         return Ok(());
     }
     let old = cx.row::<Position>(new.character.id)?;
@@ -276,16 +276,20 @@ fn read(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, Read { query, around, en
 }
 
 fn delete(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, _: Delete) -> Result {
-    if seasons::is_busy(cx)? || ranking.delete_some(cx)? { cx.at(cx.now(), delete, Delete) } else { Ok(()) }
+    if seasons::is_busy(cx)? || ranking.delete_some(cx)? {
+        cx.start_timer(delete, "", Schedule::at(cx.now()), Delete)
+    } else {
+        Ok(())
+    }
 }
 
 fn tell_seasons(cx: &mut ServiceCtx<'_>, _: &mut Boards, change: CharacterChanged) -> Result {
     let keys = cx.setting::<Leaderboards>()?.keys(cx.now());
-    keys.into_iter().try_for_each(|key| cx.submit(changed, key, change.clone()))
+    keys.into_iter().try_for_each(|key| cx.send(To::key(changed, key), change.clone()))
 }
 
 fn changed(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, CharacterChanged { id, name }: CharacterChanged) -> Result {
-    let Some(position) = cx.row::<Position>(id)?.filter(|_| ranking.len() > 0) else { return Ok(()) };
+    let Some(position) = ranking.position_of(cx, id)? else { return Ok(()) };
     match name {
         Some(name) => cx.put_row(position.key(), &Ranked { character: Character { id, name }, position }),
         None => ranking.remove(cx, position).and_then(|()| cx.remove_row::<Position>(id)),

@@ -26,6 +26,7 @@ pub mod guild_tools;
 mod history;
 pub mod leaderboards;
 pub mod matchmaking;
+mod migrate;
 mod mutes;
 pub mod names;
 pub mod party;
@@ -37,7 +38,6 @@ mod seasons;
 mod switching;
 mod tickets;
 
-use marchland::Change;
 use marchland::prelude::*;
 
 pub use crate::chat::Chat;
@@ -63,7 +63,7 @@ fn check_text(text: &str, max_bytes: usize) -> Result {
 
 /// It also takes `id:7`, which still finds a character that has changed its name.
 fn find(cx: &ServiceCtx<'_>, name: &str) -> Result<Character> {
-    let id = name.strip_prefix("id:").and_then(|id| id.parse().ok()).filter(|_| cx.in_force(Change::IdsAsNames));
+    let id = name.strip_prefix("id:").and_then(|id| id.parse().ok());
     let found = match (cx.find(name.trim())?, id) {
         (None, Some(id)) => cx.character(CharacterId(id))?,
         (found, _) => found,

@@ -3,16 +3,14 @@
 //! All queues share one key, so a character can wait in only one, and one log decides between a cancellation and a
 //! match.
 
-use marchland::Change;
 use marchland::dynamic::{Encoded, Key};
 use marchland::prelude::*;
 
 use crate::groups::{GroupKind, Memberships};
+use crate::migrate::Queues;
 use crate::rosters::Roster;
 use crate::{absence, tickets};
 
-/// Before behaviour 6, the players and parties that wait in all queues together. They must fit into one state.
-pub const TICKETS_MAX: usize = 400;
 /// The players of a match.
 pub const MATCH_MAX: usize = 64;
 /// How often ranges widen.
@@ -168,21 +166,16 @@ impl Matchmaking {
     }
 }
 
-#[derive(Message, Default)]
-#[message(name = "SocialQueues")]
-struct Queues {
-    /// Oldest first. From behaviour 6 on, new tickets are rows instead.
-    tickets: Vec<Ticket>,
-}
-
 impl Queues {
     fn ticket_of(&self, cx: &ServiceCtx<'_>, member: CharacterId) -> Result<Option<Ticket>> {
-        let old = self.tickets.iter().find(|ticket| ticket.members.contains(&member));
-        if old.is_none() && cx.in_force(Change::UncappedLists) { tickets::of(cx, member) } else { Ok(old.cloned()) }
+        match self.old_ticket_of(member) {
+            Some(old) => Ok(Some(old.clone())),
+            None => tickets::of(cx, member),
+        }
     }
 
     fn end(&mut self, cx: &mut ServiceCtx<'_>, ticket: &Ticket, state: MatchState) -> Result {
-        if self.tickets.extract_if(.., |other| other == ticket).count() == 0 {
+        if !self.remove_old(ticket) {
             tickets::remove(cx, ticket)?;
         }
         tell(cx, ticket, state)
@@ -211,7 +204,7 @@ impl Plugin for Matchmaking {
             app.track_setting(&format!("queue {name}"), format!("{size} players within {range} + {widens_per_s}/s"));
         }
         app.untracked_setting(self).event::<MatchChanged>().serve(add_party).serve(enqueue).serve(cancel).serve(retry);
-        app.serve(withdraw).since_behaviour_2::<Withdraw>().extend(tickets::register);
+        app.serve(withdraw).unhashed::<Withdraw>().extend(tickets::register);
         app.route("match.join", |ctx, who, MatchJoin { queue }| {
             let queue = marchland::code_of(&queue);
             let rating = (ctx.setting::<Self>()?.find(queue)?.rate)(ctx, who)?;
@@ -222,17 +215,15 @@ impl Plugin for Matchmaking {
             })
         });
         app.route("match.cancel", |_, _, (): ()| Ok(forward(cancel, "", Cancel { is_sign_out: false })));
-        app.on_left(|ctx, _| ctx.submit(cancel, "", Cancel { is_sign_out: true }));
+        app.on_left(|ctx, _| ctx.send(To::key(cancel, ""), Cancel { is_sign_out: true }));
     }
 }
 
 fn add_party(cx: &mut ServiceCtx<'_>, roster: &mut Roster, ticket: Ticket) -> Result<Forward<()>> {
     let leader = cx.caller()?.id;
     let mut members = roster.led_by(leader).or_refuse("only the leader of the party can join a queue")?;
-    if cx.in_force(Change::PartyAttendance) {
-        members.retain(|member| *member != leader);
-        members = [vec![leader], absence::present(cx, members)?].concat();
-    }
+    members.retain(|member| *member != leader);
+    members = [vec![leader], absence::present(cx, members)?].concat();
     Ok(forward(enqueue, "", Ticket { members, ..ticket }))
 }
 
@@ -249,7 +240,7 @@ fn withdraw(cx: &mut ServiceCtx<'_>, queues: &mut Queues, Withdraw { member }: W
 fn tell(cx: &mut ServiceCtx<'_>, ticket: &Ticket, state: MatchState) -> Result {
     let queue = cx.setting::<Matchmaking>()?.find(ticket.queue).map_or("", |queue| queue.name);
     let event = MatchChanged { queue: queue.to_owned(), state };
-    ticket.members.iter().try_for_each(|member| cx.tell_to(To::if_online(*member), event.clone()))
+    ticket.members.iter().try_for_each(|member| cx.tell(To::if_online(*member), event.clone()))
 }
 
 fn enqueue(cx: &mut ServiceCtx<'_>, queues: &mut Queues, ticket: Ticket) -> Result {
@@ -260,13 +251,8 @@ fn enqueue(cx: &mut ServiceCtx<'_>, queues: &mut Queues, ticket: Ticket) -> Resu
     }
     let ticket = Ticket { since: cx.now(), ..ticket };
     tell(cx, &ticket, MatchState::Queued)?;
-    if !cx.in_force(Change::UncappedLists) {
-        (queues.tickets.len() < TICKETS_MAX).or_refuse("too many players are waiting; try again later")?;
-        queues.tickets.push(ticket);
-        return retry(cx, queues, Retry);
-    }
     if cx.timer::<Retry>("")?.is_none() {
-        cx.at(cx.now() + RETRY_EVERY, retry, Retry)?;
+        cx.start_timer(retry, "", Schedule::at(cx.now() + RETRY_EVERY), Retry)?;
     }
     let near = tickets::near(cx, &ticket, range)?;
     tickets::add(cx, &ticket)?;
@@ -282,21 +268,21 @@ fn cancel(cx: &mut ServiceCtx<'_>, queues: &mut Queues, Cancel { is_sign_out }: 
 }
 
 fn retry(cx: &mut ServiceCtx<'_>, queues: &mut Queues, _: Retry) -> Result {
-    let has_rows = cx.in_force(Change::UncappedLists);
-    let is_empty = !has_rows || tickets::is_empty(cx)?;
-    let (window, is_last) = if has_rows { tickets::next_window(cx)? } else { (Vec::new(), true) };
+    let is_empty = tickets::is_empty(cx)?;
+    let (window, is_last) = tickets::next_window(cx)?;
     let has_more = start_matches(cx, queues, window)? || !is_last;
-    if is_empty && queues.tickets.is_empty() {
-        return cx.cancel::<Retry>();
+    if is_empty && queues.old_tickets().is_empty() {
+        return cx.stop_timer::<Retry>("");
     }
-    cx.at(if has_more && has_rows { cx.now() } else { cx.now() + RETRY_EVERY }, retry, Retry)
+    let due = if has_more { cx.now() } else { cx.now() + RETRY_EVERY };
+    cx.start_timer(retry, "", Schedule::at(due), Retry)
 }
 
 /// Returns whether it has stopped early.
 fn start_matches(cx: &mut ServiceCtx<'_>, queues: &mut Queues, mut rows: Vec<Ticket>) -> Result<bool> {
     let all = cx.setting::<Matchmaking>()?;
     rows.sort_by_key(|ticket| ticket.since);
-    let mut tickets = Vec::from_iter(queues.tickets.iter().cloned().chain(rows));
+    let mut tickets = Vec::from_iter(queues.old_tickets().iter().cloned().chain(rows));
     let mut first = 0;
     let mut matched = 0;
     while first < tickets.len() && matched < MATCHED_AT_ONCE {

@@ -3,8 +3,8 @@
 //! Each character of a muted account has the mute in three places: in a component, which routes check; in its key, for
 //! siblings that sign in later; and in the world's list, for game masters.
 
+use marchland::Staff;
 use marchland::prelude::*;
-use marchland::{Change, Staff};
 
 use crate::blocks::siblings;
 use crate::contacts::Contacts;
@@ -32,7 +32,7 @@ pub(crate) struct Muted {
 #[message(name = "SocialAccountMute")]
 pub(crate) struct Mute {
     ordered: Time,
-    until: Time,
+    pub(crate) until: Time,
 }
 
 #[derive(Message, Default)]
@@ -87,22 +87,14 @@ pub(crate) fn register(app: &mut App) {
     });
 }
 
-/// The part that is older than extensions, and therefore in the content hash.
+/// Unlike [`register`], this part is in the content hash.
 pub(crate) fn register_command(app: &mut App) {
     app.character_command("chat.mute", |ctx, who, ChatMute { minutes }| {
         let ordered = ctx.now();
         let until = ordered + Duration::from_mins(minutes.into());
-        if ctx.in_force(Change::AccountBlocks) {
-            ctx.submit(spread, ctx.character(who)?.id, Mute { ordered, until })?;
-        }
+        ctx.send(To::key(spread, ctx.character(who)?.id), Mute { ordered, until })?;
         ctx.insert(who, Muted { until })
     });
-}
-
-/// Checks both mutes, also in a world where [`Ctx::check_unmuted`] does not.
-pub(crate) fn check_unmuted(ctx: &Ctx<'_>, who: Entity) -> Result {
-    ctx.check_unmuted(who)?;
-    check_chat_mute(ctx, who)
 }
 
 fn check_chat_mute(ctx: &Ctx<'_>, who: Entity) -> Result {
@@ -118,7 +110,7 @@ pub(crate) fn spread(cx: &mut ServiceCtx<'_>, _: &mut Contacts, new: Mute) -> Re
     announce(cx, new.until)?;
     // The original comes from the character's region, which has applied it.
     if cx.caller().is_ok() {
-        return siblings(cx)?.into_iter().try_for_each(|sibling| cx.submit(spread, sibling, new));
+        return siblings(cx)?.into_iter().try_for_each(|sibling| cx.send(To::key(spread, sibling), new));
     }
     cx.send(cx.key_character()?, Muted { until: new.until }.or_drop())
 }
@@ -140,11 +132,6 @@ pub(crate) fn running(cx: &ServiceCtx<'_>) -> Result<Option<Mute>> {
     Ok(cx.row::<Mute>(())?.filter(|mute| mute.until > cx.now()))
 }
 
-/// Lists a mute that is older than the list.
-pub(crate) fn reindex(cx: &mut ServiceCtx<'_>) -> Result {
-    running(cx)?.map_or(Ok(()), |mute| announce(cx, mute.until))
-}
-
 /// Called when this key's character is erased.
 pub(crate) fn forget(cx: &mut ServiceCtx<'_>) -> Result {
     if cx.row::<Mute>(())?.is_some() {
@@ -153,11 +140,9 @@ pub(crate) fn forget(cx: &mut ServiceCtx<'_>) -> Result {
     cx.remove_row::<Mute>(())
 }
 
-fn announce(cx: &mut ServiceCtx<'_>, until: Time) -> Result {
-    if !cx.in_force(Change::UnifiedMutes) {
-        return Ok(());
-    }
-    cx.submit(record, LIST, Entry { character: cx.key_character()?, until })
+/// Updates this key's character in the world's list.
+pub(crate) fn announce(cx: &mut ServiceCtx<'_>, until: Time) -> Result {
+    cx.send(To::key(record, LIST), Entry { character: cx.key_character()?, until })
 }
 
 fn record(cx: &mut ServiceCtx<'_>, _: &mut List, entry: Entry) -> Result {

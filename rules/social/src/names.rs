@@ -3,7 +3,6 @@
 //! One key lists all guilds, and another all channels. A new group first takes its own key, so that its founder's next
 //! call finds it. It then claims its name here, and is dissolved if that looks like another one.
 
-use marchland::Change;
 use marchland::engine::hash;
 use marchland::names::{Name, compose, fold, skeletons};
 use marchland::prelude::*;
@@ -84,15 +83,12 @@ pub(crate) fn register(app: &mut App) {
 }
 
 /// The key for a name. Names that differ only in case have the same one.
-pub(crate) fn key_of_name(behaviour: u32, prefix: &str, name: &str) -> Result<String> {
+pub(crate) fn key_of_name(prefix: &str, name: &str) -> Result<String> {
     let name = name.trim();
     let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_'".contains(c));
     if name.len() <= NAME_MAX_BYTES && name.split(' ').all(is_word) {
         return Ok(format!("{prefix}{}", name.to_lowercase()));
     }
-    Change::GroupNames
-        .is_in(behaviour)
-        .or_refuse(format!("a name must be 1 to {NAME_MAX_BYTES} bytes of letters, digits and single spaces"))?;
     // The other rules depend on the version of Unicode, so regions, whose logs must replay, leave them to services.
     let name = compose(name);
     (1..=NAME_MAX_BYTES).contains(&name.len()).or_refuse(format!("a name must be 1 to {NAME_MAX_BYTES} bytes long"))?;
@@ -155,7 +151,7 @@ pub(crate) fn record(cx: &mut ServiceCtx<'_>, _: &mut Names, Record { key, name 
 /// Tells a list the present name of the current key.
 pub(crate) fn announce(cx: &mut ServiceCtx<'_>, list: &str, name: Option<&str>) -> Result {
     let news = Record { key: cx.key().to_owned(), name: name.map(str::to_owned) };
-    if cx.in_force(Change::GroupNames) { cx.submit(record, list, news) } else { Ok(()) }
+    cx.send(To::key(record, list), news)
 }
 
 pub(crate) fn search(

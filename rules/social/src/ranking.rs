@@ -7,7 +7,6 @@
 
 use std::cmp::Reverse;
 
-use marchland::Change;
 use marchland::prelude::*;
 
 use crate::leaderboards::{ENTRIES_MAX, PAGE_MAX};
@@ -59,6 +58,11 @@ impl Ranking {
         self.runs.iter().map(|run| run.length).sum::<u32>().min(ENTRIES_MAX)
     }
 
+    /// A season that is being deleted is empty, although some of its rows are left.
+    pub(crate) fn position_of(&self, cx: &ServiceCtx<'_>, id: CharacterId) -> Result<Option<Position>> {
+        if self.len() == 0 { Ok(None) } else { cx.row(id) }
+    }
+
     fn run_of(&self, position: Position) -> usize {
         self.runs.partition_point(|run| run.from.key() <= position.key()).saturating_sub(1)
     }
@@ -74,10 +78,8 @@ impl Ranking {
         if self.runs.is_empty() {
             self.runs.push(Run { from: Position { score: i64::MAX, order: 0 }, length: 0 });
         }
-        match old {
-            Some(old) => self.remove(cx, old)?,
-            None => (self.len() < ENTRIES_MAX || cx.in_force(Change::UncappedLists))
-                .or_refuse(format!("a season cannot have more than {ENTRIES_MAX} entries"))?,
+        if let Some(old) = old {
+            self.remove(cx, old)?;
         }
         self.changes += 1;
         let position = Position { score, order: self.changes };
@@ -92,7 +94,9 @@ impl Ranking {
     fn balance(&mut self, cx: &ServiceCtx<'_>) -> Result {
         let mut before = 0;
         let mut at = 0;
-        while let Some(run) = self.runs.get_mut(at).filter(|_| before < ENTRIES_MAX) {
+        while before < ENTRIES_MAX
+            && let Some(run) = self.runs.get_mut(at)
+        {
             if run.length as usize > RUN_MAX {
                 let middle =
                     cx.rows::<Ranked>(run.from.key(), RUN_MAX / 2 + 1)?.pop().or_refuse("a run has lost rows")?;

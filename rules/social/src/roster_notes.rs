@@ -1,13 +1,12 @@
 //! What deletion, erasure, export and blocks need from a party or a guild.
 
 use marchland::prelude::*;
-use marchland::{CharacterEvent, Fate, Reindex};
+use marchland::{CharacterEvent, Fate};
 
 use crate::contacts::Contacts;
 use crate::groups::{GroupInfo, GroupRank};
-use crate::history;
-use crate::names::{self, GUILDS};
 use crate::rosters::Roster;
+use crate::{history, migrate};
 
 /// A row, because the roster's own type is part of every game's content hash.
 #[derive(Message, Default, PartialEq)]
@@ -47,7 +46,7 @@ impl Notes {
 pub(crate) fn register(app: &mut App) {
     app.rows::<Notes>()
         .serve(screen_motd)
-        .serve(reindex)
+        .serve(migrate::reindex_roster)
         .on_character_event(hear)
         .on_character_export("groups", export);
 }
@@ -79,11 +78,6 @@ fn hear(cx: &mut ServiceCtx<'_>, roster: &mut Roster, event: CharacterEvent) -> 
         (Fate::Deleted | Fate::Undeleted | Fate::Renamed { .. } | Fate::Erased { .. }, _) => {}
     }
     roster.find_leader(cx).and_then(|()| history::hear(cx, roster, event))
-}
-
-fn reindex(cx: &mut ServiceCtx<'_>, roster: &mut Roster, _: Reindex) -> Result {
-    history::track_speakers(cx)?;
-    if roster.is_guild { names::announce(cx, GUILDS, Some(&roster.name)) } else { roster.seat_party(cx) }
 }
 
 fn export(cx: &ServiceCtx<'_>, roster: &Roster, id: CharacterId) -> Result<Option<Exported>> {

@@ -1,6 +1,5 @@
 //! The service behind parties and guilds. Each group is one key, and its members are that key's subscribers.
 
-use marchland::Change;
 use marchland::CharacterChanged;
 use marchland::dynamic::{Encoded, Key};
 use marchland::prelude::*;
@@ -127,22 +126,25 @@ impl Roster {
     }
 
     fn announce(&self, cx: &mut ServiceCtx<'_>, change: GroupChange, about: &Member) -> Result {
-        cx.publish(GroupChanged { kind: self.kind(), change, name: about.character.name.clone() })
+        cx.tell(To::subscribers(), GroupChanged { kind: self.kind(), change, name: about.character.name.clone() })
     }
 
     fn seat(&self, cx: &mut ServiceCtx<'_>, member: &Member, is_member: bool) -> Result {
         let seat = Seat { kind: self.kind(), key: cx.key().to_owned(), ticket: member.ticket };
         let others = self.members.iter().map(|other| other.entity).filter(|it| !self.is_guild && *it != member.entity);
-        if is_member && !self.is_guild && cx.in_force(Change::PartyMembers) {
+        if is_member && !self.is_guild {
             let members = self.members.iter().map(|it| it.character.id).collect();
             cx.send(member.character.id, Party { seat: seat.clone(), members }.or_drop())?;
         }
-        cx.send_to(member.character.id, Seated { seat, is_member, companions: others.collect() })
+        cx.send(member.character.id, Seated { seat, is_member, companions: others.collect() })
     }
 
     /// Tells each member of a party whom to keep in view.
     pub(crate) fn seat_party(&self, cx: &mut ServiceCtx<'_>) -> Result {
-        self.members.iter().filter(|_| !self.is_guild).try_for_each(|member| self.seat(cx, member, true))
+        if self.is_guild {
+            return Ok(());
+        }
+        self.members.iter().try_for_each(|member| self.seat(cx, member, true))
     }
 
     /// Removes a member that has neither asked for it nor been kicked.
@@ -156,7 +158,7 @@ impl Roster {
         self.announce(cx, change, &member)?;
         cx.unsubscribe(member.character.id)?;
         Notes::change(cx, |notes| _ = notes.deleted.remove(&member.character.id))?;
-        if !self.is_guild && cx.in_force(Change::PartyAttendance) {
+        if !self.is_guild {
             absence::forget(cx, member.character.id)?;
             matchmaking::withdraw_party_of(cx, member.character.id)?;
         }
@@ -193,8 +195,8 @@ impl Roster {
                 end_guild(cx, member.character.id)?;
             }
             let Character { id, name } = member.character.clone();
-            cx.push(
-                tells_members.then_some(id),
+            cx.tell(
+                To::online(tells_members.then_some(id)),
                 GroupChanged { kind: self.kind(), change: GroupChange::Kicked, name },
             )?;
             cx.unsubscribe(id)?;
@@ -214,7 +216,7 @@ pub(crate) fn join(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Join { seat, fo
     let (character, entity) = (cx.caller()?.clone(), cx.caller_entity()?);
     let mut member = Member { character, entity, rank: GroupRank::Member, ticket: seat.ticket };
     let id = member.character.id;
-    let claims_name = founds.is_some() && seat.kind == GroupKind::Guild && cx.in_force(Change::GroupNames);
+    let claims_name = founds.is_some() && seat.kind == GroupKind::Guild;
     match founds {
         Some(name) => {
             roster.members.is_empty().or_refuse("a guild with this name exists")?;
@@ -304,10 +306,8 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
         Action::SetMotd { text } => {
             need(GroupRank::Officer)?;
             roster.motd = text;
-            if cx.in_force(Change::TrackedCharacters) {
-                cx.track(actor.character.id)?;
-                Notes::change(cx, |notes| notes.motd_by = Some(actor.character.id))?;
-            }
+            cx.track(actor.character.id)?;
+            Notes::change(cx, |notes| notes.motd_by = Some(actor.character.id))?;
             roster.announce(cx, GroupChange::Motd, &actor)?;
         }
     }

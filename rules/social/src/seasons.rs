@@ -1,11 +1,11 @@
 //! What happens to a season's scores besides playing: rewards at its end, and hidden, removed and exported entries.
 
 use marchland::prelude::*;
-use marchland::{CharacterEvent, Fate, Reindex, Staff};
+use marchland::{CharacterEvent, Fate, Staff};
 
 use crate::leaderboards::{Boards, LeaderboardEntry, Leaderboards, PAGE_MAX, SEASON_SETTLES};
 use crate::ranking::{Position, Ranked, Ranking};
-use crate::{ByName, find};
+use crate::{ByName, find, migrate};
 
 /// A row of a season that has an end, and the message of its timer.
 #[derive(Message, Clone, Copy, Default)]
@@ -48,7 +48,7 @@ struct BoardList {
 
 pub(crate) fn register(app: &mut App) {
     app.serve(end).serve(reward).serve(remove).rows::<End>().rows::<Hidden>().on_character_event(hear);
-    app.serve(|cx: &mut ServiceCtx<'_>, _: &mut Ranking, Reindex| schedule_end(cx, cx.now()).map(drop));
+    app.serve(migrate::reindex_season);
     app.track_all::<Ranking>(|cx| cx.setting::<Leaderboards>().map(|all| all.keys(cx.now())).unwrap_or_default());
     app.on_character_export("scores", |cx, _: &Ranking, id| {
         Ok(cx.row::<Position>(id)?.map(|position| Hidden { id, score: position.score }).or(cx.row(id)?))
@@ -70,7 +70,7 @@ fn season<'a>(cx: &ServiceCtx<'a>) -> (&'a str, Time) {
 }
 
 /// Starts the timer of a season that ends after `earliest`. Returns false once rewards have made the ranks final.
-fn schedule_end(cx: &mut ServiceCtx<'_>, earliest: Time) -> Result<bool> {
+pub(crate) fn schedule_end(cx: &mut ServiceCtx<'_>, earliest: Time) -> Result<bool> {
     if let Some(known) = cx.row::<End>(())? {
         return Ok(known.rewarded == 0);
     }
@@ -79,7 +79,7 @@ fn schedule_end(cx: &mut ServiceCtx<'_>, earliest: Time) -> Result<bool> {
         && ends > earliest
     {
         cx.put_row((), &End::default())?;
-        cx.at(ends + SEASON_SETTLES, end, End::default())?;
+        cx.start_timer(end, "", Schedule::at(ends + SEASON_SETTLES), End::default())?;
     }
     Ok(true)
 }
@@ -87,7 +87,10 @@ fn schedule_end(cx: &mut ServiceCtx<'_>, earliest: Time) -> Result<bool> {
 /// Whether a new score counts. The news of a rename or a deletion can overtake it.
 pub(crate) fn admits(cx: &mut ServiceCtx<'_>, character: &mut Character) -> Result<bool> {
     if let Some(standing) = cx.standing(character.id)? {
-        let Some(name) = standing.name.filter(|_| !standing.is_deleted) else { return Ok(false) };
+        if standing.is_deleted {
+            return Ok(false);
+        }
+        let Some(name) = standing.name else { return Ok(false) };
         character.name = name;
     }
     schedule_end(cx, Time::default())
@@ -102,11 +105,11 @@ fn end(cx: &mut ServiceCtx<'_>, _: &mut Ranking, mut state: End) -> Result {
     for Ranked { character: Character { id, name }, position } in rows.into_iter().take(count) {
         state.rewarded += 1;
         let entry = LeaderboardEntry { rank: state.rewarded, id, name, score: position.score };
-        cx.submit(reward, board, Reward { entry })?;
+        cx.send(To::key(reward, board), Reward { entry })?;
     }
     state.is_done = state.next.is_none() || state.rewarded >= top;
     cx.put_row((), &state)?;
-    if state.is_done { Ok(()) } else { cx.at(cx.now(), end, state) }
+    if state.is_done { Ok(()) } else { cx.start_timer(end, "", Schedule::at(cx.now()), state) }
 }
 
 fn reward(cx: &mut ServiceCtx<'_>, _: &mut Boards, Reward { entry }: Reward) -> Result {
@@ -130,7 +133,7 @@ fn take(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, id: CharacterId) -> Resu
     if let Some(Hidden { score, .. }) = cx.row(id)? {
         return cx.remove_row::<Hidden>(id).map(|()| Some(score));
     }
-    let Some(position) = cx.row::<Position>(id)?.filter(|_| ranking.len() > 0) else { return Ok(None) };
+    let Some(position) = ranking.position_of(cx, id)? else { return Ok(None) };
     ranking.remove(cx, position)?;
     cx.remove_row::<Position>(id).map(|()| Some(position.score))
 }

@@ -2,7 +2,7 @@
 
 extern crate marchland_rules as marchland;
 
-mod behaviour_1;
+mod behaviour_6;
 mod blocks;
 mod changes;
 mod chat;

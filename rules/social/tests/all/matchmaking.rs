@@ -148,3 +148,34 @@ fn a_crowded_queue_takes_more_players_and_blocks_no_other() {
     assert!(world.act(crowd[417], "match.join", join("four")).is_err());
     world.act(crowd[417], "match.cancel", ()).unwrap();
 }
+
+#[test]
+fn tickets_that_an_older_world_stored_in_the_state_are_matched_and_cancelled() {
+    #[derive(Message)]
+    struct Ticket {
+        members: Vec<CharacterId>,
+        rating: i32,
+        since: Time,
+        queue: u32,
+    }
+    #[derive(Message, Default)]
+    #[message(name = "SocialQueues")]
+    struct Queues {
+        tickets: Vec<Ticket>,
+    }
+    let (mut world, [a, b, c]) = world();
+    let tickets = [(a, "duel"), (b, "four")].map(|(who, queue)| Ticket {
+        members: vec![world.character_id(who)],
+        rating: 0,
+        since: world.now(),
+        queue: marchland::code_of(queue),
+    });
+    world.put_state("", &Queues { tickets: tickets.into() });
+
+    assert!(world.act(a, "match.join", join("four")).unwrap_err().0.contains("in a queue already"));
+    world.act(b, "match.cancel", ()).unwrap();
+    world.act(c, "match.join", join("duel")).unwrap();
+    world.advance(Duration::from_secs(1));
+    assert_eq!(serials(&mut world, [a, b, c]), [Some(1), None, Some(1)]);
+    assert!(world.state::<Queues>("").tickets.is_empty());
+}

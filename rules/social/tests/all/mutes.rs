@@ -1,7 +1,7 @@
 //! `chat.mute`, as a game's own routes and the `player` commands see it.
 
+use marchland::json;
 use marchland::prelude::*;
-use marchland::{Change, json};
 use marchland_social::chat::ChatChannel::World;
 
 use super::{Play, case};
@@ -46,12 +46,13 @@ fn an_upgrade_lists_a_running_mute_and_applies_it_to_the_games_own_routes() {
     let game = |app: &mut App| {
         app.plugin(crate::game).route("sign.write", |ctx, who, (): ()| ctx.check_unmuted(who));
     };
-    let mut play = Play { world: TestWorld::with_behaviour(game, 2, 1, Change::UnifiedMutes.since() - 1) };
+    let mut play = Play { world: TestWorld::with_behaviour(game, 2, 1, 6) };
     let ada = play.join("Ada");
     play.website_command("chat.mute", "Ada", json!({ "minutes": 5 }), "1").unwrap();
     play.wait();
-    play.act(ada, "sign.write", ()).unwrap();
+    play.remove_rows("SocialMuteEntry");
     assert!(listed(&mut play).is_empty());
+    play.rewind_services(5);
 
     play.upgrade(game).unwrap();
     play.wait();

@@ -96,7 +96,7 @@ fn a_player_finds_a_guild_and_asks_to_join_and_a_game_master_renames_and_disband
 #[test]
 fn an_upgrade_indexes_the_guilds_blocks_and_lines_of_an_older_world() {
     let play = &mut Play {
-        world: TestWorld::with_behaviour(|app: &mut App| _ = app.plugin(crate::game).service_groups(1), 1, 1, 1),
+        world: TestWorld::with_behaviour(|app: &mut App| _ = app.plugin(crate::game).service_groups(1), 1, 1, 6),
     };
     for number in 0..70 {
         let founder = play.join(&format!("Founder {number}"));
@@ -108,8 +108,11 @@ fn an_upgrade_indexes_the_guilds_blocks_and_lines_of_an_older_world() {
     [ada, pest].into_iter().for_each(|who| play.act(who, "chat.join", named("7")).unwrap());
     play.say(pest, ChatChannel::Named, "7", "hello").unwrap();
     play.act(pest, "chat.leave", named("7")).unwrap();
-    assert!(play.act(ada, "guild.search", GuildSearch::default()).is_err());
-    assert!(play.service_command("guild.list", "", json!({})).unwrap_err().0.contains("world upgrade"));
+    play.wait();
+    // Behaviour 1 had neither the list of names nor blocks of whole accounts.
+    ["SocialNameEntry", "SocialBlockList"].into_iter().for_each(|rows| play.remove_rows(rows));
+    assert!(search(play, ada, "").is_empty());
+    play.rewind_services(1);
 
     play.upgrade(|app: &mut App| _ = app.plugin(crate::game).service_groups(1)).unwrap();
     play.wait();
@@ -119,6 +122,8 @@ fn an_upgrade_indexes_the_guilds_blocks_and_lines_of_an_older_world() {
     play.act(second, "chat.join", named("7")).unwrap();
     play.say(second, ChatChannel::Named, "7", "me again").unwrap();
     assert!(play.heard(ada).is_empty());
+    let whisper = play.say(second, ChatChannel::Whisper, "Ada", "and again");
+    assert!(whisper.is_ok() && play.heard(ada).is_empty());
     play.leave(pest);
     play.change_character(pest, None);
     assert!(!play.services_contain("Pest"));

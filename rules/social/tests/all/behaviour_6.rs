@@ -1,7 +1,6 @@
-//! A world of behaviour 1 does exactly what it did in commit 2e1813f, which computed these hashes. Do not update them.
+//! A world of behaviour 6 does exactly what it did in release 0.2.0, which computed these hashes. Do not update them.
 //!
-//! The game takes every path that later behaviours changed: returned and dropped messages, stalled clients, failing
-//! timers, erasure, parties and instances.
+//! The game has returned and dropped messages, stalled clients, failing timers, erasure, parties and instances.
 
 use marchland::prelude::*;
 use marchland::{Pcg, json};
@@ -9,7 +8,7 @@ use marchland_social::groups::{GroupAccept, GroupInvitation, lead_party, party_i
 use marchland_social::matchmaking::MatchJoin;
 use marchland_social::{Matchmaking, Queue};
 
-const HASHES: [u64; 4] = [11214236883213907957, 551034075561507932, 5486265544104153058, 3247126101331566560];
+const HASHES: [u64; 4] = [3892176251009003187, 7823411497969426968, 13354098623510585020, 1335252467796624081];
 
 #[derive(Component, Default)]
 struct Purse {
@@ -41,7 +40,7 @@ fn earn(ctx: &mut Ctx, who: Entity, Coins { gold }: Coins) -> Result {
 
 fn relay(cx: &mut ServiceCtx, _: &mut Crypt, coins: Coins) -> Result<Forward<()>> {
     (cx.key().len() < coins.gold as usize % 3).or_refuse("closed")?;
-    cx.send_to(cx.caller()?.id, Coins { gold: 1 })?;
+    cx.send(cx.caller()?.id, Coins { gold: 1 })?;
     Ok(forward(relay, format!("{}+", cx.key()), coins))
 }
 
@@ -49,14 +48,14 @@ fn spend(ctx: &mut Ctx, who: Entity, Spend { path, gold, entity, name }: Spend) 
     let coins = Coins { gold };
     match path {
         0 => ctx.send(entity, coins)?,
-        1 => ctx.send_to(name, coins)?,
-        2 => ctx.send_to(To::if_online(name), coins)?,
-        3 => ctx.tell_to(name, coins)?,
+        1 => ctx.send(name, coins)?,
+        2 => ctx.send(To::if_online(name), coins)?,
+        3 => ctx.tell(name, coins)?,
         4 => ctx.after(Duration::from_secs(1), who, coins)?,
         5 => ctx.at(ctx.now() + Duration::from_secs(2), who, coins)?,
         6 => ctx.lead_out(who).and_then(|()| ctx.teleport(who, Vec2::ONE))?,
         7 => ctx.teleport(who, Vec2::new(145.0 + gold as f32, 160.0))?,
-        8 => ctx.broadcast(coins).and(ctx.tell(entity, Coins { gold })).and(ctx.subscribe(who, "news"))?,
+        8 => ctx.tell(To::everyone(), coins).and(ctx.tell(entity, Coins { gold })).and(ctx.subscribe(who, "news"))?,
         9 => ctx.spawn(ctx.position(who)?, Purse::default()).and_then(|it| ctx.send(it, coins).and(ctx.despawn(it)))?,
         10 => return Ok(forward(relay, "", coins)),
         11 => return Ok(instances::send::<Crypt, _>(format!("character {}", gold % 4 + 1), coins)),
@@ -75,7 +74,7 @@ fn game(app: &mut App) {
 }
 
 fn play(seed: u64) -> u64 {
-    let (mut world, mut random) = (TestWorld::with_behaviour(game, 2, 1, 1), Pcg::new(seed, 0));
+    let (mut world, mut random) = (TestWorld::with_behaviour(game, 2, 1, 6), Pcg::new(seed, 0));
     world.allow_failures();
     let mut players = ["Ada", "Bob", "Cy", "Di"].map(|name| (name, world.join(name), true));
     (0..700).fold(0, |sum, _| {
