@@ -35,7 +35,7 @@ fn way_of<'a>(assets: &'a Assets, first: &str, lot: &Lot) -> Vec<&'a str> {
 }
 
 impl Bag {
-    /// Bounds the list of bindings, which also has the absent items that were bound before behaviour 6.
+    /// Bounds the list of bindings, which in an old world can also name items that have left the bag.
     pub(crate) fn forget_bindings(&mut self, goods: &Goods, most: usize) {
         let excess = self.bound.len().saturating_sub(most);
         let is_away = |item: &ItemId| goods.lots.iter().all(|lot| lot.item != Some(*item));
@@ -94,7 +94,9 @@ impl Bag {
         self.worn.retain(|place, lot| {
             let way = way_of(assets, place, lot);
             let stays = !way.is_empty() && way.iter().all(|place| !taken.contains(place)) && draw(lot, 0, 1) == 1;
-            taken.extend(way.into_iter().filter(|_| stays));
+            if stays {
+                taken.extend(way);
+            }
             stays
         });
         self.slots.retain(|slot, lot| {

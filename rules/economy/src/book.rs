@@ -7,10 +7,10 @@ use std::str::FromStr;
 use marchland::goods::{Assets, Custody, Enclosed, Goods, Lot, Place};
 use marchland::limits::MESSAGE_MAX_BYTES;
 use marchland::prelude::*;
-use marchland::{CharacterEvent, Fate, PluginRetired, Reindex};
+use marchland::{CharacterEvent, Fate, PluginRetired};
 
 use crate::market::{LISTINGS_MAX, Market, MarketBuy, MarketListing, MarketPage, MarketSearch, MarketSold, PAGE_MAX};
-use crate::{Exchange, Way, browse, next_id, product};
+use crate::{Exchange, Way, browse, migrate, next_id, product};
 
 /// The seller of the game's own listings.
 const HOUSE: CharacterId = CharacterId(0);
@@ -150,18 +150,9 @@ impl Listing {
     }
 }
 
-fn report_price(cx: &mut ServiceCtx<'_>) -> Result {
-    if cx.in_force(marchland::Change::FairEconomy) { reindex(cx, &mut Book::default(), Reindex) } else { Ok(()) }
-}
-
-fn reindex(cx: &mut ServiceCtx<'_>, _: &mut Book, _: Reindex) -> Result {
+/// Updates the lowest price that `market.browse` shows.
+pub(crate) fn report_price(cx: &mut ServiceCtx<'_>) -> Result {
     browse::report(cx, cx.rows::<Listing>((), 1)?.first().map(|cheapest| cheapest.id.price))
-}
-
-/// An upgrade finds only keys that have a state, which most books lack.
-fn reindex_books(cx: &mut ServiceCtx<'_>, stall: &mut Stall, _: Reindex) -> Result {
-    let books = BTreeSet::from_iter(stall.listings.values().map(|listing| &listing.id.asset));
-    books.into_iter().try_for_each(|book| cx.send(To::key(reindex, book), Reindex))
 }
 
 impl Custody for Book {
@@ -182,7 +173,8 @@ impl Custody for Book {
 pub(crate) fn register(app: &mut App) {
     app.serve(open).serve(search).serve(buy).serve(close).rows::<Listing>().event::<MarketSold>();
     app.serve(admit).serve(update).serve(mine).on_character_event(hear).on_retired(close_all);
-    app.custody::<Book>().extend(|app| _ = app.serve(gather).serve(reindex).serve(reindex_books));
+    app.custody::<Book>()
+        .extend(|app| _ = app.serve(gather).serve(migrate::reindex_book).serve(migrate::reindex_stall));
     app.on_character_export("market", |cx, stall: &Stall, _| {
         (!stall.listings.is_empty()).then(|| stall.page(cx)).transpose()
     });
@@ -274,6 +266,11 @@ pub(crate) fn close(cx: &mut ServiceCtx<'_>, _: &mut Book, Close { id }: Close) 
 }
 
 impl Stall {
+    /// The keys of the books that have its listings.
+    pub(crate) fn books(&self) -> BTreeSet<&String> {
+        self.listings.values().map(|listing| &listing.id.asset).collect()
+    }
+
     fn page(&self, cx: &ServiceCtx<'_>) -> Result<MarketPage> {
         let assets = cx.assets()?;
         let mut page =

@@ -106,7 +106,9 @@ fn collect(
             None => wares.push(new),
         }
     }
-    if let Some(from) = ids.next().filter(|_| wares.len() <= PAGE_MAX) {
+    if wares.len() <= PAGE_MAX
+        && let Some(from) = ids.next()
+    {
         cx.reset_hops();
         return Ok(forward(
             collect,

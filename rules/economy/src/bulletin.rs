@@ -91,10 +91,7 @@ struct NoticeDesk;
 pub(crate) fn register(app: &mut App) {
     app.rows::<Notice>().rows::<Publish>().rows::<Seen>();
     app.serve(publish).serve(recall).serve(check).serve(read).serve(copy);
-    app.on_entered(|ctx, who| match crate::is_fair(ctx) {
-        true => start_fetch(ctx, who, Then::Nothing),
-        false => Ok(()),
-    });
+    app.on_entered(|ctx, who| start_fetch(ctx, who, Then::Nothing));
     app.staff_command(
         Staff::GameMaster,
         "mail.post_to_all",

@@ -74,7 +74,7 @@ pub(crate) fn register(app: &mut App) {
         (sale.vendor.is_empty() || entity.is_some()).or_refuse("the vendor is not within reach")?;
         let goods = Goods { lots: sale.lots.clone() };
         let price = ctx.assets()?.current(Goods { lots: sale.price.clone() });
-        let price = choose(ctx, unworn(ctx, who, &price)?, &price)?;
+        let price = choose(unworn(ctx, who, &price)?, &price)?;
         ctx.check_room(who, &goods)?;
         Exchange { entity, ..Exchange::new(Way::BuyBack, &price, goods) }.check(ctx, who)?;
         Ok(forward(redeem, ctx.character(who)?.id, sale).enclose(who, price))

@@ -45,9 +45,7 @@ pub(crate) fn plugin(app: &mut App) {
     if !app.has_setting::<Registered>() {
         app.untracked_setting(Registered).route("assets.list", list).route("assets.describe", describe);
         app.check(|rules| rules.assets().map(drop));
-        crate::extend(app, |app| {
-            _ = app.component::<Quotes>().on(Exchange::finish).route("assets.categories", categories)
-        });
+        app.extend(|app| _ = app.component::<Quotes>().on(Exchange::finish).route("assets.categories", categories));
     }
 }
 

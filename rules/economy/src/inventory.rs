@@ -7,7 +7,7 @@ pub use crate::bag::Bag;
 pub use crate::details::{BagDetails, ItemDetails};
 use crate::hooks::BagSize;
 use crate::selection::{choose, unworn};
-use crate::{can_reach, catalogue, details, is_fair, tradable, trade};
+use crate::{can_reach, catalogue, details, tradable, trade};
 
 /// The slots of a bag. With [`PLACES_MAX`], it fits the limit of a component that its owner sees.
 pub const SLOTS_MAX: u32 = 100;
@@ -116,14 +116,14 @@ impl Plugin for Inventory {
         app.route("bag.equip", equip).route("bag.unequip", unequip).route("bag.pick_up", pick_up);
         app.route("bag.destroy", |ctx, who, request: BagRemove| {
             let wanted = ctx.assets()?.current(request.lot.clone());
-            let goods = choose(ctx, unworn(ctx, who, &wanted)?, &wanted)?;
+            let goods = choose(unworn(ctx, who, &wanted)?, &wanted)?;
             shrink(ctx, who, &request).and_then(|()| ctx.burn(who, goods, "destroyed"))
         });
         app.route("bag.drop", |ctx, who, request: BagRemove| {
             let (goods, pile) = (tradable(ctx, who, request.lot.clone())?, spawn_pile(ctx, who)?);
             shrink(ctx, who, &request).and_then(|()| ctx.transfer(who, pile, goods, "dropped"))
         });
-        crate::extend(app, |app| {
+        app.extend(|app| {
             app.component::<BagDetails>().component::<ChosenPlace>();
             app.route_variant("bag.wear", "bag.equip", |ctx, who, BagWear { item, place }| {
                 ctx.insert(who, ChosenPlace { place }).map(|()| BagItem { item })
@@ -147,16 +147,14 @@ fn bag_with(ctx: &Ctx<'_>, who: Entity, more: &Goods) -> Result<Bag> {
     let size = ctx.settings::<BagSize>().rfold(ctx.setting::<Inventory>()?.slots, |size, hook| hook.0(ctx, who, size));
     let mut bag = Bag { size: size.min(SLOTS_MAX), ..ctx.get::<Bag>(who).cloned().unwrap_or_default() };
     let goods = ctx.goods(who)?.and(more);
-    if ctx.in_force(marchland::Change::Patches) {
-        bag.rename(ctx.assets()?, &goods);
-    }
-    bag.forget_bindings(&goods, (SLOTS_MAX as usize + PLACES_MAX) * if is_fair(ctx) { 2 } else { 1 });
+    bag.rename(ctx.assets()?, &goods);
+    bag.forget_bindings(&goods, (SLOTS_MAX as usize + PLACES_MAX) * 2);
     Ok(bag.holding(ctx.assets()?, &goods))
 }
 
 fn check_room(ctx: &Ctx<'_>, who: Entity, goods: &Goods) -> Result {
     // A request could call an item a currency, which needs no slot.
-    for lot in goods.lots.iter().filter(|lot| lot.item.is_some() && is_fair(ctx)) {
+    for lot in goods.lots.iter().filter(|lot| lot.item.is_some()) {
         let is_currency = ctx.assets()?.get(&lot.asset).is_ok_and(|asset| asset.form == AssetForm::Currency);
         (!is_currency).or_refuse("a currency has no item ids")?;
     }
@@ -176,9 +174,7 @@ fn show(ctx: &mut Ctx<'_>, holder: Entity) -> Result {
             ctx.insert(holder, bag)?;
             bag = bag_with(ctx, holder, &Goods::default())?;
         }
-        if is_fair(ctx) {
-            details::show(ctx, holder, &mut bag)?;
-        }
+        details::show(ctx, holder, &mut bag)?;
         ctx.insert(holder, bag)
     } else if ctx.has::<Pile>(holder) {
         ctx.insert(holder, Pile { lots: ctx.goods(holder)?.lots.iter().take(PILE_SHOWN_MAX).map(Lot::brief).collect() })
@@ -237,7 +233,7 @@ fn pick_up(ctx: &mut Ctx<'_>, who: Entity, BagPickUp { pile, lots }: BagPickUp) 
     let reach_m = ctx.setting::<Inventory>()?.reach_m;
     let is_near = |pile: &Entity| ctx.has::<Pile>(*pile) && can_reach(ctx, who, *pile, reach_m);
     // A hidden pile must not cover a visible one.
-    let seen = |nearest| match ctx.notices(who, nearest) && crate::reach::is_in_sight(ctx, who, nearest) {
+    let seen = |nearest| match ctx.can_see(who, nearest) && crate::reach::is_in_sight(ctx, who, nearest) {
         true => Some(nearest),
         false => ctx.near_3d(ctx.position_3d(who).ok()?, reach_m).into_iter().find(is_near),
     };

@@ -19,6 +19,7 @@ pub mod inventory;
 pub mod mail;
 mod mailbox;
 pub mod market;
+mod migrate;
 mod quotes;
 mod reach;
 mod selection;
@@ -40,18 +41,9 @@ pub use crate::selection::tradable;
 pub use crate::trade::Trade;
 pub use crate::vendors::Vendors;
 
-fn is_fair(ctx: &Ctx<'_>) -> bool {
-    ctx.in_force(marchland::Change::FairEconomy)
-}
-
-/// Registers the parts that a plugin has gained since its first release.
-fn extend(app: &mut App, parts: impl FnOnce(&mut App) + Send + Sync + 'static) {
-    app.extend_with(marchland::Change::FairEconomy, parts);
-}
-
 /// Stops a player from piling up goods that do not fit: `is_same` picks those that its request would add to.
 fn check_none_waiting(ctx: &Ctx<'_>, who: Entity, is_same: impl Fn(&Lot) -> bool) -> Result {
-    match ctx.waiting_goods(who).lots.into_iter().find(|lot| is_fair(ctx) && is_same(lot)) {
+    match ctx.waiting_goods(who).lots.into_iter().find(is_same) {
         Some(lot) => refuse(format!("first make room for the {} that is waiting for you", lot.asset)),
         None => Ok(()),
     }

@@ -134,7 +134,7 @@ impl Plugin for Mail {
             .plugin(mailbox::register)
             .event::<MailArrived>()
             .event::<MailReturned>();
-        crate::extend(app, game_mail::register);
+        app.extend(game_mail::register);
         app.route("mail.send", send).plugin(rate_limit("mail.send", 30, Duration::from_secs(60)));
         app.route("mail.terms", move |ctx, who, (): ()| {
             quotes::remember(ctx, who, [postage_quote(currency, postage)])?;

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 
 use marchland::goods::{BoundTo, Custody, Enclosed, Goods};
 use marchland::prelude::*;
-use marchland::{Change, CharacterEvent, Fate, PluginRetired};
+use marchland::{CharacterEvent, Fate, PluginRetired};
 use marchland_social::extend::{Blockable, blockable};
 
 use crate::hooks::check_as_named;
@@ -152,8 +152,8 @@ pub(crate) fn list(
     MailBrowse { from }: MailBrowse,
 ) -> Result<Forward<MailPage>> {
     match from {
-        None if cx.in_force(Change::FairEconomy) => bulletin::fetch(cx, bulletin::Then::List),
-        from => page(cx, from).map(Forward::reply),
+        None => bulletin::fetch(cx, bulletin::Then::List),
+        Some(_) => page(cx, from).map(Forward::reply),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Remembers the prices that a player was shown. Released requests name no price, and a patch or a rule can change it.
+//! Remembers the prices that a player was shown. Some requests name no price, and a patch or a rule can change it.
 
 use marchland::engine::hash;
 use marchland::goods::Lot;
@@ -67,9 +67,6 @@ fn of_rules(ctx: &Ctx<'_>) -> Quote {
 }
 
 pub(crate) fn remember(ctx: &mut Ctx<'_>, who: Entity, quotes: impl IntoIterator<Item = Quote>) -> Result {
-    if !crate::is_fair(ctx) {
-        return Ok(());
-    }
     let Quotes { mut shown } = ctx.get(who).cloned().unwrap_or_default();
     let add = |shown: &mut Vec<u64>, quote: Quote| {
         shown.retain(|other| !quote.is_about(*other));

@@ -12,12 +12,12 @@ const SAMPLES: u8 = 10;
 /// Whether a character notices a target within a distance, with no wall or closed door between them.
 #[must_use]
 pub fn can_reach(ctx: &Ctx<'_>, who: Entity, target: Entity, reach_m: f32) -> bool {
-    ctx.distance(who, target).is_ok_and(|it| it <= reach_m) && ctx.notices(who, target) && is_in_sight(ctx, who, target)
+    ctx.distance(who, target).is_ok_and(|it| it <= reach_m) && ctx.can_see(who, target) && is_in_sight(ctx, who, target)
 }
 
 pub(crate) fn is_in_sight(ctx: &Ctx<'_>, who: Entity, target: Entity) -> bool {
     let (Ok(from), Ok(to)) = (ctx.chest(who), ctx.chest(target)) else { return false };
-    let Some(hit) = ctx.first_hit(from, to).filter(|_| crate::is_fair(ctx)) else { return true };
+    let Some(hit) = ctx.first_hit(from, to) else { return true };
     let offset = Vec2::new(to.x - hit.x, to.z - hit.z).abs();
     let is_own_surface = match ctx.get::<Wall>(target) {
         Ok(wall) => offset.cmple(wall.size / 2.0 + 0.1).all(),

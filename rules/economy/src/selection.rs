@@ -22,7 +22,7 @@ pub(crate) fn tradable_within(ctx: &Ctx<'_>, who: Entity, wanted: Goods, account
     let wanted = assets.current(wanted);
     let free = Goods::from_iter(unworn(ctx, who, &wanted)?.lots.into_iter().filter(is_free));
     free.select(&wanted).or_refuse("it is bound to you")?;
-    choose(ctx, free, &wanted)
+    choose(free, &wanted)
 }
 
 /// All that a character has and does not wear, if that includes `wanted`.
@@ -36,17 +36,16 @@ pub(crate) fn unworn(ctx: &Ctx<'_>, who: Entity, wanted: &Goods) -> Result<Goods
 }
 
 /// [`Goods::select`] for a player's request.
-pub(crate) fn choose(ctx: &Ctx<'_>, from: Goods, wanted: &Goods) -> Result<Goods> {
+pub(crate) fn choose(from: Goods, wanted: &Goods) -> Result<Goods> {
     let taken = from.select(wanted)?;
     let named = Vec::from_iter(wanted.lots.iter().filter_map(|lot| lot.item));
-    check_unambiguous(ctx, from, &taken, &named).map(|()| taken)
+    check_unambiguous(from, &taken, &named).map(|()| taken)
 }
 
 /// Refuses if a count has selected an item, and left one that differs. The server cannot know which is worth more.
-pub(crate) fn check_unambiguous(ctx: &Ctx<'_>, from: Goods, taken: &Goods, named: &[ItemId]) -> Result {
+pub(crate) fn check_unambiguous(from: Goods, taken: &Goods, named: &[ItemId]) -> Result {
     let rest = from.without(taken)?;
-    let mut unnamed =
-        taken.lots.iter().filter(|lot| crate::is_fair(ctx) && lot.item.is_some_and(|it| !named.contains(&it)));
+    let mut unnamed = taken.lots.iter().filter(|lot| lot.item.is_some_and(|it| !named.contains(&it)));
     match unnamed.find(|lot| rest.lots.iter().any(|other| other.asset == lot.asset && other.data != lot.data)) {
         Some(lot) => refuse(format!("you have more than one {}, and they differ: choose the item", lot.asset)),
         None => Ok(()),

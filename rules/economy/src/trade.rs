@@ -7,9 +7,10 @@ use marchland::prelude::*;
 use crate::hooks::TradeRange;
 use crate::inventory::Bag;
 use crate::trade_table::{Step, Table, Update, take_step};
-use crate::{Exchange, Way, can_reach, catalogue, check_some, is_fair, reach, tradable};
+use crate::{Exchange, Way, can_reach, catalogue, check_some, reach, tradable};
 
 const INSIST_EVERY: Duration = Duration::from_secs(5);
+const OUT_OF_REACH: &str = "there is no such player within reach";
 /// The lots of one offer.
 pub const OFFER_MAX: usize = 16;
 
@@ -125,30 +126,27 @@ impl Plugin for Trade {
         app.route("trade.offer", |ctx, who, goods: Goods| {
             let call = check_some(&goods).and(step(ctx, who, Step::Offer))?;
             // Otherwise each cancelled offer could make the bag larger.
-            (!is_fair(ctx) || !ctx.get::<Bag>(who).is_ok_and(|bag| bag.overflow > 0))
-                .or_refuse("the bag is overfull")?;
+            (!ctx.get::<Bag>(who).is_ok_and(|bag| bag.overflow > 0)).or_refuse("the bag is overfull")?;
             let goods = tradable(ctx, who, goods)?;
             check_exchange(ctx, who, &goods).map(|()| call.enclose(who, goods))
         });
         app.route("trade.retract", |ctx, who, goods: Goods| {
             let call = check_some(&goods).and(step(ctx, who, Step::Retract { goods: goods.clone() }))?;
-            if is_fair(ctx) {
-                ctx.check_room(who, goods)?;
-            }
+            ctx.check_room(who, goods)?;
             Ok(call)
         });
         app.route("trade.cancel", |ctx, who, (): ()| step(ctx, who, Step::Cancel));
         app.route("trade.confirm", |ctx, who, TradeConfirm { revision }| {
             let call = step(ctx, who, Step::Confirm { revision })?;
             // The hooks and the check for room must see the offers that are confirmed.
-            (!is_fair(ctx) || ctx.get::<Trading>(who)?.revision >= revision).or_refuse("the offers have changed")?;
+            (ctx.get::<Trading>(who)?.revision >= revision).or_refuse("the offers have changed")?;
             check_exchange(ctx, who, &Goods::default())?;
             ctx.check_room(who, Goods { lots: ctx.get::<Trading>(who)?.theirs.lots.clone() }).map(|()| call)
         });
         app.on(|ctx, who, Update { revision, mine, theirs }| {
             ctx.get_mut::<Trading>(who).map(|it| (it.revision, it.mine, it.theirs) = (revision, mine, theirs))
         });
-        crate::extend(app.on(end).custody::<Table>(), |app| {
+        app.on(end).custody::<Table>().extend(|app| {
             app.component::<Ending>().on(|ctx, who, Insist| ctx.dispatch(step(ctx, who, Step::Expire)?));
             app.on(|ctx, who, Returning { goods }| {
                 let ending = ctx.get::<Ending>(who).cloned().unwrap_or_default();
@@ -178,8 +176,8 @@ fn open(ctx: &mut Ctx<'_>, who: Entity, TradeOpen { partner: other }: TradeOpen)
     (other != who).or_refuse("you cannot trade with yourself")?;
     (!ctx.has::<Trading>(who)).or_refuse("you are trading already")?;
     let reach_m = ctx.setting::<Trade>()?.reach_m;
-    let partner = ctx.character_id(other).filter(|_| can_reach(ctx, who, other, reach_m));
-    let partner = partner.or_refuse("there is no such player within reach")?;
+    let Some(partner) = ctx.character_id(other) else { return refuse(OUT_OF_REACH) };
+    can_reach(ctx, who, other, reach_m).or_refuse(OUT_OF_REACH)?;
     let empty = Exchange::new(Way::Trade, Goods::default(), Goods::default());
     Exchange { entity: Some(other), ..empty.with(partner) }.check(ctx, who)?;
     ctx.insert(who, Trading { partner, name: ctx.name(other)?.to_owned(), ..Trading::default() })?;
@@ -197,9 +195,6 @@ fn step_with(ctx: &Ctx<'_>, who: Entity, partner: CharacterId, step: Step) -> Re
 
 /// Refuses if the partner has gone away, or if a hook does.
 fn check_exchange(ctx: &Ctx<'_>, who: Entity, more: &Goods) -> Result {
-    if !is_fair(ctx) {
-        return Ok(());
-    }
     check_not_ending(ctx, who)?;
     let Trading { partner, mine, theirs, .. } = ctx.get(who)?;
     let range_m = ctx.setting::<TradeRange>().map_or(ctx.setting::<Trade>()?.reach_m, |range| range.0);

@@ -1,7 +1,6 @@
 //! The service behind trades. Each pair has a key, whose slots hold both offers, so one log decides the outcome
 //! wherever the characters go. A confirmation names the revision of the offers that its player saw.
 
-use marchland::Change;
 use marchland::goods::{Custody, Enclosed, Goods};
 use marchland::prelude::*;
 
@@ -67,8 +66,7 @@ pub(crate) fn take_step(cx: &mut ServiceCtx<'_>, table: &mut Table, step: Step) 
         }
         _ if !has_joined => return refuse("the trade has ended"),
         Step::Offer => {
-            (table.sides.len() == 2 || !cx.in_force(Change::FairEconomy))
-                .or_refuse("the other player has not joined yet")?;
+            (table.sides.len() == 2).or_refuse("the other player has not joined yet")?;
             cx.transfer(Enclosed, &slot, cx.goods(Enclosed)?, "offered")?;
             let offer = cx.goods(slot)?;
             (offer.lots.len() <= OFFER_MAX).or_refuse(format!("an offer has at most {OFFER_MAX} things"))?;
@@ -89,7 +87,8 @@ impl Table {
     fn revise(&mut self, cx: &mut ServiceCtx<'_>) -> Result {
         self.sides.values_mut().for_each(|has_confirmed| *has_confirmed = false);
         next_id(&mut self.revision, cx.now());
-        cx.at(cx.now() + cx.setting::<Trade>()?.timeout, take_step, Step::Expire)?;
+        let expires = cx.now() + cx.setting::<Trade>()?.timeout;
+        cx.start_timer(take_step, "", Schedule::at(expires), Step::Expire)?;
         self.show(cx)
     }
 
@@ -111,14 +110,19 @@ impl Table {
 
     pub(crate) fn end(&mut self, cx: &mut ServiceCtx<'_>, is_done: bool) -> Result {
         let mut finished = Vec::new();
-        for (id, partner) in self.sides.keys().filter_map(|&id| Some((id, self.partner_of(id).filter(|_| is_done)?))) {
-            let [gives, gets] = [id, partner].map(|it| cx.goods(it.to_string()));
-            finished.push((id, Exchange::new(Way::Trade, gives?, gets?).with(partner)));
+        for &id in self.sides.keys() {
+            if is_done && let Some(partner) = self.partner_of(id) {
+                let [gives, gets] = [id, partner].map(|it| cx.goods(it.to_string()));
+                finished.push((id, Exchange::new(Way::Trade, gives?, gets?).with(partner)));
+            }
         }
         for &id in self.sides.keys() {
-            let (from, cause) = self.partner_of(id).filter(|_| is_done).map_or((id, "retracted"), |it| (it, "trade"));
+            let (from, cause) = match self.partner_of(id) {
+                Some(partner) if is_done => (partner, "trade"),
+                Some(_) | None => (id, "retracted"),
+            };
             let goods = cx.goods(from.to_string())?;
-            if !is_done && !goods.is_empty() && cx.in_force(Change::FairEconomy) {
+            if !is_done && !goods.is_empty() {
                 cx.send(id, Returning { goods: goods.clone() }.or_drop())?;
             }
             cx.give(from.to_string(), id, goods, cause)?;
@@ -128,7 +132,7 @@ impl Table {
         if let Some(Request { by, to }) = std::mem::take(self).unanswered {
             cx.tell(To::online([to]), TradeWithdrawn { partner: by })?;
         }
-        cx.cancel::<Step>()
+        cx.stop_timer::<Step>("")
     }
 }
 

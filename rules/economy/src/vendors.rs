@@ -120,7 +120,7 @@ impl Plugin for Vendors {
         app.table::<Deal>(self.table).untracked_setting(self).plugin(catalogue::plugin).component::<Vendor>();
         app.route("vendor.offers", offers).route("vendor.deal", deal);
         deals::add_checks(app);
-        crate::extend(app, |app| {
+        app.extend(|app| {
             app.route("vendor.quote", quote).route_variant("vendor.accept", "vendor.deal", accept);
             buy_back::register(app);
         });
@@ -130,7 +130,7 @@ impl Plugin for Vendors {
 /// The nearest vendor of each name that a character can reach.
 pub(crate) fn within_reach(ctx: &Ctx<'_>, who: Entity) -> Result<BTreeMap<String, Entity>> {
     let near = ctx.near_3d(ctx.position_3d(who)?, ctx.setting::<Vendors>()?.reach_m);
-    let noticed = near.into_iter().rev().filter(|it| ctx.notices(who, *it));
+    let noticed = near.into_iter().rev().filter(|it| ctx.can_see(who, *it));
     let vendors = noticed.filter_map(|it| Some((ctx.get::<Vendor>(it).ok()?.name.clone(), it)));
     Ok(vendors.filter(|(_, it)| reach::is_in_sight(ctx, who, *it)).collect())
 }
@@ -169,9 +169,7 @@ impl Terms {
     fn of_request(ctx: &Ctx<'_>, who: Entity, VendorDeal { offer, times, items }: &VendorDeal) -> Result<Self> {
         let deal = ctx.table::<Deal>()?.by_id(offer).or_refuse("there is no such offer")?;
         let mut terms = Self::new(ctx, &within_reach(ctx, who)?, deal, *times)?;
-        if crate::is_fair(ctx) {
-            terms.choose_items(ctx, who, items)?;
-        }
+        terms.choose_items(ctx, who, items)?;
         terms.adjusted(ctx, who)
     }
 }
@@ -183,7 +181,7 @@ fn taken(ctx: &Ctx<'_>, who: Entity, takes: Goods, items: &[ItemId]) -> Result<G
     let taken = free.select(takes)?;
     // A double click must not sell a second sword.
     items.iter().try_for_each(|item| taken.select(*item).map(drop))?;
-    check_unambiguous(ctx, free, &taken, items).map(|()| taken)
+    check_unambiguous(free, &taken, items).map(|()| taken)
 }
 
 /// Without the ids and data of items.
@@ -255,9 +253,9 @@ fn deal(ctx: &mut Ctx<'_>, who: Entity, request: VendorDeal) -> Result {
     let takes = taken(ctx, who, takes, &request.items)?;
     let mut exchange = Exchange { entity: vendor, ..Exchange::new(Way::Vendor, &takes, &gives).about(offer) };
     exchange.check(ctx, who)?;
-    match buy_back.filter(|_| !takes.is_empty()) {
-        Some(price) => buy_back::keep(ctx, who, vendor, takes, price)?,
-        None => ctx.burn(who, takes, cause)?,
+    match buy_back {
+        Some(price) if !takes.is_empty() => buy_back::keep(ctx, who, vendor, takes, price)?,
+        Some(_) | None => ctx.burn(who, takes, cause)?,
     }
     let before = ctx.goods(who)?;
     ctx.mint(who, gives, cause)?;

@@ -139,13 +139,15 @@ fn long_lists_have_every_item_once() {
 
 #[test]
 fn an_upgrade_indexes_older_listings_and_letters() {
-    let mut world = TestWorld::with_behaviour(game, 1, 1, 5);
+    let mut world = TestWorld::with_behaviour(game, 1, 1, 6);
     let [ada, _] = ["Ada", "Bob"].map(|name| world.join(name));
     world.mint(ada, Goods::of("gold", 9).and(wood(3)));
     world.act(ada, "mail.send", mail::letter(wood(1), 0)).unwrap();
     world.act(ada, "market.sell", MarketSell { lot: wood(2), price: 5 }).unwrap();
-    refused(world.service_command("goods.owned", "Ada", json!({})), "needs behaviour 6");
-    world.act(ada, "market.browse", MarketBrowse::default()).unwrap_err();
+    settle(&mut world);
+    world.remove_rows("EconomyMarketLowest");
+    assert_eq!(world.call::<MarketWares>(ada, "market.browse", MarketBrowse::default()).unwrap().wares, []);
+    world.rewind_services(5);
     world.upgrade(game).unwrap();
     assert_places(&mut world, "Ada", "wood", &["1 mailbox of Bob", "2 the market"]);
     assert_eq!(world.call::<MarketWares>(ada, "market.browse", MarketBrowse::default()).unwrap().wares[0].price, 5);

@@ -119,8 +119,8 @@ fn a_refund_finds_its_house_wherever_that_is() {
     #[derive(Message)]
     struct Gift;
     let game = |app: &mut App| _ = app.plugin(houses).instance_limits(3, 16).on(|_, _, Gift| refuse("no thanks"));
-    for (behaviour, is_awake) in [(6, false), (6, true), (5, false), (5, true)] {
-        let mut world = TestWorld::with_behaviour(game, 1, 1, behaviour);
+    for (upgrades, is_awake) in [(false, false), (false, true), (true, false), (true, true)] {
+        let mut world = TestWorld::with_behaviour(game, 1, 1, 6);
         let [ada, bob, cy, di] = ["Ada", "Bob", "Cy", "Di"].map(|name| world.join(name));
         let to = world.character_id(bob);
         world.leave(bob);
@@ -132,7 +132,7 @@ fn a_refund_finds_its_house_wherever_that_is() {
         world.run(chest, move |ctx| ctx.send(to, Gift.enclose(chest, Goods::of("gem", 2).and(("sword", 1))))).unwrap();
         let region = world.region_of(chest);
         world.act(ada, "leave", ()).unwrap();
-        if behaviour == 5 {
+        if upgrades {
             world.upgrade(game).unwrap();
         }
         world.advance(IDLE);

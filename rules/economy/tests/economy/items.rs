@@ -80,10 +80,12 @@ fn a_binding_goes_with_its_item_and_leaves_its_data_alone() {
 
 #[test]
 fn older_bindings_and_edits_of_the_list_still_count() {
-    let mut world = TestWorld::with_behaviour(game, 1, 1, 5);
+    let mut world = TestWorld::with_behaviour(game, 1, 1, 6);
     let ada = world.join("Ada");
     let item = sword(&mut world, ada);
-    try_on(&mut world, ada, item);
+    // Before behaviour 6, only the bag's list had the binding.
+    world.run(ada, move |ctx| ctx.get_mut::<Bag>(ada).map(|bag| bag.bound.insert(item))).unwrap();
+    assert_eq!(world.goods(ada).lots[0].bound_to(), None);
     world.upgrade(game).unwrap();
     assert_eq!(world.goods(ada).lots[0].bound_to(), Some(BoundTo::Character { id: world.character_id(ada) }));
     world.run(ada, move |ctx| ctx.get_mut::<Bag>(ada).map(|bag| bag.bound.clear())).unwrap();

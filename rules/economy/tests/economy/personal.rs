@@ -60,7 +60,7 @@ fn engrave(ctx: &mut Ctx, Page { text }: Page) -> Result {
 fn write(cx: &mut ServiceCtx, diary: &mut Diary, Write { text, pages }: Write) -> Result {
     diary.title.clone_from(&text);
     pages.into_iter().try_for_each(|number| cx.put_row(number, &Page { text: text.clone() }))?;
-    cx.at(cx.now() + Duration::from_hours(24), remind, Page { text })
+    cx.start_timer(remind, "", Schedule::at(cx.now() + Duration::from_hours(24)), Page { text })
 }
 
 fn read(_: &mut ServiceCtx, _: &mut Diary, _: Room) -> Result {
@@ -177,7 +177,7 @@ fn what_an_earlier_release_has_stored_is_covered_without_another_write() {
     let game = |app: &mut App| {
         app.plugin(crate::game).plugin(diaries).serve(read);
     };
-    let mut world = TestWorld::with_behaviour(game, 1, 1, marchland::Change::PersonalKeys.since() - 1);
+    let mut world = TestWorld::with_behaviour(game, 1, 1, 6);
     world.restart_after_each_tick(false);
     // Enough for several service groups.
     let players = Vec::from_iter((0..9).map(|number| world.join(&format!("Writer{number}"))));

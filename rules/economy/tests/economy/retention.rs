@@ -1,7 +1,6 @@
 //! The ledger of a busy, old world.
 
 use marchland::goods::LineClass;
-use serde_json::Value;
 
 use crate::ledger::read;
 use crate::*;
@@ -122,31 +121,4 @@ fn a_full_ledger_stops_growing() {
         world.service_records()
     });
     assert!(old <= young + 15, "{young} records, and then {old}");
-}
-
-#[test]
-fn an_old_ledger_keeps_every_line_and_cursor_while_it_migrates() {
-    let game = |app: &mut App| _ = app.plugin(plain).keep_ledger(5000);
-    let mut world = TestWorld::with_behaviour(game, 1, 1, 5);
-    let [ada, bob] = ["Ada", "Bob"].map(|name| world.join(name));
-    let item = sword(&mut world, ada);
-    loot(&mut world, ada, 1..600);
-    (0..15).for_each(|_| churn(&mut world, bob));
-    let all = |world: &mut TestWorld| [read(world, "ledger.statement", "Ada"), read(world, "ledger.item", item)];
-    let page = |world: &mut TestWorld, before: &Value| {
-        world.service_command("ledger.statement", "Bob", json!({ "before": before })).unwrap()
-    };
-    let before = all(&mut world);
-    let cursor = page(&mut world, &Value::Null)["next"].take();
-    let second = page(&mut world, &cursor);
-    world.restart(100 * DAY);
-
-    world.upgrade(game).unwrap();
-    assert!(world.service_records() > 2000, "the migration is over too soon for this test");
-    assert_eq!(page(&mut world, &cursor), second);
-    assert_eq!(all(&mut world), before);
-    world.advance(Duration::from_secs(5));
-    assert!(world.service_records() < 500, "{}", world.service_records());
-    assert_eq!(read(&mut world, "ledger.item", item.0 + 1500).1.len(), 2);
-    world.check_invariants().unwrap();
 }

@@ -15,7 +15,7 @@ fn converting(app: &mut App) {
 
 #[test]
 fn purses_and_items_become_goods_online_and_offline() {
-    for behaviour in [1, marchland::BEHAVIOUR] {
+    for behaviour in [6, marchland::BEHAVIOUR] {
         let mut world = TestWorld::with_behaviour(|app: &mut App| _ = app.every_character::<Purse>(), 2, 1, behaviour);
         let [ada, bob, cid] = ["Ada", "Bob", "Cid"].map(|name| world.join(name));
         let chest = world.spawn(Vec2::splat(5.0), Purse { gold: 3 });

@@ -42,7 +42,9 @@ impl Players {
         let lot = self.lot(design);
         let price = self.random.below(3).into();
         let plugin = self.random.below(4) as usize;
-        match (PLUGINS.get(plugin).filter(|_| !design.is_retired[plugin]).copied(), self.random.below(2)) {
+        let is_active = plugin < PLUGINS.len() && !design.is_retired[plugin];
+        let name = if is_active { Some(PLUGINS[plugin]) } else { None };
+        match (name, self.random.below(2)) {
             (Some("mail"), 0) => {
                 let to = pick(&mut self.random, &NAMES).to_string();
                 world.begin(who, "mail.send", MailSend { to, text: String::new(), lots: vec![lot], price });
