@@ -37,7 +37,7 @@ pub fn plugin(app: &mut App) {
 
 fn chase(ctx: &mut Ctx, monster: Entity) -> Result {
     let &Den { at: den, rests_until } = ctx.get(monster)?;
-    let prey = ctx.nearest_with::<Score>(monster, SENSES).filter(|_| ctx.now() >= rests_until);
+    let prey = if ctx.now() >= rests_until { ctx.nearest_with::<Score>(monster, SENSES) } else { None };
     if ctx.get::<Monster>(monster)?.is_chasing != prey.is_some() {
         ctx.get_mut::<Monster>(monster)?.is_chasing = prey.is_some();
     }

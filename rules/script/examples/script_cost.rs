@@ -130,7 +130,10 @@ impl Run {
         (1..=PLAYERS).for_each(|who| script.enter(who.into(), "player"));
         for _ in 0..TICKS {
             script.tick();
-            for who in (1..=u64::from(PLAYERS)).filter(|_| monsters == 0) {
+            if monsters > 0 {
+                continue;
+            }
+            for who in 1..=u64::from(PLAYERS) {
                 script.acknowledge(who, u64::MAX);
                 script.act(who, marchland::code_of("draw"), Vec::new());
             }

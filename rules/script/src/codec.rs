@@ -552,7 +552,9 @@ impl Env<'_, '_, '_> {
             }
             Bytes => {
                 let bytes = input.delimited()?.rest().iter().map(|byte| Value::Int((*byte).into())).collect();
-                self.values.list(gd::Kind::Packed(Packed::Byte).into(), bytes).inspect(|it| self.watch(*it))?
+                let list = self.values.list(gd::Kind::Packed(Packed::Byte).into(), bytes)?;
+                self.watch(list);
+                list
             }
         })
     }

@@ -279,7 +279,10 @@ impl Game {
                     mistakes.push(here(format!("`{name}` would never run")).remedy("name it `plugin`"));
                 }
             }
-            for name in self.program.constants(class).filter(|_| self.extends(class, "Message")) {
+            if !self.extends(class, "Message") {
+                continue;
+            }
+            for name in self.program.constants(class) {
                 if let Some(option) = ["SEEN_BY", "ON_GHOSTS", "FIELDS"].iter().find(|it| resembles(name, it)) {
                     let mistake = Mistake::new(info.path, info.line, format!("`{name}` would have no effect"));
                     mistakes.push(mistake.remedy(format!("name it `{option}`")));

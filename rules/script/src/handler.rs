@@ -162,9 +162,13 @@ impl Handler {
                 }
             }
             // A hook's own trace is more useful than that of the handler that caused it.
-            let inner = marchland::dynamic::take_details(&stop.error).filter(|_| stop.is_passed_on());
+            let inner = marchland::dynamic::take_details(&stop.error);
             if !matches!(stop.error, marchland::Error::Refused(_)) {
-                add_details(&stop.error, inner.unwrap_or_else(|| stop.details()));
+                let details = match inner {
+                    Some(inner) if stop.is_passed_on() => inner,
+                    Some(_) | None => stop.details(),
+                };
+                add_details(&stop.error, details);
             }
             stop.error
         })

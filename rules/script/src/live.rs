@@ -150,7 +150,9 @@ impl<'w> Env<'_, '_, 'w> {
         let live = &self.host.session.live;
         let key = (entity, class.ty.code);
         let world = self.view()?.world();
-        if let Some(at) = live.index.get(&key).filter(|_| entity.is_none_or(|it| world.has_component(it, key.1))) {
+        if let Some(at) = live.index.get(&key)
+            && entity.is_none_or(|it| world.has_component(it, key.1))
+        {
             return Ok(live.entries[*at].object);
         }
         let at = live.entries.len();

@@ -160,7 +160,11 @@ impl Pack {
         let rest = bytes.strip_prefix(HEADER).ok_or(LoadError::Format)?;
         let checked = rest.split_first_chunk().filter(|(sum, body)| **sum == crc32fast::hash(body).to_le_bytes());
         let stored = checked.and_then(|(_, body)| Stored::decode(body).ok()).ok_or(LoadError::Damaged)?;
-        let content = stored.content.iter().map(|(path, bytes)| Content { path: keep(path), bytes: keep_bytes(bytes) });
+        let content = stored.content.iter().map(|(path, bytes)| {
+            // A pack of release 0.2.0 can have files in other encodings.
+            let bytes = marchland::to_utf8(path, bytes.clone());
+            Content { path: keep(path), bytes: keep_bytes(&bytes) }
+        });
         Ok(Self {
             program: Program::decode(&stored.program)?.into(),
             content: content.collect(),

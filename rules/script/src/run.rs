@@ -381,7 +381,12 @@ impl Env<'_, '_, '_> {
 
     /// The host's own failure, if a fault only stands for that.
     pub(crate) fn cause_of(&mut self, fault: Box<Fault>) -> Failure {
-        self.host.session.failure.take_if(|_| fault.error == gd::Error::Host).unwrap_or(Failure::Script(fault))
+        if fault.error == gd::Error::Host
+            && let Some(failure) = self.host.session.failure.take()
+        {
+            return failure;
+        }
+        Failure::Script(fault)
     }
 
     /// The error of the rules behind a failure, if a script may continue after it.

@@ -99,7 +99,9 @@ impl<'e> Env<'e, '_, '_> {
     ) -> Outcome<Reply> {
         let function = self.function_of(handler);
         let FunctionInfo { returns: ty, path, line, .. } = function;
-        if let Some(line) = self.values.program.line_of_result(&function).filter(|_| ty.base == Plain::Any) {
+        if ty.base == Plain::Any
+            && let Some(line) = self.values.program.line_of_result(&function)
+        {
             let mistake = Mistake::new(path, line, "a handler that replies must declare its result");
             return Err(mistake.remedy("write its type after the parameters, as in `-> int`").into());
         }

@@ -111,10 +111,11 @@ impl Layouts {
 
     fn migration(&mut self, e: &mut Env<'_, '_, '_>, class: ClassId) -> Result<Option<Migration>, Mistake> {
         let program = e.values.program;
-        let Some(function) = program.method(class, "migrate").filter(|_| program.methods(class).contains(&"migrate"))
-        else {
+        // An inherited method does not count.
+        if !program.methods(class).contains(&"migrate") {
             return Ok(None);
-        };
+        }
+        let Some(function) = program.method(class, "migrate") else { return Ok(None) };
         let mistake = |problem: &str| Mistake::new(function.path, function.line, problem);
         let is_valid = function.is_static && function.returns.base == Plain::Class(class);
         match function.parameters[..] {
@@ -230,7 +231,10 @@ impl Layouts {
         let variants = values.iter().map(|(name, number)| {
             let name = pascal_case(name);
             let ty = schema::Type::Scalar(Scalar::Unit);
-            let number = u32::try_from(i32::try_from(*number).ok()?).ok().filter(|_| is_identifier(&name))?;
+            if !is_identifier(&name) {
+                return None;
+            }
+            let number = u32::try_from(i32::try_from(*number).ok()?).ok()?;
             Some(schema::Field { name, number, doc: String::new(), ty, default: false, bar: None })
         });
         let is_valid = |all: &Vec<schema::Field>| {

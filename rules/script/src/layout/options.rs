@@ -53,9 +53,9 @@ pub(super) fn stored_name(values: &mut Values<'_>, class: ClassId) -> Result<&'s
     let mut bases =
         program.classes().filter(|base| constant.is_some() && *base != class && program.inherits(class, *base));
     let is_inherited = bases.any(|base| values.constant(base, "NAME").is_some());
-    let name = match constant.filter(|_| !is_inherited) {
-        Some(name) => values.text(name).ok(),
-        None => Some(program.class(class).name.into()),
+    let name = match constant {
+        Some(name) if !is_inherited => values.text(name).ok(),
+        Some(_) | None => Some(program.class(class).name.into()),
     };
     let remedy = "give it a `class_name` or `const NAME := \"Name\"` of ASCII letters and digits";
     name.filter(|it| is_identifier(it))

@@ -45,7 +45,8 @@ fn methods(folder: &Path, ty: &str, found: &mut BTreeSet<String>) {
                 let name = rest.trim_start_matches("<'a>").trim().split(['<', ' ']).next();
                 is_inside = name == Some(ty) && !rest.contains(" for ");
                 is_hidden_block = std::mem::take(&mut is_hidden);
-            } else if let Some((before, rest)) = line.split_once("fn ").filter(|_| !line.trim().starts_with("//"))
+            } else if !line.trim().starts_with("//")
+                && let Some((before, rest)) = line.split_once("fn ")
                 && !std::mem::take(&mut is_hidden)
                 && is_inside
                 && !is_hidden_block

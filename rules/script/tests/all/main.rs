@@ -5,6 +5,7 @@ mod defaults;
 mod failures;
 mod games;
 mod generated_games;
+mod manual;
 mod mistakes;
 mod played_state;
 mod publishes;

@@ -394,14 +394,20 @@ fn a_header_that_resembles_a_field_is_an_error_unless_a_released_world_has_it() 
 }
 
 #[test]
-fn a_table_in_two_encodings_is_refused() {
-    let build = |wares: &[u8]| {
+fn a_table_that_is_not_utf_8_is_refused_unless_an_earlier_release_has_published_it() {
+    let build = |wares: &[u8], is_stored: bool| {
         let mut files = shop("id\naxe").to_files();
         files.insert("content/wares.csv".into(), wares.to_vec().into());
+        if is_stored {
+            files.remove(GAME_FILE);
+        }
         marchland_script::host(files).app().build().map(drop).map_err(|errors| errors.to_string())
     };
-    assert!(build(b"id\nB\xc3\xa4r\nL\xf6we").unwrap_err().contains("line 3: this line is not UTF-8"));
-    build(b"id\nB\xe4r\n\x84Fu\xdf\x93").unwrap();
+    for (wares, line) in [(&b"id\nB\xc3\xa4r\nL\xf6we"[..], 3), (b"id\nB\xe4r\n\x84Fu\xdf\x93", 2)] {
+        let refusal = build(wares, false).unwrap_err();
+        assert!(refusal.contains(&format!("line {line} is not UTF-8")), "{refusal}");
+        build(wares, true).unwrap();
+    }
 }
 
 #[test]
