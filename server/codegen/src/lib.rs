@@ -30,4 +30,4 @@ mod typescript;
 mod workspace;
 
 #[cfg(feature = "proto")]
-pub use self::workspace::{Output, game, generate, stale, workspace_root};
+pub use self::workspace::{Output, generate, stale, workspace_root};

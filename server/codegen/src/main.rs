@@ -1,16 +1,13 @@
 //! `cargo run -p marchland-codegen`: writes the generated files. With `--check` it writes nothing and fails when one is
 //! out of date.
-//!
-//! `cargo run -p marchland-codegen -- --gdscript game.proto MyGame my_game.gd`: writes the messages of a game of one's
-//! own for Godot.
 
 use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
-use marchland_codegen::{game, generate, stale, workspace_root};
+use marchland_codegen::{generate, stale, workspace_root};
 
-const USAGE: &str = "expected no arguments, --check, or --gdscript SCHEMA CLASS SCRIPT";
+const USAGE: &str = "expected no arguments, or --check";
 
 fn run() -> Result<()> {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
@@ -18,7 +15,6 @@ fn run() -> Result<()> {
     match arguments[..] {
         [] => workspace(false),
         ["--check"] => workspace(true),
-        ["--gdscript", schema, class, script] => write(Path::new(script), game(Path::new(schema), class)?),
         _ => bail!("unknown arguments {}: {USAGE}", arguments.join(" ")),
     }
 }

@@ -136,7 +136,8 @@ mod tests {
 
     #[test]
     fn codes_are_read_with_their_remedies() {
-        let source = "pub enum Code {\n    /// Fine.\n    Ok = 0,\n    /// A name\n    /// is bad. Remedy: choose another.\n    BadName = 7,\n}\n";
+        let source = "pub enum Code {\n    /// Fine.\n    Ok = 0,\n    \
+                      /// A name\n    /// is bad. Remedy: choose another.\n    BadName = 7,\n}\n";
         let lines = codes(source).unwrap();
         assert_eq!(lines[0], CodeLine { number: 0, name: "Ok".into(), meaning: "Fine.".into(), remedy: String::new() });
         assert_eq!(

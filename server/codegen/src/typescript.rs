@@ -212,7 +212,7 @@ fn literal(out: &mut String, value: &Value, depth: Option<usize>) {
         scalar => return out.push_str(&scalar.to_string()),
     };
     let is_row = value["number"].is_number() || value["code"].is_number();
-    let depth = depth.filter(|_| !is_row && !members.is_empty());
+    let depth = if is_row || members.is_empty() { None } else { depth };
     out.push(brackets[0]);
     for (at, (key, member)) in members.iter().enumerate() {
         if let Some(depth) = depth {

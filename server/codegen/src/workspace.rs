@@ -1,9 +1,9 @@
-//! The generated files of this workspace, and GDScript for a game's own `.proto` file.
+//! The generated files of this workspace.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use marchland_rules::engine::Game;
 use marchland_rules::schema::Schema;
 
@@ -57,23 +57,6 @@ pub fn generate(root: &Path) -> Result<Vec<Output>> {
 fn demo_schema() -> Result<Schema> {
     let rules = frontier::Features::default().app(frontier::Frontier::new()?, frontier::map_parameters()).build()?;
     Ok(serde_json::from_str(&rules.schema().context("the demo has no schema")?)?)
-}
-
-/// The GDScript for a game of one's own: the schema at `schema` becomes a script with the name `class`.
-pub fn game(schema: &Path, class: &str) -> Result<String> {
-    let is_name =
-        class.starts_with(|first: char| first.is_ascii_uppercase()) && class.chars().all(|c| c.is_ascii_alphanumeric());
-    ensure!(is_name, "{class:?} is no name for a script: expected one like MyGame");
-    let folder = schema.parent().unwrap_or(Path::new("."));
-    let file = schema
-        .file_name()
-        .and_then(|name| name.to_str())
-        .with_context(|| format!("{} is no file", schema.display()))?;
-    let namespace = schema::load_file(folder, file)?;
-    godot::messages(
-        &namespace,
-        godot::Script { class, message_endings: false, command: "marchland-codegen --gdscript" },
-    )
 }
 
 /// Of `outputs`, those that the files below `root` differ from.

@@ -60,7 +60,8 @@ pub(super) fn write(
     if has_body {
         let _ = writeln!(
             out,
-            "\tvar {reply} := {answer}.new()\n\tawait {client}.act({number}, {body}.encode(), {reply})\n\treturn {reply}"
+            "\tvar {reply} := {answer}.new()\n\tawait {client}.act({number}, {body}.encode(), {reply})\n\
+             \treturn {reply}"
         );
     } else {
         let _ = writeln!(out, "\treturn await {client}.act({number}, {body}.encode())");

@@ -46,7 +46,8 @@ pub(crate) fn script(schema: &Schema, class: &str) -> String {
 
     let mut out = format!(
         "# {HEADER}\n# gdlint: disable=max-file-lines,max-line-length,max-public-methods,function-arguments-number\n\
-         # gdlint: disable=constant-name\n{IGNORED_WARNINGS}class_name {class}\nextends RefCounted\n## The game's routes, events and components.\n##\n\
+         # gdlint: disable=constant-name\n{IGNORED_WARNINGS}class_name {class}\nextends RefCounted\n\
+         ## The game's routes, events and components.\n##\n\
          ## Routes are static functions. For the signals and [member own], create an instance and keep it.\n"
     );
     let functions: Vec<_> =
@@ -268,7 +269,8 @@ impl Script<'_> {
             "\n## The player's components. They arrive just after [method MarchlandClient.enter] returns.\n\
              var own: {components}\n\nvar _client: MarchlandClient\n\n\n\
              func _init(client: MarchlandClient) -> void:\n\t_client = client\n\
-             \town = _decode(client.own.encode(), client.note_outdated)\n\tclient.own.changed.connect(_on_own_changed)\n\
+             \town = _decode(client.own.encode(), client.note_outdated)\n\
+             \tclient.own.changed.connect(_on_own_changed)\n\
              {connect}{functions}\n\n\
              func _on_own_changed({codes}: Array[int]) -> void:\n\
              \town = _decode(_client.own.encode(), _client.note_outdated)\n{own}\n\n\
@@ -304,8 +306,8 @@ impl Script<'_> {
         let returned = format!(" -> {}:", reply.unwrap_or("MarchlandReply"));
         signature(out, &format!("static func {function}"), &arguments, &returned);
         let code = route.code;
-        let hex = |part: &[u8]| String::from_iter(part.iter().map(|byte| format!("{byte:02x}")));
-        let parts = route.shape.chunks(SHAPE_BYTES_PER_LINE).map(|part| format!("\"{}\".hex_decode()", hex(part)));
+        let parts =
+            route.shape.chunks(SHAPE_BYTES_PER_LINE).map(|part| format!("\"{}\".hex_decode()", hex::encode(part)));
         // The schema of an earlier release has no shapes.
         let mut lines = Vec::from_iter(parts);
         let last = lines.pop().map_or(String::new(), |part| part + " + ");

@@ -12,9 +12,9 @@ use marchland::engine::Game;
 use marchland::schema::Schema;
 use marchland::{App, Message, Pcg};
 use marchland_codegen::bindings::Bindings;
-use marchland_codegen::{game, workspace_root};
+use marchland_codegen::workspace_root;
 
-use crate::codec::{hex, node, unhex};
+use crate::codec::{node, odd_script};
 use crate::sample_game::{self, Containers, Scalars, Script, State};
 
 const SEED: u64 = 33;
@@ -40,7 +40,7 @@ fn cases(schema: &Schema) -> Vec<Case> {
 }
 
 fn lines(cases: &[Case]) -> String {
-    cases.iter().map(|case| format!("{} {}\n", case.name, hex(&case.bytes))).collect()
+    cases.iter().map(|case| format!("{} {}\n", case.name, hex::encode(&case.bytes))).collect()
 }
 
 /// Each answer is the message encoded again, and its decoded values as JSON. Without the values, a codec that misreads
@@ -51,8 +51,8 @@ fn compare(schema: &Schema, cases: &[Case], answers: &str) {
         let (written, values) = answer.split_once(' ').unwrap();
         let read = schema.types.encode_json(name, &serde_json::from_str(values).unwrap());
         let json = |bytes: &[u8]| schema.to_json(name, &normalise(bytes)).unwrap();
-        assert_eq!(json(&read.unwrap()), json(bytes), "{name} {} was misread", hex(bytes));
-        assert_eq!(json(&unhex(written)), json(bytes), "{name} {} was miswritten", hex(bytes));
+        assert_eq!(json(&read.unwrap()), json(bytes), "{name} {} was misread", hex::encode(bytes));
+        assert_eq!(json(&hex::decode(written).unwrap()), json(bytes), "{name} {} was miswritten", hex::encode(bytes));
     }
 }
 
@@ -121,7 +121,7 @@ fn with_godot_gdscript_agrees_with_the_derived_codecs_and_is_clean() {
     // `scripts.gd` loads the folders `addons` and `demo`.
     fs::create_dir(folder.join("demo")).unwrap();
     fs::copy(workspace_root().join("clients/godot/demo/frontier.gd"), folder.join("demo/frontier.gd")).unwrap();
-    let odd = game(&workspace_root().join("server/codegen/tests/odd.proto"), "Odd").unwrap();
+    let odd = odd_script();
     let script = Bindings::parse(&json).unwrap().gdscript("SampleGame");
     let strict = fs::read_to_string(workspace_root().join("clients/godot/test/strict.cfg")).unwrap();
     for (name, text) in

@@ -2,7 +2,7 @@
 //! and Godot.
 //!
 //! `MARCHLAND_GODOT` names a Godot 4.4 or newer; `clients/godot/test/run` sets it.
-//! `MARCHLAND_WRITE_VECTORS=1 cargo test -p marchland-codegen` writes `clients/web/test/vectors.json` anew.
+//! `MARCHLAND_WRITE_VECTORS=1 cargo test -p marchland-codegen` writes `clients/web/test/vectors.json` again.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -10,7 +10,7 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use marchland_codegen::schema::{self, Namespace};
-use marchland_codegen::{game, workspace_root};
+use marchland_codegen::{godot, workspace_root};
 use marchland_proto::client::{ClientMessage, ServerMessage};
 use prost::Message;
 use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, ReflectMessage, Value};
@@ -93,7 +93,7 @@ fn json(value: &Value, out: &mut String) {
         Value::I64(value) => text(&value.to_string(), out),
         Value::U64(value) => text(&value.to_string(), out),
         Value::String(value) => text(value, out),
-        Value::Bytes(value) => text(&hex(value), out),
+        Value::Bytes(value) => text(&hex::encode(value), out),
         Value::List(items) => {
             out.push('[');
             for (i, item) in items.iter().enumerate() {
@@ -126,15 +126,12 @@ fn message_json(message: &DynamicMessage, out: &mut String) {
     out.push('}');
 }
 
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut out, byte| {
-        let _ = write!(out, "{byte:02x}");
-        out
-    })
+fn odd_schema() -> Namespace {
+    schema::load_file(&workspace_root().join("server/codegen/tests"), "odd.proto").unwrap()
 }
 
-pub fn unhex(text: &str) -> Vec<u8> {
-    (0..text.len()).step_by(2).map(|i| u8::from_str_radix(&text[i..i + 2], 16).unwrap()).collect()
+pub fn odd_script() -> String {
+    godot::messages(&odd_schema(), godot::Script { class: "Odd", message_endings: false, command: "a test" }).unwrap()
 }
 
 /// `count` messages of every type, as `(namespace.Name, message)`.
@@ -189,7 +186,8 @@ fn golden_vectors_are_what_prost_writes() {
     let mut content = String::from("[\n");
     let vectors = samples(7, 4);
     for (i, (name, message)) in vectors.iter().enumerate() {
-        let _ = write!(content, "{{\"type\":\"{name}\",\"hex\":\"{}\",\"value\":", hex(&message.encode_to_vec()));
+        let _ =
+            write!(content, "{{\"type\":\"{name}\",\"hex\":\"{}\",\"value\":", hex::encode(message.encode_to_vec()));
         message_json(message, &mut content);
         content.push_str(if i + 1 == vectors.len() { "}\n" } else { "},\n" });
     }
@@ -274,7 +272,7 @@ fn cases() -> Vec<Case> {
 /// One line for each case, as `echo.mjs` and `echo.gd` read them.
 fn lines(cases: &[Case]) -> String {
     cases.iter().fold(String::new(), |mut out, case| {
-        let _ = writeln!(out, "{} {}", case.name, hex(&case.bytes));
+        let _ = writeln!(out, "{} {}", case.name, hex::encode(&case.bytes));
         out
     })
 }
@@ -287,17 +285,19 @@ fn compare(language: &str, cases: &[Case], answers: &str) {
         let written = match answer {
             "refused" => None,
             "empty" => Some(Vec::new()),
-            text => Some(unhex(text)),
+            text => Some(hex::decode(text).unwrap()),
         };
         if !damaged {
-            assert_eq!(written.as_deref(), Some(&bytes[..]), "{name} {}", hex(bytes));
+            assert_eq!(written.as_deref(), Some(&bytes[..]), "{name} {}", hex::encode(bytes));
             continue;
         }
         refused += usize::from(written.is_none());
         match (prost_echo(name, bytes), written) {
             (None, None) => {}
             (Some(expected), Some(found)) if same(name, &expected, &found) => {}
-            (expected, found) => panic!("{name} {}: prost {expected:02x?}, {language} {found:02x?}", hex(bytes)),
+            (expected, found) => {
+                panic!("{name} {}: prost {expected:02x?}, {language} {found:02x?}", hex::encode(bytes))
+            }
         }
     }
     assert!(
@@ -329,10 +329,8 @@ fn with_godot_gdscript_reads_and_writes_like_prost() {
     run(&["--import".as_ref()]);
     let folder = tempfile::tempdir().unwrap();
     let [input, output, odd] = ["cases", "answers", "odd.gd"].map(|name| folder.path().join(name));
-    // The schema of a studio's own game.
-    let tests = workspace_root().join("server/codegen/tests");
-    fs::write(&odd, game(&tests.join("odd.proto"), "Odd").unwrap()).unwrap();
-    let odd_messages = samples_of(&[schema::load_file(&tests, "odd.proto").unwrap()], 5, 200);
+    fs::write(&odd, odd_script()).unwrap();
+    let odd_messages = samples_of(&[odd_schema()], 5, 200);
     let odd_cases =
         odd_messages.into_iter().map(|(name, message)| Case { name, bytes: message.encode_to_vec(), damaged: false });
     let cases: Vec<_> = cases().into_iter().chain(odd_cases).collect();
