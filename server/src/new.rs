@@ -12,8 +12,8 @@ use marchland_types::output::{eprintln, println};
 use marchland_vendor::{ADDON, Addon, FOLDER};
 
 use self::templates::{HILLS, Language, MEADOW};
-pub use self::vendor::{Embedded, VendorArgs, vendor, vendor_with};
-use crate::schema::{class_name, file_stem};
+pub use self::vendor::{Embedded, VendorArgs, vendor_with};
+use crate::names::{class_name, file_stem};
 
 /// Stands in the template for the folder with Marchland's sources.
 const SOURCES: &str = "MARCHLAND";
@@ -36,18 +36,10 @@ pub struct NewArgs {
     gdscript: bool,
 }
 
-/// Writes a project that depends on the sources near this binary.
+/// Runs `marchland new`. Without `embedded` sources to copy, the game depends on those near this binary.
 ///
 /// # Errors
 /// The name is invalid, the folder exists, or a file cannot be written.
-pub fn run(args: &NewArgs) -> anyhow::Result<()> {
-    run_with(args, &[])
-}
-
-/// [`run`], with the sources to copy into the game.
-///
-/// # Errors
-/// As for [`run`].
 pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
     let name = args.folder.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     check_name(name)?;
@@ -67,11 +59,13 @@ pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
         None => vendor::plan(embedded, &args.folder, Addon::Install, language)?.apply()?,
     }
     for ((path, bytes), template) in if args.is_3d { HILLS } else { MEADOW }.files(language) {
-        let text = str::from_utf8(bytes).ok().filter(|_| !path.ends_with(".level"));
-        let content = text.map_or(bytes.to_vec(), |text| {
-            let text = text_for(text, template, name, &written);
-            if args.gdscript { text.replace("cargo run", "marchland dev") } else { text }.into()
-        });
+        let content = match str::from_utf8(bytes) {
+            Ok(text) if !path.ends_with(".level") => {
+                let text = text_for(text, template, name, &written);
+                if args.gdscript { text.replace("cargo run", "marchland dev") } else { text }.into()
+            }
+            Ok(_) | Err(_) => bytes.to_vec(),
+        };
         write(&args.folder.join(path_for(path, template, name)), &content)?;
     }
     let start = match language {
@@ -80,7 +74,6 @@ pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
             "cargo run"
         }
         Language::GdScript => {
-            #[cfg(feature = "demo")]
             crate::generate::for_new_game(&args.folder)?;
             "marchland dev"
         }
@@ -201,7 +194,7 @@ mod tests {
         let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let args =
             NewArgs { folder: folder.path().join("my-game"), sources: Some(sources.clone()), is_3d, gdscript: false };
-        run(&args).unwrap();
+        run_with(&args, &[]).unwrap();
         let read = |path: &str| {
             String::from_utf8_lossy(&std::fs::read(args.folder.join(path_for(path, template.name, "my-game"))).unwrap())
                 .into_owned()
@@ -224,7 +217,7 @@ mod tests {
                 assert!(args.folder.join(path_for(&path, template.name, "my-game")).is_file(), "{path} is not listed");
             }
         }
-        let again = run(&args).unwrap_err().to_string();
+        let again = run_with(&args, &[]).unwrap_err().to_string();
         assert!(again.contains("cannot create folder"), "{again}");
     }
 

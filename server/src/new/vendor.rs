@@ -32,21 +32,12 @@ pub struct VendorArgs {
     force: bool,
 }
 
-/// Runs `marchland vendor` without options.
-///
-/// # Errors
-/// As for [`vendor_with`].
-pub fn vendor(files: Embedded<'_>) -> anyhow::Result<()> {
-    vendor_with(&VendorArgs::default(), files)
-}
-
 /// Runs `marchland vendor`.
 ///
 /// # Errors
 /// There is no game in the current folder, edits would be lost without consent, or a file cannot be written.
 pub fn vendor_with(args: &VendorArgs, files: Embedded<'_>) -> anyhow::Result<()> {
     let game = Path::new(".");
-    #[cfg(feature = "demo")]
     if crate::scripts::is_game(game) {
         return copy(args, files, Language::GdScript);
     }

@@ -1,5 +1,4 @@
-//! Whoever walks on while their region changes its owner is behind for a moment, not for good, whatever their client
-//! does about it.
+//! A player who walks on while the region changes its owner is behind only for a moment, whatever the client does.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -96,7 +95,7 @@ async fn a_character_catches_up_after_its_region_changed_its_owner() {
     let ready = cluster.ready().expect("ready");
     let nodes = ready.nodes;
     let is_owner = |node: &ReadyNode| owns_a_region(node.http.as_str());
-    let owner = wait("somebody owns the region", || nodes.iter().position(|node| is_owner(node) == Some(true)));
+    let owner = wait("a node owns the region", || nodes.iter().position(|node| is_owner(node) == Some(true)));
     let mut walker = Walker::enter(&nodes[(owner + 1) % nodes.len()]).await;
     walker.until("it walks", |waits_ms| waits_ms > 0).await;
     for _ in 0..40 {

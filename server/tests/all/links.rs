@@ -122,7 +122,8 @@ fn a_link_that_leads_nowhere_is_found() {
 
 #[test]
 fn links_and_headings_are_told_from_code() {
-    let page = "# One `idea`, twice\n[a](b.md) `[c](d.md)\n[e](f.md)` [`g`](h.md#i)\n\n```\n# no heading\n[j](k.md)\n```\n## One idea twice\n";
+    let page = "# One `idea`, twice\n[a](b.md) `[c](d.md)\n[e](f.md)` [`g`](h.md#i)\n\n\
+                ```\n# no heading\n[j](k.md)\n```\n## One idea twice\n";
     assert_eq!(links(page), [(2, "b.md"), (3, "h.md#i")]);
     assert_eq!(anchors(page), ["one-idea-twice", "one-idea-twice-1"]);
 }

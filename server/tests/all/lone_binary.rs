@@ -42,7 +42,7 @@ fn a_game_has_its_own_sources_wherever_it_moves_and_can_replace_them() {
     files.iter().for_each(|file| std::fs::write(file, "mine").unwrap());
     let refused = run(home, moved, &["vendor"]);
     let refusal = String::from_utf8_lossy(&refused.stderr);
-    for expected in ["marchland/types/src/lib.rs", "godot/addons/marchland/plugin.cfg", "--force"] {
+    for expected in ["marchland/base/types/src/lib.rs", "godot/addons/marchland/plugin.cfg", "--force"] {
         assert!(!refused.status.success() && refusal.contains(expected), "{refusal}");
     }
     assert_eq!(read(), ["mine"; 2]);

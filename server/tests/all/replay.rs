@@ -203,9 +203,9 @@ fn forge(data: &Path, change: impl FnOnce(&mut Vec<LogEntry>)) {
     }
 }
 
-/// From the middle of the log on, lets somebody walk the other way; returns the index of the first entry that is
+/// From the middle of the log on, lets a player walk the other way; returns the index of the first entry that is
 /// another now.
-fn turn_somebody(entries: &mut [LogEntry]) -> u64 {
+fn turn_a_player(entries: &mut [LogEntry]) -> u64 {
     let middle = entries.len() / 2;
     let mut turned: Option<(u64, u64)> = None;
     for logged in &mut entries[middle..] {
@@ -234,7 +234,7 @@ fn what_ran_is_replayed_and_what_is_damaged_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut cluster = Cluster::start(folder.path());
     // While it runs: up to somewhere, and all of it exact. Some have gathered by then, so there are items.
-    wait("somebody has gathered", || {
+    wait("a player has gathered", || {
         let live = document(&cluster.node(1), &[]);
         assert_eq!(live["summary"]["agrees"], true);
         let commands = live["entries"].as_array()?.iter().flat_map(|entry| entry["commands"].as_array());
@@ -394,7 +394,7 @@ fn damage(data: &Path, scratch: &Path, all: &BTreeMap<u64, String>) {
     let forged = scratch.join("forged");
     copy(data, &forged);
     let mut at = 0;
-    forge(&forged, |entries| at = turn_somebody(entries));
+    forge(&forged, |entries| at = turn_a_player(entries));
     let output = replay(&forged, &["--json"]);
     assert_eq!(output.status.code(), Some(1));
     let document: Value = serde_json::from_slice(&output.stdout).expect("one JSON document");

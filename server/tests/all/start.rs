@@ -1,5 +1,5 @@
 //! What a person tells the program at a start: files as editors save them, certificates of one's own, folders that
-//! somebody uses.
+//! are in use.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -56,10 +56,12 @@ fn files_with_a_byte_order_mark_are_as_good_as_others_and_utf_16_is_named() {
     for file in &files {
         let good = std::fs::read(file).expect("a file");
         let wide: Vec<u8> = String::from_utf8_lossy(&good).encode_utf16().flat_map(u16::to_le_bytes).collect();
-        std::fs::write(file, wide).expect("written");
-        let (code, text) = check(&config);
         let name = file.file_name().and_then(|name| name.to_str()).expect("a name");
-        assert!(code == Some(1) && text.contains("UTF-16") && text.contains(name), "{name}: {code:?} {text}");
+        std::fs::write(file, &wide).expect("written");
+        assert_eq!(check(&config).0, Some(0), "{name} in UTF-16: {}", check(&config).1);
+        std::fs::write(file, &wide[2..]).expect("written");
+        let (code, text) = check(&config);
+        assert!(code == Some(1) && text.contains(name), "{name} without its byte order mark: {code:?} {text}");
         std::fs::write(file, good).expect("written");
     }
 }
@@ -129,7 +131,7 @@ fn a_certificate_lasts_as_many_days_as_it_is_told() {
 }
 
 #[test]
-fn up_leaves_a_folder_alone_that_somebody_uses() {
+fn up_leaves_a_folder_alone_that_is_in_use() {
     let folder = tempfile::tempdir().expect("a folder");
     // Held by this process, as by another `up`.
     let (layout, config) = made(folder.path());

@@ -39,5 +39,5 @@ pub(crate) fn checksum(content: &[u8]) -> String {
             None => hash.update(line),
         }
     }
-    hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(hash.finalize())
 }

@@ -1,8 +1,10 @@
 //! Chooses the files of Marchland that a game gets.
 //!
-//! The copy must build with every feature, because a game may turn on `simulation`, the first template uses the demo,
-//! and `cargo install --path marchland/server` builds a `marchland` that creates games in turn. Selecting from a copy
-//! therefore gives the same copy.
+//! The copy has the code that the crate `marchland` can compile under any of its features. It lacks tests, and all
+//! that only the `marchland` binary needs: the demo, the benchmarks, the templates and the simulator's scenarios.
+
+mod modules;
+mod packages;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,30 +13,22 @@ use toml::{Table, Value};
 use crate::{Files, below};
 
 const MANIFEST: &str = "Cargo.toml";
-/// A game can use this package, and every package that it depends on under any feature.
-const SDK: &str = "sdk";
-/// Folders of a package that its library and binaries do not read. Unit tests in `src` stay, because
-/// `cargo fmt --all` in a game follows every module of its path dependencies.
-const DEVELOPMENT_FOLDERS: [&str; 4] = ["benches", "examples", "proptest-regressions", "tests"];
-/// The keys of a manifest that belong to those folders.
-const DEVELOPMENT_KEYS: [&str; 4] = ["bench", "dev-dependencies", "example", "test"];
+/// Parts of a package that its library does not read.
+const OTHER_TARGETS: [&str; 6] = ["benches", "examples", "proptest-regressions", "src/bin", "src/main.rs", "tests"];
+/// `cargo fmt --all` in a game also visits its path dependencies, and would miss the modules that are left out.
+const RUSTFMT_SETTINGS: &str = "disable_all_formatting = true\n";
 
 /// Files and folders that are needed besides the packages.
 const ALSO: &[&str] = &[
-    // The workspace's settings.
-    ".cargo",
     ".gitattributes",
     ".gitignore",
     "Cargo.lock",
     "LICENSE",
-    "clippy.toml",
-    "rustfmt.toml",
+    // The server's build script includes it.
+    "server/vendoring/src/commit.rs",
     // A node serves the web client, and a game's own clients are built on these two.
     "clients/godot/addons",
     "clients/web",
-    // The templates are compiled into the server.
-    "games/hills",
-    "games/meadow",
     // A game's README links to the manual, which uses the examples and the deployment files.
     "README.md",
     "deploy",
@@ -42,17 +36,8 @@ const ALSO: &[&str] = &[
     "sdk/examples",
 ];
 /// Parts of [`ALSO`] that only Marchland's own developers use.
-const EXCEPT: &[&str] = &[
-    "clients/web/test",
-    "deploy/packaging",
-    "deploy/test",
-    "docs/design",
-    "docs/jepsen-report.html",
-    "docs/site",
-    "games/hills/Cargo.toml",
-    "games/meadow/Cargo.toml",
-    "games/meadow/page",
-];
+const EXCEPT: &[&str] =
+    &["clients/web/test", "deploy/packaging", "deploy/test", "docs/design", "docs/jepsen-report.html", "docs/site"];
 
 /// The sources are not a complete Marchland workspace.
 #[derive(Debug, thiserror::Error)]
@@ -75,22 +60,34 @@ type Sources<'a> = BTreeMap<&'a str, &'a [u8]>;
 pub fn select(sources: &[(&str, &[u8])]) -> Result<Files, SelectError> {
     let sources = Sources::from_iter(sources.iter().copied());
     let mut root = parse(&sources, MANIFEST)?;
-    let packages = needed_packages(&sources, &root)?;
+    let packages = packages::needed(&sources, &root)?;
     let all_packages = BTreeSet::from_iter(sources.keys().filter_map(|path| path.strip_suffix("/Cargo.toml")));
-    let is_compiled = |path: &str| {
+
+    let mut files = Files::new();
+    let mut unused_modules = Vec::new();
+    for (path, content) in &sources {
         // Packages are nested, and the innermost one sorts last.
-        let owner = all_packages.iter().rev().find_map(|package| Some((*package, below(path, package)?)));
-        owner.is_some_and(|(package, rest)| packages.contains_key(package) && !is_in(rest, &DEVELOPMENT_FOLDERS))
-    };
-    let needed = sources.iter().filter(|(path, _)| is_compiled(path) || is_in(path, ALSO) && !is_in(path, EXCEPT));
-    let mut files: Files = needed.map(|(path, content)| ((*path).to_owned(), content.to_vec())).collect();
+        let owner = all_packages.iter().rev().find_map(|folder| Some((*folder, below(path, folder)?)));
+        if let Some((folder, rest)) = owner
+            && let Some(package) = packages.get(folder)
+            && !is_in(rest, &OTHER_TARGETS)
+        {
+            unused_modules.extend(modules::unused(path, content, &package.features));
+            files.insert((*path).to_owned(), content.to_vec());
+        } else if is_in(path, ALSO) && !is_in(path, EXCEPT) {
+            files.insert((*path).to_owned(), content.to_vec());
+        }
+    }
+    let unused_modules = Vec::from_iter(unused_modules.iter().map(String::as_str));
+    files.retain(|path, _| !is_in(path, &unused_modules));
 
     if let Some(workspace) = root.get_mut("workspace").and_then(Value::as_table_mut) {
         workspace.insert("members".into(), Vec::from_iter(packages.keys().cloned()).into());
     }
     files.insert(MANIFEST.into(), root.to_string().into());
-    for (package, manifest) in packages {
-        files.insert(format!("{package}/{MANIFEST}"), manifest.to_string().into());
+    files.insert("rustfmt.toml".into(), RUSTFMT_SETTINGS.into());
+    for (folder, package) in packages {
+        files.insert(format!("{folder}/{MANIFEST}"), package.into_pruned_manifest().to_string().into());
     }
     Ok(files)
 }
@@ -104,41 +101,9 @@ fn parse(sources: &Sources<'_>, path: &str) -> Result<Table, SelectError> {
     String::from_utf8_lossy(content).parse().map_err(|error| SelectError::Malformed(path.to_owned(), error))
 }
 
-/// Manifests without their [`DEVELOPMENT_KEYS`], by the package's folder.
-fn needed_packages(sources: &Sources<'_>, root: &Table) -> Result<BTreeMap<String, Table>, SelectError> {
-    let mut packages = BTreeMap::new();
-    let mut pending = vec![SDK.to_owned()];
-    while let Some(folder) = pending.pop() {
-        if packages.contains_key(&folder) {
-            continue;
-        }
-        let mut manifest = parse(sources, &format!("{folder}/{MANIFEST}"))?;
-        manifest.retain(|key, _| !DEVELOPMENT_KEYS.contains(&key));
-        for (name, dependency) in dependencies(&manifest) {
-            let path = if dependency.get("workspace").is_some() {
-                let inherited = root.get("workspace").and_then(|it| it.get("dependencies")?.get(name)?.get("path"));
-                inherited.and_then(Value::as_str).map(str::to_owned)
-            } else {
-                dependency.get("path").and_then(Value::as_str).map(|path| join(&folder, path))
-            };
-            pending.extend(path);
-        }
-        packages.insert(folder, manifest);
-    }
-    Ok(packages)
-}
-
-/// For all platforms, including optional ones.
-fn dependencies(manifest: &Table) -> impl Iterator<Item = (&String, &Value)> {
-    let platforms = manifest.get("target").and_then(Value::as_table).into_iter().flat_map(Table::values);
-    let sections = platforms.filter_map(Value::as_table).chain([manifest]);
-    let lists = sections.flat_map(|section| [section.get("dependencies"), section.get("build-dependencies")]);
-    lists.flatten().filter_map(Value::as_table).flatten()
-}
-
 /// Resolves `..` and `.` in `relative`.
 fn join(folder: &str, relative: &str) -> String {
-    let mut parts = Vec::from_iter(folder.split('/'));
+    let mut parts = Vec::from_iter(folder.split_terminator('/'));
     for part in relative.split('/') {
         match part {
             ".." => _ = parts.pop(),

@@ -23,7 +23,7 @@ const INNER_LOCK_FILE: &str = "marchland/Cargo.lock";
 pub enum Addon {
     /// Write it to [`ADDON`].
     Install,
-    /// The game has no Godot project.
+    /// The game has no Godot project there, so the addon stays in the copy.
     Skip,
 }
 
@@ -34,8 +34,8 @@ pub enum Conflicts {
     None,
     /// These files were changed or added after the copy was made.
     Edited(Vec<String>),
-    /// These files differ from the new version. There are no checksums to tell whether any was edited, because release
-    /// 0.1 made the copy, or because it was deleted and the addon remains.
+    /// These files differ from the new version. There are no checksums to tell whether any was edited, for example
+    /// because the copy was deleted and the addon remains.
     Unknown(Vec<String>),
 }
 
@@ -155,11 +155,11 @@ fn lay_out(mut copy: Files, version: &str, addon: Addon) -> Files {
     copy.insert(VERSION_FILE.into(), format!("{version}\n").into());
     let mut files = Files::new();
     for (path, content) in copy {
-        let in_game = below(&path, "clients").filter(|path| addon == Addon::Install && below(path, ADDON).is_some());
-        if let Some(path) = in_game {
-            files.insert(path.to_owned(), content.clone());
-        }
-        files.insert(format!("{FOLDER}/{path}"), content);
+        let in_game = match below(&path, "clients") {
+            Some(path) if addon == Addon::Install && below(path, ADDON).is_some() => path.to_owned(),
+            Some(_) | None => format!("{FOLDER}/{path}"),
+        };
+        files.insert(in_game, content);
     }
     files
 }

@@ -74,7 +74,7 @@ fn without_checksums_every_difference_is_a_conflict() {
     game.write(LIB, "version\r\n2\r\n");
     let own = ["marchland/target/marchland", "godot/addons/marchland/own.gd"];
     own.iter().for_each(|path| game.write(path, "mine"));
-    let differing = [SCRIPT, "marchland/VERSION", "marchland/clients/godot/addons/marchland/client.gd", RETIRED];
+    let differing = [SCRIPT, "marchland/VERSION", RETIRED];
     assert_eq!(game.conflicts(), Conflicts::Unknown(differing.map(String::from).into()));
     game.check_update_succeeds();
     assert_eq!(own.map(|path| game.read(path)), ["mine"; 2]);
