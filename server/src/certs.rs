@@ -122,7 +122,8 @@ struct Signing {
     #[arg(long)]
     authority: PathBuf,
     /// Days until the certificate expires, up to ten years. Its start is backdated by one hour to allow for clock skew.
-    #[arg(long, value_name = "N", default_value_t = DAYS, allow_negative_numbers = true, value_parser = clap::value_parser!(u32).range(1..=3650))]
+    #[arg(long, value_name = "N", default_value_t = DAYS, allow_negative_numbers = true)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=3650))]
     days: u32,
     /// Output path, without the file extension.
     #[arg(long)]
@@ -240,7 +241,7 @@ fn put(path: &Path, text: &str, access: Access) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Whoever reads the file meanwhile finds all of the old one or all of the new one.
+/// A concurrent reader finds all of the old one or all of the new one.
 fn replace(path: &Path, text: &str, access: Access) -> anyhow::Result<()> {
     os::replace_file(path, text.as_bytes(), access).with_context(|| format!("cannot replace {}", path.display()))?;
     println!("created {}", path.display());

@@ -71,6 +71,8 @@ pub enum Change {
     FormerIds,
     /// What services and instances store under a character's id is exported and erased without hooks.
     PersonalKeys,
+    /// A character that goes to its vault leaves its mute behind. Each sign-in brings it again.
+    DroppedMutes,
 }
 
 impl Change {

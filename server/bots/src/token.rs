@@ -26,6 +26,7 @@ pub(super) async fn fetch_map(http: &str) -> anyhow::Result<String> {
 }
 
 /// The body of a page of the node at `http`.
+#[expect(clippy::disallowed_methods, reason = "bots never run in the simulator")]
 pub async fn fetch_page(http: &str, path: &str) -> anyhow::Result<String> {
     let url = format!("{http}{path}");
     tokio::task::spawn_blocking(move || get(&url).with_context(|| format!("cannot fetch {url}"))).await?
