@@ -36,6 +36,9 @@ pub struct Introduction {
     /// of its roster
     #[prost(bool, tag = "13")]
     pub is_copy: bool,
+    /// the newest that it knows; 0 up to release 0.2.0
+    #[prost(uint32, tag = "14")]
+    pub orders_version: u32,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Admission {
@@ -97,7 +100,8 @@ pub mod raft_envelope {
         AttestAnswer(super::RaftAttestAnswer),
     }
 }
-/// A leader asks its voters to let the group rest: no heartbeats, no election timers. Or a member tells the others that it wakes.
+/// A leader asks its voters to let the group rest: no heartbeats, no election timers. Or a member tells the others that
+/// it wakes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RaftRest {
     /// the rest is not set then
@@ -172,12 +176,11 @@ pub struct RaftAppendAnswer {
     /// the follower should not lead: its disk has no room for new work, or it gets no sockets
     #[prost(bool, tag = "5")]
     pub short_of_room: bool,
-    /// whether the follower's build can go on from its state: 0 yes, 1 no, 2 it refused one that it was given,
+    /// Whether the follower's build can go on from its state: 0 yes, 1 no, 2 it refused one that it was given, 3 the state
+    /// waits for this very build.
     #[prost(uint32, tag = "6")]
     pub fit: u32,
-    /// 3 the state waits for this very build
-    ///
-    /// a checksum, for a region; 0 from earlier releases
+    /// a checksum, for a region
     #[prost(fixed32, tag = "100")]
     pub executable: u32,
     /// the follower has seen its own executable compute different states
@@ -611,7 +614,7 @@ pub struct GhostAnswer {
     /// groups of the request that this node does not own
     #[prost(message, repeated, tag = "1")]
     pub elsewhere: ::prost::alloc::vec::Vec<GroupOwner>,
-    /// earlier versions ignore all but the first message of a call
+    /// always true; without it, release 0.2.0 sends one message a call
     #[prost(bool, tag = "2")]
     pub takes_many: bool,
     /// it has kept every batch of this call as a base for `GhostBatch.changes`
@@ -696,7 +699,7 @@ pub struct RegionBatch {
     pub ended: ::prost::alloc::vec::Vec<SessionEnd>,
     #[prost(message, repeated, tag = "13")]
     pub moved: ::prost::alloc::vec::Vec<SessionMoved>,
-    /// the next tick takes inputs so many milliseconds, less one, after this was sent; 0: not known
+    /// The next tick takes inputs so many milliseconds, less one, after this was sent; 0: not known.
     #[prost(uint32, tag = "14")]
     pub next_in_ms: u32,
     /// of the region map that the region goes by
@@ -877,7 +880,7 @@ pub struct AttachAnswer {
     /// with the code Moved: where to ask
     #[prost(message, optional, tag = "11")]
     pub moved: ::core::option::Option<SessionMoved>,
-    /// of the secret with which it was asked: the answer is for nobody else. 0: a node of an earlier version
+    /// of the secret with which it was asked: the answer is for no other client
     #[prost(fixed64, tag = "12")]
     pub secret_tag: u64,
     /// of the region's rules; 0: they have no services
@@ -895,7 +898,7 @@ pub struct SessionEnd {
     pub attach: u32,
     #[prost(uint32, tag = "4")]
     pub code: u32,
-    /// of the session's resume secret. 0: a node of an earlier version
+    /// of the session's resume secret
     #[prost(fixed64, tag = "5")]
     pub secret_tag: u64,
     /// for the player; may be empty
@@ -949,7 +952,7 @@ pub struct Notices {
     /// this node does not lead the group
     #[prost(message, optional, tag = "2")]
     pub gone: ::core::option::Option<RegionGone>,
-    /// those that the leader knows; 0 from earlier releases
+    /// those that the leader knows
     #[prost(uint32, tag = "3")]
     pub service_groups: u32,
 }
@@ -1202,7 +1205,7 @@ pub struct RegisterReply {
     pub leader: u64,
     #[prost(string, tag = "4")]
     pub reason: ::prost::alloc::string::String,
-    /// as the answering node knows it; absent from earlier releases
+    /// as the answering node knows it
     #[prost(message, optional, tag = "5")]
     pub roster: ::core::option::Option<super::super::storage::v1::Roster>,
 }
@@ -1909,7 +1912,7 @@ pub struct BackupSchedule {
     pub is_in_charge: bool,
     #[prost(bool, tag = "6")]
     pub is_running: bool,
-    /// a fingerprint of encrypt_to; empty from version 0.1.0
+    /// a fingerprint of encrypt_to
     #[prost(string, tag = "7")]
     pub keys: ::prost::alloc::string::String,
     /// from the node in charge, after its first step of the scrub
@@ -2179,10 +2182,10 @@ pub struct StatusReply {
     pub log_bytes: u64,
     #[prost(message, repeated, tag = "45")]
     pub troubles: ::prost::alloc::vec::Vec<Trouble>,
-    /// of the world, wherever they are hosted; absent before version 4 of orders
+    /// of the world, wherever they are hosted
     #[prost(uint32, optional, tag = "46")]
     pub service_groups: ::core::option::Option<u32>,
-    /// they are configured on this node; absent before version 5 of orders
+    /// they are configured on this node
     #[prost(bool, optional, tag = "47")]
     pub built_in_accounts: ::core::option::Option<bool>,
     #[prost(string, tag = "48")]
@@ -2216,12 +2219,12 @@ pub struct StatusReply {
     /// absent without \[backup\], and in a copy that may not use it
     #[prost(message, optional, tag = "58")]
     pub backup: ::core::option::Option<BackupSchedule>,
-    /// a checksum; 0 from earlier releases
+    /// a checksum; 0 before release 0.2.0
     #[prost(fixed32, tag = "100")]
     pub executable: u32,
     #[prost(message, repeated, tag = "101")]
     pub divergences: ::prost::alloc::vec::Vec<DivergenceReport>,
-    /// the id that releases before 0.2.0 give to `rules`
+    /// the id of `rules` in worlds that began before release 0.2.0
     #[prost(message, optional, tag = "102")]
     pub former_rules: ::core::option::Option<RulesId>,
     /// the most expensive ones
@@ -2575,7 +2578,7 @@ pub struct SkipEntryReply {
 pub struct MoveOwnerRequest {
     #[prost(uint64, tag = "1")]
     pub group: u64,
-    /// 0: whoever has the most of the log
+    /// 0: the node with the most of the log
     #[prost(uint32, tag = "2")]
     pub node: u32,
 }
@@ -2855,7 +2858,7 @@ pub struct Changes {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum Stage {
-    /// an earlier release, which sends no introduction
+    /// the peer has sent no introduction
     Unspecified = 0,
     /// not a node, although it has a node's certificate
     Tool = 1,
@@ -2910,6 +2913,8 @@ pub enum Verdict {
     InUse = 6,
     /// a copy of one world calls the realm on the nodes of an original
     OtherRealm = 7,
+    /// the peer runs a release before 0.2.0
+    Outdated = 8,
 }
 impl Verdict {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2926,6 +2931,7 @@ impl Verdict {
             Self::Copy => "VERDICT_COPY",
             Self::InUse => "VERDICT_IN_USE",
             Self::OtherRealm => "VERDICT_OTHER_REALM",
+            Self::Outdated => "VERDICT_OUTDATED",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2939,6 +2945,7 @@ impl Verdict {
             "VERDICT_COPY" => Some(Self::Copy),
             "VERDICT_IN_USE" => Some(Self::InUse),
             "VERDICT_OTHER_REALM" => Some(Self::OtherRealm),
+            "VERDICT_OUTDATED" => Some(Self::Outdated),
             _ => None,
         }
     }
@@ -3666,7 +3673,8 @@ pub mod raft_transport_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// Appends of all groups from one replica's node to another's: one stream. Requests of a group are handled in their order.
+        /// Appends of all groups from one replica's node to another's: one stream. Requests of a group are handled in their
+        /// order.
         pub async fn append(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::RaftBatch>,
@@ -3794,7 +3802,8 @@ pub mod raft_transport_server {
             >
             + std::marker::Send
             + 'static;
-        /// Appends of all groups from one replica's node to another's: one stream. Requests of a group are handled in their order.
+        /// Appends of all groups from one replica's node to another's: one stream. Requests of a group are handled in their
+        /// order.
         async fn append(
             &self,
             request: tonic::Request<tonic::Streaming<super::RaftBatch>>,
@@ -6956,7 +6965,8 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "MoveOwner"));
             self.inner.unary(req, path, codec).await
         }
-        /// A part of making many characters at once: names by the directory, or the characters by a vault. Answered by the leader of that group.
+        /// A part of making many characters at once: names by the directory, or the characters by a vault. Answered by the
+        /// leader of that group.
         pub async fn seed_characters(
             &mut self,
             request: impl tonic::IntoRequest<super::SeedCharactersRequest>,
@@ -7003,7 +7013,8 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "ChangeMap"));
             self.inner.unary(req, path, codec).await
         }
-        /// Tries whether this node's build can take a region over, or has a region wait for other rules. The latter is answered by its owner.
+        /// Tries whether this node's build can take a region over, or has a region wait for other rules. The latter is
+        /// answered by its owner.
         pub async fn change_rules(
             &mut self,
             request: impl tonic::IntoRequest<super::ChangeRulesRequest>,
@@ -7297,7 +7308,8 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::MoveOwnerRequest>,
         ) -> std::result::Result<tonic::Response<super::MoveOwnerReply>, tonic::Status>;
-        /// A part of making many characters at once: names by the directory, or the characters by a vault. Answered by the leader of that group.
+        /// A part of making many characters at once: names by the directory, or the characters by a vault. Answered by the
+        /// leader of that group.
         async fn seed_characters(
             &self,
             request: tonic::Request<super::SeedCharactersRequest>,
@@ -7310,7 +7322,8 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::ChangeMapRequest>,
         ) -> std::result::Result<tonic::Response<super::ChangeMapReply>, tonic::Status>;
-        /// Tries whether this node's build can take a region over, or has a region wait for other rules. The latter is answered by its owner.
+        /// Tries whether this node's build can take a region over, or has a region wait for other rules. The latter is
+        /// answered by its owner.
         async fn change_rules(
             &self,
             request: tonic::Request<super::ChangeRulesRequest>,
@@ -8374,7 +8387,7 @@ pub mod operations_client {
             self.inner = self.inner.max_encoding_message_size(limit);
             self
         }
-        /// As Admin.Operate, but never passed on. An empty request asks whether the node knows operations at all.
+        /// As Admin.Operate, but never passed on. An empty request asks for the node's version of orders.
         pub async fn operate(
             &mut self,
             request: impl tonic::IntoRequest<super::OperateRequest>,
@@ -8714,7 +8727,7 @@ pub mod operations_server {
     /// Generated trait containing gRPC methods that should be implemented for use with OperationsServer.
     #[async_trait]
     pub trait Operations: std::marker::Send + std::marker::Sync + 'static {
-        /// As Admin.Operate, but never passed on. An empty request asks whether the node knows operations at all.
+        /// As Admin.Operate, but never passed on. An empty request asks for the node's version of orders.
         async fn operate(
             &self,
             request: tonic::Request<super::OperateRequest>,

@@ -180,7 +180,7 @@ pub struct GhostBatch {
     /// packed by the sender's region core; empty: it is there and shows nothing
     #[prost(bytes = "bytes", tag = "3")]
     pub ghosts: ::prost::bytes::Bytes,
-    /// somebody is among them, something that moves, or something that wants to come over: wakes who sleeps
+    /// one is a player, moves, or waits to cross: a sleeping receiver wakes
     #[prost(bool, tag = "4")]
     pub lively: bool,
     /// the sender's placed walls near the receiver, also packed by its region core
@@ -269,7 +269,7 @@ pub struct DetachOrder {
     pub attach: u32,
     #[prost(bool, tag = "4")]
     pub goodbye: bool,
-    /// of the session's resume secret: another one's is not detached. 0: the region itself, or an earlier version
+    /// Of the session's resume secret: another one's is not detached. 0: the region itself, or an old log.
     #[prost(fixed64, tag = "5")]
     pub secret_tag: u64,
 }
@@ -504,7 +504,8 @@ pub struct Expel {
     #[prost(uint64, tag = "2")]
     pub epoch: u64,
 }
-/// Directory to every region, whether its own ground changes or not: what it may take from others waits until it knows their epoch.
+/// Directory to every region, whether its own ground changes or not: what it may take from others waits until it knows
+/// their epoch.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct MapChange {
     #[prost(uint64, tag = "1")]
@@ -711,7 +712,7 @@ pub struct CharacterOrder {
 pub mod character_order {
     #[derive(Clone, PartialEq, ::prost::Oneof)]
     pub enum What {
-        /// by the leader: it has found that all nodes know these orders
+        /// raises the directory to version 5; only release 0.2.0 sends it
         #[prost(bool, tag = "6")]
         Enable(bool),
         #[prost(message, tag = "7")]
@@ -778,9 +779,27 @@ pub struct UpkeepOrder {
     pub is_migrated: bool,
     #[prost(string, tag = "4")]
     pub followed: ::prost::alloc::string::String,
-    /// needs orders of version 11
+    /// These need orders of version 11:
     #[prost(bool, tag = "5")]
     pub reserves_names: bool,
+    #[prost(message, repeated, tag = "6")]
+    pub redacted: ::prost::alloc::vec::Vec<RedactedOperation>,
+    /// no further operation has a player's name
+    #[prost(bool, tag = "7")]
+    pub is_redacted: bool,
+    /// accounts whose ban or mute is removed, if it has ended
+    #[prost(string, repeated, tag = "8")]
+    pub ended_sanctions: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// The texts of an operation that release 0.2.0 has recorded, with ids in place of names.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RedactedOperation {
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+    #[prost(string, tag = "2")]
+    pub command: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub reason: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct IndexedName {
@@ -800,9 +819,12 @@ pub struct DirectoryUpkeep {
     /// the last of the realm's notices that this world has carried out
     #[prost(string, tag = "3")]
     pub followed: ::prost::alloc::string::String,
-    /// a rename reserves the former name
+    /// orders apply as of version 11: a rename reserves the former name
     #[prost(bool, tag = "4")]
     pub reserves_names: bool,
+    /// see UpkeepOrder
+    #[prost(bool, tag = "5")]
+    pub is_redacted: bool,
 }
 /// Ends the character's session, if this login began it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -831,7 +853,8 @@ pub struct SignIns {
     #[prost(message, repeated, tag = "1")]
     pub orders: ::prost::alloc::vec::Vec<SignInOrder>,
 }
-/// Other rectangles for the regions that a world has: together they are the same ground. Every region is told by a MapChange.
+/// Other rectangles for the regions that a world has: together they are the same ground. Every region is told by a
+/// MapChange.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct MapOrder {
     /// of this map: one above the epoch in force; the same order again changes nothing
@@ -947,8 +970,8 @@ pub struct Fork {
     #[prost(string, repeated, tag = "5")]
     pub addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
-/// Many characters at once, dormant in their vaults: `first`, `first + 1`, ... Character n is called by the prefix with n in
-/// decimal behind it, and so is its account. The vaults are told separately (VaultSeed).
+/// Many characters at once, dormant in their vaults: `first`, `first + 1`, ... Character n is called by the prefix with
+/// n in decimal behind it, and so is its account. The vaults are told separately (VaultSeed).
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CharacterSeed {
     /// the id that the next new character gets; 0 asks for it; the same order again changes nothing
@@ -979,7 +1002,7 @@ pub struct SignInOrder {
     /// a retried order gives the same answer
     #[prost(uint64, tag = "4")]
     pub request_id: u64,
-    /// the name by which uniqueness is decided: folded by the proposer, so that no replica's tables matter
+    /// The name by which uniqueness is decided: folded by the proposer, so that no replica's tables matter.
     #[prost(string, tag = "5")]
     pub folded_name: ::prost::alloc::string::String,
     /// as in CharacterOrder; 0: the most that there can be. Needs orders of version 5
@@ -1127,7 +1150,7 @@ pub struct DirectoryCharacter {
     /// the region that it was in last, 0 for none
     #[prost(uint32, tag = "13")]
     pub last_region: u32,
-    /// log index of the entry that first told where it is, 0 for none: from then on it is somewhere
+    /// Log index of the entry that first told where it is, 0 for none: from then on it is somewhere.
     #[prost(uint64, tag = "14")]
     pub located_index: u64,
     #[prost(string, tag = "15")]
@@ -1537,7 +1560,7 @@ pub struct Operation {
     #[prost(string, tag = "10")]
     pub note: ::prost::alloc::string::String,
 }
-/// Proposed by whoever leads the directory. A step that does not fit the operation's state changes nothing.
+/// Proposed by the directory's leader. A step that does not fit the operation's state changes nothing.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct OperationStep {
     #[prost(uint64, tag = "1")]

@@ -24,8 +24,12 @@ pub struct Balance {
 
 impl Balance {
     fn add(&mut self, other: Self) {
-        other.minted.into_iter().for_each(|(cause, count)| *self.minted.entry(cause).or_default() += count);
-        other.burned.into_iter().for_each(|(cause, count)| *self.burned.entry(cause).or_default() += count);
+        for (cause, count) in other.minted {
+            *self.minted.entry(cause).or_default() += count;
+        }
+        for (cause, count) in other.burned {
+            *self.burned.entry(cause).or_default() += count;
+        }
         self.held += other.held;
         self.in_flight += other.in_flight;
     }

@@ -15,7 +15,7 @@
 //!
 //! between edge and client (Frame.motion): runs of
 //!   kind u8 · count u8 · count records
-//!   kind 0  4 B  alias u8 · dx i8 · dz i8 · yaw u8                     since the tick before, which this client was sent
+//!   kind 0  4 B  alias u8 · dx i8 · dz i8 · yaw u8                     since the previous tick that this client got
 //!   kind 1  5 B  alias u8 · dx i8 · dy i8 · dz i8 · yaw u8             likewise, with height
 //!   kind 2  8 B  alias u8 · x i24 · z i24 · yaw u8                     absolute, height unchanged
 //!   kind 3 10 B  alias u8 · x i24 · y i16 · z i24 · yaw u8             absolute

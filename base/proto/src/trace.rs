@@ -47,7 +47,9 @@ impl Span {
 
     /// Adds an attribute, which must not be a secret or identify a player.
     pub fn set(&self, key: &'static str, value: impl ToString) {
-        self.0.iter().for_each(|it| it.span().set_attribute(KeyValue::new(key, value.to_string())));
+        if let Some(context) = &self.0 {
+            context.span().set_attribute(KeyValue::new(key, value.to_string()));
+        }
     }
 
     /// Records the [`Code`] of the reply. A refusal is not an error of the server.
@@ -59,7 +61,9 @@ impl Span {
 
     /// Marks the span as an error.
     pub fn fail_if(&self, has_failed: bool) {
-        self.0.iter().filter(|_| has_failed).for_each(|it| it.span().set_status(Status::error("")));
+        if has_failed && let Some(context) = &self.0 {
+            context.span().set_status(Status::error(""));
+        }
     }
 
     /// Makes this span the parent of the [`traced`] requests of `work`.

@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 
 /// Before the next attempt.
 const PAUSE: Duration = Duration::from_millis(50);
-/// How often the log repeats it: whoever has no descriptor left fails twenty times a second.
+/// How often the log repeats it: a process with no descriptor left fails twenty times a second.
 const REMIND: Duration = Duration::from_secs(10);
 
 /// Remembers what the log was told of connections that a port cannot take.

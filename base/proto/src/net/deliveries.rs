@@ -1,7 +1,7 @@
 //! Carries all deliveries from one node to another in one stream, which costs far less than a call for each.
 //!
 //! Nothing waits for a batch: gRPC writes all messages that are ready at once. Answers return in any order, so a halted
-//! group delays no other. A node that does not have the service gets single calls.
+//! group delays no other.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,7 +11,7 @@ use futures::stream::{BoxStream, StreamExt, TryStreamExt};
 use marchland_types::NodeId;
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status, Streaming};
@@ -19,7 +19,6 @@ use tonic::{Code, Request, Response, Status, Streaming};
 use super::{CALL_TIMEOUT, ClusterClient, Role, peer_of};
 use crate::cluster::channels_client::ChannelsClient;
 use crate::cluster::channels_server::{Channels, ChannelsServer};
-use crate::cluster::regions_client::RegionsClient;
 use crate::cluster::regions_server::Regions;
 use crate::cluster::{DeliverAnswer, DeliverRequest, NumberedAnswer, NumberedDelivery};
 
@@ -27,8 +26,6 @@ use crate::cluster::{DeliverAnswer, DeliverRequest, NumberedAnswer, NumberedDeli
 pub const DELIVERY_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a stream takes new deliveries. The next one costs no round trip, and a node that stops need not wait long.
 const OPEN_FOR: Duration = Duration::from_millis(500);
-/// How long a node without the service gets single calls before it is asked again.
-const SINGLE_CALLS_FOR: Duration = Duration::from_secs(10);
 /// Deliveries that wait for the connection. Further callers wait for room.
 const UNSENT_MAX: usize = 256;
 /// Deliveries of one stream that are handled at once: two for each region of the largest world.
@@ -60,12 +57,7 @@ impl DeliveryStreams {
         request: &DeliverRequest,
     ) -> Result<DeliverAnswer, Status> {
         let stream = lock(&self.0).entry(node).or_insert_with(|| self.open(node, connect())).clone();
-        match stream.call(request.clone()).await {
-            Err(status) if status.code() == Code::Unimplemented => {
-                Box::pin(RegionsClient::over(connect()).deliver(request.clone())).await.map(Response::into_inner)
-            }
-            answer => answer,
-        }
+        stream.call(request.clone()).await
     }
 
     fn open(&self, node: NodeId, channel: Channel) -> Stream {
@@ -80,13 +72,11 @@ impl DeliveryStreams {
                     Err(_) => Status::deadline_exceeded("the stream has stalled"),
                 };
                 let unanswered = std::mem::replace(&mut *lock(&callers), Err(status.clone()));
-                unanswered.into_iter().flatten().flatten().for_each(|caller| drop(caller.send(Err(status.clone()))));
-                status.code()
+                for caller in unanswered.into_iter().flatten().flatten() {
+                    drop(caller.send(Err(status.clone())));
+                }
             });
             let early_end = timeout(OPEN_FOR, &mut ended).await;
-            if early_end == Ok(Code::Unimplemented) {
-                sleep(SINGLE_CALLS_FOR).await;
-            }
             // This ends the requests. The other node ends the stream after its last answer.
             lock(&streams).remove(&node);
             if early_end.is_err() {

@@ -141,7 +141,8 @@ mod tests {
 
     #[test]
     fn a_line_denies_one_certificate_or_those_that_a_node_had() {
-        let list = "# stolen\n\nserial AB:CD   # ada's\nnode 3 before 1970-01-01T00:16:40Z\nnode 3 before 1970-01-01T00:08:20Z\n";
+        let list = "# stolen\n\nserial AB:CD   # ada's\n\
+            node 3 before 1970-01-01T00:16:40Z\nnode 3 before 1970-01-01T00:08:20Z\n";
         let denied: Denied = list.parse().unwrap();
         assert!(denied.has(&certificate(1, "abcd", 0)));
         assert!(!denied.has(&certificate(1, "abce", 0)));

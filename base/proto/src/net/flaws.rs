@@ -300,7 +300,7 @@ mod tests {
             flaws_of_node(&files, NOW).into_iter().map(|flaw| (name(&flaw.path), flaw.what)).collect()
         }
 
-        /// A certificate as somebody else's authority would make it.
+        /// A certificate as another authority would make it.
         fn foreign(&self, names: Vec<String>, usages: Vec<ExtendedKeyUsagePurpose>) {
             let issuer =
                 Issuer::new(authority_params("dev").unwrap(), KeyPair::from_pem(&self.authority.key_pem).unwrap());

@@ -39,7 +39,7 @@ pub fn cluster_channel<T: Transport>(transport: &T, security: &ClusterSecurity, 
     channel(transport, security, Callee::AnyNode, address, KEEP_ALIVE)
 }
 
-/// The same to a node that hosts replicas. Whoever else answers there is not spoken to.
+/// The same to a node that hosts replicas. Any other peer at that address is refused.
 pub fn node_channel<T: Transport>(transport: &T, security: &ClusterSecurity, node: NodeId, address: &str) -> Channel {
     channel(transport, security, Callee::Shard(node), address, KEEP_ALIVE)
 }
@@ -104,7 +104,7 @@ fn channel_over(
         }))
 }
 
-/// Says in the log that somebody wrong answers at an address: once, though the address is tried several times a second.
+/// Logs that the wrong peer answers at an address: once, though the address is tried several times a second.
 #[derive(Default)]
 struct WrongPeer(Mutex<Option<String>>);
 
@@ -117,11 +117,13 @@ impl WrongPeer {
                 | SecurityError::OtherPeer { .. }
                 | SecurityError::Denied { .. }),
             ) => Some(error.to_string()),
-            // The peer may be starting, stopping or away: whoever calls says so where it matters.
+            // The peer may be starting, stopping or away: the caller reports that where it matters.
             Some(_) => return,
         };
         let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(error) = wrong.as_ref().filter(|_| *told != wrong) {
+        if *told != wrong
+            && let Some(error) = wrong.as_ref()
+        {
             tracing::error!(address, error, "unexpected peer at this address; refusing to talk to it");
         }
         *told = wrong;
@@ -201,7 +203,7 @@ impl<L: Listener<Stream: Stream + 'static>> AnyListener for L {
 }
 
 impl dyn AnyListener {
-    /// Boxed, or whoever polls it would compile it.
+    /// Boxed, or each crate that polls it would compile it.
     fn serve(
         self: Box<Self>,
         security: ClusterSecurity,

@@ -4,7 +4,7 @@
 //! HTTP/2, each side sends an [`Introduction`], and then its [`Verdict`] on the other one's. The connection reaches
 //! a service only if both verdicts admit it.
 //!
-//! Nodes agree on the exchange through ALPN. Tools and earlier releases do not offer it.
+//! Nodes agree on the exchange through ALPN. Tools do not offer it.
 
 use std::net::IpAddr;
 
@@ -29,7 +29,7 @@ pub struct Meeting {
     pub own: Introduction,
     /// The peer, according to its certificate.
     pub peer: PeerIdentity,
-    /// What the peer said. The default for an earlier release.
+    /// What the peer said. The default if it has not introduced itself.
     pub theirs: Introduction,
     /// The address that this process connected to. `None` if the peer connected.
     pub dialled: Option<String>,
@@ -51,8 +51,8 @@ pub trait Gate: Send + Sync {
     /// Receives both verdicts.
     fn conclude(&self, meeting: &Meeting, own: Verdict, theirs: Verdict);
 
-    /// Resolves when `said` no longer describes this process. The connections that began with it are then closed.
-    fn outdated(&self, said: &Introduction) -> BoxFuture<'static, ()>;
+    /// Resolves when the verdicts of a meeting no longer hold. Its connection is then closed.
+    fn outdated(&self, meeting: &Meeting) -> BoxFuture<'static, ()>;
 }
 
 /// Runs the exchange on a secured stream. Without a gate, every peer is admitted.
@@ -78,7 +78,7 @@ pub(super) async fn meet<S: AsyncRead + AsyncWrite + Unpin>(
     if let Some(gate) = gate {
         gate.has_seen(stream.connect_info());
         gate.conclude(&meeting, verdict, answer);
-        let outdated = gate.outdated(&meeting.own);
+        let outdated = gate.outdated(&meeting);
         stream.also_until(Box::pin(async move {
             outdated.await;
             SecurityError::NotAdmitted(Verdict::Later)

@@ -1,4 +1,4 @@
-//! Asks whoever leads a group, from another process. Edges and nodes both do it this way.
+//! Asks a group's leader, from another process. Edges and nodes both do it this way.
 //!
 //! A call goes to the member that is thought to lead. A member that does not lead names the one that does, and a member
 //! that does not answer is passed over. A call may arrive several times, so it must be harmless to repeat.
@@ -168,7 +168,7 @@ impl LeaderFinder {
         Err(none)
     }
 
-    /// Later callers begin with another member, unless somebody else has moved on already.
+    /// Later callers begin with another member, unless another caller has moved on already.
     fn turn(&self, from: NodeId, to: NodeId) -> NodeId {
         let mut next = self.next();
         if *next == Some(from) {

@@ -49,7 +49,7 @@ pub use identity::{BadIdentity, PeerIdentity, Role};
 pub use introduction::{Gate, Meeting};
 pub use leader::{Backoff, GroupMembers, LeaderFinder, LeaderReply, NoAnswer};
 pub use lookup::LOOKUP_TIMEOUT;
-pub use pem::{BadPem, certificates_of};
+pub use pem::{BadPem, certificates_of, is_valid_for};
 pub use players::{PlayersTls, make_key};
 pub use proxy_protocol::{read_proxy_protocol, skip_proxy_protocol};
 pub use security::{Callee, ClusterSecurity, SecurityError, TlsFiles};

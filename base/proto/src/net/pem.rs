@@ -3,7 +3,8 @@
 //! The parser's errors quote the line at fault, which can be a whole private key. They never leave this file.
 
 use rustls::pki_types::pem::{Error, PemObject};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::server::ParsedCertificate;
 
 /// Why a text is not usable as PEM. Contains nothing of the text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -28,6 +29,15 @@ pub enum BadPem {
 /// Every certificate of a text, in order. There may be none.
 pub fn certificates_of(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, BadPem> {
     CertificateDer::pem_slice_iter(pem).collect::<Result<_, _>>().map_err(|error| cause(pem, &error))
+}
+
+/// Whether the first certificate of a PEM chain is valid for a host name or an address, as a URL has it.
+#[must_use]
+pub fn is_valid_for(pem: &[u8], host: &str) -> bool {
+    let Ok(first) = first_certificate_of(pem) else { return false };
+    let Ok(certificate) = ParsedCertificate::try_from(&first) else { return false };
+    let Ok(name) = ServerName::try_from(host.trim_matches(['[', ']'])) else { return false };
+    rustls::client::verify_server_name(&certificate, &name).is_ok()
 }
 
 /// The first certificate of a text.

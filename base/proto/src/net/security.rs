@@ -1,7 +1,7 @@
 //! Mutual TLS within the cluster.
 //!
 //! Both ends present a certificate of one of the cluster's authorities; both read the peer's [`PeerIdentity`] out of it
-//! and refuse another cluster's. Whoever calls also says [whom](Callee): another node at that address is refused. The
+//! and refuse another cluster's. A caller also names its [`Callee`]: another node at that address is refused. The
 //! simulated form carries the same identities over plain streams, so that the code above sees no difference; no
 //! configuration of the released binary can select it.
 
@@ -58,7 +58,7 @@ pub enum SecurityError {
         /// Ours.
         expected: String,
     },
-    /// Somebody else answers at the address, or one without the role.
+    /// Another node answers at the address, or one without the role.
     #[error(
         "expected {expected} but reached {found}: check the addresses in the configuration and the peer's certificate"
     )]
@@ -95,7 +95,7 @@ pub enum SecurityError {
     Timeout,
 }
 
-/// Whom a connection is made to. The certificate of whoever answers must say the same.
+/// Whom a connection is made to. The certificate of the peer must say the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Callee {
     /// The node of this number, which hosts replicas.

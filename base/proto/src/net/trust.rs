@@ -52,7 +52,7 @@ impl Trust {
         self.roots.clone()
     }
 
-    /// Judges whoever calls.
+    /// Verifies callers.
     pub(super) fn verifier(self: &Arc<Self>) -> Result<Arc<dyn ClientCertVerifier>, SecurityError> {
         let provider = crypto_provider();
         let signed = WebPkiClientVerifier::builder_with_provider(self.roots(), provider).build();

@@ -78,7 +78,7 @@ async fn another_authority_another_cluster_and_no_certificate_are_refused() {
         shake(&ClusterSecurity::simulated(identity("other", 1)), &ClusterSecurity::simulated(identity("dev", 2))).await;
     assert!(a.is_err());
     assert!(matches!(b, Err(SecurityError::OtherCluster { .. })), "{:?}", b.err());
-    // Whoever only looks whether the port is open.
+    // A scanner that only checks whether the port is open.
     for security in [&ours, &ClusterSecurity::simulated(identity("dev", 1))] {
         let (left, right) = tokio::io::duplex(4096);
         drop(left);
@@ -92,7 +92,7 @@ async fn another_authority_another_cluster_and_no_certificate_are_refused() {
 }
 
 #[tokio::test]
-async fn whoever_answers_must_be_who_was_called() {
+async fn the_peer_must_be_the_node_that_was_called() {
     let authority = make_authority("dev").unwrap();
     let with = |node, role| PeerIdentity { roles: [role].into(), ..identity("dev", node) };
     let makes: [&dyn Fn(&PeerIdentity) -> ClusterSecurity; 2] =
@@ -171,7 +171,7 @@ async fn a_denied_certificate_gets_no_connection_and_loses_those_that_it_has() {
         assert!(why.contains("is denied") && why.contains(&serial.to_string()), "{why}");
         assert!(end.write_all(b"x").await.is_err(), "nothing is said to it any more");
     }
-    assert_eq!(ended(other.1.as_mut().unwrap()).await, None, "somebody else's connection");
+    assert_eq!(ended(other.1.as_mut().unwrap()).await, None, "another peer's connection");
 
     let (refused, by) = connection(&thief, &ours, Callee::AnyNode).await;
     let (refused, by) = (refused.err().unwrap().to_string(), by.err().unwrap().to_string());
