@@ -3,6 +3,7 @@
 mod channels;
 mod directory;
 mod keyed;
+mod migrate;
 mod options;
 mod peers;
 mod realm;

@@ -25,7 +25,7 @@ impl Default for DirectoryOptions {
     }
 }
 
-/// Of whoever asks a directory.
+/// The options of a directory's client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientOptions {
     /// Until one member's answer is given up and another one is asked, in milliseconds.

@@ -36,6 +36,7 @@ mod group;
 mod jwt;
 mod keys;
 mod map;
+mod migrate;
 #[cfg(test)]
 mod model;
 pub mod operation;

@@ -112,7 +112,7 @@ pub enum BadMap {
 /// Why a map cannot come after another one.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum BadChange {
-    /// Somebody else changed the map meanwhile, or the order is from another time.
+    /// Another order changed the map meanwhile, or the order is from another time.
     #[error("the map in force has epoch {in_force}, the new one {found}: one more is expected")]
     Epoch {
         /// Of the new map.
@@ -215,7 +215,7 @@ impl RegionMap {
     }
 
     /// What a region is told of the map: itself first, and whatever is near. With the map that was in force before,
-    /// also what is near the ground that it had: somebody may still stand there. Empty for a region that is not on the
+    /// also what is near the ground that it had: an entity may still be there. Empty for a region that is not on the
     /// map.
     #[must_use]
     pub fn told_to(&self, region: RegionId, former: Option<&Self>) -> Vec<Neighbour> {
@@ -382,7 +382,9 @@ mod tests {
             let at = usize::from(cuts[7]) % list.len();
             list[at].max_x -= 0.5;
             if let Ok(smaller) = next(&list) {
-                let held = |m: &RegionMap| (0..60 * 60).filter(|i| m.at((i % 60) as f32 / 2.0, (i / 60) as f32 / 2.0).is_some()).count();
+                let held = |m: &RegionMap| {
+                    (0..60 * 60).filter(|i| m.at((i % 60) as f32 / 2.0, (i / 60) as f32 / 2.0).is_some()).count()
+                };
                 prop_assert!(held(&smaller) < held(&map));
                 let refused = matches!(map.may_become(&smaller), Err(BadChange::OtherGround { .. }));
                 prop_assert!(refused);
@@ -471,7 +473,8 @@ mod tests {
 
         #[test]
         fn every_position_of_a_grid_has_exactly_one_region(x in -10.0f32..40.0, z in -10.0f32..40.0) {
-            let grid: Vec<_> = (0..9).map(|i| square(9 - i, (i % 3) as f32 * 10.0, (i / 3) as f32 * 10.0, 10.0)).collect();
+            let grid: Vec<_> =
+                (0..9).map(|i| square(9 - i, (i % 3) as f32 * 10.0, (i / 3) as f32 * 10.0, 10.0)).collect();
             let map = parse(&grid).unwrap();
             let inside = (0.0..30.0).contains(&x) && (0.0..30.0).contains(&z);
             prop_assert_eq!(map.at(x, z).is_some(), inside);

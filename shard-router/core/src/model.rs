@@ -415,7 +415,8 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         4 => (0..NAMES).prop_map(Step::SignIn),
         4 => (character(), 1..=REGIONS).prop_map(|(character, to)| Step::HandOff { character, to }),
         3 => character().prop_map(|character| Step::LogOut { character }),
-        10 => (group(), group(), 0u8..3, 1u8..4).prop_map(|(from, to, skip, count)| Step::Deliver { from, to, skip, count }),
+        10 => (group(), group(), 0u8..3, 1u8..4)
+            .prop_map(|(from, to, skip, count)| Step::Deliver { from, to, skip, count }),
         4 => (group(), group()).prop_map(|(from, to)| Step::Acknowledge { from, to }),
         6 => group().prop_map(|from| Step::Flush { from }),
         1 => group().prop_map(|at| Step::Cut { at }),

@@ -2,12 +2,11 @@
 
 use std::mem::take;
 
-use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    DirectChange, DirectoryGenesis, DirectoryOperations, GroupCounts, Neighbour, Operation, OperationOrder,
-    OperationState, Publish, RegionMerge, ReplicaMove,
+    DirectoryGenesis, DirectoryOperations, GroupCounts, Neighbour, Operation, OperationOrder, OperationState, Publish,
+    RegionMerge, ReplicaMove,
 };
 use marchland_types::exact::Exact;
 use marchland_types::limits::SIDE_MIN_M;
@@ -22,38 +21,15 @@ use crate::placement::{self, MOVES_MAX, Misplaced};
 use crate::roster::{self, Unwise};
 
 /// Raised when orders get a kind or a field. A replica that does not know it would store something else than the
-/// others.
+/// others, so a world uses it only once all nodes know it and its [`Key::Upkeep`](crate::Key::Upkeep) says so.
 pub const ORDERS_VERSION: u32 = 11;
-/// The version that has placement. Every node of a placed world must know it.
-pub const PLACEMENT_VERSION: u32 = 3;
-/// The version that has service groups. Every node of a world with services must know it.
-pub const SERVICES_VERSION: u32 = 4;
-/// The version that manages characters and moderates players. Every node must know it before the first such order.
-pub const CHARACTERS_VERSION: u32 = 5;
-/// The version that has regions for instances. Every node must know it before the first one is created.
-pub const POOL_VERSION: u32 = 6;
-/// The version that has maintenance and staff. Every node must know it before the first such order.
-pub const MAINTENANCE_VERSION: u32 = 7;
-/// The version that places the realm, and has eras.
-pub const REALM_VERSION: u32 = 8;
-/// The version that knows lookalike names, former names and the login of each session. A world uses it once its
-/// directory has the record [`Key::Upkeep`](crate::Key::Upkeep).
-pub const UPKEEP_VERSION: u32 = 9;
-/// The version in which a world's area and groups can grow. Every node must know it before the first growth.
-pub const GROWTH_VERSION: u32 = 10;
-/// The version in which services can reach offline characters.
-pub const ERRANDS_VERSION: u32 = 10;
-/// The version in which a world stores published rules.
-pub const PUBLISH_VERSION: u32 = 10;
-/// The version that reserves former names. A world uses it once its record [`Key::Upkeep`](crate::Key::Upkeep) says so.
-pub const RESERVATIONS_VERSION: u32 = 11;
+/// The version of release 0.2.0. Every admitted node knows it, so a directory is raised to it without asking them.
+pub const OLDEST_ORDERS_VERSION: u32 = 10;
 /// The publications whose files the directory keeps, so that a world can go back to them.
 pub const PUBLICATIONS_KEPT: usize = 20;
 /// Splits, merges and changes of owner that run at a time.
 pub const RUNNING_MAX: usize = 16;
-/// The version in which automatic operations no longer displace those of people.
-pub const AUDIT_VERSION: u32 = 10;
-/// How long the directory then keeps an operation that a person has ordered: three years.
+/// How long the directory keeps an operation that a person has ordered: three years.
 pub const AUDIT_KEPT_MS: u64 = 1096 * 24 * 3_600_000;
 /// The newest operations, which the directory keeps whatever their age or kind.
 pub const OPERATIONS_KEPT: u64 = 10_000;
@@ -81,7 +57,8 @@ pub enum Objection {
     #[error("region {0} is too small for this split: both parts must be at least {SIDE_MIN_M} m wide")]
     Small(u32),
     #[error(
-        "the line must lie between {from_m} and {to_m}: both parts of region {region} must be at least {SIDE_MIN_M} m wide"
+        "the line must lie between {from_m} and {to_m}: both parts of region {region} must be at least \
+         {SIDE_MIN_M} m wide"
     )]
     Line { region: u32, from_m: f32, to_m: f32 },
     #[error("regions {0} and {1} do not share a whole edge, so together they are no rectangle")]
@@ -122,20 +99,6 @@ pub enum Objection {
 #[must_use]
 pub fn change_of(operation: &Operation) -> Option<Change> {
     operation.order.as_ref()?.change
-}
-
-/// The oldest [`ORDERS_VERSION`] that stores an order completely.
-#[must_use]
-pub fn version_of(order: &OperationOrder) -> u32 {
-    let is_call = matches!(order.change, Some(Change::Direct(DirectChange { what: Some(What::Call(_)) })));
-    match order.change {
-        Some(Change::Replicas(_) | Change::Replica(_)) => PLACEMENT_VERSION,
-        Some(Change::Groups(_)) => GROWTH_VERSION,
-        Some(Change::Publish(_)) => PUBLISH_VERSION,
-        Some(Change::Balancer(wanted)) if wanted.merges_grid.is_some() => GROWTH_VERSION,
-        _ if is_call || !order.command.is_empty() => 2,
-        _ => 1,
-    }
 }
 
 /// The replica moves that are under way, by operation.
@@ -377,6 +340,8 @@ pub fn joined(kept: &MapRegion, gone: &MapRegion) -> Option<MapRegion> {
 
 #[cfg(test)]
 mod tests {
+    use marchland_proto::storage::DirectChange;
+    use marchland_proto::storage::direct_change::What;
     use prost::Message as _;
 
     use super::*;
@@ -386,7 +351,7 @@ mod tests {
         let stored = b"\x12\x03ada\x62\x09\x31\x07\0\0\0\0\0\0\0\x78\x02\x82\x01\x0bpurse.grant";
         let order = OperationOrder::decode(&stored[..]).unwrap();
         assert_eq!(order.change, Some(Change::Direct(DirectChange { what: Some(What::Call(7)) })));
-        assert_eq!((order.command.as_str(), version_of(&order)), ("purse.grant", 2));
+        assert_eq!(order.command, "purse.grant");
         assert_eq!(order.encode_to_vec(), stored);
     }
 }

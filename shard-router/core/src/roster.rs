@@ -92,8 +92,10 @@ pub fn begin(now: Option<&Roster>, known: &[RosterNode], change: NodeChange) -> 
         put(&mut roster, *new, NodeState::Joining);
     }
     // In a placed world, the leader names a successor for a node that hosts the realm.
-    for entry in roster.nodes.iter_mut().filter(|_| now.is_some_and(|now| now.placed)) {
-        entry.realm |= known.iter().any(|named| named.node == entry.node && named.realm);
+    if now.is_some_and(|now| now.placed) {
+        for entry in &mut roster.nodes {
+            entry.realm |= known.iter().any(|named| named.node == entry.node && named.realm);
+        }
     }
     if change.remove != 0 && entry(&roster, NodeId(change.remove)).is_none() {
         return Err(Unwise::Unknown(change.remove));

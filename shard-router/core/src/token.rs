@@ -14,6 +14,8 @@
 //! with small-order keys refused), so a token cannot be altered into another that also verifies. There is nothing to
 //! revoke: tokens are short-lived, and every sign-in with one raises the session epoch.
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use marchland_proto::codes::Code;
 use marchland_types::WorldId;
@@ -46,7 +48,7 @@ pub enum BadToken {
     /// Not the text of a token.
     #[error("not a sign-in token: {0}")]
     Malformed(&'static str),
-    /// Signed by somebody else, or altered.
+    /// Signed with another key, or altered.
     #[error("sign-in token is not signed by this world's key")]
     Signature,
     /// For another world.
@@ -113,7 +115,7 @@ impl TokenSigner {
         bytes.extend_from_slice(token.account.as_bytes());
         let signature = self.key.sign(&signed(&bytes));
         bytes.extend_from_slice(&signature.to_bytes());
-        Ok(format!("{TOKEN_PREFIX}{}", base64url(&bytes)))
+        Ok(format!("{TOKEN_PREFIX}{}", URL_SAFE_NO_PAD.encode(&bytes)))
     }
 }
 
@@ -147,7 +149,7 @@ impl TokenVerifier {
             return Err(BadToken::Malformed("too long"));
         }
         let encoded = text.strip_prefix(TOKEN_PREFIX).ok_or(BadToken::Malformed("does not begin with ml1."))?;
-        let bytes = from_base64url(encoded).ok_or(BadToken::Malformed("not base64url"))?;
+        let bytes = URL_SAFE_NO_PAD.decode(encoded).map_err(|_| BadToken::Malformed("not base64url"))?;
         let payload_bytes = bytes
             .len()
             .checked_sub(SIGNATURE_BYTES)
@@ -177,50 +179,6 @@ fn signed(payload: &[u8]) -> Vec<u8> {
     [CONTEXT, payload].concat()
 }
 
-const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-fn base64url(bytes: &[u8]) -> String {
-    let mut out = String::with_capacity(bytes.len().div_ceil(3) * 4);
-    for chunk in bytes.chunks(3) {
-        let group = chunk.iter().fold(0u32, |group, &b| group << 8 | u32::from(b)) << (8 * (3 - chunk.len()));
-        for i in 0..=chunk.len() {
-            out.push(char::from(ALPHABET[(group >> (18 - 6 * i)) as usize & 63]));
-        }
-    }
-    out
-}
-
-/// Inverse of [`base64url`]: `None` for anything that it would not have written.
-fn from_base64url(text: &str) -> Option<Vec<u8>> {
-    let mut out = Vec::with_capacity(text.len() / 4 * 3 + 2);
-    for chunk in text.as_bytes().chunks(4) {
-        let mut group = 0u32;
-        for &c in chunk {
-            let value = match c {
-                b'A'..=b'Z' => c - b'A',
-                b'a'..=b'z' => c - b'a' + 26,
-                b'0'..=b'9' => c - b'0' + 52,
-                b'-' => 62,
-                b'_' => 63,
-                _ => return None,
-            };
-            group = group << 6 | u32::from(value);
-        }
-        let (size, spare_bits) = match chunk.len() {
-            4 => (3, 0),
-            3 => (2, 2),
-            2 => (1, 4),
-            _ => return None,
-        };
-        if group & ((1 << spare_bits) - 1) != 0 {
-            return None;
-        }
-        let group = group >> spare_bits;
-        out.extend_from_slice(&group.to_be_bytes()[4 - size..]);
-    }
-    Some(out)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -242,8 +200,12 @@ mod tests {
     fn the_text_form_is_stable() {
         // Changing it invalidates every token that was handed out.
         let text = signer().mint(&token("anna")).unwrap();
-        assert!(text.starts_with("ml1.AwAAAOgDAAAAAAAAYW5uY"), "{text}");
-        assert_eq!(text.len(), 4 + (12usize + 4 + 64).div_ceil(3) * 4 - 1);
+        let expected = "ml1.AwAAAOgDAAAAAAAAYW5uYSDmXCMrep1nhgbnYs5etvsZn9NoXj_WnhOm\
+            VHWWLE-078UhKABgD_CzKACUQSyrfoDz8fSFcr3eKtXoRFky-w4";
+        assert_eq!(text, expected);
+        for other_spelling in [format!("{text}="), format!("{}5", &text[..text.len() - 1])] {
+            assert_eq!(verifier().verify(&other_spelling, 0), Err(BadToken::Malformed("not base64url")));
+        }
         assert!(signer().mint(&token(&"x".repeat(64))).unwrap().len() <= TOKEN_MAX_BYTES);
     }
 
@@ -267,15 +229,11 @@ mod tests {
 
     proptest! {
         #[test]
-        fn base64_round_trips_and_has_one_spelling(bytes in proptest::collection::vec(any::<u8>(), 0..40), text in "[A-Za-z0-9_-]{0,12}") {
-            prop_assert_eq!(from_base64url(&base64url(&bytes)), Some(bytes));
-            if let Some(bytes) = from_base64url(&text) {
-                prop_assert_eq!(base64url(&bytes), text);
-            }
-        }
-
-        #[test]
-        fn any_altered_character_is_refused(account in "[a-z@.]{1,64}", at in any::<prop::sample::Index>(), by in 1u8..=255) {
+        fn any_altered_character_is_refused(
+            account in "[a-z@.]{1,64}",
+            at in any::<prop::sample::Index>(),
+            by in 1u8..=255,
+        ) {
             let text = signer().mint(&token(&account)).unwrap();
             prop_assert_eq!(verifier().verify(&text, 0).unwrap().account, account);
             let mut bytes = text.clone().into_bytes();

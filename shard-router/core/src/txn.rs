@@ -163,7 +163,8 @@ impl<'a> Txn<'a> {
         Ok(self.message(&Key::Operations)?.unwrap_or_default())
     }
 
-    /// Whether orders apply as of [`UPKEEP_VERSION`](crate::operation::UPKEEP_VERSION).
+    /// Whether the directory has been raised. Entries from before that must apply as they did, without the index of
+    /// lookalike names, former names and logins.
     pub(crate) fn has_upkeep(&self) -> Result<bool, Abort> {
         Ok(self.get(&Key::Upkeep)?.is_some())
     }

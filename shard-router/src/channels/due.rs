@@ -43,7 +43,9 @@ impl DueChannels {
     /// Starts again from all channels of a store.
     pub(crate) fn reset(&self, channels: &[DirectoryChannel]) {
         self.lock().clear();
-        channels.iter().for_each(|channel| self.note(channel));
+        for channel in channels {
+            self.note(channel);
+        }
     }
 
     /// Takes in a channel that has changed.

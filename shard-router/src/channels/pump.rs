@@ -263,10 +263,11 @@ impl<O: Outbox, D: Deliver> ChannelPump<O, D> {
                 }
             }
             if !calls.is_empty() {
+                let has_room = failed.is_none() && calls.len() < self.options.deliveries_at_once;
                 let answered = tokio::select! {
                     biased;
                     done = calls.join_next() => done,
-                    changed = posted.changed(), if failed.is_none() && calls.len() < self.options.deliveries_at_once => {
+                    changed = posted.changed(), if has_room => {
                         // The sender of posts is gone: this replica is closing, and what is under way is still heard
                         // of.
                         if changed.is_err() { calls.join_next().await } else { continue }

@@ -29,7 +29,7 @@ pub struct Accounts {
     keys: SiteKeys,
     /// Tokens that the world's own key signed count as well.
     takes_world_tokens: bool,
-    /// Whoever fetches keys; `None` when they come by themselves.
+    /// The task that fetches keys; `None` when they come by themselves.
     fetcher: Option<SyncSender<()>>,
 }
 
@@ -204,7 +204,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_token_that_is_newer_than_the_keys_waits_for_others() {
         // The same, issued at 2 s.
-        const ISSUED: &str = "eyJhbGciOiJFZERTQSIsImtpZCI6IjEifQ.eyJpc3MiOiJzaXRlIiwic3ViIjoiYW5uYSIsImF1ZCI6ImF1cm9yYSIsImV4cCI6OSwiaWF0IjoyfQ.AA";
+        const ISSUED: &str = "eyJhbGciOiJFZERTQSIsImtpZCI6IjEifQ.eyJpc3MiOiJzaXRlIiwic3ViIjoiYW5uYSIsImF1ZCI6I\
+            mF1cm9yYSIsImV4cCI6OSwiaWF0IjoyfQ.AA";
         let (fetcher, wanted) = sync_channel(1);
         let accounts = Accounts::new(site(), SiteKeys::default(), false, Some(fetcher));
         accounts.keys().publish(KeySet::parse(KEYS).unwrap());

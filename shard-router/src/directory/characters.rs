@@ -4,7 +4,9 @@ use marchland_proto::cluster::character_query::What as Query;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::directory_entry::Body;
-use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryAnswer, DirectoryCharacter, Maintenance};
+use marchland_proto::storage::{
+    CharacterOrder, DirectoryAccount, DirectoryAnswer, DirectoryCharacter, DirectoryUpkeep, Maintenance,
+};
 use marchland_router_core::{Key, Name, excluding, fold, skeleton_hashes};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::CharacterId;
@@ -77,6 +79,11 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         }
         let owner = owner.or_else(|| characters.first().map(|first| first.account.clone()));
         Ok((characters, account_of(owner.unwrap_or_default()).await?.unwrap_or_default()))
+    }
+
+    /// The progress of the leader's background work, as this replica knows it. `None` until the directory is raised.
+    pub async fn upkeep(&self) -> Result<Option<DirectoryUpkeep>, ReadError> {
+        self.view().records().read(Key::Upkeep).await
     }
 
     /// The world's maintenance, as this replica knows it.

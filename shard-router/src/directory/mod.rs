@@ -7,8 +7,6 @@ mod players;
 pub(crate) mod server;
 pub(crate) mod service;
 pub(crate) mod sign_ins;
-pub(crate) mod stored_names;
-mod upkeep;
 
 use std::sync::Arc;
 

@@ -15,6 +15,8 @@ use crate::keyed::records::ReadError;
 const SCANNED_MAX: usize = 4096;
 /// A page ends once it has this many.
 const LISTED: usize = 100;
+/// Accounts that one search for ended sanctions reads.
+const SWEPT_MAX: usize = 1024;
 
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
     /// Online characters in the order of their ids, or the characters of sanctioned accounts in that of the accounts.
@@ -55,5 +57,23 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             }
         }
         Ok(page)
+    }
+
+    /// The accounts with a ban or a mute that has ended, in the page that begins at `first`. Also returns where the
+    /// next page begins, which is empty after the last one.
+    pub async fn ended_sanctions(&self, first: String) -> Result<(Vec<String>, String), ReadError> {
+        let (records, now_ms) = (self.view().records(), self.orders.clock.wall_ms());
+        let accounts = records.decoded_page::<DirectoryAccount>(&Key::Account(first), SWEPT_MAX + 1).await?;
+        let mut ended = Vec::new();
+        for (at, (key, account)) in accounts.into_iter().enumerate() {
+            let Key::Account(owner) = key else { continue };
+            if at == SWEPT_MAX || ended.len() >= LISTED {
+                return Ok((ended, owner));
+            }
+            if account.ban.iter().chain(&account.mute).any(|sanction| sanction.until_ms <= now_ms) {
+                ended.push(owner);
+            }
+        }
+        Ok((ended, String::new()))
     }
 }

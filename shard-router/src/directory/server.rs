@@ -53,11 +53,14 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Directories<G, K, C> {
         self.0.read().unwrap_or_else(PoisonError::into_inner).get(&world).cloned()
     }
 
-    /// Takes messages for a directory. They come by the same call as messages for regions: whoever serves that call
+    /// Takes messages for a directory. They come by the same call as messages for regions: that call's server
     /// passes on here what is addressed to a directory. `None` when this is none of ours.
     pub async fn deliver(&self, peer: &PeerIdentity, request: DeliverRequest) -> Option<DeliverAnswer> {
         let group = GroupId(request.to_group);
-        let service = self.get(group.world()).filter(|_| group.kind() == Some(GroupKind::Directory))?;
+        if group.kind() != Some(GroupKind::Directory) {
+            return None;
+        }
+        let service = self.get(group.world())?;
         Some(service.deliver(peer, request).await)
     }
 

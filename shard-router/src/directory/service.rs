@@ -29,12 +29,12 @@ use crate::channels::cadence::{Cadence, FEW_MESSAGES};
 use crate::channels::outbox::KeyedService;
 use crate::directory::accounts::Accounts;
 use crate::directory::sign_ins::{SignInQueue, TooMany};
-use crate::directory::stored_names::StoredNames;
 use crate::keyed::group::KeyedGroup;
 use crate::keyed::inspect::{self, Audited, cut_reply, not_seeded};
 use crate::keyed::orders::{OrderError, Orders, Taken};
 use crate::keyed::records::{ReadError, Records};
 use crate::keyed::view::DirectoryView;
+use crate::migrate::stored_names::StoredNames;
 use crate::options::DirectoryOptions;
 use crate::realm::client::RealmError;
 use crate::realm::issuer::Issuer;
@@ -65,8 +65,8 @@ pub struct Terms {
     pub login: u64,
     /// Why the sign-in must not create a character.
     pub no_creation: Option<(Code, String)>,
-    /// The default number of slots. `None` until every node knows the orders that have it.
-    pub slots: Option<u32>,
+    /// The default number of slots, or 0 for the most that an account can have.
+    pub slots: u32,
 }
 
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
@@ -127,7 +127,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             && let Some(world) = self.view.world().await?
         {
             match TokenVerifier::new(self.world, &world.token_key) {
-                // Whoever was first has set the same.
+                // An earlier caller has set the same value.
                 Ok(verifier) => drop(self.verifier.set(verifier)),
                 Err(bad) => tracing::error!(world = %self.world, %bad, "the world's key is not usable"),
             }
@@ -211,8 +211,8 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
             }
         }
         let order = SignInOrder {
-            slots: slots.unwrap_or(0),
-            existing_only: slots.is_some() && no_creation.is_some(),
+            slots,
+            existing_only: no_creation.is_some(),
             account,
             login,
             skeletons: skeleton_hashes(&name.shown),
@@ -351,7 +351,10 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         };
         let unreadable = |error: ReadError| failed(OrderError::Fault(error.to_string()));
         let id = NodeId(node.node);
-        let Some(issuer) = self.issuer.as_ref().filter(|_| node.incarnation == 0) else { return Ok(node) };
+        if node.incarnation != 0 {
+            return Ok(node);
+        }
+        let Some(issuer) = &self.issuer else { return Ok(node) };
         // What is malformed is refused where it is applied.
         let Ok(folder) = <[u8; 16]>::try_from(&node.folder_id[..]) else { return Ok(node) };
         // A leader that was just elected may not have applied yet what the last one recorded.

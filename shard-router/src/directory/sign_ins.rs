@@ -26,7 +26,7 @@ use tokio::time::Instant;
 use crate::keyed::group::KeyedGroup;
 use crate::keyed::orders::{OrderError, Orders};
 
-/// Somebody in the queue.
+/// A sign-in in the queue.
 struct Waiting {
     order: SignInOrder,
     /// Until then the order is tried again when there is no room for it.
@@ -61,7 +61,7 @@ impl<G: KeyedGroup, C: Clock> SignInQueue<G, C> {
         Self { orders, queue: Arc::default() }
     }
 
-    /// Signs somebody in when it is their turn.
+    /// Signs a player in when it is their turn.
     pub(crate) async fn sign_in(&self, order: SignInOrder) -> Result<Result<DirectoryAnswer, OrderError>, TooMany> {
         let (tell, told) = oneshot::channel();
         let until = Instant::now() + Duration::from_millis(self.orders.options.order_ms);
@@ -96,7 +96,7 @@ async fn serve<G: KeyedGroup, C: Clock>(orders: Arc<Orders<G, C>>, queue: Arc<Mu
         let mut next = Vec::new();
         {
             let mut queue = lock(&queue);
-            // Whoever has given up meanwhile is not signed in: that would end the session that they may have by now.
+            // A client that has given up is not signed in: that would end the session that it may have by now.
             while next.len() < BATCH_MAX
                 && let Some(waiting) = queue.waiting.pop_front()
             {
@@ -152,7 +152,7 @@ async fn commit<G: KeyedGroup, C: Clock>(orders: &Orders<G, C>, signing_in: Vec<
         if no_room && Instant::now() < waiting.until {
             again.push(waiting);
         } else {
-            // Whoever asked may have gone.
+            // The caller may have gone.
             let _ = waiting.tell.send(answer);
         }
     }

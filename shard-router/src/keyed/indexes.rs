@@ -114,7 +114,9 @@ pub(super) async fn realm<K: KeyedStore>(records: &Records<K>) -> Result<(u64, V
     let account = |_, account: StoredAccount| {
         (tally.seen, count) =
             (tally.seen + u64::from(account.number <= last), count + u64::from(!account.body.is_empty()));
-        account.handles.into_iter().for_each(|handle| tally.add(1, (&Key::Handle(handle), account.number)));
+        for handle in account.handles {
+            tally.add(1, (&Key::Handle(handle), account.number));
+        }
     };
     records.each(&Key::User(0), account).await?;
     records.each(&Key::Handle(String::new()), |key, number: u64| tally.add(-1, (&key, number))).await?;

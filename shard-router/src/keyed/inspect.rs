@@ -23,7 +23,7 @@ use crate::keyed::records::{ReadError, Records};
 /// How often the state of now is read before that is given up.
 const TRIES: usize = 8;
 
-/// A keyed group's replica, as whoever looks over a whole world sees it.
+/// A keyed group's replica, as `verify` and backups see it.
 pub trait Audited: Send + Sync + 'static {
     /// Takes a cut, or (0) the next one; the reply names the highest that has been taken. Leaders only.
     fn take_cut(&self, number: CutNumber) -> BoxFuture<'_, TakeCutReply>;
@@ -50,7 +50,7 @@ pub trait Audited: Send + Sync + 'static {
     }
 }
 
-/// What whoever seeds is told of an order without an answer.
+/// The reply to a seed for an order without an answer.
 pub(crate) fn not_seeded(error: &OrderError) -> SeedCharactersReply {
     let (code, leader) = error.reply();
     SeedCharactersReply { code: code as u32, reason: error.to_string(), leader, ..SeedCharactersReply::default() }

@@ -60,7 +60,7 @@ pub struct KeyedMachine<K> {
     gate: tokio::sync::Mutex<()>,
     applied: Mutex<Applied>,
     runs: AtomicU64,
-    /// Held by whoever reads a view of the store: there is one at a time.
+    /// Held by the reader of a view of the store: there is one at a time.
     view_turn: Arc<tokio::sync::Mutex<()>>,
     role: watch::Sender<Role>,
     posted: watch::Sender<u64>,
@@ -350,12 +350,16 @@ impl<K: KeyedStore> KeyedMachine<K> {
             .map_err(|e| self.fault(e))?
             .into_iter()
             .partition(|channel| channel.posted_seq == channel.acked_seq);
-        emptied.iter().for_each(|channel| self.due.note(channel));
+        for channel in &emptied {
+            self.due.note(channel);
+        }
         writes.push((Key::Applied.encode(), Some(encode_applied(applied))));
         point!("directory.before_store");
         self.store.apply(Batch { writes }).await.map_err(|e| self.fault(e))?;
         point!("directory.stored");
-        filled.iter().for_each(|channel| self.due.note(channel));
+        for channel in &filled {
+            self.due.note(channel);
+        }
         self.kind.learn(nodes).map_err(|e| self.fault(e))?;
         *self.applied.lock().unwrap_or_else(PoisonError::into_inner) = applied.clone();
         self.operations.send_if_modified(|()| operates);

@@ -133,7 +133,7 @@ impl<G: KeyedGroup, C: Clock> Orders<G, C> {
         if allowed { Ok(()) } else { Err(format!("{peer} may not do this in world {world}")) }
     }
 
-    /// A place among the calls that are worked on at once, if there is one soon. Whoever came first is first.
+    /// A place among the calls that are worked on at once, if there is one soon. Callers are served in order.
     pub(crate) async fn call(&self) -> Option<SemaphorePermit<'_>> {
         tokio::time::timeout(Duration::from_millis(self.options.busy_ms), self.calls.acquire()).await.ok()?.ok()
     }

@@ -152,7 +152,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> RealmService<G, K, C> {
         }
         let (entry, stored) = match (what, counters.is_some()) {
             (What::Put(account), true) => (Body::Account(account.clone()), Some(account)),
-            // A replica of an earlier release would stop at the entry.
+            // The first entry about accounts creates their counters.
             (What::Put(_), false) => return Ok(refusal(Code::Unborn, "accounts are not enabled")),
             (_, true) => return Ok(AccountReply::default()),
             (_, false) => (Body::EnableAccounts(true), None),

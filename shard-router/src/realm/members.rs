@@ -90,7 +90,7 @@ fn next_step(group: &Group, registry: &Registry) -> Replacement {
     let seats = registry.seats(group.id());
     let hosts = registry.placement().and_then(|table| Some(table.get(group.id())?.hosts.clone()));
     let stays = |node| seats.get(&node) != Some(&Seat::None);
-    match next_replacement(&status, |node| registry.newest(node).filter(|_| stays(node))) {
+    match next_replacement(&status, |node| if stays(node) { registry.newest(node) } else { None }) {
         idle @ (Replacement::None | Replacement::Wait(_)) if !seats.is_empty() => {
             let step = group
                 .joint_goal()

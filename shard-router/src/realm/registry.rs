@@ -101,7 +101,9 @@ impl Registry {
 
     /// Takes the roster and the placement from this node's replica of the directory.
     pub fn follow(&self, operations: DirectoryOperations) {
-        operations.roster.iter().for_each(|roster| self.adopt(roster));
+        if let Some(roster) = &operations.roster {
+            self.adopt(roster);
+        }
         let Some(table) = operations.placement else { return };
         if self.placement().is_none_or(|known| known.epoch < table.epoch) {
             self.placement.send_replace(Some(Arc::new(table)));

@@ -1,7 +1,7 @@
 //! Tells the realm what a directory knows of its world and nodes.
 //!
 //! Founding folders took their incarnation before anybody could issue it, and a deployment may be older than its realm.
-//! Whoever leads the directory tells the realm until it has it all; the world does not wait for that.
+//! The directory's leader tells the realm until it has it all; the world does not wait for that.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

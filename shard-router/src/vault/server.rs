@@ -50,7 +50,7 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> Vaults<G, K, C> {
         self.0.read().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
     }
 
-    /// Takes messages for a vault. They come by the same call as messages for regions: whoever serves that call passes
+    /// Takes messages for a vault. They come by the same call as messages for regions: that call's server passes
     /// on here what is addressed to a vault. `None` when this is none of ours.
     pub async fn deliver(&self, peer: &PeerIdentity, request: DeliverRequest) -> Option<DeliverAnswer> {
         let service = self.get(GroupId(request.to_group))?;

@@ -4,8 +4,8 @@ use crate::support::*;
 use bytes::Bytes;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{
-    Admit, ChannelAck, ChannelMessage, ChannelMessages, DirectoryAnswer, DirectoryCounters, DirectoryOperations,
-    SignInOrder, SignIns, UpkeepOrder, VaultSeed, Withdraw, channel_message, vault_entry,
+    Admit, ChannelAck, ChannelMessage, ChannelMessages, DirectoryAnswer, DirectoryCounters, SignInOrder, SignIns,
+    UpkeepOrder, VaultSeed, Withdraw, channel_message, vault_entry,
 };
 use marchland_raft::{Machine, Payload};
 use marchland_router::core::{Key, REQUESTS_KEPT, encode_entry, encode_vault_entry, skeleton_hashes};
@@ -122,11 +122,9 @@ async fn a_vault_sends_characters_to_many_regions_after_one_trip() {
 async fn the_checks_before_a_sign_in_take_one_trip() {
     let mut meter = Meter::directory().await;
     meter.cost([sign_ins(1, 1)]).await;
-    let operations = DirectoryOperations { version: 7, regions: 65, ..Default::default() }.encode_to_vec().into();
-    meter.machine.store().apply(Batch { writes: vec![(Key::Operations.encode(), Some(operations))] }).await.unwrap();
     meter.evict_all_but([Key::Operations]).await;
     let (view, before) = (DirectoryView::new(meter.machine.store().clone()), meter.node.trips());
-    assert_eq!((view.has_name("name0").await.unwrap(), view.orders_version().await.unwrap()), (true, 7));
+    assert!(view.has_name("name0").await.unwrap());
     assert_eq!(meter.node.trips() - before, 1);
 }
 

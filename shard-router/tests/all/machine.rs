@@ -93,7 +93,7 @@ proptest! {
                     disk = image;
                     machine = open(&disk).await;
                     let restored = machine.restored().await.unwrap();
-                    assert!(restored.position >= persisted, "{restored:?} is less than what was persisted: {persisted:?}");
+                    assert!(restored.position >= persisted, "{restored:?} is before {persisted:?}");
                     next = restored.position.map_or(0, |p| p.index.0 as usize + 1);
                     assert_eq!(restored.position, entries(&log, 0).get(next.wrapping_sub(1)).map(|e| e.position));
                 }
@@ -123,7 +123,8 @@ proptest! {
             assert!(overtaken.try_collect::<Vec<_>>().await.is_err());
             let (target, mut state_hash) = (store(&SimDisk::new(2)), 0_u64);
             while let Some(Piece::Chunk(chunk)) = pieces.try_next().await.unwrap() {
-                state_hash = state_hash.wrapping_add(restore_records(&target, chunk, &Applied::default()).await.unwrap());
+                let restored = restore_records(&target, chunk, &Applied::default()).await.unwrap();
+                state_hash = state_hash.wrapping_add(restored);
             }
             assert_eq!(cut.state_hash, state_hash);
             check(records(&target).await).unwrap();
@@ -162,7 +163,11 @@ proptest! {
     /// A snapshot from the middle, while the log goes on, and then the rest = the whole log. It replaces what was
     /// there.
     #[test]
-    fn a_snapshot_and_the_tail_are_the_whole_log(numbers in numbers(), at in any::<prop::sample::Index>(), stale in 0usize..4) {
+    fn a_snapshot_and_the_tail_are_the_whole_log(
+        numbers in numbers(),
+        at in any::<prop::sample::Index>(),
+        stale in 0usize..4,
+    ) {
         run(async {
             let log = script(&numbers);
             let (expected, _) = undisturbed(&log).await;
@@ -189,7 +194,12 @@ proptest! {
 
     /// A snapshot that was altered or cut anywhere is refused, and nothing of it is there.
     #[test]
-    fn damaged_snapshots_change_nothing(at in any::<prop::sample::Index>(), by in 1u8.., cut in any::<bool>(), chunk in 1usize..400) {
+    fn damaged_snapshots_change_nothing(
+        at in any::<prop::sample::Index>(),
+        by in 1u8..,
+        cut in any::<bool>(),
+        chunk in 1usize..400,
+    ) {
         run(async {
             let log = script(&[(0, 1, 1), (1, 2, 2), (6, 1, 1)]);
             let source = open(&SimDisk::new(1)).await;

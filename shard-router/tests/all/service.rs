@@ -360,7 +360,7 @@ async fn many_sign_ins_share_an_entry_and_keep_their_order() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_finds_the_queue_full_is_told_when_to_come_back() {
+async fn a_client_that_finds_the_queue_full_is_told_when_to_come_back() {
     let rig = open_for_sign_ins(DirectoryOptions { sign_ins_waiting: 2, ..quick() }).await;
     let edge = peer(9, &[PeerRole::Edge]);
     let sign_in = |name| rig.service.sign_in(&edge, sign_in_request(name, name, 1));
@@ -372,7 +372,7 @@ async fn whoever_finds_the_queue_full_is_told_when_to_come_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn whoever_gives_up_in_the_queue_is_not_signed_in() {
+async fn a_client_that_gives_up_in_the_queue_is_not_signed_in() {
     let rig = open_for_sign_ins(quick()).await;
     let edge = peer(9, &[PeerRole::Edge]);
     let mut gone = Box::pin(rig.service.sign_in(&edge, sign_in_request("anna", "Ann", 1)));

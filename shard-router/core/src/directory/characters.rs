@@ -23,13 +23,13 @@ use marchland_types::{CharacterId, GroupId, planted};
 use prost::Message;
 
 use super::sign_in::{SIGN_IN_CHANNEL_MESSAGES_MAX, answer, decided};
-use super::{directive, names, place};
+use super::{directive, names, place, sanctions};
 use crate::accounts::{CHARACTERS_PER_ACCOUNT_MAX, check_account, excluding, in_force, slots_of};
 use crate::group::post::post;
 use crate::group::{Abort, ApplyFault, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::operation::{CHARACTERS_VERSION, ERRANDS_VERSION, MAINTENANCE_VERSION};
+use crate::migrate::versions::{CHARACTERS_VERSION, ERRANDS_VERSION, MAINTENANCE_VERSION};
 use crate::records::order_digest;
 use crate::txn::Txn;
 
@@ -41,7 +41,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: CharacterOrder) -> Result<Directo
     let digest = order_digest(&order);
     // Errands are repeated on purpose, so their answers are not kept.
     let is_errand = matches!(order.what, Some(What::Errand(_)));
-    if let Some(kept) = txn.request(digest)?.filter(|_| !is_errand) {
+    if !is_errand && let Some(kept) = txn.request(digest)? {
         return Ok(answer(kept.answer.unwrap_or_default(), kept.reason));
     }
     let Some(map) = txn.map()? else { return refuse(Code::Unavailable, "the world has not begun") };
@@ -63,7 +63,7 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
         check_account(&owner).or_else(|bad| refuse(Code::Malformed, bad.to_string()))?;
     }
     let (mut account, now_ms) = (txn.account(&owner)?, txn.counters.now_ms);
-    if let Some(ban) = in_force(&account.ban, now_ms).filter(|_| by_player) {
+    if by_player && let Some(ban) = in_force(&account.ban, now_ms) {
         return refuse(Code::Banned, &ban.notice);
     }
     let owned = |txn: &Txn<'_>| match account.characters.contains(&id) || account.deleted.contains(&id) {
@@ -100,6 +100,7 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
             directive::send(txn, owned(txn)?, Directive { move_to: Some(point), text, ..Directive::default() })?
         }
         What::Ban(ban) => {
+            sanctions::forget_notice(txn, &account, account.ban.as_ref())?;
             account.ban = unless_lifted(&ban);
             let ends = in_force(&account.ban, now_ms).is_some();
             return change_account(txn, &owner, &account, |txn, character| match ends {
@@ -108,6 +109,7 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
             });
         }
         What::Mute(mute) => {
+            sanctions::forget_notice(txn, &account, account.mute.as_ref())?;
             account.mute = unless_lifted(&mute);
             let told = Directive { text: mute.notice, ..Directive::default() };
             return change_account(txn, &owner, &account, |txn, it| directive::send(txn, it, told.clone()));
@@ -177,7 +179,7 @@ fn unless_lifted(sanction: &Sanction) -> Option<Sanction> {
     (sanction.until_ms != 0).then(|| sanction.clone())
 }
 
-fn put_account(txn: &mut Txn<'_>, owner: &str, account: &DirectoryAccount) {
+pub(super) fn put_account(txn: &mut Txn<'_>, owner: &str, account: &DirectoryAccount) {
     let key = Key::Account(owner.to_owned());
     if *account == DirectoryAccount::default() { txn.remove(&key) } else { txn.put(&key, account) }
 }

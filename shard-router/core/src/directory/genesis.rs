@@ -7,7 +7,7 @@ use marchland_types::{GroupId, MapEpoch, WorldId};
 use crate::group::{Abort, plan, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::operation::{PLACEMENT_VERSION, SERVICES_VERSION};
+use crate::migrate::versions::{PLACEMENT_VERSION, SERVICES_VERSION};
 use crate::token::TokenVerifier;
 use crate::txn::Txn;
 

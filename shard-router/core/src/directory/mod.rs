@@ -5,12 +5,13 @@ mod characters;
 mod directive;
 mod genesis;
 mod message;
-mod names;
+pub(crate) mod names;
 mod node;
 mod operation;
 mod place;
 mod plan;
 mod revival;
+mod sanctions;
 mod seed;
 mod sign_in;
 mod upkeep;
@@ -61,7 +62,7 @@ pub fn apply(view: &dyn Read, index: LogIndex, entry: &[u8]) -> Result<Transitio
     run((view, index, entry.now_ms), wanted, handle, refused)
 }
 
-/// Refuses what [`apply`] would stop at: for whoever proposes bytes that it did not encode itself.
+/// Refuses what [`apply`] would stop at: for a leader that proposes bytes that it did not encode itself.
 pub fn check_entry(entry: &[u8]) -> Result<(), ApplyFault> {
     decode(LogIndex(0), entry).map(drop)
 }

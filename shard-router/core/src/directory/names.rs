@@ -31,7 +31,7 @@ pub fn skeleton_hashes(name: &str) -> Vec<u64> {
     hashes
 }
 
-pub(super) fn keys(skeletons: &[u64]) -> impl Iterator<Item = Key> {
+pub(crate) fn keys(skeletons: &[u64]) -> impl Iterator<Item = Key> {
     skeletons.iter().copied().map(Key::Skeleton)
 }
 
@@ -46,7 +46,7 @@ pub(super) fn check_distinct(txn: &Txn<'_>, name: &CharacterName, own: &[u64]) -
 }
 
 /// Replaces a character's skeletons in the index. The caller stores the character.
-pub(super) fn index(txn: &mut Txn<'_>, character: &mut DirectoryCharacter, new: Vec<u64>) -> Result<(), Abort> {
+pub(crate) fn index(txn: &mut Txn<'_>, character: &mut DirectoryCharacter, new: Vec<u64>) -> Result<(), Abort> {
     for (skeletons, change) in [(&character.skeletons, -1), (&new, 1)] {
         for key in keys(skeletons) {
             match txn.message::<u64>(&key)?.unwrap_or(0).saturating_add_signed(change) {

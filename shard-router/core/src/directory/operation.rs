@@ -31,9 +31,8 @@ use crate::group::post::post;
 use crate::group::{Abort, refuse};
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::operation::{
-    AUDIT_KEPT_MS, AUDIT_VERSION, OPERATIONS_KEPT, REALM_VERSION, REGIONS_MAX, change_of, grounds, holds, preview,
-};
+use crate::migrate::versions::{AUDIT_VERSION, REALM_VERSION};
+use crate::operation::{AUDIT_KEPT_MS, OPERATIONS_KEPT, REGIONS_MAX, change_of, grounds, holds, preview};
 use crate::roster;
 use crate::txn::Txn;
 

@@ -102,8 +102,8 @@ pub(super) fn send_errand(txn: &mut Txn<'_>, map: &RegionMap, id: CharacterId, e
     admit(txn, map, &mut character, errand, SIGN_IN_CHANNEL_MESSAGES_MAX)
 }
 
-/// A region or a vault has, or had, a character. The highest move number is the newest place; whoever reports an older
-/// one, and whoever had it before, may drop what it keeps of the character.
+/// A region or a vault has, or had, a character. The highest move number is the newest place; a group that reports an
+/// older one, or had it before, may drop what it keeps of the character.
 pub(super) fn located(
     txn: &mut Txn<'_>,
     from: GroupId,

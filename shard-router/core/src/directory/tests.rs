@@ -256,9 +256,10 @@ fn the_highest_move_number_wins_whatever_the_order() {
     let next = d.sign_in("anna", "ann", 2);
     assert_eq!((next.region, next.move_number), (3, 3));
     assert!(matches!(d.posted(region(1)).last().unwrap().body, Some(Message::Expel(e)) if e.epoch == 2));
-    assert!(
-        matches!(&d.posted(region(3)).last().unwrap().body, Some(Message::Admit(a)) if a.epoch == 2 && a.move_number == 3)
-    );
+    assert!(matches!(
+        &d.posted(region(3)).last().unwrap().body,
+        Some(Message::Admit(a)) if a.epoch == 2 && a.move_number == 3
+    ));
     d.check();
 }
 
@@ -563,9 +564,10 @@ fn of_two_sign_ins_in_a_row_the_newer_one_follows_the_character() {
     assert_eq!(d.character(c).waiting.as_ref().unwrap().epoch, 3);
     d.located(region(1), 1, c, 3);
     for d in [&early, &d] {
-        assert!(
-            matches!(&d.posted(region(1)).last().unwrap().body, Some(Message::Admit(a)) if a.epoch == 3 && a.move_number == 3)
-        );
+        assert!(matches!(
+            &d.posted(region(1)).last().unwrap().body,
+            Some(Message::Admit(a)) if a.epoch == 3 && a.move_number == 3
+        ));
         d.check();
     }
     // It went on to region 2 and into the vault before anything of that was heard: the vault's word is enough.
@@ -626,7 +628,7 @@ fn seeded_characters_are_in_their_vaults_and_a_repeated_seed_changes_nothing() {
     assert_eq!(withdraw_in(&d.posted(own)[0]).1.move_number, 1);
     assert_eq!(d.sign_in("anna", "BOT7", 2).code, Code::NameTaken as u32);
     assert_eq!(d.sign_in("anna", "zed", 3).character, 1002);
-    // Somebody has a name of the next ones.
+    // A player has one of the next names.
     d.sign_in("anna", "bot1005", 4);
     assert_eq!(code(&d.apply(seed(1004, 10))), Code::NameTaken);
     for (first, count, prefix) in
@@ -709,7 +711,8 @@ proptest! {
                         name = name.to_uppercase();
                     }
                     let given = d.sign_in(&account, &name, request);
-                    prop_assert_eq!((given.code, given.character, given.epoch), model.sign_in(&account, &name, request));
+                    let expected = model.sign_in(&account, &name, request);
+                    prop_assert_eq!((given.code, given.character, given.epoch), expected);
                 }
                 Op::Located { from, character, move_number, again } => {
                     let seq = &mut seqs[from as usize];
@@ -738,7 +741,11 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..64), at in any::<prop::sample::Index>(), by in 1u8..) {
+    fn no_bytes_make_it_panic(
+        bytes in proptest::collection::vec(any::<u8>(), 0..64),
+        at in any::<prop::sample::Index>(),
+        by in 1u8..,
+    ) {
         let d = Directory::begun(1);
         let _ = apply(&d.records, LogIndex(1), &bytes);
         let mut entry = encode_entry(1, Body::SignIn(sign_in("anna", "ann", 1))).to_vec();

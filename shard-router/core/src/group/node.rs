@@ -48,7 +48,7 @@ impl Registered {
 }
 
 impl Registration {
-    /// Checks an order. `told` is what somebody else knows to be issued to the node.
+    /// Checks an order. `told` is what another group knows to be issued to the node.
     pub(crate) fn read(txn: &Txn<'_>, order: NodeRegistration, told: u32) -> Result<Self, Abort> {
         let node = NodeId(order.node);
         let Ok(folder) = <[u8; 16]>::try_from(&order.folder_id[..]) else {

@@ -56,7 +56,7 @@ impl Algorithm {
 pub(super) enum SignedBy {
     Issuer,
     /// The key that is named did not.
-    SomebodyElse,
+    OtherKey,
     /// None of the keys did, and the one that is named is not there.
     Unknown,
 }
@@ -140,6 +140,6 @@ impl KeySet {
             return SignedBy::Issuer;
         }
         let is_there = key_id.is_some() && self.keys.iter().any(|key| key.id.as_deref() == key_id);
-        if is_there { SignedBy::SomebodyElse } else { SignedBy::Unknown }
+        if is_there { SignedBy::OtherKey } else { SignedBy::Unknown }
     }
 }

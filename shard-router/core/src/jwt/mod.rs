@@ -17,7 +17,6 @@ mod keys;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -87,7 +86,7 @@ pub enum BadJwt {
         /// The issuer.
         issuer: String,
     },
-    /// Signed by somebody else, or altered.
+    /// Signed with another key, or altered.
     #[error("the token's signature does not match its key")]
     Signature,
     /// Too old.
@@ -124,7 +123,7 @@ impl BadJwt {
 struct Header {
     alg: String,
     kid: Option<String>,
-    /// Extensions that whoever verifies must understand.
+    /// Extensions that a verifier must understand.
     crit: Option<IgnoredAny>,
 }
 
@@ -276,7 +275,7 @@ impl TrustedIssuer {
         self.is_of(token)?;
         match keys.verify(token.algorithm, token.key_id.as_deref(), token.signed.as_bytes(), &token.signature) {
             SignedBy::Issuer => {}
-            SignedBy::SomebodyElse => return Err(BadJwt::Signature),
+            SignedBy::OtherKey => return Err(BadJwt::Signature),
             SignedBy::Unknown => return Err(BadJwt::Key { issuer: self.name.clone() }),
         }
         // Genuine from here on; the rest tells the holder what is wrong with it.
@@ -339,11 +338,7 @@ fn is_environment(audience: &str) -> bool {
 #[must_use]
 pub fn account_of(issuer: &str, subject: &str) -> String {
     let hash = Sha256::digest(format!("{issuer}\n{subject}"));
-    hash.iter().take(ACCOUNT_HASH_BYTES).fold(ACCOUNT_PREFIX.to_owned(), |mut account, byte| {
-        // Writing to a String cannot fail.
-        let _ = write!(account, "{byte:02x}");
-        account
-    })
+    format!("{ACCOUNT_PREFIX}{}", hex::encode(&hash[..ACCOUNT_HASH_BYTES]))
 }
 
 /// Seconds of a token as milliseconds; what cannot be is cut off at the ends.

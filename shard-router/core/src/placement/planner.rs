@@ -224,7 +224,9 @@ impl<'a> Draft<'a> {
         for entry in &table.groups {
             for host in &entry.hosts {
                 *draft.counts.entry((kind_of(entry.id()), *host)).or_default() += 1;
-                entry.hosts.iter().for_each(|other| *draft.shared.entry((*host, *other)).or_default() += 1);
+                for other in &entry.hosts {
+                    *draft.shared.entry((*host, *other)).or_default() += 1;
+                }
             }
         }
         draft

@@ -34,7 +34,9 @@ pub(super) fn put(txn: &mut Txn<'_>, mut new: StoredAccount) -> Result<RealmAnsw
         new.number = last_number + 1;
         txn.put(&Key::Users, &AccountCounters { last_number: new.number, skipped });
     }
-    old.handles.iter().for_each(|old| txn.remove(&handle(old)));
+    for old in &old.handles {
+        txn.remove(&handle(old));
+    }
     for key in new.handles.iter().map(handle) {
         if txn.get(&key)?.is_some() {
             return refuse(Code::NameTaken, "another account has this handle");

@@ -179,7 +179,7 @@ type Op = (u32, u8, Option<u32>, u32);
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(192))]
 
-    /// Whoever asks in whatever order: no incarnation has two folders, a folder's never changes, and what is issued
+    /// For any requests in any order: no incarnation has two folders, a folder's never changes, and what is issued
     /// only grows.
     #[test]
     fn no_incarnation_ever_belongs_to_two_folders(
@@ -205,7 +205,11 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..64), at in any::<prop::sample::Index>(), by in 1u8..) {
+    fn no_bytes_make_it_panic(
+        bytes in proptest::collection::vec(any::<u8>(), 0..64),
+        at in any::<prop::sample::Index>(),
+        by in 1u8..,
+    ) {
         let r = Realm::begun(1);
         let _ = apply_realm(&r.records, LogIndex(1), &bytes);
         let mut entry = encode_realm_entry(1, Body::World(world(2))).to_vec();

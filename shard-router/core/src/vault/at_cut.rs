@@ -107,7 +107,9 @@ impl VaultAtCut {
             start = end;
         }
         undone.for_each(|(character, own)| hold(character, own));
-        self.set_aside.iter().for_each(|(character, own)| hold(*character, own));
+        for (character, own) in &self.set_aside {
+            hold(*character, own);
+        }
         (characters, items)
     }
 

@@ -73,8 +73,9 @@ pub(super) fn take_back(
     let id = CharacterId(admit.character);
     let sent =
         txn.stub(id)?.is_some_and(|stub| stub.group == message.from_group && stub.move_number == admit.move_number);
-    let Some(raised) = admit.move_number.checked_add(1).filter(|_| sent && !admit.carried.is_empty()) else {
-        return Ok(Verdict::SetAside(message.clone().into()));
+    let raised = match admit.move_number.checked_add(1) {
+        Some(raised) if sent && !admit.carried.is_empty() => raised,
+        Some(_) | None => return Ok(Verdict::SetAside(message.clone().into())),
     };
     let again = VaultCharacter {
         epoch: admit.epoch,

@@ -34,7 +34,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, own: GroupId, seed: &VaultSeed) -> Resul
     let new = VaultCharacter { epoch: 0, move_number: 1, record: seed.record.clone(), items: Vec::new() };
     let mut seeded = 0;
     for id in own_ids {
-        // Whoever is known here has been in the world: nothing stands above that.
+        // A known character has been in the world, so a seed must not replace it.
         if txn.kept(id)?.is_none() && txn.stub(id)?.is_none() {
             undo::character(txn, id)?;
             txn.put(&Key::Kept(id), &new);

@@ -344,7 +344,9 @@ proptest! {
     #[test]
     #[ignore = "runs in .ci/run"]
     fn a_slow_reader_is_told_the_same(
-        ops in proptest::collection::vec((0u8..5, 1u64..8, 1u8..3), 1..60), cut_at in any::<prop::sample::Index>(), pace in 0usize..8,
+        ops in proptest::collection::vec((0u8..5, 1u64..8, 1u8..3), 1..60),
+        cut_at in any::<prop::sample::Index>(),
+        pace in 0usize..8,
     ) {
         let mut v = Vault::new(1);
         let (mut seqs, mut number) = ([0u64; 3], 1);
@@ -379,10 +381,15 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..64), at in any::<prop::sample::Index>(), by in 1u8..) {
+    fn no_bytes_make_it_panic(
+        bytes in proptest::collection::vec(any::<u8>(), 0..64),
+        at in any::<prop::sample::Index>(),
+        by in 1u8..,
+    ) {
         let v = Vault::new(1);
         let _ = apply_vault(&v.records, v.group, LogIndex(1), &bytes);
-        let message = ChannelMessage { from_group: region(1).0, seq: 1, cut: 0, map_epoch: 1, body: Some(deposit(7, 1, 1)) };
+        let body = Some(deposit(7, 1, 1));
+        let message = ChannelMessage { from_group: region(1).0, seq: 1, cut: 0, map_epoch: 1, body };
         let messages = marchland_proto::storage::ChannelMessages { messages: vec![message] };
         let mut entry = encode_vault_entry(1, Body::Messages(messages)).to_vec();
         let at = at.index(entry.len());

@@ -19,8 +19,9 @@ pub(super) fn take(
     withdraw: &Withdraw,
 ) -> Result<Verdict, Abort> {
     let to = GroupId(withdraw.to_group);
-    let Some(admit) = withdraw.admit.as_ref().filter(|_| is_region_of(own, to)) else {
-        return Ok(Verdict::SetAside(message.clone().into()));
+    let admit = match &withdraw.admit {
+        Some(admit) if is_region_of(own, to) => admit,
+        Some(_) | None => return Ok(Verdict::SetAside(message.clone().into())),
     };
     let id = CharacterId(admit.character);
     let Some(kept) = txn.kept(id)? else {

@@ -49,11 +49,15 @@ impl<K: KeyedStore> Undo<K> {
             && let Some((_, writes)) = done.cuts.iter().find(|(number, _)| number == wanted)
         {
             let old = Spill::new(store.clone());
-            writes.iter().for_each(|(key, value)| old.note(key, || value.clone()));
+            for (key, value) in writes {
+                old.note(key, || value.clone());
+            }
             *self = Self::Keeps(Arc::new(old), Instant::now());
         }
         let Self::Keeps(old, since) = self else { return false };
-        done.writes.iter().for_each(|(key, _)| old.note(key, || before.get(key).cloned().flatten()));
+        for (key, _) in &done.writes {
+            old.note(key, || before.get(key).cloned().flatten());
+        }
         if since.elapsed() > READ_WITHIN {
             *self = Self::Lost("the cut was not read within a day");
         }
@@ -205,7 +209,7 @@ impl<K: KeyedStore> AtCut for KeyedMachine<K> {
         }
         drop(readers);
         let changes = since.map(|since| Changes { is_delta: self.track_from(cut, since), baseline: cut.0 });
-        let delta = since.filter(|_| changes.is_some_and(|it| it.is_delta));
+        let delta = if changes.is_some_and(|it| it.is_delta) { since } else { None };
         // Only the applied position comes before the counters, and that is raft's.
         let from = Some(Key::Counters.encode());
         let reader =

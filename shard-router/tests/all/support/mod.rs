@@ -189,9 +189,9 @@ impl Clock for TestClock {
 pub enum Outcome {
     /// It is committed, applied, and answered.
     Commit,
-    /// It is committed and applied; whoever proposed never hears of it.
+    /// It is committed and applied; the proposer never hears of it.
     CommitUnheard,
-    /// It is lost; whoever proposed cannot know.
+    /// It is lost; the proposer cannot know.
     Lose,
     /// It is refused: another one leads.
     NotLeader(Option<ReplicaId>),

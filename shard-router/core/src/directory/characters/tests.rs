@@ -240,3 +240,40 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_sanction_that_is_over_leaves_no_text() {
+    let directory = &mut Directory::begun_with_vaults(1, 1);
+    directory.apply(Entry::Upkeep(UpkeepOrder { reserves_names: true, ..UpkeepOrder::default() }));
+    let sanction = |until_ms, why: &str| Sanction { until_ms, reason: why.into(), notice: format!("You: {why}") };
+    let has = |directory: &Directory, text: &str| {
+        directory.records.values().any(|record| String::from_utf8_lossy(record).contains(text))
+    };
+    // Its notices wait in the directory, because the character is offline.
+    directory.sign_in("a", "Bo", 1);
+    directory.located(crate::directory::testing::vault(1), 1, 1, 9);
+    let in_a_minute = directory.index * 50 + 60_000;
+    assert_eq!(order(directory, "a", 0, What::Mute(sanction(in_a_minute, "rude to Zenobia"))), Code::Ok);
+    assert_eq!(directory.character(1).pending.unwrap().text, "You: rude to Zenobia");
+    let sweep = || Entry::Upkeep(UpkeepOrder { ended_sanctions: vec!["a".into()], ..UpkeepOrder::default() });
+    directory.apply(sweep());
+    assert!(directory.read::<DirectoryAccount>(Key::Account("a".into())).mute.is_some(), "it is still in force");
+    directory.index += 60_000 / 50;
+    directory.apply(sweep());
+    assert!(!has(directory, "Zenobia"));
+
+    assert_eq!(order(directory, "a", 0, What::Ban(sanction(u64::MAX, "robbed Xerxes"))), Code::Ok);
+    directory.apply(sweep());
+    assert_eq!(directory.sign_in("a", "Bo", 2).code, Code::Banned as u32);
+    assert_eq!(order(directory, "a", 0, What::Ban(Sanction::default())), Code::Ok);
+    assert!(!has(directory, "Xerxes"));
+}
+
+#[test]
+fn two_entries_that_the_previous_release_knows_raise_a_directory() {
+    let directory = &mut Directory::begun(1);
+    directory.apply(Entry::Upkeep(UpkeepOrder::default()));
+    assert_eq!(order(directory, "", 0, What::Errand(Bytes::new())), Code::Ok);
+    let all: marchland_proto::storage::DirectoryOperations = directory.read(Key::Operations);
+    assert_eq!(all.version, crate::operation::OLDEST_ORDERS_VERSION);
+}

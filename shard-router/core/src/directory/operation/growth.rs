@@ -8,7 +8,8 @@ use crate::directory::borders::put_in_force;
 use crate::group::Abort;
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::operation::{GROWTH_VERSION, change_of};
+use crate::migrate::versions::GROWTH_VERSION;
+use crate::operation::change_of;
 use crate::txn::Txn;
 
 pub(in crate::directory) fn cover(txn: &mut Txn<'_>, area: Area) -> Result<DirectoryAnswer, Abort> {

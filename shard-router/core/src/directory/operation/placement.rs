@@ -9,14 +9,17 @@ use marchland_types::{GroupId, NodeId, RegionId, WorldId, planted};
 use super::{Desk, answer, end};
 use crate::group::Abort;
 use crate::keys::Key;
-use crate::operation::{REALM_VERSION, change_of};
+use crate::migrate::versions::REALM_VERSION;
+use crate::operation::change_of;
 use crate::txn::Txn;
 use crate::{placement, roster};
 
 pub(in crate::directory) fn update(txn: &mut Txn<'_>, update: PlacementUpdate) -> Result<DirectoryAnswer, Abort> {
     let mut desk = Desk::open(txn)?;
     let Some(table) = &mut desk.all.placement else { return answer(None) };
-    update.owners.into_iter().for_each(|preferred| placement::prefer(table, preferred));
+    for preferred in update.owners {
+        placement::prefer(table, preferred);
+    }
     let settled = update.settled.into_iter().filter(|seen| placement::settle(table, *seen));
     let settled: Vec<_> = settled.map(|seen| seen.group).collect();
     for mut operation in desk.all.running.clone() {
@@ -79,7 +82,9 @@ impl Desk<'_, '_> {
             placement::pin(table, GroupId(wanted.group), self.txn.counters.now_ms);
         }
         // Planted: the old host is forgotten when the move begins.
-        if let Some(entry) = table.get_mut(GroupId(wanted.group)).filter(|_| planted!("retired-while-leaving")) {
+        if planted!("retired-while-leaving")
+            && let Some(entry) = table.get_mut(GroupId(wanted.group))
+        {
             entry.former.clear();
         }
     }

@@ -8,7 +8,7 @@ use crate::directory::borders;
 use crate::group::Abort;
 use crate::keys::Key;
 use crate::map::RegionMap;
-use crate::operation::POOL_VERSION;
+use crate::migrate::versions::POOL_VERSION;
 use crate::txn::Txn;
 
 pub(in crate::directory) fn order(txn: &mut Txn<'_>, order: PoolOrder) -> Result<DirectoryAnswer, Abort> {

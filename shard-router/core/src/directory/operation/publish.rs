@@ -53,11 +53,15 @@ impl Desk<'_, '_> {
     }
 
     pub(super) fn store_files(&mut self, FileChunks { chunks }: FileChunks) {
-        chunks.iter().for_each(|chunk| self.txn.put(&Key::File(chunk.digest, chunk.index), chunk));
+        for chunk in &chunks {
+            self.txn.put(&Key::File(chunk.digest, chunk.index), chunk);
+        }
     }
 
     pub(super) fn forget_files(&mut self, FileChunks { chunks }: FileChunks) {
-        chunks.iter().for_each(|chunk| self.txn.remove(&Key::File(chunk.digest, chunk.index)));
+        for chunk in &chunks {
+            self.txn.remove(&Key::File(chunk.digest, chunk.index));
+        }
     }
 
     pub(super) fn publish(&mut self, operation: &mut Operation, wanted: Publish) -> Result<(), Abort> {

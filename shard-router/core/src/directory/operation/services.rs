@@ -7,7 +7,8 @@ use marchland_types::{GroupId, WorldId};
 use super::{Desk, answer, refused};
 use crate::group::Abort;
 use crate::keys::Key;
-use crate::operation::{SERVICES_VERSION, check_service_groups};
+use crate::migrate::versions::SERVICES_VERSION;
+use crate::operation::check_service_groups;
 use crate::txn::Txn;
 
 pub(in crate::directory) fn order(txn: &mut Txn<'_>, order: ServiceOrder) -> Result<DirectoryAnswer, Abort> {

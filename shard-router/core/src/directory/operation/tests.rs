@@ -68,7 +68,7 @@ fn a_split_makes_a_region_a_merge_leaves_it_spare_and_the_next_split_reuses_it()
     assert_eq!(directory.order("a", split(1, Line::X(100.0))), Ok(1));
     let made = directory.steps(1, &[create(), Step::Redraw(true), done.clone()]);
     assert_eq!((made.state(), made.spare, made.map_epoch), (OperationState::Done, 3, 2));
-    assert_eq!(directory.told(2), [2, 3, 1], "region 1 may still have somebody on the ground of 2");
+    assert_eq!(directory.told(2), [2, 3, 1], "region 1 may still have an entity in the area of 2");
     assert_eq!(directory.order("a", split(1, Line::X(100.0))), Ok(1), "the same key");
     assert!(directory.order("a", merge(3, 1)).unwrap_err().contains("another order"));
 
@@ -160,9 +160,11 @@ proptest! {
                 6 | 7 => drop(directory.steps(id, &[Step::Redraw(true)])),
                 _ => drop(directory.steps(id, &[Step::Done(String::new())])),
             }
-            let (world, all): (DirectoryGenesis, DirectoryOperations) = (directory.read(Key::World), directory.read(Key::Operations));
+            let world: DirectoryGenesis = directory.read(Key::World);
+            let all: DirectoryOperations = directory.read(Key::Operations);
             prop_assert!(place::map_of(&world).is_ok());
-            prop_assert_eq!(world.map.iter().map(|n| (n.max_x - n.min_x) * (n.max_z - n.min_z)).sum::<f32>(), 1024.0 * 512.0);
+            let area: f32 = world.map.iter().map(|n| (n.max_x - n.min_x) * (n.max_z - n.min_z)).sum();
+            prop_assert_eq!(area, 1024.0 * 512.0);
             let mut numbers: Vec<u32> = world.map.iter().chain(&all.spares).map(|ground| ground.region).collect();
             numbers.sort_unstable();
             prop_assert_eq!(numbers, (1..=all.regions.max(2)).collect::<Vec<_>>());
@@ -318,4 +320,20 @@ fn only_the_newest_publications_are_kept_and_an_upgrade_is_one_only_after_a_publ
     }
     let kept = published(&directory);
     assert_eq!((kept.len(), kept[0], kept[19]), (20, (12, 111), (31, 500)));
+}
+
+#[test]
+fn a_redacted_operation_leaves_no_copy_of_its_text() {
+    use marchland_proto::storage::{Publish, RedactedOperation, UpkeepOrder};
+    let mut directory = begun();
+    let change = Some(Change::Publish(Publish { version: Some(version(1)), ..Publish::default() }));
+    directory.apply(Entry::Operation(OperationOrder { change, reason: "for Zenobia".into(), ..Default::default() }));
+    directory.apply(Entry::Step(OperationStep { id: 1, step: Some(Step::Redraw(true)) }));
+    let copies = |directory: &Directory, text: &str| {
+        directory.records.values().filter(|record| String::from_utf8_lossy(record).contains(text)).count()
+    };
+    assert_eq!(copies(&directory, "for Zenobia"), 3, "the operation, the running ones and the publications");
+    let redacted = [1, 2].map(|id| RedactedOperation { id, command: String::new(), reason: "for <id:7>".into() });
+    directory.apply(Entry::Upkeep(UpkeepOrder { redacted: redacted.into(), ..UpkeepOrder::default() }));
+    assert_eq!([copies(&directory, "Zenobia"), copies(&directory, "for <id:7>")], [0, 3]);
 }

@@ -7,7 +7,7 @@ use marchland_storage::keyed::KeyedStore;
 use marchland_types::CharacterId;
 use marchland_types::seam::Clock;
 
-use super::service::DirectoryService;
+use crate::directory::service::DirectoryService;
 use crate::keyed::group::KeyedGroup;
 use crate::keyed::records::ReadError;
 
@@ -15,11 +15,6 @@ use crate::keyed::records::ReadError;
 const STEP: usize = 256;
 
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
-    /// As this replica knows it. `None` before the first [`UpkeepOrder`].
-    pub async fn upkeep(&self) -> Result<Option<DirectoryUpkeep>, ReadError> {
-        self.view().records().read(Key::Upkeep).await
-    }
-
     /// The next step of the migration.
     pub async fn migration(&self, upkeep: &DirectoryUpkeep) -> Result<UpkeepOrder, ReadError> {
         let (records, first) = (self.view().records(), Key::Character(CharacterId(upkeep.indexed + 1)));

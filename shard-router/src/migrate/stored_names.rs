@@ -7,7 +7,7 @@
 //!
 //! ```text
 //! typed as it was stored                → the old key, its holder's
-//! compares equal to one that was stored → the old key likewise, unless somebody holds the new key
+//! compares equal to one that was stored → the old key likewise, unless a character holds the new key
 //! anything else                         → the new key
 //! ```
 
@@ -34,7 +34,7 @@ pub(crate) struct StoredName {
 #[derive(Debug, Default)]
 pub(crate) struct OldNames {
     keys: BTreeSet<String>,
-    /// By what they are compared by now; without those whose new key somebody holds.
+    /// By what they are compared by now; without those whose new key a character holds.
     by_folded: BTreeMap<String, String>,
 }
 
@@ -76,7 +76,7 @@ impl OldNames {
 #[derive(Default)]
 pub(crate) struct StoredNames {
     known: Mutex<Option<(Term, Arc<OldNames>)>>,
-    /// Held by whoever reads them.
+    /// Held while they are read.
     reading: tokio::sync::Mutex<()>,
 }
 
@@ -95,7 +95,7 @@ impl StoredNames {
         if let Some(names) = self.known_in(group.term()) {
             return Ok(names);
         }
-        // Whoever comes meanwhile waits for the same.
+        // Concurrent callers wait for this scan.
         let _reading = self.reading.lock().await;
         let term = group.term();
         if let Some(names) = self.known_in(term) {
