@@ -4,8 +4,8 @@
 //! waits for the directory, because some of them repair a world that has none. So a record that cannot be written at
 //! once is retried for as long as the node runs.
 //!
-//! A tool still describes its change afterwards, for nodes of earlier versions. Either side looks for the other's
-//! record before it writes one.
+//! A tool still describes its change afterwards, to learn the record's id and in case the node has stopped. Either
+//! side looks for the other's record before it writes one.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,7 +24,6 @@ use crate::AdminBackend;
 use crate::map::{RegionGround, WorldMap};
 use crate::operations::{State, describe};
 use crate::operator::Operator;
-use crate::seed::PART;
 
 /// gRPC metadata with the operator's reason for a change.
 pub(crate) const REASON_HEADER: &str = "reason-bin";
@@ -39,8 +38,8 @@ const WAITING_MAX: usize = 1024;
 const RECENT: u32 = 32;
 const UNFINISHED: [(State, &str); 2] = [(State::Queued, " queued"), (State::Unconfirmed, " unconfirmed")];
 
-/// The key of a call's record, which also holds its state. The directory stores every direct change as done, and nodes
-/// of earlier releases would drop a new field. A call that ends later gets a second record if its caller asks again.
+/// The key of a call's record, which also holds its state. The directory stores every direct change as done. A call
+/// that ends later gets a second record if its caller asks again.
 pub(crate) fn call_key(kind: &str, id: u64, state: State) -> String {
     let suffix = UNFINISHED.iter().find(|(known, _)| *known == state).map_or("", |(_, suffix)| suffix);
     format!("{kind} {id:016x}{suffix}")
@@ -93,10 +92,6 @@ fn same_change<'a>(recent: &'a [Operation], order: &OperationOrder) -> Option<&'
             (What::Moved(known), What::Moved(moved)) if known.region == moved.region => known == moved,
             (What::Rules(known), What::Rules(rules)) => {
                 (known.version, known.content) == (rules.version, rules.content)
-            }
-            // An earlier tool does not announce its total, so a node has recorded each part.
-            (What::Characters(known), What::Characters(all)) => {
-                known == all || known == all.saturating_sub(1) % u64::from(PART) + 1
             }
             (known, what) => (known == what).then_some(true)?,
         };
@@ -170,10 +165,10 @@ async fn write(backend: &dyn AdminBackend, order: &OperationOrder, began_ms: u64
     let attempt = async {
         let (recent, mut order) = (recent(backend).await?, order.clone());
         let is_upgrade = matches!(direct(&order), Some(What::Rules(_)));
-        let is_this_change = |found: &Operation| match found.order.as_ref().filter(|_| is_by_node(found)) {
+        let is_this_change = |found: &Operation| match &found.order {
             // An upgrade is one change, which the owners of all regions make.
-            Some(known) => is_upgrade || known.key == order.key,
-            None => found.ordered_ms >= began_ms,
+            Some(known) if is_by_node(found) => is_upgrade || known.key == order.key,
+            Some(_) | None => found.ordered_ms >= began_ms,
         };
         if same_change(&recent, &order).is_some_and(is_this_change) {
             return Ok(());

@@ -220,7 +220,7 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// Signs a token for `account`. `None` unless this is a development cluster.
     fn mint_token(&self, account: &str) -> Option<MintedToken>;
 
-    /// Whether tokens are handed out to whoever asks; else to callers on this machine alone.
+    /// Whether tokens are handed out to any caller, or only to those on this machine.
     fn mints_for_anyone(&self) -> bool {
         false
     }

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::TryFutureExt;
 use futures::future::{BoxFuture, FutureExt, Shared, join_all};
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::admin_client::AdminClient as Grpc;
@@ -178,7 +179,7 @@ pub enum Worlds<'a> {
 pub struct AdminEndpoint {
     /// Cluster addresses of the nodes, `host:port`.
     pub addresses: Vec<String>,
-    /// Certificates with the role `admin`, or `viewer` for somebody who only looks.
+    /// Certificates with the role `admin`, or `viewer` for an operator who only reads.
     pub security: ClusterSecurity,
     /// The admin token.
     pub token: String,
@@ -238,8 +239,11 @@ impl AdminEndpoint {
         }
         // While one token replaces the other, the file has both.
         let token = crate::token::tokens(&self.token).next().unwrap_or_default();
+        if token.is_empty() {
+            return Err(EndpointError::BadToken);
+        }
         let mut bearer: MetadataValue<Ascii> =
-            format!("Bearer {token}").parse().ok().filter(|_| !token.is_empty()).ok_or(EndpointError::BadToken)?;
+            format!("Bearer {token}").parse().map_err(|_| EndpointError::BadToken)?;
         bearer.set_sensitive(true);
         let (transport, security) = (transport.clone(), self.security.clone());
         let connect = Arc::new(move |address: &str| AdminNode {
@@ -353,19 +357,15 @@ impl AdminNode {
             Route::Peer(peer) => self.within(CALL_TIMEOUT, peer.clone().inspect_pages(request())).await,
             Route::Own(backend) => return self.within_own(limit, backend.inspect_as(asked)).await,
         };
-        let mut stream = match stream {
-            // Earlier releases have no pages. Any other refusal is repeated.
-            Err(CallError::Refused { .. }) => return self.within(CALL_TIMEOUT, grpc.inspect(request())).await,
-            stream => stream?,
+        let mut stream = stream?;
+        // Each page has its own deadline, because a large state may take any time in all.
+        let Some(mut reply) = self.within(limit, stream.message().map_ok(Response::new)).await? else {
+            return Err(CallError::NoAnswer { address: self.address.clone(), reason: "the reply is empty".into() });
         };
-        let read = async {
-            let mut reply = stream.message().await?.ok_or_else(|| Status::unavailable("the reply is empty"))?;
-            while let Some(page) = stream.message().await? {
-                pages::join(&mut reply, page);
-            }
-            Ok(Response::new(reply))
-        };
-        self.within(limit, read).await
+        while let Some(page) = self.within(limit, stream.message().map_ok(Response::new)).await? {
+            pages::join(&mut reply, page);
+        }
+        Ok(reply)
     }
 
     /// The whole state of that replica at the cut. A directory or a vault must be asked before it takes the cut.
@@ -446,7 +446,7 @@ impl AdminNode {
         self.within(SKIP_WITHIN, self.grpc.clone().skip_entry(request)).await
     }
 
-    /// Has it hand a region that it owns to another node; `None` is whoever is furthest.
+    /// Has it hand a region that it owns to another node; `None` chooses the node with the most of the log.
     pub fn move_owner(&self, group: GroupId, to: Option<NodeId>) -> BoxFuture<'_, Result<MoveOwnerReply, CallError>> {
         Box::pin(async move {
             let request = self.request(MoveOwnerRequest { group: group.0, node: to.map_or(0, |node| node.0) });

@@ -16,6 +16,7 @@ mod kept;
 pub mod leader;
 pub mod map;
 mod mentions;
+pub mod migrate;
 mod moderation;
 pub mod operations;
 mod operator;

@@ -84,7 +84,7 @@ pub enum MapError {
     /// The map may or may not have been changed.
     #[error("outcome unknown, check `map`: {0}")]
     Unknown(String),
-    /// Somebody else changed the map since this one was made.
+    /// Another operator changed the map since this one was made.
     #[error(
         "this map is based on epoch {from}, but the current epoch is {in_force}: export the map again and redo your \
          changes"
@@ -95,7 +95,7 @@ pub enum MapError {
         /// The epoch in force.
         in_force: u64,
     },
-    /// The map was changed, and then changed again by somebody else.
+    /// The map was changed, and then changed again by another operator.
     #[error("the map was changed (epoch {epoch}), but someone has changed it again: the current epoch is {in_force}")]
     Overtaken {
         /// The epoch of this change.
@@ -183,7 +183,7 @@ impl WorldMap {
             return Err(no_map(format!("it is larger than {MAP_FILE_MAX_BYTES} bytes")));
         }
         let text = text::decode(&text).map_err(|error| no_map(error.to_string()))?;
-        let mut map: Self = serde_json::from_str(text).map_err(|error| no_map(error.to_string()))?;
+        let mut map: Self = serde_json::from_str(&text).map_err(|error| no_map(error.to_string()))?;
         map.regions = sorted(map.regions);
         map.check()?;
         Ok(map)
@@ -323,7 +323,7 @@ fn records(map: &WorldMap, in_force: &ChangeMapReply) -> Result<Vec<Neighbour>, 
     }
 }
 
-/// A world's directory, whoever leads it.
+/// A world's directory, on any node that leads it.
 struct Directory<'a> {
     group: GroupId,
     nodes: &'a [AdminNode],
@@ -355,8 +355,7 @@ impl<'a> Directory<'a> {
         self.give(&ChangeMapRequest { group: self.group.0, ..ChangeMapRequest::default() }, attempts).await
     }
 
-    /// Gives an order to whoever leads, again until its outcome is known; the reply is that one's, and says that it is
-    /// obeyed.
+    /// Gives an order to the leader, and repeats it until its outcome is known. Returns the reply that confirms it.
     async fn give(&mut self, request: &ChangeMapRequest, attempts: usize) -> Result<ChangeMapReply, MapError> {
         let group = self.group;
         // Whether it may have been obeyed, though nobody said so.
@@ -392,7 +391,7 @@ impl<'a> Directory<'a> {
     }
 }
 
-/// A call without an answer: whoever only asked has changed nothing.
+/// A call without an answer: a mere query has changed nothing.
 fn unknown(request: &ChangeMapRequest, reason: String, group: GroupId) -> MapError {
     if request.map_epoch == 0 { MapError::NoLeader { group, reason } } else { MapError::Unknown(reason) }
 }

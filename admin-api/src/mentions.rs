@@ -1,10 +1,11 @@
 //! Keeps players' names and addresses out of audit records and `audit:` lines, which outlast an erasure.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use marchland_accounts::without_addresses;
+use marchland_accounts::{Api, FormerNames, without_addresses};
 use marchland_types::limits::{ORDER_TEXT_MAX_BYTES, TYPED_NAME_MAX_BYTES};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
@@ -15,19 +16,27 @@ use crate::audit::recordable;
 /// For all texts of one command. Its caller waits for the record.
 const LOOKUPS_WITHIN: Duration = Duration::from_millis(1_500);
 /// Replaces a text that may have names.
-const UNCHECKED: &str = "<not checked for names>";
+pub(crate) const UNCHECKED: &str = "<not checked for names>";
+pub(crate) const UNKNOWN_CHARACTER: &str = "an unknown character";
 /// The field of the goods commands that a player must not hide by taking the name `gold`.
 const ASSET: &str = "asset";
 
 /// Rewrites the texts of one command.
 pub(crate) struct Mentions<'a> {
-    backend: &'a dyn AdminBackend,
+    api: Option<Arc<Api>>,
+    former: &'a FormerNames,
     end: Instant,
 }
 
 impl<'a> Mentions<'a> {
-    pub(crate) fn new(backend: &'a dyn AdminBackend) -> Self {
-        Self { backend, end: Instant::now() + LOOKUPS_WITHIN }
+    pub(crate) fn new(backend: &dyn AdminBackend) -> Self {
+        static NONE: FormerNames = FormerNames::new();
+        Self { api: backend.accounts(), former: &NONE, end: Instant::now() + LOOKUPS_WITHIN }
+    }
+
+    /// Also replaces the names in `former`.
+    pub(crate) fn with_former(api: Arc<Api>, former: &'a FormerNames, within: Duration) -> Self {
+        Self { api: Some(api), former, end: Instant::now() + within }
     }
 
     /// As much of a text as a record may hold, with ids for names.
@@ -48,8 +57,8 @@ impl<'a> Mentions<'a> {
         if !text.contains(char::is_alphabetic) {
             return Some(recordable(&without_addresses(&text)));
         }
-        let api = self.backend.accounts()?;
-        let replaced = timeout_at(self.end, api.without_names(&text)).await.ok()?.ok()?;
+        let api = self.api.as_ref()?;
+        let replaced = timeout_at(self.end, api.without_names(&text, self.former)).await.ok()?.ok()?;
         Some(recordable(&replaced))
     }
 
@@ -58,13 +67,13 @@ impl<'a> Mentions<'a> {
         if name.strip_prefix("id:").unwrap_or(name).parse::<u64>().is_ok() {
             return name.to_owned();
         }
-        let found = match self.backend.accounts() {
+        let found = match &self.api {
             Some(api) if name.len() <= TYPED_NAME_MAX_BYTES => timeout_at(self.end, api.id_of(name)).await.ok(),
             Some(_) | None => None,
         };
         match found {
             Some(Ok(Some(id))) => format!("id:{id}"),
-            Some(Ok(None)) => "an unknown character".to_owned(),
+            Some(Ok(None)) => UNKNOWN_CHARACTER.to_owned(),
             Some(Err(_)) | None => UNCHECKED.to_owned(),
         }
     }

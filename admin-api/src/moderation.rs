@@ -23,7 +23,7 @@ pub(crate) async fn moderate(
     request: Moderation,
 ) -> Result<Value, Problem> {
     let (id, reason) = (request.id, request.action.reason().to_owned());
-    // Whoever has a reset code can play as the account.
+    // The holder of a reset code can play as the account.
     let refusal = match request.action {
         _ if !operator.moderates => Some(operator.lacks_game_master()),
         Action::ResetCode { .. } if !operator.gives_orders => Some(operator.lacks_admin("a reset code requires")),

@@ -14,7 +14,7 @@ use std::time::Duration;
 use crate::client::{AdminCluster, CallError};
 
 /// Characters of one part.
-pub(crate) const PART: u32 = 1_000;
+const PART: u32 = 1_000;
 /// How often a part is given before that is an error: as long as an election takes, and then some.
 const ATTEMPTS: usize = 40;
 const PAUSE: Duration = Duration::from_millis(250);
@@ -128,7 +128,7 @@ async fn groups(cluster: &AdminCluster) -> Option<(GroupId, Vec<GroupId>)> {
     None
 }
 
-/// Gives a part to whoever leads its group; the reply is that one's.
+/// Gives a part to its group's leader, and returns the reply.
 async fn give(cluster: &AdminCluster, request: &SeedCharactersRequest) -> Result<SeedCharactersReply, SeedError> {
     let mut reason = "no node was queried".to_owned();
     for attempt in 0..ATTEMPTS {

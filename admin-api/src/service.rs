@@ -58,7 +58,7 @@ impl AdminService {
             .max_encoding_message_size(CLUSTER_MESSAGE_MAX_BYTES)
     }
 
-    /// Whoever calls, if they may look.
+    /// The caller, if its role may read.
     #[allow(clippy::result_large_err, reason = "tonic's own error type")]
     fn viewer<M>(&self, request: &Request<M>) -> Result<Operator, Status> {
         let certificate = certificate_of(request)?;
@@ -91,7 +91,7 @@ impl AdminService {
         }
     }
 
-    /// Whoever calls, if they may give orders. `what` is for the log, and for whoever may not.
+    /// The caller, if its role may make changes. `what` names the change in the log and in a refusal.
     #[allow(clippy::result_large_err, reason = "tonic's own error type")]
     fn commander<M>(&self, request: &Request<M>, what: &'static str) -> Result<Operator, Status> {
         let operator = self.viewer(request)?;
@@ -262,7 +262,7 @@ impl Admin for AdminService {
     }
 
     async fn change_map(&self, request: Request<ChangeMapRequest>) -> Result<Response<ChangeMapReply>, Status> {
-        // Whoever names no epoch only asks.
+        // A request without an epoch is a query.
         let operator = match request.get_ref().map_epoch {
             0 => self.viewer(&request)?,
             _ => self.commander(&request, "changing the map")?,
@@ -271,7 +271,7 @@ impl Admin for AdminService {
         let (group, epoch, regions) = (GroupId(request.group), request.map_epoch, request.map.len());
         let refuse =
             |code: Code, reason: String| ChangeMapReply { code: code as u32, reason, ..ChangeMapReply::default() };
-        // Whoever only asks changes nothing, and asks often.
+        // A query changes nothing, and is frequent.
         if epoch == 0 {
             return Ok(Response::new(match regions {
                 0 => self.backend.change_map(request).await,
@@ -320,7 +320,7 @@ impl Admin for AdminService {
                 "audit: rules"
             );
             let is_change = reply.code == OK && !only_tries && old.iter().any(|replica| replica.group == group.0);
-            if let Some(rules) = rules.filter(|_| is_change) {
+            if is_change && let Some(rules) = rules {
                 let (version, content) = (rules.rules_version, rules.content_hash);
                 let record = record_of(What::Rules(RulesChanged { version, content, regions: old.len() as u64 }), &why);
                 audit.record(&backend, &operator, wall_ms, format!("rules {version} {content:x}"), record).await;

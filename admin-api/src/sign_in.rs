@@ -27,7 +27,8 @@ pub async fn sign_in(cluster: &AdminCluster, minutes: u32) -> Result<SignedIn, O
     let mut result = SignedIn { ticket: (minutes > 0).then(|| ticket.clone()), ..SignedIn::default() };
     let replies = join_all(cluster.nodes.iter().map(|node| node.admit_ticket(request.clone()))).await;
     for (node, reply) in cluster.nodes.iter().zip(replies) {
-        match reply.map(|reply| origin(reply, node.address()).filter(|_| minutes > 0)) {
+        match reply.map(|reply| origin(reply, node.address())) {
+            Ok(_) if minutes == 0 => {}
             Ok(origin) => result.pages.extend(origin.map(|origin| format!("{origin}/#ticket={ticket}"))),
             Err(error) if result.unreached.len() + 1 == cluster.nodes.len() => return Err(error.into()),
             Err(error) => result.unreached.push(error.to_string()),
@@ -64,6 +65,6 @@ mod tests {
         assert_eq!(of("https://proxy", "0.0.0.0:7201").unwrap(), "https://proxy");
         assert_eq!(of("", "[::]:7201").unwrap(), "http://a:7201");
         assert_eq!(of("", "127.0.0.1:7201").unwrap(), "http://127.0.0.1:7201");
-        assert_eq!(of("", ""), None, "an earlier release");
+        assert_eq!(of("", ""), None, "it serves no pages");
     }
 }

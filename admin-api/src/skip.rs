@@ -94,5 +94,5 @@ async fn node_past(cluster: &AdminCluster, group: GroupId, index: LogIndex) -> O
     let replicas = Vec::from_iter(replicas.filter(|(_, replica)| !replica.awaits_rules));
     let is_halted = replicas.iter().any(|(_, replica)| replica.halted_index == index.0);
     let past = replicas.iter().find(|(_, replica)| replica.halted_index > index.0 || replica.applied_index >= index.0);
-    past.filter(|_| is_halted).map(|(node, _)| *node)
+    if is_halted { past.map(|(node, _)| *node) } else { None }
 }

@@ -16,7 +16,7 @@ pub struct NodeView {
     pub node: u32,
     /// Version of its build.
     pub version: String,
-    /// A checksum of its executable, or `unknown` for an earlier release.
+    /// A checksum of its executable, or `unknown` in a simulation.
     pub executable: String,
     /// Time since its process started.
     pub uptime_ms: u64,

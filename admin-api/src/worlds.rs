@@ -24,12 +24,7 @@ pub async fn list(cluster: &AdminCluster) -> Result<Vec<WorldStatus>, OperateErr
 }
 
 pub(crate) async fn ask(cluster: &AdminCluster, request: WorldRequest) -> Result<Vec<WorldStatus>, OperateError> {
-    let reply = operations::ask(cluster, operate_request::What::Worlds(request)).await?;
-    // An earlier release answers a request that it does not know with an empty reply.
-    match reply == OperateReply::default() {
-        true => Err(OperateError::Refused("the node runs a version without this command: update it first".into())),
-        false => Ok(reply.worlds),
-    }
+    Ok(operations::ask(cluster, operate_request::What::Worlds(request)).await?.worlds)
 }
 
 pub(crate) async fn reply(

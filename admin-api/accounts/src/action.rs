@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use clap::{Args, Subcommand, ValueEnum};
+use jiff::{Span, SpanRelativeTo};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -46,15 +47,25 @@ pub enum Period {
 
 const UNITS: [(char, u32); 4] = [('d', 86_400), ('h', 3600), ('m', 60), ('s', 1)];
 
+/// The whole seconds of a duration such as `30m`, `7d` or `1h 30m`. A day has 24 hours.
+#[must_use]
+pub fn parse_seconds(text: &str) -> Option<u32> {
+    let duration = text.parse::<Span>().ok()?.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
+    if duration.subsec_nanos() != 0 {
+        return None;
+    }
+    duration.as_secs().try_into().ok()
+}
+
 impl FromStr for Period {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let with = |(unit, seconds): (char, u32)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(seconds);
-        let period = UNITS.into_iter().find_map(with).map(Self::Seconds);
-        period
-            .or((text == "forever").then_some(Self::Forever))
-            .ok_or("expected forever, or a duration such as 30m or 7d of at most 100 years")
+        if text == "forever" {
+            return Ok(Self::Forever);
+        }
+        let seconds = parse_seconds(text);
+        seconds.map(Self::Seconds).ok_or("expected forever, or a duration such as 30m or 7d of at most 100 years")
     }
 }
 
@@ -274,6 +285,19 @@ impl Action {
         }
     }
 
+    /// Whether it only reads.
+    pub(crate) fn is_read_only(&self) -> bool {
+        matches!(
+            self,
+            Self::Find { .. }
+                | Self::List { .. }
+                | Self::Show { .. }
+                | Self::Identify { .. }
+                | Self::Compare { .. }
+                | Self::Export { .. }
+        )
+    }
+
     /// The reason that the game master gave, if the action takes one.
     #[must_use]
     pub fn reason(&self) -> &str {
@@ -327,6 +351,20 @@ impl Action {
             Self::ResetCode { .. } => write!(f, "reset-code {target}"),
             Self::Export { .. } => write!(f, "export {target}"),
             Self::Erase { .. } => write!(f, "erase {target}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_duration_is_a_whole_number_of_seconds() {
+        let valid = ["0s", "30m", "1h 30m", "7d", "36500d", "4294967295s"].map(|text| parse_seconds(text).unwrap());
+        assert_eq!(valid, [0, 1800, 5400, 604_800, 3_153_600_000, u32::MAX]);
+        for text in ["", "7", "-1s", "1.5s", "1mo", "4294967296s", "soon"] {
+            assert_eq!(parse_seconds(text), None, "{text:?}");
         }
     }
 }

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::moderation::shown;
-use crate::{Api, Problem, ProblemCode, hex};
+use crate::{Api, Problem, ProblemCode};
 
 /// Collects what a backup has of one character.
 pub struct Search {
@@ -134,7 +134,8 @@ fn differences(then: &Dossier, now: &Dossier) -> Comparison {
             Restorable::No(why) => Some((*why).to_owned()),
             Restorable::Yes => json.is_none().then(|| "these rules cannot read its value".to_owned()),
         };
-        let component = ComparedComponent { then: shown(bytes, json), now: Value::Null, refusal, stored: hex(bytes) };
+        let component =
+            ComparedComponent { then: shown(bytes, json), now: Value::Null, refusal, stored: hex::encode(bytes) };
         all.components.insert(name.clone(), component);
     }
     for ((name, bytes, json), restorable) in now.components.iter().zip(&now.restorable) {

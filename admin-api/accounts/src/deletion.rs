@@ -1,7 +1,7 @@
 //! Deletes a built-in account, and erases it after the grace period.
 //!
 //! A deleted account has the handle `erase TIME NUMBER`. The realm's handles are sorted, so those that are due come
-//! first. Nodes of earlier releases also keep a handle that they do not know.
+//! first.
 
 use marchland_proto::cluster::account_request::What;
 use schemars::JsonSchema;

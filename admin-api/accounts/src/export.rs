@@ -14,8 +14,8 @@ use crate::{Api, Problem, ProblemCode, count};
 struct Page {
     parts: Vec<Value>,
     next: Option<String>,
-    /// The service groups that its sender knows. Earlier releases leave it out.
-    groups: Option<u32>,
+    /// The service groups that its sender knows.
+    groups: u32,
 }
 
 impl Api {
@@ -62,7 +62,7 @@ impl Api {
             let malformed =
                 |why| ProblemCode::Unavailable.because(format!("service group {group} has sent no export: {why}"));
             let page: Page = serde_json::from_str(&json).map_err(malformed)?;
-            if page.groups > Some(count) {
+            if page.groups > count {
                 return Err(ProblemCode::Unavailable.because("a service group has just been added: try again"));
             }
             parts.extend(page.parts);
@@ -79,5 +79,7 @@ pub(crate) async fn export(Call { api, token, .. }: Call, (): ()) -> Result<Valu
     };
     let taken = api.limits().exports.take(&account, api.backend.now_ms());
     taken.map_err(|wait_ms| Problem::too_many("this account has made too many exports", wait_ms))?;
-    api.export(account).await.inspect(|_| count("exported"))
+    let exported = api.export(account).await?;
+    count("exported");
+    Ok(exported)
 }

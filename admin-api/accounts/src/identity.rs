@@ -32,7 +32,10 @@ impl User {
     /// The position of the login that a token belongs to, unless that has ended.
     pub(crate) fn login_of(&self, credential: Credential, now_ms: u64) -> Result<usize, Refusal> {
         let found = self.body.logins.iter().position(|login| login.id == credential.login && now_ms < login.expires_ms);
-        found.filter(|_| self.body.salt == credential.salt).ok_or_else(revoked)
+        if self.body.salt != credential.salt {
+            return Err(revoked());
+        }
+        found.ok_or_else(revoked)
     }
 }
 

@@ -37,11 +37,11 @@ use marchland_router_core::RateLimit;
 use marchland_types::limits::CHARACTERS_PER_ACCOUNT_MAX;
 use tokio::sync::Semaphore;
 
-pub use crate::action::{Action, Moderation, Period, Target, Which};
+pub use crate::action::{Action, Moderation, Period, Target, Which, parse_seconds};
 pub use crate::credential::AccountsKey;
 pub use crate::deletion::HANDLE as DELETED_HANDLE;
 pub use crate::identity::Player;
-pub use crate::mentions::without_addresses;
+pub use crate::mentions::{FormerNames, without_addresses};
 pub use crate::notices::Follower;
 pub use crate::passwords::PasswordCost;
 pub use crate::problem::{Problem, ProblemCode};
@@ -229,8 +229,4 @@ fn count(event: &'static str) {
 
 fn millis(duration: Duration) -> u64 {
     duration.as_millis() as u64
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

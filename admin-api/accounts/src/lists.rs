@@ -42,13 +42,13 @@ impl Api {
         let mut next = Some(after.to_owned());
         while let Some(after) = next.take_if(|_| players.len() < PAGE_PLAYERS && began.elapsed() < PAGE_TIME) {
             let chat_position = after.strip_prefix(CHAT_MUTES).and_then(|id| id.parse().ok());
-            let (found, position) = match chat_position.filter(|_| filter == PlayerFilter::Muted) {
-                Some(from) => match self.muted_by_chat(from).await {
+            let (found, position) = match chat_position {
+                Some(from) if filter == PlayerFilter::Muted => match self.muted_by_chat(from).await {
                     // An outage of the services must not hide the first part. The next page reports it.
                     Err(_) if !players.is_empty() => return Ok(json!({ "players": players, "next": after })),
                     part => part?,
                 },
-                None => self.in_directory(filter, after).await?,
+                Some(_) | None => self.in_directory(filter, after).await?,
             };
             players.extend(found.into_iter().map(|player| row(player, self.backend.now_ms())));
             next = position;

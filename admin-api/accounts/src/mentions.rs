@@ -1,9 +1,10 @@
 //! Replaces the names and addresses in an operator's text, before it goes into the audit log or a node's log.
 //!
-//! Neither log can be changed when a player is erased, so neither may get a name in the first place. An id leads to
+//! Neither log is changed when a player is erased, so neither may get a name in the first place. An id leads to
 //! the player until then.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use futures::{StreamExt, TryStreamExt, stream};
@@ -20,20 +21,23 @@ const LOOKUPS_AT_ONCE: usize = 8;
 /// Those of every individual account in Steam's public universe.
 const STEAM_ID_HIGH_BITS: u64 = 0x0110_0001;
 
+/// Names that may belong to no player any more, in their folded form. Each has its character's id, if that is known.
+pub type FormerNames = BTreeMap<String, Option<u64>>;
+
 /// A part of a text, and what replaces it.
 type Mention = (Range<usize>, String);
 
 impl Api {
     /// The text with `<id:7>` for each character's name, `<ACCOUNT>` for each username, and otherwise
     /// [`without_addresses`]. It takes about two lookups for each word.
-    pub async fn without_names(&self, text: &str) -> Result<String, Problem> {
+    pub async fn without_names(&self, text: &str, former: &FormerNames) -> Result<String, Problem> {
         // A separate accent would end its word.
         let text = &String::from_iter(text.nfc());
         let bounds = word_bounds(text);
         let mut lookups = Vec::new();
         for (index, &start) in bounds.iter().enumerate() {
             if text[start..].starts_with(|next: char| !next.is_whitespace()) {
-                lookups.push(self.longest_name(text, start, &bounds[index + 1..]));
+                lookups.push(self.longest_name(text, start, &bounds[index + 1..], former));
             }
         }
         let names: Vec<_> = stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?;
@@ -41,7 +45,13 @@ impl Api {
     }
 
     /// A name can have several words, so the search continues for as long as some name begins with them.
-    async fn longest_name(&self, text: &str, start: usize, ends: &[usize]) -> Result<Option<Mention>, Problem> {
+    async fn longest_name(
+        &self,
+        text: &str,
+        start: usize,
+        ends: &[usize],
+        former: &FormerNames,
+    ) -> Result<Option<Mention>, Problem> {
         let mut longest = None;
         for &end in ends {
             let words = &text[start..end];
@@ -49,7 +59,10 @@ impl Api {
             if words.ends_with(char::is_whitespace) || !words.contains(char::is_alphabetic) {
                 continue;
             }
-            let (folded, candidates) = (fold(words), self.names_beginning(words).await?);
+            let (folded, mut candidates) = (fold(words), self.names_beginning(words).await?);
+            if let Some((name, id)) = former.range(folded.clone()..).next() {
+                candidates.push((name.clone(), id.map_or_else(|| "a former name".to_owned(), |id| format!("id:{id}"))));
+            }
             if !candidates.iter().any(|(name, _)| name.starts_with(&folded)) {
                 break;
             }

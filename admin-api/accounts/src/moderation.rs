@@ -8,14 +8,14 @@ use marchland_proto::cluster::character_query::What as Query;
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter, Point, Sanction};
 use marchland_region_core::{Dossier, Item};
-use marchland_router_core::{in_force, slots_of};
+use marchland_router_core::{check_account, in_force, slots_of};
 use marchland_types::limits::{CHARACTERS_PER_ACCOUNT_MAX, NOTICE_MAX_BYTES, ORDER_TEXT_MAX_BYTES};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::characters::{Character, SanctionView};
 use crate::store::{ACCOUNT_PREFIX, User, username_handle};
-use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target, hex};
+use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target};
 
 type Answer<T> = Result<T, Problem>;
 
@@ -32,19 +32,24 @@ struct Subject {
     characters: Vec<DirectoryCharacter>,
     /// The one that was named.
     named: Option<DirectoryCharacter>,
+    /// Nothing is stored about it, so `account` is only what an operator has typed.
+    is_unknown: bool,
 }
 
 impl Subject {
-    fn by_id(&self, action: &Action) -> Target {
-        let character = match action {
-            // A provider's account can be an email address.
-            _ if self.account.contains('@') => self.named.as_ref().or(self.characters.first()),
-            Action::Erase { .. } => None,
-            _ => self.named.as_ref(),
+    /// `is_whole` says that the action is about the whole account, even if a character was named.
+    fn by_id(&self, is_whole: bool) -> Target {
+        // A provider's account can be an email address.
+        let character = if self.account.contains('@') {
+            self.named.as_ref().or(self.characters.first())
+        } else if is_whole {
+            None
+        } else {
+            self.named.as_ref()
         };
         match character {
             Some(character) => Target { id: Some(character.character), ..Target::default() },
-            None if self.account.contains('@') => Target::default(),
+            None if self.is_unknown || self.account.contains('@') => Target::default(),
             None => Target { account: Some(self.account.clone()), ..Target::default() },
         }
     }
@@ -105,7 +110,9 @@ fn destination(maps: &[(&str, [[f32; 2]; 2])], map: Option<String>, [x, y, z]: [
 
 /// A component for people.
 pub(crate) fn shown(bytes: &[u8], json: &Option<String>) -> Value {
-    json.as_ref().and_then(|json| serde_json::from_str(json).ok()).unwrap_or_else(|| json!({ "hex": hex(bytes) }))
+    json.as_ref()
+        .and_then(|json| serde_json::from_str(json).ok())
+        .unwrap_or_else(|| json!({ "hex": hex::encode(bytes) }))
 }
 
 fn describe(character: &DirectoryCharacter, dossier: Option<&Dossier>) -> Value {
@@ -122,7 +129,7 @@ fn describe(character: &DirectoryCharacter, dossier: Option<&Dossier>) -> Value 
         json["components"] =
             Value::Object(components.iter().map(|(name, bytes, json)| (name.clone(), shown(bytes, json))).collect());
         // As text, because JavaScript would round the ids.
-        let item = |it: &Item| json!({ "id": it.item.0.to_string(), "kind": it.kind, "hex": hex(&it.data) });
+        let item = |it: &Item| json!({ "id": it.item.0.to_string(), "kind": it.kind, "hex": hex::encode(&it.data) });
         json["items"] = items.iter().map(item).collect();
     }
     json
@@ -131,9 +138,29 @@ fn describe(character: &DirectoryCharacter, dossier: Option<&Dossier>) -> Value 
 impl Api {
     /// Carries out an action. Returns it as the audit log records it, and its result as JSON.
     pub async fn moderate(&self, Moderation { id, action }: Moderation) -> (String, Result<Value, Problem>) {
-        match self.subject_of(&action).await {
-            Ok(subject) => (action.recorded(&subject.by_id(&action)), self.carry_out(id, action, subject).await),
-            Err(problem) => (action.recorded(&Target::default()), Err(problem)),
+        let subject = match self.subject_of(&action).await {
+            Ok(subject) => subject,
+            Err(problem) => return (action.recorded(&Target::default()), Err(problem)),
+        };
+        let (is_read_only, is_erasure) = (action.is_read_only(), matches!(action, Action::Erase { .. }));
+        let recorded = action.recorded(&subject.by_id(is_erasure));
+        let mut result = self.carry_out(id, action, subject).await;
+        if let Err(Problem { code: ProblemCode::Unavailable, error, .. }) = &mut result
+            && !is_read_only
+        {
+            let remedy = if is_erasure { "repeat the request until it succeeds" } else { "check with `player show`" };
+            *error += &format!("; the outcome is unknown: {remedy}");
+        }
+        (recorded, result)
+    }
+
+    /// A target as the audit log records it. `None` if it is unknown, or a character that did not exist at that time.
+    pub async fn recorded_target(&self, target: &Target, at_ms: u64) -> Result<Option<Target>, Problem> {
+        match self.subject(target).await {
+            Ok(subject) if subject.named.as_ref().is_some_and(|named| named.created_ms > at_ms) => Ok(None),
+            Ok(subject) => Ok(Some(subject.by_id(false))),
+            Err(problem) if problem.code == ProblemCode::NotFound => Ok(None),
+            Err(problem) => Err(problem),
         }
     }
 
@@ -145,20 +172,30 @@ impl Api {
     async fn subject_of(&self, action: &Action) -> Answer<Subject> {
         Ok(match (action, action.target()) {
             (Action::Erase { target, confirm }, _) => match self.subject(target).await {
-                // An earlier attempt may have erased the username, but not the characters yet.
-                Err(gone) if gone.code == ProblemCode::NotFound && target.user.is_some() => {
-                    let by_account =
-                        self.subject(&Target { account: Some(confirm.clone()), ..Target::default() }).await;
-                    match self.user_named(confirm).await? {
-                        None if confirm.starts_with(ACCOUNT_PREFIX) => by_account.map_err(|_| gone)?,
-                        _ => return Err(gone),
-                    }
+                Err(gone) if gone.code == ProblemCode::NotFound => {
+                    self.rest_of_erasure(target, confirm).await?.ok_or(gone)?
                 }
                 subject => subject?,
             },
             (_, Some(target)) => self.subject(target).await?,
             (_, None) => Subject::default(),
         })
+    }
+
+    /// What an earlier attempt to erase the account `confirm` has left. `None` if the target is simply wrong.
+    async fn rest_of_erasure(&self, target: &Target, confirm: &str) -> Answer<Option<Subject>> {
+        let names_other_account = target.account.as_ref().is_some_and(|account| account != confirm);
+        if names_other_account || check_account(confirm).is_err() || self.user_named(confirm).await?.is_some() {
+            return Ok(None);
+        }
+        let (characters, record) = self.backend.find(Query::Account(confirm.to_owned())).await?;
+        // A username is erased before the characters.
+        let is_half_erased = target.user.is_some() && confirm.starts_with(ACCOUNT_PREFIX);
+        if !characters.is_empty() && !is_half_erased {
+            return Ok(None);
+        }
+        let is_unknown = record == DirectoryAccount::default();
+        Ok(Some(Subject { account: confirm.to_owned(), record, characters, named: None, is_unknown }))
     }
 
     async fn carry_out(&self, id: u64, action: Action, subject: Subject) -> Answer<Value> {
@@ -216,12 +253,14 @@ impl Api {
                 let name = self.checked_name(&to, &subject.named()?.name, subject.named()?.options.clone()).await?;
                 change(subject.named()?.character, What::Rename(name)).await?
             }
-            // An outage of the account store must not prevent this action.
-            Action::Undelete { .. } if matches!(self.user_named(&subject.account).await, Ok(Some(it)) if it.erase_at_ms().is_some()) =>
-            {
-                return Err(ProblemCode::Refused.because("the account is deleted: its player must undelete that first"));
+            Action::Undelete { .. } => {
+                // An outage of the account store must not prevent this action.
+                if matches!(self.user_named(&subject.account).await, Ok(Some(user)) if user.erase_at_ms().is_some()) {
+                    let why = "the account is deleted: its player must undelete that first";
+                    return Err(ProblemCode::Refused.because(why));
+                }
+                change(subject.named()?.character, What::Undelete(true)).await?
             }
-            Action::Undelete { .. } => change(subject.named()?.character, What::Undelete(true)).await?,
             Action::Slots { to, .. } if to as usize > CHARACTERS_PER_ACCOUNT_MAX => {
                 return Err(ProblemCode::Malformed
                     .because(format!("an account has at most {CHARACTERS_PER_ACCOUNT_MAX} slots")));
@@ -243,6 +282,11 @@ impl Api {
                      it with --confirm {}",
                     subject.account
                 )));
+            }
+            Action::Erase { .. } if subject.is_unknown => {
+                result["characters"] = json!(0);
+                result["warning"] = json!("nothing is stored about this account: it is erased, or has never existed");
+                0
             }
             Action::Erase { .. } => {
                 // The account first, so that it creates no character afterwards. A retry finds it by `confirm`.
@@ -296,7 +340,7 @@ impl Api {
         if record == DirectoryAccount::default() && self.user_named(&account).await?.is_none() {
             return Err(missing());
         }
-        Ok(Subject { account, record, characters, named })
+        Ok(Subject { account, record, characters, named, is_unknown: false })
     }
 
     async fn search(&self, text: &str) -> Answer<Value> {
@@ -317,7 +361,7 @@ impl Api {
     /// All that this world and the realm store about an account, except its secrets.
     pub(crate) async fn export(&self, account: String) -> Answer<Value> {
         let (characters, record) = self.backend.find(Query::Account(account.clone())).await?;
-        let subject = Subject { account, record, characters, named: None };
+        let subject = Subject { account, record, characters, named: None, is_unknown: false };
         let mut all = self.dossiers(&subject, true).await?;
         for (at, character) in subject.characters.iter().enumerate() {
             all["characters"][at]["services"] = self.service_parts(character.character).await?;
@@ -346,7 +390,8 @@ impl Api {
 
     /// An export is complete or fails. Otherwise only the named character is read in detail.
     async fn dossiers(&self, subject: &Subject, is_export: bool) -> Answer<Value> {
-        let (now_ms, named) = (self.backend.now_ms(), subject.named.as_ref().filter(|_| !is_export));
+        let now_ms = self.backend.now_ms();
+        let named = if is_export { None } else { subject.named.as_ref() };
         let read = async |character: &DirectoryCharacter| {
             let is_wanted = named.is_none_or(|named| named.character == character.character);
             let until = Instant::now() + EXPORT_WAITS;
@@ -365,7 +410,7 @@ impl Api {
             join_all(subject.characters.iter().map(read)).await.into_iter().unzip();
         let user = self.user_named(&subject.account).await;
         let warning = missing.into_iter().flatten().next().or(user.as_ref().err().map(ToString::to_string));
-        if let Some(why) = warning.as_ref().filter(|_| is_export) {
+        if is_export && let Some(why) = &warning {
             return Err(ProblemCode::Unavailable.because(why));
         }
         let built_in = |user: User| {

@@ -90,7 +90,7 @@ impl Api {
         };
         let notice = if is_deleted { "Your account was deleted." } else { "You were signed out. Sign in again." };
         for it in characters {
-            // The login of a session that an earlier release began is unknown, so it may be the revoked one.
+            // The login of a session from before the directory was raised is unknown: it may be the revoked one.
             if (it.login != 0 || it.present) && logins.iter().all(|login| login.id != it.login) {
                 order(it.character, What::EndLogin(EndLogin { login: it.login, notice: notice.into() })).await?;
                 if it.present {

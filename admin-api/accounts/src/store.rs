@@ -9,7 +9,7 @@ use marchland_proto::storage::{AccountBody, StoredAccount};
 use marchland_router_core::fold;
 use prost::Message;
 
-use crate::{Api, Problem, ProblemCode, hex};
+use crate::{Api, Problem, ProblemCode};
 
 /// Starts the name that a built-in account has in the worlds. No other token may prove such a name.
 pub(crate) const ACCOUNT_PREFIX: &str = "marchland:";
@@ -47,7 +47,7 @@ pub(crate) fn username_handle(username: &str) -> String {
 
 /// A device's id is a secret, so only its hash is stored.
 pub(crate) fn device_handle(device: &str) -> String {
-    format!("device {}", hex(ring::digest::digest(&ring::digest::SHA256, device.as_bytes()).as_ref()))
+    format!("device {}", hex::encode(ring::digest::digest(&ring::digest::SHA256, device.as_bytes()).as_ref()))
 }
 
 /// An account without its logins and reset code. A restore must not bring back those that are revoked or used later.

@@ -150,9 +150,10 @@ impl User {
         }
         let logins = &mut self.body.logins;
         logins.retain(|login| new.created_ms < login.expires_ms);
-        let stalest = logins.iter().min_by_key(|login| login.refreshed_ms).filter(|_| logins.len() >= LOGINS_MAX);
-        let stalest = stalest.map(|login| login.id);
-        logins.retain(|login| Some(login.id) != stalest);
+        if logins.len() >= LOGINS_MAX {
+            let stalest = logins.iter().min_by_key(|login| login.refreshed_ms).map(|login| login.id);
+            logins.retain(|login| Some(login.id) != stalest);
+        }
         logins.push(new.clone());
         new.clone()
     }
@@ -192,7 +193,7 @@ impl User {
     }
 }
 
-/// A try has no id if its client or its edge is of an earlier release.
+/// A try has no id if its client has sent none.
 fn may_be_same(request: u64, other: u64) -> bool {
     request == other || request == 0 || other == 0
 }
@@ -479,7 +480,7 @@ pub(crate) async fn reset(Call { api, address, request, .. }: Call, body: Reset)
     let set = |user: &mut User| {
         if has_code(user) {
             user.set_password(&hash, login.id, request, address);
-            // Whoever had taken the account over may have linked it.
+            // An attacker who had taken the account over may have linked it.
             user.unlink_steam();
             user.add_login(&login);
         }

@@ -146,7 +146,10 @@ impl Call {
         if !matches!(self.kind, Kind::Regions) {
             regions.sort_by_key(|region| (region.asleep, std::cmp::Reverse(region.players)));
         }
-        let instances = occupied.into_iter().filter(|_| matches!(self.kind, Kind::Character(_)) && self.map.is_none());
+        let mut instances = Vec::new();
+        if matches!(self.kind, Kind::Character(_)) && self.map.is_none() {
+            instances.extend(occupied);
+        }
         Ok(regions
             .iter()
             .take(count)

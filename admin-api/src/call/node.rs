@@ -66,7 +66,7 @@ struct Named {
 }
 
 fn named(order: &AdminOrder) -> Option<Named> {
-    serde_json::from_slice(&order.body).ok().filter(|_| order.code == NAMED)
+    if order.code == NAMED { serde_json::from_slice(&order.body).ok() } else { None }
 }
 
 /// The command as an operator would type it, but with ids for names.

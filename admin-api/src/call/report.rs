@@ -66,9 +66,9 @@ impl RegionResult {
         let text = || String::from_utf8_lossy(&answer.body).into_owned();
         match answer.state() {
             CallState::Done => {
-                let json = serde_json::from_slice(&answer.body).ok().filter(|_| code == NAMED);
+                let json = if code == NAMED { serde_json::from_slice(&answer.body).ok() } else { None };
                 let result = json.or_else(|| str::from_utf8(&answer.body).ok().map(Value::from));
-                let result_hex = result.is_none().then(|| answer.body.iter().map(|b| format!("{b:02x}")).collect());
+                let result_hex = result.is_none().then(|| hex::encode(&answer.body));
                 Self { result, result_hex, truncated: answer.truncated, ..Self::bare(Some(region), Outcome::Done) }
             }
             CallState::Refused => {

@@ -37,7 +37,12 @@ impl AdminCluster {
             }
         }
         let said: Vec<_> = said.iter().map(|(address, status)| (*address, status)).collect();
-        refused.filter(|_| said.is_empty()).map_or_else(|| Ok(self.changed(&said).unwrap_or_else(|| self.clone())), Err)
+        if said.is_empty()
+            && let Some(refusal) = refused
+        {
+            return Err(refusal);
+        }
+        Ok(self.changed(&said).unwrap_or_else(|| self.clone()))
     }
 
     /// The same by these answers. `None` if the addresses are right as they are.

@@ -40,7 +40,9 @@ impl<W: Write> Terminal<'_, W> {
         let minutes = if matches!(args.command, Some(DashboardCommand::SignOut)) { 0 } else { args.minutes };
         let others = if args.command.is_none() { self.other_worlds(endpoint, minutes).await } else { Vec::new() };
         let mut signed_in = sign_in(self.cluster, minutes).await?;
-        if let Some(link) = link(&signed_in, &others).filter(|_| args.command.is_none()) {
+        if args.command.is_none()
+            && let Some(link) = link(&signed_in, &others)
+        {
             if !args.no_open && !self.json {
                 open(&link, &endpoint.secret_file()?.with_file_name("console.html"));
             }

@@ -59,9 +59,10 @@ impl EndpointArgs {
     /// Names the cluster on standard error, with the file or the addresses that chose it.
     pub(super) fn announce(&self, cluster: &str) -> Result<(), EndpointError> {
         let file = self.profile()?.map(|profile| profile.path).or(self.ready_file.clone());
-        let source = file
-            .filter(|_| self.endpoint.is_empty())
-            .map_or_else(|| self.endpoint.join(", "), |path| path.display().to_string());
+        let source = match file {
+            Some(path) if self.endpoint.is_empty() => path.display().to_string(),
+            Some(_) | None => self.endpoint.join(", "),
+        };
         marchland_types::output::error_line(format_args!("using cluster {cluster} ({source})"));
         Ok(())
     }

@@ -264,9 +264,7 @@ impl<W: Write> Terminal<'_, W> {
         let call = OutsideCall { idempotency_key: random()?, name, target, arguments, ..OutsideCall::default() };
         let reply = self.ask_service(&What::Call(call)).await?;
         let why = match reply.outcome() {
-            ServiceOutcome::NotFound if !reply.body.contains("needs behaviour") => {
-                "the game has no ledger, because it declares no assets"
-            }
+            ServiceOutcome::NotFound => "the game has no ledger, because it declares no assets",
             ServiceOutcome::Running => "the ledger does not respond",
             _ => &reply.body,
         };

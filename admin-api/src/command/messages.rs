@@ -103,7 +103,9 @@ impl<W: Write> Terminal<'_, W> {
         let (cluster, mut all) = (self.cluster, KeptPage::default());
         let words = ask_all(cluster).await;
         let nodes = Vec::from_iter(words.replies().flatten());
-        if let Some(error) = words.replies().find_map(Result::err).filter(|_| nodes.is_empty()) {
+        if nodes.is_empty()
+            && let Some(error) = words.replies().find_map(Result::err)
+        {
             return Err(error.clone().into());
         }
         let listing = Listing::of(&nodes, filter.state).ok_or_else(|| OperateError::Refused(KEEPS_NONE.into()))?;

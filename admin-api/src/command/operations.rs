@@ -142,11 +142,7 @@ pub(super) enum BalancerCommand {
 }
 
 pub(super) fn seconds(text: &str) -> Result<u32, &'static str> {
-    let with = |(unit, seconds): (char, u32)| text.strip_suffix(unit)?.parse::<u32>().ok()?.checked_mul(seconds);
-    [('s', 1), ('m', 60), ('h', 3600), ('d', 86_400)]
-        .into_iter()
-        .find_map(with)
-        .ok_or("expected a duration such as 30s, 10m, 2h or 1d")
+    marchland_accounts::parse_seconds(text).ok_or("expected a duration such as 30s, 10m, 2h or 1d")
 }
 
 /// 128 bits in hex.
@@ -277,11 +273,13 @@ fn one(operation: &OperationView) -> String {
         }
     };
     lines.extend((!reason.is_empty()).then(|| format!("  reason  {reason}")));
-    for (side, grounds) in [("before", before), ("after", after)].into_iter().filter(|_| before != after) {
-        lines.extend(grounds.iter().map(|ground| match ground.region {
-            0 => format!("  {side:8}another region: {}", extent(ground)),
-            region => format!("  {side:8}region {region}: {}", extent(ground)),
-        }));
+    if before != after {
+        for (side, grounds) in [("before", before), ("after", after)] {
+            lines.extend(grounds.iter().map(|ground| match ground.region {
+                0 => format!("  {side:8}another region: {}", extent(ground)),
+                region => format!("  {side:8}region {region}: {}", extent(ground)),
+            }));
+        }
     }
     lines.join("\n") + "\n"
 }

@@ -47,8 +47,8 @@ impl<W: Write> Terminal<'_, W> {
             ))),
             reply => reply,
         }?;
-        let too_old = |_| OperateError::Refused("the node runs a version without this command: update it first".into());
-        Ok(serde_json::from_str(&reply.moderated).map_err(too_old)?)
+        let unreadable = |error| OperateError::Unknown(format!("the node's reply cannot be read: {error}"));
+        Ok(serde_json::from_str(&reply.moderated).map_err(unreadable)?)
     }
 
     pub(super) async fn player(&mut self, action: &Action) -> Ended {

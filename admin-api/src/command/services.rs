@@ -159,7 +159,7 @@ impl<W: Write> Terminal<'_, W> {
                 Status::Refused
             }
         };
-        let result = serde_json::from_str(&reply.body).ok().filter(|_| status == Status::Done);
+        let result = if status == Status::Done { serde_json::from_str(&reply.body).ok() } else { None };
         let error = Some(reply.body).filter(|body| status != Status::Done && !body.is_empty());
         self.print(&Report { status, idempotency_key, result, error }, describe)?;
         Ok(if matches!(status, Status::Done | Status::Queued) { Outcome::Well } else { Outcome::Wrong })

@@ -80,10 +80,8 @@ pub enum BackupSetting {
 impl BackupSetting {
     fn that_differs(own: Option<&BackupSchedule>, common: &BackupSchedule) -> Option<Self> {
         let Some(own) = own else { return Some(Self::Section) };
-        // Version 0.1.0 reports only whether it has keys.
-        let knows_keys = !own.keys.is_empty() && !common.keys.is_empty();
         let differences = [
-            (Self::EncryptTo, own.is_encrypted != common.is_encrypted || knows_keys && own.keys != common.keys),
+            (Self::EncryptTo, own.is_encrypted != common.is_encrypted || own.keys != common.keys),
             // A folder can be mounted at different paths. Each node checks that it sees the latest backups.
             (
                 Self::To,

@@ -81,7 +81,7 @@ pub struct NodeFacts {
     pub rules: Option<RulesId>,
     /// Whether its players sign in through the realm.
     pub has_built_in_accounts: bool,
-    /// The fingerprint of its accounts key, or 0 without built-in accounts. `None` for an edge or an earlier release.
+    /// The fingerprint of its accounts key, or 0 without built-in accounts. `None` for an edge.
     pub accounts_key: Option<u32>,
     /// The realm, if nodes of another world host it.
     pub realm: Option<RealmStatus>,
@@ -89,7 +89,7 @@ pub struct NodeFacts {
     pub edges: Vec<ReportedEdge>,
     /// The certificates of the operators that have called it.
     pub operators: Vec<SeenCertificate>,
-    /// A checksum of its executable, or 0 for an earlier release.
+    /// A checksum of its executable.
     pub executable: u32,
     /// The divergences that it has seen, and that no operator has acknowledged.
     pub divergences: Vec<DivergenceReport>,

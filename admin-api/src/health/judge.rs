@@ -19,7 +19,7 @@ pub const TICK_WITHIN: Duration = Duration::from_secs(3);
 pub const UNSERVED_WITHIN: Duration = Duration::from_secs(3);
 /// Nodes ask each other for the time every two seconds: one that has not answered for longer is not reached.
 pub const REACHED_WITHIN: Duration = Duration::from_secs(6);
-/// A certificate that ends within this time is told of: time enough for whoever has to make a new one.
+/// A certificate that ends within this time is reported, so that an operator has time to renew it.
 pub const CERTIFICATE_SOON: Duration = Duration::from_hours(14 * 24);
 /// By how many entries a replica may be behind: ten seconds of ticks.
 pub const LAG_MAX_ENTRIES: u64 = 200;
@@ -73,13 +73,13 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
             findings.push(Finding::Unregistered);
         }
         // What is wrong with the groups explains why no owner is heard.
-        if is_served(&findings) {
-            findings.extend(
-                node.edge
-                    .map(|edge| EdgeFacts { unserved: edge.unserved.filter(|_| !node.is_placed), ..edge })
-                    .as_ref()
-                    .and_then(judge_edge),
-            );
+        if is_served(&findings)
+            && let Some(mut edge) = node.edge
+        {
+            if node.is_placed {
+                edge.unserved = None;
+            }
+            findings.extend(judge_edge(&edge));
         }
         // An outage explains poor results.
         if is_served(&findings) {
@@ -109,7 +109,9 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
     if node.rot_found > 0 {
         findings.push(Finding::Rot { times: node.rot_found });
     }
-    if let Some(reason) = node.says_not_ready.as_ref().filter(|_| is_served(&findings)) {
+    if is_served(&findings)
+        && let Some(reason) = node.says_not_ready.as_ref()
+    {
         findings.push(Finding::NotReady { reason: reason.clone() });
     }
     // Stable: what was looked at first stays first.
@@ -198,7 +200,7 @@ fn judge_groups<'a>(groups: impl Iterator<Item = &'a ReplicaFacts>, shown: bool,
                 findings.push(Finding::Halted { group, entry: *index, reason: reason.clone() });
             }
             ReplicaState::Rebuilding => rebuilding.push(group),
-            // It hands over as soon as there is somebody who can go on.
+            // It hands over as soon as another replica can take over.
             ReplicaState::AwaitsRules { .. } if replica.leads => nobody_has.push(group),
             ReplicaState::AwaitsRules { refused: why } => {
                 awaits.push(group);

@@ -53,6 +53,7 @@ impl Refusal {
             Verdict::Copy => format!("{its} data folder was copied, and the other copy has run in this world since"),
             Verdict::InUse => format!("{its} number is in use by another process"),
             Verdict::OtherRealm => "a copy of a world may not use the realm and accounts of an original".to_owned(),
+            Verdict::Outdated => return format!("refused node {peer}{at}: it runs a release before 0.2.0"),
             Verdict::Admitted | Verdict::Later => "no reason was given".to_owned(),
         };
         format!("{what}: {why}")
@@ -70,6 +71,7 @@ impl Refusal {
                  new one, or start the new one with --replace."
             }
             Verdict::OtherRealm => "Then restore it again without [realm]. Otherwise restore it with --take-over.",
+            Verdict::Outdated => return "Update all nodes and edges to 0.2.0 first, and then to this release.".into(),
             Verdict::Admitted | Verdict::Later => "Otherwise check both nodes' logs.",
         };
         format!("If one is a staging copy, remove the original's addresses from its configuration. {otherwise}")

@@ -58,7 +58,9 @@ impl<'a> Quorums<'a> {
             // While a group moves, only its leader knows which replicas vote.
             let best = running.iter().map(|(_, it)| *it).max_by_key(|it| (it.leads, it.committed, it.voters.len()));
             let members = best.filter(|best| best.leads || wanted.is_none()).map(|best| &best.voters);
-            members.iter().for_each(|members| *voters = members.iter().map(|voter| voter.node()).collect());
+            if let Some(members) = members {
+                *voters = members.iter().map(|voter| voter.node()).collect();
+            }
             running.retain(|(node, replica)| {
                 // A node with a new data folder does not have the vote of its old one.
                 let is_member = members.zip(node.replica).is_none_or(|(members, own)| members.contains(&own));

@@ -92,7 +92,9 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
     };
     let mixed = Lineages::mixed(words.iter().filter_map(|word| Some((&*word.address, word.said.as_ref().ok()?))));
     let (is_mixed, mut serving, mut notices) = (!mixed.is_empty(), 0, Vec::new());
-    mixed.into_iter().for_each(|lineages| tell(&mut told, None, Finding::MixedLineages { lineages }));
+    for lineages in mixed {
+        tell(&mut told, None, Finding::MixedLineages { lineages });
+    }
     let hosts = facts.iter().filter(|node| !node.groups.is_empty());
     let executables = hosts.map(|it| (it.lineage.map(|(world, _)| world), it.node.0, Executables::name(it.executable)));
     for executables in Executables::mixed(executables) {
@@ -155,9 +157,14 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
             tell(&mut told, None, finding);
         }
     }
-    quorums.findings().filter(|_| !is_mixed).for_each(|finding| tell(&mut told, None, finding));
-    let odd_nodes = [behind(&facts), odd_accounts(&facts), backups::odd_settings(&facts)];
-    for (node, finding) in odd_nodes.into_iter().flatten().filter(|_| !is_mixed).chain(clocks(words)) {
+    let mut odd_nodes = Vec::new();
+    if !is_mixed {
+        for finding in quorums.findings() {
+            tell(&mut told, None, finding);
+        }
+        odd_nodes.extend([behind(&facts), odd_accounts(&facts), backups::odd_settings(&facts)].into_iter().flatten());
+    }
+    for (node, finding) in odd_nodes.into_iter().chain(clocks(words)) {
         // Its own word counts more: it knows its leader, or whose clock it is.
         let is_known = |told: &Told| {
             told.nodes.contains(&node.0) && std::mem::discriminant(&told.finding) == std::mem::discriminant(&finding)
@@ -169,8 +176,12 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
     judge_followed_ticks(&facts).into_iter().for_each(|(owner, finding)| tell(&mut told, owner, finding));
     let mut callers = Callers::of(&facts, expiry);
     callers.findings.retain_mut(|(_, finding)| is_news(finding));
-    callers.findings.into_iter().for_each(|(node, finding)| tell(&mut told, node, finding));
-    callers.notices.into_iter().for_each(|(node, finding)| tell(&mut notices, node, finding));
+    for (node, finding) in callers.findings {
+        tell(&mut told, node, finding);
+    }
+    for (node, finding) in callers.notices {
+        tell(&mut notices, node, finding);
+    }
     if facts.iter().any(|node| node.has_built_in_accounts) {
         // The nodes stay ready, so that a load balancer keeps the players who are in the world.
         told.iter_mut().filter(|it| it.finding == Finding::RealmAway).for_each(|it| it.level = Level::NotServed);

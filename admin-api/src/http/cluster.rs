@@ -84,7 +84,7 @@ struct Machine {
     http: String,
     /// Null if it does not respond.
     vitals: Option<Vitals>,
-    /// It responds, but refuses to report, as earlier releases do.
+    /// It responds, but refuses to report to this node.
     refuses: bool,
 }
 

@@ -52,7 +52,7 @@ pub const RESPOND_WITHIN: Duration = Duration::from_secs(5);
 const CONTENT_POLICY: &str = "default-src 'self'; img-src 'self' data:; style-src 'self' 'unsafe-inline'; \
                               connect-src 'self' http: https: ws: wss:; frame-ancestors 'none'; base-uri 'self'";
 
-/// What whoever watches the node asks for. It is answered when there is room for nothing else.
+/// The paths of health probes. They are answered even when there is room for nothing else.
 const PROBES: [&str; 2] = ["/healthz", "/readyz"];
 /// Reasons that `/readyz` gives at most.
 const REASONS_MAX: usize = 3;
@@ -96,9 +96,15 @@ async fn readable_for_all(mut response: Response) -> Response {
 
 /// Bounds the time of an answer and says what browsers may do with it.
 async fn bounded(request: Request, next: Next) -> Response {
+    // A change goes on without its request.
+    let late = if request.method().is_safe() {
+        "the node did not respond in time\n"
+    } else {
+        "the node did not respond in time; the outcome is unknown\n"
+    };
     let mut response = match tokio::time::timeout(RESPOND_WITHIN, next.run(request)).await {
         Ok(response) => response,
-        Err(_) => (StatusCode::SERVICE_UNAVAILABLE, "the node did not respond in time\n").into_response(),
+        Err(_) => (StatusCode::SERVICE_UNAVAILABLE, [(header::RETRY_AFTER, "1")], late).into_response(),
     };
     let headers = response.headers_mut();
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));

@@ -37,7 +37,9 @@ fn content(schema: Schema) -> Value {
 impl Document {
     pub(super) fn parameter(&mut self, place: &str, name: &str, schema: &Value) {
         let parameter = json!({ "in": place, "name": name, "required": place != "query", "schema": schema });
-        self.operation["parameters"].as_array_mut().into_iter().for_each(|all| all.push(parameter.clone()));
+        if let Some(all) = self.operation["parameters"].as_array_mut() {
+            all.push(parameter);
+        }
     }
 
     pub(super) fn response<T: JsonSchema>(&mut self, status: &str, description: &str) {

@@ -5,7 +5,8 @@
 //! ```text
 //! the first CONNECTIONS_MAX   have a place
 //! WAITING_MAX more            are answered health probes at once, and anything else when there is a place
-//! one more                    takes the room of the one that has waited longest
+//! one more                    takes the room of the one that has waited longest, which is answered 503
+//! REFUSED_MAX of those        make further clients wait in the listener's backlog
 //! ```
 //!
 //! A load balancer therefore gets its health check answered even when other clients fill the port.
@@ -22,6 +23,7 @@ use std::time::Duration;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
+use futures::StreamExt;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -30,8 +32,8 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use marchland_proto::net::{AcceptBackoff, Listener, skip_proxy_protocol};
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, BufReader};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::{AbortHandle, JoinSet};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::privacy::{self, Privacy};
@@ -41,6 +43,10 @@ use super::{Caller, PROBES, RESPOND_WITHIN};
 pub const CONNECTIONS_MAX: usize = 64;
 /// Connections beyond those.
 pub const WAITING_MAX: usize = 32;
+/// Connections that have lost their room, and stay open until they are told so.
+const REFUSED_MAX: usize = 512;
+/// How long one of those has to send its request and to read the refusal.
+const REFUSED_WITHIN: Duration = Duration::from_secs(2);
 /// Longest wait for a place: as long as idle strangers can hold one, and an answer takes.
 const PLACE_WITHIN: Duration = Duration::from_secs(2 * RESPOND_WITHIN.as_secs());
 /// Size of a request's head: the URL of `/play` may hold a token of 16 KiB.
@@ -61,33 +67,40 @@ where
     L::Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
     let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    let mut waiting: VecDeque<(Weak<Place>, AbortHandle)> = VecDeque::new();
-    let (closing, closed) = tokio::sync::watch::channel(false);
+    let mut waiting: VecDeque<Weak<Place>> = VecDeque::new();
+    let (closing, closed) = watch::channel(false);
     let mut connections = JoinSet::new();
     let mut backoff = AcceptBackoff::new("pages");
     let mut shutdown = pin!(shutdown);
     loop {
         while connections.try_join_next().is_some() {}
+        let is_full = connections.len() >= CONNECTIONS_MAX + WAITING_MAX + REFUSED_MAX;
         let accepted = tokio::select! {
             biased;
             () = &mut shutdown => break,
-            accepted = listener.accept() => accepted,
+            _ = connections.join_next(), if is_full => continue,
+            accepted = listener.accept(), if !is_full => accepted,
         };
         match accepted {
             Ok((stream, from)) => {
                 let place = Arc::new(Place::new(&places));
-                waiting.retain(|(place, _)| place.upgrade().is_some_and(|place| !place.is_taken()));
-                let (waits, weak) = (!place.is_taken(), Arc::downgrade(&place));
-                let task =
-                    connections.spawn(one(stream, from.ip(), (router.clone(), privacy.clone()), place, closed.clone()));
-                if waits {
+                waiting.retain(|place| place.upgrade().is_some_and(|place| !place.is_taken()));
+                if !place.is_taken() {
                     if waiting.len() >= WAITING_MAX
-                        && let Some((_, oldest)) = waiting.pop_front()
+                        && let Some(oldest) = waiting.pop_front().and_then(|oldest| oldest.upgrade())
                     {
-                        oldest.abort();
+                        oldest.is_refused.send_replace(true);
                     }
-                    waiting.push_back((weak, task));
+                    waiting.push_back(Arc::downgrade(&place));
                 }
+                let served = one(stream, from.ip(), (router.clone(), privacy.clone()), place.clone(), closed.clone());
+                connections.spawn(async move {
+                    tokio::select! {
+                        biased;
+                        () = served => {}
+                        () = place.refused_and_overdue() => {}
+                    }
+                });
             }
             Err(error) => backoff.pause(&error).await,
         }
@@ -104,11 +117,17 @@ where
 struct Place {
     places: Arc<Semaphore>,
     taken: Mutex<Option<OwnedSemaphorePermit>>,
+    /// A newer connection has taken its room among the waiting ones.
+    is_refused: watch::Sender<bool>,
 }
 
 impl Place {
     fn new(places: &Arc<Semaphore>) -> Self {
-        Self { places: places.clone(), taken: Mutex::new(places.clone().try_acquire_owned().ok()) }
+        Self {
+            places: places.clone(),
+            taken: Mutex::new(places.clone().try_acquire_owned().ok()),
+            is_refused: watch::Sender::new(false),
+        }
     }
 
     fn taken(&self) -> std::sync::MutexGuard<'_, Option<OwnedSemaphorePermit>> {
@@ -124,12 +143,39 @@ impl Place {
         if self.is_taken() {
             return true;
         }
-        let Ok(Ok(permit)) = tokio::time::timeout(PLACE_WITHIN, self.places.clone().acquire_owned()).await else {
-            return false;
+        let acquired = tokio::select! {
+            biased;
+            () = self.refused() => return false,
+            acquired = tokio::time::timeout(PLACE_WITHIN, self.places.clone().acquire_owned()) => acquired,
         };
+        let Ok(Ok(permit)) = acquired else { return false };
         *self.taken() = Some(permit);
         true
     }
+
+    async fn refused(&self) {
+        // This place has the sender, so waiting cannot fail.
+        let _ = self.is_refused.subscribe().wait_for(|is_refused| *is_refused).await;
+    }
+
+    async fn refused_and_overdue(&self) {
+        self.refused().await;
+        tokio::time::sleep(REFUSED_WITHIN).await;
+        // It got a place at the moment of its refusal.
+        if self.is_taken() {
+            std::future::pending::<()>().await;
+        }
+    }
+}
+
+async fn refuse(request: Request<Incoming>) -> Response {
+    // Closing a socket with unread data resets it, and the client then loses the response.
+    let mut body = axum::body::Body::new(request.into_body()).into_data_stream();
+    let discard = async { while let Some(Ok(_)) = body.next().await {} };
+    let _ = tokio::time::timeout(REFUSED_WITHIN / 2, discard).await;
+    let headers = [(header::RETRY_AFTER, "1"), (header::CONNECTION, "close")];
+    (StatusCode::SERVICE_UNAVAILABLE, headers, "all connections are in use, so nothing was done; try again\n")
+        .into_response()
 }
 
 async fn answer(
@@ -143,8 +189,7 @@ async fn answer(
         return Ok((StatusCode::FORBIDDEN, privacy::REFUSAL).into_response());
     }
     if !PROBES.contains(&request.uri().path()) && !place.take().await {
-        let text = "all connections are in use; try again\n";
-        return Ok((StatusCode::SERVICE_UNAVAILABLE, [(header::RETRY_AFTER, "1")], text).into_response());
+        return Ok(refuse(request).await);
     }
     let mut response = TowerToHyperService::new(router).call(request).await?;
     if opened.elapsed() >= REUSED_FOR {
@@ -184,7 +229,7 @@ async fn one(
     from: IpAddr,
     (router, privacy): (Router, Privacy),
     place: Arc<Place>,
-    mut closed: tokio::sync::watch::Receiver<bool>,
+    mut closed: watch::Receiver<bool>,
 ) {
     let opened = tokio::select! {
         biased;
@@ -238,7 +283,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_busy_connection_is_closed_only_with_notice() {
-        let ((mut client, server), (_closing, closed)) = (tokio::io::duplex(1024), tokio::sync::watch::channel(false));
+        let ((mut client, server), (_closing, closed)) = (tokio::io::duplex(1024), watch::channel(false));
         let place = Arc::new(Place::new(&Arc::new(Semaphore::new(1))));
         tokio::spawn(one(server, [127, 0, 0, 1].into(), Default::default(), place, closed));
         let (mut responses, mut count) = (Vec::with_capacity(4096), 0);
@@ -263,7 +308,7 @@ mod tests {
             ([127, 0, 0, 1], "/api/v1/operations", "404"),
         ] {
             let (mut client, server) = tokio::io::duplex(1024);
-            let (_closing, closed) = tokio::sync::watch::channel(false);
+            let (_closing, closed) = watch::channel(false);
             let place = Arc::new(Place::new(&Arc::new(Semaphore::new(1))));
             tokio::spawn(one(server, from.into(), (Router::new(), privacy.clone()), place, closed));
             client.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).await.unwrap();

@@ -99,7 +99,7 @@ fn command(
         malformed("send an Idempotency-Key header that names this call in ASCII, such as an order id")
     })?;
     // Windows tools put a byte order mark in front of a file.
-    let arguments = arguments.trim_start_matches('\u{feff}').to_owned();
+    let arguments = marchland_types::text::decode(arguments.as_bytes()).map_err(malformed)?.into_owned();
     Ok(OutsideCall { idempotency_key: key, name, target: Some(target), arguments, ..OutsideCall::default() })
 }
 

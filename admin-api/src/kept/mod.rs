@@ -11,7 +11,7 @@ use marchland_proto::cluster::outside_call::Target;
 use marchland_proto::cluster::{
     KeptStatus, OperateReply, OutsideCall, ServiceOutcome, ServiceRequest, StatusReply, service_request,
 };
-use marchland_types::behaviour::Change;
+use marchland_types::behaviour::is_bare;
 use marchland_types::{GroupId, GroupKind};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
@@ -139,7 +139,7 @@ pub(crate) struct Listing {
 }
 
 impl Listing {
-    /// `None` if the world's behaviour keeps no messages.
+    /// `None` if the game has no `App`, and so keeps no messages.
     pub(crate) fn of(nodes: &[&StatusReply], state: Option<KeptState>) -> Option<Self> {
         let count = |kept: KeptStatus| match state {
             Some(KeptState::Refused) => kept.refused,
@@ -151,9 +151,7 @@ impl Listing {
         let groups = replicas.clone().filter(|it| it.kept.map(count) > Some(0)).map(|it| GroupId(it.group));
         let regions = groups.filter(|it| it.kind() == Some(GroupKind::Region)).map(|it| Keeper::Region(it.serial()));
         let services = nodes.iter().any(|node| node.service_groups > Some(0)).then_some(Keeper::Services);
-        replicas
-            .any(|it| Change::KeptMessages.is_in(it.behaviour))
-            .then(|| Self { keepers: regions.chain(services).collect(), state })
+        replicas.any(|it| !is_bare(it.behaviour)).then(|| Self { keepers: regions.chain(services).collect(), state })
     }
 
     /// Appends the page at `all.next`, or without that the first page.

@@ -191,7 +191,7 @@ impl From<Operation> for OperationView {
             Some(Change::Direct(DirectChange { what: None })) | None => Kind::Other,
         };
         let [before, after] = [before, after].map(|grounds| grounds.iter().map(RegionGround::from).collect());
-        // These commands are stored as calls, which earlier versions can read.
+        // These commands are stored as calls.
         let what = match ["player ", "world "].iter().any(|start| order.command.starts_with(start)) {
             true => order.command.clone(),
             false => format!("{} {}", describe(order.change), order.command).trim_end().to_owned(),

@@ -2,9 +2,9 @@
 //!
 //! ```text
 //! look    which rules have the regions, and which have the builds of the nodes?   refused in words if that cannot work
-//! try     a node with the new build takes over a copy of every region             refused if one of them cannot be taken over
+//! try     a node with the new build takes over a copy of every region             refused if it fails for any
 //! switch  the services get the new rules, and are created if the world has none
-//! change  region after region waits for the new rules, and goes on with them      or with its own, if nobody takes it over
+//! change  region after region waits for the new rules, and goes on with them      or keeps its own, if no node can
 //! ```
 //!
 //! The order may be given again: regions that already have the rules and the build's behaviour are left alone.
@@ -212,7 +212,7 @@ impl Look {
         Self::of(join_all(cluster.nodes.iter().map(async |node: &AdminNode| node.status().await.ok())).await)
     }
 
-    /// Replaces the ids of earlier releases by the current ids of the same rules.
+    /// Replaces the ids that old worlds have stored by the current ids of the same rules.
     fn of(mut replies: Vec<Option<StatusReply>>) -> Self {
         let renamed = Vec::from_iter(replies.iter().flatten().filter_map(|node| node.former_rules.zip(node.rules)));
         for node in replies.iter_mut().flatten() {

@@ -185,7 +185,7 @@ pub(crate) fn build(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_
             order: Publish {
                 version: Some(version),
                 after: last.as_ref().map_or(0, |last| last.number),
-                former: former.filter(|_| last.is_none()),
+                former: if last.is_none() { former } else { None },
                 service_groups: built.service_groups,
                 skips_halts: false,
             },

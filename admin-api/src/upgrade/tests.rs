@@ -108,7 +108,7 @@ fn where_several_builds_may_be_meant_one_has_to_be_named() {
     assert!(builds.contains("node 3 has 3 with content 0x0000000000000007"), "{builds}");
     assert_eq!(wanted(nodes(), Some(2)), Ok(rules(2)));
     assert_eq!(wanted(nodes(), Some(4)), Err(UpgradeError::NoSuchNode(NodeId(4))));
-    // Back to older rules, if somebody says so.
+    // Back to older rules, if an operator asks for them.
     assert_eq!(wanted(vec![node(1, 1, &[2]), node(2, 2, &[2])], Some(1)), Ok(rules(1)));
 }
 

@@ -35,7 +35,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 const REACH_WITHIN: Duration = Duration::from_secs(10);
 /// Groups that are asked at a time: the shorter it takes, the less is on the way between one's cut and another's.
 pub(super) const ASKED_AT_ONCE: usize = 32;
-/// How often a cut is begun anew because somebody else takes cuts as well.
+/// How often a cut is restarted because another tool takes cuts too.
 const CUT_ATTEMPTS: usize = 4;
 /// How often a loss is looked at again.
 const LOOKS_AT_LOSS: usize = 2;
@@ -218,7 +218,7 @@ async fn survey_with(cluster: &AdminCluster, is_meant: fn(&GroupId) -> bool) -> 
             }
             if owned {
                 // A replica that is being moved in has nothing to show yet. The directory's learners are added below.
-                let learners = replica.learners.iter().filter(|_| !is_placed);
+                let learners = if is_placed { &[] } else { replica.learners.as_slice() };
                 let replicas = replica.voters.iter().chain(learners).map(|id| ReplicaId(*id)).collect();
                 survey.groups.insert(group, Described { owner: NodeId(status.node), replicas });
             }
@@ -229,7 +229,9 @@ async fn survey_with(cluster: &AdminCluster, is_meant: fn(&GroupId) -> bool) -> 
     }
     let of_world = survey.groups.iter().filter(|(group, _)| **group != GroupId::realm());
     let is_needed = of_world.flat_map(|(_, group)| &group.replicas).any(|id| !survey.nodes.contains_key(&id.node()));
-    if let Some(error) = silence.filter(|_| is_needed || facts.iter().all(|(_, node)| node.placement.is_none())) {
+    if (is_needed || facts.iter().all(|(_, node)| node.placement.is_none()))
+        && let Some(error) = silence
+    {
         return Err(error.into());
     }
     if let Some(lineages) = Lineages::mixed(facts.iter().map(|(address, node)| (*address, node))).pop() {
@@ -280,7 +282,7 @@ fn after(cut: CutNumber) -> Result<CutNumber, VerifyError> {
     cut.0.checked_add(1).map(CutNumber).ok_or(VerifyError::NoCutLeft)
 }
 
-/// Asks for the first cut of all: whoever has taken it answers with the highest that it has.
+/// Asks for the first cut of all: a group that has taken it answers with the highest that it has.
 async fn highest_cut(survey: &Survey<'_>) -> Result<CutNumber, VerifyError> {
     Ok(take_everywhere(survey, CutNumber(1)).await?.into_values().max().unwrap_or_default())
 }

@@ -94,7 +94,11 @@ impl Counting {
     /// Must come before the cut is taken.
     pub(crate) async fn begin(survey: &Survey<'_>, cut: CutNumber) -> Result<Self, VerifyError> {
         let (mut keyed, mut regions) = (Vec::new(), Vec::new());
-        for (group, described) in survey.groups.iter().filter(|_| survey.has_assets.values().any(|has| *has)) {
+        let has_assets = survey.has_assets.values().any(|has| *has);
+        for (group, described) in &survey.groups {
+            if !has_assets {
+                break;
+            }
             let list = match group.kind() {
                 Some(GroupKind::Region) => &mut regions,
                 Some(GroupKind::Vault | GroupKind::Service) => &mut keyed,

@@ -160,7 +160,9 @@ pub(crate) fn judge_with_goods(groups: &[GroupAnswers], goods: &Counted) -> Veri
     let (mut items, mut characters) = (BTreeMap::<u64, u64>::new(), BTreeMap::<u64, u64>::new());
     let (mut known, mut minted, mut destroyed) = (BTreeSet::new(), 0, 0);
     for (group, state) in &accepted {
-        state.items.iter().for_each(|item| *items.entry(*item).or_default() += 1);
+        for item in &state.items {
+            *items.entry(*item).or_default() += 1;
+        }
         match group.kind() {
             Some(GroupKind::Directory) => known.extend(&state.characters),
             _ => state.characters.iter().for_each(|character| *characters.entry(*character).or_default() += 1),
@@ -172,8 +174,12 @@ pub(crate) fn judge_with_goods(groups: &[GroupAnswers], goods: &Counted) -> Veri
         {
             report.items_in_flight += message.items.len() as u64;
             report.characters_in_flight += message.characters.len() as u64;
-            message.items.iter().for_each(|item| *items.entry(*item).or_default() += 1);
-            message.characters.iter().for_each(|character| *characters.entry(*character).or_default() += 1);
+            for item in &message.items {
+                *items.entry(*item).or_default() += 1;
+            }
+            for character in &message.characters {
+                *characters.entry(*character).or_default() += 1;
+            }
         }
         (minted, destroyed) =
             (state.items_minted.saturating_add(minted), state.items_destroyed.saturating_add(destroyed));

@@ -60,7 +60,7 @@ async fn every_change_has_one_record() {
         What::Skipped(EntrySkipped { region: 1, index: 7 }),
         What::Characters(2_500),
         What::MapEpoch(2),
-        // An earlier version has made this one, and has not recorded it.
+        // No node has recorded this one.
         What::MapEpoch(3),
     ];
     for (id, what) in (1..).zip(changes) {
@@ -76,7 +76,6 @@ async fn a_tool_cannot_keep_a_change_out_of_the_log() {
     for request in [part(42, 1_000), SeedCharactersRequest { all_first: 1_042, all_count: 1, ..part(1_042, 7) }] {
         cluster.nodes[0].seed(request).await.unwrap();
     }
-    assert_eq!(record(&cluster, described(What::Characters(1_007))).await, Ok(2));
     assert_eq!(records(&cluster).await, ["create 1000 characters", "create 7 characters"]);
 
     let taken = list(&cluster, None, 1).await.unwrap().remove(0).key;

@@ -9,6 +9,7 @@ mod health;
 mod map;
 mod margins;
 mod pages;
+mod players;
 mod relocate;
 mod results;
 mod roles;

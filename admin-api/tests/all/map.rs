@@ -1,4 +1,4 @@
-//! The region map is told and changed by whoever leads the directory, and a change is waited for.
+//! The region map is told and changed by the directory's leader, and a change is waited for.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -92,11 +92,11 @@ async fn regions_that_take_it_later_are_counted_and_the_change_stands() {
 }
 
 #[tokio::test]
-async fn a_change_that_somebody_else_changes_is_told_apart() {
+async fn a_change_that_another_operator_changes_is_told_apart() {
     let world = world();
     let cluster = cluster(&world).await;
-    let somebody = |_| world.lock().unwrap().map_epoch = 3;
-    let overtaken = change_map(&cluster, &moved(&five(1), 1, 2, 5.0).unwrap(), WITHIN, somebody).await.unwrap_err();
+    let rival = |_| world.lock().unwrap().map_epoch = 3;
+    let overtaken = change_map(&cluster, &moved(&five(1), 1, 2, 5.0).unwrap(), WITHIN, rival).await.unwrap_err();
     assert!(matches!(overtaken, MapError::Overtaken { epoch: 2, in_force: 3 }), "{overtaken}");
 }
 
@@ -155,13 +155,13 @@ async fn an_order_without_an_answer_has_an_unknown_outcome() {
         let new = moved(&five(1), 1, 2, 5.0).unwrap();
         change_map(&cluster, &new, WITHIN, |_| {}).await.unwrap_err()
     };
-    let somebody = async {
+    let rival = async {
         while world.lock().unwrap().map_epoch == 1 {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         world.lock().unwrap().map_epoch = 3;
     };
-    let (error, ()) = tokio::join!(order, somebody);
+    let (error, ()) = tokio::join!(order, rival);
     assert!(matches!(error, MapError::Unknown(_)), "{error}");
 }
 
@@ -225,7 +225,7 @@ fn a_file_is_a_map_as_it_was_printed_or_refused_in_one_line() {
     let too_much = vec![b' '; MAP_FILE_MAX_BYTES as usize + 1];
     for (name, text, says) in [
         ("empty", &b""[..], "is not a map: EOF"),
-        ("rubbish", b"\xff\x00 \n\n rubbish", "is not a map: it is not UTF-8"),
+        ("rubbish", b"\xff\x00 \n\n rubbish", "is not a map: line 1 is not UTF-8"),
         ("other", b"{\"nodes\":[]}", "is not a map: missing field"),
         ("negative", br#"{"epoch":-1,"regions":[]}"#, "is not a map: invalid value"),
         ("words", br#"{"epoch":1,"regions":[{"region":"one"}]}"#, "is not a map: invalid type"),

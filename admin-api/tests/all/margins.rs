@@ -63,8 +63,6 @@ fn a_node_that_could_not_continue_the_backups_is_named() {
         (Some(BackupSchedule { keep_days: 1, ..common.clone() }), Some("backup.keep_days differs")),
         (Some(BackupSchedule { store_error: "403".into(), ..common.clone() }), Some("next backup: 403")),
         (Some(BackupSchedule { checks: Some(damaged), ..common.clone() }), Some("backups 3-5, 9 cannot be restored")),
-        // As version 0.1.0 reports it.
-        (Some(BackupSchedule { keys: String::new(), ..common.clone() }), None),
     ] {
         let found =
             health(|node| node.backup = if node.node == NodeId(1) { odd.clone() } else { Some(common.clone()) });

@@ -308,6 +308,29 @@ async fn idle_strangers_hold_their_places_for_five_seconds_only() {
 }
 
 #[tokio::test]
+async fn every_request_of_a_burst_gets_a_status() {
+    let (address, _stop, _) = start(Node::new(1, &world())).await;
+    // All connect before any sends, so most of them find neither a place nor room to wait.
+    let mut streams = Vec::new();
+    for _ in 0..200 {
+        streams.push(TcpStream::connect(&address).await.unwrap());
+    }
+    assert_eq!(get(&address, "/healthz").await.0, 200, "the earlier connections are accepted by now");
+    let post = async |mut stream: TcpStream| {
+        let request = "POST /status.json HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 2\r\n\r\n{}";
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).await.unwrap();
+        answer
+    };
+    let answers = futures::future::join_all(streams.into_iter().map(&post)).await;
+    let served = answers.iter().filter(|answer| answer.starts_with("HTTP/1.1 405")).count();
+    let refused = answers.iter().filter(|it| it.starts_with("HTTP/1.1 503") && it.contains("retry-after: 1")).count();
+    assert_eq!(served + refused, 200, "{answers:?}");
+    assert!(served >= CONNECTIONS_MAX && refused > 0, "{served} served");
+}
+
+#[tokio::test]
 async fn shutdown_ends_idle_connections_too() {
     let (address, stop, served) = start(Node::new(1, &world())).await;
     let _idle = TcpStream::connect(&address).await.unwrap();

@@ -1,4 +1,4 @@
-//! Many characters are made part by part, by whoever leads the directory and the vaults, each part until it is done.
+//! Many characters are made part by part, by the leaders of the directory and the vaults, each part until it is done.
 
 use crate::fake::{Node, World, endpoint, serve_node, world};
 use marchland_admin::client::AdminCluster;

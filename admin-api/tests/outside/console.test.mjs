@@ -555,7 +555,7 @@ const steps = {
       await press('Back up', 'dialog');
       await shows('[data-name=Number]', '2');
       await shows('[data-name=Files]', 'Intact');
-      await shows('.card', /Intact backups2All checked since[-\d]+ [:\d]+ UTC/);
+      await shows('.card', /Intact backups2All checked since[-\d]+ [:\d]+\+00:00/);
       await inspect('schedule');
     } finally {
       await scheduled.stop();

@@ -1,5 +1,6 @@
 //! The summary, the cause and the remedy of each finding, for people.
 
+use marchland_proto::cluster::Verdict;
 use marchland_types::GroupKind;
 
 use super::{Certificate, Finding, numbered, size, time};
@@ -37,6 +38,9 @@ impl Finding {
             }
             Self::CertificateEnds { certificate, .. } => format!("a certificate expires soon: {}", certificate.key()),
             Self::MixedLineages { .. } => "the nodes come from different restores".into(),
+            Self::Stranger(Refusal { peer, verdict: Verdict::Outdated, .. }) => {
+                format!("node {peer} runs a release that is too old")
+            }
             Self::Stranger(Refusal { peer, by_peer: true, .. }) => format!("node {peer} takes a node for a stranger"),
             Self::Stranger(Refusal { peer, .. }) => format!("a stranger answers in place of node {peer}"),
             Self::RealmAway => "the realm has no majority".into(),

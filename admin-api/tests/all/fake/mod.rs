@@ -55,7 +55,7 @@ pub struct World {
     /// The region map in force, and its epoch.
     pub map: Vec<Neighbour>,
     pub map_epoch: u64,
-    /// Regions that have not taken it yet: one takes it each time that somebody asks, if they take it at all.
+    /// Regions that have not taken it yet: one takes it with each request, if they take it at all.
     pub waiting: u32,
     pub takes: bool,
     /// Orders for the map that were heard by the leader.

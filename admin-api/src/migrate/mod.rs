@@ -1,0 +1,5 @@
+//! Rewrites what earlier releases have recorded.
+
+mod audit;
+
+pub use audit::Redactor;

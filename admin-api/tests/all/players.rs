@@ -1,0 +1,188 @@
+//! Erasing a player: a request can be repeated, and the audit records of release 0.2.0 lose their names.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use marchland_accounts::{Action, Api, Backend, CharacterRules, Moderation, ProblemCode, Refusal, Target};
+use marchland_admin::migrate::Redactor;
+use marchland_proto::cluster::character_query::What as Query;
+use marchland_proto::cluster::{
+    AccountReply, AccountRequest, CharacterExport, OutsideCall, PlayerPage, PlayerQuery, ServiceReply, WorldStatus,
+};
+use marchland_proto::codes::Code;
+use marchland_proto::storage::character_order::What;
+use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter, Operation, OperationOrder};
+use marchland_region_core::Dossier;
+use marchland_types::names::fold;
+
+/// A directory whose answers to orders are lost.
+#[derive(Clone, Default)]
+struct Directory {
+    characters: Arc<Mutex<Vec<DirectoryCharacter>>>,
+    is_down: Arc<AtomicBool>,
+}
+
+impl Directory {
+    /// Ids count from 1, and character `n` was created at `100 * n` ms.
+    fn with(characters: &[(&str, &str)]) -> (Self, Arc<Api>) {
+        let directory = Self::default();
+        for (character, (name, account)) in (1..).zip(characters) {
+            let (name, account, created_ms) = ((*name).to_owned(), (*account).to_owned(), 100 * character);
+            let record = DirectoryCharacter { character, name, account, created_ms, ..DirectoryCharacter::default() };
+            directory.characters.lock().unwrap().push(record);
+        }
+        (directory.clone(), Arc::new(Api::new(directory, None, CharacterRules::default())))
+    }
+}
+
+fn unavailable<T>() -> Result<T, Refusal> {
+    Err((Code::Unavailable, "node 1 does not respond".into()))
+}
+
+#[tonic::async_trait]
+impl Backend for Directory {
+    async fn change(&self, order: CharacterOrder) -> Result<u64, Refusal> {
+        assert_eq!(order.what, Some(What::EraseAll(true)));
+        self.characters.lock().unwrap().retain(|character| character.account != order.account);
+        unavailable()
+    }
+
+    async fn find(&self, query: Query) -> Result<(Vec<DirectoryCharacter>, DirectoryAccount), Refusal> {
+        if self.is_down.load(Ordering::Relaxed) {
+            return unavailable();
+        }
+        let mut found = self.characters.lock().unwrap().clone();
+        found.retain(|it| match &query {
+            Query::Account(account) => it.account == *account,
+            Query::Character(id) => it.character == *id,
+            Query::Name(name) => fold(&it.name) == fold(name),
+            Query::Search(start) => fold(&it.name).starts_with(&fold(start)),
+        });
+        let characters = found.iter().map(|it| it.character).collect();
+        Ok((found, DirectoryAccount { characters, ..DirectoryAccount::default() }))
+    }
+
+    fn now_ms(&self) -> u64 {
+        10_000
+    }
+
+    fn random(&self) -> u64 {
+        4
+    }
+
+    fn run_slowly(&self, job: Box<dyn FnOnce() + Send>) {
+        job();
+    }
+
+    async fn accounts(&self, _: AccountRequest, _: Duration) -> Result<AccountReply, String> {
+        Ok(AccountReply::default())
+    }
+
+    async fn players(&self, _: PlayerQuery) -> Result<PlayerPage, Refusal> {
+        unavailable()
+    }
+
+    fn service_groups(&self) -> u32 {
+        0
+    }
+
+    async fn export(&self, _: CharacterExport) -> Result<String, Refusal> {
+        unavailable()
+    }
+
+    async fn hosted_instance(&self, _: u32) -> Option<Vec<u8>> {
+        None
+    }
+
+    async fn call_service(&self, _: OutsideCall) -> Result<ServiceReply, Refusal> {
+        unavailable()
+    }
+
+    async fn dossier(&self, _: &DirectoryCharacter) -> Option<Dossier> {
+        None
+    }
+
+    async fn describe(&self, _: Vec<u8>) -> Option<Dossier> {
+        None
+    }
+
+    fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
+        Vec::new()
+    }
+
+    async fn check_character(&self, _: &str, _: &str) -> Result<(), String> {
+        Ok(())
+    }
+
+    async fn other_account(&self, _: &str) -> Result<String, Refusal> {
+        unavailable()
+    }
+
+    async fn world(&self) -> WorldStatus {
+        WorldStatus::default()
+    }
+}
+
+#[tokio::test]
+async fn an_erasure_with_an_unknown_outcome_says_so_and_can_be_repeated() {
+    let by_name = Target { character: Some("Zenobia".into()), ..Target::default() };
+    let by_id = Target { id: Some(1), ..Target::default() };
+    let by_account = Target { account: Some("z7".into()), ..Target::default() };
+    for target in [by_name, by_id, by_account] {
+        let (directory, api) = Directory::with(&[("Zenobia", "z7"), ("Bo", "b8")]);
+        let erase = async |confirm: &str| {
+            let action = Action::Erase { target: target.clone(), confirm: confirm.into() };
+            api.moderate(Moderation { id: 1, action }).await
+        };
+        let problem = erase("z7").await.1.unwrap_err();
+        assert!(problem.error.contains("the outcome is unknown: repeat"), "{problem:?}");
+        let (recorded, result) = erase("z7").await;
+        assert_eq!((recorded.as_str(), result.unwrap()["characters"].as_u64()), ("erase", Some(0)));
+        for wrong in ["", "b8"] {
+            assert_eq!(erase(wrong).await.1.unwrap_err().code, ProblemCode::NotFound);
+        }
+        assert_eq!(directory.characters.lock().unwrap().len(), 1);
+    }
+}
+
+fn operation(command: &str, reason: &str) -> Operation {
+    let order = OperationOrder { command: command.into(), reason: reason.into(), ..OperationOrder::default() };
+    Operation { id: 1, order: Some(order), ordered_ms: 350, ..Operation::default() }
+}
+
+#[tokio::test]
+async fn audit_records_of_the_previous_release_get_ids_for_names() {
+    let (directory, api) =
+        Directory::with(&[("\u{c9}mile", "e1"), ("Good", "g2"), ("Ada Lee", "ada@example.com"), ("Later", "l4")]);
+    // Oldest first. Zenobia is erased, and so is the first character that was called Later.
+    let records = [
+        (r#"player mute "E\u{301}mile" --for 1h"#, "rude to Ada Lee", "player mute --id 1 --for 1h", "rude to <id:3>"),
+        (r#"player kick "Vile""#, "Vile robs Zenobia", "player kick --id 2", "<id:2> robs <a former name>"),
+        (r#"player rename "Vile" --to "Good""#, "", "player rename --id 2", ""),
+        (r#"player rename --id 2 --to "Good""#, "", "player rename --id 2", ""),
+        (r#"player ban "Zenobia" --for 7d"#, "", "player ban <a former name> --for 7d", ""),
+        (r#"player show "Later""#, "", "player show <a former name>", ""),
+        (r#"player export --user "zen""#, "", "player export <a former name>", ""),
+        (r#"player show --account "ada@example.com""#, "", "player show --id 3", ""),
+        (r#"player erase --account "z7""#, "", r#"player erase --account "z7""#, ""),
+        (r#"player find "Zeno""#, "", "player find", ""),
+        (r#"player announce "Hail \"Good\""#, "", r#"player announce "Hail \"<id:2>\"""#, ""),
+        (r#"gift for Ada Lee {"from":"Zenobia"}"#, "", r#"gift for id:3 {"from":"<a former name>"}"#, ""),
+        ("gift for Xerxes", "Xerxes asked", "gift for an unknown character", "<a former name> asked"),
+        (r#"grant on Good {"n": 1, "asset": "good"}"#, "", r#"grant on <id:2> {"n": 1, "asset": "good"}"#, ""),
+        ("", "reported by z@example.com", "", "reported by <address>"),
+    ];
+    let mut redactor = Redactor::new(api);
+    for (command, reason, ..) in records.iter().rev() {
+        redactor.learn(&operation(command, reason)).await.unwrap();
+    }
+    for (command, reason, new_command, new_reason) in records {
+        let redacted = redactor.redact(&operation(command, reason)).await.unwrap();
+        let texts = redacted.as_ref().map_or((command, reason), |it| (it.command.as_str(), it.reason.as_str()));
+        assert_eq!(texts, (new_command, new_reason));
+        assert_eq!(redactor.redact(&operation(new_command, new_reason)).await.unwrap(), None, "it is done once");
+    }
+    directory.is_down.store(true, Ordering::Relaxed);
+    assert!(redactor.redact(&operation("", "a reason")).await.is_err(), "an outage must not cost a record its text");
+}
