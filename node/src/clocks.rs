@@ -131,17 +131,13 @@ impl<C: Clock> NodeClock<C> {
                 let at = asked_at + took / 2;
                 let ahead_ms = (reply.get_ref().wall_ms as i64).saturating_sub(at.as_millis() as i64);
                 let heard = Heard { at, ahead_ms, uncertainty_ms: took.as_millis() as u64 / 2 };
-                self.agreement().answered(node, now, Some(heard));
+                self.agreement().answered(node, now, heard);
                 let ClockReply { load, replicas, started, greeting, overload, uptime, .. } = reply.into_inner();
                 self.uptime.hear(uptime);
                 self.history.hear(node, load, replicas);
                 self.overload.hear(now, node, overload);
                 started.into_iter().for_each(|start| self.events.hear(start));
                 members.answered(node, address, greeting.unwrap_or_default());
-            }
-            // A node of an earlier version.
-            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
-                self.agreement().answered(node, now, None)
             }
             // Whoever does not answer is forgotten after a while.
             Ok(Err(_)) | Err(_) => return false,

@@ -6,14 +6,12 @@ use std::time::Duration;
 
 use marchland_accounts::{Backend, Refusal};
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::realm_client::RealmClient as RealmGrpc;
 use marchland_proto::cluster::{
     AccountReply, AccountRequest, CharacterExport, CharacterQuery, OperateReply, OperateRequest, OutsideCall,
     PlayerPage, PlayerQuery, ServiceOutcome, ServiceReply, ServiceRequest, WorldStatus, account_request,
     character_query, service_request,
 };
 use marchland_proto::codes::Code;
-use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter};
 use marchland_raft::AddressBook;
 use marchland_region_core::{Dossier, HOSTED_INSTANCE, RegionId};
@@ -21,7 +19,7 @@ use marchland_router::RealmClient;
 use marchland_router_core::TOKEN_PREFIX;
 use marchland_types::seam::{Clock, Entropy};
 use marchland_types::{CharacterId, GroupId};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use crate::game::served::WithServices;
 use crate::operations::{Operate, Operations};
@@ -53,15 +51,6 @@ impl<S: Seams> NodeBackend<S> {
         loop {
             let reply = self.operations.answer(OperateRequest { what: Some(what.clone()) }).await;
             match Code::from_u32(reply.code).unwrap_or(Code::Internal) {
-                // A leader of an earlier release ignores a request that it does not know.
-                Code::Ok
-                    if reply.characters.is_empty()
-                        && reply.account.is_none()
-                        && reply.players.is_none()
-                        && reply.service.is_none() =>
-                {
-                    return Err((Code::Unavailable, "a node of the world runs an older version".into()));
-                }
                 Code::Ok => return Ok(reply),
                 Code::Unavailable if Instant::now() + PAUSE < end => sleep(PAUSE).await,
                 code => return Err((code, reply.reason)),
@@ -69,21 +58,8 @@ impl<S: Seams> NodeBackend<S> {
         }
     }
 
-    /// A replica of an earlier release would stop at a new kind of entry, so all hosts of the realm are asked first.
-    async fn all_hosts(&self, know: fn(&AccountReply) -> bool) -> Result<(), String> {
-        for (node, address) in self.operations.members.realm_hosts() {
-            let mut host = RealmGrpc::over(self.operations.peers.channel(node, &address));
-            let reply = timeout(TRY_FOR, host.accounts(AccountRequest::default())).await;
-            if !matches!(reply, Ok(Ok(reply)) if know(reply.get_ref())) {
-                return Err(format!("node {node} is down or runs an older version"));
-            }
-        }
-        Ok(())
-    }
-
     /// Lets the realm store accounts.
     pub(super) async fn enable_accounts(&self) -> Result<(), String> {
-        self.all_hosts(|_| true).await.map_err(|why| format!("its first use needs all hosts, but {why}"))?;
         let enable = AccountRequest { what: Some(account_request::What::Enable(true)), ..AccountRequest::default() };
         let reply = self.realm.accounts(enable, TRY_FOR).await.map_err(|error| error.to_string())?;
         if reply.code == Code::Ok as u32 { Ok(()) } else { Err(reply.reason) }
@@ -116,12 +92,6 @@ impl<S: Seams> Backend for NodeBackend<S> {
     }
 
     async fn accounts(&self, request: AccountRequest, within: Duration) -> Result<AccountReply, String> {
-        if let Some(account_request::What::RemoveWorld(_)) = request.what
-            && let Err(why) = self.all_hosts(|reply| reply.removes_worlds).await
-        {
-            let reason = format!("removing a world needs all hosts of the realm, but {why}");
-            return Ok(AccountReply { code: Code::Refused as u32, reason, ..AccountReply::default() });
-        }
         let ask = async || self.realm.accounts(request.clone(), within).await.map_err(|error| error.to_string());
         match ask().await? {
             unborn if unborn.code == Code::Unborn as u32 => match self.enable_accounts().await {

@@ -16,22 +16,16 @@ use marchland_proto::storage::{AccountPage, UpkeepOrder};
 use marchland_router::Terms;
 use marchland_router_core::fold;
 use prost::Message;
-use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 pub(crate) use self::backend::NodeBackend;
-use crate::operations::Operations;
 use crate::seams::Seams;
 use crate::settings::NodeSettings;
 
 /// Also how late a deleted character or account may be erased.
 const UPKEEP_EVERY: Duration = Duration::from_secs(5);
-/// While the orders that the configuration needs are not enabled yet.
-const ENABLE_EVERY: Duration = Duration::from_millis(250);
 /// About how long the sessions of a revoked login go on.
 const FOLLOW_EVERY: Duration = Duration::from_secs(1);
-/// Between two steps of a migration, to leave the directory time for sign-ins.
-const MIGRATION_PAUSE: Duration = Duration::from_millis(20);
 
 /// The players' API of one node, and what the directory's leader does for it.
 pub(crate) struct Players<S: Seams> {
@@ -63,29 +57,18 @@ impl<S: Seams> Players<S> {
 
     /// Runs until it is dropped. Only the directory's leader does anything.
     pub(crate) async fn keep_up(self: Arc<Self>) {
-        let Self { api, backend, rules, has_built_in } = &*self;
-        // An unconfigured world enables nothing before it has to, so that it can still go back to an earlier release.
-        let mut lacks_orders = *has_built_in || *rules != CharacterRules::default();
-        let mut lacks_accounts = *has_built_in;
-        let enable = async {
-            while lacks_orders || lacks_accounts {
-                lacks_orders &= !backend.operations.has_character_orders().await;
-                if !backend.operations.leads() {
-                    // The next leader, or the first sign-up, tries again if this one has failed.
-                    lacks_accounts &= lacks_orders;
-                } else {
-                    lacks_accounts = lacks_accounts && backend.enable_accounts().await.is_err();
-                    lacks_orders = lacks_orders && backend.change(Operations::<S>::enabling()).await.is_err();
-                }
-                sleep(ENABLE_EVERY).await;
-            }
-        };
+        let Self { api, backend, has_built_in, .. } = &*self;
         let upkeep = async {
+            let mut lacks_accounts = *has_built_in;
+            let mut next_account = String::new();
             loop {
                 let leads = backend.operations.leads();
                 if leads {
+                    // The first sign-up does this too, if it comes earlier.
+                    lacks_accounts = lacks_accounts && backend.enable_accounts().await.is_err();
                     api.report_world().await;
                     while self.erase_due().await {}
+                    next_account = self.remove_ended_sanctions(next_account).await;
                     if *has_built_in && let Err(why) = api.erase_due().await {
                         tracing::debug!(%why, "cannot erase deleted accounts yet");
                     }
@@ -93,25 +76,23 @@ impl<S: Seams> Players<S> {
                 backend.operations.raft.pause(if leads { UPKEEP_EVERY } else { UPKEEP_EVERY / 5 }).await;
             }
         };
-        tokio::join!(enable, upkeep, self.migrate(), self.follow(), maintenance::enforce(backend));
+        tokio::join!(upkeep, backend.operations.migrate_directory(api), self.follow(), maintenance::enforce(backend));
     }
 
-    /// Brings a world that has orders about characters to their newest version.
-    async fn migrate(&self) {
-        let (operations, started) = (&self.backend.operations, Instant::now());
-        loop {
-            let upkeep = operations.directory.upkeep().await.ok().flatten().unwrap_or_default();
-            let may_order = async || operations.leads() && operations.has_character_orders().await;
-            let is_busy = !upkeep.is_migrated && may_order().await && operations.migrate_characters().await;
-            if upkeep.is_migrated && upkeep.reserves_names {
-                return;
-            } else if (upkeep.is_migrated || is_busy) && !upkeep.reserves_names && may_order().await {
-                operations.reserve_names().await;
-            }
-            // Often at first, so that a world has the version before its first players come.
-            let pause = if is_busy { Duration::ZERO } else { started.elapsed() / 50 };
-            sleep(pause.clamp(MIGRATION_PAUSE, FOLLOW_EVERY)).await;
+    /// Looks at one page of accounts, and returns where the next one begins.
+    async fn remove_ended_sanctions(&self, first: String) -> String {
+        let directory = &self.backend.operations.directory;
+        // Replicas of release 0.2.0 would keep them.
+        if !matches!(directory.upkeep().await, Ok(Some(upkeep)) if upkeep.reserves_names) {
+            return first;
         }
+        let (ended_sanctions, next) = directory.ended_sanctions(first).await.unwrap_or_default();
+        if !ended_sanctions.is_empty()
+            && let Err(why) = directory.order(Body::Upkeep(UpkeepOrder { ended_sanctions, ..Default::default() })).await
+        {
+            tracing::debug!(%why, "cannot remove ended bans and mutes yet");
+        }
+        next
     }
 
     /// Carries out the realm's notices about accounts, and stores how far it has come.
@@ -166,8 +147,7 @@ impl<S: Seams> ServePlayers for Players<S> {
             true => self.api.objection_to(&request.character_name).await,
             false => None,
         };
-        let slots = operations.has_character_orders().await.then_some(self.rules.slots);
-        Terms { account: Some(account), login, no_creation, slots }
+        Terms { account: Some(account), login, no_creation, slots: self.rules.slots }
     }
 }
 

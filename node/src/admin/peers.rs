@@ -57,7 +57,6 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
         if !peer.roles.contains(&PeerRole::Shard) {
             return Err(Status::permission_denied(format!("{peer} is not a shard")));
         }
-        self.0.members.callers.note_follower(peer.node.0);
         Ok(Response::new(self.0.realm_reply()))
     }
 

@@ -78,11 +78,6 @@ impl<C: Clock> NodeAdmin<C> {
             return Some(self.realm_reply());
         }
         let mut client = OperationsClient::over(self.dial.get()?(node, address).0);
-        match timeout(ANSWER_WITHIN, client.find_realm(StatusRequest {})).await.ok()? {
-            Ok(reply) => Some(reply.into_inner()),
-            // Of an earlier release, nothing is known except that it answers.
-            Err(status) => (status.code() == tonic::Code::Unimplemented)
-                .then(|| RealmReply { is_running: true, ..RealmReply::default() }),
-        }
+        Some(timeout(ANSWER_WITHIN, client.find_realm(StatusRequest {})).await.ok()?.ok()?.into_inner())
     }
 }

@@ -41,8 +41,7 @@ impl Heard {
 #[derive(Debug)]
 struct Peer {
     answered_at: Duration,
-    /// `None` for one that answers and cannot tell the time: it is of an earlier version.
-    heard: Option<Heard>,
+    heard: Heard,
 }
 
 /// What a node knows of the clocks of its world.
@@ -69,11 +68,10 @@ impl Agreement {
     }
 
     /// A peer has answered at `now`.
-    pub(super) fn answered(&mut self, node: NodeId, now: Duration, heard: Option<Heard>) {
-        let before = self.peers.get(&node).and_then(|peer| peer.heard);
-        let heard = match (heard, before) {
-            (Some(new), Some(older)) if !new.replaces(&older) => Some(older),
-            (heard, _) => heard,
+    pub(super) fn answered(&mut self, node: NodeId, now: Duration, heard: Heard) {
+        let heard = match self.peers.get(&node) {
+            Some(peer) if !heard.replaces(&peer.heard) => peer.heard,
+            Some(_) | None => heard,
         };
         self.peers.insert(node, Peer { answered_at: now, heard });
     }
@@ -83,9 +81,9 @@ impl Agreement {
         self.peers.retain(|_, peer| now.saturating_sub(peer.answered_at) < FORGOTTEN);
         let own_ms = (wall_ms as i64).saturating_sub(now.as_millis() as i64);
         let present = self.peers.len() + usize::from(self.is_one);
-        let mut clocks: Vec<i64> = self.peers.values().filter_map(|peer| Some(peer.heard?.ahead_ms)).collect();
+        let mut clocks: Vec<i64> = self.peers.values().map(|peer| peer.heard.ahead_ms).collect();
         clocks.extend(self.is_one.then_some(own_ms));
-        if present * 2 <= self.nodes || clocks.is_empty() {
+        if present * 2 <= self.nodes {
             return;
         }
         clocks.sort_unstable();
@@ -140,7 +138,7 @@ mod tests {
             let at = Duration::from_millis(self.now_ms);
             for (node, off_ms) in others_ms {
                 let heard = Heard { at, ahead_ms: WALL_MS + off_ms, uncertainty_ms: 1 };
-                self.agreement.answered(NodeId(*node), at, Some(heard));
+                self.agreement.answered(NodeId(*node), at, heard);
             }
             self.agreement.settle(at, (WALL_MS + own_ms) as u64 + self.now_ms);
             (self.agreement.ahead_ms().map(|ahead_ms| ahead_ms - WALL_MS), self.agreement.offset_ms())
@@ -195,13 +193,5 @@ mod tests {
         assert!(heard(12, 1_001, 1).replaces(&quick));
         assert!(heard(400, 1_200, 300).replaces(&quick), "until that is too old");
         assert!(heard(12, 5_000, 300).replaces(&quick), "or it was set");
-    }
-
-    #[test]
-    fn peers_that_cannot_tell_the_time_are_there_all_the_same() {
-        let mut agreement = Agreement::new(3, true);
-        agreement.answered(NodeId(2), Duration::ZERO, None);
-        agreement.settle(Duration::ZERO, WALL_MS as u64);
-        assert_eq!(agreement.ahead_ms(), Some(WALL_MS));
     }
 }

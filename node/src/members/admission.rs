@@ -2,6 +2,7 @@
 //!
 //! | The peer is | It is recognised by |
 //! |---|---|
+//! | of a release before 0.2.0 | [what it lacks](super::release) |
 //! | from another restore, recovery or fork | its lineage |
 //! | from a world that was bootstrapped separately | its data folder, which is not the one on record |
 //! | meant for another world | its world name, unless it has data and answers at the node's address |

@@ -1,6 +1,6 @@
 //! What a node has last seen of edges, operators and other worlds. It is kept in memory only.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -24,8 +24,6 @@ struct Seen {
     operators: VecDeque<SeenCertificate>,
     /// Those that use the realm on this world's nodes, once it has answered.
     other_worlds: Option<Vec<WorldStatus>>,
-    /// Nodes that have asked where the realm is. Each has a certificate, which bounds their number.
-    followers: BTreeSet<u32>,
 }
 
 impl Callers {
@@ -41,16 +39,6 @@ impl Callers {
         Some(self.seen().other_worlds.as_ref()?.iter().map(|world| world.name.clone()).collect())
     }
 
-    pub(crate) fn note_follower(&self, node: u32) {
-        self.seen().followers.insert(node);
-    }
-
-    /// A node of an earlier release never asks, and would lose a realm that moves.
-    pub(crate) fn all_follow_realm(&self) -> bool {
-        let Seen { other_worlds, followers, .. } = &*self.seen();
-        other_worlds.as_ref().is_some_and(|all| all.iter().flat_map(|it| &it.nodes).all(|it| followers.contains(it)))
-    }
-
     pub(crate) fn note_edge(&self, report: EdgeReport) {
         let (edges, number) = (&mut self.seen().edges, |it: &EdgeReport| it.status.as_ref().map(|it| it.node));
         edges.retain(|(at, old)| {
@@ -58,6 +46,12 @@ impl Callers {
         });
         edges.push_front((Instant::now(), report));
         edges.truncate(KEPT_MAX);
+    }
+
+    pub(super) fn executable_of_edge(&self, run: u64) -> Option<u32> {
+        let seen = self.seen();
+        let (_, report) = seen.edges.iter().find(|(_, report)| report.run == run)?;
+        Some(report.status.as_ref()?.executable)
     }
 
     pub(crate) fn edges(&self) -> Vec<EdgeReport> {

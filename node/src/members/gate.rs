@@ -9,13 +9,14 @@ use marchland_proto::cluster::{Introduction, Stage, Verdict};
 use marchland_proto::net::{Callee, ClusterSecurity, Gate, Meeting, PeerCertificate, Transport};
 use marchland_proto::storage::Roster;
 use marchland_raft::FolderTag;
+use marchland_router_core::operation::ORDERS_VERSION;
 use marchland_storage::disk::Disk;
 use marchland_storage::folder::FolderId;
 use marchland_types::{Incarnation, NodeId, planted};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::{Members, admission, runs, stored};
+use super::{Members, admission, release, runs, stored};
 
 /// Half of the time that the peer allows for the whole handshake.
 const PROBE_WITHIN: Duration = Duration::from_secs(1);
@@ -46,6 +47,7 @@ impl<T: Transport> NodeGate<T> {
         let own = Introduction {
             stage: if settings.shard { Stage::Opening } else { Stage::Edge }.into(),
             run,
+            orders_version: ORDERS_VERSION,
             world: settings.world.0,
             world_name: settings.world_name.clone(),
             address: settings.members.get(&settings.node).map(|own| own.grpc.clone()).unwrap_or_default(),
@@ -115,6 +117,9 @@ impl<T: Transport> Gate for NodeGate<T> {
             if !meeting.peer.is_node() || meeting.theirs.stage() == Stage::Tool || planted!("twin-admitted") {
                 return Verdict::Admitted;
             }
+            if release::is_too_old(meeting, &members.callers, &self.transport, &self.security).await {
+                return Verdict::Outdated;
+            }
             if admission::borrows_realm(meeting) {
                 return Verdict::OtherRealm;
             }
@@ -149,11 +154,15 @@ impl<T: Transport> Gate for NodeGate<T> {
         self.members.refusals.note(meeting, own, theirs);
     }
 
-    fn outdated(&self, said: &Introduction) -> BoxFuture<'static, ()> {
-        let (mut own, stage) = (self.own.subscribe(), said.stage);
+    fn outdated(&self, meeting: &Meeting) -> BoxFuture<'static, ()> {
+        let (mut own, stage) = (self.own.subscribe(), meeting.own.stage);
+        let too_old = release::until_too_old(meeting, self.members.callers.clone());
         Box::pin(async move {
-            if own.wait_for(|own| own.stage != stage).await.is_err() {
-                std::future::pending().await
+            let changed = async { own.wait_for(|own| own.stage != stage).await.is_ok() };
+            tokio::select! {
+                biased;
+                true = changed => {}
+                () = too_old => {}
             }
         })
     }

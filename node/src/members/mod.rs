@@ -15,6 +15,7 @@ mod hosts;
 pub(crate) mod incarnation;
 mod realm;
 mod refusals;
+mod release;
 mod runs;
 pub(crate) mod stored;
 

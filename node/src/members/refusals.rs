@@ -50,7 +50,7 @@ impl Refusals {
         metrics::counter!("marchland_peers_refused_total").increment(1);
         let (peer, world_name) = (peer.node.0, heard.world_name.clone());
         let from = from.map(|from| from.to_canonical().to_string()).unwrap_or_default();
-        // A copy applies this rule to itself too, in case the original runs an earlier release.
+        // A copy applies this rule to itself too.
         let by_peer = !is_refusal(own) || verdict == Verdict::OtherRealm && dialled.is_some();
         let refusal = Refusal { peer, address, from, dialled: dialled.is_some(), by_peer, verdict, world_name };
         if let Some(known) = recent.iter_mut().find(|noted| noted.refusal == refusal) {

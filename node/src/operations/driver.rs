@@ -68,7 +68,9 @@ impl<S: Seams> Operations<S> {
     /// Does what can be done now. Returns when to look again, if the record does not change before.
     async fn turn(&self, seen: &mut Seen) -> Result<Option<Duration>, Unanswered> {
         let all = self.directory.view().operations().await?;
-        all.roster.iter().for_each(|roster| self.members.registry.adopt(roster));
+        if let Some(roster) = &all.roster {
+            self.members.registry.adopt(roster);
+        }
         let balances = all.mode() == BalancerMode::Automatic;
         for operation in &all.running {
             self.hand_over(operation).await;

@@ -7,10 +7,9 @@ use std::time::Duration;
 
 use marchland_proto::cluster::OperateRequest;
 use marchland_proto::cluster::operate_request::What;
+use marchland_proto::storage::Area;
 use marchland_proto::storage::directory_entry::Body;
-use marchland_proto::storage::{Area, NodeChange};
 use marchland_router_core::MapRegion;
-use marchland_router_core::operation::GROWTH_VERSION;
 use tokio::time::sleep;
 
 use super::{Operate, Operations, Unanswered};
@@ -67,15 +66,6 @@ impl<S: Seams> Operations<S> {
 
     /// Runs on the directory's leader.
     pub(super) async fn cover(&self, area: Area) -> Result<(), Unanswered> {
-        if self.directory.view().operations().await?.version < GROWTH_VERSION {
-            let nodes = Vec::from_iter(self.members.inside().iter().map(|node| node.0));
-            let looks = self.looks(nodes.clone(), NodeChange::default()).await;
-            if let Some(node) = nodes.iter().find(|node| looks.get(node).is_none_or(|it| it.version < GROWTH_VERSION)) {
-                return Err(Unanswered::Unavailable(format!(
-                    "a world's first growth needs all nodes, but node {node} does not respond or runs an older version"
-                )));
-            }
-        }
         self.commit(Body::Cover(area)).await.map(drop)
     }
 }

@@ -5,6 +5,7 @@
 //! - `placement.rs` moves the replicas of a placed world;
 //! - `pool.rs` creates regions for instances, and `groups.rs` adds vaults and service groups;
 //! - `characters.rs` changes and finds characters, for the players' API and for game masters;
+//! - `migrate.rs` raises a directory that an earlier release has left;
 //! - `publish.rs` stores published rules, and `switch.rs` gives them to the regions;
 //! - `services.rs` reaches the service groups, and upgrades them.
 
@@ -14,6 +15,7 @@ mod groups;
 mod growth;
 mod invitation;
 mod load;
+mod migrate;
 mod nodes;
 mod placement;
 mod pool;
@@ -24,7 +26,6 @@ mod steps;
 mod switch;
 
 use std::collections::BTreeSet;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -46,9 +47,10 @@ use marchland_raft::{Group, RaftNode, Role};
 use marchland_region::RegionsService;
 use marchland_router::{DirectoryService, OrderError, Peers, ReadError};
 use marchland_router_core::RegionMap;
-use marchland_router_core::operation::{AUDIT_VERSION, OPERATIONS_KEPT, Objection, check_size, preview, version_of};
+use marchland_router_core::operation::{Objection, check_size, preview};
 use marchland_types::{GroupId, NodeId, Tick, WorldId, point};
 
+pub(crate) use self::publish::CHUNK_BYTES as FILE_CHUNK_BYTES;
 pub(crate) use self::reports::RecentReports;
 use self::steps::Next;
 pub(crate) use self::switch::Refusals;
@@ -121,8 +123,6 @@ pub(super) struct Operations<S: Seams> {
     pub(super) library: Arc<Library>,
     pub(super) refusals: Refusals,
     pub(super) keyed: S::KeyedNode,
-    /// Set once every replica of the directory is known to apply orders about characters.
-    pub(super) has_character_orders: AtomicBool,
 }
 
 impl<S: Seams> Operate for Operations<S> {
@@ -194,9 +194,6 @@ impl<S: Seams> Operations<S> {
             OperationsClient::over(self.peers.channel(node, &self.members.reached_at(node).ok_or_else(silent)?));
         match tokio::time::timeout(ANSWER_WITHIN, client.operate(traced(request))).await {
             Ok(Ok(reply)) => Ok(reply.into_inner()),
-            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => Err(Unanswered::Refused(format!(
-                "node {node} runs a version that does not support operations: update it first"
-            ))),
             Ok(Err(_)) | Err(_) => Err(silent()),
         }
     }
@@ -263,7 +260,9 @@ impl<S: Seams> Operations<S> {
             }
             What::MakeWay(node) => {
                 let group = self.directory.group();
-                if let Some(heir) = group.heirs().into_iter().next().filter(|_| NodeId(node) == self.members.own()) {
+                if NodeId(node) == self.members.own()
+                    && let Some(heir) = group.heirs().into_iter().next()
+                {
                     group.transfer_leadership(heir).await.map_err(|why| Unanswered::Unavailable(why.to_string()))?;
                 }
             }
@@ -299,43 +298,9 @@ impl<S: Seams> Operations<S> {
         if !is_repeated {
             order = self.complete(order).await?;
         }
-        let all = self.directory.view().operations().await?;
-        // A change of nodes has its own check, which lets a dead node be replaced. Every node that knows of a running
-        // operation can also cancel it.
-        let is_checked = match order.change {
-            Some(Change::Nodes(_)) => true,
-            Some(Change::Cancel(id)) => is_repeated || all.running.iter().any(|running| running.id == id),
-            _ => false,
-        };
-        let version = version_of(&order);
-        if all.version < version && !is_checked {
-            self.check_versions(version).await?;
-            order.version = version;
-        }
-        // Not with every order, because a node that is down delays it.
-        let is_audit_filling = all.last_id > OPERATIONS_KEPT / 2 && all.last_id.is_multiple_of(16);
-        if is_audit_filling && all.version < AUDIT_VERSION && self.check_versions(AUDIT_VERSION).await.is_ok() {
-            order.version = AUDIT_VERSION;
-        }
         let operation = self.commit(Body::Operation(order)).await?;
         point!("operation.ordered");
         Ok(operation)
-    }
-
-    /// A replica of an earlier version would stop at an order that it does not know, or store it differently.
-    async fn check_versions(&self, version: u32) -> Result<(), Unanswered> {
-        for node in &self.others() {
-            let reply = self.ask(*node, OperateRequest::default()).await.map_err(|why| match why {
-                Unanswered::Unavailable(why) => {
-                    Unanswered::Unavailable(format!("{why}, and a world's first operation needs all nodes"))
-                }
-                why => why,
-            })?;
-            if reply.version < version {
-                return Err(Unanswered::Refused(format!("node {node} runs an older version: update it first")));
-            }
-        }
-        Ok(())
     }
 
     /// A node ends when it meets a new region whose rules it lacks, so none is made during an upgrade.

@@ -10,10 +10,7 @@ use marchland_proto::cluster::{NodeLook, OperateRequest};
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, NodeCard, NodeChange, NodeState, Placement, RosterNode};
 use marchland_raft::{AddressBook, Group, has_seat};
-use marchland_router_core::operation::{
-    CHARACTERS_VERSION, GROWTH_VERSION, MAINTENANCE_VERSION, ORDERS_VERSION, Objection, PLACEMENT_VERSION,
-    POOL_VERSION, REALM_VERSION, RESERVATIONS_VERSION, SERVICES_VERSION, UPKEEP_VERSION,
-};
+use marchland_router_core::operation::{ORDERS_VERSION, Objection};
 use marchland_router_core::roster::{self, Unwise, is_inside};
 use marchland_types::{GroupId, GroupKind, NodeId, planted};
 use tokio::time::timeout;
@@ -65,12 +62,13 @@ impl<S: Seams> Operations<S> {
             awaits_rules: regions.iter().any(|region| region.rules().borrow().waits),
             settled: self.settled().await,
             replicas: open.iter().filter(|group| !is_common(group)).count() as u32,
-            realm_is_followed: self.members.callers.all_follow_realm(),
+            // A leader of release 0.2.0 places the realm only if a node says so.
+            realm_is_followed: true,
             disk_full: groups.first().is_some_and(Group::is_short_of_room),
         })
     }
 
-    /// The looks of those that answer. A version that cannot change nodes does not.
+    /// The looks of those that answer.
     pub(super) async fn looks(&self, nodes: Vec<u32>, change: NodeChange) -> Looks {
         let ask = async |node| {
             if NodeId(node) == self.members.own() {
@@ -108,7 +106,9 @@ impl<S: Seams> Operations<S> {
         all: &DirectoryOperations,
     ) -> Result<Vec<RosterNode>, Unanswered> {
         let refuse = |why: String| Err(Unanswered::Refused(why));
-        all.roster.iter().for_each(|roster| self.members.registry.adopt(roster));
+        if let Some(roster) = &all.roster {
+            self.members.registry.adopt(roster);
+        }
         let (NodeChange { add, remove, .. }, mut known) = (change, self.members.entries());
         known.retain(|entry| is_inside(entry.state()));
         let looks = self.looks(known.iter().map(|entry| entry.node).chain([add]).collect(), change).await;
@@ -122,18 +122,8 @@ impl<S: Seams> Operations<S> {
             if look.disk_full {
                 return refuse(format!("the disk of node {add} is full: free some space first"));
             }
-            let upkeep = self.directory.upkeep().await?;
-            let is_older = |version, is_needed| is_needed && look.version < version;
-            if is_older(PLACEMENT_VERSION, all.placement.is_some())
-                || is_older(SERVICES_VERSION, all.services.is_some())
-                || is_older(CHARACTERS_VERSION, all.version >= CHARACTERS_VERSION)
-                || is_older(POOL_VERSION, !all.pool.is_empty())
-                || is_older(MAINTENANCE_VERSION, all.version >= MAINTENANCE_VERSION)
-                || is_older(REALM_VERSION, all.version >= REALM_VERSION)
-                || is_older(GROWTH_VERSION, all.version >= GROWTH_VERSION)
-                || is_older(UPKEEP_VERSION, upkeep.is_some())
-                || is_older(RESERVATIONS_VERSION, upkeep.is_some_and(|upkeep| upkeep.reserves_names))
-            {
+            let has_newest_orders = self.directory.upkeep().await?.is_some_and(|upkeep| upkeep.reserves_names);
+            if has_newest_orders && look.version < ORDERS_VERSION {
                 return refuse(format!("node {add} runs an older version: update it first"));
             }
             if realm && !self.members.own_the_realm() {
@@ -163,9 +153,7 @@ impl<S: Seams> Operations<S> {
         let is_repair = remove != 0 && !looks.contains_key(&remove);
         let is_missed = |node: &u32| !looks.contains_key(node) && (!is_repair || !self.is_gone(*node));
         if let Some(node) = known.iter().map(|entry| entry.node).filter(|node| *node != remove).find(is_missed) {
-            return refuse(format!(
-                "node {node} does not respond, or runs an older version: start, update or replace it first"
-            ));
+            return refuse(format!("node {node} does not respond: start or replace it first"));
         }
         Ok(known)
     }
@@ -209,9 +197,8 @@ impl<S: Seams> Operations<S> {
         let now = all.roster.clone().unwrap_or_default();
         let table = all.placement.as_ref();
         // Planted: a node that was told to leave is taken to have left.
-        let left = table
-            .filter(|_| !prepares && !planted!("drained-too-early"))
-            .map_or(0, |table| table.on(NodeId(remove)).count());
+        let must_wait = !prepares && !planted!("drained-too-early");
+        let left = if must_wait { table.map_or(0, |table| table.on(NodeId(remove)).count()) } else { 0 };
         if left > 0 {
             return Err(format!("{left} replicas are still on node {remove}{}", self.why_still(all).await));
         }

@@ -16,10 +16,9 @@ use marchland_proto::storage::{
     ReplicaMove,
 };
 use marchland_raft::Role;
-use marchland_router_core::operation::{Objection, REALM_VERSION, running_moves};
+use marchland_router_core::operation::{Objection, running_moves};
 use marchland_router_core::placement::planner::{self, Candidate, Candidates, Liveness};
 use marchland_router_core::placement::{Misplaced, unplaced_realm};
-use marchland_router_core::roster;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, GroupKind, NodeId, planted, point};
 use tokio::time::{sleep, timeout};
@@ -45,12 +44,12 @@ pub(super) fn upgrade_under_way(looks: &Looks) -> Option<&'static str> {
 }
 
 impl<S: Seams> Operations<S> {
-    /// Runs until it is dropped. `is_new` says that the world had no placement when this process started.
-    pub(crate) async fn place(self: Arc<Self>, is_new: bool) {
+    /// Runs until it is dropped.
+    pub(crate) async fn place(self: Arc<Self>) {
         let mut tables = self.members.registry.watch_placement();
         drop(tables.wait_for(Option::is_some).await);
         loop {
-            let is_moving = if self.leads() { self.plan(is_new).await } else { Ok(false) };
+            let is_moving = if self.leads() { self.plan().await } else { Ok(false) };
             let is_moving = is_moving.inspect_err(|error| tracing::warn!(%error, "the planner is blocked"));
             // Overload slows moves but never stops them, because moves to a new node are its remedy.
             if is_moving.unwrap_or(false) && !self.clock.overload.level().is_raised() {
@@ -66,11 +65,13 @@ impl<S: Seams> Operations<S> {
     }
 
     /// One round. Returns whether replicas are moving.
-    async fn plan(&self, is_new: bool) -> Result<bool, Unanswered> {
+    async fn plan(&self) -> Result<bool, Unanswered> {
         let looks = self.live_looks().await;
         let mut all = self.directory.view().operations().await?;
         let Some(table) = &all.placement else { return Ok(false) };
-        if self.places_realm(&all, &looks, is_new) {
+        if self.members.own_the_realm()
+            && all.roster.as_ref().is_some_and(|nodes| unplaced_realm(table, nodes).is_some())
+        {
             return self.commit(Body::PlaceRealm(true)).await.map(|_| true);
         }
         let nodes = self.candidates(table, &looks);
@@ -102,17 +103,6 @@ impl<S: Seams> Operations<S> {
             point!("placement.move_ordered");
         }
         Ok(is_moving)
-    }
-
-    /// Whether to add the realm to the table. Earlier releases cannot run the world afterwards, so one of their worlds
-    /// waits until the nodes of all worlds are updated, and until the realm has a node to move to.
-    fn places_realm(&self, all: &DirectoryOperations, looks: &Looks, is_new: bool) -> bool {
-        let (Some(table), Some(nodes)) = (&all.placement, &all.roster) else { return false };
-        let Some(hosts) = unplaced_realm(table, nodes).filter(|_| self.members.own_the_realm()) else { return false };
-        let nodes = roster::active(&nodes.nodes);
-        let is_updated = |node: &NodeId| looks.get(&node.0).is_some_and(|look| look.version >= REALM_VERSION);
-        let are_updated = nodes.iter().all(is_updated) && looks.values().any(|look| look.realm_is_followed);
-        all.version >= REALM_VERSION || are_updated && (is_new || nodes.len() > hosts.len())
     }
 
     /// The looks of the world's nodes, without waiting for those that are known to be gone.

@@ -8,7 +8,7 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{NewRegion, PoolOrder};
-use marchland_router_core::operation::{POOL_VERSION, REGIONS_MAX, change_of};
+use marchland_router_core::operation::{REGIONS_MAX, change_of};
 use marchland_router_core::placement::{self, planner};
 use marchland_types::{NodeId, point};
 
@@ -46,9 +46,6 @@ impl<S: Seams> Operations<S> {
         if all.placement.is_none() && all.running.iter().any(|it| matches!(change_of(it), Some(Change::Nodes(_)))) {
             return Err(Unanswered::Unavailable("the world's nodes are being changed".into()));
         }
-        if all.version < POOL_VERSION {
-            self.check_versions(POOL_VERSION).await?;
-        }
         let entrance = self.map().await?.entrance().region.0;
         let (looks, census) = tokio::join!(self.live_looks(), self.running(entrance));
         let model = census.map_err(Unanswered::Unavailable)?.model.unwrap_or_default();
@@ -66,7 +63,9 @@ impl<S: Seams> Operations<S> {
             }
             regions.push(NewRegion { replicas: self.newest_replicas(&hosts), model: None });
         }
-        regions.last_mut().into_iter().for_each(|last| last.model = Some(model.clone()));
+        if let Some(last) = regions.last_mut() {
+            last.model = Some(model);
+        }
         point!("pool.before_order");
         self.commit(Body::Pool(PoolOrder { size, regions })).await?;
         point!("pool.ordered");

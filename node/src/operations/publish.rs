@@ -24,7 +24,7 @@ use crate::game::library::NotLoaded;
 use crate::seams::Seams;
 
 /// A record of the directory has at most 32 KiB.
-const CHUNK_BYTES: u64 = 30 * 1024;
+pub(crate) const CHUNK_BYTES: u64 = 30 * 1024;
 /// In one entry. Sign-ins share the log, and wait behind it.
 const STORED_AT_ONCE: usize = 16;
 const FORGOTTEN_AT_ONCE: usize = 64;
@@ -112,13 +112,13 @@ impl<S: Seams> Operations<S> {
 
     /// `None` if the node is down. It then fetches the rules when it returns.
     async fn load_on(&self, node: NodeId, version: GameVersion) -> Option<RulesReply> {
-        let address = self.members.reached_at(node).filter(|_| !self.is_gone(node.0))?;
+        if self.is_gone(node.0) {
+            return None;
+        }
+        let address = self.members.reached_at(node)?;
         let mut client = OperationsClient::over(self.peers.channel(node, &address));
         match timeout(LOADED_WITHIN, client.rules(RulesRequest { what: Some(What::Load(version)) })).await {
             Ok(Ok(reply)) => Some(reply.into_inner()),
-            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
-                Some(NotLoaded::Refused("the server is of an older version: update it first".into()).into())
-            }
             Ok(Err(_)) => None,
             Err(_) => Some(NotLoaded::Busy.into()),
         }
@@ -157,7 +157,7 @@ impl<S: Seams> Operations<S> {
             return Err(format!("{} of {} regions have not switched, such as {region}", waiting.len(), all.regions));
         }
         if wanted.service_groups > 0 && all.services.is_none() {
-            return Err("the service groups do not exist yet, which needs all nodes".into());
+            return Err("the service groups do not exist yet".into());
         }
         if kept.is_empty() {
             return Ok(Step::Done(format!("publication {}", all.published)));

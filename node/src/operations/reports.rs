@@ -80,8 +80,8 @@ impl<S: Seams> Operations<S> {
         // A leader that has lost its majority stays leader until it hears of another one.
         let has_majority =
             self.raft.group(group).and_then(|group| group.majority_ago()).is_some_and(|ago| ago <= MAJORITY_WITHIN);
-        let leader =
-            status.as_ref().and_then(|status| status.leader).filter(|_| has_majority || !self.members.is_placed());
+        let is_believed = has_majority || !self.members.is_placed();
+        let leader = if is_believed { status.as_ref().and_then(|status| status.leader) } else { None };
         let rules = state.map(|state| RulesId { rules_version: state.rules_version, content_hash: state.content_hash });
         Some(RegionReport {
             rules: rules.map(|rules| if rules == own.former { own.current } else { rules }),

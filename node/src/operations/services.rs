@@ -10,7 +10,6 @@ use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{GroupPlan, NodeChange, ServiceOrder, ServiceSetup};
 use marchland_raft::{Group, Role};
 use marchland_region_core::service::hash_of_request;
-use marchland_router_core::operation::SERVICES_VERSION;
 use marchland_router_core::placement::{self, planner};
 use marchland_types::{GroupId, GroupKind, NodeId};
 use tokio::time::{sleep, timeout};
@@ -60,15 +59,7 @@ impl<S: Seams> Operations<S> {
     pub(super) async fn set_services(&self, setup: ServiceSetup) -> Result<(), Unanswered> {
         let (all, mut plans) = (self.directory.view().operations().await?, Vec::new());
         if all.services.is_none() {
-            let nodes: Vec<_> = self.members.inside().iter().map(|node| node.0).collect();
-            let looks = self.looks(nodes.clone(), NodeChange::default()).await;
-            let is_old = |node: &&u32| looks.get(*node).is_none_or(|look| look.version < SERVICES_VERSION);
-            if let Some(node) = nodes.iter().find(is_old) {
-                return Err(Unanswered::Refused(format!(
-                    "a world's first services need all nodes, but node {node} does not respond or runs an older \
-                     version: start or update it first"
-                )));
-            }
+            let looks = self.live_looks().await;
             let mut table = all.placement;
             for group in (1..=setup.groups).map(|number| GroupId::service(self.directory.world(), number)) {
                 let mut hosts: Vec<NodeId> = self.members.active().into_iter().collect();
@@ -93,8 +84,8 @@ impl<S: Seams> Operations<S> {
         timeout(CATCH_UP_WITHIN, caught_up).await.unwrap_or(false)
     }
 
-    /// The id of this build's rules for other nodes. It is the former one while the world has that, because nodes of
-    /// earlier releases would otherwise take an update for an unfinished upgrade.
+    /// The id of this build's rules for other nodes. It is the former one while the world has that, because the
+    /// difference would otherwise look like an unfinished upgrade.
     pub(super) fn shown_rules(&self) -> RulesId {
         let rules = self.rules();
         let is_former = self.services.setup.borrow().content_hash == rules.former.content_hash;

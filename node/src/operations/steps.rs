@@ -89,7 +89,8 @@ impl<S: Seams> Operations<S> {
         let (players, entities) = ((one.players + other.players) as usize, one.entities + other.entities);
         if players > SESSIONS_PER_REGION_MAX || entities > ENTITIES_MAX {
             return Ok(Step::Failed(format!(
-                "{players} players and {entities} entities do not fit: a region holds {SESSIONS_PER_REGION_MAX} and {ENTITIES_MAX}"
+                "{players} players and {entities} entities do not fit: a region holds \
+                 {SESSIONS_PER_REGION_MAX} and {ENTITIES_MAX}"
             )));
         }
         let Census { unmergeable, .. } = self.running(region).await?;

@@ -102,7 +102,9 @@ impl<S: Seams> Operations<S> {
         let mut saved = 0;
         loop {
             let error = self.follow_directory().await.err();
-            if let Some(error) = error.as_ref().filter(|_| error != last_error) {
+            if error != last_error
+                && let Some(error) = error.as_ref()
+            {
                 tracing::error!(error, "cannot load the published rules");
             }
             let trouble = error.as_ref().map(|error| format!("the node cannot load the published rules: {error}"));

@@ -78,7 +78,6 @@ impl<S: Seams> Kind for Directories<S> {
             library: self.0.library.clone(),
             refusals: Refusals::default(),
             keyed: keyed.clone(),
-            has_character_orders: false.into(),
         });
         if self.0.library.is_publishable() {
             operations.open_library().await;
@@ -142,7 +141,7 @@ impl<S: Seams> Replica<S> {
         if context.settings.is_invited {
             tasks.spawn(context.once_open(context.until_stop(operations.clone().accept_invitation())));
         }
-        tasks.spawn(context.once_open(context.until_stop(operations.clone().place(context.founds))));
+        tasks.spawn(context.once_open(context.until_stop(operations.clone().place())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().make_way_for_rules())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().ask_for_pool())));
         tasks.spawn(context.once_open(context.until_stop(operations.clone().send_errands())));

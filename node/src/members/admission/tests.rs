@@ -89,11 +89,3 @@ fn a_late_call_from_an_exited_process_does_not_lock_its_successor_out() {
     }
     assert_eq!(call(&members, &next, &[&next]), Verdict::Admitted);
 }
-
-#[test]
-fn an_earlier_release_is_admitted_unless_another_process_answers() {
-    let (members, earlier, holder) = (members(), Introduction::default(), folder(&[1]));
-    assert_eq!(call(&members, &holder, &[&holder]), Verdict::Admitted);
-    assert_eq!(call(&members, &earlier, &[&holder]), Verdict::InUse);
-    assert_eq!(call(&members, &earlier, &[&earlier]), Verdict::Admitted, "a rollback");
-}
