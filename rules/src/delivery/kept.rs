@@ -279,10 +279,12 @@ impl Index {
         let mut room = MESSAGE_MAX_BYTES - 128;
         for kept in found.iter().take_while(|kept| state.is_none_or(|state| state == kept.state)) {
             let message = kept.describe(rules);
-            match room.checked_sub(message.encode().len() + 4).filter(|_| page.messages.len() < PAGE_MAX) {
-                Some(less) => (room, page.next) = (less, Some(kept.slot().to_string())),
-                None => return Ok(page),
+            let size = message.encode().len() + 4;
+            if size > room || page.messages.len() >= PAGE_MAX {
+                return Ok(page);
             }
+            room -= size;
+            page.next = Some(kept.slot().to_string());
             page.messages.push(message);
         }
         Ok(Page { next: None, ..page })

@@ -6,27 +6,36 @@
 //! | File | Job |
 //! |---|---|
 //! | `target.rs` | the receivers of `send` and `tell`, and what a sender can ask for |
+//! | `envelope.rs` | the way of a message to an entity |
+//! | `to_service.rs` | the way of a message to a service |
+//! | `mailbox.rs`, `letters.rs` | a character's calls to services, and the letters from its home |
 //! | `parcel.rs` | one view of the messages to entities, characters, keys and instances |
+//! | `overdue.rs` | messages that wait for the steps of a later tick |
+//! | `queues.rs` | every place in which a message can wait |
 //! | `kept.rs` | kept messages, and what operators do with them |
 //! | `region.rs`, `service.rs` | the two carriers, and where each stores kept messages |
 //! | `to_region.rs` | messages to every region, and the resources of one that was merged away |
-//! | `version_1.rs` | what worlds of behaviour 1 do instead |
 
+pub(crate) mod envelope;
 pub(crate) mod kept;
+mod letters;
+pub(crate) mod mailbox;
+pub(crate) mod overdue;
 mod parcel;
+pub(crate) mod queues;
 pub(crate) mod region;
 pub(crate) mod service;
 pub(crate) mod target;
 pub(crate) mod to_region;
-mod version_1;
+pub(crate) mod to_service;
 
 use bytes::Bytes;
 use marchland_types::planted;
 
+use self::envelope::{Envelope, Kind, Search};
 use self::kept::{History, Kept, KeptState};
 pub(crate) use self::parcel::Parcel;
 use self::target::{Encoded, Terms};
-use crate::ctx::mail::{self, Envelope, Kind, Search};
 use crate::limits::{MESSAGE_MAX_BYTES, REFUND_ATTEMPTS_MAX, REFUNDS_MAX_BYTES};
 use crate::service::mail::{Address, Mail, ReplyTo, returned};
 use crate::service::run::refusal;
@@ -43,7 +52,7 @@ pub(crate) enum Sender {
         address: Address,
     },
     Entity {
-        address: mail::Address,
+        address: envelope::Address,
         /// Where the search for it starts. `None` if it is close to the receiver.
         region: Option<u32>,
     },
@@ -59,7 +68,8 @@ pub(crate) struct Refund {
     pub(crate) is_by_type: bool,
 }
 
-/// What happens to a message if it fails. Messages of behaviour 1 and the framework's own have none.
+/// What happens to a message if it fails. The framework's own messages have none, nor do those that a
+/// world stored at behaviour 1.
 #[derive(Message, Clone, Default)]
 pub(crate) struct Fallback {
     pub(crate) from: Option<Sender>,
@@ -67,11 +77,11 @@ pub(crate) struct Fallback {
     pub(crate) refunds: Vec<Refund>,
     pub(crate) is_refund: bool,
     /// See [`Message::or_drop`].
-    may_drop: bool,
+    pub(crate) may_drop: bool,
     /// It is an order whose caller was told that it is queued, and may never ask again.
     pub(crate) is_unattended: bool,
     /// Set once it has been kept.
-    history: Option<History>,
+    pub(crate) history: Option<History>,
 }
 
 impl Refund {
@@ -120,7 +130,7 @@ impl Fallback {
     /// Senders with `on_returned` are often projectiles that are gone, and searching for each would wake many regions.
     pub(crate) fn for_neighbour(mut self) -> Self {
         for refund in self.refunds.iter_mut().filter(|refund| refund.is_by_type) {
-            if let Sender::Entity { address: mail::Address { is_character: false, .. }, region } = &mut refund.to {
+            if let Sender::Entity { address: envelope::Address { is_character: false, .. }, region } = &mut refund.to {
                 *region = None;
             }
         }
@@ -227,11 +237,6 @@ fn fate(parcel: &Parcel, fallback: &Fallback, caller: &ReplyTo, error: &Error) -
 pub(crate) trait Carrier: Sized {
     fn world_behaviour(&self) -> u32;
 
-    /// Whether the rule of this module is in force, rather than behaviour 1.
-    fn keeps_messages(&self) -> bool {
-        Change::KeptMessages.is_in(self.world_behaviour())
-    }
-
     fn rules_and_time(&self) -> (&Rules, Time);
 
     /// Sends a message that ends a piece of work, and therefore cannot be refused.
@@ -246,29 +251,27 @@ pub(crate) trait Carrier: Sized {
             return parcel.write_off(self, "owner gone");
         }
         let caller = parcel.caller();
-        let back = if self.keeps_messages() {
-            let fallback = parcel.fallback_mut(rules).clone();
-            match fate(&parcel, &fallback, &caller, error) {
+        let fallback = parcel.fallback_mut(rules).clone();
+        match fate(&parcel, &fallback, &caller, error) {
+            Fate::Return => {
                 // Like a stack, the last step is undone first.
-                Fate::Return => fallback.refunds.into_iter().rev().map(|it| it.parcel(parcel.hops() + 1)).collect(),
-                Fate::Keep(state) => {
-                    let mut kept = Kept::new(rules, parcel, state, error, now);
-                    // A handler that has hung could halt its group again, so only an operator retries it.
-                    let has_hung = matches!(error, Error::Skipped | Error::Hung);
-                    kept.blame((Change::OwedWork.is_in(self.world_behaviour()) && !has_hung).then_some(rules));
-                    self.keep(kept);
-                    if let ReplyTo::Outside { key } = &caller {
-                        self.pass(outside::queued(key));
-                    }
-                    return;
+                for refund in fallback.refunds.into_iter().rev() {
+                    self.pass(refund.parcel(parcel.hops() + 1));
                 }
-                Fate::Drop => return,
+                self.reply(&caller, Err(error.clone()));
             }
-        } else {
-            Vec::from_iter(version_1::returned_parcel(rules, parcel))
-        };
-        back.into_iter().for_each(|refund| self.pass(refund));
-        self.reply(&caller, Err(error.clone()));
+            Fate::Keep(state) => {
+                let mut kept = Kept::new(rules, parcel, state, error, now);
+                // A handler that has hung could halt its group again, so only an operator retries it.
+                let has_hung = matches!(error, Error::Skipped | Error::Hung);
+                kept.blame((Change::OwedWork.is_in(self.world_behaviour()) && !has_hung).then_some(rules));
+                self.keep(kept);
+                if let ReplyTo::Outside { key } = &caller {
+                    self.pass(outside::queued(key));
+                }
+            }
+            Fate::Drop => {}
+        }
     }
 
     fn reply(&mut self, caller: &ReplyTo, result: Result<Bytes>) {

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
-use super::{Fallback, Sender, version_1};
-use crate::ctx::mail::{Envelope, Kind};
+use super::envelope::{Envelope, Kind};
+use super::{Fallback, Sender};
 use crate::instances::registry;
 use crate::service::home::{Home, Names};
 use crate::service::mail::{Address, Content, Letter, Mail, ReplyTo};
@@ -49,7 +49,7 @@ impl Mail {
 }
 
 impl Parcel {
-    pub(super) fn letter(&self) -> Option<Letter> {
+    pub(crate) fn letter(&self) -> Option<Letter> {
         if let Self::Mail(mail) = self { mail.letter() } else { None }
     }
 
@@ -69,9 +69,9 @@ impl Parcel {
         fallback.as_ref()
     }
 
-    /// A message that has none gets one, which preserves what behaviour 1 promised its sender.
+    /// A message that has none gets its [implied one](Self::implied_fallback).
     pub(crate) fn fallback_mut(&mut self, rules: &Rules) -> &mut Fallback {
-        let implied = self.fallback().is_none().then(|| version_1::fallback(rules, self));
+        let implied = self.fallback().is_none().then(|| self.implied_fallback(rules));
         let (Self::Envelope(Envelope { fallback, .. }) | Self::Mail(Mail { fallback, .. })) = self;
         fallback.get_or_insert(implied.unwrap_or_default())
     }
@@ -91,7 +91,8 @@ impl Parcel {
         let (fallback, ends) = match self {
             Self::Envelope(envelope) => (&envelope.fallback, [envelope.to.character, None]),
             Self::Mail(mail) => {
-                let receiver = mail.to.key.parse().ok().filter(|_| mail.to.service == Home::CODE).map(CharacterId);
+                let receiver =
+                    if mail.to.service == Home::CODE { mail.to.key.parse().ok().map(CharacterId) } else { None };
                 (&mail.fallback, [receiver, mail.caller.as_ref().map(|caller| caller.id)])
             }
         };

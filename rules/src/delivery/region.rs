@@ -8,17 +8,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_region_core::{Timer, World};
 
+use super::envelope::Search;
 use super::kept::{self, Discard, Index, Kept, KeptState, Retry, Slots};
 use super::service::Patched;
+use super::to_service::Room;
 use super::{Carrier, Parcel};
-use crate::ctx::mail::Search;
-use crate::ctx::services::Room;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::effort::STEPS_PER_KEPT;
 use crate::goods::journal::Journal;
 use crate::limits::{REGION_KEPT_MAX, RESOURCE_MAX_BYTES};
-use crate::service::decode;
 use crate::service::mail::Mail;
-use crate::work::effort::STEPS_PER_KEPT;
+use crate::stored::decode;
 use crate::{App, Change, Ctx, Entity, Error, Message, Result, Rules, Time};
 
 /// Wakes a sleeping region when a held or kept message is due.
@@ -90,13 +90,11 @@ impl Carrier for Ctx<'_> {
     fn pass(&mut self, parcel: impl Into<Parcel>) {
         match parcel.into() {
             Parcel::Envelope(envelope) => self.outbox.push_back(envelope),
-            Parcel::Mail(mail) => match self.post_mail(&mail, Room::Reply) {
-                Ok(()) => {}
-                Err(error) if self.keeps_messages() => {
+            Parcel::Mail(mail) => {
+                if let Err(error) = self.post_mail(&mail, Room::Reply) {
                     self.keep(Kept::new(self.rules, mail.into(), KeptState::Retrying, &error, self.now()));
                 }
-                Err(error) => self.log_failure("an instance's message", &error),
-            },
+            }
         }
     }
 
@@ -150,7 +148,7 @@ impl Ctx<'_> {
     }
 
     pub(crate) fn set_alarm(&mut self, at: Option<Time>) {
-        let Some(at) = at.filter(|_| self.keeps_messages()) else { return };
+        let Some(at) = at else { return };
         let at = at.min(self.now() + ALARM_WITHIN);
         if Store::of(&self.raw).and_then(|store| store.alarm).is_none_or(|set| at < set) {
             self.store_mut().alarm = Some(at);

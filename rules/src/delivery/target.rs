@@ -6,16 +6,15 @@ use std::marker::PhantomData;
 
 use bytes::Bytes;
 
-use crate::Forward;
-use crate::app::TypeInfo;
 use crate::goods::enclosure::Enclosures;
 use crate::goods::{self, Goods};
 use crate::instances::registry::{Name, Relay};
+use crate::service::HandlerId;
 use crate::service::mail::Draft;
-use crate::service::mail::Outcome;
 use crate::service::personal::Key;
 use crate::service::topics::Listeners;
-use crate::service::{HandlerId, encode};
+use crate::stored::encode;
+use crate::type_info::TypeInfo;
 use crate::{Answer, CharacterId, Entity, Handler, Message, To};
 
 /// The receiver of a message `M`. These convert to it: an [`Entity`], a character's id or name, [`To::if_online`],
@@ -223,30 +222,6 @@ pub struct Outgoing<M> {
 impl<M: Message> Outgoing<M> {
     pub(crate) fn untyped(self) -> Outgoing<Encoded> {
         Outgoing { message: Encoded::of(&self.message), terms: self.terms }
-    }
-}
-
-#[doc(hidden)]
-impl Outgoing<Encoded> {
-    pub fn new(message: Encoded) -> Self {
-        Self { message, terms: Terms::default() }
-    }
-
-    pub fn or_drop(mut self) -> Self {
-        self.terms.may_drop = true;
-        self
-    }
-
-    pub fn or_undo_encoded(mut self, refund: Encoded) -> Self {
-        self.terms.refunds.push(refund);
-        self
-    }
-
-    /// Like [`forward`](crate::forward), by the code of the service's state.
-    pub fn forward(self, service: u32, key: Key) -> Forward<Encoded> {
-        let Encoded { name, code, body, .. } = self.message;
-        let mail = key.mail(service, code, body);
-        Forward::with(Outcome::Forward(Box::new(Draft::ToKey(mail, name, None)), self.terms))
     }
 }
 

@@ -14,10 +14,10 @@ use bytes::Bytes;
 use marchland_region_core::GroupId;
 use marchland_types::RegionId;
 
+use super::envelope::{Address, Envelope, Kind};
 use super::target::{Encoded, Terms};
+use super::to_service::Room;
 use super::{Carrier, Fallback};
-use crate::ctx::mail::{Address, Envelope, Kind};
-use crate::ctx::services::Room;
 use crate::data::Stored;
 use crate::instances::registry::{Name, Relay};
 use crate::limits::{MESSAGE_MAX_BYTES, MESSAGES_MAX};

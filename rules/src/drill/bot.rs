@@ -9,7 +9,6 @@ use marchland_region_core::{Game, Turn};
 use crate::ctx::replicate::apply_components;
 use crate::data::FRAMEWORK_CODE;
 use crate::limits::REQUEST_MAX_BYTES;
-use crate::schema::sent::unmarked;
 use crate::{Component, Entity, Message, Pcg, Rules, code_of};
 
 /// A bot that has moved less than a centimetre for so many turns is at a wall.
@@ -18,8 +17,8 @@ const STUCK_TURNS: u32 = 5;
 const NEAR_M: f32 = 10.0;
 
 #[derive(Default)]
-pub(super) struct Memory {
-    own: BTreeMap<u32, Bytes>,
+pub(crate) struct Memory {
+    pub(crate) own: BTreeMap<u32, Bytes>,
     last_position: Vec2,
     stuck_turns: u32,
     detour_turns: u32,
@@ -27,9 +26,9 @@ pub(super) struct Memory {
 
 /// One turn of a bot. It knows only what a client knows. See [`App::bot`](crate::App::bot).
 pub struct Bot<'a> {
-    rules: &'a Rules,
-    turn: &'a mut Turn,
-    memory: &'a mut Memory,
+    pub(crate) rules: &'a Rules,
+    pub(crate) turn: &'a mut Turn,
+    pub(crate) memory: &'a mut Memory,
 }
 
 /// Reads a component that everyone sees from an entity's look, as a client receives it.
@@ -202,51 +201,5 @@ impl<'a> Bot<'a> {
             self.call_randomly();
             self.turn.jumps = self.rules.has_levels() && self.random().below(5) == 0;
         }
-    }
-}
-
-/// For [scripts](crate::dynamic). Values are plain protobuf, and are selected by the codes of their types or routes.
-#[doc(hidden)]
-impl<'a> Bot<'a> {
-    #[must_use]
-    pub fn rules(&self) -> &'a Rules {
-        self.rules
-    }
-
-    #[must_use]
-    pub fn get_encoded(&self, code: u32) -> Option<&Bytes> {
-        self.memory.own.get(&code)
-    }
-
-    /// The entities in view that have a component, nearest first.
-    #[must_use]
-    pub fn seen_with(&self, code: u32) -> Vec<(Entity, Vec2, Bytes)> {
-        let mut seen = Vec::from_iter(self.turn.others.iter().filter_map(|other| {
-            let mut components = BTreeMap::new();
-            apply_components(&mut components, &other.look).ok()?;
-            Some((other.entity, Vec2::from(other.position), components.remove(&code)?))
-        }));
-        seen.sort_by(|a, b| a.1.distance(self.position()).total_cmp(&b.1.distance(self.position())));
-        seen
-    }
-
-    #[must_use]
-    pub fn position_of(&self, other: Entity) -> Option<Vec2> {
-        self.turn.others.iter().find(|it| it.entity == other).map(|it| it.position.into())
-    }
-
-    #[must_use]
-    pub fn encoded_events(&self, code: u32) -> Vec<Bytes> {
-        let events = self.turn.events.iter().map(|(sent, body)| unmarked(*sent, body));
-        events.filter(|(own, _)| *own == code).map(|(_, body)| body).collect()
-    }
-
-    #[must_use]
-    pub fn encoded_replies(&self, code: u32) -> Vec<Result<Bytes, String>> {
-        self.turn.replies.iter().filter(|(own, _)| *own == code).map(|(_, reply)| reply.clone()).collect()
-    }
-
-    pub fn call_encoded(&mut self, code: u32, request: &[u8]) {
-        self.turn.actions.push((code, self.rules.with_shape(code, request)));
     }
 }

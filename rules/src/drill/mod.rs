@@ -3,7 +3,7 @@
 //! Neither is part of the rules, so changing them needs no upgrade.
 
 mod bot;
-pub(crate) mod queues;
+mod queues;
 mod snapshot;
 
 use marchland_region_core::{BotPlayer, WholeWorld};

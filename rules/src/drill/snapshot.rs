@@ -9,8 +9,8 @@ use marchland_region_core::service::Space;
 use super::queues::Queues;
 use crate::data::Stored;
 use crate::instances::archive::Archive;
-use crate::service::decode;
 use crate::service::mail::Address;
+use crate::stored::decode;
 use crate::{Bytes, Component, Entity, Item, Message, Resource, Rules};
 
 /// All regions, services and messages at one moment. See [`App::invariant`](crate::App::invariant).

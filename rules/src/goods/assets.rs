@@ -4,10 +4,10 @@ use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Goods, Lot};
-use crate::app::TypeInfo;
 use crate::limits::{AMOUNT_MAX, ASSET_ID_MAX_BYTES, FORMER_IDS_MAX};
-use crate::references::suggest;
-use crate::service::decode;
+use crate::spelling::suggest;
+use crate::stored::decode;
+use crate::type_info::TypeInfo;
 use crate::{Error, Item, Message, OrRefuse, Result, code_of, refuse};
 
 const NAME_MAX_BYTES: usize = 128;
@@ -212,12 +212,11 @@ impl Assets {
 
     /// The data of a unique item. One that was minted without any has the type's zero.
     pub fn data<D: Message>(&self, item: &Lot) -> Result<D> {
-        decode(&self.encoded_data(item, &TypeInfo::of::<D>())?)
+        decode(&self.checked_data(item, &TypeInfo::of::<D>())?)
     }
 
     /// Its stored form.
-    #[doc(hidden)]
-    pub fn encoded_data(&self, item: &Lot, ty: &TypeInfo) -> Result<crate::Bytes> {
+    pub(crate) fn checked_data(&self, item: &Lot, ty: &TypeInfo) -> Result<crate::Bytes> {
         self.check_data(&item.asset, ty.code, ty.id(), ty.name).map(|()| item.own_data())
     }
 
@@ -252,7 +251,7 @@ impl Assets {
             if let Ok(other) = self.get(former) {
                 return refuse(format!("`was` has `{former}`, which already names the row `{}`", other.id));
             }
-            let kind = kind_in(former).filter(|_| row.form == AssetForm::Unique);
+            let kind = if row.form == AssetForm::Unique { kind_in(former) } else { None };
             if kind.is_none() {
                 check_word(former)?;
             }

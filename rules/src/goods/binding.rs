@@ -5,7 +5,7 @@
 
 use super::Lot;
 use crate::service::standing::account_number;
-use crate::{Bytes, Change, CharacterId, Ctx, Entity, Error, ItemId, Message, Result};
+use crate::{Bytes, CharacterId, Ctx, Entity, Message, Result};
 
 /// The keys of the 64-bit fields 1,000,000 and 1,000,001.
 const CHARACTER_KEY: [u8; 4] = [0x81, 0xa4, 0xe8, 0x03];
@@ -65,31 +65,5 @@ impl Lot {
             Some(BoundTo::Account { number }) => (ACCOUNT_KEY, number),
         };
         Self { data: [&self.own_data()[..], &key, &number.to_le_bytes()].concat().into(), ..self }
-    }
-}
-
-impl Ctx<'_> {
-    /// Binds an item that an entity holds, or with `None` frees it.
-    pub fn bind(&mut self, holder: Entity, item: ItemId, to: Option<BoundTo>) -> Result {
-        if !self.in_force(Change::ItemDetails) {
-            return Err(Error::Misused("`bind` needs behaviour 6: upgrade the world"));
-        }
-        let cause = if to.is_some() { "bound" } else { "unbound" };
-        let lot = self.held_item(holder, item)?.with_binding(to);
-        // The inventory binds from its hook.
-        if self.moves.is_in_hook {
-            return self.replace_item(holder, lot, cause);
-        }
-        self.check_ledger()?;
-        self.moving(|ctx| ctx.replace_item(holder, lot, cause))
-    }
-
-    /// Follows an item that the engine has moved or destroyed.
-    pub(super) fn move_binding(&mut self, item: ItemId, from: Option<Entity>, to: Option<Entity>) {
-        let Some((from, owner)) = from.and_then(|it| Some((it, *self.holdings(it)?.bound.get(&item)?))) else { return };
-        self.change_holdings(from, |holdings| _ = holdings.bound.remove(&item));
-        if let Some(to) = to {
-            self.change_holdings(to, |holdings| _ = holdings.bound.insert(item, owner));
-        }
     }
 }

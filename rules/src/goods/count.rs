@@ -13,7 +13,7 @@ use super::slots::Slot;
 use super::supply::{Supply, Total, Totals};
 use super::{Asset, Goods};
 use crate::delivery::Parcel;
-use crate::drill::queues::{Found, Visitor};
+use crate::delivery::queues::{Found, Visitor};
 use crate::service::mail::{Address, Mail};
 use crate::{CharacterId, Message, Rules};
 
@@ -96,8 +96,12 @@ impl GoodsCounter for Counter<'_> {
 
     fn region(&mut self, world: &World) {
         let assets = &self.rules.app.goods.assets;
-        for Asset { id, .. } in assets.iter().filter(|_| !world.is_pooled()) {
-            self.count.names.extend(assets.accounts(id).into_iter().map(|asset| AssetName { asset, id: id.clone() }));
+        if !world.is_pooled() {
+            for Asset { id, .. } in assets.iter() {
+                self.count
+                    .names
+                    .extend(assets.accounts(id).into_iter().map(|asset| AssetName { asset, id: id.clone() }));
+            }
         }
         self.visit_region(world);
     }

@@ -110,8 +110,12 @@ fn claim(cx: &mut ServiceCtx<'_>, depot: &mut Depot, Claim { goods }: Claim) -> 
         depot.has_changed = true;
         let mut wanted = Goods::from(lot.clone());
         // Amounts that were stored before a rename are in the slots of their former ids.
-        let former = assets.former_ids(&lot.asset).filter(|_| lot.item.is_none()).map(str::to_owned);
-        for slot in former.chain([slot_of(lot)]) {
+        let mut slots = Vec::new();
+        if lot.item.is_none() {
+            slots.extend(assets.former_ids(&lot.asset).map(str::to_owned));
+        }
+        slots.push(slot_of(lot));
+        for slot in slots {
             let found = cx.goods(slot.as_str())?.take_available(&mut wanted)?;
             cx.give(slot, cx.key_character()?, found, CLAIMED)?;
         }
@@ -142,9 +146,13 @@ fn seize(cx: &mut ServiceCtx<'_>, depot: &mut Depot, mut order: Seize) -> Result
     }
     cx.moves.lines.iter_mut().for_each(|line| line.note.clone_from(&order.note));
     depot.has_changed = true;
-    let Some((from, _)) = slots.next().filter(|_| !order.goods.is_empty()) else { return announce(cx, depot) };
-    cx.post_always(&Mail::new::<Depot, _>(cx.key(), &Seize { from, ..order }));
-    Ok(())
+    if !order.goods.is_empty()
+        && let Some((from, _)) = slots.next()
+    {
+        cx.post_always(&Mail::new::<Depot, _>(cx.key(), &Seize { from, ..order }));
+        return Ok(());
+    }
+    announce(cx, depot)
 }
 
 fn hear(cx: &mut ServiceCtx<'_>, depot: &mut Depot, event: CharacterEvent) -> Result {

@@ -8,8 +8,11 @@ use super::assets::kind_in;
 use super::holdings::Holdings;
 use super::{Asset, Assets};
 use crate::data::Stored;
-use crate::rules::record::Record;
+use crate::record::Record;
 use crate::{Ctx, Entity, Message, Rules};
+
+/// A state of an older behaviour has no [`Minted`], so any of its assets may have goods.
+const MINTED_SINCE: u32 = 6;
 
 /// The ids under which a region has created goods. Their rows must stay, because the goods can be anywhere.
 #[derive(Message, Default)]
@@ -111,7 +114,7 @@ impl Rules {
                      its new row",
                     heir.id
                 )),
-                None if !crate::Change::Patches.is_in(world.behaviour()) => Some(assets.missing(id)),
+                None if world.behaviour() < MINTED_SINCE => Some(assets.missing(id)),
                 None => minted?.0.ids.contains(id).then(|| format!("players may have it, but {}", assets.missing(id))),
             }
         };
@@ -126,7 +129,8 @@ impl Ctx<'_> {
     /// Notes the assets whose goods can be older than the list: those with a `kind`, or all if the list is new.
     pub(crate) fn presume_minted(&mut self, is_new: bool) {
         let assets = &self.rules.app.goods.assets;
-        let recorded = Record::of(&self.raw).filter(|_| is_new).into_iter().flat_map(|record| record.assets.keys());
+        let record = if is_new { Record::of(&self.raw) } else { None };
+        let recorded = record.into_iter().flat_map(|record| record.assets.keys());
         let with_kind = assets.iter().filter(|asset| asset.kind.is_some()).map(|asset| &asset.id);
         let ids = Vec::from_iter(recorded.chain(with_kind).filter(|id| assets.get(id).is_ok()).cloned());
         ids.iter().for_each(|id| self.note_minted(id));

@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 use marchland_region_core::{INVENTORY_MAX_ITEMS, Record};
 
 use super::waiting::Scan;
-use super::{AssetForm, Assets, BoundTo, Goods, Lot, Place};
+use super::{AssetForm, Assets, BoundTo, Goods, Lot};
 use crate::data::Stored;
+use crate::hook::run_hooks;
 use crate::limits::HELD_ASSETS_MAX;
-use crate::rules::run_hooks;
-use crate::work::effort::STEPS_PER_LOT;
-use crate::{Change, Component, Ctx, Entity, Error, Item, ItemId, Message, Result, SavedCharacter, refuse};
+use crate::{Component, Ctx, Entity, Error, Item, ItemId, Message, Result, SavedCharacter, refuse};
 
 pub(super) const NO_SLOTS: Error = Error::Misused("only a service's key has slots; a region keeps goods on entities");
 
@@ -62,7 +61,7 @@ pub struct Wallet {
 }
 
 impl Assets {
-    fn held(&self, holdings: Option<&Holdings>, items: &[Item]) -> Goods {
+    pub(super) fn held(&self, holdings: Option<&Holdings>, items: &[Item]) -> Goods {
         let amounts = holdings.iter().flat_map(|it| &it.amounts).map(|(asset, count)| Lot::new(asset, *count));
         let lot =
             |item: &Item| self.lot_of(item).with_binding(holdings.and_then(|it| it.bound.get(&item.item).copied()));
@@ -82,63 +81,8 @@ impl SavedCharacter<'_> {
     }
 }
 
-impl<'a> Ctx<'a> {
-    /// What [`App::assets`](crate::App::assets) has declared.
-    pub fn assets(&self) -> Result<&'a Assets> {
-        self.rules.assets()
-    }
-
-    /// The goods on an entity, or those that are still [enclosed](Place::Enclosed) in the current message.
-    ///
-    /// ```
-    /// # use marchland_rules::examples::*;
-    /// # with_ctx(|ctx, who, wolf| {
-    /// let everything = ctx.goods(who)?;
-    /// ctx.transfer(who, wolf, everything, "theft")?;
-    /// # Ok(()) });
-    /// ```
-    pub fn goods(&self, at: impl Into<Place>) -> Result<Goods> {
-        match at.into() {
-            Place::Entity(entity) => {
-                let goods = self.assets()?.held(self.holdings(entity), self.items(entity)?);
-                self.effort.add(STEPS_PER_LOT * goods.lots.len());
-                Ok(goods)
-            }
-            Place::Enclosed => self.moves.enclosed().goods(),
-            Place::Slot(_) => Err(NO_SLOTS),
-        }
-    }
-
-    /// How much of an asset an entity holds.
-    ///
-    /// ```
-    /// # use marchland_rules::examples::*;
-    /// # with_ctx(|ctx, who, _| {
-    /// (ctx.balance(who, "gold")? >= 50).or_refuse("only the rich may enter")?;
-    /// # Ok(()) });
-    /// ```
-    pub fn balance(&self, entity: Entity, asset: &str) -> Result<u64> {
-        let assets = self.assets()?;
-        if !(self.in_force(Change::Patches) && self.rules.app.retired.contains(&asset)) {
-            assets.get(asset)?;
-        }
-        // The most frequent question needs no copy of the bag.
-        if assets.renamed.is_empty() && assets.get(asset).is_ok_and(|it| it.form == AssetForm::Currency) {
-            self.items(entity)?;
-            return Ok(self.holdings(entity).and_then(|it| it.amounts.get(asset)).copied().unwrap_or(0));
-        }
-        Ok(self.goods(entity)?.count(assets.current_id(asset)))
-    }
-
-    /// Refuses if an entity has no room for these goods. Use it before a call whose reply would bring them.
-    pub fn check_room(&self, entity: Entity, goods: impl Into<Goods>) -> Result {
-        let goods = goods.into();
-        let claimed = Goods { lots: self.holdings(entity).map(|it| it.claimed.clone()).unwrap_or_default() };
-        let is_reserved = !claimed.is_empty() && self.check_free_room(entity, claimed.clone()).is_ok();
-        self.check_free_room(entity, if is_reserved { goods.and(claimed) } else { goods })
-    }
-
-    fn check_free_room(&self, entity: Entity, goods: Goods) -> Result {
+impl Ctx<'_> {
+    pub(super) fn check_free_room(&self, entity: Entity, goods: Goods) -> Result {
         let assets = self.assets()?;
         let mut goods = assets.current(goods);
         let mut all = self.goods(entity)?;
@@ -160,18 +104,13 @@ impl<'a> Ctx<'a> {
         self.rules.app.goods.room_checks.iter().try_for_each(|check| check(self, entity, &goods))
     }
 
-    /// Runs the [hooks](crate::App::on_goods_changed) for an entity, and fetches the waiting goods that fit now. Call
-    /// it when a [limit](crate::App::limit_goods) has risen although no goods have moved.
-    pub fn refresh_goods(&mut self, entity: Entity) -> Result {
-        self.moving(|ctx| ctx.show_goods(entity))
-    }
-
     /// [`Ctx::check_room`] for the methods that are older than assets.
     pub(crate) fn check_room_for_item(&self, entity: Entity, kind: u32) -> Result {
+        let Ok(assets) = self.assets() else { return Ok(()) };
         // The engine reports its own limit.
-        let Some(assets) = self.assets().ok().filter(|_| self.raw.items(entity).len() < INVENTORY_MAX_ITEMS) else {
+        if self.raw.items(entity).len() >= INVENTORY_MAX_ITEMS {
             return Ok(());
-        };
+        }
         self.check_ledger()?;
         self.check_room(entity, assets.lot_of(&Item { item: ItemId(0), kind, data: crate::Bytes::new() }))
     }
@@ -228,7 +167,10 @@ impl<'a> Ctx<'a> {
 
     fn rename_holdings(&mut self, entity: Entity) -> bool {
         let assets = &self.rules.app.goods.assets;
-        let Some(old) = self.holdings(entity).filter(|_| !assets.renamed.is_empty()) else { return false };
+        if assets.renamed.is_empty() {
+            return false;
+        }
+        let Some(old) = self.holdings(entity) else { return false };
         let new = old.renamed(assets);
         self.raw.set(entity, Stored(new))
     }

@@ -6,12 +6,12 @@ use marchland_region_core::hash;
 
 use super::line::Shipment;
 use super::{Asset, AssetForm, Assets, Goods, Lot};
-use crate::app::TypeInfo;
 use crate::delivery::target::Encoded;
 use crate::limits::{HELD_DATA_MAX_BYTES, ITEM_DATA_MAX_BYTES};
 use crate::schema::Role;
-use crate::service::{decode, encode};
-use crate::{App, Bytes, Change, Content, Ctx, Entity, Error, ItemId, Message, OrRefuse, Result, Rules, refuse};
+use crate::stored::{decode, encode};
+use crate::type_info::TypeInfo;
+use crate::{App, Bytes, Content, Ctx, Entity, Error, ItemId, Message, OrRefuse, Result, Rules, refuse};
 
 type NewItemHook = Box<dyn Fn(&mut Ctx<'_>, Entity, &Asset, &[u8]) -> Result<Bytes> + Send + Sync>;
 
@@ -34,12 +34,15 @@ impl App {
     /// Declares the type of the data that the items of these unique assets have. Upgrades check it like a component.
     /// New items have all zeros, unless [`App::on_new_item`] changes that.
     pub fn item_data<D: Message>(&mut self, assets: &[&'static str]) -> &mut Self {
-        self.item_data_of(&TypeInfo::of::<D>(), "item_data", assets.iter().map(|id| ((*id).to_owned(), None)).collect())
+        self.declare_item_data(
+            &TypeInfo::of::<D>(),
+            "item_data",
+            assets.iter().map(|id| ((*id).to_owned(), None)).collect(),
+        )
     }
 
     /// Like [`App::item_data`], with the stored form of each asset's first data. Errors name `source`.
-    #[doc(hidden)]
-    pub fn item_data_of(
+    pub(crate) fn declare_item_data(
         &mut self,
         ty: &TypeInfo,
         source: &'static str,
@@ -58,7 +61,7 @@ impl App {
         let Some(table) = self.load_table::<R>(file) else { return self };
         let has_ids = table.with_ids().count() == table.len();
         let assets = table.with_ids().map(|(id, row)| (id.to_owned(), Some(encode(&initial(row)).into())));
-        self.item_data_of(&TypeInfo::of::<D>(), file.path, assets.collect());
+        self.declare_item_data(&TypeInfo::of::<D>(), file.path, assets.collect());
         self.add_table(table);
         self.check(move |_| has_ids.or_refuse(format!("{} needs a field `id` that names an asset", R::NAME)))
     }
@@ -69,14 +72,13 @@ impl App {
         &mut self,
         hook: impl Fn(&mut Ctx<'_>, Entity, &Asset, &mut D) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.on_new_item_encoded(TypeInfo::of::<D>(), move |ctx, holder, asset, stored| {
+        self.add_item_hook(TypeInfo::of::<D>(), move |ctx, holder, asset, stored| {
             let mut data: D = decode(stored)?;
             hook(ctx, holder, asset, &mut data).map(|()| Encoded::of(&data))
         })
     }
 
-    #[doc(hidden)]
-    pub fn on_new_item_encoded(
+    pub(crate) fn add_item_hook(
         &mut self,
         ty: TypeInfo,
         hook: impl Fn(&mut Ctx<'_>, Entity, &Asset, &[u8]) -> Result<Encoded> + Send + Sync + 'static,
@@ -124,8 +126,7 @@ impl Rules {
     pub fn mints_blank(&self, asset: &str) -> bool {
         let Assets { data, initial, .. } = &self.app.goods.assets;
         let hooks = &self.app.goods.items.hooks;
-        let ty = data.get(asset).filter(|_| !initial.contains_key(asset));
-        ty.is_some_and(|ty| hooks.iter().all(|(name, _)| *name != ty.name))
+        !initial.contains_key(asset) && data.get(asset).is_some_and(|ty| hooks.iter().all(|(name, _)| *name != ty.name))
     }
 }
 
@@ -181,28 +182,10 @@ impl Goods {
 }
 
 impl Ctx<'_> {
-    /// The data of an item that an entity holds. See [`App::item_table`].
-    pub fn item_data<D: Message>(&self, holder: Entity, item: ItemId) -> Result<D> {
-        self.assets()?.data(&self.held_item(holder, item)?)
-    }
-
-    /// [`Ctx::change_item`] with the cause `changed`.
-    pub fn set_item_data<D: Message>(&mut self, holder: Entity, item: ItemId, data: &D) -> Result {
-        self.change_item(holder, item, data, "changed")
-    }
-
-    /// Replaces an item's data, for example to enchant it. The item's history in the ledger gets a line.
-    pub fn change_item<D: Message>(&mut self, holder: Entity, item: ItemId, data: &D, cause: &str) -> Result {
-        self.change_encoded_item(holder, item, &Encoded::of(data), cause)
-    }
-
-    #[doc(hidden)]
-    pub fn change_encoded_item(&mut self, holder: Entity, item: ItemId, data: &Encoded, cause: &str) -> Result {
+    pub(crate) fn change_untyped_item(&mut self, holder: Entity, item: ItemId, data: &Encoded, cause: &str) -> Result {
         let old = self.held_item(holder, item)?;
         let new = Lot { data: self.checked_item_data(&old.asset, data)?, ..old.clone() }.with_binding(old.bound_to());
-        if self.in_force(Change::ItemDetails) {
-            self.check_ledger()?;
-        }
+        self.check_ledger()?;
         self.moving(|ctx| ctx.replace_item(holder, new, cause))
     }
 
@@ -215,7 +198,7 @@ impl Ctx<'_> {
         let is_changed = !held.lots.contains(&new);
         held.lots.iter_mut().filter(|lot| lot.item == new.item).for_each(|lot| lot.clone_from(&new));
         self.check_held_data(&held)?;
-        if is_changed && self.in_force(Change::ItemDetails) {
+        if is_changed {
             let mut change = Shipment::new(new.into(), self.party(holder), self.order_of(holder));
             self.record(change.arrive(&self.party(holder), 0, cause, self.now()));
         }
@@ -223,18 +206,13 @@ impl Ctx<'_> {
     }
 
     pub(super) fn check_held_data(&self, held: &Goods) -> Result {
-        (held.data_bytes() <= HELD_DATA_MAX_BYTES || !self.in_force(Change::ItemDetails))
-            .or_refuse("there is no room for more item data")
+        (held.data_bytes() <= HELD_DATA_MAX_BYTES).or_refuse("there is no room for more item data")
     }
 
     pub(super) fn checked_item_data(&self, asset: &str, data: &Encoded) -> Result<Bytes> {
         self.assets()?.check_data(asset, data.code, data.id, data.name)?;
-        let limit = match self.in_force(Change::ItemDetails) {
-            true => ITEM_DATA_MAX_BYTES,
-            false => marchland_region_core::ITEM_DATA_MAX_BYTES,
-        };
         let what = || format!("the bytes of item data {}", data.name);
-        Error::check_limit(data.body.len(), limit, what).map(|()| data.body.clone())
+        Error::check_limit(data.body.len(), ITEM_DATA_MAX_BYTES, what).map(|()| data.body.clone())
     }
 
     pub(super) fn initial_data(&mut self, holder: Entity, asset: &Asset) -> Result<Bytes> {

@@ -1,6 +1,7 @@
 //! A region's lines on their way to the ledger. They are stored in the same transaction as their movement, and sent in
 //! batches, so a tick never waits for the ledger.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use marchland_region_core::{Destruction, GoodsChange, Record, World};
@@ -8,12 +9,13 @@ use marchland_region_core::{Destruction, GoodsChange, Record, World};
 use super::holdings::Holdings;
 use super::ledger::filing;
 use super::line::{Append, Line, Packed, Party, Shipment};
-use crate::ctx::mailbox::Mailbox;
-use crate::ctx::services::Room;
+use super::{AssetForm, LineClass};
 use crate::data::Stored;
 use crate::delivery::Parcel;
+use crate::delivery::mailbox::Mailbox;
+use crate::delivery::to_service::Room;
 use crate::service::mail::Mail;
-use crate::{Change, Ctx, Entity, Error, Message, Result};
+use crate::{Ctx, Entity, Error, ItemId, Message, Result};
 
 /// With so many unsent messages, about 16,000 lines, the region refuses new movements.
 const UNSENT_MAX: usize = 256;
@@ -65,8 +67,7 @@ impl Ctx<'_> {
     }
 
     pub(super) fn record(&mut self, lines: Vec<Line>) {
-        let has_data = self.in_force(Change::ItemDetails);
-        self.moves.lines.extend(lines.into_iter().map(|line| if has_data { line } else { line.brief() }));
+        self.moves.lines.extend(lines);
     }
 
     /// The entities whose goods have changed. They take the order of the last line with them to other regions.
@@ -114,6 +115,15 @@ impl Ctx<'_> {
         self.record(lines.into_iter().map(|line| Line { by_engine: true, ..line }).collect());
     }
 
+    /// Follows an item that the engine has moved or destroyed.
+    fn move_binding(&mut self, item: ItemId, from: Option<Entity>, to: Option<Entity>) {
+        let Some((from, owner)) = from.and_then(|it| Some((it, *self.holdings(it)?.bound.get(&item)?))) else { return };
+        self.change_holdings(from, |holdings| _ = holdings.bound.remove(&item));
+        if let Some(to) = to {
+            self.change_holdings(to, |holdings| _ = holdings.bound.insert(item, owner));
+        }
+    }
+
     fn burn_all(&mut self, record: &Record, cause: &str) -> Vec<Line> {
         for call in record.get::<Stored<Mailbox>>().into_iter().flat_map(|mailbox| mailbox.0.waiting) {
             Parcel::from(call).write_off(self, cause);
@@ -135,11 +145,9 @@ impl Ctx<'_> {
         }
         let order = self.last_order();
         let mut lines = std::mem::take(&mut self.moves.lines);
-        if self.in_force(Change::LedgerParts) {
-            self.mark_purchases(&mut lines);
-        }
-        if self.in_force(Change::Patches) {
-            lines.iter().filter(|line| line.is_mint()).for_each(|line| self.note_minted(&line.lot.asset));
+        self.mark_purchases(&mut lines);
+        for line in lines.iter().filter(|line| line.is_mint()) {
+            self.note_minted(&line.lot.asset);
         }
         let journal = self.journal_mut();
         journal.order = order;
@@ -152,10 +160,21 @@ impl Ctx<'_> {
         }
     }
 
+    fn mark_purchases(&self, lines: &mut [Line]) {
+        let is_payment = |line: &&Line| {
+            line.is_burn()
+                && matches!(line.from, Party::Character { .. })
+                && self.rules.app.goods.assets.get(&line.lot.asset).is_ok_and(|it| it.form == AssetForm::Currency)
+        };
+        let causes = BTreeSet::from_iter(lines.iter().filter(is_payment).map(|line| line.cause.clone()));
+        for line in lines.iter_mut().filter(|line| causes.contains(&line.cause)) {
+            line.class.get_or_insert(LineClass::Purchase);
+        }
+    }
+
     /// A busy region waits for its alarm or a full batch, because each sending makes every service group commit.
     pub(crate) fn gathers_lines(&self) -> bool {
-        self.in_force(Change::LedgerParts)
-            && self.raw.session_count() >= BUSY_FROM_PLAYERS
+        self.raw.session_count() >= BUSY_FROM_PLAYERS
             && Journal::of(&self.raw).is_some_and(|journal| journal.unsent.len() == 1)
     }
 
@@ -171,11 +190,7 @@ impl Ctx<'_> {
     /// Sends all messages for one batch of lines, or none.
     fn send_packed(&mut self, at: usize) -> bool {
         let Some(packed) = Journal::of(&self.raw).map(|journal| &journal.unsent[at]) else { return false };
-        let mails = if self.in_force(Change::LedgerParts) {
-            filing::mails(self.rules, self.layout(), packed.lines())
-        } else {
-            vec![packed.mail()]
-        };
+        let mails = filing::mails(self.rules, self.layout(), packed.lines());
         // The second limit is far enough above the first for all of them.
         mails.iter().all(|mail| self.has_room_at(mail.hash(), Room::Kept))
             && mails.iter().all(|mail| self.post_mail(mail, Room::Game).is_ok())

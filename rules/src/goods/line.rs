@@ -74,7 +74,7 @@ impl Party {
 /// A movement by message has a line at each end.
 #[derive(Message, Clone, Copy, PartialEq, Eq)]
 #[message(name = "MarchlandStage")]
-pub(super) enum Stage {
+pub(crate) enum Stage {
     Direct,
     /// `to` is only the message's first receiver.
     Sent,
@@ -84,25 +84,25 @@ pub(super) enum Stage {
 
 #[derive(Message, Clone)]
 #[message(name = "MarchlandLine")]
-pub(super) struct Line {
+pub(crate) struct Line {
     /// Microseconds since 1970, raised to follow every earlier line of the same goods or holder. Groups have their own
     /// clocks, and their lines reach the ledger in any order.
-    pub(super) order: u64,
-    pub(super) from: Party,
-    pub(super) to: Party,
-    pub(super) stage: Stage,
-    pub(super) cause: String,
-    pub(super) lot: Lot,
+    pub(crate) order: u64,
+    pub(crate) from: Party,
+    pub(crate) to: Party,
+    pub(crate) stage: Stage,
+    pub(crate) cause: String,
+    pub(crate) lot: Lot,
     /// A game master's reason.
-    pub(super) note: String,
+    pub(crate) note: String,
     /// The engine has made the change, so the region's own count of items includes it.
-    pub(super) by_engine: bool,
+    pub(crate) by_engine: bool,
     /// Whether the lot has its item's data, which may be empty.
-    pub(super) has_data: bool,
+    pub(crate) has_data: bool,
     /// It moves nothing, but names the offline character for which goods that were sent now wait.
-    pub(super) is_pending: bool,
+    pub(crate) is_pending: bool,
     /// `None` if its other fields decide that.
-    pub(super) class: Option<LineClass>,
+    pub(crate) class: Option<LineClass>,
 }
 
 impl Line {

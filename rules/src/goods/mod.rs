@@ -2,10 +2,23 @@
 //!
 //! Rules never hold goods as values. A [`Goods`] only describes some, and each method that takes one moves real goods
 //! from one [`Place`] to another, or fails. Copying or forging a description therefore creates nothing.
+//!
+//! | File | Job |
+//! |---|---|
+//! | `ctx.rs`, `slots.rs` | what the handlers of regions and of services can do |
+//! | `setup.rs`, `assets.rs`, `history.rs` | the assets of a game, and how a patch may change them |
+//! | `lot.rs`, `item_data.rs`, `binding.rs` | descriptions of goods, and the details of unique items |
+//! | `holdings.rs`, `region.rs` | the goods on an entity, and their movements |
+//! | `enclosure.rs`, `fee.rs` | goods in messages, and those that a refused call gets back |
+//! | `waiting.rs`, `depot.rs`, `unclaimed.rs` | goods that wait for room, or for a game master |
+//! | `line.rs`, `journal.rs`, `ledger/` | the ledger's lines, their way from a region, and their store |
+//! | `statement.rs`, `supply.rs`, `trail.rs`, `count.rs` | what staff and `verify` read from the ledger |
+//! | `orders.rs`, `custody/` | grants and confiscations |
 
 mod assets;
 mod binding;
 pub(crate) mod count;
+mod ctx;
 pub(crate) mod custody;
 mod depot;
 pub(crate) mod enclosure;

@@ -4,11 +4,11 @@ use marchland_region_core::INVENTORY_MAX_ITEMS;
 
 use super::depot::{Depot, Seize};
 use super::{Goods, Lot};
-use crate::ctx::services::Room;
+use crate::delivery::to_service::Room;
 use crate::limits::AMOUNT_MAX;
-use crate::service::decode;
 use crate::service::mail::Mail;
-use crate::{App, Change, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, refuse};
+use crate::stored::decode;
+use crate::{App, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, refuse};
 
 pub(crate) const CONFISCATE: &str = "goods.confiscate";
 const GRANT_ITEM: &str = "goods.grant_item";
@@ -64,7 +64,7 @@ pub(super) fn register(app: &mut App) {
     });
     app.character_command(CONFISCATE, confiscate);
     app.open_to(Staff::GameMaster, "goods.grant").open_to(Staff::GameMaster, CONFISCATE);
-    app.extend_with(Change::ItemDetails, |app| {
+    app.extend(|app| {
         if !app.yields(GRANT_ITEM) {
             app.character_command(GRANT_ITEM, grant_item).open_to(Staff::GameMaster, GRANT_ITEM);
         }
@@ -124,7 +124,8 @@ pub(super) fn parse_item(id: &str) -> Result<ItemId> {
     id.trim().parse().map(ItemId).or_refuse("an item's id is a number")
 }
 
-/// For `admin call`, and before behaviour 6. Waiting goods go first, or they would refill the bag.
+/// For `admin call`, and for orders that were queued before behaviour 6.
+/// Waiting goods go first, or they would refill the bag.
 fn confiscate(ctx: &mut Ctx<'_>, who: Entity, order: GoodsConfiscate) -> Result<GoodsTaken> {
     let lot = ctx.assets()?.current_lot(&order.at_most()?);
     let (mut wanted, mut listed) = (Goods::from(lot.clone()), ctx.holdings(who).cloned().unwrap_or_default().waiting);

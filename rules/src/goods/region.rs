@@ -2,15 +2,13 @@
 
 use marchland_region_core::INVENTORY_MAX_ITEMS;
 
-use super::enclosure::{Enclosure, Enclosures, letter};
+use super::enclosure::{Enclosure, Enclosures};
 use super::holdings::{MOVED_IN_HOOK, NO_SLOTS};
 use super::line::{Line, Party, Shipment};
 use super::{AssetForm, Goods, Lot, Place};
-use crate::ctx::services::Room;
-use crate::delivery::target::Encoded;
-use crate::delivery::target::Terms;
+use crate::delivery::target::{Encoded, Terms};
 use crate::delivery::{Fallback, Sender};
-use crate::{Bytes, CharacterId, Ctx, Entity, Error, ItemId, Message, OrRefuse, Result};
+use crate::{Bytes, Ctx, Entity, Error, ItemId, OrRefuse, Result};
 
 /// What one call from the engine has done with goods. The lists only grow, so a rollback truncates them.
 #[derive(Default)]
@@ -44,36 +42,17 @@ impl Moves {
 }
 
 impl Ctx<'_> {
-    /// Creates goods on an entity. It is a refusal if they do not fit.
-    ///
-    /// ```
-    /// # use marchland_rules::examples::*;
-    /// # with_ctx(|ctx, who, _| {
-    /// ctx.mint(who, ("gold", 5), "quest")?;
-    /// # Ok(()) });
-    /// ```
-    pub fn mint(&mut self, to: Entity, goods: impl Into<Goods>, cause: &str) -> Result {
-        let goods = self.mintable(goods)?;
-        self.moving(|ctx| ctx.create(goods, Some(to)).and_then(|new| ctx.deposit(to, new, cause)))
-    }
-
-    /// Creates a unique item with its [data](crate::App::item_data).
-    pub fn mint_item<D: Message>(&mut self, to: Entity, asset: &str, data: &D, cause: &str) -> Result<ItemId> {
-        self.mint_encoded_item(to, asset, &Encoded::of(data), cause)
-    }
-
-    #[doc(hidden)]
-    pub fn mint_encoded_item(&mut self, to: Entity, asset: &str, data: &Encoded, cause: &str) -> Result<ItemId> {
+    pub(crate) fn mint_untyped_item(&mut self, to: Entity, asset: &str, data: &Encoded, cause: &str) -> Result<ItemId> {
         self.new_item(asset, |ctx| ctx.checked_item_data(asset, data), |ctx, new| ctx.deposit(to, new, cause))
     }
 
-    /// Like [`Ctx::mint_item`], but an item that does not fit a character waits for it.
-    pub fn grant_item<D: Message>(&mut self, to: Entity, asset: &str, data: &D, cause: &str) -> Result<ItemId> {
-        self.grant_encoded_item(to, asset, &Encoded::of(data), cause)
-    }
-
-    #[doc(hidden)]
-    pub fn grant_encoded_item(&mut self, to: Entity, asset: &str, data: &Encoded, cause: &str) -> Result<ItemId> {
+    pub(crate) fn grant_untyped_item(
+        &mut self,
+        to: Entity,
+        asset: &str,
+        data: &Encoded,
+        cause: &str,
+    ) -> Result<ItemId> {
         self.new_item(asset, |ctx| ctx.checked_item_data(asset, data), |ctx, new| ctx.deposit_or_store(to, new, cause))
     }
 
@@ -89,52 +68,6 @@ impl Ctx<'_> {
             let item = new.goods.lots[0].item.ok_or(Error::Misused("`mint_item` takes a unique asset"))?;
             new.goods.lots[0].data = data(ctx)?;
             deposit(ctx, new).map(|()| item)
-        })
-    }
-
-    /// Like [`Ctx::mint`], but what does not fit a character waits for it. Use it for rewards and purchases.
-    pub fn grant(&mut self, to: Entity, goods: impl Into<Goods>, cause: &str) -> Result {
-        self.grant_with_note(to, self.mintable(goods)?, cause, "")
-    }
-
-    /// Destroys goods. It is a refusal if any are missing. If a route burns them and its forwarded call fails, they
-    /// come back.
-    ///
-    /// ```
-    /// # use marchland_rules::examples::*;
-    /// # with_ctx(|ctx, who, _| {
-    /// ctx.burn(who, ("gold", 30), "repair")?;
-    /// # Ok(()) });
-    /// ```
-    pub fn burn(&mut self, from: impl Into<Place>, goods: impl Into<Goods>, cause: &str) -> Result {
-        self.move_each(from.into(), goods.into(), |ctx, mut shipment| {
-            let lines = shipment.arrive(&Party::Nowhere, ctx.last_order(), cause, ctx.now());
-            ctx.record(lines);
-            Ok(())
-        })
-    }
-
-    /// Moves goods from an entity or from the current message to an entity. It is a refusal if any are missing, or if
-    /// they do not fit.
-    ///
-    /// ```
-    /// # use marchland_rules::examples::*;
-    /// # with_ctx(|ctx, who, wolf| {
-    /// ctx.transfer(who, wolf, ("gold", 20), "theft")?;
-    /// # Ok(()) });
-    /// ```
-    pub fn transfer(&mut self, from: impl Into<Place>, to: Entity, goods: impl Into<Goods>, cause: &str) -> Result {
-        let from = from.into();
-        (from != to.into()).or_refuse("the giver and the receiver are the same")?;
-        self.move_each(from, goods.into(), |ctx, shipment| ctx.deposit(to, shipment, cause))
-    }
-
-    /// Sends goods to a character, wherever it is. They wait while it is offline or has no room, and are burned if it
-    /// is erased.
-    pub fn give(&mut self, from: impl Into<Place>, to: CharacterId, goods: impl Into<Goods>, cause: &str) -> Result {
-        self.move_each(from.into(), goods.into(), |ctx, mut shipment| {
-            ctx.depart(&mut shipment, &Party::Character { id: to }, cause);
-            shipment.parts(cause).iter().try_for_each(|part| ctx.post_mail(&letter(to, part), Room::Game))
         })
     }
 
@@ -179,7 +112,7 @@ impl Ctx<'_> {
     }
 
     /// Items get their initial data only if `holder` is given.
-    fn create(&mut self, wanted: Goods, holder: Option<Entity>) -> Result<Shipment> {
+    pub(super) fn create(&mut self, wanted: Goods, holder: Option<Entity>) -> Result<Shipment> {
         let mut goods = Goods::default();
         for lot in wanted.lots {
             (lot.item.is_none() && lot.data.is_empty())
@@ -207,7 +140,9 @@ impl Ctx<'_> {
             Place::Slot(_) => Err(NO_SLOTS),
             Place::Enclosed => {
                 let mut rest = self.moves.enclosed();
-                rest.take(wanted).inspect(|_| self.moves.enclosed.push(rest))
+                let taken = rest.take(wanted)?;
+                self.moves.enclosed.push(rest);
+                Ok(taken)
             }
             Place::Entity(entity) => {
                 let mut rest = self.goods(entity)?;

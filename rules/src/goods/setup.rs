@@ -7,7 +7,7 @@ use marchland_region_core::{hash, mix};
 
 use super::assets::AssetRow;
 use super::{Assets, Goods, Lot, Wallet, custody, depot, fee, item_data, ledger, orders, trail, unclaimed, waiting};
-use crate::app::EntityHook;
+use crate::hook::EntityHook;
 use crate::service::queued;
 use crate::{
     App, Bytes, Change, Component, Content, Ctx, Entity, Error, Message, OrRefuse, Result, Rules, SetupError, Table,
@@ -46,11 +46,11 @@ impl App {
     pub fn assets(&mut self, file: Content) -> &mut Self {
         let is_second = std::mem::replace(&mut self.goods.is_on, true);
         if let Some(mut table) = self.load_table::<AssetRow>(file) {
-            for add in [Assets::add, Assets::add_former_ids].into_iter().filter(|_| !is_second) {
-                let errors = table.errors(|row| add(&mut self.goods.assets, row));
-                self.errors.extend(errors.into_iter().map(SetupError::Table));
-            }
             if !is_second {
+                for add in [Assets::add, Assets::add_former_ids] {
+                    let errors = table.errors(|row| add(&mut self.goods.assets, row));
+                    self.errors.extend(errors.into_iter().map(SetupError::Table));
+                }
                 self.goods.rows = table.iter().map(|row| (row.id.clone(), row.encode().into())).collect();
                 self.keep_shelved_assets(&mut table);
             }
@@ -65,7 +65,7 @@ impl App {
         if is_second {
             return self;
         }
-        self.extend(unclaimed::register).plugin(waiting::register).extend_with(Change::Custody, |app| {
+        self.extend(unclaimed::register).plugin(waiting::register).extend(|app| {
             app.plugin(custody::register).plugin(queued::register).plugin(trail::register);
         });
         self.extend_with(Change::RefundedFees, fee::register);

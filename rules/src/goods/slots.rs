@@ -6,14 +6,14 @@ use marchland_types::planted;
 
 use super::enclosure::{Enclosure, Enclosures, letter};
 use super::ledger::Ledger;
-use super::line::{Append, Line, Party, Shipment};
+use super::line::{Line, Party, Shipment};
 use super::{Assets, Goods, Lot, Place};
 use crate::delivery::Sender;
 use crate::delivery::target::Terms;
+use crate::effort::STEPS_PER_LOT;
 use crate::limits::{SLOT_LOTS_MAX, STATE_MAX_BYTES};
 use crate::service::mail::{Address, Draft, Mail, check_key};
-use crate::work::effort::STEPS_PER_LOT;
-use crate::{Change, CharacterId, Error, Message, OrRefuse, Result, ServiceCtx};
+use crate::{CharacterId, Error, Message, OrRefuse, Result, ServiceCtx};
 
 const NO_ENTITIES: Error = Error::Misused("a service keeps goods in slots; use `give` to reach a character");
 
@@ -172,7 +172,7 @@ impl<'a> ServiceCtx<'a> {
         let mut slot = self.slot(name)?;
         self.moves.lines.extend(shipment.arrive(&Party::slot(&self.mail.to, name), slot.order, cause, self.now()));
         let source = self.source_of(&shipment.from);
-        slot.source = source.filter(|_| slot.goods.is_empty() || slot.source == source);
+        slot.source = if slot.goods.is_empty() || slot.source == source { source } else { None };
         slot.goods.add(shipment.goods)?;
         let fits = slot.goods.lots.len() <= SLOT_LOTS_MAX;
         // Its order grows later.
@@ -185,7 +185,6 @@ impl<'a> ServiceCtx<'a> {
     fn source_of(&self, from: &Party) -> Option<CharacterId> {
         if let Party::Key { slot, .. } = from
             && *from == Party::slot(&self.mail.to, slot)
-            && self.in_force(Change::Patches)
         {
             return self.moves.slots.get(slot)?.source;
         }
@@ -194,7 +193,7 @@ impl<'a> ServiceCtx<'a> {
 
     /// Handles goods that come back to their slot, for any service.
     pub(crate) fn restock(&mut self) -> Result {
-        let shipment: Shipment = crate::service::decode(&self.mail.body)?;
+        let shipment: Shipment = crate::stored::decode(&self.mail.body)?;
         let Party::Key { slot, .. } = &shipment.from else { return Err(Error::NoHandler) };
         self.moving(|cx| cx.deposit(slot, shipment.clone(), &shipment.cause))
     }
@@ -222,15 +221,9 @@ impl<'a> ServiceCtx<'a> {
 
     /// Ends a handler that has succeeded.
     pub(crate) fn post_lines(&mut self) {
-        // A ledger of an earlier release could not read the flag for data.
-        let has_data = self.in_force(Change::ItemDetails);
-        let lines = self.moves.lines.drain(..).map(|line| if has_data { line } else { line.brief() });
-        let lines = lines.collect();
-        let mails = if self.in_force(Change::LedgerParts) {
-            super::ledger::filing::mails(self.rules, self.layout(), lines)
-        } else {
-            Append::mails(lines)
-        };
-        mails.iter().for_each(|mail| self.post_always(mail));
+        let lines = std::mem::take(&mut self.moves.lines);
+        for mail in super::ledger::filing::mails(self.rules, self.layout(), lines) {
+            self.post_always(&mail);
+        }
     }
 }

@@ -119,7 +119,7 @@ fn describe(cx: &ServiceCtx<'_>, line: &Line, subject: &str) -> Result<LedgerLin
         note: line.note.clone(),
         from_name: from_name?,
         to_name: to_name?,
-        data: cx.assets()?.data_text(&lot).filter(|_| line.has_data),
+        data: if line.has_data { cx.assets()?.data_text(&lot) } else { None },
         asset: lot.asset,
     })
 }

@@ -138,9 +138,10 @@ fn follow(cx: &mut ServiceCtx<'_>, mut search: Follow) -> Result<Forward<TrailPa
     search.page.next = (lines.len() == ROWS_READ_MAX).then(|| lines.pop()).flatten().map(|(cursor, _)| cursor);
     search.lines += lines.len() as u32;
     for (cursor, line) in lines {
-        let Some(to) = receiver(cx.rules, &line).filter(|_| line.from.holder(cx.rules) == search.subject) else {
+        if line.from.holder(cx.rules) != search.subject {
             continue;
-        };
+        }
+        let Some(to) = receiver(cx.rules, &line) else { continue };
         // No receiver is longer than the margin.
         if search.encode().len() > MESSAGE_MAX_BYTES - 1536 {
             return Ok(Forward::reply(TrailPage { next: Some(cursor), ..search.page }));

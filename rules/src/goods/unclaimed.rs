@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::enclosure::insistent;
 use super::ledger::Desk;
 use super::line::{Party, Shipment};
-use crate::ctx::services::Room;
+use crate::delivery::to_service::Room;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::service::mail::{Address, Draft, Mail};
 use crate::service::rows::row_keys;

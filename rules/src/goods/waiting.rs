@@ -3,10 +3,10 @@
 use super::depot::Depot;
 use super::line::{Party, Shipment};
 use super::{Goods, Lot};
-use crate::ctx::services::Room;
+use crate::delivery::to_service::Room;
 use crate::limits::{HELD_DATA_MAX_BYTES, ITEM_DATA_MAX_BYTES};
 use crate::service::mail::Mail;
-use crate::{App, Change, CharacterId, Ctx, Entity, Error, Message, Result};
+use crate::{App, CharacterId, Ctx, Entity, Error, Message, Result};
 
 /// The lots that a character knows of. They must fit its wallet.
 pub(super) const SHOWN_MAX: usize = 24;
@@ -143,7 +143,7 @@ impl Ctx<'_> {
         if !claimed.is_empty() {
             let rest = holdings.waiting.without(claimed)?;
             self.change_holdings(who, |holdings| holdings.waiting = rest);
-        } else if is_long(&holdings.waiting) && self.in_force(Change::ItemDetails) {
+        } else if is_long(&holdings.waiting) {
             let look = Mail::new::<Depot, _>(id, &Look { from: String::new() });
             let scan = match holdings.scan {
                 Scan::Idle => self.post_mail(&look, Room::Game).map_or(Scan::Idle, |()| Scan::Running),
@@ -156,25 +156,16 @@ impl Ctx<'_> {
 
     /// Returns what it has claimed.
     fn claim_fitting(&mut self, who: Entity, id: CharacterId, waiting: &Goods) -> Result<Goods> {
-        let is_reserved = self.in_force(Change::ItemDetails);
         let mut wanted = waiting.clone();
         // The list lacks the items' data, and an item that does not fit with it would bounce without end.
-        if is_reserved && self.goods(who)?.data_bytes() + ITEM_DATA_MAX_BYTES > HELD_DATA_MAX_BYTES {
+        if self.goods(who)?.data_bytes() + ITEM_DATA_MAX_BYTES > HELD_DATA_MAX_BYTES {
             wanted.lots.retain(|lot| lot.item.is_none());
         }
         let claim = Claim { goods: wanted.select(self.fitting(who, &wanted)?)? };
         if claim.goods.is_empty() || self.post_mail(&Mail::new::<Depot, _>(id, &claim), Room::Reply).is_err() {
             return Ok(Goods::default());
         }
-        if is_reserved {
-            self.change_holdings(who, |holdings| holdings.claimed.extend_from_slice(&claim.goods.lots));
-        }
+        self.change_holdings(who, |holdings| holdings.claimed.extend_from_slice(&claim.goods.lots));
         Ok(claim.goods)
-    }
-
-    /// The first of the goods that wait until a character has room, including those that are on their way.
-    #[must_use]
-    pub fn waiting_goods(&self, character: Entity) -> Goods {
-        self.holdings(character).iter().flat_map(|it| it.waiting.lots.iter().chain(&it.claimed)).cloned().collect()
     }
 }

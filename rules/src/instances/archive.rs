@@ -6,10 +6,10 @@ use bytes::Bytes;
 use marchland_region_core::World;
 use serde_json::Value as Json;
 
-use crate::app::TypeInfo;
 use crate::data::Stored;
 use crate::goods::Assets;
 use crate::schema::{Scalar, Type, Types};
+use crate::type_info::TypeInfo;
 use crate::{Ctx, Message};
 
 /// For each region. That is thousands of counters, far more than a test or a drill produces.

@@ -12,7 +12,7 @@ use super::queries::personal;
 use super::registry::Registry;
 use super::{InstanceInfo, InstanceState};
 use crate::data::Stored;
-use crate::service::{encode, to_json};
+use crate::stored::{encode, to_json};
 use crate::{Bytes, CharacterId, Error, Result, Rules, ServiceCtx};
 
 pub(super) fn export(cx: &mut ServiceCtx<'_>, id: CharacterId) -> Result<Option<Json>> {

@@ -3,7 +3,6 @@
 //! Each tick compares the state with what should be, so a step that finds its channel full is simply done later.
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
 
 use bytes::Bytes;
 use marchland_region_core::Timer;
@@ -14,18 +13,16 @@ use super::parking::Luggage;
 use super::registry::{Name, News, Relay, Request};
 use super::template::Plan;
 use super::{InstanceChange, InstanceEvent, InstanceInfo, InstanceState};
-use crate::app::RegionReceiver;
-use crate::ctx::mail::{Envelope, Held};
-use crate::ctx::mailbox::Departures;
-use crate::ctx::services::Room;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::delivery::envelope::{Envelope, Held};
+use crate::delivery::mailbox::Departures;
+use crate::delivery::overdue::Overdue;
+use crate::delivery::to_service::Room;
 use crate::delivery::{Carrier, Fallback};
-use crate::limits::{PROPERTIES_MAX, PROPERTY_MAX_BYTES};
-use crate::rules::run_systems;
+use crate::hook::{RegionReceiver, run_systems};
 use crate::service::mail::{Address, Mail, ReplyTo};
-use crate::service::{decode, encode};
-use crate::work::overdue::Overdue;
-use crate::{Change, CharacterId, Ctx, Error, Message, OrRefuse, Result, Time};
+use crate::stored::{decode, encode};
+use crate::{CharacterId, Ctx, Error, Message, OrRefuse, Result, Time};
 
 /// From the registry to a region.
 #[derive(Message)]
@@ -44,7 +41,7 @@ pub(crate) enum Order {
 
 #[derive(Message, Clone, Copy, PartialEq, Eq)]
 #[message(name = "MarchlandInstancePhase")]
-enum Phase {
+pub(super) enum Phase {
     Open,
     Closing,
     /// The registry has been told, and the last players are leaving.
@@ -57,7 +54,7 @@ enum Phase {
 pub(crate) struct Hosted {
     pub(crate) info: InstanceInfo,
     parameters: Bytes,
-    phase: Phase,
+    pub(super) phase: Phase,
     /// Whether services were told that it is ready.
     has_opened: bool,
     /// The registry has not heard of the newest `info`.
@@ -101,12 +98,6 @@ impl<'a> Ctx<'a> {
         self.hosted().is_some_and(|hosted| hosted.info.serial == serial && hosted.phase == Phase::Open)
     }
 
-    /// The instance in which this handler runs, or `None` in the world and on its further maps.
-    #[must_use]
-    pub fn instance(&self) -> Option<&InstanceInfo> {
-        self.info().filter(|_| !self.is_further_map())
-    }
-
     pub(super) fn is_further_map(&self) -> bool {
         self.plan().is_some_and(|plan| plan.is_map)
     }
@@ -115,14 +106,7 @@ impl<'a> Ctx<'a> {
         self.hosted().map(|hosted| &hosted.info)
     }
 
-    /// The parameters of this instance. In the world and in other templates it is a refusal, so a route can use it to
-    /// check where it was called.
-    pub fn parameters<P: Message>(&self) -> Result<P> {
-        decode(self.encoded_parameters(P::CODE)?)
-    }
-
-    #[doc(hidden)]
-    pub fn encoded_parameters(&self, code: u32) -> Result<&Bytes> {
+    pub(crate) fn stored_parameters(&self, code: u32) -> Result<&Bytes> {
         let template = self.rules.app.templates.get(code)?.name;
         let hosted = self.hosted().filter(|hosted| hosted.info.template == template);
         let elsewhere = || match self.rules.hides_details(self.behaviour()) {
@@ -130,27 +114,6 @@ impl<'a> Ctx<'a> {
             false => Error::Refused(format!("you are not in an instance of {template}").into()),
         };
         hosted.map(|hosted| &hosted.parameters).ok_or_else(elsewhere)
-    }
-
-    /// Publishes a property of this instance, which lists show and can filter by.
-    pub fn set_property(&mut self, name: &str, value: impl Display) -> Result {
-        let (known, value) = (&self.info().or_refuse("this is not an instance")?.properties, value.to_string());
-        if known.get(name) == Some(&value) {
-            return Ok(());
-        }
-        let count = known.len() + usize::from(!known.contains_key(name));
-        Error::check_limit(count, PROPERTIES_MAX, || "the properties of the instance".into())?;
-        Error::check_limit(name.len() + value.len(), PROPERTY_MAX_BYTES, || format!("the bytes of property {name}"))?;
-        self.change_info(|info| drop(info.properties.insert(name.to_owned(), value)));
-        Ok(())
-    }
-
-    /// Closes this instance at the end of the tick. Its players return to where they entered.
-    pub fn close_instance(&mut self) -> Result {
-        if self.hosted().filter(|_| !self.is_further_map()).or_refuse("this is not an instance")?.phase == Phase::Open {
-            self.hosted_mut().phase = Phase::Closing;
-        }
-        Ok(())
     }
 
     pub(super) fn change_info(&mut self, change: impl FnOnce(&mut InstanceInfo)) {
@@ -197,13 +160,12 @@ impl<'a> Ctx<'a> {
                 }
             }
             Order::Stray { envelope } => self.take_stray(envelope),
-            Order::Record { parked } if self.in_force(Change::ParkedInstances) => self.record_parked(parked),
+            Order::Record { parked } => self.record_parked(parked),
             Order::Park { serial } => self.park(serial),
             // An instance must not meet rules that are older than its own.
             Order::Wake { info, rules, .. }
                 if !self.is_skipping
                     && rules == self.rules.identity()
-                    && self.in_force(Change::ParkedInstances)
                     && self.rules.app.templates.named(&info.template).is_ok() =>
             {
                 self.raw.open_instance(info.serial, &info.template, body);
@@ -248,7 +210,7 @@ impl<'a> Ctx<'a> {
                 hosted.is_personal |= is_personal;
             }
             Order::Lock { serial, is_locked } if self.hosts(serial) => self.hosted_mut().is_locked = is_locked,
-            Order::Close { .. } | Order::Lock { .. } | Order::Record { .. } => {}
+            Order::Close { .. } | Order::Lock { .. } => {}
         }
     }
 
@@ -346,7 +308,9 @@ impl<'a> Ctx<'a> {
         }
         if end.is_some_and(|end| end <= now) {
             self.hosted_mut().phase = Phase::Closing;
-        } else if let Some(at) = wakes_at.filter(|_| wakes_at != known) {
+        } else if let Some(at) = wakes_at
+            && wakes_at != known
+        {
             self.raw.after(crate::time::millis(at - now), Timer { entity: None, code: FRAMEWORK_CODE, argument: 0 });
         }
     }
@@ -364,16 +328,16 @@ impl<'a> Ctx<'a> {
         if !self.has_room(&standby.to, Room::Report) {
             return;
         }
-        if let Some(plan) = self.plan().filter(|_| self.hosted().is_some_and(|hosted| hosted.has_opened)) {
+        if let Some(plan) = self.plan()
+            && self.hosted().is_some_and(|hosted| hosted.has_opened)
+        {
             run_systems(self, &plan.closed);
             self.tell_watchers(InstanceChange::Closed);
         }
         self.pass(standby);
-        if self.keeps_messages() {
-            // What `on_closed` has sent can still change resources.
-            self.deliver_at_once();
-            self.archive_resources();
-        }
+        // What `on_closed` has sent can still change resources.
+        self.deliver_at_once();
+        self.archive_resources();
         self.raw.end_instance();
     }
 }

@@ -11,10 +11,10 @@ use glam::Vec3;
 
 use super::travel::{Destination, Passage, WORLD_CODE};
 use super::visit::Lead;
-use crate::app::Named;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::hook::Named;
 use crate::limits::SEAT_KEPT;
-use crate::{App, Bytes, Change, Ctx, Entity, MapObject, Message, OrRefuse, Result, Time};
+use crate::{App, Bytes, Ctx, Entity, MapObject, Message, OrRefuse, Result, Time};
 
 /// A client that acknowledges nothing can move again after this long.
 const HOLD_MAX: Duration = Duration::from_secs(2);
@@ -42,7 +42,7 @@ pub enum Arrival<'a> {
 
 #[derive(Message, Clone, Copy, Default, PartialEq)]
 #[message(name = "MarchlandJourneyStage")]
-enum Stage {
+pub(super) enum Stage {
     #[default]
     None,
     SigningIn,
@@ -87,17 +87,15 @@ impl App {
 
 impl Ctx<'_> {
     fn journey_of(&self, who: Entity) -> Option<Journey> {
-        self.raw.get::<Stored<Journey>>(who).map(|it| it.0).filter(|_| self.in_force(Change::Journeys))
+        self.raw.get::<Stored<Journey>>(who).map(|it| it.0)
     }
 
-    fn stage_of(&self, who: Entity) -> Stage {
+    pub(super) fn stage_of(&self, who: Entity) -> Stage {
         self.journey_of(who).unwrap_or_default().stage
     }
 
-    fn set_journey(&mut self, who: Entity, journey: Journey) {
-        if self.in_force(Change::Journeys) {
-            self.raw.set(who, Stored(journey));
-        }
+    pub(super) fn set_journey(&mut self, who: Entity, journey: Journey) {
+        self.raw.set(who, Stored(journey));
     }
 
     fn new_journey(&self, stage: Stage, Destination { map, at }: Destination) -> Journey {
@@ -117,20 +115,11 @@ impl Ctx<'_> {
     /// Whether the rules have decided where a character goes, which a portal must not change. It has just walked `to`.
     pub(crate) fn is_sent_elsewhere(&self, who: Entity, to: Vec3) -> bool {
         let is_sent = |it: Journey| it.stage == Stage::Sent && self.now() < it.began + SEAT_KEPT;
-        self.in_force(Change::Journeys)
-            && (self.position_3d(who) != Ok(to) || self.is_leaving(who) || self.journey_of(who).is_some_and(is_sent))
+        self.position_3d(who) != Ok(to) || self.is_leaving(who) || self.journey_of(who).is_some_and(is_sent)
     }
 
     fn is_leaving(&self, who: Entity) -> bool {
         self.visit(who).is_some_and(|visit| visit.is_led_out || visit.lead.is_some())
-    }
-
-    /// Keeps a character that has just touched a portal from passing through it. A teleport and
-    /// [`Ctx::travel`] do that too.
-    pub fn cancel_portal(&mut self, character: Entity) {
-        if self.stage_of(character) == Stage::AtPortal {
-            self.set_journey(character, Journey::default());
-        }
     }
 
     /// The map has refused the character, so portals work for it again.

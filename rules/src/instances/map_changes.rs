@@ -6,8 +6,8 @@ use super::queries::pass_on;
 use super::registry::{self, Name, Registry};
 use super::travel::{Atlas, WORLD, WORLD_CODE};
 use crate::map::{Land, name_of};
-use crate::references::suggest;
-use crate::{App, Change, Error, Message, OrRefuse, Result, ServiceCtx, SetupError, refuse};
+use crate::spelling::suggest;
+use crate::{App, Error, Message, OrRefuse, Result, ServiceCtx, SetupError, refuse};
 
 const CLOSE_COMMAND: &str = "instance.close_map";
 
@@ -111,7 +111,6 @@ pub(super) fn register(app: &mut App) {
 pub(super) const CLOSED: Error = Error::Refused(std::borrow::Cow::Borrowed("the map is closed"));
 
 fn close(cx: &mut ServiceCtx<'_>, registry: &mut Registry, CloseMap { map, is_closed }: CloseMap) -> Result {
-    cx.in_force(Change::Patches).or_refuse("this needs a newer behaviour: run `world upgrade` first")?;
     let template = cx.rules.atlas().code(&map)?;
     let Ok(plan) = cx.rules.app.templates.get(template) else {
         return refuse("the main map cannot be closed; use `world maintenance`");

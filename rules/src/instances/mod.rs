@@ -7,10 +7,12 @@
 //! | File | Job |
 //! |---|---|
 //! | `template.rs` | what a game registers |
+//! | `ctx.rs` | what a region's handlers can do |
 //! | `registry.rs` | the built-in service that maps names to regions, and keeps the standbys |
 //! | `queries.rs` | listing, and the commands of operators |
 //! | `host.rs` | the life of an instance in its region |
 //! | `seats.rs` | requests to enter, until their characters have arrived |
+//! | `packing.rs`, `parking.rs` | an idle instance gives up its region, and gets one again |
 //! | `archive.rs` | what invariants can see of closed instances |
 //! | `export.rs` | a character's own instances in its export |
 //! | `visit.rs` | a character's way in and out |
@@ -19,6 +21,7 @@
 //! | `map_changes.rs` | renames, removes and closes further maps |
 
 pub(crate) mod archive;
+mod ctx;
 #[doc(hidden)]
 pub mod encoded;
 mod export;

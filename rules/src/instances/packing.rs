@@ -9,15 +9,14 @@ use super::InstanceInfo;
 use super::host::Hosted;
 use super::parking::{Luggage, Notice};
 use super::registry::News;
-use crate::ctx::mail::{Envelope, Kind};
-use crate::ctx::services::Room;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::Carrier;
+use crate::delivery::envelope::{Envelope, Kind};
 use crate::delivery::region::Store;
+use crate::delivery::to_service::Room;
 use crate::goods::journal::Journal;
 use crate::limits::PARKED_MAX_BYTES;
-use crate::patch::manifest::StoredManifest;
-use crate::rules::record::{Record, record};
+use crate::record::{Record, StoredManifest, record};
 use crate::work::tasks::Owed;
 use crate::{Change, Ctx, Error, Message, Result, Time};
 
@@ -80,19 +79,18 @@ impl Ctx<'_> {
 
     pub(super) fn can_park(&self) -> bool {
         self.plan().is_some_and(|plan| plan.empty_for.is_none() && !plan.is_map)
-            && self.in_force(Change::ParkedInstances)
     }
 
-    /// See [`Address::instance`](crate::ctx::mail::Address::instance).
+    /// See [`Address::instance`](crate::delivery::envelope::Address::instance).
     pub(crate) fn parking_address(&self) -> Option<u64> {
-        let instance = self.raw.instance().filter(|_| self.in_force(Change::ParkedInstances))?;
+        let instance = self.raw.instance()?;
         Some(if self.can_park() { instance.serial } else { 0 })
     }
 
     /// Whether a receiver that is not here may have left with its instance.
     pub(crate) fn may_be_parked(&self, Envelope { to, kind, .. }: &Envelope) -> bool {
         let is_known = to.instance.is_some_and(|serial| serial == 0 || self.hosts(serial));
-        self.raw.is_pooled() && self.in_force(Change::ParkedInstances) && !is_known && *kind != Kind::Event
+        self.raw.is_pooled() && !is_known && *kind != Kind::Event
     }
 
     /// If its instance is not here either, that has closed.
@@ -103,7 +101,10 @@ impl Ctx<'_> {
 
     /// When the registry should hear that the instance is idle, unless it has.
     pub(super) fn idle_at(&self, empty_since: Option<Time>) -> Option<Time> {
-        let hosted = self.hosted().filter(|_| self.can_park())?;
+        if !self.can_park() {
+            return None;
+        }
+        let hosted = self.hosted()?;
         Some(hosted.idle_at(empty_since?)).filter(|at| hosted.reported_idle < Some(*at))
     }
 
@@ -137,7 +138,10 @@ impl Ctx<'_> {
     }
 
     fn pack(&mut self, serial: u64) -> Option<Luggage> {
-        let hosted = self.hosted().filter(|_| self.is_open(serial) && self.is_settled() && !self.is_skipping)?;
+        let hosted = self.hosted()?;
+        if !self.is_open(serial) || !self.is_settled() || self.is_skipping {
+            return None;
+        }
         hosted.empty_since.filter(|since| hosted.idle_at(*since) <= self.now())?;
         let mut packed = self.raw.pack_instance();
         // These are large, and the same in every instance.

@@ -14,11 +14,12 @@ use super::InstanceInfo;
 use super::host::Order;
 use super::packing::ParkedTemplates;
 use super::registry::{self, Registry};
-use crate::ctx::mail::Envelope;
+use crate::delivery::envelope::Envelope;
 use crate::limits::{INSTANCE_WAIT, INSTANCES_UNPARKED, ROWS_READ_MAX};
-use crate::patch::manifest::KEEPER;
+use crate::record::KEEPER;
+use crate::service::Catalogue;
 use crate::service::mail::Mail;
-use crate::service::{Catalogue, encode};
+use crate::stored::encode;
 use crate::{Bytes, Change, Error, Message, OrRefuse, Result, Schedule, ServiceCtx, Time};
 
 /// Further senders must try again.
@@ -398,7 +399,7 @@ fn set_timer(cx: &mut ServiceCtx<'_>, parking: &mut Parking, at: Time) -> Result
         return Ok(());
     }
     parking.timer_at = Some(at);
-    cx.at(at, hear, Notice::Tick)
+    cx.start_timer(hear, "", Schedule::at(at), Notice::Tick)
 }
 
 fn wake_due(cx: &mut ServiceCtx<'_>, registry: &mut Registry) -> Result {

@@ -19,9 +19,10 @@ use super::parking::{self, Parking};
 use super::{EntryRefused, InstanceInfo, InstanceState};
 use crate::delivery::{Carrier, Fallback};
 use crate::limits::{INSTANCE_WAIT, PARAMETERS_MAX_BYTES};
+use crate::service::Catalogue;
 use crate::service::mail::{Content, Letter, Mail, ReplyTo, check_key};
-use crate::service::{Catalogue, encode};
-use crate::{Change, CharacterId, Error, Message, OrRefuse, Result, ServiceCtx, Time, To};
+use crate::stored::encode;
+use crate::{Change, CharacterId, Error, Message, OrRefuse, Result, Schedule, ServiceCtx, Time, To};
 
 /// How often the registry asks again for more regions, and looks for instances that have waited too long.
 const TEND_EVERY: Duration = Duration::from_secs(1);
@@ -274,8 +275,6 @@ pub(super) fn request(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request:
             return Ok(());
         }
     }
-    // A world of behaviour 1 must continue unchanged, whatever its plugins ask for.
-    request.members.iter_mut().filter(|_| !cx.keeps_messages()).for_each(|members| members.followers.clear());
     let mut entry =
         match find(cx, &request.name).and_then(|found| found.map_or_else(|| create(cx, registry, &request), Ok)) {
             Err(error @ (Error::Refused(_) | Error::Invalid(_) | Error::Limit { .. })) if !cx.is_missing_reads() => {
@@ -315,10 +314,10 @@ fn create(cx: &mut ServiceCtx<'_>, registry: &mut Registry, request: &Request) -
     (plan.is_map || registry.hosted() < templates.per_world)
         .or_refuse(format!("the world has reached its limit of {} instances", templates.per_world))?;
     let first = members.as_ref().and_then(|members| members.ids.first().copied());
-    let opened_by = cx.caller().ok().map(|caller| caller.id).or(first).filter(|_| !plan.is_map);
+    let opened_by = if plan.is_map { None } else { cx.caller().ok().map(|caller| caller.id).or(first) };
     let (mut serial, mut id) = (registry.last_serial.max(cx.conditions.era.serial_floor()) + 1, name.id.clone());
     if id.is_empty() {
-        // Somebody may have chosen a number as an id.
+        // The rules may have chosen a number as an id.
         while find(cx, &Name { id: serial.to_string(), ..*name })?.is_some() {
             serial += 1;
         }
@@ -476,6 +475,6 @@ pub(super) fn want_regions(cx: &mut ServiceCtx<'_>, registry: &mut Registry, is_
     if std::mem::replace(&mut registry.is_tending, true) {
         Ok(())
     } else {
-        cx.at(cx.now() + TEND_EVERY, hear, News::Tend)
+        cx.start_timer(hear, "", Schedule::at(cx.now() + TEND_EVERY), News::Tend)
     }
 }

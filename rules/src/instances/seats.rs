@@ -80,6 +80,10 @@ impl Ctx<'_> {
         let is_over = |request: &mut Request| !is_open || !request.ids().any(|id| hosted.seats.contains_key(&id));
         let failed: Vec<_> = hosted.requests.extract_if(.., is_over).collect();
         // Planted: a request counts as handled once it has seats.
-        failed.iter().filter(|_| !planted!("seat-not-refunded")).for_each(|request| self.fail(request.mail(), error));
+        for request in failed {
+            if !planted!("seat-not-refunded") {
+                self.fail(request.mail(), error);
+            }
+        }
     }
 }

@@ -8,23 +8,23 @@ use glam::Vec3;
 use marchland_region_core::{hash, mix};
 
 use super::{EntryRefused, InstanceEvent, InstanceReady, queries, registry, visit};
-use crate::app::{EntityHook, RegionReceiver, System, TypeInfo};
-use crate::delivery::target::Encoded;
+use crate::hook::{EntityHook, RegionReceiver, System};
 use crate::limits::{INSTANCE_PLAYERS_MAX, INSTANCES_DEFAULT, INSTANCES_PER_CHARACTER_DEFAULT, STANDBYS_DEFAULT};
-use crate::map::blueprint::encoded_spawner;
 use crate::map::blueprint::{MapEntity, Spawner, spawner};
 use crate::map::{Land, Map};
 use crate::schema::Role;
-use crate::service::{Store, decode, encode};
+use crate::service::Store;
+use crate::stored::{decode, encode};
+use crate::type_info::TypeInfo;
 use crate::{App, Bundle, Content, Ctx, Entity, Error, Handler, MapObject, Message, OrRefuse, Result, SetupError};
 
 const OPEN_SIDE_M: f32 = 50.0;
 const PLAYERS_DEFAULT: u32 = 8;
 const EMPTY_FOR: Duration = Duration::from_secs(60);
 
-type Register = Box<dyn FnOnce(&mut App) + Send + Sync>;
+pub(crate) type Register = Box<dyn FnOnce(&mut App) + Send + Sync>;
 
-type Check = Box<dyn Fn(&[u8]) -> Result + Send + Sync>;
+pub(crate) type Check = Box<dyn Fn(&[u8]) -> Result + Send + Sync>;
 
 /// A [`Template`] without its type.
 pub(crate) struct Plan {
@@ -131,10 +131,10 @@ impl Templates {
 /// this template.
 #[must_use = "pass it to `app.template`"]
 pub struct Template<P> {
-    plan: Plan,
-    register: Vec<Register>,
+    pub(crate) plan: Plan,
+    pub(crate) register: Vec<Register>,
     /// See [`App::naming`].
-    handler_name: Option<&'static str>,
+    pub(crate) handler_name: Option<&'static str>,
     parameters: PhantomData<P>,
 }
 
@@ -148,8 +148,9 @@ impl<P: Message> Template<P> {
     }
 
     /// Refuses bad parameters before an instance gets a region.
-    pub fn check(self, check: impl Fn(&P) -> Result + Send + Sync + 'static) -> Self {
-        self.check_encoded(move |bytes| check(&decode(bytes)?))
+    pub fn check(mut self, check: impl Fn(&P) -> Result + Send + Sync + 'static) -> Self {
+        self.plan.check = Box::new(move |bytes| check(&decode(bytes)?));
+        self
     }
 
     /// Fills a new instance. If it fails, the instance closes, and the caller gets the error.
@@ -159,46 +160,8 @@ impl<P: Message> Template<P> {
     }
 }
 
-/// Each method is like the one without `encoded`, but its hook gets or returns stored forms.
-#[doc(hidden)]
-impl Template<Encoded> {
-    pub fn described(name: &'static str, parameters: TypeInfo) -> Self {
-        Self::with_parameters(name, parameters, |ty, plain| Ok(ty.to_stored(plain)))
-    }
-
-    /// The hooks that are added from now on get this name.
-    pub fn naming(self, name: &'static str) -> Self {
-        Self { handler_name: Some(name), ..self }
-    }
-
-    pub fn on_opened_encoded(mut self, hook: impl Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.opened.push(RegionReceiver { name: self.handler_name.unwrap_or_default(), run: Box::new(hook) });
-        self
-    }
-
-    pub fn on_encoded(
-        mut self,
-        message: TypeInfo,
-        handler: impl Fn(&mut Ctx<'_>, &[u8]) -> Result + Send + Sync + 'static,
-    ) -> Self {
-        let receiver = RegionReceiver { name: self.handler_name.unwrap_or_default(), run: Box::new(handler) };
-        self.plan.messages.insert(message.code, receiver);
-        self.register.push(Box::new(move |app| _ = app.store_type(&message, Role::Message)));
-        self
-    }
-
-    pub fn map_object_encoded(
-        mut self,
-        selector: &'static str,
-        components: impl Fn(&MapObject) -> Result<Vec<Encoded>> + Send + Sync + 'static,
-    ) -> Self {
-        self.plan.spawners.push((selector, encoded_spawner(components)));
-        self
-    }
-}
-
 impl<P> Template<P> {
-    fn with_parameters(name: &'static str, parameters: TypeInfo, store: Store) -> Self {
+    pub(crate) fn with_parameters(name: &'static str, parameters: TypeInfo, store: Store) -> Self {
         let (opened, entered, ready, left, closed, systems, messages) = Default::default();
         let plan = Plan {
             name,
@@ -275,12 +238,6 @@ impl<P> Template<P> {
     /// Closes an instance this long after it was opened, even with players inside.
     pub fn lifetime(mut self, lifetime: Duration) -> Self {
         self.plan.lifetime = Some(lifetime);
-        self
-    }
-
-    #[doc(hidden)]
-    pub fn check_encoded(mut self, check: impl Fn(&[u8]) -> Result + Send + Sync + 'static) -> Self {
-        self.plan.check = Box::new(check);
         self
     }
 

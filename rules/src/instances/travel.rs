@@ -12,9 +12,9 @@ use super::visit::Visit;
 use crate::data::Stored;
 use crate::delivery::target::Terms;
 use crate::map::{Land, name_of};
-use crate::references::suggest;
-use crate::service::encode;
 use crate::service::mail::Draft;
+use crate::spelling::suggest;
+use crate::stored::encode;
 use crate::{Ctx, Entity, Error, MapObject, Message, Result, Rules, refuse};
 
 /// The name of the main map.
@@ -123,32 +123,12 @@ impl Rules {
 }
 
 impl Ctx<'_> {
-    /// The name of the map on which this handler runs: "world", that of a [further map](crate::App::maps), or that of
-    /// an instance's template.
-    #[must_use]
-    pub fn map_name(&self) -> &'static str {
-        self.plan().map_or(WORLD, |plan| plan.name)
-    }
-
     pub(crate) fn map_code(&self) -> u32 {
         self.plan().and_then(|plan| self.rules.app.templates.named(plan.name).ok()).map_or(WORLD_CODE, |(code, _)| code)
     }
 
     pub(crate) fn serial(&self) -> u64 {
         self.raw.instance().map_or(0, |instance| instance.serial)
-    }
-
-    /// Sends a character to the object with the name `point` on a [map](crate::App::maps), as a portal does. Without a
-    /// point, it arrives at the map's spawn point, or where it left the world. It follows within a few ticks, or else
-    /// its player gets [`EntryRefused`](super::EntryRefused).
-    pub fn travel(&mut self, character: Entity, map: &str, point: Option<&str>) -> Result {
-        let atlas = self.rules.atlas();
-        let to = match atlas.code(map).and_then(|map| atlas.destination(map, point)) {
-            // The text lists the game's maps or points.
-            Err(_) if self.rules.hides_details(self.behaviour()) => return refuse("there is no such place"),
-            found => found?,
-        };
-        self.attempt(|ctx| ctx.go(character, to))
     }
 
     /// Moves a character within this map, or starts its way to another one.
@@ -160,7 +140,9 @@ impl Ctx<'_> {
         }
         if map == self.map_code() {
             let at = at.or_else(|| (!is_signing_in).then(|| self.spawn_point_3d()));
-            at.inspect(|at| self.put_at(who, *at));
+            if let Some(at) = at {
+                self.put_at(who, at);
+            }
             return Ok(());
         }
         if map == WORLD_CODE {
@@ -185,7 +167,8 @@ impl Ctx<'_> {
         self.cancel_portal(who);
         // It is signing in, and has not returned to its map yet.
         let stay = self.visit(who).filter(|visit| visit.inside == 0).and_then(|visit| visit.stay);
-        let lead = stay.zip(at).map(|(stay, at)| super::visit::Lead { at, ..stay });
-        lead.inspect(|lead| self.visit_mut(who).lead = Some(*lead)).is_some()
+        let (Some(stay), Some(at)) = (stay, at) else { return false };
+        self.visit_mut(who).lead = Some(super::visit::Lead { at, ..stay });
+        true
     }
 }

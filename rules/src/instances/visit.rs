@@ -3,16 +3,13 @@
 //! The character carries its way back, and the serial of the instance that it is in. One rule covers every failure: a
 //! pooled region sends a character home unless that serial is the one of its open instance.
 
-use glam::{Vec2, Vec3, Vec3Swizzles};
-use marchland_region_core::level::Level;
+use glam::Vec3;
 use marchland_types::{RegionId, planted};
 
 use super::travel::{Destination, Passage, WORLD_CODE};
 use super::{EntryRefused, InstanceChange};
-use crate::app::EntityHook;
 use crate::data::Stored;
-use crate::map::{at_zero, is_free};
-use crate::rules::run_hooks;
+use crate::hook::{EntityHook, run_hooks};
 use crate::{Change, CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
 
 /// The letter that sends for a character.
@@ -40,7 +37,7 @@ pub(crate) struct Visit {
     home: Vec3,
     /// The serial of its instance, or 0.
     pub(super) inside: u64,
-    is_ready: bool,
+    pub(super) is_ready: bool,
     pub(super) is_led_out: bool,
     /// Where it is to go next.
     pub(super) lead: Option<Lead>,
@@ -61,7 +58,7 @@ pub(super) fn ready(ctx: &mut Ctx<'_>, who: Entity, serial: u64) -> Result {
     Ok(())
 }
 
-impl Ctx<'_> {
+impl<'a> Ctx<'a> {
     /// Only a level's heights are stored. Any other ground computes them.
     fn stored_position(&self, who: Entity) -> Result<Vec3> {
         self.position_3d(who).map(|at| self.without_hills(at))
@@ -87,58 +84,13 @@ impl Ctx<'_> {
         visit.is_some_and(|visit| self.is_open(visit.inside) && !visit.is_led_out && visit.lead.is_none())
     }
 
-    /// The characters in this instance or on this further map. In the world there are none.
-    #[must_use]
-    pub fn visitors(&self) -> Vec<Entity> {
-        let serial = self.info().map(|instance| instance.serial);
-        let inside = self.raw.with_wanted::<Stored<Visit>>(|visit| Some(visit.0.inside) == serial);
-        inside.map(|(who, _)| who).collect()
-    }
-
-    /// Whether a character's client has called `instance.ready` since it entered this instance.
-    #[must_use]
-    pub fn is_ready(&self, character: Entity) -> bool {
-        self.visit(character).is_some_and(|visit| visit.is_ready)
-    }
-
-    /// Returns a character from its instance to the map and place that it came from, at the end of this tick.
-    pub fn lead_out(&mut self, character: Entity) -> Result {
-        self.character(character)?;
-        (self.raw.is_pooled() && !self.is_further_map()).or_refuse("you are not in an instance")?;
-        self.visit_mut(character).is_led_out = true;
-        Ok(())
-    }
-
-    /// Like [`Ctx::lead_out`], to any free place of the world's map, such as a graveyard. It also works on a
-    /// further map.
-    pub fn lead_out_to(&mut self, character: Entity, to: Vec2) -> Result {
-        let land = &self.rules.land;
-        let floor = |level: &Level| land.marked_at(to).next().or_else(|| level.floors(to.into()).pop().map(Vec3::from));
-        self.lead_out_to_3d(character, land.level_3d().and_then(floor).unwrap_or(at_zero(to)))
-    }
-
-    /// Like [`Ctx::lead_out_to`], which takes the lowest floor of a 3D level.
-    pub fn lead_out_to_3d(&mut self, character: Entity, to: Vec3) -> Result {
-        let has_room = match (self.raw.ground().of_world(), self.rules.land.level()) {
-            (Some(ground), _) => is_free(ground, to.xz()),
-            (None, Some(level)) => level.landing(to.into(), &[]).is_some(),
-            (None, None) => self.rules.land.is_free(to.xz()),
-        };
-        if !has_room {
-            return Err(Error::Blocked(to.xz()));
-        }
-        if self.is_further_map() {
-            return self.go(character, Destination { map: WORLD_CODE, at: Some(to) });
-        }
-        self.lead_out(character).map(|()| self.visit_mut(character).exit = Some(to))
-    }
-
     pub(crate) fn is_led_out(&self, who: Entity) -> bool {
         self.visit(who).is_some_and(|visit| visit.is_led_out)
     }
 
     pub(crate) fn take_lead(&mut self, who: Entity, body: &[u8]) {
-        match Lead::decode(body).ok().filter(|_| !self.rules.app.templates.plans.is_empty()) {
+        let lead = if self.rules.app.templates.plans.is_empty() { None } else { Lead::decode(body).ok() };
+        match lead {
             Some(lead) if lead.is_follower && (self.is_in_match(who) || self.is_on_own_way(who)) => {
                 self.tell_refusal(who, &Error::Refused("you stay in your match; follow your party afterwards".into()));
             }
@@ -173,7 +125,7 @@ impl Ctx<'_> {
         let led = self.raw.with::<Stored<Visit>>().filter_map(|(who, visit)| Some((who, visit.0.lead?)));
         for (who, lead) in led.collect::<Vec<_>>() {
             let (region, stay) = (self.raw.region().0, self.visit_mut(who).stay);
-            let from = lead.passage.filter(|_| stay.is_none()).and_then(|passage| passage.from);
+            let from = if stay.is_none() { lead.passage.and_then(|passage| passage.from) } else { None };
             let home = from.or(self.stored_position(who).ok()).unwrap_or_default();
             *self.visit_mut(who) = Visit { home_region: region, home, lead: Some(lead), stay, ..Visit::default() };
             self.journey(who, lead.region, lead.at);
@@ -197,8 +149,14 @@ impl Ctx<'_> {
             self.put_at(who, visit.exit.unwrap_or(visit.home));
         }
         let lead = visit.lead.filter(|lead| has_left && lead.rejoins_until > Some(self.now())).or(visit.stay);
-        match lead.map_or(visit.onward.filter(|_| visit.exit.is_none()), |lead| self.exit_of(lead)) {
-            Some(Destination { map: WORLD_CODE, at }) => _ = at.inspect(|at| self.put_at(who, *at)),
+        let onward = match lead {
+            Some(lead) => self.exit_of(lead),
+            None if visit.exit.is_none() => visit.onward,
+            None => None,
+        };
+        match onward {
+            Some(Destination { map: WORLD_CODE, at: Some(at) }) => self.put_at(who, at),
+            Some(Destination { map: WORLD_CODE, at: None }) => {}
             Some(onward) => {
                 self.run_logged("leaving a removed map", Some(who), |ctx| ctx.go(who, onward));
                 return false;
@@ -221,7 +179,7 @@ impl Ctx<'_> {
         // The map may have changed in an upgrade.
         let is_character = self.character_id(who).is_some();
         let mut place = if is_character { self.way_out(at).into() } else { self.raw.free_place(at.into()) };
-        if self.in_force(Change::Patches) && !self.is_walkable(place.into()) {
+        if !self.is_walkable(place.into()) {
             place = self.raw.free_place(self.land().spawn_points[0].into());
         }
         let _ = self.raw.jump(who, place);
@@ -270,7 +228,8 @@ impl Ctx<'_> {
         let (at, is_open) =
             (self.stored_position(who).unwrap_or_default(), inside.is_some_and(|serial| self.is_open(serial)));
         let visit = self.visit_mut(who);
-        visit.stay = match visit.stay.filter(|_| visit.exit.is_none()) {
+        visit.stay = match visit.stay {
+            _ if visit.exit.is_some() => None,
             Some(stay) if Some(stay.serial) == inside => (is_open && !visit.is_led_out).then_some(Lead { at, ..stay }),
             stay => stay,
         };
@@ -307,8 +266,11 @@ impl Ctx<'_> {
                 if planted!("way-back-forgotten") {
                     self.visit_mut(who).home = self.stored_position(who).unwrap_or_default();
                 }
-                let stay = self.visit_mut(who).stay.filter(|_| lead.is_none());
-                stay.inspect(|_| self.visit_mut(who).lead = stay);
+                let visit = self.visit_mut(who);
+                let stay = visit.stay;
+                if lead.is_none() && stay.is_some() {
+                    visit.lead = stay;
+                }
                 let (region, to) = lead.or(stay).map_or((home_region.max(1), home), |lead| (lead.region, lead.at));
                 self.journey(who, region, to);
             }
@@ -319,7 +281,8 @@ impl Ctx<'_> {
 
     fn enter_instance(&mut self, who: Entity, lead: Lead) -> Result {
         let Lead { serial, at, needs_seat, rejoins_until, .. } = lead;
-        let plan = self.plan().filter(|_| self.is_open(serial)).or_refuse("the instance has closed")?;
+        let plan = if self.is_open(serial) { self.plan() } else { None };
+        let plan = plan.or_refuse("the instance has closed")?;
         let character = self.character(who)?;
         // Its seat may have expired on the way.
         let has_seat = self.hosted_mut().seats.remove(&character.id).is_some();
@@ -330,8 +293,8 @@ impl Ctx<'_> {
         }
         (self.seats_taken() < plan.players_max as usize).or_refuse("the instance is full")?;
         (has_seat || !needs_seat).or_refuse("your seat in the instance has expired")?;
-        let mut hooks = plan.admit.iter().filter(|_| rejoins_until.is_none());
-        let admitted = self.attempt_guarded(who, |ctx| hooks.try_for_each(|hook| (hook.run)(ctx, who)));
+        let hooks = if rejoins_until.is_none() { &plan.admit[..] } else { &[] };
+        let admitted = self.attempt_guarded(who, |ctx| hooks.iter().try_for_each(|hook| (hook.run)(ctx, who)));
         admitted.inspect_err(|error| self.log_failure("admitting a character", error))?;
         self.complete_requests(character.id);
         self.visit_mut(who).inside = serial;
@@ -356,9 +319,7 @@ impl Ctx<'_> {
     pub(crate) fn is_visiting(&self, who: Entity, serial: u64) -> bool {
         self.is_open(serial) && self.visit(who).is_some_and(|visit| visit.inside == serial)
     }
-}
 
-impl<'a> Ctx<'a> {
     /// Those of this instance or further map.
     pub(crate) fn entry_hooks(&self) -> &'a [EntityHook] {
         match self.plan() {

@@ -13,10 +13,10 @@ use marchland_region_core::level::Level;
 use marchland_types::exact::Exact;
 
 use super::saved::SavedObject;
-use crate::app::Named;
 use crate::data::Stored;
+use crate::hook::Named;
 use crate::instances::travel::Destination;
-use crate::{App, Change, Ctx, Entity, MapObject, Message, Result, Time};
+use crate::{App, Ctx, Entity, MapObject, Message, Result, Time};
 
 /// A character counts as this much larger, so that it also touches a door that is drawn on a wall.
 const MARGIN_M: f32 = 0.02;
@@ -184,7 +184,9 @@ impl Ctx<'_> {
         let portal =
             touched.iter().filter(is_new).map(|id| &areas.by_id[id]).find_map(|it| Some((&it.object, it.portal?)));
         let mut inside = Inside { serial: self.serial(), ids, waits_at: None, ..was };
-        if let Some((portal, destination)) = portal.filter(|_| !self.is_sent_elsewhere(who, to)) {
+        if let Some((portal, destination)) = portal
+            && !self.is_sent_elsewhere(who, to)
+        {
             if self.now() < was.portals_from || self.is_locked(portal, [from, to]) {
                 inside.waits_at = Some(portal.id).filter(|id| inside.ids.contains(id));
             } else if self.use_portal(who, portal, destination, from) && destination.map != self.map_code() {
@@ -198,7 +200,7 @@ impl Ctx<'_> {
 
     fn set_inside(&mut self, who: Entity, inside: Inside) {
         let objects = inside.ids.iter().filter_map(|id| Some(&self.land().areas.by_id.get(id)?.object));
-        let objects = objects.filter(|it| self.in_force(Change::Patches) && self.rules.app.areas.has_exit(it));
+        let objects = objects.filter(|it| self.rules.app.areas.has_exit(it));
         let objects = Vec::from_iter(objects.map(|object| SavedObject::of(object, true)));
         self.raw.remove::<Stored<Entered>>(who);
         if !objects.is_empty() {

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use glam::{Vec3, Vec3Swizzles};
 
 use super::at_zero;
-use crate::OrRefuse;
 use crate::delivery::target::Encoded;
-use crate::{App, Bundle, Bytes, Ctx, Entity, MapObject, Message, Result, Wall, WallHeight};
+use crate::{App, Bundle, Bytes, Ctx, Entity, MapObject, Message, OrRefuse, Result, Wall, WallHeight};
 
 pub(crate) type Spawner = Box<dyn Fn(&MapObject) -> Result<Blueprint> + Send + Sync>;
 type Spawn = Box<dyn Fn(&mut Ctx<'_>, Vec3) -> Result<Entity> + Send + Sync>;
@@ -37,19 +36,6 @@ pub(crate) fn encoded_spawner(
         let values = all.iter().map(|it| (it.code, it.body.clone())).collect();
         Ok(Blueprint { kind, values, spawn: Box::new(move |ctx, at| ctx.spawn_encoded(at, &all)) })
     })
-}
-
-impl App {
-    /// Like [`App::map_object`], but the caller registers the components.
-    #[doc(hidden)]
-    pub fn map_object_encoded(
-        &mut self,
-        selector: &'static str,
-        components: impl Fn(&MapObject) -> Result<Vec<Encoded>> + Send + Sync + 'static,
-    ) -> &mut Self {
-        self.spawners.push((selector, encoded_spawner(components)));
-        self
-    }
 }
 
 pub(crate) struct MapEntity {
@@ -85,7 +71,9 @@ impl MapEntity {
     pub(crate) fn spawn(&self, ctx: &mut Ctx<'_>) -> Result<Entity> {
         let at = self.place_on_ground(ctx)?;
         let entity = (self.blueprint.spawn)(ctx, at)?;
-        if let Some(height) = self.wall_height(&ctx.rules.app).filter(|_| !ctx.has::<WallHeight>(entity)) {
+        if let Some(height) = self.wall_height(&ctx.rules.app)
+            && !ctx.has::<WallHeight>(entity)
+        {
             ctx.insert(entity, height)?;
         }
         Ok(entity)

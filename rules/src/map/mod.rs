@@ -7,10 +7,10 @@ pub(crate) mod portals;
 pub(crate) mod saved;
 mod setup;
 pub(crate) mod wall;
+mod way_out;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-
 use std::path::Path;
 use std::str::FromStr;
 use std::sync::{Arc, OnceLock};
@@ -144,7 +144,7 @@ pub(crate) struct Land {
     marks: OnceLock<Vec<Vec3>>,
     /// The indexes of the map's entities, by their keys.
     pub(crate) entity_index: OnceLock<BTreeMap<u64, usize>>,
-    pub(crate) open_tiles: OnceLock<crate::patch::way_out::OpenTiles>,
+    pub(crate) open_tiles: OnceLock<way_out::OpenTiles>,
 }
 
 impl Land {

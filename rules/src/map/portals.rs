@@ -4,9 +4,9 @@ use glam::{Vec2, Vec3, Vec3Swizzles};
 
 use super::areas::{Hook, nearest_share};
 use super::at_zero;
-use crate::app::Named;
+use crate::hook::Named;
 use crate::instances::travel::Destination;
-use crate::{App, Change, Ctx, Entity, MapObject, Result, Wall};
+use crate::{App, Ctx, Entity, MapObject, Result, Wall};
 
 /// A closed wall locks a portal if it is this near to the character, on the way into the portal.
 const DOOR_WITHIN_M: f32 = 2.0;
@@ -48,9 +48,6 @@ impl Ctx<'_> {
     /// Whether a door stops a character that has touched a portal on this line.
     pub(super) fn is_locked(&self, portal: &MapObject, [from, to]: [Vec3; 2]) -> bool {
         let middle = portal.middle();
-        if !self.in_force(Change::Journeys) {
-            return self.is_door_between(to, to.xz().move_towards(middle, DOOR_WITHIN_M));
-        }
         // The way in leads to the nearest point of the portal's long axis.
         let [low, high] = portal.bounds();
         let half_axis = (high - low - (high - low).min_element()) / 2.0;
@@ -94,10 +91,7 @@ impl Ctx<'_> {
         self.try_portal(who, |ctx| {
             ctx.rules.app.portals.checks.iter().try_for_each(|check| check(ctx, who, portal))?;
             let from = ctx.without_hills(from);
-            if ctx.in_force(Change::Journeys) {
-                return ctx.begin_passage(who, portal, to, from);
-            }
-            ctx.run_portal_hooks(who, portal).and_then(|()| ctx.set_out(who, to, Some(from)))
+            ctx.begin_passage(who, portal, to, from)
         })
     }
 

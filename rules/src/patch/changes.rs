@@ -6,12 +6,15 @@ use serde_json::Value as Json;
 
 use super::manifest::{Manifest, SavedMap, SavedTable};
 use super::{PatchChange as Change, PatchItem, PatchSubject as Subject};
-use crate::app::{RETIRED_PLUGIN, TypeInfo};
 use crate::goods::Asset;
 use crate::map::saved::SavedObject;
-use crate::rules::record::{Record, key};
+use crate::record::{Record, key};
 use crate::schema::{Role, StoredType};
+use crate::type_info::TypeInfo;
 use crate::{Rules, Vec2};
+
+/// Precedes a plugin's name among the tracked settings.
+pub(crate) const RETIRED_PLUGIN: &str = "retired plugin ";
 
 /// The values of something, by their names.
 type Fields = BTreeMap<String, String>;
@@ -22,7 +25,7 @@ const EMPTIES: &str = "if it is a service, the goods in its slots return to thei
 const KEPT: &str = "its data is kept, and returns with it";
 const TOO_LARGE: &str = "it is too large to compare in detail";
 
-pub(super) fn item(subject: Subject, name: impl Into<String>, change: Change, details: Vec<String>) -> PatchItem {
+pub(crate) fn item(subject: Subject, name: impl Into<String>, change: Change, details: Vec<String>) -> PatchItem {
     PatchItem { subject: subject.into(), name: name.into(), change: change.into(), details, ..PatchItem::default() }
 }
 
@@ -180,7 +183,10 @@ impl Rules {
             let heir = assets.current_id(id);
             let Some((was, is)) = old.get(id).zip(new.get(heir)) else {
                 let is_renamed = new.contains_key(id) && sources(id) > 0;
-                return compare(Subject::Asset, id.clone(), old.get(id), new.get(id)).filter(|_| !is_renamed);
+                if is_renamed {
+                    return None;
+                }
+                return compare(Subject::Asset, id.clone(), old.get(id), new.get(id));
             };
             let mut details = differences(was, is);
             let [was_retired, is_retired] = [retired.contains(id), assets.retired.contains(heir)];

@@ -5,16 +5,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_region_core::{Ground, World};
-use marchland_types::RegionId;
 
 use super::objects::contains;
 use crate::data::Stored;
 use crate::map::saved::SavedObject;
 use crate::map::{Land, SPAWN_LAYER};
+use crate::record::{KEEPER, StoredManifest};
 use crate::{Bytes, Ctx, MapObject, Message, Rules, Vec2};
 
-/// Every world has this region for good.
-pub(crate) const KEEPER: RegionId = RegionId(1);
 /// Of all rows, and again of all objects. A table or map that no longer fits is compared only as a whole.
 const DETAIL_MAX_BYTES: usize = 512 * 1024;
 
@@ -47,13 +45,6 @@ pub(super) struct SavedMap {
     pub(super) is_too_large: bool,
 }
 
-/// It stays encoded, because checkpoints copy it far more often than upgrades read it.
-#[derive(Message)]
-#[message(name = "MarchlandManifest")]
-pub(crate) struct StoredManifest {
-    encoded: Bytes,
-}
-
 /// Empties a list that does not fit, and returns whether it did so.
 fn fit<T>(room: &mut usize, list: &mut Vec<T>, size: impl Fn(&T) -> usize) -> bool {
     let left = room.checked_sub(list.iter().map(|item| size(item) + 2).sum());
@@ -71,7 +62,7 @@ impl Manifest {
         let mut manifest = Self {
             retired_assets: app.goods.assets.retired.clone(),
             settings: app.tracked.clone(),
-            types: app.stored.iter().map(crate::rules::record::key).collect(),
+            types: app.stored.iter().map(crate::record::key).collect(),
             ..Self::default()
         };
         manifest.settings.insert("version".into(), app.version.to_string());

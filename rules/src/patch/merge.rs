@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::app::TypeInfo;
 use crate::schema::{Kind, Type, Types, is_zero};
+use crate::type_info::TypeInfo;
 use crate::wire::{self, DecodeError, EMPTY_MARK, Input, Source};
 use crate::{Error, Result};
 

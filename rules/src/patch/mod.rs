@@ -7,23 +7,19 @@
 //! | `objects.rs`, `values.rs`, `merge.rs` | keep entities in step with their map objects |
 //! | `past.rs` | what published rules know about those before them |
 //! | `trial.rs` | loads the stored data that a patch could break |
-//! | `way_out.rs` | characters in new walls |
-//! | `adoption.rs` | finds the entities that earlier releases spawned |
 //! | `stamp.rs` | entities that cross a border while regions have different rules |
 //!
 //! Assets are in `goods/history.rs`, maps in `instances/map_changes.rs`, and plugins in `app/retired.rs`.
 
-mod adoption;
-mod changes;
+pub(crate) mod changes;
 pub(crate) mod manifest;
 mod merge;
 pub(crate) mod objects;
 pub(crate) mod past;
-mod plan;
+pub(crate) mod plan;
 pub(crate) mod stamp;
 pub(crate) mod trial;
 pub(crate) mod values;
-pub(crate) mod way_out;
 
 use glam::{Vec3, Vec3Swizzles};
 pub use marchland_proto::patch::{Patch, PatchChange, PatchItem, PatchSubject};

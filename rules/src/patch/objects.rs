@@ -7,12 +7,12 @@ use marchland_proto::storage::Area;
 use marchland_region_core::{Ground, World};
 
 use super::values::{is_edit, old_initial};
-use crate::app::{EntityHook, Named};
 use crate::data::Stored;
+use crate::hook::{EntityHook, Named};
 use crate::map::blueprint::MapEntity;
 use crate::map::saved::SavedObject;
-use crate::rules::record::{Record, record};
-use crate::service::encode;
+use crate::record::{Record, record};
+use crate::stored::encode;
 use crate::work::tasks::Task;
 use crate::{App, Bytes, Change, Ctx, Entity, Error, MapObject, Message, OrRefuse, Result, WallHeight};
 
@@ -55,7 +55,7 @@ impl Link {
 }
 
 /// Extends a region's area without end on the sides where it has no neighbour. The map may have grown there.
-pub(super) fn with_outskirts(world: &World, [low, high]: [Vec2; 2]) -> [Vec2; 2] {
+pub(crate) fn with_outskirts(world: &World, [low, high]: [Vec2; 2]) -> [Vec2; 2] {
     let Area { min_x, min_z, max_x, max_z } = Area::around(world.map().1);
     [
         Vec2::select(low.cmple(Vec2::new(min_x, min_z)), Vec2::MIN, low),
@@ -63,7 +63,7 @@ pub(super) fn with_outskirts(world: &World, [low, high]: [Vec2; 2]) -> [Vec2; 2]
     ]
 }
 
-pub(super) fn contains([low, high]: [Vec2; 2], position: Vec2) -> bool {
+pub(crate) fn contains([low, high]: [Vec2; 2], position: Vec2) -> bool {
     position.cmpge(low).all() && position.cmplt(high).all()
 }
 
@@ -130,10 +130,6 @@ impl<'a> Ctx<'a> {
     /// Records all map objects, and returns those that are new.
     pub(crate) fn record_map_objects(&mut self) -> Vec<&'a MapEntity> {
         let all = self.map_entities();
-        if !self.in_force(Change::Patches) {
-            let known = &mut record(self).map_objects;
-            return all.iter().filter(|entity| known.insert(entity.key)).collect();
-        }
         let keys = Vec::from_iter(all.iter().map(|it| if self.has_room_for(it) { it.key } else { it.key | OFF_MAP }));
         let placed = all.iter().filter(|it| self.in_force(Change::FollowedRules) && self.has_room_for(it));
         let recorded = keys.iter().copied().chain(placed.map(MapEntity::key_by_kind)).collect();
@@ -191,16 +187,14 @@ impl<'a> Ctx<'a> {
 
     /// The area in which an upgrade spawns new objects.
     pub(crate) fn area_to_fill(&self) -> Option<[Vec2; 2]> {
-        self.area().map(|area| if self.in_force(Change::Patches) { with_outskirts(&self.raw, area) } else { area })
+        self.area().map(|area| with_outskirts(&self.raw, area))
     }
 
-    pub(super) fn link(&mut self, entity: Entity, wanted: &MapEntity) {
-        if self.in_force(Change::Patches) {
-            self.raw.set(entity, Stored(Link::to(wanted, &self.rules.app)));
-        }
+    pub(crate) fn link(&mut self, entity: Entity, wanted: &MapEntity) {
+        self.raw.set(entity, Stored(Link::to(wanted, &self.rules.app)));
     }
 
-    pub(super) fn move_to_object(&mut self, entity: Entity, wanted: &MapEntity) -> Result {
+    pub(crate) fn move_to_object(&mut self, entity: Entity, wanted: &MapEntity) -> Result {
         let to = wanted.place_on_ground(self)?;
         self.raw.jump(entity, to.into()).then_some(()).ok_or(Error::Blocked(to.xz()))
     }
@@ -275,9 +269,6 @@ impl<'a> Ctx<'a> {
 
     /// Removes the entities of a map that ends. Returns false if some must wait for room in a channel.
     pub(crate) fn empty_map(&mut self) -> bool {
-        if !self.in_force(Change::Patches) {
-            return true;
-        }
         let remove = |ctx: &mut Self, entity| {
             for hook in &ctx.rules.app.hooks.removal {
                 match ctx

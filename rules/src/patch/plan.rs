@@ -5,26 +5,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_proto::codes::PARKED_REASON;
 use marchland_region_core::{RulesId, World};
 
-use super::adoption::Adoption;
 use super::changes::item;
-use super::manifest::{KEEPER, Manifest, SavedMap};
+use super::manifest::{Manifest, SavedMap};
 use super::objects::Link;
 use super::{PatchChange, PatchItem, PatchSubject as Subject};
 use crate::data::Stored;
 use crate::instances::packing::ParkedTemplates;
-use crate::instances::travel::{WORLD, WORLD_CODE};
-use crate::map::areas::{Entered, Inside};
+use crate::instances::travel::WORLD;
+use crate::map::areas::Entered;
 use crate::map::saved::SavedObject;
-use crate::rules::record::{Record, key};
+use crate::record::{KEEPER, Record, key};
 use crate::schema::{Role, StoredType};
 use crate::{Change, Rules, Vec2, code_of};
 
 /// The changes that are listed. With the counts, which are smaller, they must fit into one message.
-const ITEMS_MAX: usize = 4096;
-const UPDATE_FIRST: &str =
-    "The world is from an earlier release: upgrade it once with its current content, and then patch it";
+pub(crate) const ITEMS_MAX: usize = 4096;
 
-fn note(text: impl Into<String>) -> PatchItem {
+pub(crate) fn note(text: impl Into<String>) -> PatchItem {
     item(Subject::Note, text, PatchChange::Added, Vec::new())
 }
 
@@ -43,10 +40,9 @@ impl Rules {
         let empty = Record::default();
         let record = Record::of(world).unwrap_or(&empty);
         let map = world.instance().map_or(WORLD, |instance| &instance.template);
-        let mut planner = Planner { rules: self, world, record, map, items: Vec::new(), refusals: Vec::new() };
-        if !Change::Patches.is_in(world.behaviour()) {
-            planner.adopt();
-        }
+        let adoption = self.plan_adoption(world, record, map);
+        let mut planner =
+            Planner { rules: self, world, record, map, items: adoption.items, refusals: adoption.refusals };
         // With unchanged rules, nothing is lost that the world has not lost already.
         if from.fits(self) {
             return Ok(planner.items);
@@ -115,8 +111,11 @@ impl Planner<'_> {
 
     /// An editor shifts everything when it resizes a map on its west or north side. Stored positions would not follow.
     fn check_origin(&self, map: &str, was: &SavedMap, is: &SavedMap) -> Option<String> {
+        if [was.low, was.high] == [is.low, is.high] {
+            return None;
+        }
         let atlas = self.rules.atlas();
-        let (_, land) = atlas.map(atlas.code(map).ok().filter(|_| [was.low, was.high] != [is.low, is.high])?);
+        let (_, land) = atlas.map(atlas.code(map).ok()?);
         let ground = &land.tiled()?.0.ground;
         let new = is.by_id();
         let drawn = was.objects.iter().filter(|old| old.id != 0 && land.added.iter().all(|added| added.id != old.id));
@@ -152,40 +151,6 @@ impl Planner<'_> {
         }
     }
 
-    /// For a region whose entities have no links yet.
-    fn adopt(&mut self) {
-        let Self { rules, world, map, .. } = *self;
-        let plan = rules.app.templates.named(map).ok();
-        if world.is_pooled() && plan.is_none() {
-            return;
-        }
-        let (_, land) = rules.atlas().map(plan.map_or(WORLD_CODE, |(code, _)| code));
-        let mut inside = world.with::<Stored<Inside>>().flat_map(|(_, inside)| &inside.0.ids);
-        if let Some(id) = inside.find(|id| !land.areas.by_id.contains_key(id)).filter(|_| rules.app.areas.has_exits()) {
-            self.refusals.push(format!("a character is inside the deleted area {map}/{id}. {UPDATE_FIRST}"));
-        }
-        if plan.is_some_and(|(_, plan)| plan.is_removed()) {
-            return;
-        }
-        let all = plan.map_or(&rules.map_entities, |(_, plan)| &plan.map_entities);
-        if let Some(key) = self.record.map_objects.difference(&all.iter().map(|it| it.key).collect()).next() {
-            self.refusals
-                .push(format!("the entity of the deleted object {map}/{} is unknown. {UPDATE_FIRST}", *key as u32));
-        }
-        let Adoption { elsewhere, missing, .. } = Adoption::find(world, &rules.app, all);
-        let label = |object| SavedObject::of(object, false).label(map);
-        for (_, wanted) in elsewhere {
-            let moved = item(Subject::Object, label(&wanted.object), PatchChange::Moved, Vec::new());
-            self.items.push(PatchItem { entities: 1, ..moved });
-        }
-        if let Some(door) = missing.iter().find(|wanted| wanted.is_wall(&rules.app)) {
-            self.refusals
-                .push(format!("the wall of object {} is not in its place. {UPDATE_FIRST}", label(&door.object)));
-        }
-        let lost = |label| note(format!("object {label} has no entity in its place, so none will follow its changes"));
-        self.items.extend(missing.iter().take(ITEMS_MAX).map(|wanted| lost(label(&wanted.object))));
-    }
-
     /// Only one region knows what changes, so each counts what any change would affect.
     fn count(&mut self) {
         let Self { world, map, .. } = *self;
@@ -204,7 +169,7 @@ impl Planner<'_> {
             };
             let held = goods_on(world, entity);
             held.iter().for_each(|(asset, count)| add(Subject::Asset, asset, *count));
-            let left_behind = held.values().filter(|_| !is_character).copied().fold(0, u64::saturating_add);
+            let left_behind = if is_character { 0 } else { held.values().copied().fold(0, u64::saturating_add) };
             add(Subject::Map, map, left_behind);
             let areas = world.get::<Stored<Entered>>(entity).into_iter().flat_map(|entered| &entered.0.objects);
             for object in areas.chain(world.get::<Stored<Link>>(entity).map(|link| &link.0.object)) {

@@ -33,7 +33,7 @@ impl Ctx<'_> {
         self.raw.resource_mut(|| Stored(stamp)).expect("the framework registers it").0 = stamp;
     }
 
-    /// Whether the region has been running with [`Change::Patches`](crate::Change::Patches).
+    /// False until the activation that raises a state from before behaviour 6.
     pub(crate) fn is_stamped(&self) -> bool {
         self.stamp().is_some()
     }

@@ -9,18 +9,18 @@ use std::ops::Range;
 use marchland_region_core::service::Space;
 use marchland_region_core::{Item, Packed, Record, Succession, Timer, World};
 
-use crate::app::TypeInfo;
 use crate::ctx::backlog::Backlog;
-use crate::ctx::timers::Pending;
 use crate::data::Stored;
 use crate::instances::parking::Luggage;
 use crate::instances::registry::Registry;
 use crate::limits::{ENTITY_MAX_BYTES, OWNED_MAX_BYTES, PUBLIC_MAX_BYTES, RESOURCE_MAX_BYTES, STATE_MAX_BYTES};
-use crate::rules::log::take_load_failure;
-use crate::rules::record::Record as RegionRecord;
+use crate::log::take_load_failure;
+use crate::record::Record as RegionRecord;
 use crate::schema::{Role, StoredType};
 use crate::service::mail::Address;
+use crate::type_info::TypeInfo;
 use crate::wire::{self, split_stored};
+use crate::work::timers::Pending;
 use crate::{App, Bytes, Entity, Message, Rules, code_of};
 
 /// The codes of the stored types that have another definition than before.

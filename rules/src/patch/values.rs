@@ -1,9 +1,9 @@
 //! Applies the edit of a map object to a component of its entity.
 
 use super::merge::fields;
-use crate::app::TypeInfo;
 use crate::delivery::target::Encoded;
-use crate::service::{decode, encode};
+use crate::stored::{decode, encode};
+use crate::type_info::TypeInfo;
 use crate::wire::{self, DecodeError};
 use crate::{Bytes, Change, Component, Ctx, Entity, Error, Result};
 

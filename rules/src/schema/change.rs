@@ -8,9 +8,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::Inherited;
 use super::{Field, Kind, Notes, Queue, Scalar, Type, Types};
 use crate::Message;
-use crate::patch::past::Inherited;
 
 /// One version of a stored type.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -1,9 +1,9 @@
 //! Finds the changes of a schema that break clients which were generated before them.
 
+use super::Inherited;
 use super::change::Reader;
 use super::sent::extends;
 use super::{Schema, Shape};
-use crate::patch::past::Inherited;
 
 impl Schema {
     /// Describes each route, event and component that a client of this schema can no longer use with `new`.

@@ -122,7 +122,10 @@ impl Encoder<'_> {
         exact.or_else(|| all().find(|variant| variant.name.eq_ignore_ascii_case(name))).or_else(|| {
             let name = (self.origin == Origin::Table).then(|| plain_name(name))?;
             let mut similar = all().filter(|variant| plain_name(&variant.name) == name);
-            similar.next().filter(|_| similar.next().is_none())
+            match (similar.next(), similar.next()) {
+                (only, None) => only,
+                (_, Some(_)) => None,
+            }
         })
     }
 

@@ -5,9 +5,9 @@ use std::fmt;
 use marchland_region_core::hash;
 use serde::{Deserialize, Serialize};
 
+use super::Inherited;
 use super::change::{Reader, Refused};
 use super::{Notes, Shape, Types};
-use crate::patch::past::Inherited;
 
 /// Why a value waits.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]

@@ -57,7 +57,10 @@ fn revise(cx: &mut ServiceCtx<'_>, home: &mut Home, Revise { event, from }: Revi
                 cx.remove_row::<Letter>(number)?;
             }
             Fate::Renamed { from, to } => {
-                let Some(ty) = cx.rules.app.events.get(&letter.code).filter(|_| !from.is_empty()) else { continue };
+                if from.is_empty() {
+                    continue;
+                }
+                let Some(ty) = cx.rules.app.events.get(&letter.code) else { continue };
                 let Ok(mut json) = ty.types().to_json(ty.name, &letter.body) else { continue };
                 rename(&mut json, std::slice::from_ref(from), to);
                 match ty.types().encode_json(ty.name, &json) {

@@ -7,8 +7,9 @@ use marchland_region_core::GroupId;
 use marchland_region_core::service::{Query, Space, subscriptions_key};
 
 use super::mail::{Address, Mail};
-use super::{Catalogue, ServiceCtx, encode};
+use super::{Catalogue, ServiceCtx};
 use crate::limits::ROWS_READ_MAX;
+use crate::stored::encode;
 use crate::{Bytes, Change, CharacterId, Message, Result};
 
 /// A character was renamed or erased. See [`App::on_character_changed`](crate::App::on_character_changed).
@@ -101,7 +102,7 @@ impl ServiceCtx<'_> {
     /// [export](crate::App::on_character_export). If the character is already erased, that event comes again.
     pub fn track(&mut self, id: CharacterId) -> Result {
         let key = tracked_key(id, &self.mail.to.bytes());
-        if !self.in_force(Change::TrackedCharacters) || self.record(&key)?.is_some() {
+        if self.record(&key)?.is_some() {
             return Ok(());
         }
         if !self.is_erased(id)? {
@@ -119,7 +120,7 @@ impl ServiceCtx<'_> {
     }
 
     /// The services that handle `M`.
-    pub(super) fn watchers<M: Message>(&self) -> BTreeSet<u32> {
+    pub(crate) fn watchers<M: Message>(&self) -> BTreeSet<u32> {
         let handlers = self.rules.app.services.handlers.keys();
         handlers.filter(|it| it.message == M::CODE && !it.is_returned).map(|it| it.service).collect()
     }
@@ -168,15 +169,13 @@ impl ServiceCtx<'_> {
             Some(to) => Fate::Renamed { from: news.old_name.clone(), to },
         };
         let keys = self.keys_of(own, id, &self.watchers::<CharacterChanged>())?;
-        if self.in_force(Change::TrackedCharacters) {
-            spread(self, &mut News, Spread { event: CharacterEvent { id, fate }, group: own.0, after: None })?;
-        } else if name.is_none() {
-            self.write(subscriptions_key(id), None);
-        }
+        spread(self, &mut News, Spread { event: CharacterEvent { id, fate }, group: own.0, after: None })?;
         let is_erased = name.is_none();
         let change = Bytes::from(encode(&CharacterChanged { id, name }));
-        for to in keys.into_iter().filter(|_| !news.deleted && !news.undeleted) {
-            self.post_always(&Mail::encoded(to, CharacterChanged::CODE, change.clone()));
+        if !news.deleted && !news.undeleted {
+            for to in keys {
+                self.post_always(&Mail::encoded(to, CharacterChanged::CODE, change.clone()));
+            }
         }
         // Last, so that the hooks still find the data.
         if is_erased && self.in_force(Change::PersonalKeys) {

@@ -11,7 +11,8 @@ use marchland_region_core::service::Space;
 use super::home::Home;
 use super::mail::{Address, Content, Letter, Mail};
 use super::timers::timer_records;
-use super::{Catalogue, ServiceCtx, decode, encode, queued};
+use super::{Catalogue, ServiceCtx, queued};
+use crate::stored::{decode, encode};
 use crate::{Bytes, CharacterId, Message, Result, Time};
 
 const COMMAND: &str = "chat.mute";

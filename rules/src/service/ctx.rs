@@ -5,21 +5,22 @@ use std::cell::{Cell, RefCell};
 
 use bytes::Bytes;
 use marchland_region_core::service::{Conditions, Output, Pairs, Query, Reads};
+use marchland_types::behaviour::OLDEST;
 use marchland_types::{GroupId, RegionId};
 
 use super::home::Numbered;
 use super::mail::{Content, Draft, Letter, Mail, ReplyTo};
 use super::topics::Listeners;
-use super::{Character, Forward, To, decode, encode};
-use crate::delivery::target::Encoded;
-use crate::delivery::target::{Destination, Players, Terms};
+use super::{Character, Forward, To};
+use crate::delivery::target::{Destination, Encoded, Players, Terms};
 use crate::delivery::{Carrier, Fallback, Parcel, Sender};
+use crate::effort::Effort;
 use crate::goods::line::Shipment;
 use crate::goods::slots::Moves;
 use crate::limits::{
     HOPS_MAX, SERVICE_READS_MAX, SERVICE_SENDS_MAX, SERVICE_WRITES_MAX, SERVICE_WRITES_MAX_BYTES, STATE_MAX_BYTES,
 };
-use crate::work::effort::Effort;
+use crate::stored::{decode, encode};
 use crate::{
     Change, CharacterId, Entity, Error, Message, OrRefuse, Outgoing, Pcg, Recipients, Result, Rules, Sendable, Table,
     Target, Time,
@@ -53,7 +54,7 @@ pub struct ServiceCtx<'a> {
 impl<'a> ServiceCtx<'a> {
     pub(super) fn new(rules: &'a Rules, conditions: &'a Conditions, reads: &'a Reads, mail: &'a Mail) -> Self {
         let cx = Self {
-            behaviour: 1,
+            behaviour: 0,
             hops: mail.hops,
             random: None,
             rules,
@@ -68,7 +69,7 @@ impl<'a> ServiceCtx<'a> {
             reads,
             missing: RefCell::default(),
         };
-        Self { behaviour: cx.read_behaviour(), ..cx }
+        Self { behaviour: cx.stored_behaviour().max(OLDEST), ..cx }
     }
 
     /// See [`Ctx::behaviour`](crate::Ctx::behaviour).
@@ -166,11 +167,14 @@ impl<'a> ServiceCtx<'a> {
     /// [`Ctx::send`](crate::Ctx::send). One to the caller arrives before the reply. The only entity that a service can
     /// reach is its caller's.
     pub fn send<M: Message>(&mut self, to: impl Into<Target<M>>, message: impl Sendable<M>) -> Result {
-        self.send_encoded(to.into().untyped(), message.into_outgoing().untyped())
+        self.send_untyped(to.into().untyped(), message.into_outgoing().untyped())
     }
 
-    #[doc(hidden)]
-    pub fn send_encoded(&mut self, to: Target<Encoded>, Outgoing { message, terms }: Outgoing<Encoded>) -> Result {
+    pub(crate) fn send_untyped(
+        &mut self,
+        to: Target<Encoded>,
+        Outgoing { message, terms }: Outgoing<Encoded>,
+    ) -> Result {
         let draft = match to.draft(&message) {
             Destination::Group(draft) => *draft,
             Destination::Entity(entity) => Draft::message(self.character_of(entity)?.into(), &message),
@@ -188,11 +192,10 @@ impl<'a> ServiceCtx<'a> {
 
     /// Sends an event to players. See [`Ctx::tell`](crate::Ctx::tell).
     pub fn tell<E: Message>(&mut self, to: impl Into<Recipients>, event: E) -> Result {
-        self.tell_encoded(to.into(), &Encoded::of(&event))
+        self.tell_untyped(to.into(), &Encoded::of(&event))
     }
 
-    #[doc(hidden)]
-    pub fn tell_encoded(&mut self, to: Recipients, event: &Encoded) -> Result {
+    pub(crate) fn tell_untyped(&mut self, to: Recipients, event: &Encoded) -> Result {
         let draft = match to.0 {
             Players::Session(entity) => Draft::event(To::if_online(self.character_of(entity)?), event),
             Players::Near(_) => return Err(Error::Misused("only a region knows who is near an entity")),
@@ -204,17 +207,18 @@ impl<'a> ServiceCtx<'a> {
     }
 
     fn character_of(&self, entity: Entity) -> Result<CharacterId> {
-        let caller = self.mail.caller.as_ref().filter(|_| self.mail.caller_entity == Some(entity));
-        caller.map(|it| it.id).ok_or(Error::Misused("a service reaches no entity but its caller; use a character's id"))
+        match &self.mail.caller {
+            Some(caller) if self.mail.caller_entity == Some(entity) => Ok(caller.id),
+            _ => Err(Error::Misused("a service reaches no entity but its caller; use a character's id")),
+        }
     }
 
     /// Appends to the event log. See [`Ctx::emit`](crate::Ctx::emit).
     pub fn emit<E: Message>(&mut self, event: E) -> Result {
-        self.emit_encoded(Encoded::of(&event))
+        self.emit_untyped(Encoded::of(&event))
     }
 
-    #[doc(hidden)]
-    pub fn emit_encoded(&mut self, event: Encoded) -> Result {
+    pub(crate) fn emit_untyped(&mut self, event: Encoded) -> Result {
         self.post(self.seal(self.rules.export(event, self.now())?, Terms::default())?)
     }
 
@@ -226,30 +230,26 @@ impl<'a> ServiceCtx<'a> {
     /// Takes over the duty to reply to the current message, or to fail it.
     pub(crate) fn defer_reply(&mut self) -> (ReplyTo, Option<Fallback>) {
         self.is_deferred = true;
-        (self.mail.reply_to.clone(), self.take_fallback())
+        (self.mail.reply_to.clone(), Some(self.take_fallback()))
     }
 
     /// That of the current message, with the goods that are still enclosed. The caller must pass it on.
-    pub(super) fn take_fallback(&mut self) -> Option<Fallback> {
-        let mut fallback = self.fallback()?;
+    pub(super) fn take_fallback(&mut self) -> Fallback {
+        let mut fallback = self.fallback();
         fallback.refunds.retain(|refund| refund.code != Shipment::CODE);
         fallback.refunds.extend(std::mem::take(&mut self.moves.enclosed).refunds());
-        Some(fallback)
+        fallback
     }
 
     /// That of the current message, as it arrived.
-    pub(super) fn fallback(&self) -> Option<Fallback> {
-        let implied = || Parcel::from(self.mail.clone()).fallback_mut(self.rules).clone();
-        self.mail.fallback.clone().or_else(|| self.keeps_messages().then(implied))
+    pub(super) fn fallback(&self) -> Fallback {
+        self.mail.fallback.clone().unwrap_or_else(|| Parcel::from(self.mail.clone()).implied_fallback(self.rules))
     }
 
     pub(crate) fn seal(&self, draft: Draft, terms: Terms) -> Result<Mail> {
         let mut mail = self.rules.seal(draft, Some(self.mail.to.clone()), self.behaviour)?;
         let from = Sender::Key { address: self.mail.to.clone() };
-        mail.fallback = match self.keeps_messages() {
-            true => Some(self.rules.fallback(Some(from), mail.payload(), terms)?),
-            false => terms.without_fallback()?,
-        };
+        mail.fallback = Some(self.rules.fallback(Some(from), mail.payload(), terms)?);
         Ok(mail)
     }
 
@@ -337,32 +337,13 @@ impl<'a> ServiceCtx<'a> {
         self.replace_state(S::NAME, key, stored, new)
     }
 
-    fn replace_state(&mut self, name: &str, key: Bytes, old: Option<Bytes>, new: Option<Bytes>) -> Result {
+    pub(crate) fn replace_state(&mut self, name: &str, key: Bytes, old: Option<Bytes>, new: Option<Bytes>) -> Result {
         if new != old {
             let size = new.as_ref().map_or(0, Bytes::len);
             Error::check_limit(size, STATE_MAX_BYTES, || format!("the bytes of state {name}"))?;
             self.write(key, new);
         }
         Ok(())
-    }
-
-    /// Runs `work` on the stored form of the key's state, for which it returns a new one.
-    #[doc(hidden)]
-    pub fn with_encoded_state<T>(
-        &mut self,
-        default: &Encoded,
-        work: impl FnOnce(&mut Self, &[u8]) -> Result<(Bytes, T)>,
-    ) -> Result<T> {
-        let key = self.mail.to.state_key();
-        let old = self.record(&key)?;
-        let (new, value) = work(self, old.as_ref().unwrap_or(&default.body))?;
-        self.replace_state(default.name, key, old, Some(new).filter(|new| *new != default.body)).map(|()| value)
-    }
-
-    #[doc(hidden)]
-    #[must_use]
-    pub fn rules(&self) -> &'a Rules {
-        self.rules
     }
 
     pub(super) fn check_totals(&self) -> Result {

@@ -10,7 +10,7 @@ use super::{CharacterChanged, ServiceCtx};
 use crate::delivery::Carrier;
 use crate::delivery::kept::{Kept, KeptState};
 use crate::limits::ROWS_READ_MAX;
-use crate::{Error, Result};
+use crate::{Error, Result, Schedule};
 
 /// How long a home waits for the last report of a character that was online. Only that tells which letters it took.
 const LAST_REPORT_WITHIN: Duration = Duration::from_secs(600);
@@ -22,8 +22,8 @@ pub(super) fn erase(cx: &mut ServiceCtx<'_>, home: &mut Home, change: CharacterC
     if change.name.is_some() {
         return Ok(());
     }
-    if !std::mem::replace(&mut home.is_erased, true) && home.region.is_some() && cx.keeps_messages() {
-        return cx.at(cx.now() + LAST_REPORT_WITHIN, erase, change);
+    if !std::mem::replace(&mut home.is_erased, true) && home.region.is_some() {
+        return cx.start_timer(erase, "", Schedule::at(cx.now() + LAST_REPORT_WITHIN), change);
     }
     let letters = cx.numbered_rows::<Letter>(home.confirmed + 1, WINDOW as usize)?;
     let is_done = letters.len() < WINDOW as usize;
@@ -38,7 +38,7 @@ pub(super) fn erase(cx: &mut ServiceCtx<'_>, home: &mut Home, change: CharacterC
             continue;
         } else if is_message && is_unread || matches!(letter.content, Content::Command { .. }) {
             cx.fail(letter.resent(change.id), &DELETED);
-        } else if is_message && cx.keeps_messages() {
+        } else if is_message {
             cx.keep(Kept::new(cx.rules, letter.resent(change.id).into(), KeptState::Failed, &UNCERTAIN, cx.now()));
         }
     }
@@ -48,6 +48,6 @@ pub(super) fn erase(cx: &mut ServiceCtx<'_>, home: &mut Home, change: CharacterC
     }
     *home = Home::default();
     home.is_erased = true;
-    cx.cancel::<CharacterChanged>()?;
+    cx.stop_timer::<CharacterChanged>("")?;
     cx.rows::<Snapshot>((), ROWS_READ_MAX)?.iter().try_for_each(|snapshot| cx.remove_row::<Snapshot>(&snapshot.query))
 }

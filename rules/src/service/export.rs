@@ -6,7 +6,8 @@ use serde_json::{Value as Json, json};
 
 use super::mail::{Address, Mail};
 use super::personal::Position;
-use super::{Catalogue, ServiceCtx, encode, outside, to_json};
+use super::{Catalogue, ServiceCtx, outside};
+use crate::stored::{encode, to_json};
 use crate::{Bytes, Change, CharacterId, Message, Result, Rules};
 
 /// The keys of one page share the reads of one handler.

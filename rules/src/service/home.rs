@@ -22,7 +22,7 @@ use super::{Catalogue, CharacterChanged, Forward, ServiceCtx, outside};
 use crate::delivery::{Fallback, Sender};
 use crate::goods::line::Shipment;
 use crate::limits::{LETTERS_MAX, ROWS_READ_MAX};
-use crate::{Change, CharacterId, Error, Message, Result, code_of};
+use crate::{CharacterId, Error, Message, Result, code_of};
 
 pub(crate) const OFFLINE: Error = Error::Undeliverable("the character is offline");
 const UNKNOWN: Error = Error::Undeliverable("there is no such character");
@@ -46,7 +46,7 @@ pub(crate) struct Home {
     pub(super) is_erased: bool,
     /// The window starts after this letter, even if the client has not acknowledged earlier ones.
     received: u64,
-    /// Up to this number, only events and replies are left. `None` if the last report was of behaviour 1.
+    /// Up to this number, only events and replies are left. `None` until the first report since behaviour 1.
     pub(super) applied: Option<u64>,
     /// The stored letters by their quota.
     pub(super) quotas: BTreeMap<u32, u64>,
@@ -81,7 +81,7 @@ pub(crate) struct Report {
     pub(crate) region: Option<u32>,
     pub(crate) received: u64,
     pub(crate) confirmed: u64,
-    /// `None` in behaviour 1.
+    /// `None` if it was sent at behaviour 1.
     pub(crate) applied: Option<u64>,
 }
 
@@ -100,7 +100,7 @@ pub(crate) struct Numbered {
     pub(crate) character: CharacterId,
     pub(crate) number: u64,
     pub(crate) letter: Letter,
-    /// The newest report that the home had, or 0 before behaviour 6.
+    /// The newest report that the home had, or 0 if it was sent before behaviour 6.
     pub(crate) report: u64,
 }
 
@@ -146,13 +146,13 @@ fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result
     if home.is_erased {
         return Err(UNKNOWN);
     }
-    let (character, mut fallback) = (cx.key_character()?, cx.fallback());
-    let is_refund = fallback.as_ref().is_some_and(|fallback| fallback.is_refund);
+    let character = cx.key_character()?;
+    let mut fallback = cx.fallback();
     if letter.code == Shipment::CODE && home.report == 0 {
         cx.character(character)?.ok_or(UNKNOWN)?;
     }
-    if letter.code == Shipment::CODE && home.region.is_none() && cx.in_force(Change::Custody) {
-        cx.note_pending(character, super::decode(&letter.body)?);
+    if letter.code == Shipment::CODE && home.region.is_none() {
+        cx.note_pending(character, crate::stored::decode(&letter.body)?);
     }
     // The depot adds amounts up, so the sales of an absent seller take no more room.
     if letter.code == Shipment::CODE && home.region.is_none() && home.last - home.confirmed >= WINDOW {
@@ -160,7 +160,7 @@ fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result
         return Ok(());
     }
     // These end something that the character began, so they are never refused.
-    if !is_refund && !matches!(letter.content, Content::Reply { .. } | Content::Returned) {
+    if !fallback.is_refund && !matches!(letter.content, Content::Reply { .. } | Content::Returned) {
         if home.report == 0 {
             cx.character(character)?.ok_or(UNKNOWN)?;
         }
@@ -168,32 +168,32 @@ fn store(cx: &mut ServiceCtx<'_>, home: &mut Home, mut letter: Letter) -> Result
             (Content::Query { name, caller }, None) => return answer_from_snapshot(cx, home, name, caller),
             (_, None) if letter.is_transient => return Err(OFFLINE),
             (Content::Command { caller, .. }, None) => {
-                fallback.iter_mut().for_each(|fallback| fallback.is_unattended = true);
+                fallback.is_unattended = true;
                 cx.post_always(&outside::queued(caller));
             }
             _ => {}
         }
-        let waiting = match &fallback {
-            Some(fallback) => {
-                letter.quota = quota(&letter, character, fallback.from.as_ref());
-                *home.quotas.entry(letter.quota).and_modify(|count| *count += 1).or_insert(1)
-            }
-            None => home.last - home.confirmed + 1,
-        };
-        if waiting > LETTERS_MAX {
+        letter.quota = quota(&letter, character, fallback.from.as_ref());
+        let waiting = home.quotas.entry(letter.quota).or_default();
+        *waiting += 1;
+        if *waiting > LETTERS_MAX {
             return Err(Error::MailboxFull);
         }
     }
     // A call that ends with an event has succeeded once that is stored.
-    letter.fallback = fallback.filter(|_| !letter.is_for_client());
+    letter.fallback = if letter.is_for_client() { None } else { Some(fallback) };
     if letter.fallback.is_some() {
         // The letter has them now.
         cx.moves.enclosed = Default::default();
     }
-    if cx.in_force(Change::TrackedCharacters) && matches!(letter.content, Content::Event) && !letter.is_transient {
+    if matches!(letter.content, Content::Event) && !letter.is_transient {
         letter.author = cx.caller().ok().map(|caller| caller.id).filter(|id| *id != character);
-        letter.author.map_or(Ok(()), |author| cx.track(author))?;
-        home.authors.extend(letter.author.filter(|_| home.authors.len() < WINDOW as usize));
+        if let Some(author) = letter.author {
+            cx.track(author)?;
+            if home.authors.len() < WINDOW as usize {
+                home.authors.insert(author);
+            }
+        }
     }
     home.last += 1;
     cx.put_row(home.last, &letter)?;
@@ -334,12 +334,8 @@ fn send_window(cx: &mut ServiceCtx<'_>, home: &mut Home) -> Result {
         // A letter that was handled is deleted, but the region must see its number.
         let blank = || Letter { is_transient: true, ..Letter::new(Content::Expired, 0, Bytes::new()) };
         let mut letter = letters.remove(&number).unwrap_or_else(blank);
-        if home.applied.is_none() && letter.fallback.as_ref().is_some_and(Fallback::is_paid) {
-            // The region would ignore the refund. It reports again when the upgrade reaches it.
-            break;
-        }
-        if home.applied.is_some() && matches!(letter.content, Content::Command { .. }) {
-            // It has none if it was queued before the upgrade.
+        if matches!(letter.content, Content::Command { .. }) {
+            // It has none if it was queued at behaviour 1.
             letter.fallback.get_or_insert_with(Fallback::unattended);
         }
         if number <= home.expired {
@@ -347,8 +343,7 @@ fn send_window(cx: &mut ServiceCtx<'_>, home: &mut Home) -> Result {
             // Only the character knows whether it took the letter before it left, so it is the one to return it.
             letter.content = if letter.is_transient { Content::Expired } else { letter.content };
         }
-        let report = if cx.in_force(Change::Custody) { home.report } else { 0 };
-        cx.out.posts.push((region, Numbered { character, number, letter, report }.encode().into()));
+        cx.out.posts.push((region, Numbered { character, number, letter, report: home.report }.encode().into()));
         home.sent = number;
     }
     Ok(())

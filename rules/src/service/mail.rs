@@ -10,13 +10,14 @@ use marchland_types::limits::TYPED_NAME_MAX_BYTES;
 
 use super::home::{Home, Names};
 use super::personal::Key;
-use super::{Handler, HandlerId, Selector, encode, outside};
+use super::{Handler, HandlerId, Selector, outside};
 use crate::delivery::Fallback;
 use crate::delivery::target::{Encoded, Terms};
 use crate::goods::{Goods, Place};
 use crate::instances::registry::Registry;
 use crate::limits::{KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::schedule::Running;
+use crate::stored::encode;
 use crate::{Change, CharacterId, Entity, Error, Message, Result, Rules, Time};
 
 /// A character, as services know it.
@@ -138,7 +139,7 @@ pub(crate) struct Mail {
     pub(crate) code: u32,
     pub(crate) body: Bytes,
     pub(crate) is_returned: bool,
-    /// Where behaviour 1 returns it.
+    /// Its sender, if that takes it back by type. Only a message without a fallback needs it.
     pub(crate) returns_to: Option<Address>,
     pub(crate) caller: Option<Character>,
     pub(crate) caller_entity: Option<Entity>,
@@ -221,7 +222,7 @@ pub(crate) struct Letter {
     pub(crate) code: u32,
     pub(crate) body: Bytes,
     pub(crate) is_transient: bool,
-    /// Where behaviour 1 returns it.
+    /// See [`Mail::returns_to`].
     pub(crate) returns_to: Option<Address>,
     /// On the way to the home, the [`Mail`] has it.
     pub(crate) fallback: Option<Fallback>,
@@ -286,20 +287,14 @@ impl<R> Forward<R> {
     /// Attaches a refund. If the call is refused or fails, here or at any later hop, the current entity or key gets
     /// `refund` before the caller gets the error. See [`Message::or_undo`].
     pub fn or_undo(self, refund: impl Message) -> Self {
-        self.or_undo_encoded(Encoded::of(&refund))
+        self.with_refund(Encoded::of(&refund))
     }
 
-    #[doc(hidden)]
-    pub fn or_undo_encoded(mut self, refund: Encoded) -> Self {
+    pub(crate) fn with_refund(mut self, refund: Encoded) -> Self {
         if let Outcome::Forward(_, terms) = &mut self.outcome {
             terms.refunds.push(refund);
         }
         self
-    }
-
-    #[doc(hidden)]
-    pub fn untyped(self) -> Forward<Encoded> {
-        Forward::with(self.outcome)
     }
 
     pub(crate) fn with(outcome: Outcome) -> Self {
@@ -317,18 +312,6 @@ impl<R> Forward<R> {
 
     pub(crate) fn into_draft(self) -> Option<(Draft, Terms)> {
         if let Outcome::Forward(draft, terms) = self.outcome { Some((*draft, terms)) } else { None }
-    }
-}
-
-#[doc(hidden)]
-impl Forward<Encoded> {
-    pub fn reply_encoded(reply: &Encoded) -> Self {
-        Self::with(Outcome::Reply(reply.plain().into()))
-    }
-
-    /// Like [`forward_event`].
-    pub fn event(to: To, event: &Encoded) -> Self {
-        Forward::<()>::to(Draft::event(to, event)).untyped()
     }
 }
 
@@ -414,7 +397,7 @@ impl Rules {
             Draft::Sealed(mail) => Ok(mail),
             Draft::ToKey(mail, name, handler) => {
                 check(&mail.body, name, self.app.services.handlers.contains_key(&mail.selector()), "serve")?;
-                if let Some(handler) = handler.filter(|_| Change::CheckedHandlers.is_in(behaviour)) {
+                if let Some(handler) = handler {
                     self.app.services.check_handler(mail.selector(), handler)?;
                 }
                 check_key(&mail.to.key)?;

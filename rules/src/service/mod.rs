@@ -34,7 +34,7 @@ pub(crate) mod run;
 mod sharing;
 pub(crate) mod standing;
 mod task;
-mod timers;
+pub(crate) mod timers;
 pub(crate) mod topics;
 mod webhooks;
 
@@ -42,9 +42,7 @@ use std::any::{TypeId, type_name};
 use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_region_core::service::TaskBody;
-use serde_json::Value as Json;
 
-pub use self::behaviour::Reindex;
 pub use self::changes::{CharacterChanged, CharacterEvent, Fate};
 pub use self::ctx::ServiceCtx;
 pub use self::home::Presence;
@@ -55,10 +53,10 @@ pub use self::retired::PluginRetired;
 pub use self::rows::RowKey;
 pub use self::standing::Standing;
 pub use self::task::{LoggedEvent, Task, TaskError};
-use crate::app::TypeInfo;
 use crate::delivery::target::Encoded;
-use crate::schema::Types;
-use crate::{Ctx, Entity, Error, Message, Result, wire};
+use crate::stored::decode;
+use crate::type_info::TypeInfo;
+use crate::{Ctx, Entity, Error, Message, Result};
 
 /// A function that handles the message `M` for one key of the service whose state is `S`.
 ///
@@ -190,6 +188,7 @@ impl Catalogue {
             let all = [behaviour::register, home::register, topics::register, outside::register, events::register];
             let more = [changes::register, authors::register, personal::register, chat_mutes::register];
             all.into_iter().chain(more).for_each(|add| add(self));
+            self.add_reindexing();
         }
     }
 
@@ -208,24 +207,4 @@ impl Catalogue {
         self.handlers.insert(Selector::of::<S, M>(), Registered::new(handler, None));
         self
     }
-}
-
-#[inline(never)]
-pub(crate) fn encode<M: Message>(message: &M) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    wire::write_stored(message, &mut bytes);
-    bytes
-}
-
-#[inline(never)]
-pub(crate) fn decode<M: Message>(bytes: &[u8]) -> Result<M> {
-    wire::decode_stored(bytes).map_err(|error| Error::Unreadable { name: M::NAME, error })
-}
-
-pub(crate) fn to_json<M: Message>(bytes: &[u8]) -> Result<Json> {
-    #[inline(never)]
-    fn convert(name: &'static str, types: fn() -> Types, plain: Result<Vec<u8>>) -> Result<Json> {
-        types().to_json(name, &plain?).map_err(|error| Error::Unreadable { name, error })
-    }
-    convert(M::NAME, Types::of::<M>, decode::<M>(bytes).map(|message| message.encode()))
 }

@@ -15,14 +15,16 @@ use serde_json::{Value as Json, json};
 
 use super::mail::{Address, Content, Letter, Mail, ReplyTo, check_key};
 use super::{Catalogue, CharacterEvent, Fate, ServiceCtx, To};
-use crate::app::TypeInfo;
-use crate::ctx::restore;
-use crate::delivery::{Carrier, kept};
+use crate::delivery::kept;
 use crate::goods::custody;
 use crate::goods::orders::CONFISCATE;
 use crate::limits::{IDEMPOTENCY_KEPT, IDEMPOTENCY_KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
 use crate::schema::json::{make_integers, rename};
-use crate::{Change, CharacterId, Error, Message, Result, Rules};
+use crate::type_info::TypeInfo;
+use crate::{CharacterId, Error, Message, Result, Rules, Schedule};
+
+/// A command has no refunds, so its letter has their room too.
+const RESTORE_ARGUMENTS_MAX_BYTES: usize = MESSAGE_MAX_BYTES + crate::limits::REFUNDS_MAX_BYTES;
 
 /// Long enough for the caller to fetch it.
 const QUERY_KEPT: Duration = Duration::from_secs(60);
@@ -105,12 +107,14 @@ fn finish(cx: &mut ServiceCtx<'_>, call: &mut Outside, result: Finished) -> Resu
     call.redact();
     // Only from now on, because a call may wait for its character for any time.
     let kept = if cx.rules.app.services.reads.contains(call.name.as_str()) { QUERY_KEPT } else { IDEMPOTENCY_KEPT };
-    if call.is_query { Ok(()) } else { cx.at(cx.now() + kept, forget, Forget) }
+    if call.is_query { Ok(()) } else { cx.start_timer(forget, "", Schedule::at(cx.now() + kept), Forget) }
 }
 
 impl Outside {
     fn redact(&mut self) {
-        if let Some(result) = self.result.as_mut().filter(|_| self.is_erased) {
+        if self.is_erased
+            && let Some(result) = &mut self.result
+        {
             (result.body, result.names) = ("the character was deleted".into(), Vec::new());
         }
     }
@@ -132,7 +136,7 @@ pub(super) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideC
     let key_bytes = call.idempotency_key.len();
     Error::check_limit(key_bytes, IDEMPOTENCY_KEY_MAX_BYTES, || "the bytes of the idempotency key".into())?;
     Error::check_limit(call.actor.len(), IDEMPOTENCY_KEY_MAX_BYTES, || "the bytes of the caller's name".into())?;
-    let limit = if call.name == RESTORE_COMMAND { restore::ARGUMENTS_MAX_BYTES } else { MESSAGE_MAX_BYTES };
+    let limit = if call.name == RESTORE_COMMAND { RESTORE_ARGUMENTS_MAX_BYTES } else { MESSAGE_MAX_BYTES };
     Error::check_limit(call.arguments.len(), limit, || "the bytes of the arguments".into())?;
     let mut arguments = match call.arguments.trim() {
         "" => json!({}),
@@ -151,9 +155,13 @@ pub(super) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideC
         Ok(mail) => mail,
         Err(unknown) => return Ok(reply(ServiceOutcome::NotFound, unknown)),
     };
-    let is_for_character = matches!(call.target, Some(Target::Character(_))) && cx.in_force(Change::TrackedCharacters);
-    let character = mail.to.key.parse().ok().filter(|_| is_for_character).map(CharacterId);
-    if let Some(id) = character.filter(|_| !call.is_query && call.name != CONFISCATE)
+    let character = match call.target {
+        Some(Target::Character(_)) => mail.to.key.parse().ok().map(CharacterId),
+        Some(Target::Key(_)) | None => None,
+    };
+    if let Some(id) = character
+        && !call.is_query
+        && call.name != CONFISCATE
         && cx.is_deleted(id)?
     {
         // The key is not remembered, so the same order works after an undeletion.
@@ -163,7 +171,7 @@ pub(super) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideC
     cx.post(mail)?;
     *state = Outside { name: call.name.clone(), fingerprint, is_query: call.is_query, character, ..Outside::default() };
     if call.is_query {
-        cx.at(cx.now() + QUERY_KEPT, forget, Forget)?;
+        cx.start_timer(forget, "", Schedule::at(cx.now() + QUERY_KEPT), Forget)?;
     }
     progress(cx.rules, state)
 }
@@ -197,9 +205,7 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
                 return unknown("service command");
             };
             check_key(key)?;
-            if cx.keeps_messages() {
-                app.services.check_handler(endpoint.to, endpoint.handler)?;
-            }
+            app.services.check_handler(endpoint.to, endpoint.handler)?;
             let to = Address { service: endpoint.to.service, key: key.clone() };
             let mail = Mail::encoded(
                 to,
@@ -214,9 +220,6 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
         (Some(Target::Character(_)), true) => return unknown("character query"),
         (Some(Target::Character(character)), false) => {
             let Some(command) = command else { return unknown("character command") };
-            if restore::needs_upgrade(&name, cx.behaviour()) {
-                return Ok(Err("restoring components needs behaviour 5: run `marchland admin world upgrade`".into()));
-            }
             crate::goods::orders::check_early(cx.rules, &name, &request(&command.request)?)?;
             (Letter::new(Content::Command { name, caller }, 0, arguments.to_string().into()), character)
         }
@@ -232,7 +235,9 @@ fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<
             if character.parse::<u64>().is_ok() { format!("; write an id as id:{character}") } else { String::new() };
         return Ok(Err(format!("there is no character {character:?}{hint}")));
     };
-    if let Some(command) = command.filter(|_| is_seizure(cx.rules, &call.name) && cx.in_force(Change::Custody)) {
+    if let Some(command) = command
+        && is_seizure(cx.rules, &call.name)
+    {
         let mail = custody::confiscation(cx, found.id, &request(&command.request)?)?;
         return Ok(Ok(Mail { reply_to: ReplyTo::Outside { key: cx.key().to_owned() }, ..mail }));
     }
@@ -254,7 +259,9 @@ fn progress(rules: &Rules, call: &Outside) -> Result<ServiceReply> {
     let outcome = match Code::from_u32(*code) {
         Some(Code::Ok) => {
             let mut json = if call.is_erased { Json::Null } else { result_json(rules, call, body)? };
-            names.split_last().inspect(|(name, former)| rename(&mut json, former, name));
+            if let Some((name, former)) = names.split_last() {
+                rename(&mut json, former, name);
+            }
             return Ok(reply(ServiceOutcome::Done, json));
         }
         Some(Code::Internal) => ServiceOutcome::Failed,

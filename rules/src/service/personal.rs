@@ -17,9 +17,10 @@ use marchland_region_core::service::{Query, Space};
 use serde_json::{Value as Json, json};
 
 use super::mail::{Address, Mail};
-use super::{Catalogue, ServiceCtx, decode, encode, to_json};
+use super::{Catalogue, ServiceCtx};
 use crate::goods::slots::Slot;
 use crate::limits::{ROWS_READ_MAX, SERVICE_SENDS_MAX};
+use crate::stored::{decode, encode, to_json};
 use crate::{Bytes, Change, CharacterId, Error, Message, Result, Rules, Schedule};
 
 /// A message that the character sent before its erasure may still be on its way, and would store its text again.

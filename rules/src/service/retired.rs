@@ -6,8 +6,9 @@
 use marchland_region_core::service::{Query, Space};
 
 use super::mail::{Address, Mail};
-use super::{Selector, ServiceCtx, decode, encode};
+use super::{Selector, ServiceCtx};
 use crate::goods::slots::Slot;
+use crate::stored::{decode, encode};
 use crate::{Bytes, Message, Result};
 
 /// A row can have 32 KiB.

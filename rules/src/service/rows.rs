@@ -6,10 +6,10 @@ use std::ops::Range;
 use bytes::Bytes;
 use marchland_region_core::service::{Pairs, Query, Space};
 
+use super::ServiceCtx;
 use super::mail::Address;
-use super::{ServiceCtx, decode, encode};
-use crate::app::TypeInfo;
 use crate::limits::{ROW_KEY_MAX_BYTES, ROWS_READ_MAX, STATE_MAX_BYTES};
+use crate::stored::{decode, encode};
 use crate::{CharacterId, Error, Message, Result, Time};
 
 /// Orders the rows of one type: a number, an id, a time, a string, a [`Reverse`] of one, or a tuple of them.
@@ -94,7 +94,7 @@ impl ServiceCtx<'_> {
         self.key_of_row(R::CODE, R::NAME, &bytes_of(at))
     }
 
-    fn key_of_row(&self, code: u32, name: &'static str, at: &[u8]) -> Result<Bytes> {
+    pub(crate) fn key_of_row(&self, code: u32, name: &'static str, at: &[u8]) -> Result<Bytes> {
         if !self.rules.app.services.rows.contains(&code) {
             return Err(Error::NotRegistered { name, method: "rows" });
         }
@@ -102,21 +102,11 @@ impl ServiceCtx<'_> {
         Ok(Space::Row.key(&[&self.mail.to.bytes(), &code.to_be_bytes(), at]))
     }
 
-    /// Like [`ServiceCtx::row`]. `at` is what [`RowKey::write`] gives.
-    #[doc(hidden)]
-    pub fn encoded_row(&self, ty: &TypeInfo, at: &[u8]) -> Result<Option<Bytes>> {
-        self.record(&self.key_of_row(ty.code, ty.name, at)?)
-    }
-
-    #[doc(hidden)]
-    pub fn encoded_rows(&self, ty: &TypeInfo, from: &[u8], limit: usize) -> Result<Vec<Bytes>> {
-        Ok(self.records_of(ty.code, ty.name, from, limit)?.into_iter().map(|(_, row)| row).collect())
-    }
-
     /// Adds or replaces a row, or with `None` removes it.
-    #[doc(hidden)]
-    pub fn replace_encoded_row(&mut self, code: u32, name: &'static str, at: &[u8], row: Option<Bytes>) -> Result {
-        if let Some(row) = row.as_ref().filter(|_| !self.is_ledger_part()) {
+    pub(crate) fn replace_row(&mut self, code: u32, name: &'static str, at: &[u8], row: Option<Bytes>) -> Result {
+        if let Some(row) = &row
+            && !self.is_ledger_part()
+        {
             Error::check_limit(row.len(), STATE_MAX_BYTES, || format!("the bytes of a row of {name}"))?;
         }
         self.write(self.key_of_row(code, name, at)?, row);
@@ -143,7 +133,7 @@ impl ServiceCtx<'_> {
         self.records_of(R::CODE, R::NAME, &bytes_of(from), limit)
     }
 
-    fn records_of(&self, code: u32, name: &'static str, from: &[u8], limit: usize) -> Result<Pairs> {
+    pub(crate) fn records_of(&self, code: u32, name: &'static str, from: &[u8], limit: usize) -> Result<Pairs> {
         Error::check_limit(limit, ROWS_READ_MAX, || "the rows of one read".into())?;
         let from = self.key_of_row(code, name, from)?;
         let to = row_keys(&self.mail.to, code).end;
@@ -154,7 +144,7 @@ impl ServiceCtx<'_> {
 
     /// Adds or replaces a row. Reads return only rows, so a row should contain the values that it is ordered by.
     pub fn put_row<R: Message>(&mut self, at: impl RowKey, row: &R) -> Result {
-        self.replace_encoded_row(R::CODE, R::NAME, &bytes_of(at), Some(encode(row).into()))
+        self.replace_row(R::CODE, R::NAME, &bytes_of(at), Some(encode(row).into()))
     }
 
     /// Removes a row, if it exists.

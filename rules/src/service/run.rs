@@ -25,7 +25,7 @@ use crate::goods::count::Counter;
 use crate::goods::custody::Take;
 use crate::goods::line::Shipment;
 use crate::limits::MESSAGE_MAX_BYTES;
-use crate::patch::past::SHELVED_TIMER_EVERY;
+use crate::schedule::SHELVED_TIMER_EVERY;
 use crate::{Change, Error, Message, Result, Rules};
 
 /// A timer whose handler met a congested receiver runs again after this long.
@@ -34,7 +34,7 @@ const TIMER_RETRY: Duration = Duration::from_secs(1);
 /// A request is run like an empty message to the key that it is about.
 fn mail_of(job: &Job) -> Result<Mail> {
     let to = match job {
-        Job::Message(body) | Job::Timer(_, body) => return super::decode(body),
+        Job::Message(body) | Job::Timer(_, body) => return crate::stored::decode(body),
         Job::Request(ServiceRequest { what: Some(What::Call(call)) }) => Address::of::<Outside>(call_key(call)),
         Job::Request(_) | Job::News(..) => Address::of::<Log>(""),
     };
@@ -54,7 +54,7 @@ impl Services for Rules {
             reads.push(Query::Get(key.clone()));
         }
         // Otherwise the handler of a personal key would run twice.
-        if self.takes_personal_keys(mail.to.service, Change::PersonalKeys.since()) {
+        if self.takes_personal_keys(mail.to.service, crate::BEHAVIOUR) {
             reads.push(Query::Get(mark_of(mail.to.service)));
         }
         let is_export = matches!(job, Job::Request(ServiceRequest { what: Some(What::Export(_)) }));
@@ -86,12 +86,14 @@ impl Services for Rules {
             Job::Message(_) if cx.mail.owed_since.is_some_and(|since| !cx.claim_timer(since)) => {}
             Job::Message(_) => cx.handle(None),
             Job::News(group, news) => {
-                if let Some(error) = cx.guarded(|cx| cx.pass_on(*group, news)).err().filter(|_| !cx.is_missing_reads())
+                if let Err(error) = cx.guarded(|cx| cx.pass_on(*group, news))
+                    && !cx.is_missing_reads()
                 {
                     self.log.failure("the news of a character", &error, cx.now());
                 }
             }
         }
+        cx.raise_old_group();
         cx.finish()
     }
 
@@ -144,14 +146,16 @@ impl ServiceCtx<'_> {
             None if [ReturnSlots::CODE, PluginRetired::CODE].contains(&self.mail.code) => {
                 self.guarded(Self::return_slots)
             }
-            None if self.keeps_messages() => Err(self.rules.unhandled(self.mail.code)),
-            None => Err(Error::NoHandler),
+            None => Err(self.rules.unhandled(self.mail.code)),
             Some(_) if self.conditions.is_abandoned => Err(Error::Hung),
             Some(handler) => self
                 .guarded(|cx| (handler.run)(cx, &cx.mail.body).and_then(|outcome| cx.conclude(outcome)))
                 .map(|()| self.mark_if_personal()),
         };
-        let Some(error) = result.err().filter(|_| !self.is_missing_reads()) else { return };
+        let Err(error) = result else { return };
+        if self.is_missing_reads() {
+            return;
+        }
         self.out = Output { has_failed: !error.is_refusal() && error != Error::Congested, ..Output::default() };
         let needs_fix = self.out.has_failed && self.in_force(Change::OwedWork);
         let undelivered = match timer {
@@ -183,8 +187,10 @@ impl ServiceCtx<'_> {
     }
 
     fn guarded<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
-        let result = catch_unwind(AssertUnwindSafe(|| work(self))).unwrap_or(Err(Error::Panicked));
-        result.and_then(|value| self.check_totals().map(|()| value)).inspect(|_| self.post_lines())
+        let value = catch_unwind(AssertUnwindSafe(|| work(self))).unwrap_or(Err(Error::Panicked))?;
+        self.check_totals()?;
+        self.post_lines();
+        Ok(value)
     }
 
     fn conclude(&mut self, outcome: Outcome) -> Result {
@@ -198,8 +204,9 @@ impl ServiceCtx<'_> {
             }
             Outcome::Forward(draft, terms) => self.enclosing(*draft, terms, |cx, mut mail| {
                 let Mail { caller, caller_entity, reply_to, .. } = cx.mail.clone();
+                let mut fallback = cx.take_fallback();
                 // Planted: a forwarded call loses the refunds of its earlier hops.
-                if let Some(mut fallback) = cx.take_fallback().filter(|_| !planted!("refunds-not-forwarded")) {
+                if !planted!("refunds-not-forwarded") {
                     fallback.add(mail.fallback.unwrap_or_default().refunds)?;
                     mail.fallback = Some(fallback);
                 }

@@ -9,9 +9,10 @@ use bytes::Bytes;
 use marchland_region_core::service::Space;
 
 use super::mail::{Address, Draft, Mail, check_key};
-use super::{Answer, Handler, HandlerId, ServiceCtx, decode};
+use super::{Answer, Handler, HandlerId, ServiceCtx};
 use crate::delivery::target::Encoded;
 use crate::limits::SERVICE_TIMER_MIN;
+use crate::stored::decode;
 use crate::{Message, OrRefuse, Result, Schedule, Time};
 
 const TIME_BYTES: usize = 8;
@@ -24,7 +25,7 @@ fn name_of_timer(mail: &Mail) -> Vec<u8> {
     timer_name(&mail.to, mail.code, mail.timer.as_ref().map_or("", |running| &running.key))
 }
 
-pub(super) fn timer_records(time: Time, mail: &Mail) -> [(Bytes, Bytes); 2] {
+pub(crate) fn timer_records(time: Time, mail: &Mail) -> [(Bytes, Bytes); 2] {
     let (name, due) = (name_of_timer(mail), time.unix_ms().to_be_bytes());
     [(Space::Timer.key(&[&due, &name]), mail.encode().into()), (Space::Due.key(&[&name]), Bytes::copy_from_slice(&due))]
 }
@@ -43,19 +44,20 @@ impl ServiceCtx<'_> {
         self.add_timer(Some(HandlerId::of(&handler)), key.to_string(), schedule, Encoded::of(&message))
     }
 
-    #[doc(hidden)]
-    pub fn start_encoded_timer(&mut self, key: String, schedule: Schedule, message: Encoded) -> Result {
-        self.add_timer(None, key, schedule, message)
-    }
-
-    fn add_timer(&mut self, handler: Option<HandlerId>, key: String, schedule: Schedule, message: Encoded) -> Result {
+    pub(crate) fn add_timer(
+        &mut self,
+        handler: Option<HandlerId>,
+        key: String,
+        schedule: Schedule,
+        message: Encoded,
+    ) -> Result {
         let mut mail = Mail::encoded(self.mail.to.clone(), message.code, message.body);
         // The keys of built-in services can be longer than a game's.
         if self.rules.app.services.handlers.get(&mail.selector()).is_none_or(|handler| handler.plugin.is_some()) {
             mail = self.rules.seal(Draft::ToKey(mail, message.name, handler), None, self.behaviour())?;
         }
         let running = schedule.start(key, self.now());
-        self.stop_timer_of(message.code, &running.key)?;
+        self.stop_timer_by_code(message.code, &running.key)?;
         // A timer that is always due would keep its group busy for ever.
         self.put_timer(running.due.max(self.now() + SERVICE_TIMER_MIN), &Mail { timer: Some(running), ..mail });
         Ok(())
@@ -63,11 +65,10 @@ impl ServiceCtx<'_> {
 
     /// Stops the timer with this key and type of message, if there is one.
     pub fn stop_timer<M: Message>(&mut self, key: impl Display) -> Result {
-        self.stop_timer_of(M::CODE, &key.to_string())
+        self.stop_timer_by_code(M::CODE, &key.to_string())
     }
 
-    #[doc(hidden)]
-    pub fn stop_timer_of(&mut self, code: u32, key: &str) -> Result {
+    pub(crate) fn stop_timer_by_code(&mut self, code: u32, key: &str) -> Result {
         let name = check_key(key).map(|()| timer_name(&self.mail.to, code, key))?;
         if let Some(due) = self.record(&Space::Due.key(&[&name]))? {
             self.remove_timer(&name, &due);
@@ -82,11 +83,10 @@ impl ServiceCtx<'_> {
 
     /// The message of the timer with this key, if it is running.
     pub fn timer<M: Message>(&self, key: impl Display) -> Result<Option<M>> {
-        self.encoded_timer(M::CODE, &key.to_string())?.map(|body| decode(&body)).transpose()
+        self.timer_body(M::CODE, &key.to_string())?.map(|body| decode(&body)).transpose()
     }
 
-    #[doc(hidden)]
-    pub fn encoded_timer(&self, code: u32, key: &str) -> Result<Option<Bytes>> {
+    pub(crate) fn timer_body(&self, code: u32, key: &str) -> Result<Option<Bytes>> {
         let name = check_key(key).map(|()| timer_name(&self.mail.to, code, key))?;
         let Some(due) = self.record(&Space::Due.key(&[&name]))? else { return Ok(None) };
         let mail = self.record(&Space::Timer.key(&[&due[..TIME_BYTES], &name]))?;
@@ -103,9 +103,12 @@ impl ServiceCtx<'_> {
     pub(super) fn consume_timer(&mut self, record: &Bytes) -> bool {
         self.write(record.clone(), None);
         self.write(Space::Due.key(&[&name_of_timer(self.mail)]), None);
-        let is_handled = self.rules.app.services.handlers.contains_key(&self.mail.selector());
-        let next = self.mail.timer.as_ref().filter(|_| is_handled).and_then(|running| running.next(self.now()));
-        next.map(|next| self.put_timer(next.due, &Mail { timer: Some(next), ..self.mail.clone() })).is_some()
+        if !self.rules.app.services.handlers.contains_key(&self.mail.selector()) {
+            return false;
+        }
+        let Some(next) = self.mail.timer.as_ref().and_then(|running| running.next(self.now())) else { return false };
+        self.put_timer(next.due, &Mail { timer: Some(next), ..self.mail.clone() });
+        true
     }
 
     /// The due time of the current message's timer, and the time of its failure, as they are stored.

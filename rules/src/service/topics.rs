@@ -122,7 +122,7 @@ impl ServiceCtx<'_> {
     fn set_muted(&mut self, listener: CharacterId, topic: Address, is_muted: bool) -> Result {
         self.set_subscribed(listener, &topic, is_muted)?;
         // A mute stays behind when its key moves to a new group.
-        if let Some(parent) = self.layout().parent_of(self.conditions.group).filter(|_| !is_muted) {
+        if !is_muted && let Some(parent) = self.layout().parent_of(self.conditions.group) {
             self.post_always(&Mail::new::<Topic, _>("", &Unmute { listener, topic }).in_group(parent));
         }
         Ok(())

@@ -6,34 +6,25 @@
 //!
 //! | File | Job |
 //! |---|---|
-//! | `effort.rs` | what the framework's own work costs a script |
-//! | `overdue.rs` | messages that wait for steps |
+//! | `timers.rs` | an entity's timers, and those whose handlers have failed |
 //! | `tasks.rs` | map objects and hooks that wait for steps, or for a fix |
 //! | `moments.rs` | hooks that cannot wait, after they have failed |
 //! | `turns.rs` | systems that run out of steps among their entities |
 
-pub(crate) mod effort;
 mod moments;
-pub(crate) mod overdue;
 pub(crate) mod tasks;
+pub(crate) mod timers;
 pub(crate) mod turns;
 
-use marchland_region_core::{Lane, World};
+use marchland_region_core::Lane;
 
-use crate::limits::{
-    CALLER_TICK_STEPS_MAX, CALLS_TICK_STEPS_MAX, HANDLER_TICK_STEPS_MAX, LANE_TICK_STEPS_MAX, SYSTEMS_TICK_STEPS_MAX,
-};
+use crate::limits::{CALLER_TICK_STEPS_MAX, CALLS_TICK_STEPS_MAX, HANDLER_TICK_STEPS_MAX, SYSTEMS_TICK_STEPS_MAX};
 use crate::{Change, Ctx, Entity, Error, OrRefuse, Result};
 
 /// Before [`Change::OwedWork`], all handlers of a tick share these steps.
 const SHARED_TICK_STEPS_MAX: u64 = 60_000_000;
 /// The text is stored.
 const OVER_LIMIT: Error = Error::Script("the script has exceeded a limit");
-
-/// Whether more work may start in a lane that can wait.
-pub(crate) fn has_steps(world: &World, lane: Lane) -> bool {
-    world.lane_work(lane) < LANE_TICK_STEPS_MAX
-}
 
 impl Ctx<'_> {
     /// For scripts: whether a handler with this code may start.

@@ -4,7 +4,7 @@
 //! `on_left` is the exception: while its character is away, the moment has not passed.
 
 use super::tasks::{HookName, Owed, Task};
-use crate::rules::run_hooks;
+use crate::hook::run_hooks;
 use crate::{Change, Ctx, Entity, Error, Result};
 
 impl Ctx<'_> {

@@ -9,10 +9,10 @@ use std::mem::discriminant;
 
 use marchland_region_core::{Lane, World};
 
-use super::has_steps;
-use crate::app::{EntityHook, Named};
-use crate::ctx::timers::Pending;
 use crate::data::Stored;
+use crate::effort::has_steps;
+use crate::hook::{EntityHook, Named};
+use crate::work::timers::Pending;
 use crate::{Change, Ctx, Entity, Error, Message, Result};
 
 /// The stored reason is for people, so its start is enough.

@@ -9,14 +9,14 @@ use marchland_region_core::{GroupId, Record};
 use marchland_types::RegionId;
 
 use super::search::{CARRIED, CAUSE, Holding, Search, total};
-use crate::ctx::services::Room;
 use crate::data::Stored;
+use crate::delivery::to_service::Room;
 use crate::goods::holdings::Holdings;
 use crate::goods::line::{Party, Shipment};
 use crate::goods::{Goods, Wallet};
 use crate::service::home::{Home, Numbered};
 use crate::service::mail::{Content, Letter, Mail};
-use crate::{App, Bytes, Change, Ctx, Message, Result, ServiceCtx};
+use crate::{App, Bytes, Ctx, Message, Result, Schedule, ServiceCtx};
 
 const REPEAT_EVERY: Duration = Duration::from_secs(1);
 /// Later repeats would fill the channel to a region that is down.
@@ -61,7 +61,7 @@ pub(super) fn visit(cx: &mut ServiceCtx<'_>, home: &mut Home, mut search: Search
 }
 
 fn send_first(cx: &mut ServiceCtx<'_>, home: &mut Home, _: Repeat) -> Result {
-    let Some(errand) = cx.rows::<Errand>((), 1)?.pop() else { return cx.cancel::<Repeat>() };
+    let Some(errand) = cx.rows::<Errand>((), 1)?.pop() else { return cx.stop_timer::<Repeat>("") };
     let character = errand.search.character;
     if cx.is_erased(character)? {
         return finish(cx, home, errand);
@@ -69,7 +69,9 @@ fn send_first(cx: &mut ServiceCtx<'_>, home: &mut Home, _: Repeat) -> Result {
     let body = Bytes::from(errand.encode());
     let waited = Duration::from_millis(cx.now().unix_ms().saturating_sub(errand.number));
     let is_repeat = cx.mail.code == Repeat::CODE;
-    if let Some(region) = home.region.filter(|_| !is_repeat || waited < DIRECT_FOR) {
+    if let Some(region) = home.region
+        && (!is_repeat || waited < DIRECT_FOR)
+    {
         let letter = Letter::new(Content::Message, 0, body.clone());
         let numbered = Numbered { character, number: 0, letter, report: 0 };
         cx.out.posts.push((GroupId::region(cx.conditions.world, RegionId(region)), numbered.encode().into()));
@@ -77,7 +79,8 @@ fn send_first(cx: &mut ServiceCtx<'_>, home: &mut Home, _: Repeat) -> Result {
     if home.region.is_none() || is_repeat && waited >= DIRECTORY_AFTER {
         cx.out.errands.push((character, body));
     }
-    cx.at(cx.now() + (waited / 4).clamp(REPEAT_EVERY, 60 * REPEAT_EVERY), send_first, Repeat)
+    let pause = (waited / 4).clamp(REPEAT_EVERY, 60 * REPEAT_EVERY);
+    cx.start_timer(send_first, "", Schedule::at(cx.now() + pause), Repeat)
 }
 
 fn finish(cx: &mut ServiceCtx<'_>, home: &mut Home, Errand { number, mut search }: Errand) -> Result {
@@ -92,7 +95,7 @@ fn finish(cx: &mut ServiceCtx<'_>, home: &mut Home, Errand { number, mut search 
 
 impl Ctx<'_> {
     pub(crate) fn run_errand(&mut self, offline: Option<&mut Record>, body: &[u8]) {
-        let Some(errand) = Errand::decode(body).ok().filter(|_| self.in_force(Change::Custody)) else { return };
+        let Ok(errand) = Errand::decode(body) else { return };
         self.run_logged("a game master's search", None, |ctx| ctx.search_character(offline, errand));
     }
 
@@ -113,7 +116,10 @@ impl Ctx<'_> {
             holdings.last_taken = total(&taken);
         }
         let note = search.note.clone();
-        if let Some(who) = online.filter(|_| is_new && offline.is_none()) {
+        if let Some(who) = online
+            && is_new
+            && offline.is_none()
+        {
             self.change_holdings(who, |old| old.clone_from(&holdings));
             match self.noting(&note, |ctx| ctx.burn(who, &taken, CAUSE)) {
                 // A hook of the game has failed. A repeat would fail too, and block all later errands.
@@ -128,8 +134,10 @@ impl Ctx<'_> {
         search.list(assets, &Holding::at(CARRIED, CARRIED, true), &held);
         search.note_burned(CARRIED, holdings.last_taken);
         self.post_mail(&Mail::new::<Home, _>(id, &Errand { number, search }), Room::Reply)?;
-        let Some(record) = offline.filter(|_| is_new) else { return Ok(()) };
-        self.noting(&note, |ctx| ctx.burn_offline(record, Party::Character { id }, holdings, taken))
+        if is_new && let Some(record) = offline {
+            self.noting(&note, |ctx| ctx.burn_offline(record, Party::Character { id }, holdings, taken))?;
+        }
+        Ok(())
     }
 
     /// The record cannot be rolled back, so it changes last. The hooks that show goods run at the next sign-in.

@@ -2,9 +2,9 @@
 
 use super::search::{ARRIVING, CAUSE, Holding, Search, total};
 use crate::goods::line::{Line, Party, Shipment};
-use crate::service::decode;
 use crate::service::home::{Home, WINDOW};
 use crate::service::mail::Letter;
+use crate::stored::decode;
 use crate::{Message, Result, ServiceCtx};
 
 pub(super) fn visit(cx: &mut ServiceCtx<'_>, home: &Home, mut search: Search) -> Result {

@@ -10,8 +10,8 @@ use crate::goods::depot::Depot;
 use crate::goods::ledger::Desk;
 use crate::goods::line::Party;
 use crate::goods::slots::Slot;
-use crate::service::decode;
 use crate::service::mail::{Address, Mail};
+use crate::stored::decode;
 use crate::{Bytes, Error, Message, Result, ServiceCtx};
 
 /// Each takes a few reads.
@@ -68,7 +68,9 @@ fn inspect(cx: &ServiceCtx<'_>, search: &Search, slot: &str) -> Result<(Holding,
     let custodian = cx.rules.app.goods.custodians.get(&key.service);
     let party = Party::slot(key, slot);
     let place = place_of(cx.rules, &party).unwrap_or_default();
-    if let Some(custodian) = custodian.filter(|_| slot == PROMISED) {
+    if let Some(custodian) = custodian
+        && slot == PROMISED
+    {
         let goods = (custodian.promised)(cx)?;
         let name = if goods.is_empty() { String::new() } else { format!("{} {PROMISED}", party.name(cx)?) };
         return Ok((Holding::at(&place, &name, true), goods));
@@ -136,7 +138,10 @@ impl ServiceCtx<'_> {
         let (place, goods) = inspect(self, &search, &slot)?;
         let taken = search.matching(self.assets()?, &goods);
         let custodian = self.rules.app.goods.custodians.get(&self.mail.to.service);
-        if let Some(custodian) = custodian.filter(|_| slot == PROMISED && !taken.is_empty()) {
+        if let Some(custodian) = custodian
+            && slot == PROMISED
+            && !taken.is_empty()
+        {
             search.note_revoked(total(&taken));
             (custodian.revoke)(self, taken)?;
         } else if !taken.is_empty() && (place.is_own || search.is_one_place) {

@@ -15,9 +15,9 @@ use crate::goods::line::Party;
 use crate::goods::orders::GoodsConfiscate;
 use crate::goods::{Assets, Binding, Goods, Lot};
 use crate::limits::MESSAGE_MAX_BYTES;
-use crate::service::decode;
 use crate::service::home::Home;
 use crate::service::mail::{Address, Draft, Mail, ReplyTo};
+use crate::stored::decode;
 use crate::{App, Bytes, CharacterId, Forward, Message, OrRefuse, Result, ServiceCtx, Staff, refuse};
 
 pub(super) const CARRIED: &str = "carried";
@@ -83,7 +83,7 @@ pub(crate) struct Seized {
     /// Of what the character carried.
     count: u64,
     also_waiting: bool,
-    /// From all places. Absent before behaviour 6.
+    /// From all places. Absent in a result that was stored before behaviour 6.
     total: Option<u64>,
     places: Vec<SeizedFrom>,
     /// Why a place was left out.
@@ -122,12 +122,11 @@ pub(super) struct Cursor {
 
 impl Cursor {
     fn text(&self) -> String {
-        self.encode().iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(self.encode())
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let bytes = (0..text.len()).step_by(2).map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok());
-        Self::decode(&bytes.collect::<Option<Vec<_>>>()?).ok().filter(|it| it.slot.first() < Some(&u8::MAX))
+        Self::decode(&hex::decode(text).ok()?).ok().filter(|it| it.slot.first() < Some(&u8::MAX))
     }
 }
 
@@ -239,7 +238,10 @@ impl Search {
     }
 
     pub(super) fn note_burned(&mut self, place_name: &str, count: u64) {
-        let Some(wanted) = self.wanted.as_mut().filter(|_| count > 0) else { return };
+        if count == 0 {
+            return;
+        }
+        let Some(wanted) = &mut self.wanted else { return };
         wanted.count = wanted.count.saturating_sub(count);
         *self.seized.total.get_or_insert(0) += count;
         self.seized.count += if self.at.step == Step::Carried { count } else { 0 };
@@ -254,8 +256,11 @@ impl Search {
 
     /// Adds the goods of the place at the cursor to a list, until the page is full.
     pub(super) fn list(&mut self, assets: &Assets, place: &Holding, goods: &Goods) {
+        if self.wanted.is_some() {
+            return;
+        }
         let mut size = self.page.encode().len();
-        for lot in goods.lots.iter().skip(self.at.listed as usize).filter(|_| self.wanted.is_none()) {
+        for lot in goods.lots.iter().skip(self.at.listed as usize) {
             let holding = Holding {
                 asset: lot.asset.clone(),
                 count: lot.count,

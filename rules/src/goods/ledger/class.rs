@@ -1,13 +1,12 @@
 //! Each class of lines has its own retention, so that frequent lines cannot push out important ones.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::goods::AssetForm;
 use crate::goods::depot::Depot;
 use crate::goods::line::{Line, Party};
 use crate::limits::{LEDGER_GRANTS_KEPT, LEDGER_KEPT, LEDGER_ROUTINE_KEPT, LEDGER_ROUTINE_LINES_KEPT};
-use crate::{App, Change, Ctx, Message};
+use crate::{App, Message};
 
 /// Decides how long the ledger keeps a line. See [`App::keep_ledger_for`].
 #[derive(Message, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -93,29 +92,5 @@ impl App {
         self.goods.retention.causes.insert(cause, class);
         self.track_setting(&format!("class of the cause {cause:?}"), format_args!("{class:?}"));
         self
-    }
-}
-
-impl Ctx<'_> {
-    /// Puts the lines that `work` writes into a class.
-    pub fn with_ledger_class<T>(&mut self, class: LineClass, work: impl FnOnce(&mut Self) -> T) -> T {
-        let first = self.moves.lines.len();
-        let result = work(self);
-        if self.in_force(Change::LedgerParts) {
-            self.moves.lines.iter_mut().skip(first).for_each(|line| _ = line.class.get_or_insert(class));
-        }
-        result
-    }
-
-    pub(in crate::goods) fn mark_purchases(&self, lines: &mut [Line]) {
-        let is_payment = |line: &&Line| {
-            line.is_burn()
-                && matches!(line.from, Party::Character { .. })
-                && self.rules.app.goods.assets.get(&line.lot.asset).is_ok_and(|it| it.form == AssetForm::Currency)
-        };
-        let causes = BTreeSet::from_iter(lines.iter().filter(is_payment).map(|line| line.cause.clone()));
-        for line in lines.iter_mut().filter(|line| causes.contains(&line.cause)) {
-            line.class.get_or_insert(LineClass::Purchase);
-        }
     }
 }

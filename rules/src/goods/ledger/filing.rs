@@ -17,25 +17,25 @@ use crate::{Bytes, ItemId, Message, Rules, ServiceCtx};
 
 /// A holder's hash, or an item's id. Items that were minted together are thus stored together.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Subject(pub(super) u64);
+pub(crate) struct Subject(pub(super) u64);
 
 impl Subject {
     const IS_ITEM: u64 = 1 << 63;
 
-    pub(super) fn named(name: &str) -> Self {
+    pub(crate) fn named(name: &str) -> Self {
         let item = name.strip_prefix("item ").and_then(|id| id.parse().ok());
         item.map_or_else(|| Self::of_holder(hash(0, name.as_bytes())), |id| Self::of_item(ItemId(id)))
     }
 
-    pub(super) fn of_holder(hash: u64) -> Self {
+    pub(crate) fn of_holder(hash: u64) -> Self {
         Self(hash & !Self::IS_ITEM)
     }
 
-    pub(super) fn of_item(item: ItemId) -> Self {
+    pub(crate) fn of_item(item: ItemId) -> Self {
         Self(item.0 | Self::IS_ITEM)
     }
 
-    pub(super) fn item(self) -> Option<ItemId> {
+    pub(crate) fn item(self) -> Option<ItemId> {
         (self.0 & Self::IS_ITEM != 0).then_some(ItemId(self.0 & !Self::IS_ITEM))
     }
 
@@ -53,19 +53,19 @@ pub(super) struct Filing {
 }
 
 #[derive(Message, Clone)]
-pub(super) struct Filed {
+pub(crate) struct Filed {
     /// Only those of the receiving part.
-    pub(super) subjects: Vec<u64>,
-    pub(super) class: LineClass,
-    pub(super) order: u64,
+    pub(crate) subjects: Vec<u64>,
+    pub(crate) class: LineClass,
+    pub(crate) order: u64,
     /// A migrated line keeps its number, so that cursors stay valid.
-    pub(super) number: Option<u64>,
-    pub(super) is_burn: bool,
-    pub(super) line: Bytes,
+    pub(crate) number: Option<u64>,
+    pub(crate) is_burn: bool,
+    pub(crate) line: Bytes,
 }
 
 impl Filed {
-    pub(super) fn new(line: &Line, class: LineClass) -> Self {
+    pub(crate) fn new(line: &Line, class: LineClass) -> Self {
         Self {
             subjects: Vec::new(),
             class,
@@ -78,7 +78,7 @@ impl Filed {
 }
 
 /// Messages to the parts, each small enough to be kept if it fails.
-pub(super) struct Filings {
+pub(crate) struct Filings {
     layout: ServiceLayout,
     /// By group, with their sizes in bytes.
     open: BTreeMap<u32, (Filing, usize)>,
@@ -86,7 +86,7 @@ pub(super) struct Filings {
 }
 
 impl Filings {
-    pub(super) fn new(layout: ServiceLayout) -> Self {
+    pub(crate) fn new(layout: ServiceLayout) -> Self {
         Self { layout, open: BTreeMap::new(), full: Vec::new() }
     }
 
@@ -101,7 +101,7 @@ impl Filings {
         filing
     }
 
-    pub(super) fn add_line(&mut self, filed: &Filed, mut subjects: Vec<Subject>) {
+    pub(crate) fn add_line(&mut self, filed: &Filed, mut subjects: Vec<Subject>) {
         /// The other fields of [`Filed`].
         const OVERHEAD_BYTES: usize = 64;
         let layout = self.layout;
@@ -114,11 +114,11 @@ impl Filings {
         }
     }
 
-    pub(super) fn add_holder(&mut self, holder: Holder) {
+    pub(crate) fn add_holder(&mut self, holder: Holder) {
         self.with_room(Subject::of_item(holder.item), holder.encode().len()).holders.push(holder);
     }
 
-    pub(super) fn mails(self) -> impl Iterator<Item = Mail> {
+    pub(crate) fn mails(self) -> impl Iterator<Item = Mail> {
         let all = self.full.into_iter().chain(self.open.into_iter().map(|(group, (filing, _))| (group, filing)));
         all.map(move |(group, filing)| Part::mail(self.layout, ServiceLayout::hash_in(group), &filing))
     }

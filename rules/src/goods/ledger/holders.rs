@@ -11,15 +11,15 @@ use crate::{ItemId, Message, Result, ServiceCtx};
 const ITEMS_PER_PAGE: u64 = 16;
 
 #[derive(Message)]
-pub(in crate::goods) struct Holder {
-    pub(super) item: ItemId,
+pub(crate) struct Holder {
+    pub(crate) item: ItemId,
     order: u64,
     pub(in crate::goods) party: Party,
     pub(in crate::goods) is_on_its_way: bool,
 }
 
 impl Holder {
-    pub(super) fn after(line: &Line) -> Option<Self> {
+    pub(crate) fn after(line: &Line) -> Option<Self> {
         Some(Self {
             item: line.lot.item?,
             order: line.order,

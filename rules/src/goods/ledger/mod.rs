@@ -9,32 +9,30 @@
 //! | `run.rs` | sorted and compressed blocks of lines |
 //! | `upkeep.rs` | merges and deletes runs |
 //! | `holders.rs` | where each item is |
-//! | `legacy.rs` | the single key of behaviours before 6, and the migration from it |
 
 pub(super) mod class;
-pub(super) mod filing;
+pub(crate) mod filing;
 mod holders;
-mod legacy;
 mod part;
 mod run;
 mod upkeep;
 
 use self::filing::{Filing, Subject};
-pub(super) use self::holders::Holder;
+pub(crate) use self::holders::Holder;
 pub(crate) use self::part::{Part, divide};
-use self::run::Position;
+pub(crate) use self::run::Position;
 use super::line::{Append, Line};
 use super::{statement, supply};
 use crate::service::mail::Draft;
-use crate::{App, Change, Forward, ItemId, Message, OrRefuse, Result, ServiceCtx};
+use crate::{App, Forward, ItemId, Message, OrRefuse, Result, ServiceCtx};
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandLedger")]
-pub(super) struct Ledger {
-    /// The number of lines that this key has stored itself, and of those that it has deleted.
+pub(crate) struct Ledger {
+    /// The number of lines that this key stored itself before behaviour 6, and of those that it deleted.
     last: u64,
     deleted: u64,
-    /// The messages on their way that delete old lines.
+    /// Unused. It keeps the numbers of the later fields.
     trims: u64,
     /// See [`Line::is_burn_outside`].
     pub(super) burned_outside: u64,
@@ -46,15 +44,11 @@ pub(super) struct Ledger {
 pub(super) struct Desk;
 
 pub(super) fn register(app: &mut App) {
-    app.services.built_in(|cx: &mut ServiceCtx<'_>, ledger: &mut Ledger, Append { lines }| {
-        if !cx.in_force(Change::LedgerParts) {
-            return legacy::append(cx, ledger, lines);
-        }
-        // Their sender has not been upgraded yet.
+    app.services.built_in(|cx: &mut ServiceCtx<'_>, _: &mut Ledger, Append { lines }| {
         filing::mails(cx.rules, cx.layout(), lines).iter().for_each(|mail| cx.post_always(mail));
         Ok(())
     });
-    app.plugin(legacy::register).plugin(part::register).plugin(statement::register).plugin(supply::register);
+    app.add_ledger_migration().plugin(part::register).plugin(statement::register).plugin(supply::register);
 }
 
 /// Whether discarding a message would leave a gap in the ledger.
@@ -84,12 +78,9 @@ pub(super) fn serve<I: Inquiry>(app: &mut App) {
         if ledger.deleted > 0 {
             inquiry.note_trimmed();
         }
-        if !cx.in_force(Change::LedgerParts) {
-            return inquiry.answer(cx);
-        }
-        if ledger.last > 0 && legacy::migrate_subject(cx, inquiry.subject())? {
+        if ledger.last > 0 && cx.migrate_ledger_subject(inquiry.subject())? {
             cx.reset_hops();
-            return pass_on(&inquiry);
+            return pass_on::<I::Reply>(&inquiry);
         }
         Ok(Forward::to(Draft::Sealed(Part::mail(cx.layout(), Subject::named(inquiry.subject()).hash(), &inquiry))))
     });
@@ -104,7 +95,7 @@ pub(super) fn serve<I: Inquiry>(app: &mut App) {
 impl ServiceCtx<'_> {
     /// The world has new rules, which may keep lines for less time, or be the first to have parts.
     pub(crate) fn review_ledger(&mut self) {
-        self.post_always(&legacy::migration());
+        self.start_ledger_migration();
         upkeep::request_step(self);
     }
 
@@ -113,20 +104,17 @@ impl ServiceCtx<'_> {
         self.mail.to.service == Part::CODE
     }
 
-    /// The ledger's lines of a holder or an item, newest first, each with the cursor at which it comes first.
+    /// This part's lines of a holder or an item, newest first, each with the cursor at which it comes first.
     pub(super) fn lines_of(&self, subject: &str, cursor: Option<&str>, limit: usize) -> Result<Vec<(String, Line)>> {
         let parse = |text: &str| text.split_once('-').and_then(|(a, b)| a.parse().ok().zip(b.parse().ok()));
         let (order, number) =
             cursor.map_or(Some((u64::MAX, u64::MAX)), parse).or_refuse("`before` is not from a page")?;
-        let lines = match self.is_ledger_part() {
-            true => part::lines(self, Position { subject: Subject::named(subject).0, order, number }, limit)?,
-            false => legacy::lines(self, Position { subject: legacy::hash_of(subject), order, number }, limit)?,
-        };
+        let lines = part::lines(self, Position { subject: Subject::named(subject).0, order, number }, limit)?;
         Ok(lines.into_iter().map(|(at, line)| (format!("{}-{}", at.order, at.number), line)).collect())
     }
 
     /// `None` for an unknown item, and for a burned one whose last line is deleted.
     pub(super) fn holder_of(&self, item: ItemId) -> Result<Option<Holder>> {
-        if self.is_ledger_part() { holders::find(self, item) } else { legacy::holder(self, item) }
+        holders::find(self, item)
     }
 }

@@ -12,8 +12,8 @@ use super::filing::{Filed, Filing, Subject};
 use super::run::{self, Block, Entry, Position, Run, Runs, SortKey};
 use super::{holders, upkeep};
 use crate::goods::line::Line;
-use crate::service::decode;
 use crate::service::mail::Mail;
+use crate::stored::decode;
 use crate::{App, Bytes, Message, Result, ServiceCtx, Time};
 
 /// Sorting and compressing so many takes about a millisecond.
@@ -151,7 +151,7 @@ struct Found {
 impl Found {
     /// Whether an entry at this position, or a later one, could be among the first.
     fn wants(&self, at: Position) -> bool {
-        let last = self.entries.keys().next_back().filter(|_| self.entries.len() >= self.limit);
+        let last = if self.entries.len() >= self.limit { self.entries.keys().next_back() } else { None };
         at.subject <= self.from.subject && last.is_none_or(|last| at.key() < *last)
     }
 

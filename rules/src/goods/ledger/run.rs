@@ -8,7 +8,7 @@ use flate2::bufread::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 
 use super::class::LineClass;
-use crate::service::{decode, encode};
+use crate::stored::{decode, encode};
 use crate::{Bytes, Message, OrRefuse, Result, ServiceCtx, Time};
 
 /// Before compression, which leaves about a sixth.
@@ -16,18 +16,18 @@ const BLOCK_BYTES: usize = 20 * 1024;
 /// The most that an entry needs besides its line.
 const ENTRY_OVERHEAD_BYTES: usize = 44;
 
-pub(super) type SortKey = (u64, Reverse<u64>, Reverse<u64>);
+pub(crate) type SortKey = (u64, Reverse<u64>, Reverse<u64>);
 
 #[derive(Message, Clone, Copy)]
-pub(super) struct Position {
-    pub(super) subject: u64,
-    pub(super) order: u64,
+pub(crate) struct Position {
+    pub(crate) subject: u64,
+    pub(crate) order: u64,
     /// It tells lines with the same order apart.
-    pub(super) number: u64,
+    pub(crate) number: u64,
 }
 
 impl Position {
-    pub(super) fn key(self) -> SortKey {
+    pub(crate) fn key(self) -> SortKey {
         (self.subject, Reverse(self.order), Reverse(self.number))
     }
 }

@@ -10,7 +10,7 @@ use super::holders;
 use super::part::Part;
 use super::run::{self, Run, Runs};
 use crate::limits::SERVICE_TIMER_MIN;
-use crate::{Message, Result, ServiceCtx, Time};
+use crate::{Message, Result, Schedule, ServiceCtx, Time};
 
 /// Runs of one level that become one of the next.
 const MERGED_AT_ONCE: usize = 8;
@@ -36,7 +36,7 @@ pub(super) fn schedule(cx: &mut ServiceCtx<'_>, part: &mut Part, at: Time) -> Re
         return Ok(());
     }
     part.upkeep_at = Some(at);
-    cx.at(at, tend, Tend)
+    cx.start_timer(tend, "", Schedule::at(at), Tend)
 }
 
 /// For the part in the current group.

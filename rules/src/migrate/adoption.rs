@@ -8,25 +8,35 @@ use std::collections::{BTreeMap, BTreeSet};
 use glam::Vec2;
 use marchland_region_core::{World, Writer};
 
-use super::objects::{Link, contains, with_outskirts};
 use crate::data::Stored;
+use crate::instances::travel::WORLD_CODE;
+use crate::map::areas::Inside;
 use crate::map::blueprint::MapEntity;
-use crate::rules::record::Record;
-use crate::{App, Bytes, Ctx, Entity};
+use crate::map::saved::SavedObject;
+use crate::patch::changes::item;
+use crate::patch::objects::{Link, contains, with_outskirts};
+use crate::patch::plan::{ITEMS_MAX, note};
+use crate::patch::{PatchChange, PatchItem, PatchSubject};
+use crate::record::Record;
+use crate::{App, Bytes, Ctx, Entity, Rules};
 
+/// The first behaviour whose entities have links.
+const LINKED_SINCE: u32 = 6;
+const UPDATE_FIRST: &str =
+    "The world is from an earlier release: upgrade it once with its current content, and then patch it";
 /// Tells the storeys of a level apart.
 const SAME_HEIGHT_M: f32 = 1.0;
 
 #[derive(Default)]
-pub(super) struct Adoption<'a> {
+struct Adoption<'a> {
     in_place: Vec<(Entity, &'a MapEntity)>,
-    pub(super) elsewhere: Vec<(Entity, &'a MapEntity)>,
+    elsewhere: Vec<(Entity, &'a MapEntity)>,
     /// The objects in this region whose entities were not found.
-    pub(super) missing: Vec<&'a MapEntity>,
+    missing: Vec<&'a MapEntity>,
 }
 
 impl<'a> Adoption<'a> {
-    pub(super) fn find(world: &World, app: &App, all: &'a [MapEntity]) -> Self {
+    fn find(world: &World, app: &App, all: &'a [MapEntity]) -> Self {
         let mut adoption = Self::default();
         let Some(record) = Record::of(world) else { return adoption };
         let spot = |kind: u32, [x, _, z]: [f32; 3]| [kind, x.to_bits(), z.to_bits()];
@@ -68,7 +78,7 @@ impl<'a> Adoption<'a> {
 }
 
 fn is_here(world: &World, wanted: &MapEntity) -> bool {
-    let area = world.own_ground().filter(|_| !world.is_spare()).map(|area| area.map(Vec2::from));
+    let area = if world.is_spare() { None } else { world.own_ground().map(|area| area.map(Vec2::from)) };
     let area = area.map(|area| if wanted.is_added { area } else { with_outskirts(world, area) });
     world.is_pooled() || area.is_some_and(|area| contains(area, wanted.object.position))
 }
@@ -76,6 +86,63 @@ fn is_here(world: &World, wanted: &MapEntity) -> bool {
 fn stored(world: &World, slot: u32, code: u32) -> Option<Bytes> {
     let mut out = Writer::new();
     world.put_component_at(slot, code, &mut out).then(|| out.into_vec().into())
+}
+
+/// What an adoption adds to the plan of an upgrade.
+#[derive(Default)]
+pub(crate) struct AdoptionPlan {
+    pub(crate) items: Vec<PatchItem>,
+    pub(crate) refusals: Vec<String>,
+}
+
+impl AdoptionPlan {
+    /// `map` is the name by which the region knows its map.
+    pub(super) fn new(rules: &Rules, world: &World, record: &Record, map: &str) -> Self {
+        let mut result = Self::default();
+        let plan = rules.app.templates.named(map).ok();
+        if world.is_pooled() && plan.is_none() {
+            return result;
+        }
+        let (_, land) = rules.atlas().map(plan.map_or(WORLD_CODE, |(code, _)| code));
+        let mut inside = world.with::<Stored<Inside>>().flat_map(|(_, inside)| &inside.0.ids);
+        if rules.app.areas.has_exits()
+            && let Some(id) = inside.find(|id| !land.areas.by_id.contains_key(id))
+        {
+            result.refusals.push(format!("a character is inside the deleted area {map}/{id}. {UPDATE_FIRST}"));
+        }
+        if plan.is_some_and(|(_, plan)| plan.is_removed()) {
+            return result;
+        }
+        let all = plan.map_or(&rules.map_entities, |(_, plan)| &plan.map_entities);
+        if let Some(key) = record.map_objects.difference(&all.iter().map(|it| it.key).collect()).next() {
+            let id = *key as u32;
+            result.refusals.push(format!("the entity of the deleted object {map}/{id} is unknown. {UPDATE_FIRST}"));
+        }
+        let Adoption { elsewhere, missing, .. } = Adoption::find(world, &rules.app, all);
+        let label = |object| SavedObject::of(object, false).label(map);
+        for (_, wanted) in elsewhere {
+            let moved = item(PatchSubject::Object, label(&wanted.object), PatchChange::Moved, Vec::new());
+            result.items.push(PatchItem { entities: 1, ..moved });
+        }
+        if let Some(door) = missing.iter().find(|wanted| wanted.is_wall(&rules.app)) {
+            let door = label(&door.object);
+            result.refusals.push(format!("the wall of object {door} is not in its place. {UPDATE_FIRST}"));
+        }
+        let lost = |label| note(format!("object {label} has no entity in its place, so none will follow its changes"));
+        result.items.extend(missing.iter().take(ITEMS_MAX).map(|wanted| lost(label(&wanted.object))));
+        result
+    }
+}
+
+impl Rules {
+    /// It is empty for a region whose entities have links.
+    pub(crate) fn plan_adoption(&self, world: &World, record: &Record, map: &str) -> AdoptionPlan {
+        if world.behaviour() < LINKED_SINCE {
+            AdoptionPlan::new(self, world, record, map)
+        } else {
+            AdoptionPlan::default()
+        }
+    }
 }
 
 impl Ctx<'_> {
