@@ -27,13 +27,13 @@ use crate::service::behaviour;
 use crate::service::mail::Address;
 use crate::{CharacterId, Entity, LoggedEvent, Message};
 
-type Records = BTreeMap<Bytes, Bytes>;
+pub(super) type Records = BTreeMap<Bytes, Bytes>;
 
 #[derive(Default)]
 pub(super) struct ServiceGroups {
-    records: BTreeMap<GroupId, Records>,
+    pub(super) records: BTreeMap<GroupId, Records>,
     /// Between service groups.
-    queue: VecDeque<(GroupId, Bytes)>,
+    pub(super) queue: VecDeque<(GroupId, Bytes)>,
     /// To regions, which take them in their next tick.
     sent: Vec<(GroupId, GameMessage)>,
     /// By service group and region: the last message that was taken, and the last one that was sent back.
@@ -65,7 +65,7 @@ impl ServiceGroups {
 }
 
 impl TestWorld {
-    fn world_id(&self) -> WorldId {
+    pub(super) fn world_id(&self) -> WorldId {
         self.country.region(1).world().world()
     }
 
@@ -284,7 +284,7 @@ impl TestWorld {
     #[must_use]
     pub fn state<S: Message + Default>(&self, key: impl Display) -> S {
         let stored = self.encoded_state(S::CODE, key.to_string());
-        stored.map_or_else(S::default, |bytes| crate::service::decode(bytes).expect("a valid state"))
+        stored.map_or_else(S::default, |bytes| crate::stored::decode(bytes).expect("a valid state"))
     }
 
     #[doc(hidden)]

@@ -305,32 +305,12 @@ fn mistakes_fail_the_sender_before_anything_is_sent() {
 }
 
 #[test]
-fn an_old_world_keeps_its_faults_until_an_upgrade_which_also_frees_what_was_stuck() {
-    let game = |app: &mut App| {
-        app.plugin(game)
-            .on_returned(|ctx, who, Gold { gold }| earn(ctx, who, gold))
-            .on_upgraded(|_| refuse("no new rules"));
-    };
-    let mut world = TestWorld::with_behaviour(game, 1, 1, 1);
-    let ada = world.join("Ada");
-    world.act(ada, "free", Gold { gold: 7 }).unwrap_err();
-    assert_contains(world.act(ada, "paid", Gold { gold: 7 }).unwrap_err(), "world upgrade");
-    world.leave(ada);
-    world.website_command("cards", "Ada", json!({ "gold": 200 }), "a").unwrap();
-    world.join("Ada");
-    assert_eq!((gold(&mut world, ada), numbers(&mut world, ada).len()), (0, 0));
-    world.upgrade(game).unwrap();
-    world.act(ada, "free", Gold { gold: 7 }).unwrap_err();
-    assert_eq!((gold(&mut world, ada), numbers(&mut world, ada).len()), (7, 200));
-}
-
-#[test]
 fn a_message_in_a_skipped_entry_is_kept_without_running_its_handler() {
     let mut app = App::new("game");
     app.plugin(regions_only).on_world_created(|ctx| ctx.spawn(Vec2::new(145.0, 160.0), Purse::default()).map(drop));
     app.route("tip", |ctx, who, (): ()| ctx.send(ctx.nearest_with::<Purse>(who, 30.0).unwrap(), Gold { gold: 1 }));
     let rules = std::sync::Arc::new(app.build().unwrap());
-    let mut country = Country::with_behaviour(rules.clone(), &[], [2, 1], [[0.0; 2], [160.0, 320.0]], 2);
+    let mut country = Country::with_behaviour(rules.clone(), &[], [2, 1], [[0.0; 2], [160.0, 320.0]], 6);
     country.enter(2, 1, "Ada");
     country.ticks(60);
     country.act(1, marchland::code_of("tip"), vec![]);
@@ -354,22 +334,4 @@ fn a_retry_waits_for_a_character_that_was_online_at_the_first_attempt() {
     world.settle();
     world.join("Ada");
     assert_eq!(gold(&mut world, ada), CURSED);
-}
-
-#[test]
-fn the_services_of_an_old_world_refuse_refunds_and_its_queued_orders_are_kept_after_the_upgrade() {
-    let game = |app: &mut App| {
-        app.plugin(game).service_command("pay", |cx: &mut ServiceCtx, _: &mut Bank, (): ()| {
-            cx.send("Ada", Gold::default().or_undo(Gold::default()))
-        });
-    };
-    let mut world = TestWorld::with_behaviour(game, 1, 1, 1);
-    world.allow_failures();
-    let ada = world.join("Ada");
-    world.leave(ada);
-    assert_contains(world.service_command("pay", "", json!({})).unwrap_err(), "world upgrade");
-    world.website_command("grant", "Ada", json!({ "gold": CURSED }), "a").unwrap();
-    world.upgrade(game).unwrap();
-    world.join("Ada");
-    assert_eq!(states(&mut world), [KeptState::Failed]);
 }

@@ -196,7 +196,7 @@ fn a_despawn_at_any_moment_of_an_entry_leaves_everyone_in_the_world_and_nothing_
         (0..=ticks).for_each(|_| world.tick());
         world.service_command("instance.despawn", "", json!({ "id": "a" })).unwrap();
         world.outcome(entry).unwrap();
-        // The same region, for somebody else.
+        // The same region, for another character.
         world.service_command("instance.spawn", "", json!({ "template": "house" })).unwrap();
         world.advance(SECOND);
         assert_eq!(

@@ -185,7 +185,7 @@ fn a_set_may_become_a_list_but_not_the_reverse() {
 fn a_change_that_the_content_hash_misses_stops_the_start() {
     let rules = |game: fn(&mut App)| App::new("game").plugin(game).build().unwrap();
     assert_eq!(rules(listed::game).content_hash(), rules(sorted::game).content_hash());
-    let country = Country::with_behaviour(rules(listed::game).into(), &[], [1, 1], [[0.0; 2], [200.0; 2]], 2);
+    let country = Country::with_behaviour(rules(listed::game).into(), &[], [1, 1], [[0.0; 2], [200.0; 2]], 6);
     let state = country.region(1).view().encode();
     rules(listed::game).resumes(StoredState::new(&state)).unwrap();
     assert_contains(rules(sorted::game).resumes(StoredState::new(&state)).unwrap_err(), "from a list to a set");

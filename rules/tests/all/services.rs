@@ -44,7 +44,7 @@ fn deposit(cx: &mut ServiceCtx<'_>, vault: &mut Vault, Deposit { gold, .. }: Dep
 
 fn echo(cx: &mut ServiceCtx<'_>, vault: &mut Vault, _: Echo) -> Result {
     vault.deposits.push(1);
-    cx.submit(echo, cx.key().to_owned(), Echo).or(Ok(()))
+    cx.send(To::key(echo, cx.key()), Echo).or(Ok(()))
 }
 
 fn clear(_: &mut ServiceCtx<'_>, vault: &mut Vault, _: Clear) -> Result {
@@ -63,12 +63,12 @@ fn game(app: &mut App) {
     app.service_command("deposit", deposit).service_command("echo", echo);
     app.service_command("note", |cx: &mut ServiceCtx<'_>, vault: &mut Vault, Note { bytes }| {
         vault.note = "x".repeat(bytes as usize);
-        cx.at(cx.now() + Duration::from_hours(24), clear, Clear)
+        cx.start_timer(clear, "", Schedule::at(cx.now() + Duration::from_hours(24)), Clear)
     });
     app.on(|ctx, who, Gift { gold }| add_gold(ctx, who, gold))
         .on_returned(|ctx, who, Gift { gold }| add_gold(ctx, who, gold));
-    app.route("give", |ctx, _, Deposit { key, gold }| ctx.send_to(key.as_str(), Gift { gold }));
-    app.route("toss", |ctx, _, Deposit { key, gold }| ctx.send_to(To::if_online(key.as_str()), Gift { gold }));
+    app.route("give", |ctx, _, Deposit { key, gold }| ctx.send(key.as_str(), Gift { gold }));
+    app.route("toss", |ctx, _, Deposit { key, gold }| ctx.send(To::if_online(key.as_str()), Gift { gold }));
     app.character_command("grant", |ctx, who, Gold { gold }| add_gold(ctx, who, gold));
     app.character_query("purse", |ctx, who| Ok(Gold { gold: ctx.get::<Purse>(who)?.gold }));
 }
@@ -219,7 +219,7 @@ fn a_subscription_lasts_across_borders_and_sign_ins() {
     let (mut world, ada, bo) = two_players();
     let publish = |world: &mut TestWorld, gold| {
         world.advance(SECOND);
-        world.run(bo, move |ctx| ctx.publish("prices", Gold { gold })).unwrap();
+        world.run(bo, move |ctx| ctx.tell(To::topic("prices"), Gold { gold })).unwrap();
         world.advance(SECOND);
     };
     world.run(ada, move |ctx| ctx.subscribe(ada, "prices")).unwrap();

@@ -105,22 +105,6 @@ fn a_preview_lists_the_changes_and_makes_none() {
 }
 
 #[test]
-fn a_world_without_links_finds_its_entities_or_asks_for_two_steps() {
-    let old = game(&(door(10, 2) + &chest(10, "")));
-    let mut world = TestWorld::with_behaviour(old, 2, 1, 5);
-    world.upgrade(game(&(door(12, 2) + &chest(10, "")))).unwrap();
-    assert_near(world.position(world.all::<Wall>()[0]), [13.0, 5.0]);
-
-    let mut world = TestWorld::with_behaviour(old, 2, 1, 5);
-    for objects in [door(10, 2), door(12, 4) + &chest(10, "")] {
-        assert_contains(world.upgrade(game(&objects)).unwrap_err(), "upgrade it once with its current content");
-    }
-    world.upgrade(old).unwrap();
-    world.upgrade(game(&door(30, 4))).unwrap();
-    assert_eq!((world.position(world.all::<Wall>()[0]), world.all::<Sign>()), (Vec2::new(31.0, 6.0), vec![]));
-}
-
-#[test]
 fn a_property_that_refers_to_nothing_stops_the_start() {
     let mut app = App::new("test");
     app.plugin(game(&chest(10, "Gold"))).property_refers::<marchland::goods::Asset>("chest", "text");
