@@ -89,13 +89,11 @@ fn rules_are_told_from_clients_and_tutorials() {
 
 #[test]
 fn a_wrong_example_fails() {
-    let run_body = |body: &str| run(&format!("{}{body}", crate::START));
-    assert_eq!(run_body("func test_it() -> void: expect_equal(1, 1)"), Ok(1));
-    for wrong in [
-        "func test_it() -> void: expect_equal(1, 2)",
-        "func plugin(app: App) -> void: app.no_such_method()",
-        "func plugin(app: App) -> void: app.assets('content/missing.csv')",
-    ] {
-        assert!(run_body(wrong).is_err(), "{wrong}");
-    }
+    let run_with = |setup: &str, test: &str| {
+        run(&format!("{}func plugin(app: App) -> void: {setup}\nfunc test_it() -> void: {test}", crate::START))
+    };
+    assert_eq!(run_with("app.friends()", "expect_equal(1, 1)"), Ok(1));
+    assert!(run_with("app.friends()", "expect_equal(1, 2)").is_err());
+    assert!(run_with("app.no_such_method()", "pass").is_err());
+    assert!(run_with("app.assets('content/missing.csv')", "pass").is_err());
 }
