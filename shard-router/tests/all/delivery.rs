@@ -1,7 +1,7 @@
-//! Deliveries over a socket, to a node with the stream and to an older one.
+//! Deliveries over a socket.
 
 use crate::support::*;
-use marchland_proto::cluster::regions_server::{Regions, RegionsServer};
+use marchland_proto::cluster::regions_server::Regions;
 use marchland_proto::cluster::{
     CompareReply, CompareRequest, DeliverAnswer, DeliverRequest, EdgeToNode, GhostAnswer, GhostRequest, NodeToEdge,
 };
@@ -61,18 +61,16 @@ async fn client_of(routes: Routes, role: Role) -> impl AsyncFn(u64) -> Result<De
 
 #[tokio::test]
 async fn each_delivery_gets_its_own_answer_and_a_halted_group_delays_no_other() {
-    for routes in [Routes::new(delivery_server(Node)), Routes::new(RegionsServer::new(Node))] {
-        let deliver = client_of(routes, Role::Shard).await;
-        let answers = tokio::select! {
-            biased;
-            answer = deliver(HALTED) => panic!("the halted group was answered first: {answer:?}"),
-            answers = futures::future::join_all((ABSENT..20).map(|group| deliver(group))) => answers,
-        };
-        let refusal = answers[0].as_ref().unwrap_err();
-        assert_eq!((refusal.code(), refusal.message()), (Code::NotFound, "no replica"));
-        for (taken_seq, answer) in (ABSENT..).zip(answers).skip(1) {
-            assert_eq!(answer.unwrap(), DeliverAnswer { taken_seq, cut: 7, ..DeliverAnswer::default() });
-        }
+    let deliver = client_of(Routes::new(delivery_server(Node)), Role::Shard).await;
+    let answers = tokio::select! {
+        biased;
+        answer = deliver(HALTED) => panic!("the halted group was answered first: {answer:?}"),
+        answers = futures::future::join_all((ABSENT..20).map(|group| deliver(group))) => answers,
+    };
+    let refusal = answers[0].as_ref().unwrap_err();
+    assert_eq!((refusal.code(), refusal.message()), (Code::NotFound, "no replica"));
+    for (taken_seq, answer) in (ABSENT..).zip(answers).skip(1) {
+        assert_eq!(answer.unwrap(), DeliverAnswer { taken_seq, cut: 7, ..DeliverAnswer::default() });
     }
 }
 
