@@ -126,7 +126,8 @@ function wide(value, low, high, type) {
   return big;
 }
 
-// A 64-bit number as JavaScript likes it: a Number when that is exact, else a BigInt. Each value has one form, so === works.
+// A 64-bit number as JavaScript likes it: a Number when that is exact, else a BigInt. Each value has one form, so ===
+// works.
 function narrow(big) {
   return big >= -0x1fffffffffffffn && big <= 0x1fffffffffffffn ? Number(big) : big;
 }
@@ -261,7 +262,8 @@ export class Writer {
     this.bytes_(utf8Out.encode(value));
   }
 
-  // Between begin and end stands what has its length in front. Most are shorter than 128 bytes: one byte is kept for it.
+  // Between begin and end stands what has its length in front. Most are shorter than 128 bytes: one byte is kept for
+  // it.
   begin() {
     this.room(1);
     return ++this.pos;
