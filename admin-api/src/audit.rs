@@ -90,9 +90,6 @@ fn same_change<'a>(recent: &'a [Operation], order: &OperationOrder) -> Option<&'
         let known = operation.order.as_ref()?;
         let is_same = match (direct(known)?, what) {
             (What::Moved(known), What::Moved(moved)) if known.region == moved.region => known == moved,
-            (What::Rules(known), What::Rules(rules)) => {
-                (known.version, known.content) == (rules.version, rules.content)
-            }
             (known, what) => (known == what).then_some(true)?,
         };
         Some((is_same && known.actor == order.actor).then_some(operation))
@@ -163,21 +160,15 @@ impl Audit {
 
 async fn write(backend: &dyn AdminBackend, order: &OperationOrder, began_ms: u64) -> Result<(), String> {
     let attempt = async {
-        let (recent, mut order) = (recent(backend).await?, order.clone());
-        let is_upgrade = matches!(direct(&order), Some(What::Rules(_)));
+        let recent = recent(backend).await?;
         let is_this_change = |found: &Operation| match &found.order {
-            // An upgrade is one change, which the owners of all regions make.
-            Some(known) if is_by_node(found) => is_upgrade || known.key == order.key,
+            Some(known) if is_by_node(found) => known.key == order.key,
             Some(_) | None => found.ordered_ms >= began_ms,
         };
-        if same_change(&recent, &order).is_some_and(is_this_change) {
+        if same_change(&recent, order).is_some_and(is_this_change) {
             return Ok(());
         }
-        if is_upgrade {
-            // A world may return to rules that it had before.
-            order.key += &format!(" after {}", recent.first().map_or(0, |newest| newest.id));
-        }
-        ask(backend, Ask::Order(order)).await.map(drop)
+        ask(backend, Ask::Order(order.clone())).await.map(drop)
     };
     timeout(ATTEMPT_WITHIN, attempt).await.unwrap_or_else(|_| Err("the directory is not responding".into()))
 }

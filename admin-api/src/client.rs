@@ -483,7 +483,12 @@ impl AdminNode {
     ) -> BoxFuture<'_, Result<ChangeRulesReply, CallError>> {
         Box::pin(async move {
             let request = self.request(request);
-            self.within(RULES_WITHIN + TRIAL_PER_ENTITY * entities, self.grpc.clone().change_rules(request)).await
+            let limit = RULES_WITHIN + TRIAL_PER_ENTITY * entities;
+            match &self.route {
+                Route::Admin => self.within(limit, self.grpc.clone().change_rules(request)).await,
+                Route::Peer(peer) => self.within(limit, peer.clone().change_rules(request)).await,
+                Route::Own(backend) => self.within_own(limit, backend.change_rules(request.into_inner())).await,
+            }
         })
     }
 

@@ -21,7 +21,7 @@ use marchland_proto::cluster::{
 use marchland_proto::codes::Code;
 use marchland_proto::net::certificate_of;
 use marchland_proto::storage::direct_change::What;
-use marchland_proto::storage::{EntrySkipped, RegionMove, RulesChanged};
+use marchland_proto::storage::{EntrySkipped, RegionMove};
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId, ReplicaId};
 use tonic::{Request, Response, Status};
@@ -306,25 +306,18 @@ impl Admin for AdminService {
 
     async fn change_rules(&self, request: Request<ChangeRulesRequest>) -> Result<Response<ChangeRulesReply>, Status> {
         let operator = self.commander(&request, "changing the rules")?;
-        let (why, request) = (reason_of(&request), request.into_inner());
+        let request = request.into_inner();
         let (group, rules, only_tries) = (GroupId(request.group), request.rules, request.only_tries);
-        self.change(|backend, audit| async move {
-            let why = Mentions::new(&*backend).reason(&why).await;
-            let StatusReply { groups: mut old, wall_ms, .. } = backend.status().await;
-            old.retain(|it| {
-                it.rules.is_some() && (it.rules != rules || (1..request.behaviour).contains(&it.behaviour))
-            });
+        if !only_tries && group.kind() != Some(GroupKind::Directory) {
+            let reason = "an operation changes a region's rules: use `world upgrade` of the nodes' release".into();
+            return Ok(Response::new(ChangeRulesReply { code: Code::Refused as u32, reason, ..Default::default() }));
+        }
+        self.change(|backend, _| async move {
             let reply = backend.change_rules(request).await;
             tracing::warn!(
-                %operator, %group, ?rules, only_tries, why, code = reply.code, said = reply.reason,
+                %operator, %group, ?rules, only_tries, code = reply.code, said = reply.reason,
                 "audit: rules"
             );
-            let is_change = reply.code == OK && !only_tries && old.iter().any(|replica| replica.group == group.0);
-            if is_change && let Some(rules) = rules {
-                let (version, content) = (rules.rules_version, rules.content_hash);
-                let record = record_of(What::Rules(RulesChanged { version, content, regions: old.len() as u64 }), &why);
-                audit.record(&backend, &operator, wall_ms, format!("rules {version} {content:x}"), record).await;
-            }
             reply
         })
         .await

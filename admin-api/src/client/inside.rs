@@ -1,7 +1,7 @@
 //! Lets a node check its world with the code of the operators' tools.
 //!
 //! A node's certificate does not open the admin service. It asks its peers through the service between nodes, which has
-//! the calls that `health`, `verify` and backups need.
+//! the calls that `health`, `verify`, backups and upgrades need.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Commands that change the world by themselves: `map`, `world upgrade`, `character seed`, `region skip-entry` and a
-//! plain `region move`. They also work on worlds that cannot run operations.
+//! Commands that change the world by themselves: `map`, `character seed`, `region skip-entry` and a plain
+//! `region move`. They also work on worlds that cannot run operations.
 //!
 //! The node that makes a change records it (`audit.rs`). These commands describe the change afterwards to learn the
 //! record's id. Only if the node is too old to record it does that description become the record.
@@ -10,21 +10,20 @@ use std::time::Duration;
 
 use clap::Args;
 use marchland_proto::storage::direct_change::What;
-use marchland_proto::storage::{EntrySkipped, OperationOrder, RegionMove, RulesChanged};
+use marchland_proto::storage::{EntrySkipped, OperationOrder, RegionMove};
 use marchland_types::limits::ORDER_TEXT_MAX_BYTES;
 use marchland_types::{LogIndex, NodeId, RegionId};
 use serde::Serialize;
 
 use super::Outcome;
 use super::operations::{Ended, Terminal, random};
-use super::output::{bar, ground, made, put, renewed, told, went};
+use super::output::{bar, ground, made, put, told, went};
 use crate::audit::{record_of, record_of_map};
 use crate::map::{WorldMap, change_map, move_border, world_map};
 use crate::operations;
 use crate::relocate::move_owner;
 use crate::seed::seed;
 use crate::skip::skip_entry;
-use crate::upgrade::{Mode, Scope, upgrade_regions};
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct MapArgs {
@@ -106,22 +105,6 @@ impl<W: Write> Terminal<'_, W> {
     pub(super) async fn skip_entry(&mut self, region: u32, index: u64, reason: &str) -> Ended {
         let skipped = skip_entry(self.cluster, RegionId(region), LogIndex(index), reason).await?;
         self.conclude(&skipped, told, Some(record_of(What::Skipped(EntrySkipped { region, index }), reason))).await
-    }
-
-    pub(super) async fn upgrade(&mut self, like: Option<u32>, scope: Scope, mode: Mode, reason: &str) -> Ended {
-        let bar = bar(self.json, 0);
-        let upgraded =
-            upgrade_regions(&self.cluster.with_reason(reason), like.map(NodeId), scope, mode, |done, all| {
-                bar.set_length(all);
-                bar.set_position(done);
-            })
-            .await;
-        bar.finish_and_clear();
-        let upgraded = upgraded?;
-        let (rules, regions) = (upgraded.rules, upgraded.changed);
-        let what = What::Rules(RulesChanged { version: rules.version, content: rules.content, regions });
-        self.conclude(&upgraded, renewed, (regions > 0).then(|| record_of(what, reason))).await?;
-        Ok(if upgraded.kept.is_empty() { Outcome::Well } else { Outcome::Wrong })
     }
 
     pub(super) async fn map(&mut self, args: &MapArgs) -> Ended {

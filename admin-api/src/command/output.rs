@@ -59,6 +59,7 @@ pub(super) fn renewed(upgraded: &Upgraded) -> String {
         dry_run,
         backup,
         patch,
+        operation,
     } = upgraded;
     let mut text = patch.to_string();
     if let Some(backup) = backup {
@@ -85,6 +86,9 @@ pub(super) fn renewed(upgraded: &Upgraded) -> String {
     for region in kept {
         // Writing to a String cannot fail.
         let _ = writeln!(text, "{} kept its old rules: {}", region.group, region.reason);
+    }
+    if let Some(id) = operation {
+        text += &format!("recorded as operation {id}\n");
     }
     text
 }

@@ -8,6 +8,7 @@ use futures::future::join_all;
 use marchland_proto::cluster::world_request::Change;
 use marchland_proto::cluster::{StatusReply, WorldRequest, WorldStatus};
 use marchland_proto::storage::{GroupCounts, ReplicaCount, operation_order};
+use marchland_types::NodeId;
 use marchland_types::text::printable;
 use serde::Serialize;
 use serde_json::json;
@@ -15,12 +16,12 @@ use serde_json::json;
 use super::direct::reason;
 use super::endpoint::EndpointArgs;
 use super::operations::{self, Ended, OrderArgs, Terminal};
-use super::output::table;
-use super::{CommandError, NewWorldArgs};
+use super::output::{bar, renewed, table};
+use super::{CommandError, NewWorldArgs, Outcome};
 use crate::client::{AdminCluster, Worlds};
 use crate::operations::{OperateError, random_id};
 use crate::status::timestamp;
-use crate::upgrade::{Mode, Scope};
+use crate::upgrade::{Mode, Scope, upgrade_regions};
 use crate::worlds;
 
 #[derive(Clone, Debug, Subcommand)]
@@ -72,6 +73,8 @@ pub(super) enum WorldCommand {
     /// Upgrade a running world to the rules and content of another build. At least one node must be running that build,
     /// started with `--await-rules`. The new rules are first tested on a copy of every region; then each region in turn
     /// pauses briefly and resumes with them. Players stay connected.
+    ///
+    /// The world finishes the upgrade even if this command is interrupted. Run the command again to follow it.
     ///
     /// It also gives the world the build's behaviour. If the rules are unchanged, every node must run that build.
     #[command(after_help = "Example:\n  \
@@ -185,7 +188,17 @@ impl<W: Write> Terminal<'_, W> {
                     (false, true) => Mode::WithoutBackup,
                     (false, false) => Mode::WithBackup,
                 };
-                self.upgrade(*like, if *partial { Scope::Covered } else { Scope::All }, mode, reason).await
+                let scope = if *partial { Scope::Covered } else { Scope::All };
+                let bar = bar(self.json, 0);
+                let progress = |done, all| {
+                    bar.set_length(all);
+                    bar.set_position(done);
+                };
+                let upgraded = upgrade_regions(self.cluster, like.map(NodeId), scope, mode, reason, progress).await;
+                bar.finish_and_clear();
+                let upgraded = upgraded?;
+                self.print(&upgraded, renewed)?;
+                Ok(if upgraded.kept.is_empty() { Outcome::Well } else { Outcome::Wrong })
             }
             WorldCommand::Grow { service_groups, vaults, order } => {
                 let [service_groups, vaults] = [service_groups, vaults].map(|count| count.map_or(0, NonZeroU32::get));

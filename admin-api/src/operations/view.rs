@@ -64,6 +64,9 @@ pub fn describe(change: Option<Change>) -> String {
             format!("grow to {}", Vec::from_iter(parts).join(" and "))
         }
         Change::Publish(wanted) => format!("publish rules {}", Rules::from(wanted.version.unwrap_or_default())),
+        Change::Upgrade(wanted) => {
+            format!("upgrade to rules {} and behaviour {}", Rules::from(wanted), wanted.behaviour)
+        }
         Change::Cancel(id) => format!("cancel operation {id}"),
         Change::Balancer(wanted) => {
             let parts = [
@@ -177,7 +180,7 @@ impl From<Operation> for OperationView {
             Some(Change::Balancer(_)) => Kind::Balancer,
             Some(Change::Nodes(_)) => Kind::Nodes,
             Some(Change::Groups(_)) => Kind::Groups,
-            Some(Change::Publish(_)) => Kind::Rules,
+            Some(Change::Publish(_) | Change::Upgrade(_)) => Kind::Rules,
             Some(Change::Replicas(_)) => Kind::Replicas,
             Some(Change::Replica(_)) => Kind::MoveReplica,
             Some(Change::Direct(DirectChange { what: Some(what) })) => match what {

@@ -3,19 +3,21 @@
 //! ```text
 //! look    which rules have the regions, and which have the builds of the nodes?   refused in words if that cannot work
 //! try     a node with the new build takes over a copy of every region             refused if it fails for any
-//! switch  the services get the new rules, and are created if the world has none
-//! change  region after region waits for the new rules, and goes on with them      or keeps its own, if no node can
+//! order   the directory records an operation, and the command follows it          `operation.rs`
+//! switch  the directory's leader switches the services, then each region in turn  `switch.rs`
 //! ```
 //!
-//! The order may be given again: regions that already have the rules and the build's behaviour are left alone.
+//! The command may be run again: regions that already have the rules and the build's behaviour are left alone.
 
 mod behaviour;
 mod coverage;
+mod operation;
 mod patch;
 pub mod publish;
 mod scripts;
 mod stored;
 mod succession;
+pub mod switch;
 mod upload;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,13 +30,12 @@ use marchland_proto::cluster::{self, ChangeRulesRequest, GroupStatus, StatusRepl
 use marchland_proto::codes::Code;
 use marchland_proto::patch::Patch;
 use marchland_proto::role::ReplicaRole;
-use marchland_proto::storage::GameVersion;
-use marchland_types::{GroupId, GroupKind, NodeId, RegionId};
+use marchland_proto::storage::{GameVersion, Upgrade};
+use marchland_types::{GroupId, GroupKind, NodeId};
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
 
 use crate::client::{AdminCluster, AdminNode, CallError};
-use crate::leader::{Given, NoLeader, give_leader};
+use crate::operations::OperateError;
 
 /// Regions that are tried at a time.
 const TRIED_AT_ONCE: usize = 4;
@@ -75,6 +76,12 @@ impl From<GameVersion> for Rules {
     }
 }
 
+impl From<Upgrade> for Rules {
+    fn from(upgrade: Upgrade) -> Self {
+        Self { version: upgrade.rules_version, content: upgrade.content_hash }
+    }
+}
+
 /// What became of a world.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Upgraded {
@@ -99,6 +106,27 @@ pub struct Upgraded {
     /// What the new rules change in the game's content.
     #[serde(serialize_with = "patch::serialize")]
     pub patch: Patch,
+    /// The upgrade's id in the audit log. There is none if no region needed it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub operation: Option<u64>,
+}
+
+impl Upgraded {
+    fn unchanged(rules: Rules, regions: usize) -> Self {
+        Self {
+            rules,
+            regions: regions as u64,
+            changed: 0,
+            longest_still_ms: 0,
+            kept: Vec::new(),
+            remaining: 0,
+            raised_behaviour: None,
+            dry_run: false,
+            backup: None,
+            patch: Patch::default(),
+            operation: None,
+        }
+    }
 }
 
 /// A region that did not get the new rules.
@@ -110,7 +138,7 @@ pub struct Kept {
     pub reason: String,
 }
 
-/// Why nothing was changed.
+/// Why nothing was changed. After [`Self::Operation`], some regions may have the new rules.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UpgradeError {
     /// No node answers, or none has a region.
@@ -202,6 +230,26 @@ pub enum UpgradeError {
         /// What went wrong when a copy was tried.
         reason: String,
     },
+    /// These nodes would not understand the order.
+    #[error(
+        "these nodes still run an earlier release of Marchland: {}. Finish the update first, with unchanged rules",
+        .0.iter().map(u32::to_string).collect::<Vec<_>>().join(", ")
+    )]
+    EarlierRelease(Vec<u32>),
+    /// The operation was refused or stopped early, or its outcome is unknown.
+    #[error("{0}")]
+    Operation(String),
+}
+
+impl From<OperateError> for UpgradeError {
+    fn from(error: OperateError) -> Self {
+        match error {
+            OperateError::Call(error) => Self::Call(error),
+            OperateError::Refused(_) | OperateError::Unknown(_) | OperateError::NoOperation(_) => {
+                Self::Operation(error.to_string())
+            }
+        }
+    }
 }
 
 /// What the nodes said, in the order of the cluster's addresses.
@@ -209,7 +257,8 @@ struct Look(Vec<Option<StatusReply>>);
 
 impl Look {
     async fn at(cluster: &AdminCluster) -> Self {
-        Self::of(join_all(cluster.nodes.iter().map(async |node: &AdminNode| node.status().await.ok())).await)
+        let replies = join_all(cluster.nodes.iter().map(AdminNode::status)).await;
+        Self::of(replies.into_iter().map(Result::ok).collect())
     }
 
     /// Replaces the ids that old worlds have stored by the current ids of the same rules.
@@ -306,7 +355,7 @@ pub async fn upgrade(
     like: Option<NodeId>,
     progress: impl FnMut(u64, u64),
 ) -> Result<Upgraded, UpgradeError> {
-    upgrade_regions(cluster, like, Scope::All, Mode::WithBackup, progress).await
+    upgrade_regions(cluster, like, Scope::All, Mode::WithBackup, "", progress).await
 }
 
 /// The regions that an upgrade is for.
@@ -330,13 +379,23 @@ pub(crate) async fn upgrade_regions(
     like: Option<NodeId>,
     scope: Scope,
     mode: Mode,
+    reason: &str,
     mut progress: impl FnMut(u64, u64),
 ) -> Result<Upgraded, UpgradeError> {
-    let look = Look::at(cluster).await;
-    let regions = look.regions();
-    if regions.is_empty() {
-        return Err(UpgradeError::NoRegions);
+    let mut look = Look::at(cluster).await;
+    let world = look.regions().keys().next().ok_or(UpgradeError::NoRegions)?.world();
+    let recent = if mode == Mode::DryRun { Vec::new() } else { operation::recent(cluster).await? };
+    if let Some((id, wanted)) = operation::running(&recent) {
+        let ended = operation::follow(cluster, id, &mut progress).await?;
+        let (rules, outdated) = (Rules::from(wanted), look.outdated(wanted.into()));
+        look = Look::at(cluster).await;
+        let regions = look.regions();
+        let is_meant = like.is_none() || look.wanted(&regions, like) == Ok(rules);
+        if is_meant && look.outdated(rules).is_empty() && regions.values().all(|had| *had == Some(rules)) {
+            return Upgraded::unchanged(rules, regions.len()).after(ended, world, &outdated);
+        }
     }
+    let regions = look.regions();
     let rules = look.wanted(&regions, like)?;
     look.check_behaviour(rules)?;
     let (behaviour, outdated) = (look.behaviour_of(rules), look.outdated(rules));
@@ -348,16 +407,10 @@ pub(crate) async fn upgrade_regions(
     let uncovered: BTreeSet<_> = look.uncovered(GroupKind::Region, rules).map(|entry| entry.id()).collect();
     let (remaining, old): (Vec<_>, Vec<_>) = old.into_iter().partition(|group| uncovered.contains(group));
     let mut upgraded = Upgraded {
-        rules,
-        regions: regions.len() as u64,
-        changed: 0,
-        longest_still_ms: 0,
-        kept: Vec::new(),
         remaining: remaining.len() as u64,
-        raised_behaviour: None,
         dry_run: mode == Mode::DryRun,
-        backup: None,
         patch: try_all(cluster, &look, &old, rules).await?,
+        ..Upgraded::unchanged(rules, regions.len())
     };
     let is_readable = look.replicas().any(|(_, replica)| !replica.awaits_rules);
     if is_readable {
@@ -365,6 +418,9 @@ pub(crate) async fn upgrade_regions(
     }
     if mode == Mode::DryRun {
         return Ok(Upgraded { raised_behaviour: (!outdated.is_empty()).then_some(behaviour), ..upgraded });
+    }
+    if !old.is_empty() {
+        operation::check_releases(cluster).await?;
     }
     // A later run of a partial upgrade has no state to go back to, and only the old build can read the old state.
     let is_untouched = regions.values().all(|had| Some(had) == regions.values().next());
@@ -375,21 +431,14 @@ pub(crate) async fn upgrade_regions(
         upgraded.backup = Some(made.backup);
     }
     look.cover_services(cluster, rules).await.map_err(|error| UpgradeError::Services(rules, error.to_string()))?;
-    switch_services(cluster, &look, &regions, rules).await?;
-    for (done, group) in (0..).zip(&old) {
-        progress(done, old.len() as u64);
-        match change(cluster, *group, rules, behaviour).await {
-            Ok(still) => {
-                upgraded.changed += 1;
-                if outdated.contains(group) {
-                    upgraded.raised_behaviour = Some(behaviour);
-                }
-                upgraded.longest_still_ms = upgraded.longest_still_ms.max(still.as_millis() as u64);
-            }
-            Err(reason) => upgraded.kept.push(Kept { group: group.to_string(), reason }),
-        }
+    if old.is_empty() {
+        // The services may still have other rules, as after a cancelled upgrade. One request switches them.
+        switch::switch_services(cluster, world, rules).await?;
+        return Ok(upgraded);
     }
-    Ok(upgraded)
+    let wanted = Upgrade { rules_version: rules.version, content_hash: rules.content, behaviour };
+    let id = operation::order(cluster, wanted, &old, reason, &recent).await?;
+    upgraded.after(operation::follow(cluster, id, &mut progress).await?, world, &outdated)
 }
 
 fn request(group: GroupId, rules: Rules, only_tries: bool) -> ChangeRulesRequest {
@@ -416,80 +465,6 @@ async fn try_all(cluster: &AdminCluster, look: &Look, groups: &[GroupId], rules:
         if Code::from_u32(reply.code) == Some(Code::Ok) { Ok(reply.patch) } else { Err(untaken(reply.reason)) }
     });
     futures::stream::iter(tries).buffered(TRIED_AT_ONCE).try_concat().await.map(Patch::from_iter)
-}
-
-/// Services go first, so that they understand whatever a region with the new rules sends.
-async fn switch_services(
-    cluster: &AdminCluster,
-    look: &Look,
-    regions: &BTreeMap<GroupId, Option<Rules>>,
-    rules: Rules,
-) -> Result<(), UpgradeError> {
-    let directory = regions.keys().next().map(|region| GroupId::directory(region.world()));
-    // A build from before services does not report their number, and needs no order.
-    let knows = |at: &usize| look.0[*at].as_ref().is_some_and(|node| node.service_groups.is_some());
-    let Some((directory, at)) = directory.and_then(|it| Some((it, look.trier(it, rules).filter(knows)?))) else {
-        return Ok(());
-    };
-    let end = Instant::now() + CHANGED_WITHIN;
-    loop {
-        let reply =
-            cluster.nodes[at].change_rules(request(directory, rules, false)).await.map_err(UpgradeError::Call)?;
-        match Code::from_u32(reply.code) {
-            Some(Code::Ok) => return Ok(()),
-            Some(Code::Unavailable) if Instant::now() < end => sleep(LOOK_AGAIN).await,
-            _ => return Err(UpgradeError::Services(rules, reply.reason)),
-        }
-    }
-}
-
-/// Why a region was not ordered to change.
-enum NotOrdered {
-    NoLeader(NoLeader),
-    Refused(String),
-}
-
-impl From<NoLeader> for NotOrdered {
-    fn from(error: NoLeader) -> Self {
-        Self::NoLeader(error)
-    }
-}
-
-/// Has a region wait for the rules, and waits until it goes on. Returns for how long it stood still, or why it has its
-/// old rules.
-async fn change(cluster: &AdminCluster, group: GroupId, rules: Rules, behaviour: u32) -> Result<Duration, String> {
-    let mut began = Instant::now();
-    let ordered = give_leader(cluster, RegionId(group.serial()), async |node, _, group| {
-        began = Instant::now();
-        let request = ChangeRulesRequest { behaviour, ..request(group, rules, false) };
-        let reply = node.change_rules(request).await.map_err(|error| match error {
-            CallError::Refused { reason, .. } => NotOrdered::Refused(reason),
-            CallError::NoAnswer { .. } => NotOrdered::Refused(format!("outcome unknown: {error}")),
-        })?;
-        match Code::from_u32(reply.code) {
-            Some(Code::Ok) => Ok(Given::Done(())),
-            // A leader that has just come to lead takes no order for a moment. One that was taken may be given again.
-            Some(Code::NotLeader | Code::Unavailable) => Ok(Given::NotLeader(reply.reason)),
-            _ => Err(NotOrdered::Refused(reply.reason)),
-        }
-    });
-    ordered.await.map_err(|error| match error {
-        NotOrdered::NoLeader(error) => error.to_string(),
-        NotOrdered::Refused(reason) => reason,
-    })?;
-    while began.elapsed() < CHANGED_WITHIN {
-        let look = Look::at(cluster).await;
-        if let Some(leader) = look.leader(group).filter(|leader| leader.owner && leader.awaited_rules.is_none()) {
-            if leader.rules.as_ref().map(Rules::from) == Some(rules) && leader.behaviour.max(1) >= behaviour {
-                return Ok(began.elapsed());
-            }
-            let reason =
-                look.refusal(group).unwrap_or_else(|| "no node with the new build took over the region in time".into());
-            return Err(reason);
-        }
-        sleep(LOOK_AGAIN).await;
-    }
-    Err(format!("still waiting for the new rules after {} s", CHANGED_WITHIN.as_secs()))
 }
 
 #[cfg(test)]

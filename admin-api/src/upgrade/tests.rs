@@ -1,6 +1,6 @@
 //! Which rules an upgrade selects, and on which nodes it tries them.
 
-use marchland_types::WorldId;
+use marchland_types::{RegionId, WorldId};
 
 use super::*;
 

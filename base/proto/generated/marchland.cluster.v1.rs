@@ -7013,8 +7013,7 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "ChangeMap"));
             self.inner.unary(req, path, codec).await
         }
-        /// Tries whether this node's build can take a region over, or has a region wait for other rules. The latter is
-        /// answered by its owner.
+        /// Tries whether this node's build can take a region over, or gives the services its rules.
         pub async fn change_rules(
             &mut self,
             request: impl tonic::IntoRequest<super::ChangeRulesRequest>,
@@ -7322,8 +7321,7 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::ChangeMapRequest>,
         ) -> std::result::Result<tonic::Response<super::ChangeMapReply>, tonic::Status>;
-        /// Tries whether this node's build can take a region over, or has a region wait for other rules. The latter is
-        /// answered by its owner.
+        /// Tries whether this node's build can take a region over, or gives the services its rules.
         async fn change_rules(
             &self,
             request: tonic::Request<super::ChangeRulesRequest>,
@@ -8711,6 +8709,34 @@ pub mod operations_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Operations", "Rules"));
             self.inner.unary(req, path, codec).await
         }
+        /// From the directory's leader during an upgrade: switches the services, or has a region wait for other rules. The
+        /// latter is answered by the region's leader.
+        pub async fn change_rules(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ChangeRulesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ChangeRulesReply>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Operations/ChangeRules",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(
+                    GrpcMethod::new("marchland.cluster.v1.Operations", "ChangeRules"),
+                );
+            self.inner.unary(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -8811,6 +8837,15 @@ pub mod operations_server {
             &self,
             request: tonic::Request<super::RulesRequest>,
         ) -> std::result::Result<tonic::Response<super::RulesReply>, tonic::Status>;
+        /// From the directory's leader during an upgrade: switches the services, or has a region wait for other rules. The
+        /// latter is answered by the region's leader.
+        async fn change_rules(
+            &self,
+            request: tonic::Request<super::ChangeRulesRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::ChangeRulesReply>,
+            tonic::Status,
+        >;
     }
     /// Between nodes with replicas.
     #[derive(Debug)]
@@ -9489,6 +9524,51 @@ pub mod operations_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = RulesSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Operations/ChangeRules" => {
+                    #[allow(non_camel_case_types)]
+                    struct ChangeRulesSvc<T: Operations>(pub Arc<T>);
+                    impl<
+                        T: Operations,
+                    > tonic::server::UnaryService<super::ChangeRulesRequest>
+                    for ChangeRulesSvc<T> {
+                        type Response = super::ChangeRulesReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ChangeRulesRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Operations>::change_rules(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ChangeRulesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -1318,9 +1318,12 @@ pub struct OperationOrder {
     /// of a direct change that is a call: the command and its arguments, in words
     #[prost(string, tag = "16")]
     pub command: ::prost::alloc::string::String,
+    /// of an upgrade: those on which the rules were tried
+    #[prost(uint32, repeated, tag = "22")]
+    pub regions: ::prost::alloc::vec::Vec<u32>,
     #[prost(
         oneof = "operation_order::Change",
-        tags = "5, 6, 7, 8, 9, 10, 12, 17, 18, 19, 20"
+        tags = "5, 6, 7, 8, 9, 10, 12, 17, 18, 19, 20, 21"
     )]
     pub change: ::core::option::Option<operation_order::Change>,
 }
@@ -1351,6 +1354,8 @@ pub mod operation_order {
         Groups(super::GroupCounts),
         #[prost(message, tag = "20")]
         Publish(super::Publish),
+        #[prost(message, tag = "21")]
+        Upgrade(super::Upgrade),
     }
 }
 /// What a command has changed by itself. It is only recorded, for the audit.
@@ -1368,6 +1373,7 @@ pub mod direct_change {
         /// borders were moved, and this map is in force
         #[prost(uint64, tag = "2")]
         MapEpoch(u64),
+        /// an upgrade by release 0.2.0 or earlier
         #[prost(message, tag = "3")]
         Rules(super::RulesChanged),
         #[prost(message, tag = "4")]
@@ -1559,13 +1565,15 @@ pub struct Operation {
     /// how it ended; in answers also what it waits for
     #[prost(string, tag = "10")]
     pub note: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "11")]
+    pub upgrade: ::core::option::Option<UpgradeProgress>,
 }
 /// Proposed by the directory's leader. A step that does not fit the operation's state changes nothing.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct OperationStep {
     #[prost(uint64, tag = "1")]
     pub id: u64,
-    #[prost(oneof = "operation_step::Step", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10")]
+    #[prost(oneof = "operation_step::Step", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 11")]
     pub step: ::core::option::Option<operation_step::Step>,
 }
 /// Nested message and enum types in `OperationStep`.
@@ -1596,6 +1604,8 @@ pub mod operation_step {
         /// without their bytes; no kept publication has these files
         #[prost(message, tag = "10")]
         Forget(super::FileChunks),
+        #[prost(message, tag = "11")]
+        Upgraded(super::RegionUpgraded),
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1691,6 +1701,47 @@ pub struct Publish {
     /// a halted region skips its entry, and continues with the new rules
     #[prost(bool, tag = "5")]
     pub skips_halts: bool,
+}
+/// Gives a world the rules and the behaviour of a build. Needs orders of version 11.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Upgrade {
+    #[prost(uint64, tag = "1")]
+    pub rules_version: u64,
+    #[prost(fixed64, tag = "2")]
+    pub content_hash: u64,
+    #[prost(uint32, tag = "3")]
+    pub behaviour: u32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct UpgradeProgress {
+    /// regions, in the order of their turns
+    #[prost(uint32, repeated, tag = "1")]
+    pub waiting: ::prost::alloc::vec::Vec<u32>,
+    #[prost(uint32, tag = "2")]
+    pub changed: u32,
+    #[prost(uint64, tag = "3")]
+    pub longest_still_ms: u64,
+    #[prost(message, repeated, tag = "4")]
+    pub kept: ::prost::alloc::vec::Vec<KeptRegions>,
+}
+/// Regions that continue with their old rules for the same reason.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeptRegions {
+    #[prost(uint32, repeated, tag = "1")]
+    pub regions: ::prost::alloc::vec::Vec<u32>,
+    /// empty: the record has no room for further reasons
+    #[prost(string, tag = "2")]
+    pub reason: ::prost::alloc::string::String,
+}
+/// The end of one region's turn in an upgrade.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RegionUpgraded {
+    #[prost(uint32, tag = "1")]
+    pub region: u32,
+    #[prost(uint64, tag = "2")]
+    pub still_ms: u64,
+    #[prost(string, optional, tag = "3")]
+    pub kept_because: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Publication {

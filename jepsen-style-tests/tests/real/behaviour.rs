@@ -29,6 +29,7 @@ pub async fn running(scene: &Scene) -> anyhow::Result<Outcome> {
 
     let upgraded = desk.admin("world upgrade").await?;
     ensure!(upgraded["raised_behaviour"] == LATEST, "{upgraded}");
+    ensure!(upgraded["changed"] == upgraded["regions"] && upgraded["operation"].is_u64(), "{upgraded}");
     has_behaviour(&RELEASE_0_2, &cluster, LATEST).await?;
     ensure!(!is_due().await?, "health still reports that an upgrade is due");
     desk.refuses("world upgrade", "no reachable node has newer rules").await?;

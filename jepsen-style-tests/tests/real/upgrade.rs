@@ -1,20 +1,21 @@
 //! A world gets other rules while players are in it: nodes are replaced one after the other, nothing is lost, and
 //! nobody loses the connection. Rules that cannot take the world over change nothing, also when nobody has tried them,
-//! and neither does a node that is killed meanwhile.
+//! and neither does a node that is killed meanwhile. An upgrade finishes after its command is killed.
 
 use std::path::Path;
+use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_admin::backup::back_up;
-use marchland_admin::operations;
+use marchland_admin::operations::{self, OperationView, State};
 use marchland_jepsen::broken::{RULES_FILE, RULES_THAT_REFUSE};
 use marchland_jepsen::cluster::{Binary, Cluster, REGION, signal};
-use marchland_proto::cluster::{ChangeRulesRequest, RulesId};
-use marchland_proto::codes::Code;
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::{OperationOrder, Upgrade};
 use marchland_storage::checkpoint::Checkpoints;
 use marchland_storage::disk::RealDisk;
-use serde_json::Value;
+use tokio::time::timeout;
 
 use crate::fixtures::V1;
 use crate::rules;
@@ -51,16 +52,21 @@ async fn upgrade(binary: &Binary, cluster: &Cluster) -> anyhow::Result<(Option<i
     Ok((status.code(), text))
 }
 
-async fn upgraded(binary: &Binary, cluster: &Cluster) -> anyhow::Result<u64> {
-    let (code, text) = upgrade(binary, cluster).await?;
-    ensure!(code == Some(0), "exit code {code:?}: {text}\n{}", cluster.last_words());
-    let said: Value = serde_json::from_str(&text).with_context(|| format!("not one JSON document:\n{text}"))?;
-    ensure!(
-        said["rules"]["version"] == NEW && said["changed"] == 1 && said["kept"] == Value::Array(Vec::new()),
-        "{said}"
-    );
-    ensure!(said["operation"].is_u64(), "it is not in the audit log: {said}");
-    said["longest_still_ms"].as_u64().context("no time")
+/// Kills the command as soon as the directory has its order. Returns the operation as it is after the kill.
+async fn kill_upgrade(binary: &Binary, cluster: &Cluster) -> anyhow::Result<OperationView> {
+    let (admin, ready_file) = (cluster.admin()?, cluster.ready_file().display().to_string());
+    let arguments = ["admin", "--ready-file", &ready_file, "world", "upgrade"];
+    let mut command = binary.command().args(arguments).stdout(Stdio::null()).spawn()?;
+    // Without a pause, because one region switches within a fraction of a second.
+    loop {
+        let exited = command.try_wait()?;
+        if !operations::list(&admin, None, 1).await?.is_empty() {
+            break;
+        }
+        ensure!(exited.is_none(), "the command has ordered nothing: {exited:?}");
+    }
+    command.kill().await?;
+    operations::list(&admin, None, 1).await?.pop().context("the operation is gone")
 }
 
 async fn end(cluster: &mut Cluster, load: &mut Load) -> anyhow::Result<String> {
@@ -87,9 +93,11 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     waits(&cluster, 3, true).await?;
     load.until_acknowledged(20).await?;
     back_up(&cluster.admin()?, &scene.folder.join("backups"), None).await.context("while one node waits")?;
-    let still_ms = upgraded(&binary, &cluster).await?;
+    let at_kill = timeout(UPGRADE_WITHIN, kill_upgrade(&binary, &cluster)).await??;
+    let ended = operations::watch(&cluster.admin()?, at_kill.id, UPGRADE_WITHIN, |_| ()).await?;
+    ensure!(ended.state == State::Done && ended.what.starts_with("upgrade to rules 2"), "{ended:?}");
     let records = operations::list(&cluster.admin()?, None, 9).await?;
-    ensure!(records.len() == 1 && records[0].key.contains("by a node"), "{records:?}");
+    ensure!(records.len() == 1, "{records:?}");
     back_up(&cluster.admin()?, &scene.folder.join("backups"), None).await.context("while two nodes wait")?;
     ensure!(cluster.leader(REGION).await? == 3, "another node than the one with the new rules owns the region");
     load.until_acknowledged(20).await?;
@@ -102,7 +110,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         load.until_acknowledged(20).await?;
     }
     let verdict = end(&mut cluster, &mut load).await?;
-    Ok(Outcome::Shown(format!("the region stood still for {still_ms} ms; {verdict}")))
+    Ok(Outcome::Shown(format!("the command was killed in state {:?}; {}; {verdict}", at_kill.state, ended.note)))
 }
 
 pub async fn refused(scene: &Scene) -> anyhow::Result<Outcome> {
@@ -115,7 +123,10 @@ pub async fn refused(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(cluster.replica(3, REGION).await?.awaited_rules.is_none(), "the region was touched");
 
     load.fault("nobody tries them before");
-    let owner = order(&cluster, RULES_THAT_REFUSE).await?;
+    let owner = cluster.leader(REGION).await?;
+    let id = order(&cluster, RULES_THAT_REFUSE).await?;
+    let ended = operations::watch(&cluster.admin()?, id, UPGRADE_WITHIN, |_| ()).await?;
+    ensure!(ended.state == State::Failed && ended.note.contains("1 kept their old rules"), "{ended:?}");
     let went_back = async || {
         let replica = cluster.replica(owner, REGION).await?;
         Ok(replica.awaited_rules.is_none() && replica.rules.is_some_and(|rules| rules.rules_version == 1))
@@ -152,17 +163,21 @@ pub async fn refused(scene: &Scene) -> anyhow::Result<Outcome> {
     Ok(Outcome::Shown(format!("refused, taken back, and given after a kill; {verdict}")))
 }
 
-/// Has the region wait for rules that nobody tried before. Returns the node that owned it.
-async fn order(cluster: &Cluster, rules_version: u64) -> anyhow::Result<u32> {
+/// Orders an upgrade without a trial and without a command. Returns its id once it has come to the region.
+async fn order(cluster: &Cluster, rules_version: u64) -> anyhow::Result<u64> {
     let owner = cluster.leader(REGION).await?;
     let content_hash = cluster.replica(owner, REGION).await?.rules.context("no rules")?.content_hash;
-    let rules = Some(RulesId { rules_version, content_hash });
+    let order = OperationOrder {
+        key: format!("rules {rules_version}"),
+        change: Some(Change::Upgrade(Upgrade { rules_version, content_hash, behaviour: 0 })),
+        regions: vec![REGION.serial()],
+        ..OperationOrder::default()
+    };
     let admin = cluster.admin()?;
-    let node = &admin.nodes[owner as usize - 1];
-    let reply =
-        node.change_rules(ChangeRulesRequest { group: REGION.0, rules, only_tries: false, behaviour: 0 }).await?;
-    ensure!(Code::from_u32(reply.code) == Some(Code::Ok), "{reply:?}");
-    Ok(owner)
+    let id = operations::order(&admin, order, false).await?.id;
+    let has_begun = async || Ok(operations::watch(&admin, id, Duration::ZERO, |_| ()).await?.state != State::Preparing);
+    cluster.until("the services have switched", has_begun).await?;
+    Ok(id)
 }
 
 /// A world that was stopped as a whole gets other rules from `up --upgrade`, and no build with the old ones is needed.

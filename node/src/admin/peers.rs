@@ -9,9 +9,9 @@ use marchland_proto::cluster::auth_server::{Auth, AuthServer};
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
 use marchland_proto::cluster::rules_request::What;
 use marchland_proto::cluster::{
-    AcmeState, AuthReply, AuthRequest, BackupNote, BackupReply, CutPiece, EdgeReport, InspectReply, InspectRequest,
-    Journal, OperateReply, OperateRequest, RealmReply, RulesReply, RulesRequest, StatusReply, StatusRequest,
-    TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    AcmeState, AuthReply, AuthRequest, BackupNote, BackupReply, ChangeRulesReply, ChangeRulesRequest, CutPiece,
+    EdgeReport, InspectReply, InspectRequest, Journal, OperateReply, OperateRequest, RealmReply, RulesReply,
+    RulesRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{Role as PeerRole, peer_of};
 use marchland_proto::trace::Span;
@@ -92,6 +92,10 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
             return Err(Status::permission_denied(format!("{peer} may not ask this about the rules of world {world}")));
         }
         Ok(Response::new(admin.answer_about_rules(request.into_inner(), false).await))
+    }
+
+    async fn change_rules(&self, request: Request<ChangeRulesRequest>) -> Result<Response<ChangeRulesReply>, Status> {
+        Ok(Response::new(self.for_shard(&request)?.change_rules(request.into_inner()).await))
     }
 
     async fn read_journal(&self, request: Request<StatusRequest>) -> Result<Response<Journal>, Status> {

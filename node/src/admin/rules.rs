@@ -1,5 +1,5 @@
-//! Handles an operator's order to upgrade a region's rules. A node with the new rules tries them first, then the
-//! region's owner waits for them. Published files take the same trial.
+//! Handles a node's part of an upgrade. A node with the new rules tries them for the operator. The directory's leader
+//! then has the region's owner wait for them. Published files take the same trial.
 
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use futures::future::BoxFuture;
+use marchland_admin::AdminBackend;
 use marchland_edge::Edge;
 use marchland_proto::cluster::RulesId;
 use marchland_proto::storage::{Genesis, Roster};
@@ -55,6 +56,8 @@ pub(crate) struct Context<S: Seams> {
     pub(crate) ghosts: GhostPosts,
     pub(crate) divergences: Divergences,
     pub(crate) edge: Arc<OnceLock<Edge>>,
+    /// Weak, because it holds the registry.
+    pub(crate) admin: Weak<dyn AdminBackend>,
     /// Why the node cannot continue.
     pub(crate) fatal: watch::Sender<Option<String>>,
     /// Any task that proposes entries holds a receiver, and ends when this becomes true.

@@ -279,6 +279,7 @@ impl<'a, S: Seams> Start<'a, S> {
             ghosts: self.ghosts.clone(),
             divergences: source.divergences.clone(),
             edge: source.edge.clone(),
+            admin: Arc::<NodeAdmin<S::Clock>>::downgrade(source),
             fatal: self.fatal.clone(),
             stopping: self.stopping.clone(),
             wanted_changed: watch::Sender::new(()),

@@ -121,6 +121,8 @@ impl<S: Seams> Operations<S> {
         let prepares = operation.state() == OperationState::Preparing;
         let (patience, may_fail) = match change_of(operation) {
             Some(Change::Nodes(wanted)) if prepares && wanted.add != 0 && waited < EDGES_KNOW_AFTER => return Ok(()),
+            // `upgrade.rs` takes its steps.
+            Some(Change::Upgrade(_)) => return Ok(()),
             // A large world may take hours.
             Some(Change::Replicas(_) | Change::Groups(_)) => (Duration::MAX, false),
             Some(Change::Nodes(_)) if !prepares && all.placement.is_some() => (Duration::MAX, false),

@@ -139,6 +139,7 @@ impl<S: Seams> Operations<S> {
                 | Change::Balancer(_)
                 | Change::Nodes(_)
                 | Change::Publish(_)
+                | Change::Upgrade(_)
                 | Change::Direct(_),
             )
             | None => {}

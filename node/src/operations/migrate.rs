@@ -7,7 +7,8 @@
 //! | enable [`ORDERS_VERSION`] | once all nodes know it, and the world can no longer go back to the previous release |
 //! | remove names from its audit log | then, in the background |
 //!
-//! A new world takes the same steps, so that its first entries are those that the previous release would write.
+//! The order of an upgrade enables that version itself, because it needs it. A new world takes the same steps, so that
+//! its first entries are those that the previous release would write.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -112,7 +113,7 @@ impl<S: Seams> Operations<S> {
     }
 
     /// A replica would ignore the fields that it does not know, and store something else than the others.
-    async fn all_nodes_know(&self, version: u32) -> bool {
+    pub(super) async fn all_nodes_know(&self, version: u32) -> bool {
         for node in self.others() {
             if !self.ask(node, OperateRequest::default()).await.is_ok_and(|reply| reply.version >= version) {
                 return false;

@@ -7,6 +7,7 @@
 //! - `characters.rs` changes and finds characters, for the players' API and for game masters;
 //! - `migrate.rs` raises a directory that an earlier release has left;
 //! - `publish.rs` stores published rules, and `switch.rs` gives them to the regions;
+//! - `upgrade.rs` gives the services and the regions the rules of a build;
 //! - `services.rs` reaches the service groups, and upgrades them.
 
 mod characters;
@@ -24,6 +25,7 @@ mod reports;
 mod services;
 mod steps;
 mod switch;
+mod upgrade;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
@@ -297,6 +299,9 @@ impl<S: Seams> Operations<S> {
         let is_repeated = self.directory.view().knows_key(&order.key).await?;
         if !is_repeated {
             order = self.complete(order).await?;
+            if matches!(order.change, Some(Change::Upgrade(_))) {
+                self.enable_upgrades().await?;
+            }
         }
         let operation = self.commit(Body::Operation(order)).await?;
         point!("operation.ordered");

@@ -15,7 +15,7 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, FileChunk, FileChunks, GameVersion, OperationOrder, Publish};
 use marchland_router::ReadError;
-use marchland_router_core::operation::running_publish;
+use marchland_router_core::operation::{running_publish, running_upgrade};
 use marchland_types::NodeId;
 use tokio::time::{sleep, timeout};
 
@@ -193,7 +193,7 @@ impl<S: Seams> Operations<S> {
 
     async fn order_first_rules(&self) -> Result<(), Unanswered> {
         let (all, current) = (self.directory.view().operations().await?, self.library.current());
-        if all.published > 0 || running_publish(&all).is_some() {
+        if all.published > 0 || running_publish(&all).is_some() || running_upgrade(&all).is_some() {
             return Ok(());
         }
         let (version, service_groups) = (Some(current.version), current.service_setup().groups);

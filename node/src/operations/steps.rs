@@ -38,6 +38,7 @@ impl<S: Seams> Operations<S> {
             Some(Change::Nodes(wanted)) => self.next_of_nodes(wanted, prepares, all).await,
             Some(Change::Groups(wanted)) => self.next_of_groups(wanted, all).await,
             Some(Change::Publish(wanted)) => self.next_of_publish(wanted, prepares, all).await,
+            Some(Change::Upgrade(_)) => Err(super::upgrade::describe_progress(operation, all)),
             Some(Change::Replicas(_)) => self.next_of_count(all).await,
             Some(Change::Replica(wanted)) => self.next_of_move(wanted),
             Some(Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_)) | None => {

@@ -13,8 +13,8 @@ use marchland_admin::backup::{Manifest, Shelf};
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{
-    CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryOperations, Operation, RecordPage, Sanction,
-    StoredAccount,
+    CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryOperations, Operation, OperationState, RecordPage,
+    Sanction, StoredAccount,
 };
 use marchland_router_core::Key;
 use marchland_storage::keyed::{KeyedNode, KeyedStore};
@@ -374,7 +374,7 @@ impl LaterChanges {
     }
 }
 
-/// The records of direct changes that only the later backup has. An audit log must also show what was undone.
+/// The direct changes and upgrades that only the later backup has. An audit log must also show what was undone.
 fn audited_between(shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyhow::Result<Vec<Operation>> {
     let mut last_id = 0;
     read_records(shelf, earlier, &mut |key, value| {
@@ -390,10 +390,13 @@ fn audited_between(shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyho
         }
         let mut operation = Operation::decode(value)?;
         if let Some(order) = &mut operation.order
-            && matches!(order.change, Some(Change::Direct(_)))
+            && matches!(order.change, Some(Change::Direct(_) | Change::Upgrade(_)))
         {
             // The change may be lost, so its key must not suppress a repetition.
             order.key.clear();
+            if matches!(operation.state(), OperationState::Preparing | OperationState::HandingOff) {
+                operation.set_state(OperationState::Cancelled);
+            }
             operation.note = "a restore went back to before this".into();
             audited.push(operation);
         }

@@ -39,6 +39,7 @@ async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
             Err(UpgradeError::NotStarted(_)) => sleep(LOOK_AGAIN).await,
             // It is being made.
             Err(UpgradeError::NoRegions) => return Ok(()),
+            Err(error @ UpgradeError::Operation(_)) => bail!("cannot upgrade world {world}: {error}"),
             Err(error) => return Err(error).context(format!("cannot upgrade world {world}; nothing was changed")),
         }
     };

@@ -6,7 +6,7 @@ use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
     DirectoryGenesis, DirectoryOperations, GroupCounts, Neighbour, Operation, OperationOrder, OperationState, Publish,
-    RegionMerge, ReplicaMove,
+    RegionMerge, ReplicaMove, Upgrade,
 };
 use marchland_types::exact::Exact;
 use marchland_types::limits::SIDE_MIN_M;
@@ -93,6 +93,15 @@ pub enum Objection {
     InForce(u64),
     #[error("the new rules have {wanted} service groups, but the world must keep its {now}: `world grow` adds groups")]
     ServiceGroups { wanted: u32, now: u32 },
+    #[error("operation {0} is upgrading the world: wait for it with `operation watch {0}`, or cancel it")]
+    Upgrading(u64),
+    #[error("an upgrade names 1 to {REGIONS_MAX} regions, and no other order names any")]
+    Regions,
+    #[error(
+        "every node must run this release and respond before the world's first upgrade with it: finish updating the \
+         nodes, as `cluster status` shows them"
+    )]
+    MixedReleases,
 }
 
 /// What an operation was ordered to do.
@@ -109,12 +118,14 @@ pub fn running_moves(operations: &DirectoryOperations) -> impl Iterator<Item = (
     })
 }
 
-/// The running operations other than those that place or add groups or publish rules, which exclude nothing.
+/// The running operations other than those that place or add groups or change the rules, which exclude nothing.
 pub fn running_reshapes(operations: &DirectoryOperations) -> impl Iterator<Item = &Operation> {
     operations.running.iter().filter(|other| {
         !matches!(
             change_of(other),
-            Some(Change::Replicas(_) | Change::Replica(_) | Change::Groups(_) | Change::Publish(_))
+            Some(
+                Change::Replicas(_) | Change::Replica(_) | Change::Groups(_) | Change::Publish(_) | Change::Upgrade(_)
+            )
         )
     })
 }
@@ -134,7 +145,24 @@ pub fn running_publish(operations: &DirectoryOperations) -> Option<(u64, Publish
     })
 }
 
+/// The operation that is upgrading the world.
+#[must_use]
+pub fn running_upgrade(operations: &DirectoryOperations) -> Option<(&Operation, Upgrade)> {
+    operations.running.iter().find_map(|running| match change_of(running) {
+        Some(Change::Upgrade(wanted)) => Some((running, wanted)),
+        _ => None,
+    })
+}
+
+fn check_no_upgrade(operations: &DirectoryOperations) -> Result<(), Objection> {
+    match running_upgrade(operations) {
+        Some((running, _)) => Err(Objection::Upgrading(running.id)),
+        None => Ok(()),
+    }
+}
+
 fn check_publish(operations: &DirectoryOperations, wanted: Publish) -> Result<(), Objection> {
+    check_no_upgrade(operations)?;
     if let Some((id, _)) = running_publish(operations) {
         return Err(Objection::Publishing(id));
     }
@@ -205,6 +233,10 @@ pub fn check_size(order: &OperationOrder) -> Result<(), Objection> {
     if order.before.len().max(order.after.len()) > grounds_max {
         return Err(Objection::Grounds);
     }
+    let regions = if matches!(order.change, Some(Change::Upgrade(_))) { 1..=REGIONS_MAX as usize } else { 0..=0 };
+    if !regions.contains(&order.regions.len()) {
+        return Err(Objection::Regions);
+    }
     let is_bad = |text: &str| text.len() > ORDER_TEXT_MAX_BYTES || text.contains(char::is_control);
     let texts = [
         ("key", &order.key),
@@ -227,7 +259,12 @@ pub fn preview(
     // A region that a split makes meanwhile could begin with a node that has left all others.
     if !matches!(
         change,
-        Change::Cancel(_) | Change::Balancer(_) | Change::Direct(_) | Change::Replica(_) | Change::Publish(_)
+        Change::Cancel(_)
+            | Change::Balancer(_)
+            | Change::Direct(_)
+            | Change::Replica(_)
+            | Change::Publish(_)
+            | Change::Upgrade(_)
     ) && let Some(other) =
         running_reshapes(operations).find(|other| is_of_nodes(Some(change)) || is_of_nodes(change_of(other)))
     {
@@ -246,6 +283,8 @@ pub fn preview(
         Change::Replica(wanted) => check_replica_move(operations, wanted).map(|()| Vec::new())?,
         Change::Groups(_) => running_growth(operations).map_or(Ok(Vec::new()), |id| Err(Objection::Growing(id)))?,
         Change::Publish(wanted) => check_publish(operations, wanted).map(|()| Vec::new())?,
+        // No other operation excludes it, because that one may be waiting for a region that needs the new rules.
+        Change::Upgrade(_) => check_no_upgrade(operations).map(|()| Vec::new())?,
         Change::Cancel(id) if running_growth(operations) == Some(id) => return Err(Objection::Growing(id)),
         Change::Split(split) => vec![split.region],
         Change::Merge(merge) => vec![merge.region, merge.into],
@@ -253,6 +292,7 @@ pub fn preview(
         Change::Cancel(id) => match operations.running.iter().find(|running| running.id == id) {
             None => return Err(Objection::NotRunning(id)),
             Some(other) if other.state() == OperationState::Preparing || is_of_nodes(change_of(other)) => Vec::new(),
+            Some(other) if matches!(change_of(other), Some(Change::Upgrade(_))) => Vec::new(),
             Some(other) if matches!(change_of(other), Some(Change::Replicas(_))) => {
                 return Err(Objection::CountSet(id));
             }
@@ -300,6 +340,7 @@ pub fn grounds(map: &RegionMap, change: Change, spare: u32) -> Result<[Vec<Neigh
         | Change::Direct(_)
         | Change::Groups(_)
         | Change::Publish(_)
+        | Change::Upgrade(_)
         | Change::Replicas(_)
         | Change::Replica(_) => (Vec::new(), Vec::new()),
     };

@@ -157,6 +157,8 @@ impl<S: Seams> Replica<S> {
         if context.library.current().can_resize {
             tasks.spawn(context.once_open(context.until_stop(operations.clone().keep_covered())));
         }
+        let upgrades = operations.clone().run_upgrades(context.admin.clone(), directory.operations_changed());
+        tasks.spawn(context.once_open(context.until_stop(upgrades)));
         tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));
     }
 }

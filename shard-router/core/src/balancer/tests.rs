@@ -70,6 +70,7 @@ impl Model {
                 | Change::Nodes(_)
                 | Change::Groups(_)
                 | Change::Publish(_)
+                | Change::Upgrade(_)
                 | Change::Replicas(_)
                 | Change::Replica(_)
                 | Change::Direct(_) => panic!("{change:?}"),

@@ -13,6 +13,7 @@ pub(super) mod placement;
 pub(super) mod pool;
 pub(super) mod publish;
 pub(super) mod services;
+mod upgrade;
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::channel_message::Body;
@@ -64,6 +65,7 @@ fn gist(change: Change) -> Change {
         | Change::Direct(_)
         | Change::Groups(_)
         | Change::Publish(_)
+        | Change::Upgrade(_)
         | Change::Replicas(_)
         | Change::Replica(_) => change,
     }
@@ -112,6 +114,7 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
         }
         Some(Change::Groups(_)) => operation.set_state(OperationState::HandingOff),
         Some(Change::Replica(wanted)) => desk.move_replica(wanted, by_hand),
+        Some(Change::Upgrade(_)) => upgrade::begin(desk.txn, &mut operation)?,
         Some(Change::Split(_) | Change::Merge(_) | Change::Relocate(_) | Change::Publish(_)) | None => {}
     }
     desk.store(&mut operation);
@@ -133,6 +136,7 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
     let is_move = matches!(change, Change::Relocate(_));
     let is_of_nodes = matches!(change, Change::Nodes(_));
     let is_publish = matches!(change, Change::Publish(_));
+    let is_upgrade = matches!(change, Change::Upgrade(_));
     match step {
         // These leave the operation as it is, so that nodes are not woken for each part of a file.
         Step::Store(chunks) if prepares && is_publish => {
@@ -146,7 +150,8 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
         Step::Redraw(_) if let (Change::Publish(wanted), true) = (change, prepares) => {
             desk.publish(&mut operation, wanted)?
         }
-        Step::Redraw(_) if prepares && is_of_nodes => operation.set_state(OperationState::HandingOff),
+        Step::Redraw(_) if prepares && (is_of_nodes || is_upgrade) => operation.set_state(OperationState::HandingOff),
+        Step::Upgraded(turn) if !prepares && is_upgrade => upgrade::end_turn(&mut operation, turn),
         Step::Reuse(region) if lacks_spare && desk.is_free_spare(region) => operation.spare = region,
         Step::Create(new) if lacks_spare => operation.spare = desk.create(new, operation.before[0])?,
         Step::Redraw(_) if prepares && !lacks_spare && matches!(change, Change::Split(_) | Change::Merge(_)) => {
@@ -162,7 +167,7 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
             end(&mut operation, OperationState::Done, note);
         }
         Step::Done(note) if !prepares || is_move => end(&mut operation, OperationState::Done, note),
-        Step::Failed(note) if prepares || is_of_nodes || is_publish => {
+        Step::Failed(note) if prepares || is_of_nodes || is_publish || is_upgrade => {
             end(&mut operation, OperationState::Failed, note)
         }
         Step::Reuse(_)
@@ -171,7 +176,8 @@ pub(super) fn step(txn: &mut Txn<'_>, step: OperationStep) -> Result<DirectoryAn
         | Step::Done(_)
         | Step::Failed(_)
         | Step::Store(_)
-        | Step::Forget(_) => return answer(None),
+        | Step::Forget(_)
+        | Step::Upgraded(_) => return answer(None),
     }
     desk.store(&mut operation);
     answer(Some(operation))
@@ -184,7 +190,10 @@ pub(super) fn revive(txn: &mut Txn<'_>, mut roster: Roster) -> Result<(), Abort>
         let is_unpublished =
             matches!(change_of(&operation), Some(Change::Publish(_))) && operation.state() == OperationState::Preparing;
         if is_unpublished
-            || matches!(change_of(&operation), Some(Change::Nodes(_) | Change::Relocate(_) | Change::Replica(_)))
+            || matches!(
+                change_of(&operation),
+                Some(Change::Nodes(_) | Change::Relocate(_) | Change::Replica(_) | Change::Upgrade(_))
+            )
         {
             end(&mut operation, OperationState::Cancelled, "the world was restored or recovered".into());
             desk.store(&mut operation);

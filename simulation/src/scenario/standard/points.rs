@@ -172,6 +172,7 @@ pub(in crate::scenario) const SLEEP_POINTS: &[CrashPoint] = &[
 /// Every step by which a region gets other rules.
 pub(in crate::scenario) const UPGRADE_POINTS: &[CrashPoint] = &[
     rarely("rules.before_try", NODES),
+    rarely("upgrade.before_step", NODES),
     rarely("rules.ordered", OWNER),
     rarely("rules.barrier", NODES),
     rarely("raft.install", FOLLOWER),

@@ -5,7 +5,7 @@ use marchland_proto::storage::directory_entry::Body as Entry;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
     DirectChange, FileChunk, FileChunks, GameVersion, NodeChange, NodeState, Publications, Publish, RegionSplit,
-    RosterNode,
+    RegionUpgraded, RosterNode, Upgrade, UpkeepOrder,
 };
 use marchland_types::limits::GROUNDS_RECORDED_MAX;
 use proptest::prelude::*;
@@ -324,7 +324,7 @@ fn only_the_newest_publications_are_kept_and_an_upgrade_is_one_only_after_a_publ
 
 #[test]
 fn a_redacted_operation_leaves_no_copy_of_its_text() {
-    use marchland_proto::storage::{Publish, RedactedOperation, UpkeepOrder};
+    use marchland_proto::storage::RedactedOperation;
     let mut directory = begun();
     let change = Some(Change::Publish(Publish { version: Some(version(1)), ..Publish::default() }));
     directory.apply(Entry::Operation(OperationOrder { change, reason: "for Zenobia".into(), ..Default::default() }));
@@ -336,4 +336,77 @@ fn a_redacted_operation_leaves_no_copy_of_its_text() {
     let redacted = [1, 2].map(|id| RedactedOperation { id, command: String::new(), reason: "for <id:7>".into() });
     directory.apply(Entry::Upkeep(UpkeepOrder { redacted: redacted.into(), ..UpkeepOrder::default() }));
     assert_eq!([copies(&directory, "Zenobia"), copies(&directory, "for <id:7>")], [0, 3]);
+}
+
+impl Directory {
+    fn order_upgrade(&mut self, regions: impl IntoIterator<Item = u32>) -> Result<u64, String> {
+        let change = Some(Change::Upgrade(Upgrade { rules_version: 2, content_hash: 7, behaviour: 7 }));
+        let order = OperationOrder { change, regions: regions.into_iter().collect(), ..OperationOrder::default() };
+        let answer = self.apply(Entry::Operation(order));
+        answer.operation.map(|operation| operation.id).ok_or(answer.reason)
+    }
+}
+
+fn with_newest_orders() -> Directory {
+    let mut directory = begun();
+    directory.apply(Entry::Upkeep(UpkeepOrder { reserves_names: true, ..UpkeepOrder::default() }));
+    directory
+}
+
+fn upgraded(region: u32, still_ms: u64) -> Step {
+    Step::Upgraded(RegionUpgraded { region, still_ms, kept_because: None })
+}
+
+fn kept(region: u32, reason: String) -> Step {
+    Step::Upgraded(RegionUpgraded { region, still_ms: 0, kept_because: Some(reason) })
+}
+
+#[test]
+fn an_upgrade_takes_the_services_first_and_then_each_region_once() {
+    assert!(begun().order_upgrade([1, 2]).unwrap_err().contains("finish updating the nodes"));
+    let mut directory = with_newest_orders();
+    assert!(directory.order_upgrade([]).unwrap_err().contains("an upgrade names 1 to"));
+    assert_eq!(directory.order_upgrade([1, 2]), Ok(1));
+    let waiting = |operation: Operation| operation.upgrade.unwrap().waiting;
+    assert_eq!(waiting(directory.steps(1, &[upgraded(1, 5), Step::Done(String::new())])), [1, 2]);
+    assert_eq!(waiting(directory.steps(1, &[Step::Redraw(true), upgraded(2, 5)])), [1, 2]);
+
+    let ended = directory.steps(1, &[upgraded(1, 90), upgraded(2, 40), Step::Done(String::new())]);
+    assert_eq!(ended.state(), OperationState::Done);
+    let progress = ended.upgrade.unwrap();
+    assert_eq!((progress.waiting.len(), progress.changed, progress.longest_still_ms), (0, 2, 90));
+    directory.check();
+}
+
+#[test]
+fn an_upgrade_begins_beside_other_operations_and_excludes_other_rules_until_it_is_cancelled() {
+    let mut directory = with_newest_orders();
+    assert_eq!(directory.order("", merge(1, 2)), Ok(1));
+    assert_eq!(directory.order("", publish(7, 0)), Ok(2));
+    assert_eq!(directory.order_upgrade([1, 2]), Ok(3));
+    directory.steps(2, &[Step::Failed(String::new())]);
+    assert!(directory.order_upgrade([1]).unwrap_err().contains("operation 3 is upgrading"));
+    assert!(directory.order("", publish(8, 0)).unwrap_err().contains("operation 3 is upgrading"));
+
+    directory.steps(3, &[Step::Redraw(true), upgraded(1, 5)]);
+    assert_eq!(directory.order("", Change::Cancel(3)), Ok(4));
+    let cancelled = directory.steps(3, &[upgraded(2, 5)]);
+    assert_eq!((cancelled.state(), cancelled.upgrade.unwrap().waiting), (OperationState::Cancelled, vec![2]));
+    assert_eq!(directory.order_upgrade([2]), Ok(5));
+}
+
+#[test]
+fn an_upgrade_records_every_kept_region_but_only_the_first_reasons() {
+    let mut directory = with_newest_orders();
+    assert_eq!(directory.order_upgrade(1..=12), Ok(1));
+    let reason = |region: u32| format!("{} {}", region % 11, "é".repeat(1000));
+    let mut steps = vec![Step::Redraw(true)];
+    steps.extend((1..=12).map(|region| kept(region, reason(region))));
+    steps.push(Step::Failed(String::new()));
+    let ended = directory.steps(1, &steps);
+    assert_eq!(ended.state(), OperationState::Failed);
+    let all = ended.upgrade.unwrap().kept;
+    assert_eq!((all[0].regions.as_slice(), all[0].reason.len()), (&[1, 12][..], upgrade::REASON_MAX_BYTES));
+    let rest = &all[upgrade::REASONS_MAX];
+    assert_eq!((rest.regions.as_slice(), rest.reason.as_str()), (&[9, 10, 11][..], ""));
 }
