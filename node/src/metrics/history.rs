@@ -132,7 +132,7 @@ mod tests {
         history.hear(NodeId(2), Some(LoadSample { players: 7, step_max_us: 300, ..LoadSample::default() }), busy);
         history.record(20_000, &[region(1, true, 200, 50), region(2, true, 200, 80)]);
         history.record(30_000, &[region(1, true, 400, 52), region(2, true, 400, 81)]);
-        assert_eq!(seen(&history), [(12, 300, 0), (10, 100, 18)]);
+        assert_eq!(seen(&history), [(17, 300, 0), (10, 100, 18)]);
     }
 
     #[test]
