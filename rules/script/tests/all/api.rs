@@ -26,8 +26,8 @@ const NOT_BOUND: [(&str, &str); 3] = [
     ),
     (
         "Ctx",
-        "behaviour character create_item destroy_item engine get get_mut items iter move_item or_undo \
-         postpone random resource_mut search_max_m send_postponed set_item_data setting settings with_ledger_class",
+        "behaviour character get get_mut iter or_undo postpone random resource_mut search_max_m send_postponed \
+         set_item_data setting settings with_ledger_class",
     ),
     ("ServiceCtx", "behaviour display_name mute_account random region_of setting settings"),
 ];

@@ -395,8 +395,15 @@ fn a_header_that_resembles_a_field_is_an_error_unless_a_released_world_has_it() 
 
 #[test]
 fn a_table_that_is_not_utf_8_is_refused_unless_an_earlier_release_has_published_it() {
+    let script = format!(
+        "{START}class Ware extends Message:\n\tvar id: String\n\
+         func plugin(app: App) -> void:\n\tapp.table(Ware, 'content/wares.csv')"
+    );
+    let pack =
+        Pack::compile("test", [("rules/main.gd", script.as_bytes()), ("content/wares.csv", "id\naxe".as_bytes())])
+            .unwrap();
     let build = |wares: &[u8], is_stored: bool| {
-        let mut files = shop("id\naxe").to_files();
+        let mut files = pack.to_files();
         files.insert("content/wares.csv".into(), wares.to_vec().into());
         if is_stored {
             files.remove(GAME_FILE);

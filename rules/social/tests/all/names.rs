@@ -4,6 +4,7 @@ use marchland::json;
 use marchland::prelude::*;
 use marchland_social::chat::{ChatChannel, ChatSay};
 use marchland_social::groups::GroupKind::Guild;
+use marchland_social::groups::GroupRank;
 use marchland_social::guild_tools::{GuildRequest, GuildRequests};
 use marchland_social::names::{GuildPage, GuildSearch, SEARCH_PAGE};
 
@@ -93,6 +94,24 @@ fn a_player_finds_a_guild_and_asks_to_join_and_a_game_master_renames_and_disband
     });
 }
 
+/// As behaviour 1 stored it, which also allowed names of only digits.
+#[derive(Message)]
+#[message(name = "SocialRoster")]
+struct OldRoster {
+    is_guild: bool,
+    name: String,
+    motd: String,
+    members: Vec<OldMember>,
+}
+
+#[derive(Message)]
+struct OldMember {
+    character: Character,
+    entity: Entity,
+    rank: GroupRank,
+    ticket: u64,
+}
+
 #[test]
 fn an_upgrade_indexes_the_guilds_blocks_and_lines_of_an_older_world() {
     let play = &mut Play {
@@ -100,14 +119,17 @@ fn an_upgrade_indexes_the_guilds_blocks_and_lines_of_an_older_world() {
     };
     for number in 0..70 {
         let founder = play.join(&format!("Founder {number}"));
-        play.act(founder, "guild.create", named(&number.to_string())).unwrap();
+        let character = Character { id: play.character_id(founder), name: format!("Founder {number}") };
+        let members = vec![OldMember { character, entity: founder, rank: GroupRank::Leader, ticket: 1 }];
+        let roster = OldRoster { is_guild: true, name: number.to_string(), motd: String::new(), members };
+        play.put_state(&format!("guild {number}"), &roster);
         play.leave(founder);
     }
     let (ada, pest, second) = (play.join("Ada"), play.join("Pest"), play.join_as("Pest", "Second"));
     play.act(ada, "friends.block", named("Pest")).unwrap();
-    [ada, pest].into_iter().for_each(|who| play.act(who, "chat.join", named("7")).unwrap());
-    play.say(pest, ChatChannel::Named, "7", "hello").unwrap();
-    play.act(pest, "chat.leave", named("7")).unwrap();
+    [ada, pest].into_iter().for_each(|who| play.act(who, "chat.join", named("inn")).unwrap());
+    play.say(pest, ChatChannel::Named, "inn", "hello").unwrap();
+    play.act(pest, "chat.leave", named("inn")).unwrap();
     play.wait();
     // Behaviour 1 had neither the list of names nor blocks of whole accounts.
     ["SocialNameEntry", "SocialBlockList"].into_iter().for_each(|rows| play.remove_rows(rows));
@@ -119,8 +141,8 @@ fn an_upgrade_indexes_the_guilds_blocks_and_lines_of_an_older_world() {
     const { assert!(SEARCH_PAGE < 70) };
     assert_eq!(search(play, ada, "").len(), 70);
     assert!(play.act(ada, "guild.create", named("lO")).unwrap_err().0.contains("looks too much like"));
-    play.act(second, "chat.join", named("7")).unwrap();
-    play.say(second, ChatChannel::Named, "7", "me again").unwrap();
+    play.act(second, "chat.join", named("inn")).unwrap();
+    play.say(second, ChatChannel::Named, "inn", "me again").unwrap();
     assert!(play.heard(ada).is_empty());
     let whisper = play.say(second, ChatChannel::Whisper, "Ada", "and again");
     assert!(whisper.is_ok() && play.heard(ada).is_empty());
