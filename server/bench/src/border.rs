@@ -15,9 +15,20 @@ use crate::site::Site;
 /// Their square's middle is the corner of all of them.
 const FOUR: GridConfig = GridConfig { columns: 2, rows: 2 };
 
+const HELP: &str = "\
+Fields of --json:
+- cpu_us_per_update: CPU time of all three server processes per correct frame
+- edge_cpu_us_per_update: the same, for the threads that serve sockets
+- owner_cpu_us_per_update: the same, for all other threads of owners' nodes. Not comparable
+  between the layouts
+- crossings_per_s: how often a player's frames switched to another region
+- border_to_crowd: the ratio of four regions to one
+
+Example: marchland bench border --players 300 --rounds 2 --json";
+
 /// Arguments of `marchland bench border`.
 #[derive(Args, Clone, Debug)]
-#[command(after_help = "Example: marchland bench border --players 300 --rounds 2 --json")]
+#[command(after_help = HELP)]
 pub(super) struct BorderArgs {
     #[command(flatten)]
     crowd: CrowdArgs,

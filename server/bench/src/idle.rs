@@ -55,9 +55,25 @@ pub(super) const ABSENT: &str = "absent";
 /// The only world's number.
 const WORLD: WorldId = WorldId(1);
 
+const HELP: &str = "\
+Fields of --json:
+- rss_bytes_per_node: mean resident memory per node, before any player has joined
+- rss_bytes_per_replica: its increase per additional region. Every node has a replica of every
+  region
+- cpu_percent_per_node: CPU usage as a percentage of one core, while the players walk around
+- asleep: regions that sleep at that time. Those in a player's view stay awake
+- first_frame_ms: from connecting to the first frame, for the count new players whose region was
+  asleep
+- first_start_ms: from starting the nodes of a new world until all are ready and every region
+  has an owner
+- restart_ms: the same after a clean shutdown
+- restart_awake_ms: until the regions that had players have an owner. They start first
+
+Example: marchland bench idle --regions 1000 --players 10 --json";
+
 /// Arguments of `marchland bench idle`.
 #[derive(Args, Clone, Debug)]
-#[command(after_help = "Example: marchland bench idle --regions 1000 --players 10 --json")]
+#[command(after_help = HELP)]
 pub(super) struct IdleArgs {
     /// Number of regions.
     #[arg(long, default_value_t = 1000)]

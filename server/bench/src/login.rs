@@ -42,9 +42,22 @@ const QUIET_LOG_INS: usize = 20;
 /// How often the world's rate is asked for.
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(500);
 
+const HELP: &str = "\
+Fields of --json:
+- all_in_s, within_limit: time until the last Welcome, and whether it was within 20 s
+- log_ins_per_s: sign-in rate over that time
+- wait_ms: time from the common start to each player's Welcome
+- throttled_at_players: players who were in when a node first reported overload, or null
+- refused_for_good: players not signed in after 60 s, or refused without a retry delay
+- refusals, lost_connections: attempts that had to be retried
+- present: the longest gap of each existing player, and the lowest time rate of any region, in
+  percent
+
+Example: marchland bench login --players 2000 --json";
+
 /// Arguments of `marchland bench login`.
 #[derive(Args, Clone, Debug)]
-#[command(after_help = "Example: marchland bench login --players 2000 --json")]
+#[command(after_help = HELP)]
 pub(super) struct LoginArgs {
     /// Number of players who log in at once, spread across all three edges.
     #[arg(long, default_value_t = 2_000)]

@@ -17,9 +17,28 @@ use super::crowd::{Measured, NODES, Scene, measure};
 use super::process::pin_apart;
 use crate::site::Site;
 
+const HELP: &str = "\
+Fields of --json:
+- node_cpu_us_per_tick: CPU time per tick of the whole owner process, whose edge serves a third
+  of the players
+- owner_cpu_us_per_tick: the same without the edge-* threads: ticks, the log, replication and
+  streams to edges
+- all_cpu_us_per_tick: CPU time per tick of all three processes, covering three replicas and all
+  edges
+- node_cpu_us_per_npc_tick, owner_cpu_us_per_npc_tick: increase of the first two per animal,
+  walking or not
+- ticks_per_s: 20 if the servers keep up
+- tick_to_client_ms: tick-to-client latency
+- owner_rss_bytes, rss_bytes_per_npc: the owner's resident memory at the end, and its increase
+  per animal
+- node_tick_to_without, owner_tick_to_without, all_tick_to_without: ratios to the run without
+  animals
+
+Example: marchland bench npc --npcs 5000 --players 200 --seconds 20 --json";
+
 /// Arguments of `marchland bench npc`.
 #[derive(Args, Clone, Debug)]
-#[command(after_help = "Example: marchland bench npc --npcs 5000 --players 200 --seconds 20 --json")]
+#[command(after_help = HELP)]
 pub(super) struct NpcArgs {
     /// Number of animals in the region.
     #[arg(long, default_value_t = 5000)]

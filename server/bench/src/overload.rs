@@ -32,9 +32,24 @@ const WAVE_S: u32 = 4;
 /// Lets the nodes react before the overload is measured.
 const REACTION: Duration = Duration::from_secs(4);
 
+const HELP: &str = "\
+Fields of --json:
+- useful_work_to_peak: the ratio at twice the capacity. Above 1, the waves ended before the true
+  peak
+- offered, playing: players who came, and those in the world at the end of the measurement
+- elections: new raft terms of all groups during the whole run, including transfers of
+  leadership
+- reported_by_health: whether health reported the overload
+- first_wave: the longest gap of each of its players during the overload, and their
+  acknowledgement latency
+- recovery_s: time until the first wave has its frame rate again, and health no longer reports
+  overload
+
+Example: marchland bench overload --json";
+
 /// Arguments of `marchland bench overload`.
 #[derive(Args, Clone, Debug)]
-#[command(after_help = "Example: marchland bench overload --json")]
+#[command(after_help = HELP)]
 pub(super) struct OverloadArgs {
     /// Number of players in each wave. The first wave must fit.
     #[arg(long, default_value_t = 150, value_parser = value_parser!(u32).range(1..=4_000))]

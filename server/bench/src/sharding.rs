@@ -18,9 +18,19 @@ use super::pools::{Pools, during, growth};
 use super::{Outcome, dismiss, on_cluster, players, settled_owners};
 use crate::site::Site;
 
+const HELP: &str = "\
+Fields of --json:
+- cpu_percent: CPU usage of all three nodes, in percent of one core, by thread pool
+- frames_per_player_s: 20 if the nodes keep up
+- ack_ms: time from sending a command to the frame that acknowledges it
+- cpu_to_one_region: the ratio of the CPU usage
+- cpu_per_frame_to_one_region: the same per frame, which does not reward nodes that fall behind
+
+Example: marchland bench sharding --world classic --json";
+
 /// Arguments of `marchland bench sharding`.
 #[derive(Args, Clone, Debug)]
-#[command(after_help = "Example: marchland bench sharding --world classic --json")]
+#[command(after_help = HELP)]
 pub(super) struct ShardingArgs {
     /// Number of players, spread across all three edges.
     #[arg(long, default_value_t = 300, value_parser = value_parser!(u32).range(1..=4_000))]

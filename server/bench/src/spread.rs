@@ -40,9 +40,20 @@ const FEW: GridConfig = GridConfig { columns: 5, rows: 5 };
 /// How long the players of one layer may take to join.
 const JOIN_WITHIN: Duration = Duration::from_secs(120);
 
+const HELP: &str = "\
+Fields of --json:
+- cpu_us_per_region_tick: CPU time of all three processes (replicas and edges), divided by the
+  ticks committed
+- edge_cpu_us_per_region_tick: the same, for only the threads that serve sockets
+- ticks_per_region_s: 20 if the servers keep up. If it is lower, the results describe saturated
+  servers
+- regions_by_players: the distribution of players across regions at the end
+
+Example: marchland bench spread --regions 1000 --seconds 20 --json";
+
 /// Arguments of `marchland bench spread`.
 #[derive(Args, Clone, Debug)]
-#[command(after_help = "Example: marchland bench spread --regions 1000 --seconds 20 --json")]
+#[command(after_help = HELP)]
 pub(super) struct SpreadArgs {
     /// Number of regions, a multiple of 5. Each has 1 to 5 players, 3 on average.
     #[arg(long, default_value_t = 1000)]
