@@ -71,7 +71,8 @@ pub async fn migrated(scene: &Scene) -> anyhow::Result<Outcome> {
 
 /// A killed world whose log has ticks of an older behaviour is refused, and none of its files changes.
 pub async fn killed(demo: &Scene) -> anyhow::Result<Outcome> {
-    for (scene, name) in [(demo, "killed-behaviour-5"), (&demo.with_game("meadow")?, "cluster-app")] {
+    let meadow = &demo.with_game("meadow")?;
+    for (scene, name) in [(demo, "killed-behaviour-5"), (demo, "upgraded-behaviour-5"), (meadow, "cluster-app")] {
         let cluster = scene.cluster(&[])?;
         let (desk, data) = (Desk::of(scene, &cluster), cluster.data());
         unpack_cluster(name, &scene.binary, &data).await?;

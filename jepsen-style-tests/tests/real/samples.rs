@@ -64,7 +64,6 @@ pub const SLOW: &[Sample] = &[
     Sample { game: Game::Rust("meadow"), ..sample("stopped-app") },
     Sample { listing: "cluster-services", ..sample("upgraded-behaviour-1") },
     Sample { listing: "cluster-reports", has_backup: true, ..sample("upgraded-behaviour-3") },
-    Sample { listing: "killed-behaviour-5", has_backup: true, ..sample("upgraded-behaviour-5") },
 ];
 
 const COMMANDS_AT_ONCE: usize = 4;
@@ -110,7 +109,7 @@ fn below(scene: &Scene, name: &str) -> anyhow::Result<Scene> {
 
 impl Sample {
     async fn check(&self, demo: &Scene, library: &Path) -> anyhow::Result<()> {
-        let listing = Listing::read(self.listing)?;
+        let mut listing = Listing::read(self.listing)?;
         let offset_s = listing.offset_s()?;
         let data = demo.folder.join("cluster");
         unpack_cluster(self.name, &demo.binary.clone().with_clock(library, offset_s), &data).await?;
@@ -130,6 +129,7 @@ impl Sample {
             let cluster = scene.cluster(&[])?;
             let restore = format!("restore --from {}/backups --data ~/cluster {}", data.display(), options.concat());
             Desk::of(&scene, &cluster).run(restore.trim_end()).await?;
+            listing.forget_logins();
             listing.is_in(&scene, cluster).await.context("after the restore")?;
         }
         Ok(())
@@ -152,6 +152,15 @@ impl Listing {
         Ok(serde_json::from_str(&json)?)
     }
 
+    /// No backup has the logins of accounts.
+    fn forget_logins(&mut self) {
+        for (_, answer) in &mut self.admin {
+            if let Some(logins) = answer.pointer_mut("/built_in/logins") {
+                *logins = Value::Array(Vec::new());
+            }
+        }
+    }
+
     /// The offset that sets a clock to the time of the listing.
     #[allow(clippy::disallowed_methods, reason = "the offset is from the real clock")]
     fn offset_s(&self) -> anyhow::Result<i64> {
@@ -164,9 +173,11 @@ impl Listing {
         let desk = Desk::of(scene, &cluster);
         // A listing shows the world at rest: its players have stopped lingering, and its migrations have finished.
         let answers = |(command, listed): &(String, Value)| {
-            let (command, listed, desk, cluster) = (command.clone(), listed.clone(), &desk, &cluster);
+            let (command, listed, desk, cluster) =
+                (command.clone(), with_sorted_goods(listed.clone()), &desk, &cluster);
             async move {
-                let is_as_listed = async || compare(&listed, &desk.admin(&command).await?).map(|()| true);
+                let is_as_listed =
+                    async || compare(&listed, &with_sorted_goods(desk.admin(&command).await?)).map(|()| true);
                 cluster.until(&command, is_as_listed).await
             }
         };
@@ -176,6 +187,14 @@ impl Listing {
         cluster.unharmed()?;
         cluster.stop().await
     }
+}
+
+/// Market listings that expire at the opening return from several service groups, in any order.
+fn with_sorted_goods(mut answer: Value) -> Value {
+    if let Some(Value::Array(goods)) = answer.get_mut("goods") {
+        goods.sort_by_key(|lot| ["place", "asset", "count", "item"].map(|field| lot[field].to_string()));
+    }
+    answer
 }
 
 /// Fails with the path to the first difference. A later release may add fields to an object.
@@ -195,6 +214,9 @@ fn compare(listed: &Value, found: &Value) -> anyhow::Result<()> {
         // jq prints floats with other digits, and whole ones as integers. The world's floats have 32 bits.
         (Value::Number(_), Value::Number(number))
             if number.is_f64() && listed.as_f64().map(|it| it as f32) == found.as_f64().map(|it| it as f32) => {}
+        // jq rounds an integer to the 53 bits of a double.
+        (Value::Number(_), Value::Number(number))
+            if number.as_u64() > Some(1 << 53) && listed.as_f64() == found.as_f64() => {}
         _ if listed == found => {}
         _ => bail!("0.2.0 lists {listed}, but this build has {found}"),
     }
