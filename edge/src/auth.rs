@@ -112,9 +112,6 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
         let Some(node) = self.node_for(client) else { return unavailable("this edge cannot reach the world") };
         match timeout(ANSWER_WITHIN, AuthClient::over(self.channel(node)).http(traced(request))).await {
             Ok(Ok(reply)) => reply.into_inner(),
-            Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => {
-                unavailable("the world's nodes run a release without this API")
-            }
             Ok(Err(_)) | Err(_) => unavailable("the world did not respond; the request may have taken effect"),
         }
     }
