@@ -34,7 +34,7 @@ fn game(objects: &str) -> impl Plugin + Copy + use<> {
 
 /// A door and a chest, as a world of behaviour 5 stored them. Also returns the door.
 fn without_links() -> (TestWorld, Entity) {
-    let mut world = TestWorld::with_grid(game(&(door(10, 2) + CHEST)), 2, 1);
+    let mut world = TestWorld::with_behaviour(game(&(door(10, 2) + CHEST)), 2, 1, 6);
     let entities = [world.all::<Wall>()[0], world.all::<Chest>()[0]];
     for entity in entities {
         assert!(world.run(entity, move |ctx| Ok(ctx.raw.remove::<Stored<Link>>(entity).is_some())).unwrap());

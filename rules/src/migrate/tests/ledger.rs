@@ -12,7 +12,7 @@ use crate::prelude::*;
 use crate::service::mail::Mail;
 
 const GOLD_LINES: u64 = 600;
-const SWORDS: u64 = 1500;
+const SWORDS: u64 = 3000;
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandLedger")]
@@ -47,7 +47,7 @@ struct OldTrim;
 #[message(name = "MarchlandLedgerMigrate")]
 struct OldMigrate;
 
-/// Ada got the amounts 1 to 600 of gold, and then Bob the swords 1 to 1500. Also returns the cursor of her 100 gold.
+/// Ada got the amounts 1 to 600 of gold, and then Bob the swords 1 to 3000. Also returns the cursor of her 100 gold.
 fn old_ledger() -> (TestWorld, String) {
     let mut world = TestWorld::with_behaviour(assets, 1, 1, 6);
     let [ada, bob] = ["Ada", "Bob"].map(|name| {
@@ -101,8 +101,8 @@ fn assert_migrates(world: &mut TestWorld) {
 fn an_old_ledger_keeps_every_line_and_cursor_while_it_migrates() {
     for is_announced in [true, false] {
         let (mut world, cursor) = old_ledger();
-        world.rewind_services(5);
         world.restart(Duration::from_hours(100 * 24));
+        world.rewind_services(5);
         world.queue_mail(&Mail::new::<OldLedger, _>("", &OldTrim));
         if is_announced {
             world.upgrade(assets).unwrap();

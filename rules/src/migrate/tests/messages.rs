@@ -75,7 +75,8 @@ fn sign_in_with(letters: Vec<OldLetter>) -> (TestWorld, Entity) {
     let key = world.character_id(ada).to_string();
     world.leave(ada);
     world.settle();
-    let mut home: OldHome = world.state(&key);
+    // Plain decoding drops the later fields.
+    let mut home = OldHome::decode(world.encoded_state(OldHome::CODE, key.clone()).unwrap()).unwrap();
     for letter in letters {
         home.last += 1;
         world.put_row(OldHome::NAME, &key, home.last, &letter);
