@@ -36,8 +36,11 @@ pub fn parse_time(text: &str) -> Result<u64, TimeError> {
 }
 
 fn parse(text: &str, now_ms: u64) -> Result<u64, TimeError> {
-    let text = text.trim();
-    let at_ms = if text.ends_with("ago") { relative(text, now_ms) } else { absolute(text) };
+    let at_ms = match text.trim() {
+        "now" => Some(now_ms),
+        text if text.ends_with("ago") => relative(text, now_ms),
+        text => absolute(text),
+    };
     match at_ms {
         None => Err(TimeError::Malformed),
         Some(at_ms) if at_ms > now_ms + AHEAD_MAX_MS => Err(TimeError::Future { at_ms, now_ms }),
@@ -67,6 +70,7 @@ mod tests {
     #[test]
     fn standard_and_relative_times_are_read() {
         assert_eq!(timestamp(AT_MS), "2027-01-07T14:05:00Z");
+        assert_eq!(parse("now", NOW_MS), Ok(NOW_MS));
         for text in [
             "2027-01-07T14:05:00Z",
             "2027-01-07T14:05:00.999Z",
