@@ -1,6 +1,7 @@
 extends SceneTree
-## Plays [code]yard.level[/code] or [code]side.tmx[/code] of [code]region-node/maps/tests/levels[/code] on real
-## servers: [code]godot --headless --path . -s test/level_walk.gd -- ready.json[/code].
+## Plays [code]yard.level[/code] or [code]side.tmx[/code] of
+## [code]region-node/maps/tests/levels[/code] on real servers: [code]godot --headless --path . -s
+## test/level_walk.gd -- ready.json[/code].
 
 const WAIT_MAX_MS := 30000
 ## How far beyond the border at x = 0 a character is handed off.
