@@ -4,6 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use anyhow::{Context, bail, ensure};
+use marchland_admin::client::ask_all;
+use marchland_admin::health::Finding;
 use marchland_jepsen::cluster::{Cluster, regions};
 use marchland_types::{GroupId, GroupKind};
 use serde_json::json;
@@ -85,7 +87,13 @@ async fn play(scene: &Scene, mut cluster: Cluster, mut ada: Client, mut bots: Ch
     cluster.stop_node(1).await?;
     start_patched(scene, &mut cluster, 1).await?;
     let acknowledged = judge(&end_bots(&mut bots).await?)?;
-    desk.until_well(&cluster, 3).await?;
+    let has_recovered = async || {
+        let health = ask_all(&cluster.admin()?).await.health();
+        let findings = Vec::from_iter(health.findings.iter().map(|it| &it.finding));
+        ensure!(health.serving == 3 && matches!(findings[..], [Finding::UnclaimedGoods]), "{findings:?}");
+        Ok(true)
+    };
+    cluster.until("`health` reports only the goods that the patch has left", has_recovered).await?;
 
     let mut ada = enter(&cluster, 1).await?;
     desk.admin("player move Ada --x -10 --z 10").await?;
