@@ -398,7 +398,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 ///
 /// What a machine holds durably was committed. If the log does not reach that far (its tail was never synced), or has
 /// another term there (an uncommitted tail that a crash brought back), everything in it up to there is superseded and
-/// everything above it was never committed: all of it goes, and the log starts anew after `applied`.
+/// everything above it was never committed: all of it goes, and the log restarts after `applied`.
 pub(crate) async fn reconcile(store: &LogStore, applied: Position) -> io::Result<()> {
     let state = store.state();
     let there = if state.purged.is_some_and(|p| p.index >= applied.index) {

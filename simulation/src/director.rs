@@ -73,7 +73,7 @@ impl Director {
         Ok(())
     }
 
-    /// Ends every fault, boots whatever is down, and waits for machines that stand still in the midst of their own
+    /// Ends every fault, boots whatever is down, and waits for machines that are paused in the middle of their own
     /// code: their clocks have already jumped. Then the quiet phase begins. Returns the moment, in milliseconds of the
     /// load.
     pub fn calm(&mut self, world: &mut World) -> Result<u64, Violation> {

@@ -1,6 +1,6 @@
 //! A machine's own runtime, which only the world moves on: its clock stands still unless the machine is given time.
 //!
-//! So a machine can be made to stand still while the others go on (as `SIGSTOP` would, or a hypervisor), to wake up
+//! So a machine can be paused while the others continue (as `SIGSTOP` would, or a hypervisor), to wake up
 //! with a clock that has jumped, and to live a little faster or slower than the rest.
 
 use std::future::Future;

@@ -1,7 +1,7 @@
 //! Machines on a simulated network, which the scenario steps a millisecond at a time.
 //!
 //! Each machine has a runtime of its own with a clock that only moves here, and all share the wires. So power can fail
-//! in the middle of a function, hardware outlives a boot, a machine can stand still while the others go on, and faults
+//! in the middle of a function, hardware outlives a boot, a machine can pause while the others continue, and faults
 //! of the network may overlap.
 
 use std::future::{Future, pending};
@@ -413,7 +413,7 @@ impl World {
         true
     }
 
-    /// A machine stands still from here on: its process, not its clock, and not the network up to its sockets. `false`
+    /// A machine is paused from here on: its process, not its clock, and not the network up to its sockets. `false`
     /// if there is nothing to stop.
     pub fn pause(&mut self, name: &MachineName) -> bool {
         let machine = &self.machines[self.position(name)];

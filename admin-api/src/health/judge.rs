@@ -24,7 +24,7 @@ pub const CERTIFICATE_SOON: Duration = Duration::from_hours(14 * 24);
 /// By how many entries a replica may be behind: ten seconds of ticks.
 pub const LAG_MAX_ENTRIES: u64 = 200;
 /// A region without a tick here for [`TICK_WITHIN`], or without any, goes on elsewhere if so many of its entries wait
-/// to be applied here: four times a second it commits one. When it stands still everywhere, only those wait that were
+/// to be applied here: four times a second it commits one. When it stalls everywhere, only those wait that were
 /// under way.
 const GOES_ON_ENTRIES: u64 = 12;
 /// By how much a clock may differ from another one. Machines whose clocks are kept are within some milliseconds.
@@ -182,7 +182,7 @@ fn shows_regions(edge: &EdgeFacts) -> bool {
     edge.clients > 0 && edge.unserved.is_none_or(|time| time <= UNSERVED_WITHIN)
 }
 
-/// `shown`: players of this node's edge are served. A region that stands still in a replica that only follows then goes
+/// `shown`: players of this node's edge are served. A region that stalls in a replica that only follows then goes
 /// on elsewhere.
 fn judge_groups<'a>(groups: impl Iterator<Item = &'a ReplicaFacts>, shown: bool, findings: &mut Vec<Finding>) {
     let (mut rebuilding, mut diverged, mut no_majority) = (Vec::new(), Vec::new(), Vec::new());

@@ -39,7 +39,7 @@ newtype!(
     NodeId(u32)
 );
 newtype!(
-    /// How often the data folder of a node was made anew. Part of [`ReplicaId`], so that a node that forgot its votes
+    /// How often a node's data folder was recreated. Part of [`ReplicaId`], so that a node that forgot its votes
     /// never speaks for the one that cast them. From 1.
     Incarnation(u32)
 );

@@ -288,8 +288,8 @@ impl Viewer {
         self.free = [u128::MAX; 2];
     }
 
-    /// Drops who is gone, and picks anew when it is time or it has just arrived. Leaves are in `changes`, new ones at
-    /// the end of `seen`, and before them those that are another region's now.
+    /// Drops absent entities, and reselects when it is time or it has just arrived. Leaves are in `changes`, new ones
+    /// at the end of `seen`, and before them those that are another region's now.
     pub(crate) fn refresh(
         &mut self,
         views: &Views,

@@ -125,7 +125,7 @@ impl Uplink {
         self.pending.unsubscribe.extend(unsubscribe);
     }
 
-    /// Forgets what waits and begins anew with an owner that knows nothing of this edge. Farewells are kept: nobody
+    /// Forgets what waits and restarts with an owner that knows nothing of this edge. Farewells are kept: nobody
     /// else says them again.
     pub fn restart(&mut self, cells: Vec<u32>) {
         let detaches = std::mem::take(&mut self.pending.detaches);

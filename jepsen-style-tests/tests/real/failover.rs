@@ -33,7 +33,7 @@ const GRACEFUL_P99_MS: u64 = 200;
 const AWAY: Duration = Duration::from_secs(3);
 /// An operator's command.
 const MOVED_WITHIN: Duration = Duration::from_secs(10);
-/// Players gather on the edges whose nodes come to own the region last. So they begin anew, on all edges, after so many
+/// Players gather on the edges whose nodes come to own the region last. So they restart, on all edges, after so many
 /// rounds.
 const ROUNDS_OF_A_LOAD: u64 = 5;
 /// Between two rounds, everybody is served.

@@ -1,4 +1,4 @@
-//! The disks of all nodes are not mounted after a reboot: nobody founds the world anew, and nothing of two worlds is
+//! The disks of all nodes are not mounted after a reboot: no node bootstraps a new world, and nothing of two worlds is
 //! ever mixed.
 
 use std::path::PathBuf;

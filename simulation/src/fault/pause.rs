@@ -1,4 +1,4 @@
-//! A machine's process stands still for a while, as `SIGSTOP` or a hypervisor would have it: its sockets fill, its
+//! A machine's process is paused for a while, as `SIGSTOP` or a hypervisor would have it: its sockets fill, its
 //! clock goes on, and when it runs again everything that was due is overdue. It does not know that anything happened.
 
 use rand_pcg::Pcg64Mcg;

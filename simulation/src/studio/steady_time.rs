@@ -1,4 +1,4 @@
-//! Region time passes like time: it neither races nor stands still. It may leap, in one tick, where the world did not
+//! Region time passes like time: it neither races nor stalls. It may leap, in one tick, where the world did not
 //! live.
 
 use std::collections::BTreeMap;

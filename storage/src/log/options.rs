@@ -21,7 +21,7 @@ pub struct LogOptions {
     /// the same, as by a leader that was just elected, is taken and written as soon as there is room.
     pub reserve_bytes: u64,
     /// Encoded bytes that may wait for the writer. Raft bounds what each group has in flight, so this is met only when
-    /// the disk stands still; appends are refused beyond it, other operations (small, a few per group) at four times as
+    /// the disk stalls; appends are refused beyond it, other operations (small, a few per group) at four times as
     /// much.
     pub queue_bytes_max: u64,
     /// Operations that may wait for the writer, likewise.

@@ -191,7 +191,7 @@ impl SharedLog {
         self.inner().lock().shortage = shortage;
     }
 
-    /// Writes whatever still lives in the finished segments up to this one anew, and lets go of them, since one of them
+    /// Rewrites the live records of the finished segments up to this one, and releases them, since one of them
     /// cannot be read any more: what lives is in memory. Done when none of them is called `.log` any more.
     pub fn supersede(&self, segment: u64) {
         let inner = self.inner();

@@ -137,7 +137,7 @@ impl Session {
         }
     }
 
-    /// Another process owns a region now, or the way to it was made anew: it is told everything that the old one may
+    /// Another process owns a region now, or its link was reconnected: it is told everything that the old one may
     /// not have committed.
     pub fn handle_owner_changed(&mut self, now: Duration, group: GroupId, out: &mut Vec<Effect>) {
         if self.group() != Some(group) {

@@ -61,7 +61,7 @@ impl<F> Backend<F> {
 }
 
 impl<F: DiskFile> Backend<F> {
-    /// Brings the file to where redb believes it to be, after a fault: writes everything since the last sync anew, and
+    /// Brings the file to where redb believes it to be, after a fault: rewrites everything since the last sync, and
     /// syncs it.
     pub fn restore(&self) -> io::Result<()> {
         self.dropped.store(true, Ordering::Release);
