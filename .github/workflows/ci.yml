@@ -13,7 +13,7 @@ permissions:
   contents: read
 
 env:
-  # Fail instead of skipping the deployment tests or the test of the old addon.
+  # Fail instead of skipping the deployment tests or the test of the released addon.
   MARCHLAND_CI_STRICT: "1"
 
 jobs:

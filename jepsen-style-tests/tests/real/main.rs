@@ -173,7 +173,7 @@ const TESTS: &[Test] = &[
     shared(Soak, "operations: regions are split, merged and balanced, and outlive restarts", |scene| {
         Box::pin(operations::run(scene))
     }),
-    shared(Gate, "copies: copies of a world are refused and reported", |scene| Box::pin(copies::run(scene))),
+    shared(Soak, "copies: copies of a world are refused and reported", |scene| Box::pin(copies::run(scene))),
     shared(Soak, "nodes: machines come, go and move, with players inside", |scene| Box::pin(nodes::run(scene, true))),
     shared(Soak, "nodes_unplaced: the same without placement", |scene| Box::pin(nodes::run(scene, false))),
     shared(Quick, "stored_backup: a backup that an earlier version wrote is restored", |scene| {
@@ -210,7 +210,7 @@ const TESTS: &[Test] = &[
     alone(Gate, "instances: operators spawn instances, and a backup with players inside restores", |scene| {
         Box::pin(instances::run(scene))
     }),
-    shared(Gate, "maps: a player stays in the inn through a kill, a sign-out and a restore", |scene| {
+    shared(Soak, "maps: a player stays in the inn through a kill, a sign-out and a restore", |scene| {
         Box::pin(maps::run(scene))
     }),
     alone(Soak, "seasons: assets and maps are patched while a node is killed", |scene| Box::pin(seasons::run(scene))),
@@ -223,10 +223,10 @@ const TESTS: &[Test] = &[
     shared(Gate, "stored_mutes: a stored world of behaviour 6 lists its mutes", |scene| Box::pin(stored::mutes(scene))),
     shared(Gate, "stored_groups: a world with added groups gets more", |scene| Box::pin(stored::groups(scene))),
     shared(Gate, "stored_scripts: a stored game in GDScript replays", |scene| Box::pin(stored::scripts(scene))),
-    shared(Gate, "dice: rolls are independent across worlds, regions, instances, refusals and a restore", |scene| {
+    shared(Soak, "dice: rolls are independent across worlds, regions, instances, refusals and a restore", |scene| {
         Box::pin(dice::run(scene))
     }),
-    shared(Gate, "flawed_games: failed work outlasts a restore, and is done once after a fix", |scene| {
+    shared(Soak, "flawed_games: failed work outlasts a restore, and is done once after a fix", |scene| {
         Box::pin(flawed_games::run(scene))
     }),
     shared(Gate, "mistakes: health names a failing handler, a locked-out character and unclaimed goods", |scene| {
@@ -252,7 +252,7 @@ const TESTS: &[Test] = &[
     alone(Soak, "placed_growth: three nodes become nine, one dies, and five remain", |scene| {
         Box::pin(placement::grow_and_shrink(scene))
     }),
-    alone(Gate, "placed_outage: one region stops alone, and the world is recovered and restored", |scene| {
+    alone(Soak, "placed_outage: one region stops alone, and the world is recovered and restored", |scene| {
         Box::pin(placement::outage(scene))
     }),
     alone(Soak, "placed_upgrade: a placed world gets other rules", |scene| Box::pin(placement::upgrade(scene))),
@@ -272,7 +272,7 @@ const TESTS: &[Test] = &[
         Box::pin(services::kills(scene))
     }),
     // Its twelve traders overload a development build on two cores, and then finish no trade.
-    alone(Gate, "economy_kills: every asset balances while nodes are killed, and in a backup", |scene| {
+    alone(Soak, "economy_kills: every asset balances while nodes are killed, and in a backup", |scene| {
         Box::pin(economy::kills(scene))
     }),
     alone(Soak, "economy_machines: a staging copy, and all first machines replaced", |scene| {
@@ -293,13 +293,13 @@ const TESTS: &[Test] = &[
     shared(Gate, "players: accounts, characters and game masters, up to a restored backup", |scene| {
         Box::pin(players::run(scene))
     }),
-    shared(Gate, "players_logins: repeated calls, guesses, and the sessions of revoked logins", |scene| {
+    shared(Soak, "players_logins: repeated calls, guesses, and the sessions of revoked logins", |scene| {
         Box::pin(players_logins::run(scene))
     }),
     shared(Gate, "players_erasure: an erased account leaves no name and no chat in backups or on disk", |scene| {
         Box::pin(players_erasure::run(scene))
     }),
-    shared(Gate, "players_outage: a world plays on while the account store is down", |scene| {
+    shared(Soak, "players_outage: a world plays on while the account store is down", |scene| {
         Box::pin(players::outage(scene))
     }),
     shared(Gate, "launcher: an update is all or nothing, and the game gets a ticket", |scene| {
@@ -311,11 +311,11 @@ const TESTS: &[Test] = &[
     shared(Gate, "steam: sign-in, links, bans and limits, with a mock of Steam", |scene| Box::pin(steam::run(scene))),
     shared(Gate, "audit_names: the audit log has no names", |scene| Box::pin(players::audit(scene))),
     shared(Gate, "rollback: erasures and bans outlast a restore", |scene| Box::pin(rollback::run(scene))),
-    shared(Gate, "rollback_mutes: chat.mute outlasts a restore", |scene| Box::pin(rollback::chat_mutes(scene))),
-    shared(Gate, "backups: a world is restored, and recovered from its last node", |scene| {
+    shared(Soak, "rollback_mutes: chat.mute outlasts a restore", |scene| Box::pin(rollback::chat_mutes(scene))),
+    shared(Soak, "backups: a world is restored, and recovered from its last node", |scene| {
         Box::pin(backups::run(scene))
     }),
-    shared(Gate, "recover_new_group: a group that was being created does not block a recovery", |scene| {
+    shared(Soak, "recover_new_group: a group that was being created does not block a recovery", |scene| {
         Box::pin(backups::recover_new_group(scene))
     }),
     shared(Soak, "sleepers: far regions sleep on when the map changes", |scene| Box::pin(sleepers::run(scene))),
@@ -335,7 +335,7 @@ const TESTS: &[Test] = &[
         "odd_replica: a replica that restores another state than the majority is repaired, leader or not",
         |scene| Box::pin(odd_replica::run(scene)),
     ),
-    shared(Gate, "patches_after_crash: other rules are refused, and a finding outlasts its node", |scene| {
+    shared(Soak, "patches_after_crash: other rules are refused, and a finding outlasts its node", |scene| {
         Box::pin(patches::after_a_crash(scene))
     }),
     shared(Soak, "planted_divergence: three different states become one", |scene| Box::pin(plants::divergence(scene))),

@@ -145,7 +145,7 @@ fn typed_data_travels_with_its_item() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn the_largest_bag_and_wallet_reach_the_client() {
     let id = |kind: &str, number: u32| format!("{kind}{number:031}");
     let rows = (0..152)

@@ -77,7 +77,7 @@ fn a_shop_that_repeats_a_grant_pays_once_and_reasons_are_recorded() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn the_chart_has_each_cause_over_time_and_totals_exceed_64_bits() {
     let (mut world, ada, _) = start();
     world.restart_after_each_tick(false);
@@ -105,7 +105,7 @@ fn the_chart_has_each_cause_over_time_and_totals_exceed_64_bits() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn an_unreachable_ledger_stops_new_movements_but_no_tick() {
     let mut world = TestWorld::new(|app: &mut App| _ = app.assets(csv(ASSETS)).keep_ledger(0));
     let ada = world.join("Ada");

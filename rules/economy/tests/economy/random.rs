@@ -46,7 +46,7 @@ fn step(world: &mut TestWorld, random: &mut Pcg, [(who, name), (partner, to)]: [
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn statements_add_up_to_what_characters_hold() {
     for seed in 0..3 {
         let ((mut world, ada, bob), mut random) = (start(), Pcg::new(seed, 0));
@@ -75,7 +75,7 @@ fn statements_add_up_to_what_characters_hold() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn random_requests_break_nothing() {
     let mut world = TestWorld::with_grid(game, 2, 2);
     world.play_randomly(1, Duration::from_secs(60), |_| {});

@@ -94,7 +94,7 @@ fn a_patch_can_shorten_the_retention() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn statements_are_complete_while_runs_are_merged() {
     let mut world = TestWorld::new(|app: &mut App| _ = app.plugin(plain).service_groups(1));
     let [ada, bob] = ["Ada", "Bob"].map(|name| world.join(name));

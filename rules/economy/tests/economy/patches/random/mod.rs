@@ -188,7 +188,7 @@ fn run(seed: u64, patches: usize) -> usize {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_patch_is_refused_or_leaves_a_world_that_matches_its_content() {
     const PATCHES: usize = 12;
     let seeds = std::env::var("MARCHLAND_TEST_SEEDS").map_or(1, |seeds| seeds.parse().unwrap());
