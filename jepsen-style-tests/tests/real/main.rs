@@ -397,6 +397,7 @@ const TESTS: &[Test] = &[
     shared(Gate, "upgrade_stopped: a world that was stopped gets other rules", |scene| {
         Box::pin(upgrade::stopped(scene))
     }),
+    shared(Gate, "upgrade_restored: a backup gets other rules", |scene| Box::pin(upgrade::restored(scene))),
     shared(Soak, "upgrade_slow_stop: `up` waits for a node that is slow to stop", |scene| {
         Box::pin(upgrade::slow_stop(scene))
     }),

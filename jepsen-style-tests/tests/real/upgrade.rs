@@ -17,6 +17,7 @@ use marchland_storage::checkpoint::Checkpoints;
 use marchland_storage::disk::RealDisk;
 use tokio::time::timeout;
 
+use crate::desk::Desk;
 use crate::fixtures::V1;
 use crate::rules;
 use crate::scene::{Load, Outcome, Scene};
@@ -94,6 +95,9 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     load.until_acknowledged(20).await?;
     back_up(&cluster.admin()?, &scene.folder.join("backups"), None).await.context("while one node waits")?;
     let at_kill = timeout(UPGRADE_WITHIN, kill_upgrade(&binary, &cluster)).await??;
+    // A second command follows that operation, unless it has ended. Either way it must not order another one.
+    let (code, text) = upgrade(&binary, &cluster).await?;
+    ensure!(code == Some(0) || text.contains("no reachable node has newer rules"), "{code:?} {text}");
     let ended = operations::watch(&cluster.admin()?, at_kill.id, UPGRADE_WITHIN, |_| ()).await?;
     ensure!(ended.state == State::Done && ended.what.starts_with("upgrade to rules 2"), "{ended:?}");
     let records = operations::list(&cluster.admin()?, None, 9).await?;
@@ -209,6 +213,45 @@ pub async fn stopped(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(before.items > 0 && after.items == before.items && after.sound(), "{before:?} became {after:?}");
     renewed.stop().await?;
     Ok(Outcome::Shown(format!("all {} items are there; ready after {:.1} s", after.items, took.as_secs_f32())))
+}
+
+/// A backup gets other rules only from `restore --upgrade`. A refused restore leaves no data folder.
+pub async fn restored(demo: &Scene) -> anyhow::Result<Outcome> {
+    const RESTORE: &str = "restore --from ~/backups --config ~/cluster/node-1/node.toml";
+    let scene =
+        Scene { binary: Binary::at(env!("CARGO_BIN_EXE_marchland-broken-rules"))?, folder: demo.folder.clone() };
+    let mut cluster = Cluster::new(&scene.binary, &scene.folder, &[])?;
+    cluster.start().await?;
+    let mut load = Load::start(&cluster, 8)?;
+    load.until_gathered(3).await?;
+    load.settle().await?;
+    let before = cluster.verify().await?;
+    back_up(&cluster.admin()?, &scene.folder.join("backups"), None).await?;
+    cluster.stop().await?;
+    for node in 1..=3 {
+        std::fs::remove_dir_all(cluster.node_data(node))?;
+    }
+
+    let desk = Desk::of(&scene, &cluster);
+    with_rules(&cluster, RULES_THAT_REFUSE)?;
+    desk.fails(&format!("{RESTORE} --upgrade"), "planted for a world with rules 1").await?;
+    with_rules(&cluster, NEW)?;
+    desk.fails(RESTORE, "add --upgrade").await?;
+    desk.run(&format!("{RESTORE} --upgrade --check")).await?;
+    ensure!(!cluster.node_data(1).exists(), "a refusal or a check has left a data folder");
+    desk.run(&format!("{RESTORE} --upgrade")).await?;
+
+    cluster.start().await?;
+    let after = cluster.verify().await?;
+    let owner = cluster.leader(REGION).await?;
+    let rules = cluster.replica(owner, REGION).await?.rules.context("no rules")?.rules_version;
+    ensure!(rules == NEW, "the restored region has rules {rules}");
+    ensure!(
+        before.items > 0 && after.sound() && (after.items, after.characters) == (before.items, before.characters),
+        "{before:?} became {after:?}"
+    );
+    cluster.stop().await?;
+    Ok(Outcome::Shown(format!("{} characters and {} items have rules {NEW}", after.characters, after.items)))
 }
 
 /// A node is slow while `up` stops. Its last checkpoint must end where the others' do, or no other build could go on.
