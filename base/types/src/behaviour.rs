@@ -73,6 +73,9 @@ pub enum Change {
     PersonalKeys,
     /// A character that goes to its vault leaves its mute behind. Each sign-in brings it again.
     DroppedMutes,
+    /// Commands take the values of scripts as scripts write them, an enum of flags can hold a combination, and a
+    /// request cannot repeat a key of a dictionary.
+    ScriptValues,
 }
 
 impl Change {
