@@ -45,4 +45,4 @@ pub use crate::reflect::{ClassInfo, FunctionInfo, Variable};
 pub use crate::run::{Budget, Call, Error, Fault, Handle, Host, Machine, Printed, Run, Value, Values, WATCHER_ALL};
 pub use crate::source::Source;
 pub use crate::tree::{ClassId, EnumId};
-pub use crate::types::{Kind, Packed, Plain, Type};
+pub use crate::types::{Compound, Kind, Packed, Plain, Type};

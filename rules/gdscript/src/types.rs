@@ -23,6 +23,46 @@ pub enum Kind {
     Dictionary,
     Array,
     Packed(Packed),
+    Compound(Compound),
+}
+
+/// A type whose values have more than three components of 32 bits. They are immutable, and live on the heap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "Godot defines them")]
+pub enum Compound {
+    Rect2,
+    Rect2i,
+    Transform2D,
+    Vector4,
+    Vector4i,
+    Plane,
+    Quaternion,
+    Aabb,
+    Basis,
+    Transform3D,
+    Color,
+}
+
+impl Compound {
+    /// The components of the value that a constructor without arguments gives.
+    pub(crate) const fn default_components(self) -> &'static [f32] {
+        match self {
+            Self::Rect2 | Self::Rect2i | Self::Vector4 | Self::Vector4i | Self::Plane => &[0.0; 4],
+            Self::Quaternion | Self::Color => &[0.0, 0.0, 0.0, 1.0],
+            Self::Aabb => &[0.0; 6],
+            Self::Transform2D => &[1.0, 0.0, 0.0, 1.0, 0.0, 0.0],
+            Self::Basis => &[1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0],
+            Self::Transform3D => &[1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0],
+        }
+    }
+
+    pub(crate) const fn components(self) -> usize {
+        self.default_components().len()
+    }
+
+    pub(crate) const fn has_integers(self) -> bool {
+        matches!(self, Self::Rect2i | Self::Vector4i)
+    }
 }
 
 /// The element of a packed array.
@@ -37,10 +77,12 @@ pub enum Packed {
     String,
     Vector2,
     Vector3,
+    Color,
+    Vector4,
 }
 
 /// Each kind with its name, its constant and the constant's value.
-pub(crate) const KINDS: [(Kind, &str, &str, i64); 22] = [
+pub(crate) const KINDS: [(Kind, &str, &str, i64); 35] = [
     (Kind::Nil, "Nil", "TYPE_NIL", 0),
     (Kind::Bool, "bool", "TYPE_BOOL", 1),
     (Kind::Int, "int", "TYPE_INT", 2),
@@ -48,8 +90,19 @@ pub(crate) const KINDS: [(Kind, &str, &str, i64); 22] = [
     (Kind::String, "String", "TYPE_STRING", 4),
     (Kind::Vector2, "Vector2", "TYPE_VECTOR2", 5),
     (Kind::Vector2i, "Vector2i", "TYPE_VECTOR2I", 6),
+    (Kind::Compound(Compound::Rect2), "Rect2", "TYPE_RECT2", 7),
+    (Kind::Compound(Compound::Rect2i), "Rect2i", "TYPE_RECT2I", 8),
     (Kind::Vector3, "Vector3", "TYPE_VECTOR3", 9),
     (Kind::Vector3i, "Vector3i", "TYPE_VECTOR3I", 10),
+    (Kind::Compound(Compound::Transform2D), "Transform2D", "TYPE_TRANSFORM2D", 11),
+    (Kind::Compound(Compound::Vector4), "Vector4", "TYPE_VECTOR4", 12),
+    (Kind::Compound(Compound::Vector4i), "Vector4i", "TYPE_VECTOR4I", 13),
+    (Kind::Compound(Compound::Plane), "Plane", "TYPE_PLANE", 14),
+    (Kind::Compound(Compound::Quaternion), "Quaternion", "TYPE_QUATERNION", 15),
+    (Kind::Compound(Compound::Aabb), "AABB", "TYPE_AABB", 16),
+    (Kind::Compound(Compound::Basis), "Basis", "TYPE_BASIS", 17),
+    (Kind::Compound(Compound::Transform3D), "Transform3D", "TYPE_TRANSFORM3D", 18),
+    (Kind::Compound(Compound::Color), "Color", "TYPE_COLOR", 20),
     (Kind::StringName, "StringName", "TYPE_STRING_NAME", 21),
     (Kind::Object, "Object", "TYPE_OBJECT", 24),
     (Kind::Callable, "Callable", "TYPE_CALLABLE", 25),
@@ -63,11 +116,32 @@ pub(crate) const KINDS: [(Kind, &str, &str, i64); 22] = [
     (Kind::Packed(Packed::String), "PackedStringArray", "TYPE_PACKED_STRING_ARRAY", 34),
     (Kind::Packed(Packed::Vector2), "PackedVector2Array", "TYPE_PACKED_VECTOR2_ARRAY", 35),
     (Kind::Packed(Packed::Vector3), "PackedVector3Array", "TYPE_PACKED_VECTOR3_ARRAY", 36),
+    (Kind::Packed(Packed::Color), "PackedColorArray", "TYPE_PACKED_COLOR_ARRAY", 37),
+    (Kind::Packed(Packed::Vector4), "PackedVector4Array", "TYPE_PACKED_VECTOR4_ARRAY", 38),
 ];
 
 impl Kind {
-    pub(crate) fn named(name: &str) -> Option<Self> {
+    /// The type that scripts and resource files call by this name, such as `AABB`.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
         KINDS[1..].iter().find(|row| row.1 == name).map(|row| row.0)
+    }
+
+    /// The number of components of a vector or a [`Compound`], or 0.
+    #[must_use]
+    pub fn components(self) -> usize {
+        if let Self::Compound(compound) = self { compound.components() } else { self.axes() }
+    }
+
+    /// Whether its components are 32-bit integers instead of 32-bit floats.
+    #[must_use]
+    pub fn has_integer_components(self) -> bool {
+        matches!(self, Self::Vector2i | Self::Vector3i) || matches!(self, Self::Compound(it) if it.has_integers())
+    }
+
+    /// Whether a script's own declaration can have its name, as it could before the type was supported.
+    pub(crate) fn can_be_hidden(self) -> bool {
+        matches!(self, Self::Compound(_) | Self::Packed(Packed::Color | Packed::Vector4))
     }
 
     pub(crate) fn number(self) -> i64 {
@@ -92,7 +166,7 @@ impl Kind {
         matches!(self, Self::Object | Self::Dictionary | Self::Array)
     }
 
-    /// The number of components of a vector, or 0.
+    /// The number of components of a 2D or 3D vector, or 0.
     pub(crate) fn axes(self) -> usize {
         2 * usize::from(matches!(self, Self::Vector2 | Self::Vector2i))
             + 3 * usize::from(matches!(self, Self::Vector3 | Self::Vector3i))
@@ -108,6 +182,13 @@ impl Kind {
             Self::String | Self::Packed(Packed::String) => Some(Self::String),
             Self::Packed(Packed::Vector2) => Some(Self::Vector2),
             Self::Packed(Packed::Vector3) => Some(Self::Vector3),
+            Self::Packed(Packed::Color) => Some(Self::Compound(Compound::Color)),
+            Self::Packed(Packed::Vector4) => Some(Self::Compound(Compound::Vector4)),
+            Self::Compound(Compound::Vector4 | Compound::Quaternion | Compound::Color) => Some(Self::Float),
+            Self::Compound(Compound::Vector4i) => Some(Self::Int),
+            Self::Compound(Compound::Transform2D) => Some(Self::Vector2),
+            Self::Compound(Compound::Basis | Compound::Transform3D) => Some(Self::Vector3),
+            Self::Compound(Compound::Rect2 | Compound::Rect2i | Compound::Plane | Compound::Aabb) => None,
             Self::Nil | Self::Bool | Self::Int | Self::Float | Self::StringName => None,
             Self::Object | Self::Callable | Self::Dictionary | Self::Array => None,
         }
@@ -203,6 +284,18 @@ impl Type {
 impl From<Plain> for Type {
     fn from(base: Plain) -> Self {
         Self { base, ..Self::ANY }
+    }
+}
+
+impl From<Compound> for Kind {
+    fn from(compound: Compound) -> Self {
+        Self::Compound(compound)
+    }
+}
+
+impl From<Compound> for Type {
+    fn from(compound: Compound) -> Self {
+        Kind::Compound(compound).into()
     }
 }
 

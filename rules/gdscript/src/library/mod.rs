@@ -111,6 +111,7 @@ fn tables(receiver: Option<Kind>) -> &'static [Table] {
         Some(Kind::Vector2) => &[vectors::OF_ALL, vectors::OF_FLOATS, vectors::OF_2D],
         Some(Kind::Vector3) => &[vectors::OF_ALL, vectors::OF_FLOATS, vectors::OF_3D],
         Some(Kind::Vector2i | Kind::Vector3i) => &[vectors::OF_ALL],
+        Some(Kind::Compound(_)) => &[],
         Some(Kind::Object) => &[objects::OF_OBJECTS],
         Some(Kind::Callable) => &[objects::OF_CALLABLES],
         Some(Kind::Dictionary) => &[dictionaries::METHODS],

@@ -70,7 +70,7 @@ pub(super) fn show_float(value: f64, precision: Precision) -> String {
     show_rounded(value, decimals.unwrap_or(6))
 }
 
-pub(super) fn show_rounded(value: f64, decimals: usize) -> String {
+pub(crate) fn show_rounded(value: f64, decimals: usize) -> String {
     let text = format!("{value:.*}", decimals.min(DECIMALS_MAX)).to_ascii_lowercase();
     let kept = text.find('.').map_or(text.len(), |point| text.trim_end_matches('0').len().max(point + 2));
     text[..kept].to_owned()

@@ -7,7 +7,7 @@ use super::value::Handle;
 use super::{Callable, Error, Evaluator, Outcome, VALUE_BYTES, Value};
 use crate::limits::VALUE_NESTING_MAX;
 use crate::tree::{ClassId, Symbol};
-use crate::types::Kind;
+use crate::types::{Compound, Kind};
 
 /// What identifies a value in a dictionary. A container counts with the content that it had when it was inserted.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -18,6 +18,7 @@ pub(crate) enum Key {
     Identity(Kind, Handle),
     Function(Option<Symbol>),
     Parts(Kind, Box<[Key]>),
+    Words(Kind, Box<[u32]>),
 }
 
 /// Godot compares the contents of containers more strictly than `==` does: an int never equals a float.
@@ -49,6 +50,7 @@ impl Evaluator<'_> {
             Value::Vector2(_) | Value::Vector2i(_) | Value::Vector3(_) | Value::Vector3i(_) => {
                 return Ok(Key::Scalar(kind, value.parts().unwrap_or_default().map(bits)));
             }
+            Value::Compound(..) => return Ok(self.compound_key(value)),
             Value::String(_) | Value::StringName(_) => return self.text(value).map(Key::Text),
             Value::Object(_, handle) => return Ok(Key::Identity(kind, handle)),
             Value::Class(class) => return Ok(Key::Class(class)),
@@ -116,6 +118,7 @@ impl Evaluator<'_> {
             _ if a.kind().is_text() && b.kind().is_text() => self.text(a)? == self.text(b)?,
             _ if a.kind() != b.kind() => return Ok(None),
             _ if a.kind().axes() > 0 => a == b,
+            (Value::Compound(..), _) => self.parts_of(a).eq(self.parts_of(b)),
             _ => self.are_alike(a, b, Likeness::Content, 0)?,
         }))
     }
@@ -130,6 +133,9 @@ impl Evaluator<'_> {
             // Godot orders names by their addresses.
             (Value::String(_) | Value::StringName(_), _) => self.text(a)?.partial_cmp(&self.text(b)?),
             (Value::Array(_), _) => Some(self.order_arrays(a, b, depth)?),
+            (Value::Compound(Compound::Vector4 | Compound::Vector4i, _), _) => {
+                self.parts_of(a).partial_cmp(self.parts_of(b))
+            }
             _ if a.kind().axes() > 0 => a.parts().partial_cmp(&b.parts()),
             _ => return Ok(None),
         }))

@@ -9,15 +9,18 @@ pub(crate) fn to_int(float: f64) -> Outcome<i64> {
     if (i64::MIN as f64..i64::MAX as f64).contains(&float) { Ok(float as i64) } else { Err(Error::Overflow.into()) }
 }
 
+pub(crate) fn to_i32(float: f64) -> Outcome<i32> {
+    to_int(float)?.try_into().map_err(|_| Error::Overflow.into())
+}
+
 /// `part` gives a number for each axis.
 pub(crate) fn make_vector(kind: Kind, part: &mut dyn FnMut(usize) -> Outcome) -> Outcome {
     let mut number = |axis| part(axis).and_then(|it| it.number().map_or_else(|| mismatch("a number", it.kind()), Ok));
-    let whole = |part: f64| -> Outcome<i32> { to_int(part)?.try_into().map_err(|_| Error::Overflow.into()) };
     let [x, y] = [number(0)?, number(1)?];
     Ok(match kind {
         Kind::Vector2 => Value::Vector2([x as f32, y as f32]),
-        Kind::Vector2i => Value::Vector2i([whole(x)?, whole(y)?]),
-        Kind::Vector3i => Value::Vector3i([whole(x)?, whole(y)?, whole(number(2)?)?]),
+        Kind::Vector2i => Value::Vector2i([to_i32(x)?, to_i32(y)?]),
+        Kind::Vector3i => Value::Vector3i([to_i32(x)?, to_i32(y)?, to_i32(number(2)?)?]),
         _ => Value::Vector3([x as f32, y as f32, number(2)? as f32]),
     })
 }
@@ -55,6 +58,9 @@ impl Evaluator<'_> {
             Value::Null => false,
             Value::Int(_) | Value::Float(_) => value.number() != Some(0.0),
             Value::Object(..) | Value::Class(_) => true,
+            Value::Compound(compound, _) => {
+                !self.parts_of(value).eq(compound.default_components().iter().map(|it| f64::from(*it)))
+            }
             Value::Callable(_) => !matches!(self.callable(value), Ok(Callable::Null)),
             _ => value.parts().map_or_else(|| self.size(value).is_ok_and(|size| size > 0), |parts| parts != [0.0; 3]),
         }
@@ -116,6 +122,9 @@ impl Evaluator<'_> {
             kind @ (Kind::String | Kind::StringName) => self.string("").and_then(|text| self.coerce(kind, text)),
             kind @ (Kind::Vector2 | Kind::Vector2i | Kind::Vector3 | Kind::Vector3i) => {
                 make_vector(kind, &mut |_| Ok(Value::Int(0)))
+            }
+            Kind::Compound(compound) => {
+                self.make_compound(compound, compound.default_components().iter().map(|it| f64::from(*it)))
             }
             Kind::Callable => self.make_callable(Callable::Null),
             Kind::Dictionary => self.map(ty, &[]),

@@ -62,6 +62,8 @@ pub(crate) struct Heap {
     callables: Vec<Callable>,
     /// Of all objects. An object's handle is the index of its first field.
     fields: Vec<Value>,
+    /// The bits of all compounds. A compound's handle is the index of its first component.
+    pub(super) words: Vec<u32>,
     /// By the handle of an object. It ends after the last watched one.
     watchers: Vec<u32>,
     /// The watchers of what was written to. See [`Values::watch`](super::Values::watch).
@@ -89,6 +91,7 @@ struct Counts {
     dictionaries: usize,
     callables: usize,
     fields: usize,
+    words: usize,
 }
 
 fn add<T>(list: &mut Vec<T>, item: T) -> Handle {
@@ -113,6 +116,7 @@ impl Heap {
             dictionaries: self.dictionaries.len(),
             callables: self.callables.len(),
             fields: self.fields.len(),
+            words: self.words.len(),
         };
     }
 
@@ -122,6 +126,7 @@ impl Heap {
         self.dictionaries.truncate(self.frozen.dictionaries);
         self.callables.truncate(self.frozen.callables);
         self.fields.truncate(self.frozen.fields);
+        self.words.truncate(self.frozen.words);
         self.watchers.clear();
         self.notified.clear();
         self.savepoints.clear();
@@ -166,6 +171,7 @@ impl Heap {
 }
 
 impl Evaluator<'_> {
+    #[inline]
     pub(crate) fn reserve(&mut self, count: usize, each_bytes: usize) -> Outcome<()> {
         let heap = &mut self.machine.heap;
         heap.used_bytes = heap.used_bytes.saturating_add(count.saturating_mul(each_bytes));

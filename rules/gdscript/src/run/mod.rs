@@ -5,6 +5,7 @@
 mod access;
 mod calls;
 mod compare;
+mod compound;
 mod convert;
 mod eval;
 mod fault;

@@ -1,7 +1,10 @@
 //! Turns values into text, as `str` does. No text contains an address.
 
 use super::{Evaluator, Outcome, Value, deeper};
-use crate::library::numerals::{FLOAT_STEPS, Precision, show_real};
+use crate::library::numerals::{FLOAT_STEPS, Precision, show_real, show_rounded};
+use crate::types::Compound;
+
+const COLOR_DECIMALS: usize = 4;
 
 const ESCAPED: &str = "\\\u{7}\u{8}\u{c}\n\r\t\u{b}'\"";
 const ESCAPES: &[u8] = b"\\abfnrtv'\"";
@@ -40,6 +43,40 @@ impl Evaluator<'_> {
         })
     }
 
+    fn show_compound(&mut self, compound: Compound, value: Value) -> Outcome<String> {
+        self.spend(FLOAT_STEPS * compound.components())?;
+        let show_short = |part| show_real(part, Precision::Single).trim_end_matches(".0").to_owned();
+        let parts = Vec::from_iter(self.parts_of(value).enumerate().map(|(at, part)| match compound {
+            Compound::Rect2i | Compound::Vector4i => (part as i32).to_string(),
+            Compound::Color => show_rounded(part, COLOR_DECIMALS),
+            Compound::Plane if at == 3 => show_short(part),
+            Compound::Quaternion => show_short(part),
+            Compound::Rect2 | Compound::Aabb | Compound::Vector4 | Compound::Plane => {
+                show_real(part, Precision::Single)
+            }
+            Compound::Transform2D | Compound::Basis | Compound::Transform3D => show_real(part, Precision::Single),
+        }));
+        // Each letter from `a` on stands for a component.
+        let layout = match compound {
+            Compound::Vector4 | Compound::Vector4i | Compound::Quaternion | Compound::Color => "(a, b, c, d)",
+            Compound::Rect2 | Compound::Rect2i => "[P: (a, b), S: (c, d)]",
+            Compound::Aabb => "[P: (a, b, c), S: (d, e, f)]",
+            Compound::Plane => "[N: (a, b, c), D: d]",
+            Compound::Transform2D => "[X: (a, b), Y: (c, d), O: (e, f)]",
+            Compound::Basis => "[X: (a, d, g), Y: (b, e, h), Z: (c, f, i)]",
+            Compound::Transform3D => "[X: (a, d, g), Y: (b, e, h), Z: (c, f, i), O: (j, k, l)]",
+        };
+        let mut out = String::new();
+        for byte in layout.bytes() {
+            if byte.is_ascii_lowercase() {
+                out.push_str(&parts[usize::from(byte - b'a')]);
+            } else {
+                out.push(byte.into());
+            }
+        }
+        Ok(out)
+    }
+
     fn show_single(&mut self, value: Value, is_quoted: bool) -> Outcome<String> {
         let tree = &self.program.tree;
         Ok(match value {
@@ -55,6 +92,7 @@ impl Evaluator<'_> {
             }
             Value::Object(class, _) => format!("<{}>", tree[tree[class].name]),
             Value::Class(class) => format!("<class {}>", tree[tree[class].name]),
+            Value::Compound(compound, _) => self.show_compound(compound, value)?,
             Value::Callable(_) => "<Callable>".to_owned(),
             _ => {
                 self.spend(FLOAT_STEPS * value.kind().axes())?;

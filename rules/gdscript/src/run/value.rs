@@ -1,7 +1,7 @@
 //! Values. Anything larger than three words of 32 bits is an index into a machine's heap.
 
 use crate::tree::ClassId;
-use crate::types::{Kind, Packed};
+use crate::types::{Compound, Kind, Packed};
 
 /// An index into a heap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -34,7 +34,10 @@ pub enum Value {
     Dictionary(Handle),
     Array(Handle),
     Packed(Packed, Handle),
+    Compound(Compound, Handle),
 }
+
+const _: () = assert!(size_of::<Value>() == super::VALUE_BYTES);
 
 impl Value {
     /// What `typeof` gives.
@@ -57,6 +60,7 @@ impl Value {
             Self::Dictionary(_) => Kind::Dictionary,
             Self::Array(_) => Kind::Array,
             Self::Packed(packed, _) => Kind::Packed(packed),
+            Self::Compound(compound, _) => Kind::Compound(compound),
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::heap::Savepoint;
 use super::{Callable, Evaluator, Host, Machine, Outcome, Value};
 use crate::tree::{ClassId, Member};
-use crate::{FunctionInfo, Program, Type};
+use crate::{FunctionInfo, Kind, Program, Type};
 
 /// Stands for any watcher, because a value has several.
 pub const WATCHER_ALL: u32 = u32::MAX;
@@ -102,6 +102,17 @@ impl<'a> Values<'a> {
     /// Converts a value as an assignment does.
     pub fn convert(&mut self, ty: Type, value: Value) -> Outcome {
         self.evaluator().convert(ty, value)
+    }
+
+    /// Makes a vector or a [`Compound`](crate::Compound). The components have the order of a resource file, in which a
+    /// basis is written row by row.
+    pub fn with_components(&mut self, kind: Kind, components: &[f64]) -> Outcome {
+        self.evaluator().with_components(kind, components)
+    }
+
+    /// The reverse of [`Values::with_components`], without loss. All NaNs have the same bits.
+    pub fn components(&mut self, value: Value) -> Outcome<Vec<f64>> {
+        self.evaluator().components(value)
     }
 
     /// Makes a plain, typed or packed array.

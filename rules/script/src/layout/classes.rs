@@ -163,14 +163,15 @@ impl Layouts {
         }
         let scalar = |scalar| Ok(Some(Item::Scalar(scalar)));
         let packed = |packed| match packed {
-            Packed::Byte => Form::One(Item::Scalar(Scalar::Bytes)),
-            Packed::Int32 => Form::List(Item::Scalar(Scalar::I32)),
-            Packed::Int64 => Form::List(Item::Scalar(Scalar::I64)),
-            Packed::Float32 => Form::List(Item::Scalar(Scalar::F32)),
-            Packed::Float64 => Form::List(Item::Scalar(Scalar::F64)),
-            Packed::String => Form::List(Item::Scalar(Scalar::String)),
-            Packed::Vector2 => Form::List(Item::Vector(Kind::Vector2)),
-            Packed::Vector3 => Form::List(Item::Vector(Kind::Vector3)),
+            Packed::Byte => Some(Form::One(Item::Scalar(Scalar::Bytes))),
+            Packed::Int32 => Some(Form::List(Item::Scalar(Scalar::I32))),
+            Packed::Int64 => Some(Form::List(Item::Scalar(Scalar::I64))),
+            Packed::Float32 => Some(Form::List(Item::Scalar(Scalar::F32))),
+            Packed::Float64 => Some(Form::List(Item::Scalar(Scalar::F64))),
+            Packed::String => Some(Form::List(Item::Scalar(Scalar::String))),
+            Packed::Vector2 => Some(Form::List(Item::Vector(Kind::Vector2))),
+            Packed::Vector3 => Some(Form::List(Item::Vector(Kind::Vector3))),
+            Packed::Color | Packed::Vector4 => None,
         };
         let mut item = |plain| match (self.item(e, variable, plain)?, options.scalar) {
             (None, Some(wanted)) if options.is_optional => scalar(wanted),
@@ -190,7 +191,7 @@ impl Layouts {
                 }
                 _ => None,
             },
-            Plain::Of(Kind::Packed(it)) if options.scalar.is_none() => Some(packed(it)),
+            Plain::Of(Kind::Packed(it)) if options.scalar.is_none() => packed(it),
             plain => item(plain)?.map(Form::One),
         };
         let type_name = e.values.program.type_name(ty);
