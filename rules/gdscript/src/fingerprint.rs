@@ -39,7 +39,9 @@ impl Program {
             SetLocal(..) | SetField(..) | Unary(..) | Binary(..) | Construct(..) | For(..) | ForRange(..) => {
                 (until(','), Vec::new())
             }
-            Text(name) | Global(name) | CallGlobal(name, _) | CallHost(name, _) => (named(name), Vec::new()),
+            Text(name) | Global(name) | CallGlobal(name, _) | CallHost(name, _) | CallEngine(name, _) => {
+                (named(name), Vec::new())
+            }
             Member(_, name) | SetMember(name, _) | CallMethod(name, _) => {
                 let members = tree.classes.iter().filter_map(|class| class.members.get(name));
                 (named(name), members.filter_map(|member| tree.code_of(*member)).collect())

@@ -40,6 +40,7 @@ mod types;
 
 pub use crate::check::compile;
 pub use crate::diagnostic::{Diagnostic, Diagnostics, Problem};
+pub use crate::library::engine::engine_signatures;
 pub use crate::library::signatures;
 pub use crate::program::{LoadError, Program};
 pub use crate::project::Project;

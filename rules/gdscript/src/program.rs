@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashMap;
 
 use crate::Value;
-use crate::library::{self, Builtin};
+use crate::library::{self, Body, Builtin};
 use crate::limits::{INHERITANCE_MAX, LOCALS_MAX, PROGRAM_MAX_BYTES};
 use crate::tree::{Class, ClassId, FREE_OPERANDS, Function, Member, Node, NodeId, Slot, Symbol, Tree};
 use crate::types::{Kind, Plain, Type};
@@ -38,6 +38,8 @@ pub struct Program {
     symbols: BTreeMap<String, Symbol>,
     /// The library's functions and methods, by symbol.
     builtins: Vec<&'static [Builtin]>,
+    /// The native methods of engine classes, by symbol.
+    pub(crate) engine_methods: Vec<Option<Body>>,
     /// By function.
     pub(crate) frames: Vec<Frame>,
     /// By function.
@@ -46,10 +48,12 @@ pub struct Program {
     members: FxHashMap<(ClassId, Symbol), Member>,
 }
 
-/// A function that only passes its parameters to the host. It runs without a frame, and costs the same steps.
+/// A function that only passes its parameters to the host or to an engine class. It runs without a frame, and costs
+/// the same steps.
 #[derive(Clone, Copy)]
 pub(crate) struct Stub {
     pub(crate) name: Symbol,
+    pub(crate) is_of_engine: bool,
     pub(crate) steps: usize,
     /// What the host's result is converted to. `None` if the function returns nothing.
     pub(crate) returns: Option<Type>,
@@ -118,6 +122,7 @@ impl Program {
             self.tree.symbols.push(name.to_owned());
             self.symbols.insert(name.to_owned(), symbol);
             self.builtins.push(library::named(name));
+            self.engine_methods.push(library::engine::body(name));
             symbol
         })
     }
@@ -139,6 +144,9 @@ impl Program {
             require(tree.is_valid_node(node) && node.children().iter().all(|it| it.at() < frames.len()), "node")?;
             if let Node::Global(name) | Node::CallGlobal(name, _) = node {
                 self.builtin(None, *name).ok_or_else(|| LoadError::UnknownFunction(tree[*name].clone()))?;
+            }
+            if let Node::CallEngine(name, _) = node {
+                self.engine_methods[name.at()].ok_or_else(|| LoadError::UnknownFunction(tree[*name].clone()))?;
             }
             let mut frame =
                 node.children().iter().map(|it| frames[it.at()]).fold(Frame::holding(Slot::SELF), Frame::max);
@@ -184,7 +192,7 @@ impl Tree {
         match node {
             Text(name) | Global(name) | Member(_, name) | SetMember(name, _) => self.has_symbol(name),
             CallGlobal(name, _) | CallHost(name, _) => self.has_symbol(name),
-            CallMethod(name, values) => self.has_symbol(name) && !values.is_empty(),
+            CallMethod(name, values) | CallEngine(name, values) => self.has_symbol(name) && !values.is_empty(),
             Lambda(id, values) | Call(id, values) => id.at() < self.functions.len() && !values.is_empty(),
             Class(id) => id.at() < self.classes.len(),
             Zero(ty) | Dictionary(ty, _) | Convert(ty, _) | Cast(ty, _) | Is(ty, _) => self.has_type(**ty),
@@ -223,12 +231,13 @@ impl Tree {
                 (id, steps, returns) = (*value, steps + 1, Some(**ty));
             }
         }
-        let Node::CallHost(name, values) = &self[id] else { return None };
+        let (Node::CallHost(name, values) | Node::CallEngine(name, values)) = &self[id] else { return None };
         let is_slot = |(value, at): (&NodeId, u16)| matches!(self[*value], Node::Local(slot) if slot == Slot(at));
         let is_plain = !function.has_rest && function.captures.is_empty() && values.len() <= Stub::ARGUMENTS_MAX;
         (is_plain && values.len() == 1 + function.parameters.len() && values.iter().zip(0..).all(is_slot)).then(|| {
             let steps = steps + values.len().saturating_sub(FREE_OPERANDS);
-            Stub { name: *name, steps, returns, line: self.lines[id.at()] }
+            let is_of_engine = matches!(self[id], Node::CallEngine(..));
+            Stub { name: *name, is_of_engine, steps, returns, line: self.lines[id.at()] }
         })
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::source::ENGINE_FOLDER;
 use crate::tree::{ClassId, EnumId, FunctionId, Member, Node, NodeId};
 use crate::{Kind, Program, Type};
 
@@ -60,9 +61,15 @@ pub struct FunctionInfo<'a> {
 }
 
 impl Program {
-    /// The scripts of all files in the order of their paths, and then the inner classes.
-    pub fn classes(&self) -> impl Iterator<Item = ClassId> + use<> {
-        (0..self.tree.classes.len() as u32).map(ClassId)
+    /// The scripts of all files in the order of their paths, and then the inner classes. Engine classes are left out.
+    pub fn classes(&self) -> impl Iterator<Item = ClassId> {
+        (0..self.tree.classes.len() as u32).map(ClassId).filter(|class| !self.is_engine(*class))
+    }
+
+    /// Whether a class is one of Godot's own, such as `RandomNumberGenerator`.
+    #[must_use]
+    pub fn is_engine(&self, class: ClassId) -> bool {
+        self.tree[self.tree[class].path].starts_with(ENGINE_FOLDER)
     }
 
     /// Describes one of this program's classes.

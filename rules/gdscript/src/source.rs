@@ -1,5 +1,8 @@
 //! Source files, and places in them.
 
+/// The paths of the engine classes start with this, which no file of a project can.
+pub(crate) const ENGINE_FOLDER: &str = "godot://";
+
 /// One file of a program.
 #[derive(Clone, Debug)]
 pub struct Source {
@@ -13,6 +16,7 @@ pub(crate) enum Role {
     Script,
     Host,
     Entry,
+    Engine,
 }
 
 impl Source {

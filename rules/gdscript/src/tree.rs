@@ -215,6 +215,8 @@ pub(crate) enum Node {
     CallMethod(Symbol, Box<[NodeId]>),
     CallGlobal(Symbol, Box<[NodeId]>),
     CallHost(Symbol, Box<[NodeId]>),
+    /// The native part of a method of an engine class. Like `CallHost`, it starts with `self`.
+    CallEngine(Symbol, Box<[NodeId]>),
     Construct(Kind, Box<[NodeId]>),
 
     /// It gives the value of its last child.
@@ -246,6 +248,7 @@ impl Node {
             ForRange(_, four) => four,
             Array(_, all) | Dictionary(_, all) | Lambda(_, all) | All(all) | Any(all) | Block(all) | If(all) => all,
             Call(_, all) | CallMethod(_, all) | CallGlobal(_, all) | CallHost(_, all) | Construct(_, all) => all,
+            CallEngine(_, all) => all,
         }
     }
 }

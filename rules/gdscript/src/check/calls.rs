@@ -131,7 +131,8 @@ impl<'a> Checker<'a> {
         let last = tree[id].parameters.len() as u16 + u16::from(tree[id].has_rest);
         let name = self.program.intern(&format!("{}.{}", tree[tree[tree[id].class].name], tree[tree[id].name]));
         let values = (0..=last).map(|slot| self.push(Node::Local(Slot(slot)))).collect();
-        self.typed(Node::CallHost(name, values), Type::ANY)
+        let is_engine = self.sources[self.span.file as usize].role == Role::Engine;
+        self.typed(if is_engine { Node::CallEngine(name, values) } else { Node::CallHost(name, values) }, Type::ANY)
     }
 
     fn call_base(&mut self, name: Option<&str>, arguments: Arguments<'a>) -> Checked<Typed> {

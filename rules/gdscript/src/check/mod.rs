@@ -19,8 +19,9 @@ use std::collections::BTreeMap;
 use self::classes::ClassInfo;
 use self::functions::Scope;
 use crate::diagnostic::{Checked, Diagnostic, Diagnostics, Problem, Refusal};
+use crate::library::engine;
 use crate::limits::{NESTING_MAX, SOURCE_MAX_BYTES, STEPS_MAX};
-use crate::source::{Source, Span};
+use crate::source::{Role, Source, Span};
 use crate::tree::{ClassId, EnumId, Node, NodeId, Symbol};
 use crate::types::Type;
 use crate::{Machine, Program, Value, syntax};
@@ -29,13 +30,13 @@ const DIAGNOSTICS_MAX: usize = 20;
 
 /// Compiles the files of one project. Their order does not matter.
 pub fn compile(sources: &[Source]) -> Result<Program, Diagnostics> {
-    let mut sources = Vec::from_iter(sources);
+    let mut sources = Vec::from_iter(sources.iter().chain(engine::sources_for(sources)));
     sources.sort_by_key(|source| &source.path);
     let mut refusals = Vec::new();
     let mut files = Vec::new();
     let mut size_bytes = 0;
     for (file, source) in (0..).zip(&sources) {
-        size_bytes += source.text.len();
+        size_bytes += if source.role == Role::Engine { 0 } else { source.text.len() };
         let fits =
             Span { file, line: 1, start: 0, end: 0 }.within("the size of all scripts", size_bytes, SOURCE_MAX_BYTES);
         match fits.and_then(|()| syntax::parse(file, &source.text)) {

@@ -64,8 +64,7 @@ fn global_constant(name: &str) -> Option<Value> {
         "TAU" => Value::Float(TAU),
         "INF" => Value::Float(f64::INFINITY),
         "NAN" => Value::Float(f64::NAN),
-        "OK" => Value::Int(0),
-        "FAILED" => Value::Int(1),
+        _ if let Some(code) = library::engine::error_constant(name) => Value::Int(code),
         _ => Value::Int(KINDS.iter().find(|row| row.2 == name)?.3),
     })
 }
@@ -123,7 +122,9 @@ impl<'a> Checker<'a> {
             return Ok(constant);
         }
         if let Some(class) = self.globals.get(name.text) {
-            return Ok(self.class_constant(*class));
+            let is_enum = library::engine::is_global_enum(name.text) && self.program.is_engine(*class);
+            let class = self.class_constant(*class);
+            return if is_enum { self.member(class, name) } else { Ok(class) };
         }
         if let Some(value) = global_constant(name.text) {
             return Ok(self.scalar(value));
@@ -159,7 +160,8 @@ impl<'a> Checker<'a> {
     pub(super) fn unknown_name<T>(&self, name: Name<'_>) -> Checked<T> {
         let declared = self.scope.declared.iter().chain(self.owners.keys()).chain(self.globals.keys()).copied();
         let functions = library::ALL.iter().filter(|it| it.receiver.is_none()).map(|it| it.name);
-        unknown(name, Problem::Unknown(name.text.into()), declared.chain(functions).chain(KINDS.map(|row| row.1)))
+        let types = KINDS.into_iter().map(|row| row.1).chain(library::engine::names().map(|name| -> &str { name }));
+        unknown(name, Problem::Unknown(name.text.into()), declared.chain(functions).chain(types))
     }
 
     pub(super) fn no_member<T>(&self, owner: Type, name: Name<'_>) -> Checked<T> {
@@ -179,6 +181,10 @@ impl<'a> Checker<'a> {
         let mut owners =
             self.owners.get(name.text).into_iter().flatten().filter(|_| may_be(Kind::Object) && !owner.is_class());
         if is_builtin || owners.any(|it| owner.class().is_none_or(|base| self.program.tree.inherits(*it, base))) {
+            return Ok(());
+        }
+        // A library can expect an object of an engine class that this project does not name.
+        if may_be(Kind::Object) && owner.class().is_none() && library::engine::has_member(name.text) {
             return Ok(());
         }
         self.no_member(owner.class().map_or(owner.ty, |class| Plain::Class(class).into()), name)

@@ -5,11 +5,13 @@
 mod arrays;
 mod case;
 mod dictionaries;
+pub(crate) mod engine;
 mod format;
 mod general;
 mod math;
 pub(crate) mod numerals;
 mod objects;
+mod random;
 mod strings;
 mod vectors;
 
@@ -19,7 +21,7 @@ use std::sync::LazyLock;
 use crate::run::{Evaluator, Outcome, Value};
 use crate::types::{KINDS, Kind, Plain, Type};
 
-type Body = fn(&mut Evaluator<'_>, Arguments<'_>) -> Outcome;
+pub(crate) type Body = fn(&mut Evaluator<'_>, Arguments<'_>) -> Outcome;
 type Table = &'static [(&'static str, Body)];
 
 pub(crate) struct Builtin {
@@ -99,13 +101,14 @@ impl Builtin {
 
     /// Whether a call with constant arguments is a constant.
     pub(crate) fn is_constant(&self) -> bool {
-        self.receiver.is_none() && !self.returns.is(Kind::Nil) && !self.returns.is(Kind::Array)
+        let is_random = random::FUNCTIONS.iter().any(|(signature, _)| *signature == self.signature);
+        self.receiver.is_none() && !self.returns.is(Kind::Nil) && !self.returns.is(Kind::Array) && !is_random
     }
 }
 
 fn tables(receiver: Option<Kind>) -> &'static [Table] {
     match receiver {
-        None => &[general::FUNCTIONS, math::FUNCTIONS],
+        None => &[general::FUNCTIONS, math::FUNCTIONS, random::FUNCTIONS],
         Some(Kind::Nil | Kind::Bool | Kind::Int | Kind::Float) => &[],
         Some(Kind::String | Kind::StringName) => &[strings::METHODS],
         Some(Kind::Vector2) => &[vectors::OF_ALL, vectors::OF_FLOATS, vectors::OF_2D],
@@ -115,7 +118,7 @@ fn tables(receiver: Option<Kind>) -> &'static [Table] {
         Some(Kind::Object) => &[objects::OF_OBJECTS],
         Some(Kind::Callable) => &[objects::OF_CALLABLES],
         Some(Kind::Dictionary) => &[dictionaries::METHODS],
-        Some(Kind::Array) => &[arrays::OF_ALL, arrays::OF_PLAIN],
+        Some(Kind::Array) => &[arrays::OF_ALL, arrays::OF_PLAIN, random::OF_ARRAYS],
         Some(Kind::Packed(_)) => &[arrays::OF_ALL, arrays::OF_PACKED],
     }
 }
@@ -155,8 +158,8 @@ pub(crate) fn is_missing_function(name: &str) -> bool {
         bytes_to_var_with_objects convert cubic_interpolate cubic_interpolate_angle \
         cubic_interpolate_angle_in_time cubic_interpolate_in_time db_to_linear dict_to_inst error_string \
         get_stack hash inst_to_dict instance_from_id is_instance_id_valid linear_to_db load nearest_po2 print_debug \
-        print_rich print_stack print_verbose printraw rand_from_seed randf randf_range randfn randi randi_range \
-        randomize rid_allocate_id rid_from_int64 seed step_decimals str_to_var type_convert \
+        print_rich print_stack print_verbose printraw \
+        rid_allocate_id rid_from_int64 step_decimals str_to_var type_convert \
         type_exists var_to_bytes var_to_bytes_with_objects var_to_str weakref";
     NAMES.split(' ').any(|it| it == name)
 }

@@ -13,6 +13,7 @@ use crate::types::Kind;
 /// The stack of a call itself, in levels of a tree.
 const CALL_HEIGHT: u32 = 3;
 const BUILTIN_HEIGHT: u32 = 6;
+const ENGINE_HEIGHT: u32 = 12;
 const HOST_HEIGHT: u32 = 32;
 const SLOTS_PER_STEP: usize = 8;
 const TRACE_MAX: usize = 32;
@@ -30,7 +31,7 @@ impl Evaluator<'_> {
     }
 
     /// `closure` is `self`, followed by the values that a lambda has captured.
-    pub(super) fn call_function(&mut self, id: FunctionId, closure: &[Value], arguments: &[Value]) -> Outcome {
+    pub(crate) fn call_function(&mut self, id: FunctionId, closure: &[Value], arguments: &[Value]) -> Outcome {
         let function = &self.program.tree[id];
         let needs = self.program.frames[id.at()];
         let has_all = arguments.len() == function.parameters.len();
@@ -61,7 +62,8 @@ impl Evaluator<'_> {
         for ((value, parameter), argument) in values[1..].iter_mut().zip(&function.parameters).zip(arguments) {
             *value = self.convert(parameter.ty, *argument)?;
         }
-        let result = self.spend(stub.steps).and_then(|()| self.call_host(stub.name, &values[..=arguments.len()]));
+        let call = if stub.is_of_engine { Self::call_engine } else { Self::call_host };
+        let result = self.spend(stub.steps).and_then(|()| call(self, stub.name, &values[..=arguments.len()]));
         result.and_then(|value| stub.returns.map_or(Ok(Value::Null), |ty| self.convert(ty, value))).map_err(
             |mut fault| {
                 fault.line.get_or_insert(stub.line);
@@ -74,7 +76,7 @@ impl Evaluator<'_> {
     fn traced(&self, mut fault: Box<Fault>, function: &Function) -> Box<Fault> {
         let tree = &self.program.tree;
         let line = fault.line.take().unwrap_or(tree.lines[function.body.at()]);
-        if fault.trace.len() < TRACE_MAX {
+        if fault.trace.len() < TRACE_MAX && !self.program.is_engine(function.class) {
             fault.trace.push(Call {
                 path: tree[tree[function.class].path].clone(),
                 line,
@@ -149,6 +151,14 @@ impl Evaluator<'_> {
 
     pub(super) fn call_host(&mut self, name: Symbol, arguments: &[Value]) -> Outcome {
         self.descend(HOST_HEIGHT, |this| this.host.call(this.machine, &this.program.tree[name], arguments))
+    }
+
+    /// The first argument is `self`.
+    pub(super) fn call_engine(&mut self, name: Symbol, arguments: &[Value]) -> Outcome {
+        let run = self.program.engine_methods[name.at()].expect("the program was validated");
+        self.descend(ENGINE_HEIGHT, |evaluator| {
+            run(evaluator, Arguments { this: arguments[0], values: &arguments[1..] })
+        })
     }
 
     pub(crate) fn call(&mut self, callable: Value, arguments: &[Value]) -> Outcome {

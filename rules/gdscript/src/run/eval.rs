@@ -94,6 +94,7 @@ impl Evaluator<'_> {
             (Node::CallMethod(name, _), [arguments @ .., this]) => self.call_method(*this, *name, arguments),
             (Node::CallGlobal(name, _), _) => self.call_global(*name, values),
             (Node::CallHost(name, _), _) => self.call_host(*name, values),
+            (Node::CallEngine(name, _), _) => self.call_engine(*name, values),
             (Node::Construct(kind, _), _) => self.construct(*kind, values),
             (Node::SetField(at, _), [value]) => self.set_field(self.this(), *at, *value),
             (Node::SetMember(name, _), [owner, value]) => self.set_member(*owner, *name, *value),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 
 use super::compare::Key;
+use super::states::{Shared, States};
 use super::value::Handle;
 use super::{Error, Evaluator, Outcome, Value, mismatch};
 use crate::limits::{BYTES_PER_STEP, MEMORY_MAX_BYTES};
@@ -64,6 +65,9 @@ pub(crate) struct Heap {
     fields: Vec<Value>,
     /// The bits of all compounds. A compound's handle is the index of its first component.
     pub(super) words: Vec<u32>,
+    pub(super) states: States,
+    /// The generator behind `randi()`, from a call of `seed` until the next reset.
+    pub(crate) seeded: Option<rand_pcg::Pcg32>,
     /// By the handle of an object. It ends after the last watched one.
     watchers: Vec<u32>,
     /// The watchers of what was written to. See [`Values::watch`](super::Values::watch).
@@ -82,6 +86,8 @@ pub(super) struct Savepoint {
     arrays: BTreeMap<usize, Array>,
     dictionaries: BTreeMap<usize, Dictionary>,
     fields: BTreeMap<usize, Value>,
+    /// `None` for the default state.
+    states: BTreeMap<usize, Option<Shared>>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -108,6 +114,7 @@ fn notify(notified: &mut Vec<u32>, watcher: u32) {
 
 impl Heap {
     pub(super) fn freeze(&mut self) {
+        self.seeded = None;
         self.arrays[self.frozen.arrays..].iter_mut().for_each(|it| it.is_read_only = true);
         self.dictionaries[self.frozen.dictionaries..].iter_mut().for_each(|it| it.is_read_only = true);
         self.frozen = Counts {
@@ -127,6 +134,10 @@ impl Heap {
         self.callables.truncate(self.frozen.callables);
         self.fields.truncate(self.frozen.fields);
         self.words.truncate(self.frozen.words);
+        while self.states.last_key_value().is_some_and(|(at, _)| *at >= self.frozen.fields) {
+            self.states.pop_last();
+        }
+        self.seeded = None;
         self.watchers.clear();
         self.notified.clear();
         self.savepoints.clear();
@@ -142,14 +153,36 @@ impl Heap {
             keep_older(&mut outer.arrays, inner.arrays);
             keep_older(&mut outer.dictionaries, inner.dictionaries);
             keep_older(&mut outer.fields, inner.fields);
+            keep_older(&mut outer.states, inner.states);
         }
     }
 
     pub(super) fn roll_back(&mut self) {
-        let Savepoint { arrays, dictionaries, fields } = self.savepoints.pop().unwrap_or_default();
+        let Savepoint { arrays, dictionaries, fields, states } = self.savepoints.pop().unwrap_or_default();
         arrays.into_iter().for_each(|(at, old)| self.arrays[at] = old);
         dictionaries.into_iter().for_each(|(at, old)| self.dictionaries[at] = old);
         fields.into_iter().for_each(|(at, old)| self.fields[at] = old);
+        for (at, old) in states {
+            match old {
+                Some(old) => self.states.insert(at, old),
+                None => self.states.remove(&at),
+            };
+        }
+    }
+
+    pub(super) fn has_frozen_object(&self, at: usize) -> bool {
+        at < self.frozen.fields
+    }
+
+    /// Saves the native state of a watched object, and notifies its watcher.
+    pub(super) fn before_change_of_state(&mut self, at: usize) {
+        let watcher = self.watchers.get(at).copied().unwrap_or(0);
+        if watcher != 0
+            && let Some(saved) = self.savepoints.last_mut()
+        {
+            saved.states.entry(at).or_insert_with(|| self.states.get(&at).cloned());
+        }
+        notify(&mut self.notified, watcher);
     }
 
     /// `None` for a value that cannot change.

@@ -12,6 +12,7 @@ mod fault;
 mod heap;
 mod operators;
 mod show;
+mod states;
 mod value;
 mod values;
 
@@ -23,6 +24,7 @@ pub(crate) use self::convert::{make_vector, to_int};
 pub use self::fault::{Call, Error, Fault};
 pub(crate) use self::fault::{Outcome, check_arity, ensure, mismatch};
 pub(crate) use self::heap::{Callable, Heap, VALUE_BYTES};
+pub(crate) use self::states::State;
 pub use self::value::{Handle, Value};
 pub use self::values::{Values, WATCHER_ALL};
 use crate::Program;
@@ -42,6 +44,16 @@ pub trait Host {
     /// Answers `is_instance_valid` for an object.
     fn is_valid(&mut self, _machine: &mut Machine, _object: Value) -> bool {
         true
+    }
+
+    /// The next number of the stream behind `randi()` and its relatives.
+    fn random(&mut self) -> Outcome<u32> {
+        Err(Error::Invalid("there are no random numbers here; draw them in a handler, or set a seed first").into())
+    }
+
+    /// The clock of `Time`, in milliseconds since 1970.
+    fn unix_time_ms(&mut self) -> Outcome<i64> {
+        Err(Error::Invalid("there is no clock here; read it in a handler").into())
     }
 
     /// Runs a function of a [host file](crate::Source::of_host), such as `Clock.now`. The first argument is `self`.

@@ -81,6 +81,13 @@ pub(crate) fn outline(source: &str) -> Checked<String> {
     Ok(outline)
 }
 
+/// Each name with the token before it. A file with a mistake has none.
+pub(crate) fn names(source: &str) -> Vec<(&str, &str)> {
+    let tokens = tokens(0, source).unwrap_or_default();
+    let pairs = tokens.array_windows().filter(|[_, token]| token.class == Class::Name);
+    pairs.map(|[previous, name]| (previous.text, name.text)).collect()
+}
+
 pub(super) fn tokens(file: u32, source: &str) -> Checked<Vec<Token<'_>>> {
     let mut tokens: Vec<Token<'_>> = Vec::new();
     let mut span = Span { file, line: 1, start: 0, end: 0 };

@@ -7,8 +7,8 @@ mod lexer;
 mod statements;
 
 use self::ast::Name;
-pub(crate) use self::lexer::outline;
 use self::lexer::{Class, Token};
+pub(crate) use self::lexer::{names, outline};
 use crate::diagnostic::{Checked, Problem};
 use crate::limits::NESTING_MAX;
 
