@@ -19,12 +19,18 @@ pub enum Problem {
     Invalid(&'static str),
     #[error("`{0}` is not supported")]
     Unsupported(String),
-    #[error("a variable outside a class or function would keep state between calls")]
+    #[error("this variable would keep state between calls")]
     HiddenState,
     #[error("`{0}` is not declared, or is a part of Godot that is not supported")]
     Unknown(String),
     #[error("{owner} has no `{name}`, or it is not supported")]
     NoMember { owner: String, name: String },
+    #[error("a `{0}` is only a reference here, which a client can load")]
+    Opaque(String),
+    #[error("changing the static variable `{0}` would keep state between calls")]
+    StaticChange(String),
+    #[error("`{0}` hides a global class, a built-in type or a member of `Object`, so Godot refuses this script")]
+    Hides(String),
     #[error("`{0}` is already declared")]
     Duplicate(String),
     #[error("`{0}` depends on itself")]

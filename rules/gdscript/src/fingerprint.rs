@@ -6,25 +6,36 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use crate::tree::{Member, Node, NodeId, Symbol, Tree};
+use crate::tree::{ClassId, Member, Node, NodeId, Symbol, Tree};
 use crate::{FunctionInfo, Program};
 
 impl Program {
     /// Describes a function's code, and all code and constants that it can reach.
     #[must_use]
     pub fn fingerprint(&self, function: &FunctionInfo<'_>) -> String {
-        let tree = &self.tree;
-        let (mut out, mut seen, mut left) = (String::new(), BTreeSet::new(), vec![function.body]);
+        let mut out = String::new();
+        self.reach(vec![function.body], |node, text| _ = writeln!(out, "{text} {}", node.children().len()));
+        out
+    }
+
+    /// All nodes that the given ones can run. Each is visited once, with its description.
+    pub(crate) fn reach(&self, mut left: Vec<NodeId>, mut visit: impl FnMut(&Node, &str)) -> BTreeSet<NodeId> {
+        let mut seen = BTreeSet::new();
         while let Some(id) = left.pop() {
             if !seen.insert(id) {
                 continue;
             }
-            let node = &tree[id];
+            let node = &self.tree[id];
+            // A correction must not make an unchanged function look changed.
+            if let Node::Corrected([released, _]) = node {
+                left.push(*released);
+                continue;
+            }
             let (text, reached) = self.describe_node(node);
-            _ = writeln!(out, "{text} {}", node.children().len());
+            visit(node, &text);
             left.extend(reached.iter().chain(node.children()));
         }
-        out
+        seen
     }
 
     /// What a node does, without any index into the tree, and the code that it runs besides its children.
@@ -43,13 +54,18 @@ impl Program {
                 (named(name), Vec::new())
             }
             Member(_, name) | SetMember(name, _) | CallMethod(name, _) => {
-                let members = tree.classes.iter().filter_map(|class| class.members.get(name));
-                (named(name), members.filter_map(|member| tree.code_of(*member)).collect())
+                let classes = (0..).map(ClassId).zip(&tree.classes);
+                let members = classes.filter_map(|(id, class)| Some((id, *class.members.get(name)?)));
+                (named(name), members.flat_map(|(class, member)| tree.code_of(class, member)).collect())
             }
             Class(class) => {
                 let init = self.symbol("_init").and_then(|name| tree.member(*class, name));
-                (until('('), Vec::from_iter(init.and_then(|(_, member)| tree.code_of(member))))
+                (until('('), init.map(|(class, member)| tree.code_of(class, member)).unwrap_or_default())
             }
+            Static(class, at) | SetStatic(class, at, _) => {
+                (format!("{} {at}", until('(')), tree.static_code(*class).collect())
+            }
+            OwnClass(_) | Corrected(_) => (until('('), Vec::new()),
             Constant(id) => (until('('), Vec::from_iter(tree.constants.get(id.at()).copied())),
             Lambda(id, _) | Call(id, _) => (until('('), vec![tree[*id].body]),
             Zero(_) | Array(..) | Dictionary(..) | Index(_) | SetIndex(_) | ChangesInPlace(_) | All(_) | Any(_)
@@ -61,11 +77,12 @@ impl Program {
 }
 
 impl Tree {
-    fn code_of(&self, member: Member) -> Option<NodeId> {
+    fn code_of(&self, class: ClassId, member: Member) -> Vec<NodeId> {
         match member {
-            Member::Field(_) => None,
-            Member::Function(id) => Some(self[id].body),
-            Member::Constant(id) => Some(self[id]),
+            Member::Field(_) => Vec::new(),
+            Member::Static(_) => self.static_code(class).collect(),
+            Member::Function(id) => vec![self[id].body],
+            Member::Constant(id) => vec![self[id]],
         }
     }
 }

@@ -38,6 +38,7 @@ mod syntax;
 mod tree;
 mod types;
 
+pub use crate::check::check_hiding;
 pub use crate::check::compile;
 pub use crate::diagnostic::{Diagnostic, Diagnostics, Problem};
 pub use crate::library::engine::engine_signatures;

@@ -10,7 +10,9 @@ use crate::limits::{INHERITANCE_MAX, LOCALS_MAX, PROGRAM_MAX_BYTES};
 use crate::tree::{Class, ClassId, FREE_OPERANDS, Function, Member, Node, NodeId, Slot, Symbol, Tree};
 use crate::types::{Kind, Plain, Type};
 
-const HEADER: &[u8] = b"gdscript tree 1\n";
+const HEADER: &[u8] = b"gdscript tree 2\n";
+/// Of release 0.2.0. Such a program runs without [corrections](crate::Machine::set_corrections).
+const FIRST_HEADER: &[u8] = b"gdscript tree 1\n";
 /// The parts of a constant are earlier constants. Its evaluation is not charged for any stack.
 const CONSTANT_HEIGHT_MAX: u32 = 2;
 
@@ -35,6 +37,7 @@ pub enum LoadError {
 #[derive(Default)]
 pub struct Program {
     pub(crate) tree: Tree,
+    pub(crate) has_first_format: bool,
     symbols: BTreeMap<String, Symbol>,
     /// The library's functions and methods, by symbol.
     builtins: Vec<&'static [Builtin]>,
@@ -90,7 +93,8 @@ impl Program {
     /// The same sources always give the same bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        [HEADER, &serde_json::to_vec(&self.tree).expect("a tree is plain data")].concat()
+        let header = if self.has_first_format { FIRST_HEADER } else { HEADER };
+        [header, &serde_json::to_vec(&self.tree).expect("a tree is plain data")].concat()
     }
 
     /// Reads what [`Program::encode`] wrote. The bytes need not be trusted.
@@ -98,9 +102,11 @@ impl Program {
         if bytes.len() > PROGRAM_MAX_BYTES {
             return Err(LoadError::TooLarge(bytes.len()));
         }
-        let mut tree: Tree = serde_json::from_slice(bytes.strip_prefix(HEADER).ok_or(LoadError::Format)?)?;
+        let has_first_format = bytes.starts_with(FIRST_HEADER);
+        let header = if has_first_format { FIRST_HEADER } else { HEADER };
+        let mut tree: Tree = serde_json::from_slice(bytes.strip_prefix(header).ok_or(LoadError::Format)?)?;
         let symbols = std::mem::take(&mut tree.symbols);
-        let mut program = Self { tree, ..Self::default() };
+        let mut program = Self { tree, has_first_format, ..Self::default() };
         require(symbols.iter().enumerate().all(|(at, name)| program.intern(name).at() == at), "symbol")?;
         program.validate()
     }
@@ -153,7 +159,8 @@ impl Program {
             if let Node::Local(slot) | Node::SetLocal(slot, _) | Node::For(slot, _) | Node::ForRange(slot, _) = node {
                 frame = frame.max(Frame::holding(*slot));
             }
-            frames.push(Frame { height: frame.height + 1, ..frame });
+            let own_height = u32::from(!matches!(node, Node::Corrected(_)));
+            frames.push(Frame { height: frame.height + own_height, ..frame });
         }
         let is_constant =
             |id: &NodeId| frames.get(id.at()).is_some_and(|it| it.slots == 1 && it.height <= CONSTANT_HEIGHT_MAX);
@@ -194,7 +201,12 @@ impl Tree {
             CallGlobal(name, _) | CallHost(name, _) => self.has_symbol(name),
             CallMethod(name, values) | CallEngine(name, values) => self.has_symbol(name) && !values.is_empty(),
             Lambda(id, values) | Call(id, values) => id.at() < self.functions.len() && !values.is_empty(),
-            Class(id) => id.at() < self.classes.len(),
+            Class(id) | OwnClass(id) => id.at() < self.classes.len(),
+            Static(id, at) | SetStatic(id, at, _) => {
+                self.classes.get(id.at()).is_some_and(|it| (*at as usize) < it.statics.len())
+            }
+            // It has no height, so a chain of them could overflow the stack.
+            Corrected(both) => both.iter().all(|it| !matches!(self.nodes.get(it.at()), Some(Corrected(_)))),
             Zero(ty) | Dictionary(ty, _) | Convert(ty, _) | Cast(ty, _) | Is(ty, _) => self.has_type(**ty),
             Array(item, _) => self.has_type((*item).into()),
             // Their ranges depend on the moment, so the evaluator checks them.
@@ -207,13 +219,16 @@ impl Tree {
     }
 
     fn is_valid_class(&self, class: &Class) -> bool {
-        let accessors = class.fields.iter().flat_map(|field| field.getter.iter().chain(&field.setter));
+        let fields = class.fields.iter().chain(&class.statics);
+        let accessors = fields.clone().flat_map(|field| field.getter.iter().chain(&field.setter));
         accessors.chain([&class.name, &class.path]).all(|name| self.has_symbol(name))
             && class.base.is_none_or(|base| base.at() < self.classes.len())
-            && class.fields.iter().all(|field| self.has_symbol(&field.name) && self.has_type(field.ty))
-            && class.fields.iter().filter_map(|field| field.initial).all(|id| id.at() < self.functions.len())
+            && fields.clone().all(|field| self.has_symbol(&field.name) && self.has_type(field.ty))
+            && fields.filter_map(|field| field.initial).all(|id| id.at() < self.functions.len())
+            && class.members.keys().all(|name| self.has_symbol(name))
             && class.members.values().all(|member| match member {
                 Member::Field(at) => (*at as usize) < class.fields.len(),
+                Member::Static(at) => (*at as usize) < class.statics.len(),
                 Member::Function(id) => id.at() < self.functions.len(),
                 Member::Constant(id) => id.at() < self.constants.len(),
             })

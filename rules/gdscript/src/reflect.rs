@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::library::engine::{self, RESOURCE, catalogue};
 use crate::source::ENGINE_FOLDER;
 use crate::tree::{ClassId, EnumId, FunctionId, Member, Node, NodeId};
 use crate::{Kind, Program, Type};
@@ -34,6 +35,8 @@ pub struct Variable<'a> {
     pub has_getter: bool,
     /// Whether it is a property with `set`.
     pub has_setter: bool,
+    /// Whether it has an annotation such as `@export`, so that Godot saves it in a resource.
+    pub is_exported: bool,
     /// Of the file that declares it.
     pub path: &'a str,
     /// From 1.
@@ -72,6 +75,25 @@ impl Program {
         self.tree[self.tree[class].path].starts_with(ENGINE_FOLDER)
     }
 
+    /// Whether a class is `Resource`, or extends it.
+    #[must_use]
+    pub fn is_resource(&self, class: ClassId) -> bool {
+        self.tree.lineage(class).any(|it| self.tree[self.tree[it].name] == RESOURCE && self.is_engine(it))
+    }
+
+    /// Whether a class is one of Godot's resources that only a client can use, such as `Texture2D`.
+    #[must_use]
+    pub fn is_opaque(&self, class: ClassId) -> bool {
+        self.is_engine(class) && engine::is_opaque(&self.tree[self.tree[class].name])
+    }
+
+    /// The engine class with this name. A program has only those that it names, so this can be a base of it.
+    #[must_use]
+    pub fn engine_class(&self, name: &str) -> Option<ClassId> {
+        let mut symbols = catalogue::lineage(name).filter_map(|name| self.symbol(&format!("{ENGINE_FOLDER}{name}.gd")));
+        symbols.find_map(|path| self.tree.classes.iter().position(|it| it.path == path)).map(|at| ClassId(at as u32))
+    }
+
     /// Describes one of this program's classes.
     #[must_use]
     pub fn class(&self, id: ClassId) -> ClassInfo<'_> {
@@ -89,6 +111,11 @@ impl Program {
     #[must_use]
     pub fn is_file(&self, class: ClassId) -> bool {
         self.script(&self.tree[self.tree[class].path]) == Some(crate::Value::Class(class))
+    }
+
+    /// A class, and then its bases.
+    pub fn lineage(&self, class: ClassId) -> impl Iterator<Item = ClassId> {
+        self.tree.lineage(class)
     }
 
     /// Whether a class is `base`, or extends it directly or indirectly.
@@ -109,6 +136,7 @@ impl Program {
             has_value: field.initial.is_some(),
             has_getter: field.getter.is_some(),
             has_setter: field.setter.is_some(),
+            is_exported: field.is_exported,
             path: &tree[class.path],
             line: field.line,
             doc: &field.doc,
@@ -149,6 +177,7 @@ impl Program {
             ty: it.ty,
             has_getter: false,
             has_setter: false,
+            is_exported: false,
             has_value: it.default.is_some(),
             path,
             line,

@@ -2,7 +2,7 @@
 //!
 //! Nodes refer to earlier nodes by index. Decoding and dropping a tree therefore need no recursion.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +22,9 @@ pub(crate) struct Tree {
     pub(crate) nodes: Vec<Node>,
     /// For each node.
     pub(crate) lines: Vec<u32>,
+    /// Arguments that are written as an array or a dictionary, in calls whose function is only known at run time.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) literals: BTreeSet<NodeId>,
 }
 
 macro_rules! ids {
@@ -81,8 +84,13 @@ pub(crate) struct Class {
     pub(crate) is_abstract: bool,
     /// Without the inherited ones, which come first in an object.
     pub(crate) fields: Vec<Field>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) statics: Vec<Field>,
     pub(crate) members: BTreeMap<Symbol, Member>,
 }
+
+/// The function that Godot calls after it has given a class's static variables their initial values.
+pub(crate) const STATIC_INIT: &str = "_static_init";
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Enum {
@@ -99,12 +107,16 @@ pub(crate) struct Field {
     pub(crate) initial: Option<FunctionId>,
     pub(crate) getter: Option<Symbol>,
     pub(crate) setter: Option<Symbol>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_exported: bool,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) enum Member {
     /// An index into [`Class::fields`].
     Field(u32),
+    /// An index into [`Class::statics`].
+    Static(u32),
     Function(FunctionId),
     Constant(ConstantId),
 }
@@ -195,6 +207,11 @@ pub(crate) enum Node {
     /// A field of `self`, without its getter.
     Field(u32),
     SetField(u32, NodeId),
+    /// A static variable, without its getter.
+    Static(ClassId, u32),
+    SetStatic(ClassId, u32, NodeId),
+    /// The class of `self`, or this one in a static function that was called without an instance.
+    OwnClass(ClassId),
     Member(NodeId, Symbol),
     /// Like `SetIndex`, it gives the owner, which for a vector or a string is a changed copy.
     SetMember(Symbol, [NodeId; 2]),
@@ -231,6 +248,9 @@ pub(crate) enum Node {
     Continue,
     Return(NodeId),
     FailAssertion(NodeId),
+
+    /// What release 0.2.0 compiled here, and its correction. It evaluates one of them, and itself costs nothing.
+    Corrected([NodeId; 2]),
 }
 
 impl Node {
@@ -238,12 +258,13 @@ impl Node {
         use Node::*;
         match self {
             Null | Bool(_) | Int(_) | Float(_) | Text(_) | Class(_) | Constant(_) | Zero(_) | Global(_) => &[],
-            Local(_) | Field(_) | Break | Continue => &[],
+            Local(_) | Field(_) | Static(..) | OwnClass(_) | Break | Continue => &[],
+            SetStatic(_, _, one) => std::slice::from_ref(one),
             SetLocal(_, one) | SetField(_, one) | Member(one, _) | ChangesInPlace(one) | Unary(_, one) => {
                 std::slice::from_ref(one)
             }
             Convert(_, one) | Cast(_, one) | Is(_, one) | Return(one) | FailAssertion(one) => std::slice::from_ref(one),
-            SetMember(_, two) | Index(two) | Binary(_, two) | While(two) | For(_, two) => two,
+            SetMember(_, two) | Index(two) | Binary(_, two) | While(two) | For(_, two) | Corrected(two) => two,
             SetIndex(three) => three,
             ForRange(_, four) => four,
             Array(_, all) | Dictionary(_, all) | Lambda(_, all) | All(all) | Any(all) | Block(all) | If(all) => all,
@@ -265,6 +286,15 @@ impl Tree {
 
     pub(crate) fn member(&self, class: ClassId, name: Symbol) -> Option<(ClassId, Member)> {
         self.lineage(class).find_map(|owner| Some((owner, *self[owner].members.get(&name)?)))
+    }
+
+    /// The code that gives a class's static variables their values.
+    pub(crate) fn static_code(&self, class: ClassId) -> impl Iterator<Item = NodeId> {
+        let init = self[class].members.iter().filter_map(|(name, member)| match member {
+            Member::Function(id) if self[*name] == STATIC_INIT => Some(*id),
+            Member::Field(_) | Member::Static(_) | Member::Function(_) | Member::Constant(_) => None,
+        });
+        self[class].statics.iter().filter_map(|it| it.initial).chain(init).map(|id| self[id].body)
     }
 
     /// Where a class's own fields start in an object.

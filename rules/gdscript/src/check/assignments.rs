@@ -31,11 +31,15 @@ impl<'a> Checker<'a> {
     ) -> Checked<NodeId> {
         let mut steps = Vec::new();
         let mut key_steps = Vec::new();
+        let is_bare = matches!(*target.form, Form::Name(_));
         let target = self.target(&mut steps, &mut key_steps, target)?;
         self.span.ensure(
             !matches!(target.place, Place::Nowhere),
             "only a variable, a member or an element can be assigned",
         )?;
+        if target.current.is_class() {
+            return self.refuse(Problem::Fails(Error::ReadOnly));
+        }
         let mut value = self.hinted(target.current.ty, value)?;
         let is_local = matches!(target.place, Place::Local(_));
         if !is_local && (self.may_call[value.node.at()] || !key_steps.is_empty()) {
@@ -45,8 +49,19 @@ impl<'a> Checker<'a> {
         if let Some(operator) = operator {
             value = self.binary(operator, target.current, value)?;
         }
-        steps.push(self.write(&target, value)?);
+        let write = self.write(&target, value)?;
+        steps.push(if is_bare && value.value.is_none() { self.unconverted(write)? } else { write });
         Ok(self.sequence(steps))
+    }
+
+    /// Within a class, Godot passes a computed value to a setter without converting it to the variable's type.
+    fn unconverted(&mut self, write: NodeId) -> Checked<NodeId> {
+        let Node::SetMember(name, [this, value]) = self.program.tree[write] else { return Ok(write) };
+        let name = self.program.tree[name].clone();
+        let Some(Resolved::Field(class, at)) = self.find_member(self.scope.class, &name)? else { return Ok(write) };
+        let Some(setter) = self.program.tree[class].fields[at as usize].setter else { return Ok(write) };
+        let call = self.push(Node::CallMethod(setter, [value, this].into()));
+        Ok(self.push(Node::Corrected([write, call])))
     }
 
     fn target(
@@ -69,7 +84,12 @@ impl<'a> Checker<'a> {
                 Form::Name(name) => this.named_target(*name)?,
                 _ => Target { current: this.value(expression)?, place: Place::Nowhere },
             };
-            if target.current.value.is_some() { this.refuse(Problem::Fails(Error::ReadOnly)) } else { Ok(target) }
+            // A class can be the owner of a static variable.
+            if target.current.value.is_some() && !target.current.is_class() {
+                return this.refuse(Problem::Fails(Error::ReadOnly));
+            }
+            this.note_change(target.current);
+            Ok(target)
         })
     }
 
@@ -88,7 +108,7 @@ impl<'a> Checker<'a> {
         let mut key_steps = Vec::new();
         let Target { place, current } = self.target(steps, &mut key_steps, expression)?;
         steps.extend(key_steps);
-        let is_variable = matches!(*expression.form, Form::Name(_) | Form::This);
+        let is_variable = matches!(*expression.form, Form::Name(_) | Form::This) || current.is_class();
         let current = if is_variable { self.operand(steps, current) } else { self.store(steps, current) }?;
         Ok(Box::new(Target { place, current }))
     }
@@ -126,7 +146,9 @@ impl<'a> Checker<'a> {
                 let value = self.convert(self.program.tree[class].fields[at as usize].ty, value)?;
                 Ok(Node::SetField(self.program.tree.first_field(class) + at, value.node))
             }
+            Some(Resolved::Static(class, at)) => self.write_static(owner, class, at, value),
             Some(Resolved::Function(_) | Resolved::Constant(_)) => self.refuse(Problem::Expected("a variable")),
+            None if owner.is_class() => self.refuse(Problem::Fails(Error::ReadOnly)),
             Some(Resolved::Field(..)) | None => {
                 Ok(Node::SetMember(self.program.intern(name.text), [owner.node, value.node]))
             }

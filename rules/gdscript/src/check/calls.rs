@@ -38,7 +38,7 @@ impl<'a> Checker<'a> {
             Form::Member(owner, name) if matches!(*owner.form, Form::Super) => {
                 self.call_base(Some(name.text), arguments)
             }
-            Form::Member(owner, name) => match owner.named_kind() {
+            Form::Member(owner, name) => match self.named_kind(owner) {
                 Some(kind) => match library::find(None, &format!("{kind}.{}", name.text)) {
                     Some(builtin) => self.call_global(builtin, arguments),
                     None => self.no_member(kind.into(), *name),
@@ -82,7 +82,7 @@ impl<'a> Checker<'a> {
 
     /// As in Godot, a built-in function comes before a method of the same name.
     fn call_by_name(&mut self, name: Name<'a>, arguments: Arguments<'a>) -> Checked<Typed> {
-        if let Some(kind) = Kind::named(name.text) {
+        if let Some(kind) = self.kind_named(name.text) {
             return self.construct(kind, arguments);
         }
         if let Some(builtin) = library::find(None, name.text) {
@@ -97,12 +97,16 @@ impl<'a> Checker<'a> {
             _ if library::is_missing_function(name.text) => return self.unknown_name(name),
             _ => {}
         }
-        if self.find_member(self.scope.class, name.text)?.is_none()
-            && library::find(Some(Kind::Object), name.text).is_none()
-        {
+        let member = self.find_member(self.scope.class, name.text)?;
+        if member.is_none() && library::find(Some(Kind::Object), name.text).is_none() {
             return self.name(name).and(self.not_a_function());
         }
-        let this = self.this();
+        let is_static = match member {
+            Some(Resolved::Function(id)) => self.program.tree[id].is_static,
+            Some(Resolved::Field(..) | Resolved::Static(..) | Resolved::Constant(_)) => false,
+            None => name.text == "new",
+        };
+        let this = if is_static { self.own_class() } else { self.this() };
         self.call_method(this, name, arguments)
     }
 
@@ -144,16 +148,42 @@ impl<'a> Checker<'a> {
         };
         let signature = self.signature_of(id);
         let mut operands = self.arguments(&name, &signature, arguments)?;
-        operands.push(self.this());
+        let mut this = self.this();
+        if !self.scope.has_self {
+            let corrected = self.push(Node::Local(Slot::SELF));
+            this.node = self.push(Node::Corrected([this.node, corrected]));
+        }
+        operands.push(this);
         self.operation(&operands, signature.returns, &|nodes| Node::Call(id, nodes))
     }
 
     fn call_method(&mut self, owner: Typed, name: Name<'a>, arguments: Arguments<'a>) -> Checked<Typed> {
         let signature = self.method_signature(owner, name)?;
         let mut operands = self.arguments(name.text, &signature, arguments)?;
+        self.note_call(owner, name);
+        for (at, (operand, argument)) in operands.iter_mut().zip(arguments).enumerate() {
+            match signature.parameters.get(at) {
+                Some(ty) => *operand = self.for_override(name, *ty, *operand),
+                None if matches!(*argument.form, Form::Array(_) | Form::Dictionary(_)) => {
+                    self.program.tree.literals.insert(operand.node);
+                }
+                None => {}
+            }
+        }
         operands.push(owner);
         let name = self.program.intern(name.text);
         self.operation(&operands, signature.returns, &|nodes| Node::CallMethod(name, nodes))
+    }
+
+    /// Godot converts a constant by the signature that the caller sees, even if an override has no types.
+    fn for_override(&mut self, method: Name<'a>, ty: Type, argument: Typed) -> Typed {
+        let has_override = self.owners.get(method.text).is_some_and(|classes| classes.len() > 1);
+        if !has_override || argument.value.is_none() || self.always_is(ty, argument.ty) {
+            return argument;
+        }
+        // A conversion that fails does so in the call.
+        let Ok(converted) = self.convert(ty, argument) else { return argument };
+        Typed { node: self.push(Node::Corrected([argument.node, converted.node])), ..argument }
     }
 
     pub(super) fn method_result(&mut self, owner: Typed, name: Name<'a>) -> Checked<Type> {
@@ -163,7 +193,7 @@ impl<'a> Checker<'a> {
     fn method_signature(&mut self, owner: Typed, name: Name<'a>) -> Checked<Signature> {
         match (self.declared_member(owner, name)?, owner.class()) {
             (Some(Resolved::Function(id)), _) => Ok(self.signature_of(id)),
-            (Some(Resolved::Field(..) | Resolved::Constant(_)), _) => self.not_a_function(),
+            (Some(Resolved::Field(..) | Resolved::Static(..) | Resolved::Constant(_)), _) => self.not_a_function(),
             (None, Some(class)) if name.text == "new" && owner.is_class() => self.constructor(class),
             (None, _) => match owner.ty.kind().and_then(|kind| library::find(Some(kind), name.text)) {
                 Some(builtin) => Ok(builtin.into()),
@@ -174,6 +204,7 @@ impl<'a> Checker<'a> {
 
     fn constructor(&mut self, class: ClassId) -> Checked<Signature> {
         self.span.ensure(!self.program.tree[class].is_abstract, "an abstract class has no instances")?;
+        self.check_not_opaque(class, "save it to a file, and `preload` that")?;
         let returns = Plain::Class(class).into();
         if let Some(Resolved::Function(init)) = self.find_member(class, "_init")? {
             return Ok(Signature { returns, ..self.signature_of(init) });

@@ -30,6 +30,7 @@ pub(super) struct Entry<'a> {
 
 #[derive(Clone, Copy)]
 enum Declaration<'a> {
+    /// With its index among the fields or the static variables.
     Field(&'a ast::Field<'a>, u32),
     Function(&'a ast::Function<'a>, FunctionId),
     Constant(&'a ast::Variable<'a>),
@@ -42,6 +43,7 @@ enum Declaration<'a> {
 #[derive(Clone, Copy)]
 pub(super) enum Resolved {
     Field(ClassId, u32),
+    Static(ClassId, u32),
     Function(FunctionId),
     Constant(Typed),
 }
@@ -59,6 +61,7 @@ impl<'a> Checker<'a> {
                 return;
             }
         }
+        self.check_static_changes();
     }
 
     fn add_class(&mut self, ast: &'a ast::Class<'a>, outer: Option<ClassId>) -> ClassId {
@@ -138,7 +141,7 @@ impl<'a> Checker<'a> {
         let info = &mut self.classes[class.at()];
         info.order.push(name);
         let is_new = info.members.insert(name.text, Entry { name, declaration, resolved: None }).is_none();
-        if is_new && Kind::named(name.text).is_none() {
+        if is_new && Kind::named(name.text).is_none_or(Kind::can_be_hidden) {
             Ok(())
         } else {
             name.span.refuse(Problem::Duplicate(name.text.into()))
@@ -157,13 +160,22 @@ impl<'a> Checker<'a> {
                 Accessor::Named(function) => Some(self.program.intern(function.text)),
                 Accessor::Inline(function) => Some(self.program.intern(&format!("{name}.{}", function.name.text))),
             });
-        let at = self.program.tree[class].fields.len() as u32;
         let line = field.variable.name.span.line;
         let doc = self.doc_at(field.variable.name.span);
-        let declared = Field { name: self.program.intern(name), line, doc, getter, setter, ..Field::default() };
-        self.program.tree[class].fields.push(declared);
-        self.publish(class, name, Member::Field(at));
+        let is_exported = field.is_exported;
+        let declared =
+            Field { name: self.program.intern(name), line, doc, getter, setter, is_exported, ..Field::default() };
+        let siblings = self.siblings(class, field);
+        let at = siblings.len() as u32;
+        siblings.push(declared);
+        self.publish(class, name, if field.is_static { Member::Static(at) } else { Member::Field(at) });
         Declaration::Field(field, at)
+    }
+
+    /// The fields of a class, or its static variables if `field` is one.
+    pub(super) fn siblings(&mut self, class: ClassId, field: &ast::Field<'_>) -> &mut Vec<Field> {
+        let class = &mut self.program.tree[class];
+        if field.is_static { &mut class.statics } else { &mut class.fields }
     }
 
     pub(super) fn resolve_base(&mut self, class: ClassId) -> Checked<()> {
@@ -179,11 +191,21 @@ impl<'a> Checker<'a> {
                 Plain::Class(base) => base,
                 other => return span.ensure(other == Plain::Of(Kind::Object), "only a class can be extended"),
             };
+            if !this.program.is_engine(class) {
+                this.check_not_opaque(base, "extend `Resource`, and give it a variable of this type")?;
+            }
             this.resolve_base(base)?;
             span.ensure(!this.program.tree.inherits(base, class), "a class cannot extend itself")?;
             this.program.tree[class].base = Some(base);
             this.check_lineage(class)
         })
+    }
+
+    pub(super) fn check_not_opaque(&self, class: ClassId, remedy: &str) -> Checked<()> {
+        if self.program.is_opaque(class) {
+            return self.span.advise(Problem::Opaque(self.program.class(class).name.into()), remedy);
+        }
+        Ok(())
     }
 
     fn check_lineage(&self, class: ClassId) -> Checked<()> {
@@ -219,7 +241,8 @@ impl<'a> Checker<'a> {
     ) -> Checked<Resolved> {
         let constant = match declaration {
             Declaration::Field(field, at) => {
-                return self.field_type(class, field, at).map(|()| Resolved::Field(class, at));
+                let resolved = if field.is_static { Resolved::Static(class, at) } else { Resolved::Field(class, at) };
+                return self.field_type(class, field, at).map(|()| resolved);
             }
             Declaration::Function(function, id) => {
                 return self.signature(id, function).map(|()| Resolved::Function(id));
@@ -265,15 +288,11 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// A host keeps an instance of each file that it runs. A file is an ordinary class if it has a `class_name` or
-    /// another base of the host's.
+    /// A host keeps an instance of each file that it runs. Any other file is an ordinary class.
     fn check_state(&self, class: ClassId, field: &ast::Field<'_>) -> Checked<()> {
-        let ClassInfo { ast, outer, .. } = self.classes[class.at()];
-        let extends = |role| {
-            self.program.tree.lineage(class).any(|it| self.sources.get(it.at()).is_some_and(|it| it.role == role))
-        };
-        let is_run = extends(Role::Entry) || ast.name.text.is_empty() && !extends(Role::Host);
-        if field.is_static || outer.is_none() && is_run {
+        let is_entry = |it: ClassId| self.sources.get(it.at()).is_some_and(|it| it.role == Role::Entry);
+        let is_run = self.classes[class.at()].outer.is_none() && self.program.tree.lineage(class).any(is_entry);
+        if is_run && !field.is_static {
             return self
                 .span
                 .advise(Problem::HiddenState, "make it a `const`, a local variable, or a field of an inner class");

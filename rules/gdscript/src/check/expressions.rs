@@ -7,13 +7,6 @@ use crate::syntax::ast::{Expression, Form, TypeName};
 use crate::tree::{Binary, Node, NodeId, Unary};
 use crate::types::{Kind, Plain, Type};
 
-impl Expression<'_> {
-    /// The built-in type that it names.
-    pub(super) fn named_kind(&self) -> Option<Kind> {
-        if let Form::Name(name) = *self.form { Kind::named(name.text) } else { None }
-    }
-}
-
 impl<'a> Checker<'a> {
     pub(super) fn value(&mut self, expression: &'a Expression<'a>) -> Checked<Typed> {
         self.hinted(Type::ANY, expression)
@@ -41,7 +34,7 @@ impl<'a> Checker<'a> {
             Form::Array(items) => this.container(Kind::Array, expected, items),
             Form::Dictionary(entries) => this.container(Kind::Dictionary, expected, entries),
             Form::Lambda(function) => this.lambda(function),
-            Form::Member(owner, name) => match owner.named_kind() {
+            Form::Member(owner, name) => match this.named_kind(owner) {
                 Some(kind) => this.static_member(kind, *name),
                 None => this.value(owner).and_then(|owner| this.member(owner, *name)),
             },
@@ -71,12 +64,16 @@ impl<'a> Checker<'a> {
     pub(super) fn store(&mut self, steps: &mut Vec<NodeId>, value: Typed) -> Checked<Typed> {
         let slot = self.new_slot()?;
         steps.push(self.push(Node::SetLocal(slot, value.node)));
-        Ok(Typed { node: self.push(Node::Local(slot)), value: None, ..value })
+        let node = self.push(Node::Local(slot));
+        if self.program.tree.literals.contains(&value.node) {
+            self.program.tree.literals.insert(node);
+        }
+        Ok(Typed { node, value: None, ..value })
     }
 
     /// Like [`Checker::store`], but Godot reads a variable or an own field only when it uses the value.
     pub(super) fn operand(&mut self, steps: &mut Vec<NodeId>, value: Typed) -> Checked<Typed> {
-        let is_place = matches!(self.program.tree[value.node], Node::Local(_) | Node::Field(_));
+        let is_place = matches!(self.program.tree[value.node], Node::Local(_) | Node::Field(_) | Node::Corrected(_));
         if is_place || value.value.is_some() { Ok(value) } else { self.store(steps, value) }
     }
 

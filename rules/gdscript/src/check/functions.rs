@@ -9,17 +9,21 @@ use crate::diagnostic::{Checked, Problem};
 use crate::limits::LOCALS_MAX;
 use crate::source::Span;
 use crate::syntax::ast::{self, Accessor, Name};
-use crate::tree::{ClassId, Function, FunctionId, Member, Node, NodeId, Parameter, Slot};
+use crate::tree::{ClassId, Function, FunctionId, Member, Node, NodeId, Parameter, STATIC_INIT, Slot};
 use crate::types::{Kind, Type};
 
 /// Godot would call these by itself.
-const HOOKS: [&str; 5] = ["_get", "_set", "_get_property_list", "_notification", "_static_init"];
+const HOOKS: [&str; 4] = ["_get", "_set", "_get_property_list", "_notification"];
 
 #[derive(Default)]
 pub(super) struct Scope<'a> {
     pub(super) class: ClassId,
     pub(super) function: Option<FunctionId>,
     pub(super) has_self: bool,
+    /// Godot gives a lambda an instance only if it uses one.
+    pub(super) uses_self: bool,
+    /// Its [`Node::OwnClass`]es, which depend on that.
+    pub(super) own_classes: Vec<NodeId>,
     pub(super) is_in_loop: bool,
     /// Within a constant, literal containers are constants too.
     pub(super) is_constant: bool,
@@ -159,6 +163,10 @@ impl<'a> Checker<'a> {
         if HOOKS.contains(&ast.name.text) {
             return self.span.advise(Problem::Unsupported(ast.name.text.into()), "rename it, and call it yourself");
         }
+        if ast.name.text == STATIC_INIT {
+            let is_plain = ast.is_static && ast.parameters.is_empty();
+            self.span.ensure(is_plain, "this must be a static function without parameters")?;
+        }
         if let Some(base) = base.filter(|_| ast.name.text != "_init") {
             let [own, base] = [id, base].map(|id| &self.program.tree[id]);
             let fits = own.is_static == base.is_static
@@ -176,16 +184,23 @@ impl<'a> Checker<'a> {
         let outer = Some(Box::new(std::mem::take(&mut self.scope)));
         self.scope = Scope { class, function: Some(id), has_self, outer, ..Scope::default() };
         let checked = self.body(id, ast, None);
-        let captured = std::mem::take(&mut self.scope.captured);
-        self.scope = *self.scope.outer.take().unwrap_or_default();
+        let Scope { captured, uses_self, own_classes, outer, .. } = std::mem::take(&mut self.scope);
+        self.scope = *outer.unwrap_or_default();
         checked?;
+        if uses_self {
+            self.scope.uses_self = true;
+        } else {
+            own_classes.into_iter().for_each(|node| self.program.tree[node] = Node::Class(class));
+        }
         self.program.tree[id].captures = captured.values().map(|(_, slot)| *slot).collect();
         let closure = [self.push(Node::Local(Slot::SELF))].into_iter().chain(captured.values().map(|(node, _)| *node));
         Ok(self.typed(Node::Lambda(id, closure.collect()), Kind::Callable))
     }
 
     pub(super) fn field_type(&mut self, class: ClassId, field: &'a ast::Field<'a>, at: u32) -> Checked<()> {
-        self.program.tree[class].fields[at as usize].ty = match &field.variable.ty {
+        self.siblings(class, field)[at as usize].ty = match &field.variable.ty {
+            // There are no nodes, but a resource that names one for a client must still load.
+            Some(name) if field.is_exported && name.path[0].text == "NodePath" => Kind::String.into(),
             Some(name) => self.resolve_type(name)?,
             None if field.variable.is_inferred => self.initial_value(class, field, at)?,
             None => Type::ANY,
@@ -194,10 +209,10 @@ impl<'a> Checker<'a> {
     }
 
     fn initial_value(&mut self, class: ClassId, field: &'a ast::Field<'a>, at: u32) -> Checked<Type> {
-        let id = self.add_function(class, field.variable.name.text, false);
+        let id = self.add_function(class, field.variable.name.text, field.is_static);
         let (ty, value) = self.in_function(id, |this| this.variable(&field.variable))?;
         self.program.tree[id].body = self.push(value.map_or(Node::Null, Node::Return));
-        self.program.tree[class].fields[at as usize].initial = Some(id);
+        self.siblings(class, field)[at as usize].initial = Some(id);
         Ok(ty)
     }
 
@@ -205,11 +220,15 @@ impl<'a> Checker<'a> {
         if field.variable.value.is_some() && !field.variable.is_inferred {
             self.initial_value(class, field, at)?;
         }
-        let ty = self.program.tree[class].fields[at as usize].ty;
+        let ty = self.siblings(class, field)[at as usize].ty;
         for (count, accessor) in [&field.getter, &field.setter].into_iter().enumerate() {
             match accessor {
                 Some(Accessor::Inline(ast)) => {
-                    let id = self.add_method(class, &format!("{}.{}", field.variable.name.text, ast.name.text), false);
+                    let id = self.add_method(
+                        class,
+                        &format!("{}.{}", field.variable.name.text, ast.name.text),
+                        field.is_static,
+                    );
                     self.in_function(id, |this| this.body(id, ast, Some(ty)))?;
                 }
                 Some(Accessor::Named(name)) => {

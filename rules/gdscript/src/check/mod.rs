@@ -3,21 +3,25 @@
 //! Declarations are resolved on demand, so their order is free. A variable without a declared or inferred type is a
 //! `Variant`, whatever its first value is.
 
+mod advice;
 mod assignments;
 mod calls;
 mod classes;
 mod constants;
 mod expressions;
 mod functions;
+mod hiding;
 mod names;
 mod patterns;
 mod statements;
+mod statics;
 mod typing;
 
 use std::collections::BTreeMap;
 
 use self::classes::ClassInfo;
 use self::functions::Scope;
+pub use self::hiding::check_hiding;
 use crate::diagnostic::{Checked, Diagnostic, Diagnostics, Problem, Refusal};
 use crate::library::engine;
 use crate::limits::{NESTING_MAX, SOURCE_MAX_BYTES, STEPS_MAX};
@@ -74,6 +78,9 @@ struct Checker<'a> {
     globals: BTreeMap<&'a str, ClassId>,
     /// The classes that have a member of each name.
     owners: BTreeMap<&'a str, Vec<ClassId>>,
+    /// The nodes that give a static variable, with its name.
+    static_reads: BTreeMap<NodeId, Symbol>,
+    static_changes: Vec<statics::Change>,
     scope: Scope<'a>,
     /// Of the statement or expression that is being checked.
     span: Span,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::f64::consts::{PI, TAU};
 
+use super::advice::unknown;
 use super::classes::Resolved;
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
@@ -11,52 +12,6 @@ use crate::run::{Value, axis_named};
 use crate::syntax::ast::Name;
 use crate::tree::{ClassId, Node, Slot, Symbol};
 use crate::types::{KINDS, Kind, Plain, Type};
-
-/// The parts of Godot that people reach for first, and what to do instead.
-const REMEDIES: &[(&str, &str)] = &[
-    (
-        "randi randf randi_range randf_range randfn randomize seed RandomNumberGenerator pick_random shuffle",
-        "it would differ between machines; take random numbers from the host",
-    ),
-    ("Time Timer OS Engine", "it would differ between machines; take the time from the host"),
-    (
-        "Node Node2D Node3D CharacterBody2D CharacterBody3D Resource SceneTree get_tree get_node add_child queue_free",
-        "there are no engine classes; use plain classes, and pass objects as arguments",
-    ),
-    (
-        "FileAccess DirAccess ResourceLoader HTTPRequest HTTPClient load",
-        "scripts cannot reach files or the network; use constants or `preload`",
-    ),
-    (
-        "get_instance_id instance_from_id hash weakref free",
-        "it depends on addresses or lifetimes; use the value itself",
-    ),
-    ("print_debug print_rich print_verbose printraw", "use `print`"),
-    ("Color Color8 Rect2 Rect2i AABB", "keep its parts in vectors, or in a class of your own"),
-    ("Signal connect emit emit_signal call_deferred rpc rpc_id", "call a function instead"),
-];
-
-fn unknown<'k, T>(name: Name<'_>, problem: Problem, known: impl Iterator<Item = &'k str>) -> Checked<T> {
-    if let Some((_, remedy)) = REMEDIES.iter().find(|(names, _)| names.split(' ').any(|it| it == name.text)) {
-        return name.span.advise(Problem::Unsupported(name.text.into()), remedy);
-    }
-    // The comparison takes quadratic time.
-    let candidates = known.filter(|it| it.len() < 64 && it.len().abs_diff(name.text.len()) <= 2 && *it != name.text);
-    let is_class = |it: &str| it.starts_with(|c: char| c.is_ascii_uppercase());
-    let candidates = candidates.filter(|it| is_class(it) == is_class(name.text) || it.eq_ignore_ascii_case(name.text));
-    match candidates.map(|it| (strsim::osa_distance(name.text, it), it)).min() {
-        Some((edits, nearest)) if 3 * edits <= name.text.len() => {
-            name.span.advise(problem, &format!("did you mean `{nearest}`?"))
-        }
-        _ if matches!(problem, Problem::Unknown(_))
-            && is_class(name.text)
-            && name.text.contains(char::is_lowercase) =>
-        {
-            name.span.advise(problem, "there are no autoloads; to use another script, give it a `class_name`")
-        }
-        _ => name.span.refuse(problem),
-    }
-}
 
 fn global_constant(name: &str) -> Option<Value> {
     Some(match name {
@@ -104,19 +59,41 @@ impl<'a> Checker<'a> {
     pub(super) fn this(&mut self) -> Typed {
         let class = self.scope.class;
         if self.scope.has_self {
+            self.scope.uses_self = true;
             self.typed(Node::Local(Slot::SELF), Plain::Class(class))
         } else {
             self.class_constant(class)
         }
     }
 
+    /// The receiver of `new` or of a static function that is called by its bare name.
+    pub(super) fn own_class(&mut self) -> Typed {
+        let class = self.class_constant(self.scope.class);
+        let released = if self.scope.has_self { self.push(Node::Local(Slot::SELF)) } else { class.node };
+        let corrected = self.push(Node::OwnClass(self.scope.class));
+        self.scope.own_classes.push(corrected);
+        Typed { node: self.push(Node::Corrected([released, corrected])), ..class }
+    }
+
     pub(super) fn name(&mut self, name: Name<'a>) -> Checked<Typed> {
         if let Some(local) = self.local(name.text)? {
             return Ok(local);
         }
-        if self.find_member(self.scope.class, name.text)?.is_some() {
-            let this = self.this();
-            return self.member(this, name);
+        match self.find_member(self.scope.class, name.text)? {
+            Some(Resolved::Constant(constant)) => return Ok(constant),
+            Some(Resolved::Static(class, at)) => {
+                let owner = self.class_constant(class);
+                return Ok(self.read_static(owner, class, at));
+            }
+            Some(Resolved::Function(id)) if self.scope.has_self && self.program.tree[id].is_static => {
+                let owner = self.own_class();
+                return Ok(self.typed(Node::Member(owner.node, self.program.tree[id].name), Kind::Callable));
+            }
+            Some(Resolved::Field(..) | Resolved::Function(_)) => {
+                let this = self.this();
+                return self.member(this, name);
+            }
+            None => {}
         }
         if let Some(constant) = self.outer_constant(name.text)? {
             return Ok(constant);
@@ -166,6 +143,10 @@ impl<'a> Checker<'a> {
 
     pub(super) fn no_member<T>(&self, owner: Type, name: Name<'_>) -> Checked<T> {
         let class = if let Plain::Class(class) = owner.base { Some(class) } else { None };
+        if let Some(class) = class {
+            let remedy = "send its `resource_path` to the client, and keep what the rules need in exported variables";
+            self.check_not_opaque(class, remedy)?;
+        }
         let lineage = class.into_iter().flat_map(|class| self.program.tree.lineage(class));
         let declared = lineage.flat_map(|class| self.classes[class.at()].members.keys().copied());
         let methods =
@@ -206,7 +187,7 @@ impl<'a> Checker<'a> {
         let needs_instance = match found {
             Some(Resolved::Field(..)) => true,
             Some(Resolved::Function(id)) => !self.program.tree[id].is_static,
-            Some(Resolved::Constant(_)) | None => false,
+            Some(Resolved::Static(..) | Resolved::Constant(_)) | None => false,
         };
         if needs_instance && owner.is_class() {
             name.span.refuse(Problem::NotStatic(name.text.into()))
@@ -225,6 +206,7 @@ impl<'a> Checker<'a> {
     pub(super) fn member(&mut self, owner: Typed, name: Name<'a>) -> Checked<Typed> {
         let ty = match (self.declared_member(owner, name)?, owner.ty.kind()) {
             (Some(Resolved::Constant(constant)), _) => return Ok(constant),
+            (Some(Resolved::Static(class, at)), _) => return Ok(self.read_static(owner, class, at)),
             (Some(Resolved::Function(_)), _) => Kind::Callable.into(),
             (Some(Resolved::Field(class, at)), _) => {
                 let field = &self.program.tree[class].fields[at as usize];

@@ -26,7 +26,7 @@ impl<'a> Checker<'a> {
             (None, [Name { text: "Variant", .. }]) => return Ok(Plain::Any),
             (None, [Name { text: "RefCounted", .. }]) => return Ok(Plain::Of(Kind::Object)),
             (None, [Name { text: "GDScript" | "Script", .. }]) => return Ok(Plain::Script),
-            (None, [name]) if let Some(kind) = Kind::named(name.text) => return Ok(Plain::Of(kind)),
+            (None, [name]) if let Some(kind) = self.kind_named(name.text) => return Ok(Plain::Of(kind)),
             _ => {}
         }
         for name in path {

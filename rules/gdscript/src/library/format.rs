@@ -14,6 +14,7 @@ struct Specifier {
     has_zeros: bool,
     has_plus: bool,
     is_left: bool,
+    is_unsigned: bool,
 }
 
 fn integer(value: Value) -> Outcome<i64> {
@@ -34,6 +35,7 @@ impl Evaluator<'_> {
                     open = None;
                 }
                 (Some(it), '-') => it.is_left = true,
+                (Some(it), 'u') if self.is_corrected() => it.is_unsigned = true,
                 (Some(it), '+') => it.has_plus = true,
                 (Some(it @ Specifier { decimals: None, .. }), '.') => it.decimals = Some(0),
                 (Some(it @ Specifier { decimals: None, width: 0, .. }), '0') => it.has_zeros = !it.is_left,
@@ -71,14 +73,19 @@ impl Evaluator<'_> {
                 ));
             }
             'd' | 'o' | 'x' | 'X' => {
-                let size = integer(value)?.unsigned_abs();
+                let value = integer(value)?;
+                let size = match i32::try_from(value) {
+                    _ if !specifier.is_unsigned => value.unsigned_abs(),
+                    Ok(short) if matches!(letter, 'x' | 'X') => short.cast_unsigned().into(),
+                    _ => value.cast_unsigned(),
+                };
                 let digits = match letter {
                     'd' => format!("{size}"),
                     'o' => format!("{size:o}"),
                     'x' => format!("{size:x}"),
                     _ => format!("{size:X}"),
                 };
-                return self.align(specifier, integer(value)? < 0, &digits);
+                return self.align(specifier, value < 0 && !specifier.is_unsigned, &digits);
             }
             _ => return mismatch(format!("a placeholder for {}", value.kind()), format!("%{letter}")),
         };
@@ -123,6 +130,14 @@ pub(super) fn fill_placeholders(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outc
             } else {
                 fill(e, [Value::Int(at), item], if pattern.contains('_') { usize::MAX } else { 1 })?;
             }
+        }
+    } else if let Value::Object(class, _) = a.get(0)
+        && e.is_corrected()
+    {
+        let tree = &e.program.tree;
+        for field in tree.lineage(class).flat_map(|owner| &tree[owner].fields) {
+            let entry = [e.string(&tree[field.name])?, e.member(a.get(0), field.name)?];
+            fill(e, entry, usize::MAX)?;
         }
     } else {
         e.entries(a.get(0))?.into_iter().try_for_each(|entry| fill(e, entry, usize::MAX))?;

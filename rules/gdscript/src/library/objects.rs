@@ -29,8 +29,11 @@ pub(super) const OF_OBJECTS: Table = &[
         Ok(e.try_member(a.this, name)?.unwrap_or_default())
     }),
     ("set(StringName, Variant)", |e, a| {
-        if let (Value::Object(class, _), Some(name)) = (a.this, symbol(e, a)?)
-            && let Some((_, Member::Field(_))) = e.program.tree.member(class, name)
+        if let (Value::Object(class, _) | Value::Class(class), Some(name)) = (a.this, symbol(e, a)?)
+            && matches!(
+                (a.this, e.program.tree.member(class, name)),
+                (Value::Object(..), Some((_, Member::Field(_)))) | (_, Some((_, Member::Static(_))))
+            )
         {
             e.set_member(a.this, name, a.get(1))?;
         }
@@ -50,10 +53,12 @@ pub(super) const OF_CALLABLES: Table = &[
     ("is_null() -> bool", |e, a| boolean(!e.is_true(a.this))),
     ("is_valid() -> bool", |e, a| match unbound(e, a.this)?.0 {
         Callable::Method(receiver, name) => boolean(has_method(e, receiver, &e.program.tree[name])),
+        Callable::Named(receiver, name) => e.text(name).and_then(|name| boolean(has_method(e, receiver, &name))),
         other => boolean(!matches!(other, Callable::Null)),
     }),
     ("get_method() -> StringName", |e, a| match unbound(e, a.this)?.0 {
         Callable::Global(name) | Callable::Method(_, name) => e.string_name(name),
+        Callable::Named(_, name) => e.coerce(crate::Kind::StringName, name),
         Callable::Lambda(id, _) => e.string_name(e.program.tree[id].name),
         Callable::Null | Callable::Bound { .. } => e.zero(crate::Kind::StringName.into()),
     }),
@@ -62,7 +67,7 @@ pub(super) const OF_CALLABLES: Table = &[
         let function = match callable {
             Callable::Method(receiver, name) => e.method(receiver, name),
             Callable::Lambda(id, _) => Some(id),
-            Callable::Null | Callable::Global(_) | Callable::Bound { .. } => None,
+            Callable::Null | Callable::Global(_) | Callable::Named(..) | Callable::Bound { .. } => None,
         };
         let function = function.ok_or(Error::Invalid("only the arguments of a script's function can be counted"))?;
         int(e.program.tree[function].parameters.len() as i64 + change)

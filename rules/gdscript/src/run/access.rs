@@ -47,6 +47,10 @@ impl Evaluator<'_> {
                     Some(getter) => self.call_method(owner, getter, &[]),
                     None => self.field(owner, tree.first_field(class) + at),
                 },
+                Member::Static(at) => match tree[class].statics[at as usize].getter {
+                    Some(getter) => self.call_method(owner, getter, &[]),
+                    None => self.static_value(class, at),
+                },
                 Member::Constant(id) => self.stored_constant(id),
                 Member::Function(_) => self.make_callable(Callable::Method(owner, name)),
             };
@@ -78,6 +82,17 @@ impl Evaluator<'_> {
                 Some(setter) => self.call_method(owner, setter, &[value]).map(|_| owner),
                 None => self.set_field(owner, tree.first_field(class) + at, value),
             };
+        }
+        if let Value::Object(class, _) | Value::Class(class) = owner
+            && let Some((class, Member::Static(at))) = tree.member(class, name)
+        {
+            let variable = &tree[class].statics[at as usize];
+            let value = self.convert(variable.ty, value)?;
+            match variable.setter {
+                Some(setter) => self.call_method(owner, setter, &[value])?,
+                None => self.set_static(class, at, value)?,
+            };
+            return Ok(owner);
         }
         let key = match axis_named(owner.kind(), &tree[name]) {
             Some(axis) => Value::Int(axis as i64),

@@ -7,7 +7,7 @@ use super::{Call, Callable, Error, Evaluator, Fault, Outcome, Value, check_arity
 use crate::library::{self, Arguments, Builtin};
 use crate::limits::DEPTH_MAX;
 use crate::program::Stub;
-use crate::tree::{ClassId, Function, FunctionId, Member, Symbol};
+use crate::tree::{ClassId, Function, FunctionId, Member, NodeId, Symbol};
 use crate::types::Kind;
 
 /// The stack of a call itself, in levels of a tree.
@@ -87,7 +87,9 @@ impl Evaluator<'_> {
     }
 
     fn fill_frame(&mut self, function: &Function, closure: &[Value], arguments: &[Value]) -> Outcome<()> {
-        self.machine.stack[self.frame] = if function.is_static { Value::Class(function.class) } else { closure[0] };
+        // A static function that is called on an instance calls other static functions on the class of that instance.
+        let has_self = !function.is_static || self.is_corrected() && matches!(closure[0], Value::Object(..));
+        self.machine.stack[self.frame] = if has_self { closure[0] } else { Value::Class(function.class) };
         for (slot, value) in function.captures.iter().zip(&closure[1..]) {
             *self.local(*slot) = *value;
         }
@@ -125,6 +127,45 @@ impl Evaluator<'_> {
             Some(builtin) => self.call_builtin(builtin, receiver, arguments),
             None => self.no_member(receiver, &self.program.tree[name]),
         }
+    }
+
+    #[inline]
+    pub(super) fn has_literal(&self, nodes: &[NodeId], arguments: &[Value]) -> bool {
+        let is_literal = |(node, argument): (&NodeId, &Value)| {
+            matches!(argument, Value::Array(_) | Value::Dictionary(_)) && self.program.tree.literals.contains(node)
+        };
+        nodes.iter().zip(arguments).any(is_literal) && self.is_corrected()
+    }
+
+    /// Godot guesses the class of an untyped receiver, and gives a literal container the type of its parameter.
+    pub(super) fn call_with_literals(
+        &mut self,
+        receiver: Value,
+        name: Symbol,
+        arguments: &[Value],
+        nodes: &[NodeId],
+    ) -> Outcome {
+        let tree = &self.program.tree;
+        let function = match receiver {
+            Value::Class(class) if tree[name] == "new" => {
+                let init = self.program.symbol("_init").and_then(|init| self.program.member(class, init));
+                if let Some(Member::Function(id)) = init { Some(id) } else { None }
+            }
+            _ => self.method(receiver, name),
+        };
+        let parameters = function.map_or(&[][..], |id| &tree[id].parameters);
+        let mut arguments = Operands::from(arguments);
+        for ((argument, parameter), node) in arguments.iter_mut().zip(parameters).zip(nodes) {
+            if !parameter.ty.has_parameters() || !parameter.ty.is(argument.kind()) || !tree.literals.contains(node) {
+                continue;
+            }
+            *argument = if let Value::Dictionary(_) = argument {
+                self.entries(*argument).and_then(|entries| self.map(parameter.ty, &entries))?
+            } else {
+                self.items(*argument).and_then(|items| self.list(parameter.ty, items))?
+            };
+        }
+        self.call_method(receiver, name, &arguments)
     }
 
     pub(crate) fn call_named(&mut self, receiver: Value, name: &str, arguments: &[Value]) -> Outcome {
@@ -166,6 +207,9 @@ impl Evaluator<'_> {
             Callable::Null => Err(Error::Invalid("the callable is null").into()),
             Callable::Global(name) => self.call_global(name, arguments),
             Callable::Method(receiver, name) => self.call_method(receiver, name, arguments),
+            Callable::Named(receiver, name) => {
+                self.text(name).and_then(|name| self.call_named(receiver, &name, arguments))
+            }
             Callable::Lambda(id, closure) => self.call_function(id, &closure, arguments),
             Callable::Bound { inner, dropped, added } => {
                 check_arity("unbind", arguments.len(), dropped..=usize::MAX)?;
@@ -187,20 +231,29 @@ impl Evaluator<'_> {
 
     /// An instance whose `_init` has not run.
     pub(super) fn with_initial_values(&mut self, class: ClassId) -> Outcome {
-        let tree = &self.program.tree;
-        ensure(!tree[class].is_abstract, "an abstract class has no instances")?;
+        ensure(!self.program.tree[class].is_abstract, "an abstract class has no instances")?;
         let object = self.allocate(class)?;
+        self.initialise(class, object).map(|()| object)
+    }
+
+    /// Gives the fields of a newly allocated instance their initial values.
+    pub(crate) fn initialise(&mut self, class: ClassId, object: Value) -> Outcome<()> {
+        let tree = &self.program.tree;
         let lineage: SmallVec<ClassId, 4> = tree.lineage(class).collect();
         for class in lineage.into_iter().rev() {
             let fields = (tree.first_field(class)..).zip(&tree[class].fields);
             // An initial value can read a later field of its class.
             for (at, field) in fields.clone() {
-                self.zero(field.ty).and_then(|zero| self.set_field(object, at, zero))?;
+                let zero = self.zero(field.ty)?;
+                // Godot keeps what the initial values of a base have put into an untyped field or an object's.
+                if zero != Value::Null || !self.is_corrected() {
+                    self.set_field(object, at, zero)?;
+                }
             }
             for (at, initial) in fields.filter_map(|(at, field)| Some((at, field.initial?))) {
                 self.call_function(initial, &[object], &[]).and_then(|value| self.set_field(object, at, value))?;
             }
         }
-        Ok(object)
+        Ok(())
     }
 }

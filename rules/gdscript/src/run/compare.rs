@@ -1,6 +1,7 @@
 //! Equality and order.
 
 use std::cmp::Ordering;
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use super::value::Handle;
@@ -13,12 +14,26 @@ use crate::types::{Compound, Kind};
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Key {
     Scalar(Kind, [u64; 3]),
-    Text(Arc<str>),
+    Text(Arc<str>, Spelling),
     Class(ClassId),
     Identity(Kind, Handle),
     Function(Option<Symbol>),
     Parts(Kind, Box<[Key]>),
     Words(Kind, Box<[u32]>),
+}
+
+/// Within an array, a `String` and a `StringName` make different keys. `None` matches both.
+#[derive(Clone, Eq)]
+pub(crate) struct Spelling(Option<Kind>);
+
+impl PartialEq for Spelling {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.zip(other.0).is_none_or(|(own, other)| own == other)
+    }
+}
+
+impl Hash for Spelling {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
 /// Godot compares the contents of containers more strictly than `==` does: an int never equals a float.
@@ -51,7 +66,9 @@ impl Evaluator<'_> {
                 return Ok(Key::Scalar(kind, value.parts().unwrap_or_default().map(bits)));
             }
             Value::Compound(..) => return Ok(self.compound_key(value)),
-            Value::String(_) | Value::StringName(_) => return self.text(value).map(Key::Text),
+            Value::String(_) | Value::StringName(_) => {
+                return self.text(value).map(|text| Key::Text(text, Spelling(None)));
+            }
             Value::Object(_, handle) => return Ok(Key::Identity(kind, handle)),
             Value::Class(class) => return Ok(Key::Class(class)),
             Value::Array(_) | Value::Packed(..) => self.items(value)?,
@@ -61,6 +78,7 @@ impl Evaluator<'_> {
                 Callable::Global(name) => return Ok(Key::Function(Some(name))),
                 Callable::Lambda(..) => return Ok(Key::Identity(kind, handle)),
                 Callable::Method(receiver, name) => vec![receiver, Value::Int(name.0.into())],
+                Callable::Named(receiver, name) => vec![receiver, name],
                 // Godot compares only the number of bound arguments.
                 Callable::Bound { inner, dropped, added } => {
                     vec![inner, Value::Int(dropped as i64), Value::Int(added.len() as i64)]
@@ -69,8 +87,16 @@ impl Evaluator<'_> {
         };
         self.reserve(parts.len(), 2 * VALUE_BYTES)?;
         let mut keys = Vec::with_capacity(parts.len());
-        for part in parts {
-            keys.push(self.key(part, deeper(depth)?)?);
+        for (at, part) in parts.into_iter().enumerate() {
+            let mut key = self.key(part, deeper(depth)?)?;
+            let is_element = kind == Kind::Array || kind == Kind::Dictionary && at % 2 == 1;
+            if let Key::Text(_, spelling) = &mut key
+                && is_element
+                && self.is_corrected()
+            {
+                *spelling = Spelling(Some(part.kind()));
+            }
+            keys.push(key);
         }
         Ok(Key::Parts(kind, keys.into()))
     }

@@ -175,8 +175,12 @@ impl Evaluator<'_> {
             [] => self.zero(kind.into()),
             [only] => self.coerce(kind, only),
             [object, name] if kind == Kind::Callable => {
-                let symbol = self.program.symbol(&self.text(name)?);
-                self.make_callable(symbol.map_or(Callable::Null, |name| Callable::Method(object, name)))
+                let text = self.text(name)?;
+                self.make_callable(match self.program.symbol(&text) {
+                    Some(name) => Callable::Method(object, name),
+                    None if self.is_corrected() && !text.is_empty() => Callable::Named(object, name),
+                    None => Callable::Null,
+                })
             }
             _ => {
                 ensure(arguments.len() == kind.axes(), "no supported constructor has this number of arguments")?;

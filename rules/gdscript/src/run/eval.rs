@@ -4,7 +4,7 @@
 use smallvec::SmallVec;
 
 use super::{Callable, Error, Evaluator, Outcome, Value, ensure, mismatch};
-use crate::tree::{Binary, ConstantId, FREE_OPERANDS, Node, NodeId, Slot};
+use crate::tree::{Binary, ClassId, ConstantId, FREE_OPERANDS, Node, NodeId, Slot};
 use crate::types::{Kind, Type};
 
 pub(super) type Operands = SmallVec<Value, FREE_OPERANDS>;
@@ -43,11 +43,29 @@ impl Evaluator<'_> {
             Node::Local(slot) => Ok(*self.local(*slot)),
             Node::Int(int) => Ok(Value::Int(*int)),
             Node::Float(bits) => Ok(Value::Float(f64::from_bits(*bits))),
+            Node::Corrected(both) => self.corrected(*both),
             node => self.step(node).map_err(|mut fault| {
                 fault.line.get_or_insert(self.program.tree.lines[id.at()]);
                 fault
             }),
         }
+    }
+
+    #[inline(never)]
+    fn corrected(&mut self, [released, corrected]: [NodeId; 2]) -> Outcome {
+        if !self.is_corrected() {
+            return self.eval(released);
+        }
+        // A corrected receiver costs the steps of the one that it replaces.
+        match self.program.tree[corrected] {
+            Node::Class(class) => self.eval(released).map(|_| Value::Class(class)),
+            Node::OwnClass(class) => self.eval(released).map(|_| self.own_class(class)),
+            _ => self.eval(corrected),
+        }
+    }
+
+    fn own_class(&self, of_function: ClassId) -> Value {
+        Value::Class(if let Value::Object(class, _) = self.this() { class } else { of_function })
     }
 
     fn step(&mut self, node: &Node) -> Outcome {
@@ -91,12 +109,18 @@ impl Evaluator<'_> {
     fn apply(&mut self, node: &Node, values: &[Value]) -> Outcome {
         match (node, values) {
             (Node::Call(id, _), [arguments @ .., this]) => self.call_function(*id, &[*this], arguments),
+            (Node::CallMethod(name, nodes), [arguments @ .., this]) if self.has_literal(nodes, arguments) => {
+                self.call_with_literals(*this, *name, arguments, nodes)
+            }
             (Node::CallMethod(name, _), [arguments @ .., this]) => self.call_method(*this, *name, arguments),
             (Node::CallGlobal(name, _), _) => self.call_global(*name, values),
             (Node::CallHost(name, _), _) => self.call_host(*name, values),
             (Node::CallEngine(name, _), _) => self.call_engine(*name, values),
             (Node::Construct(kind, _), _) => self.construct(*kind, values),
             (Node::SetField(at, _), [value]) => self.set_field(self.this(), *at, *value),
+            (Node::Static(class, at), _) => self.static_value(*class, *at),
+            (Node::SetStatic(class, at, _), [value]) => self.set_static(*class, *at, *value),
+            (Node::OwnClass(class), _) => Ok(self.own_class(*class)),
             (Node::SetMember(name, _), [owner, value]) => self.set_member(*owner, *name, *value),
             (Node::Index(_), [owner, key]) => self.index(*owner, *key),
             (Node::SetIndex(_), [owner, key, value]) => self.set_index(*owner, *key, *value),

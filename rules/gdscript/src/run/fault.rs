@@ -34,7 +34,9 @@ pub enum Error {
     NoKey(String),
     #[error("`{name}` needs {} arguments than {found}", if *.is_short { "more" } else { "fewer" })]
     Arguments { name: String, found: usize, is_short: bool },
-    #[error("a constant cannot be changed; change a `duplicate(true)` of it")]
+    #[error(
+        "a constant cannot be changed, nor can a static variable or a loaded resource; change a `duplicate(true)` of it"
+    )]
     ReadOnly,
     #[error("{0}")]
     Invalid(&'static str),

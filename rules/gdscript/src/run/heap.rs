@@ -45,6 +45,8 @@ pub(crate) enum Callable {
     Null,
     Global(Symbol),
     Method(Value, Symbol),
+    /// A method whose name occurs nowhere in the program.
+    Named(Value, Value),
     /// With `self` and the captured values.
     Lambda(FunctionId, Arc<[Value]>),
     /// Drops some of the last arguments, and appends others.
@@ -378,11 +380,11 @@ impl Evaluator<'_> {
         }
     }
 
-    pub(super) fn field(&self, object: Value, index: u32) -> Outcome {
+    pub(crate) fn field(&self, object: Value, index: u32) -> Outcome {
         Ok(self.machine.heap.fields[self.field_index(object, index)?])
     }
 
-    pub(super) fn set_field(&mut self, object: Value, index: u32, value: Value) -> Outcome {
+    pub(crate) fn set_field(&mut self, object: Value, index: u32, value: Value) -> Outcome {
         let at = self.field_index(object, index)?;
         if at < self.machine.heap.frozen.fields {
             return Err(Error::ReadOnly.into());

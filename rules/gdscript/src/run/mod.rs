@@ -13,9 +13,11 @@ mod heap;
 mod operators;
 mod show;
 mod states;
+mod statics;
 mod value;
 mod values;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(crate) use self::access::{axis_named, position};
@@ -29,7 +31,7 @@ pub use self::value::{Handle, Value};
 pub use self::values::{Values, WATCHER_ALL};
 use crate::Program;
 use crate::limits::{DEPTH_MAX, MEMORY_MAX_BYTES, STEPS_MAX};
-use crate::tree::NodeId;
+use crate::tree::{ClassId, NodeId};
 
 /// All that a script can reach outside its own values.
 pub trait Host {
@@ -95,22 +97,36 @@ pub struct Machine {
     program: Arc<Program>,
     pub(crate) heap: Heap,
     pub(crate) constants: Vec<Value>,
+    /// Of each class that has started.
+    statics: BTreeMap<ClassId, Vec<Value>>,
+    is_starting: bool,
+    /// See [`Machine::set_corrections`].
+    lacks_corrections: bool,
     stack: Vec<Value>,
     steps_left: u64,
     depth: u32,
 }
 
 impl Machine {
-    /// Evaluates the program's constants.
+    /// Evaluates the program's constants and static variables.
     pub fn new(program: Arc<Program>) -> Outcome<Self> {
         let mut machine = Self { program: program.clone(), steps_left: STEPS_MAX, ..Self::default() };
+        machine.set_corrections(true);
         for constant in &program.tree.constants {
             let value = machine.run(&mut Printed::default()).constant(*constant)?;
             machine.constants.push(value);
         }
+        machine.steps_left = STEPS_MAX;
+        machine.run(&mut Printed::default()).evaluator().start_classes()?;
         machine.freeze();
         machine.reset(STEPS_MAX);
         Ok(machine)
+    }
+
+    /// Release 0.2.0 differed from Godot in some rare cases, such as the class that a call of a static function uses.
+    /// A host turns the corrections off to replay what that release ran. A program that it compiled never has them.
+    pub fn set_corrections(&mut self, are_on: bool) {
+        self.lacks_corrections = !are_on || self.program.has_first_format;
     }
 
     /// Makes all current values read-only, and keeps them through resets. A host can then store callables.
@@ -211,6 +227,12 @@ impl<'a> Evaluator<'a> {
     pub(crate) fn constant(&mut self, node: NodeId) -> Outcome {
         self.machine.stack.resize(1, Value::Null);
         self.eval(node)
+    }
+
+    /// See [`Machine::set_corrections`].
+    #[inline]
+    pub(crate) fn is_corrected(&self) -> bool {
+        !self.machine.lacks_corrections
     }
 
     #[inline]

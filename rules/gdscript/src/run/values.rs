@@ -76,7 +76,7 @@ impl<'a> Values<'a> {
                 Callable::Method(receiver, name) => break evaluator.method(receiver, name)?,
                 Callable::Lambda(id, _) => break id,
                 Callable::Bound { inner, dropped: 0, added } => (callable, bound) = (inner, bound + added.len()),
-                Callable::Bound { .. } | Callable::Null | Callable::Global(_) => return None,
+                Callable::Bound { .. } | Callable::Named(..) | Callable::Null | Callable::Global(_) => return None,
             }
         };
         let mut function = self.program.function(id);

@@ -36,6 +36,7 @@ pub(crate) enum Member<'a> {
 pub(crate) struct Field<'a> {
     pub(crate) variable: Variable<'a>,
     pub(crate) is_static: bool,
+    pub(crate) is_exported: bool,
     pub(crate) getter: Option<Accessor<'a>>,
     pub(crate) setter: Option<Accessor<'a>>,
 }

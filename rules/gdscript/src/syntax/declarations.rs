@@ -1,38 +1,71 @@
 //! Parses classes and their members.
 
 use super::Parser;
-use super::ast::{Accessor, Class, Field, Function, Member, Name, TypeName, Variable};
+use super::ast::{Accessor, Class, Expression, Field, Form, Function, Member, Name, TypeName, Variable};
 use super::lexer::{self, unquote};
 use crate::diagnostic::{Checked, Problem};
+use crate::tree::Binary;
+
+/// The annotations that make Godot save a variable, without their prefix `export`.
+const EXPORTS: &str = "_color_no_alpha _custom _dir _enum _exp_easing _file _file_path _flags _flags_2d_navigation \
+    _flags_2d_physics _flags_2d_render _flags_3d_navigation _flags_3d_physics _flags_3d_render _flags_avoidance \
+    _global_dir _global_file _multiline _node_path _placeholder _range _storage";
+/// The flag of a property that Godot saves, and the constants that include it.
+const USAGE_STORAGE: i64 = 2;
+const USAGES_WITH_STORAGE: [&str; 3] = ["PROPERTY_USAGE_STORAGE", "PROPERTY_USAGE_DEFAULT", "PROPERTY_USAGE_NO_EDITOR"];
+
+/// What the annotations before a declaration say about it.
+#[derive(Default)]
+pub(super) struct Marks {
+    is_abstract: bool,
+    is_exported: bool,
+}
+
+/// For the last argument of `@export_custom`.
+fn has_storage(usage: &Expression<'_>) -> bool {
+    match &*usage.form {
+        Form::Int(flags) => flags & USAGE_STORAGE != 0,
+        Form::Name(name) | Form::Member(_, name) if name.text.starts_with("PROPERTY_USAGE_") => {
+            USAGES_WITH_STORAGE.contains(&name.text)
+        }
+        Form::Binary(Binary::BitOr | Binary::Add, a, b) => has_storage(a) || has_storage(b),
+        _ => true,
+    }
+}
 
 impl<'a> Parser<'a> {
     pub(super) fn file(&mut self) -> Checked<Class<'a>> {
         let mut class = Class { name: Name { text: "", span: self.peek().span }, ..Class::default() };
-        let mut is_abstract = false;
-        self.lines(&mut |parser| parser.member(&mut class, &mut is_abstract))?;
+        let mut marks = Marks::default();
+        self.lines(&mut |parser| parser.member(&mut class, &mut marks))?;
         self.line_at = self.at;
         if self.peek().text.is_empty() { Ok(class) } else { self.expected("a declaration") }
     }
 
-    /// Returns whether it is `@abstract`. The other supported ones concern only the editor.
-    pub(super) fn annotation(&mut self) -> Checked<bool> {
+    /// Most of the supported ones concern only the editor.
+    pub(super) fn annotation(&mut self) -> Checked<Marks> {
         let Name { text, span } = self.name()?;
         let is_known = matches!(text, "abstract" | "tool" | "icon" | "static_unload");
         if !is_known && !text.starts_with("export") && !text.starts_with("warning_ignore") {
             return span.advise(Problem::Unsupported(format!("@{text}")), "remove it; there is no scene tree");
         }
-        if self.eat("(") {
-            self.list(")", Self::expression)?;
-        }
-        Ok(text == "abstract")
+        let arguments = if self.eat("(") { self.list(")", Self::expression)? } else { Vec::new() };
+        let is_exported = match (text.strip_prefix("export"), &arguments[..]) {
+            (Some("_custom"), [_, _, usage]) => has_storage(usage),
+            (Some(suffix), _) => suffix.is_empty() || EXPORTS.split(' ').any(|it| it == suffix),
+            (None, _) => false,
+        };
+        Ok(Marks { is_abstract: text == "abstract", is_exported })
     }
 
-    fn member(&mut self, class: &mut Class<'a>, follows_abstract: &mut bool) -> Checked<()> {
+    fn member(&mut self, class: &mut Class<'a>, marks: &mut Marks) -> Checked<()> {
         if self.eat("@") {
-            *follows_abstract |= self.annotation()?;
+            let Marks { is_abstract, is_exported } = self.annotation()?;
+            marks.is_abstract |= is_abstract;
+            marks.is_exported |= is_exported;
             return Ok(());
         }
-        let is_abstract = std::mem::take(follows_abstract);
+        let Marks { is_abstract, is_exported } = std::mem::take(marks);
         let is_static = self.eat("static");
         let token = self.next();
         token.span.ensure(!is_static || matches!(token.text, "func" | "var"), "only a function can be static")?;
@@ -55,7 +88,7 @@ impl<'a> Parser<'a> {
                     self.base(class)?;
                 }
             }
-            "var" => class.members.push(self.field(is_static)?),
+            "var" => class.members.push(self.field(is_static, is_exported)?),
             "const" => class.members.push(Member::Constant(self.variable()?)),
             "enum" => class.members.push(self.enumeration()?),
             "class" => class.members.push(self.inner_class(is_abstract)?),
@@ -78,8 +111,8 @@ impl<'a> Parser<'a> {
             self.base(&mut class)?;
         }
         self.expect(":")?;
-        let mut follows_abstract = false;
-        self.suite(&mut |parser| parser.member(&mut class, &mut follows_abstract))?;
+        let mut marks = Marks::default();
+        self.suite(&mut |parser| parser.member(&mut class, &mut marks))?;
         Ok(Member::Class(class))
     }
 
@@ -126,8 +159,9 @@ impl<'a> Parser<'a> {
         Ok(variable)
     }
 
-    fn field(&mut self, is_static: bool) -> Checked<Member<'a>> {
-        let mut field = Box::new(Field { variable: self.variable()?, is_static, getter: None, setter: None });
+    fn field(&mut self, is_static: bool, is_exported: bool) -> Checked<Member<'a>> {
+        let mut field =
+            Box::new(Field { variable: self.variable()?, is_static, is_exported, getter: None, setter: None });
         if self.eat(":") {
             self.suite(&mut |parser| parser.accessor(&mut field))?;
         }

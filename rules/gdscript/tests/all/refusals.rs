@@ -24,17 +24,15 @@ error: `helth` is not declared, or is a part of Godot that is not supported
 #[test]
 fn habits_from_godot_and_mistakes_are_explained() {
     for (source, expected) in [
-        ("extends Node", "no engine classes"),
-        ("var calls := 0", "make it a `const`"),
-        ("class A:\n\tstatic var cache := {}", "keep state"),
+        ("extends Node", "no nodes"),
+        ("func f(icon: Texture2D): return icon.get_width()", "send its `resource_path` to the client"),
+        ("func f(): return Curve.new()", "`preload` that"),
+        ("extends Curve", "extend `Resource`"),
+        ("class A:\n\tstatic var cache := {}\nfunc f(): A.cache[1] = 2", "keep state"),
         ("signal died", "call a function"),
         ("@onready var a = 1", "no scene tree"),
         ("func f(): await f()", "a function of its own"),
         ("func f(): return $Sprite", "no nodes"),
-        ("func f(): return randi()", "random numbers"),
-        ("func randi(): return 4\nfunc f(): return randi()", "random numbers"),
-        ("func f(a): a.shuffle()", "random numbers"),
-        ("func f(): return Time.get_ticks_msec()", "take the time"),
         ("func f(): return FileAccess.open('a')", "cannot reach files"),
         ("func f(): return preload('../a.gd')", "no script at"),
         ("func f(): return get_instance_id()", "addresses"),

@@ -106,8 +106,17 @@ impl<'e> Env<'e, '_, '_> {
             return Err(mistake.remedy("write its type after the parameters, as in `-> int`").into());
         }
         let may_forward = self.host.game.api.class("Forward").is_some_and(|it| ty.base == Plain::Class(it));
-        let value =
-            Variable { name: "value", ty, has_value: false, has_getter: false, has_setter: false, path, line, doc: "" };
+        let value = Variable {
+            name: "value",
+            ty,
+            has_value: false,
+            has_getter: false,
+            has_setter: false,
+            is_exported: false,
+            path,
+            line,
+            doc: "",
+        };
         let class = match (forwarded, name) {
             (Some(class), _) if may_forward => class,
             (Some(_), _) => return misuse("`reply` is only for a handler that returns a `Forward`"),

@@ -3,8 +3,10 @@
 //! Each is compiled from generated GDScript, so the checker and the evaluator treat it like a script's class. A program
 //! has only those that it names. Their methods run in Rust, and keep their data in a [`State`](crate::run::State).
 
+pub(crate) mod catalogue;
 mod errors;
 mod random;
+mod resources;
 mod time;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,11 +14,12 @@ use std::fmt::Write;
 use std::sync::LazyLock;
 
 pub(crate) use self::errors::error_constant;
+pub(crate) use self::resources::RESOURCE;
 use super::{Body, Table};
 use crate::source::{ENGINE_FOLDER, Role, Source};
 use crate::syntax;
 
-const CLASSES: &[EngineClass] = &[errors::CLASS, random::CLASS, time::CLASS];
+const CLASSES: &[EngineClass] = &[resources::CLASS, errors::CLASS, random::CLASS, time::CLASS];
 
 pub(crate) struct EngineClass {
     name: &'static str,
@@ -61,8 +64,12 @@ impl EngineClass {
     }
 }
 
-/// In the order of [`CLASSES`].
-static SOURCES: LazyLock<Vec<Source>> = LazyLock::new(|| CLASSES.iter().map(EngineClass::source).collect());
+/// By the name of the class, including the opaque ones.
+static SOURCES: LazyLock<BTreeMap<&str, Source>> = LazyLock::new(|| {
+    let mut sources = BTreeMap::from_iter(resources::opaque_classes().map(|class| (class.name, class.source())));
+    sources.extend(CLASSES.iter().map(|class| (class.name, class.source())));
+    sources
+});
 
 static BODIES: LazyLock<BTreeMap<(&str, &str), Body>> = LazyLock::new(|| {
     let methods = CLASSES.iter().flat_map(|class| class.methods.iter().map(|method| (class.name, method)));
@@ -80,7 +87,11 @@ pub(crate) fn is_global_enum(name: &str) -> bool {
 }
 
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    CLASSES.iter().map(|class| class.name)
+    SOURCES.keys().copied()
+}
+
+pub(crate) fn is_opaque(name: &str) -> bool {
+    SOURCES.contains_key(name) && CLASSES.iter().all(|class| class.name != name)
 }
 
 /// The body behind a name such as `Time.get_ticks_msec`.
@@ -94,7 +105,7 @@ pub(crate) fn has_member(name: &str) -> bool {
         let declared = line.strip_prefix("var ").or_else(|| line.strip_prefix("func "));
         declared.is_some_and(|rest| rest.split([':', '(', ' ']).next() == Some(name))
     };
-    SOURCES.iter().any(|source| source.text.lines().any(declares))
+    SOURCES.values().any(|source| source.text.lines().any(declares))
 }
 
 /// The files of the engine classes that a project names, and of those that these name in turn. A project's own
@@ -102,24 +113,25 @@ pub(crate) fn has_member(name: &str) -> bool {
 pub(crate) fn sources_for(project: &[Source]) -> Vec<&'static Source> {
     let mut named = Vec::new();
     let mut seen = BTreeSet::new();
-    for source in project.iter().filter(|source| names().any(|name| source.text.contains(name))) {
-        for (previous, name) in
-            syntax::names(&source.text).into_iter().filter(|(_, name)| names().any(|it| it == *name))
-        {
+    for source in project {
+        for (previous, name) in syntax::names(&source.text) {
             if previous == "class_name" {
                 seen.insert(name);
-            } else if previous != "." {
+            } else if matches!(name, "preload" | "load" | "ResourceLoader") {
+                named.extend(resources::LOADED);
+                named.push(name);
+            } else if previous != "." && SOURCES.contains_key(name) {
                 named.push(name);
             }
         }
     }
     let mut sources = Vec::new();
     while let Some(name) = named.pop() {
-        if let Some(at) = names().position(|known| known == name)
+        if let Some(source) = SOURCES.get(name)
             && seen.insert(name)
         {
-            sources.push(&SOURCES[at]);
-            named.extend(syntax::names(&SOURCES[at].text).into_iter().map(|(_, name)| name));
+            sources.push(source);
+            named.extend(syntax::names(&source.text).into_iter().map(|(_, name)| name));
         }
     }
     sources
