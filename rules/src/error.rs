@@ -84,6 +84,11 @@ pub enum Error {
     OutOfSteps,
     #[error("the rules no longer have {0}; give its replacement that name, or add an empty hook with it")]
     NoHook(String),
+    #[error(
+        "the game has no time zone {0}; to add one, run `marchland time-zones NAME`, and pass its file to \
+         `app.time_zones`"
+    )]
+    NoTimeZone(String),
 }
 
 impl Error {
@@ -112,6 +117,7 @@ impl Error {
             | Self::Misused(_)
             | Self::OtherHandler { .. }
             | Self::NoHook(_)
+            | Self::NoTimeZone(_)
             | Self::Unseen
             | Self::TooFar { .. } => Self::Misused("the server's rules have an error"),
             Self::Refused(_)

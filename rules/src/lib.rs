@@ -78,6 +78,8 @@ mod type_info;
 
 mod schedule;
 
+mod time_zone;
+
 mod table;
 
 mod setup_error;
@@ -144,6 +146,7 @@ pub mod examples;
 
 pub use bytes::Bytes;
 pub use glam::{self, Vec2, Vec3};
+pub use jiff::civil::Weekday;
 pub use libm;
 pub use marchland_derive::{Component, Message, Resource, content_folder, game_files};
 /// Reads Tiled maps, for a game that [`App::wrap`] runs.
@@ -194,6 +197,7 @@ pub use crate::service::{
 pub use crate::setup_error::{SetupError, SetupErrors};
 pub use crate::table::{Table, TableError};
 pub use crate::time::Time;
+pub use crate::time_zone::TimeZone;
 
 /// The version of this layer's behaviour that new worlds get. An existing world keeps its own until its next upgrade.
 pub const BEHAVIOUR: u32 = marchland_types::behaviour::LATEST;
@@ -211,7 +215,7 @@ pub mod prelude {
     pub use crate::testing::TestWorld;
     pub use crate::{
         App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Exact, Forward, ItemId, MapObject, Message,
-        OrRefuse, Plugin, Resource, Result, SavedCharacter, Schedule, ServiceCtx, Time, To, Vec2, Walk, content,
-        content_folder, forward, forward_event, refuse,
+        OrRefuse, Plugin, Resource, Result, SavedCharacter, Schedule, ServiceCtx, Time, To, Vec2, Walk, Weekday,
+        content, content_folder, forward, forward_event, refuse,
     };
 }

@@ -90,7 +90,9 @@ impl Log {
         match error {
             _ if is_normal(route, error) => {}
             Error::Malformed(_) => {}
-            Error::Panicked | Error::Script(_) | Error::TooFar { .. } => self.failure(route, error, now),
+            Error::Panicked | Error::Script(_) | Error::TooFar { .. } | Error::NoTimeZone(_) => {
+                self.failure(route, error, now);
+            }
             Error::Congested => drop(self.write(route, error, false, now)),
             _ if self.is_strict.load(Ordering::Relaxed) => self.failure(route, error, now),
             // A player can cause the others with a wrong argument.
@@ -117,6 +119,13 @@ impl Log {
             format!("{handler} failed and was rolled back: {}{hint}", details.unwrap_or_else(|| error.to_string()));
         tracing::warn!(name: HANDLER_FAILED, target: "marchland_rules", times, "{text}");
         Some(text)
+    }
+
+    /// Forgets what an earlier test has caused.
+    pub(crate) fn clear(&self) {
+        self.logged.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        self.take_unseen();
+        self.is_strict.store(false, Ordering::Relaxed);
     }
 
     pub(crate) fn take_unseen(&self) -> Option<String> {

@@ -5,7 +5,7 @@ use std::ops::{Add, Sub};
 use std::time::Duration;
 
 const MINUTE_MS: u64 = 60_000;
-const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
+pub(crate) const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
 
 /// A point in real time, with millisecond precision. Rules get it from [`Ctx::now`](crate::Ctx::now).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,10 +36,15 @@ impl Time {
     /// If that is not a time of day.
     #[must_use]
     pub fn next_utc(self, hour: u8, minute: u8) -> Self {
-        assert!(hour < 24 && minute < 60, "{hour}:{minute:02} is not a time of day");
-        let today = self.day() * DAY_MS + (u64::from(hour) * 60 + u64::from(minute)) * MINUTE_MS;
+        let today = self.day() * DAY_MS + time_of_day_ms(hour, minute);
         Self(if today > self.0 { today } else { today + DAY_MS })
     }
+}
+
+/// The milliseconds since midnight. It panics unless `hour:minute` is a time of day.
+pub(crate) fn time_of_day_ms(hour: u8, minute: u8) -> u64 {
+    assert!(hour < 24 && minute < 60, "{hour}:{minute:02} is not a time of day");
+    (u64::from(hour) * 60 + u64::from(minute)) * MINUTE_MS
 }
 
 pub(crate) fn millis(duration: Duration) -> u64 {

@@ -12,7 +12,7 @@ use marchland_launcher as launcher;
 use marchland_script::Pack;
 
 use crate::command::{self, block_on, report};
-use crate::{arguments, bots, completions, demo, dev, drill, generate, new, publish, scripts};
+use crate::{arguments, bots, completions, demo, dev, drill, generate, new, publish, scripts, time_zones};
 #[cfg(feature = "bench")]
 use crate::{bench, workload};
 
@@ -42,6 +42,8 @@ enum Command {
     Publish(marchland_admin::command::PublishArgs),
     /// Write the server of the GDScript game in the current folder, as one file.
     Build(scripts::BuildArgs),
+    /// Copy the rules of time zones into the game in the current folder, or update them.
+    TimeZones(time_zones::TimeZonesArgs),
     /// Play the game in the current folder on a new cluster while its nodes are killed and paused, and check it.
     Drill {
         #[command(flatten)]
@@ -118,6 +120,7 @@ fn run(embedded: new::Embedded<'_>) -> ExitCode {
         Command::Test(args) => scripts::test::run(&args),
         Command::Publish(args) => publish::run(&args),
         Command::Build(args) => scripts::run_build(&args).map(|()| ExitCode::SUCCESS),
+        Command::TimeZones(args) => time_zones::run(&args).map(|()| ExitCode::SUCCESS),
         Command::AnyGame(command) => command.run_demo(),
         Command::New(args) => new::run_with(&args, embedded).map(|()| ExitCode::SUCCESS),
         Command::Vendor(args) => new::vendor_with(&args, embedded).map(|()| ExitCode::SUCCESS),

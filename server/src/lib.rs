@@ -39,6 +39,8 @@ pub mod revive;
 mod schema;
 #[cfg(feature = "tools")]
 mod scripts;
+#[cfg(feature = "tools")]
+mod time_zones;
 #[cfg(feature = "bench")]
 mod workload;
 

@@ -73,6 +73,10 @@ pub enum Change {
     PersonalKeys,
     /// A character that goes to its vault leaves its mute behind. Each sign-in brings it again.
     DroppedMutes,
+    /// In scripts, queries, searches and systems for a class of components include its subclasses.
+    Subclasses,
+    /// A new character looks in the direction of its spawn point.
+    SpawnFacing,
     /// Commands take the values of scripts as scripts write them, an enum of flags can hold a combination, and a
     /// request cannot repeat a key of a dictionary.
     ScriptValues,

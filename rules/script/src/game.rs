@@ -14,6 +14,7 @@ use rustc_hash::FxHashMap;
 
 use crate::api::Setup;
 use crate::built_in::{BUILT_IN, Register};
+use crate::families::Base;
 use crate::layout::{Layout, Layouts, component_options};
 use crate::limits::SETUP_STEPS_MAX;
 use crate::mistake::{Mistake, NO_NODES};
@@ -141,6 +142,7 @@ pub(crate) struct Game {
     /// Its machines also have the functions that were registered.
     pub(crate) handlers: OnceLock<Pool>,
     pub(crate) classes: OnceLock<FxHashMap<ClassId, Arc<Class>>>,
+    pub(crate) bases: OnceLock<FxHashMap<ClassId, Arc<Base>>>,
     pub(crate) layouts: OnceLock<Layouts>,
     pub(crate) registered: OnceLock<Registered>,
     /// Set if stored values may have variables of later rules.
@@ -210,6 +212,7 @@ impl Game {
             plain: Pool::new(machine),
             handlers: OnceLock::new(),
             classes: OnceLock::new(),
+            bases: OnceLock::new(),
             layouts: OnceLock::new(),
             registered: OnceLock::new(),
             keeps_unknown: OnceLock::new(),
@@ -329,6 +332,7 @@ impl Game {
         // A mistake in a part is found again by each class that contains it.
         mistakes.dedup_by_key(|mistake| mistake.to_string());
         self.classes.get_or_init(|| classes);
+        self.bases.get_or_init(|| self.find_bases());
         self.layouts.get_or_init(|| layouts);
     }
 

@@ -21,6 +21,7 @@
 //! | `stubs`, `reference` | turn that table into GDScript for the compiler and the editor, and into a page |
 //! | `layout`, `built_in`, `codec`, `unknown` | how classes are stored and sent |
 //! | `game`, `handler` | a loaded program, and the functions that it has registered |
+//! | `families` | the subclasses that a query for a component finds |
 //! | `run`, `live`, `merge` | one run of a handler, and the components that it has read |
 //! | `tests` | runs a game's own tests |
 
@@ -32,6 +33,7 @@ extern crate marchland_rules as marchland;
 mod api;
 mod built_in;
 mod codec;
+mod families;
 mod game;
 mod handler;
 mod layout;

@@ -3,8 +3,9 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use marchland::testing::TestWorld;
-use marchland::{App, Entity, Error};
+use marchland::dynamic::TypeInfo;
+use marchland::testing::{Pending, Refused, TestWorld};
+use marchland::{App, BEHAVIOUR, Bytes, Entity, Error, Rules};
 use marchland_gdscript::{Budget, ClassId, Value};
 
 use crate::game::Game;
@@ -19,6 +20,8 @@ pub struct Tests {
     pack: Pack,
     game: Arc<Game>,
     output: Arc<Mutex<TestOutput>>,
+    /// See [`Trial::rules`].
+    rules: Option<Arc<Rules>>,
 }
 
 /// One of them.
@@ -43,24 +46,56 @@ pub struct TestOutcome {
 pub(crate) struct Trial {
     pack: Pack,
     output: Output,
+    /// Each test passes them on to the next, because building them takes time in proportion to the whole game.
+    rules: Option<Arc<Rules>>,
     world: Option<Box<TestWorld>>,
+    /// Those that the test has begun, each with the type of its reply.
+    calls: Vec<(TypeInfo, Begun)>,
+}
+
+enum Begun {
+    Waiting(Pending),
+    Answered(Result<Bytes, Refused>),
 }
 
 impl Trial {
-    fn create(pack: &Pack, output: &Output, columns: u32, rows: u32) -> Box<TestWorld> {
-        TestWorld::with_grid(|app: &mut App| pack.add_or_reject(app, output.clone()), columns, rows).into()
+    fn create(&mut self, columns: u32, rows: u32) -> Box<TestWorld> {
+        let game = |app: &mut App| self.pack.add_or_reject(app, self.output.clone());
+        let rules = self.rules.get_or_insert_with(|| TestWorld::build_rules(game));
+        TestWorld::with_rules(rules.clone(), columns, rows, BEHAVIOUR).into()
     }
 
     pub(crate) fn world(&mut self) -> &mut TestWorld {
-        self.world.get_or_insert_with(|| Self::create(&self.pack, &self.output, 1, 1))
+        let world = self.world.take().unwrap_or_else(|| self.create(1, 1));
+        self.world.insert(world)
     }
 
     pub(crate) fn use_grid(&mut self, columns: u32, rows: u32) -> Outcome<()> {
         if self.world.is_some() {
             return misuse("`use_grid` must come before all other uses of the world");
         }
-        self.world = Some(Self::create(&self.pack, &self.output, columns, rows));
+        self.world = Some(self.create(columns, rows));
         Ok(())
+    }
+
+    /// Returns the call's number, from 1.
+    pub(crate) fn add_call(&mut self, pending: Pending, reply_type: TypeInfo) -> u64 {
+        self.calls.push((reply_type, Begun::Waiting(pending)));
+        self.calls.len() as u64
+    }
+
+    /// Runs ticks until a call has its reply.
+    pub(crate) fn finish_call(&mut self, number: u64) -> Outcome<(TypeInfo, Result<Bytes, Refused>)> {
+        let call = number.checked_sub(1).and_then(|at| self.calls.get_mut(usize::try_from(at).ok()?));
+        let (Some((reply_type, call)), Some(world)) = (call, &mut self.world) else {
+            return misuse(format!("{number} is not a result of `begin`"));
+        };
+        let outcome = match call {
+            Begun::Waiting(pending) => world.await_reply(pending),
+            Begun::Answered(outcome) => outcome.clone(),
+        };
+        *call = Begun::Answered(outcome.clone());
+        Ok((reply_type.clone(), outcome))
     }
 }
 
@@ -72,7 +107,7 @@ impl Tests {
     pub fn new(pack: &Pack) -> Result<Self, Mistakes> {
         let output = Arc::<Mutex<TestOutput>>::default();
         let game = pack.add_to(&mut App::new(pack.name()), Output::Test(output.clone()))?;
-        Ok(Self { pack: pack.clone(), game, output })
+        Ok(Self { pack: pack.clone(), game, output, rules: None })
     }
 
     /// In the order of their files and lines.
@@ -90,15 +125,20 @@ impl Tests {
     /// Runs a test in a new world. The world reports its failures by panics, which this catches.
     #[must_use]
     pub fn run(&mut self, test: &Test) -> TestOutcome {
-        let trial = &mut Trial { pack: self.pack.clone(), output: Output::Test(self.output.clone()), world: None };
+        let output = Output::Test(self.output.clone());
+        let mut trial =
+            Trial { pack: self.pack.clone(), output, rules: self.rules.take(), world: None, calls: Vec::new() };
         let budget = Budget { steps: TEST_STEPS_MAX, ..Budget::FULL };
-        let result = Worker::new(self.game.plain.machine().clone()).run(&self.game, Scope::Test(trial), budget, |e| {
-            let script = e.instance(test.class)?;
-            let function = e.values.member(script, &test.function)?;
-            let takes_world = e.values.function(function).is_some_and(|it| !it.parameters.is_empty());
-            let world = e.handle("TestWorld")?;
-            e.call(function, &[world][..takes_world.into()])
+        let result = self.game.plain.with(|worker| {
+            worker.run(&self.game, Scope::Test(&mut trial), budget, |e| {
+                let script = e.instance(test.class)?;
+                let function = e.values.member(script, &test.function)?;
+                let takes_world = e.values.function(function).is_some_and(|it| !it.parameters.is_empty());
+                let world = e.handle("TestWorld")?;
+                e.call(function, &[world][..takes_world.into()])
+            })
         });
+        self.rules = trial.rules.take();
         let printed = std::mem::take(&mut *self.output.lock().unwrap_or_else(PoisonError::into_inner)).lines;
         TestOutcome { printed, failure: result.err().map(|stop| stop.details()) }
     }

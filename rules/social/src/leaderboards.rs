@@ -2,7 +2,7 @@
 //! no work, and happens even while the world is down.
 
 use marchland::prelude::*;
-use marchland::{CharacterChanged, Staff};
+use marchland::{CharacterChanged, Rules, Staff, TimeZone};
 
 use crate::ranking::{Position, Ranked, Ranking};
 use crate::seasons;
@@ -33,16 +33,16 @@ pub enum Keep {
 pub enum Reset {
     /// It has one season.
     Never,
-    /// At midnight UTC.
+    /// At midnight UTC, or at the time of [`Leaderboards::season_starts`].
     Daily,
-    /// On Monday at midnight UTC.
+    /// On Monday, at the same time.
     Weekly,
     /// At each multiple of this time since 1970.
     Every(Duration),
 }
 
 impl Reset {
-    /// The start and the length of the season that includes `time`, in milliseconds.
+    /// The start and the length of the season that includes `time` in UTC, in milliseconds.
     fn season(self, time: Time) -> Option<(u64, u64)> {
         let (length, offset) = match self {
             Self::Never => return None,
@@ -53,6 +53,68 @@ impl Reset {
         };
         Some((time.unix_ms().saturating_sub((time.unix_ms() + offset) % length), length))
     }
+}
+
+/// The local time at which a board's seasons start.
+#[derive(Clone, Copy)]
+struct Start {
+    hour: u8,
+    minute: u8,
+    zone: &'static str,
+}
+
+/// The seasons of one board. A season is named by the start that it would have in UTC, so it keeps its scores if the
+/// board gets another zone, or the zone other rules.
+pub(crate) struct Seasons<'a> {
+    board: &'a str,
+    reset: Reset,
+    local: Option<(Start, &'a TimeZone)>,
+}
+
+impl<'a> Seasons<'a> {
+    pub(crate) fn of(rules: &'a Rules, board: &'a str) -> Result<Self> {
+        let boards = rules.setting::<Leaderboards>()?;
+        let local = match boards.starts.get(board) {
+            Some(start) => Some((*start, rules.time_zone(start.zone)?)),
+            None => None,
+        };
+        Ok(Self { board, reset: boards.get(board)?.1, local })
+    }
+
+    /// The name of the season that includes `time`.
+    fn name_at(&self, time: Time) -> Time {
+        let Some((start, zone)) = self.local else { return time };
+        Time::from_unix_ms(zone.day(time, start.hour, start.minute) * DAY_MS)
+    }
+
+    /// When the season starts that is `count` after a named one. `None` if the board has only one.
+    pub(crate) fn start_after(&self, name: Time, count: u64) -> Option<Time> {
+        let (first, length) = self.reset.season(name)?;
+        let later = first.saturating_add(length.saturating_mul(count));
+        Some(match self.local {
+            Some((start, zone)) => zone.time_on(later / DAY_MS, start.hour, start.minute),
+            None => Time::from_unix_ms(later),
+        })
+    }
+
+    /// The key and the end of the season that includes `time`, or of the one before it.
+    pub(crate) fn at(&self, time: Time, previous: bool) -> Result<(String, Option<Time>)> {
+        let name = self.name_at(time);
+        let season = self.reset.season(name);
+        (season.is_some() || !previous).or_refuse("this leaderboard has only one season")?;
+        let start = season.map_or(0, |(start, length)| start.saturating_sub(u64::from(previous) * length));
+        Ok((format!("{} {start}", self.board), self.start_after(name, u64::from(!previous))))
+    }
+}
+
+/// The keys of all seasons that can be read.
+pub(crate) fn keys(cx: &ServiceCtx<'_>) -> Result<Vec<String>> {
+    let mut keys = Vec::new();
+    for board in cx.setting::<Leaderboards>()?.boards.keys() {
+        let seasons = Seasons::of(cx.rules(), board)?;
+        keys.extend([true, false].into_iter().flat_map(|previous| seasons.at(cx.now(), previous)).map(|(key, _)| key));
+    }
+    Ok(keys)
 }
 
 /// The request of `leaderboard.top` and `leaderboard.around`.
@@ -133,6 +195,7 @@ type Reward = Box<dyn Fn(&mut ServiceCtx<'_>, LeaderboardEntry) -> Result + Send
 #[derive(Default)]
 pub struct Leaderboards {
     pub(crate) boards: BTreeMap<&'static str, (Keep, Reset)>,
+    starts: BTreeMap<&'static str, Start>,
     pub(crate) rewards: BTreeMap<&'static str, (u32, Reward)>,
 }
 
@@ -142,6 +205,19 @@ impl Leaderboards {
     pub fn board(mut self, name: &'static str, keep: Keep, reset: Reset) -> Self {
         assert!(name.len() <= 40, "the name of leaderboard {name} is longer than 40 bytes");
         self.boards.insert(name, (keep, reset));
+        self
+    }
+
+    /// Starts the seasons of a daily or weekly board when the clocks of a [zone](TimeZone) show `hour:minute`.
+    ///
+    /// # Panics
+    /// Unless such a board was added before, and that is a time of day.
+    #[must_use]
+    pub fn season_starts(mut self, board: &'static str, hour: u8, minute: u8, zone: &'static str) -> Self {
+        let has_days = self.get(board).is_ok_and(|(_, reset)| matches!(reset, Reset::Daily | Reset::Weekly));
+        assert!(has_days, "season_starts needs an earlier board {board} with daily or weekly seasons");
+        assert!(hour < 24 && minute < 60, "{hour}:{minute:02} is not a time of day");
+        self.starts.insert(board, Start { hour, minute, zone });
         self
     }
 
@@ -166,31 +242,6 @@ impl Leaderboards {
     fn get(&self, board: &str) -> Result<(Keep, Reset)> {
         self.boards.get(board).copied().or_refuse("there is no leaderboard with this name")
     }
-
-    fn read(
-        &self,
-        now: Time,
-        query: LeaderboardQuery,
-        around: Option<CharacterId>,
-    ) -> Result<Forward<LeaderboardPage>> {
-        (query.count <= PAGE_MAX).or_refuse(format!("a page has at most {PAGE_MAX} entries"))?;
-        let (key, ends) = self.season(&query.board, now, query.previous)?;
-        Ok(forward(read, key, Read { query, around, ends }))
-    }
-
-    /// The key and the end of the season that includes `time`, or of the one before it.
-    pub(crate) fn season(&self, board: &str, time: Time, previous: bool) -> Result<(String, Option<Time>)> {
-        let season = self.get(board)?.1.season(time);
-        (season.is_some() || !previous).or_refuse("this leaderboard has only one season")?;
-        let season = season.map(|(start, length)| (start.saturating_sub(u64::from(previous) * length), length));
-        Ok((key(board, season), season.map(|(start, length)| Time::from_unix_ms(start.saturating_add(length)))))
-    }
-
-    /// The keys of all seasons that can be read.
-    pub(crate) fn keys(&self, now: Time) -> Vec<String> {
-        let seasons = self.boards.keys().flat_map(|board| [true, false].map(|it| self.season(board, now, it)));
-        seasons.flatten().map(|(key, _)| key).collect()
-    }
 }
 
 impl Plugin for Leaderboards {
@@ -203,35 +254,44 @@ impl Plugin for Leaderboards {
             let rewarded = self.rewards.get(name).map_or(0, |(ranks, _)| *ranks);
             app.track_setting(&format!("leaderboard {name}"), format!("{keep:?}, reset {reset}, {rewarded} rewarded"));
         }
+        for (name, &Start { hour, minute, zone }) in &self.starts {
+            app.track_setting(&format!("leaderboard {name}"), format_args!("from {hour}:{minute:02} in {zone}"));
+            app.check(move |rules| rules.time_zone(zone).map(drop));
+        }
         app.untracked_setting(self).serve(record).serve(read).serve(delete).rows::<Ranked>().rows::<Position>();
         app.on_character_changed(tell_seasons).on_character_changed(changed).extend(seasons::register);
         app.open_to(Staff::Viewer, "leaderboard.page").read_only("leaderboard.page");
-        app.route("leaderboard.top", |ctx, _, query| ctx.setting::<Self>()?.read(ctx.now(), query, None));
+        app.route("leaderboard.top", |ctx, _, query| pass_on(ctx.rules(), ctx.now(), query, None));
         app.route("leaderboard.around", |ctx, who, query| {
-            ctx.setting::<Self>()?.read(ctx.now(), query, ctx.character_id(who))
+            pass_on(ctx.rules(), ctx.now(), query, ctx.character_id(who))
         });
         app.service_command("leaderboard.page", |cx: &mut ServiceCtx<'_>, _: &mut Boards, range: LeaderboardRange| {
             let (count, skip, previous) =
                 (range.count.unwrap_or(0), range.skip.unwrap_or(0), range.previous == Some(true));
-            cx.setting::<Self>()?.read(
-                cx.now(),
-                LeaderboardQuery { board: cx.key().to_owned(), count, skip, previous },
-                None,
-            )
+            pass_on(cx.rules(), cx.now(), LeaderboardQuery { board: cx.key().to_owned(), count, skip, previous }, None)
         });
     }
 }
 
-fn key(board: &str, season: Option<(u64, u64)>) -> String {
-    format!("{board} {}", season.map_or(0, |(start, _)| start))
+/// Forwards a query to the key of its season.
+fn pass_on(
+    rules: &Rules,
+    now: Time,
+    query: LeaderboardQuery,
+    around: Option<CharacterId>,
+) -> Result<Forward<LeaderboardPage>> {
+    (query.count <= PAGE_MAX).or_refuse(format!("a page has at most {PAGE_MAX} entries"))?;
+    let (key, ends) = Seasons::of(rules, &query.board)?.at(now, query.previous)?;
+    Ok(forward(read, key, Read { query, around, ends }))
 }
 
 /// Submits a character's score to the current season of a board.
 pub fn submit(ctx: &mut Ctx<'_>, who: Entity, board: &str, score: i64) -> Result {
-    let season = ctx.setting::<Leaderboards>()?.get(board)?.1.season(ctx.now());
-    let deleted_at = season.map(|(start, length)| Time::from_unix_ms(start.saturating_add(length.saturating_mul(2))));
+    let seasons = Seasons::of(ctx.rules(), board)?;
+    let (key, _) = seasons.at(ctx.now(), false)?;
+    let deleted_at = seasons.start_after(seasons.name_at(ctx.now()), 2);
     let character = ctx.character(who)?;
-    ctx.send(To::key(record, key(board, season)), Score { board: board.to_owned(), character, score, deleted_at })
+    ctx.send(To::key(record, key), Score { board: board.to_owned(), character, score, deleted_at })
 }
 
 fn record(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, mut new: Score) -> Result {
@@ -284,8 +344,7 @@ fn delete(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, _: Delete) -> Result {
 }
 
 fn tell_seasons(cx: &mut ServiceCtx<'_>, _: &mut Boards, change: CharacterChanged) -> Result {
-    let keys = cx.setting::<Leaderboards>()?.keys(cx.now());
-    keys.into_iter().try_for_each(|key| cx.send(To::key(changed, key), change.clone()))
+    keys(cx)?.into_iter().try_for_each(|key| cx.send(To::key(changed, key), change.clone()))
 }
 
 fn changed(cx: &mut ServiceCtx<'_>, ranking: &mut Ranking, CharacterChanged { id, name }: CharacterChanged) -> Result {

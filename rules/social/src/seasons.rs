@@ -3,7 +3,7 @@
 use marchland::prelude::*;
 use marchland::{CharacterEvent, Fate, Staff};
 
-use crate::leaderboards::{Boards, LeaderboardEntry, Leaderboards, PAGE_MAX, SEASON_SETTLES};
+use crate::leaderboards::{Boards, LeaderboardEntry, Leaderboards, PAGE_MAX, SEASON_SETTLES, Seasons, keys};
 use crate::ranking::{Position, Ranked, Ranking};
 use crate::{ByName, find, migrate};
 
@@ -49,7 +49,7 @@ struct BoardList {
 pub(crate) fn register(app: &mut App) {
     app.serve(end).serve(reward).serve(remove).rows::<End>().rows::<Hidden>().on_character_event(hear);
     app.serve(migrate::reindex_season);
-    app.track_all::<Ranking>(|cx| cx.setting::<Leaderboards>().map(|all| all.keys(cx.now())).unwrap_or_default());
+    app.track_all::<Ranking>(|cx| keys(cx).unwrap_or_default());
     app.on_character_export("scores", |cx, _: &Ranking, id| {
         Ok(cx.row::<Position>(id)?.map(|position| Hidden { id, score: position.score }).or(cx.row(id)?))
     });
@@ -57,13 +57,13 @@ pub(crate) fn register(app: &mut App) {
         Ok(BoardList { boards: cx.setting::<Leaderboards>()?.boards.keys().map(|name| (*name).to_owned()).collect() })
     });
     let find_season = |cx: &mut ServiceCtx<'_>, _: &mut Boards, Remove { name, previous }| {
-        let (key, _) = cx.setting::<Leaderboards>()?.season(cx.key(), cx.now(), previous == Some(true))?;
+        let (key, _) = Seasons::of(cx.rules(), cx.key())?.at(cx.now(), previous == Some(true))?;
         Ok(forward(remove, key, ByName { name }))
     };
     app.staff_command(Staff::GameMaster, "leaderboard.remove", find_season);
 }
 
-/// The board of the current key, and the start of its season.
+/// The board of the current key, and the name of its season.
 fn season<'a>(cx: &ServiceCtx<'a>) -> (&'a str, Time) {
     let (board, start) = cx.key().rsplit_once(' ').unwrap_or_default();
     (board, Time::from_unix_ms(start.parse().unwrap_or(0)))
@@ -74,8 +74,9 @@ pub(crate) fn schedule_end(cx: &mut ServiceCtx<'_>, earliest: Time) -> Result<bo
     if let Some(known) = cx.row::<End>(())? {
         return Ok(known.rewarded == 0);
     }
-    let (board, start) = season(cx);
-    if let Ok((_, Some(ends))) = cx.setting::<Leaderboards>()?.season(board, start, false)
+    let (board, name) = season(cx);
+    if let Ok(seasons) = Seasons::of(cx.rules(), board)
+        && let Some(ends) = seasons.start_after(name, 1)
         && ends > earliest
     {
         cx.put_row((), &End::default())?;
@@ -97,7 +98,14 @@ pub(crate) fn admits(cx: &mut ServiceCtx<'_>, character: &mut Character) -> Resu
 }
 
 fn end(cx: &mut ServiceCtx<'_>, _: &mut Ranking, mut state: End) -> Result {
-    let board = season(cx).0;
+    let (board, name) = season(cx);
+    // A patch may have moved the end.
+    if let Ok(seasons) = Seasons::of(cx.rules(), board)
+        && let Some(ends) = seasons.start_after(name, 1)
+        && ends > cx.now()
+    {
+        return cx.start_timer(end, "", Schedule::at(ends + SEASON_SETTLES), state);
+    }
     let top = cx.setting::<Leaderboards>()?.rewards.get(board).map_or(0, |(top, _)| *top);
     let count = top.saturating_sub(state.rewarded).min(PAGE_MAX) as usize;
     let rows: Vec<Ranked> = state.next.map_or_else(|| cx.rows((), count + 1), |next| cx.rows(next.key(), count + 1))?;

@@ -7,8 +7,9 @@ use std::time::Duration;
 use super::App;
 use crate::hook::{EntityHook, LandingHook, Named, Receiver, RegionReceiver, System};
 use crate::schema::Role;
+use crate::time::time_of_day_ms;
 use crate::type_info::TypeInfo;
-use crate::{Change, Component, Ctx, Entity, Message, Resource, Result, SetupError};
+use crate::{Change, Component, Ctx, Entity, Message, Resource, Result, SetupError, Time};
 
 pub(crate) struct MessageHandler {
     pub(crate) name: &'static str,
@@ -21,6 +22,8 @@ pub(crate) struct MessageHandler {
 pub(crate) struct Hooks {
     /// See [`App::every_character`].
     pub(crate) equip: Vec<EntityHook>,
+    /// The subclasses of such a component. A character that has one of them does not lack it.
+    pub(crate) substitutes: BTreeMap<u32, Vec<u32>>,
     pub(crate) systems: Vec<System>,
     pub(crate) added: BTreeMap<u32, Vec<EntityHook>>,
     pub(crate) world_created: Vec<System>,
@@ -134,6 +137,23 @@ impl App {
         self
     }
 
+    /// Like [`App::every`], once a day, when the clocks of a [zone](crate::TimeZone) show `hour:minute`.
+    ///
+    /// # Panics
+    /// If that is not a time of day.
+    pub fn every_day<F>(&mut self, hour: u8, minute: u8, zone: &'static str, system: F) -> &mut Self
+    where
+        F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static,
+    {
+        time_of_day_ms(hour, minute);
+        let run = move |ctx: &mut Ctx<'_>| {
+            let turn = ctx.time_zone(zone)?.next(Time::from_unix_ms(ctx.raw.previous_tick_ms()), hour, minute);
+            if turn <= ctx.now() { system(ctx) } else { Ok(()) }
+        };
+        self.hooks.systems.push(System { name: self.name_of::<F>(), run: Box::new(run) });
+        self.check(move |rules| rules.time_zone(zone).map(drop))
+    }
+
     /// Runs a system on every tick for each entity that has the component, in a transaction of its own.
     ///
     /// ```
@@ -149,17 +169,20 @@ impl App {
         &mut self,
         system: impl Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
-        self.add_entity_system(C::CODE, system).component::<C>()
+        self.add_entity_system(Some(C::CODE), Vec::new(), system).component::<C>()
     }
 
-    pub(crate) fn add_entity_system<F>(&mut self, code: u32, system: F) -> &mut Self
+    /// An abstract class has no code of its own.
+    pub(crate) fn add_entity_system<F>(&mut self, own: Option<u32>, subclasses: Vec<u32>, system: F) -> &mut Self
     where
         F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     {
         let name = self.name_of::<F>();
         let number = self.hooks.systems.len() as u32;
+        let family = Vec::from_iter(own.into_iter().chain(subclasses));
         let run = move |ctx: &mut Ctx<'_>| {
-            ctx.take_turns((name, number), code, &system);
+            let codes = if ctx.in_force(Change::Subclasses) { &family } else { own.as_slice() };
+            ctx.take_turns((name, number), codes, &system);
             Ok(())
         };
         self.hooks.systems.push(System { name, run: Box::new(run) });

@@ -10,7 +10,7 @@ pub(crate) mod replicate;
 pub(crate) mod restore;
 mod search;
 pub(crate) mod services;
-mod space;
+pub(crate) mod space;
 mod space_3d;
 mod timers;
 pub(crate) mod transaction;

@@ -159,7 +159,12 @@ impl<'a> Ctx<'a> {
 
     /// Turns an entity to look in a direction. A zero vector changes nothing.
     pub fn face(&mut self, entity: Entity, direction: Vec2) -> Result {
-        let yaw = libm::roundf(libm::atan2f(direction.y, direction.x) * (256.0 / TAU)) as i32 as u8;
+        let yaw = yaw_of(libm::atan2f(direction.y, direction.x));
         if direction != Vec2::ZERO && self.raw.turn(entity, yaw) { Ok(()) } else { self.local(entity).map(drop) }
     }
+}
+
+/// The engine's form of an angle in radians from east to south.
+pub(crate) fn yaw_of(radians: f32) -> u8 {
+    libm::roundf(radians * (256.0 / TAU)) as i32 as u8
 }

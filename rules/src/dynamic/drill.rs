@@ -19,15 +19,21 @@ impl<'a> Bot<'a> {
         self.memory.own.get(&code)
     }
 
-    /// The entities in view that have a component, nearest first.
+    /// The entities in view that have some of these components, nearest first. Each is listed for each of its
+    /// components, with the index of that in `codes`.
     #[must_use]
-    pub fn seen_with(&self, code: u32) -> Vec<(Entity, Vec2, Bytes)> {
-        let mut seen = Vec::from_iter(self.turn.others.iter().filter_map(|other| {
+    pub fn seen_with(&self, codes: &[u32]) -> Vec<(Entity, usize, Bytes)> {
+        let distance = |at: [f32; 2]| self.position().distance(at.into());
+        let mut others = Vec::from_iter(&self.turn.others);
+        others.sort_by(|a, b| distance(a.position).total_cmp(&distance(b.position)));
+        let mut seen = Vec::new();
+        for other in others {
             let mut components = BTreeMap::new();
-            apply_components(&mut components, &other.look).ok()?;
-            Some((other.entity, Vec2::from(other.position), components.remove(&code)?))
-        }));
-        seen.sort_by(|a, b| a.1.distance(self.position()).total_cmp(&b.1.distance(self.position())));
+            if apply_components(&mut components, &other.look).is_ok() {
+                let found = codes.iter().map(|code| components.remove(code)).enumerate();
+                seen.extend(found.filter_map(|(at, component)| Some((other.entity, at, component?))));
+            }
+        }
         seen
     }
 

@@ -3,7 +3,7 @@
 use crate::delivery::target::Encoded;
 use crate::hook::{EntityHook, Named, Receiver};
 use crate::type_info::TypeInfo;
-use crate::{App, Ctx, Entity, Result};
+use crate::{App, Change, Ctx, Entity, Result};
 
 #[doc(hidden)]
 impl App {
@@ -32,12 +32,12 @@ impl App {
         self.add_merge_hook(resource, Named { name: self.name_of::<F>(), run: Box::new(hook) })
     }
 
-    /// Like [`App::each`], but the caller registers the component.
-    pub fn each_with<F>(&mut self, code: u32, system: F) -> &mut Self
+    /// Like [`App::each`], but the caller registers the components. An abstract class has no code of its own.
+    pub fn each_with<F>(&mut self, own: Option<u32>, subclasses: Vec<u32>, system: F) -> &mut Self
     where
         F: Fn(&mut Ctx<'_>, Entity) -> Result + Send + Sync + 'static,
     {
-        self.add_entity_system(code, system)
+        self.add_entity_system(own, subclasses, system)
     }
 
     /// Like [`App::on_add`], but the caller registers the component.
@@ -50,11 +50,12 @@ impl App {
     }
 
     /// Like [`App::every_character`], but the caller registers the component.
-    pub fn every_character_has(&mut self, component: Encoded) -> &mut Self {
+    pub fn every_character_has(&mut self, component: Encoded, subclasses: Vec<u32>) -> &mut Self {
+        self.hooks.substitutes.insert(component.code, subclasses);
         let name = Some(component.name);
         self.common.insert(component.code, component.body.clone());
         let equip = move |ctx: &mut Ctx<'_>, who| {
-            if ctx.raw.has_component(who, component.code) {
+            if ctx.has_common(who, component.code) {
                 return Ok(());
             }
             ctx.insert_encoded(who, std::slice::from_ref(&component))
@@ -68,5 +69,17 @@ impl App {
         self.handler_name = Some(name);
         add(self).handler_name = None;
         self
+    }
+}
+
+impl Ctx<'_> {
+    /// Whether a character has a component of [`App::every_character`], or a subclass in its place. A subclass that
+    /// every character gets too is a component in its own right.
+    pub(crate) fn has_common(&self, who: Entity, code: u32) -> bool {
+        let app = &self.rules.app;
+        let mut subclasses = app.hooks.substitutes.get(&code).into_iter().flatten();
+        self.raw.has_component(who, code)
+            || self.in_force(Change::Subclasses)
+                && subclasses.any(|it| !app.common.contains_key(it) && self.raw.has_component(who, *it))
     }
 }

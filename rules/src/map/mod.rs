@@ -190,6 +190,13 @@ impl Land {
             .or_refuse(format!("{name:?} in {file} is deep in a wall, or outside the map"))
     }
 
+    /// The property `facing` of the spawn point at a place, in radians from east to south.
+    pub(crate) fn spawn_facing(&self, at: Vec3) -> Option<f32> {
+        let spawns = self.map.as_ref()?.objects.iter().filter(|object| object.drawn.layer == SPAWN_LAYER);
+        let (spawn, _) = spawns.zip(&self.spawn_points).find(|(_, point)| **point == at)?;
+        spawn.property("facing").ok()
+    }
+
     pub(crate) fn is_free(&self, at: Vec2) -> bool {
         is_free(&self.ground(), at)
     }

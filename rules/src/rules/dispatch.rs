@@ -14,6 +14,7 @@ use crate::ctx::backlog::Backlog;
 use crate::ctx::gait::Speed;
 use crate::ctx::replicate::Stale;
 use crate::ctx::services::Pinned;
+use crate::ctx::space::yaw_of;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::region::ALARM;
 use crate::goods::holdings::Holdings;
@@ -160,7 +161,8 @@ pub(crate) trait Dispatch: Send + Sync {
 
     fn enter(&self, rules: &Rules, raw: &mut Context<'_, Rules>, _: CharacterId, _name: &str) -> Spawn {
         let at = rules.with_ctx(raw, |ctx| ctx.spawn_point_3d());
-        Spawn::new(CHARACTER_KIND).at(at.into())
+        let facing = if Change::SpawnFacing.is_in(raw.behaviour()) { rules.land.spawn_facing(at) } else { None };
+        Spawn::new(CHARACTER_KIND).at(at.into()).facing(facing.map_or(0, yaw_of))
     }
 
     fn created(&self, rules: &Rules, raw: &mut Context<'_, Rules>, who: Entity, options: &str) {

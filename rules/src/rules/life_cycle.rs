@@ -174,7 +174,7 @@ impl Rules {
     fn add_missed_components(&self, ctx: &mut Ctx<'_>, who: Entity) {
         for (code, first) in &self.inherited.first_values {
             let ty = &self.app.components[code].ty;
-            if !ctx.raw.has_component(who, *code) {
+            if !ctx.has_common(who, *code) {
                 ctx.run_logged(ty.name, Some(who), |ctx| {
                     ctx.insert_encoded(who, &[Encoded::new(ty, ty.to_stored(&ty.to_plain(first)?))])
                 });

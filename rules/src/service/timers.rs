@@ -56,7 +56,7 @@ impl ServiceCtx<'_> {
         if self.rules.app.services.handlers.get(&mail.selector()).is_none_or(|handler| handler.plugin.is_some()) {
             mail = self.rules.seal(Draft::ToKey(mail, message.name, handler), None, self.behaviour())?;
         }
-        let running = schedule.start(key, self.now());
+        let running = schedule.start(key, self.now(), self.rules)?;
         self.stop_timer_by_code(message.code, &running.key)?;
         // A timer that is always due would keep its group busy for ever.
         self.put_timer(running.due.max(self.now() + SERVICE_TIMER_MIN), &Mail { timer: Some(running), ..mail });
@@ -106,7 +106,8 @@ impl ServiceCtx<'_> {
         if !self.rules.app.services.handlers.contains_key(&self.mail.selector()) {
             return false;
         }
-        let Some(next) = self.mail.timer.as_ref().and_then(|running| running.next(self.now())) else { return false };
+        let next = self.mail.timer.as_ref().and_then(|running| running.next(self.now(), self.rules));
+        let Some(next) = next else { return false };
         self.put_timer(next.due, &Mail { timer: Some(next), ..self.mail.clone() });
         true
     }

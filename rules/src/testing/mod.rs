@@ -130,7 +130,20 @@ impl TestWorld {
     /// Unless the behaviour is that of this release or of the previous one.
     pub fn with_behaviour(game: impl Plugin, columns: u32, rows: u32, behaviour: u32) -> Self {
         assert!((OLDEST..=LATEST).contains(&behaviour), "an app runs behaviours {OLDEST} to {LATEST}, not {behaviour}");
-        let rules = build(game, Past::default());
+        Self::with_rules(Self::build_rules(game), columns, rows, behaviour)
+    }
+
+    /// Builds a game once, for many worlds of [`TestWorld::with_rules`].
+    #[doc(hidden)]
+    pub fn build_rules(game: impl Plugin) -> Arc<Rules> {
+        build(game, Past::default())
+    }
+
+    /// The rules collect the failures of a world, so only one world at a time can use them.
+    #[doc(hidden)]
+    pub fn with_rules(rules: Arc<Rules>, columns: u32, rows: u32, behaviour: u32) -> Self {
+        rules.log.clear();
+        *rules.test_code.lock().unwrap_or_else(PoisonError::into_inner) = None;
         let (origin, size) = cell(&rules, columns, rows);
         let mut country =
             Country::with_behaviour(rules.clone(), &rules.parameters(), [columns, rows], [origin, size], behaviour);

@@ -149,7 +149,7 @@ impl TestWorld {
     /// Runs ticks until a call that was begun has its reply.
     #[track_caller]
     pub fn outcome(&mut self, call: Pending) -> Result<(), Refused> {
-        self.await_reply(call).map(drop)
+        self.await_reply(&call).map(drop)
     }
 
     #[track_caller]
@@ -181,11 +181,13 @@ impl TestWorld {
             .map_err(Refusal::from)?;
         self.wait_for(who);
         let call = self.begin_code(who, code, body);
-        self.await_reply(call)
+        self.await_reply(&call)
     }
 
+    /// Like [`TestWorld::outcome`], with the encoded reply.
+    #[doc(hidden)]
     #[track_caller]
-    fn await_reply(&mut self, Pending { who, seq }: Pending) -> Result<bytes::Bytes, Refused> {
+    pub fn await_reply(&mut self, &Pending { who, seq }: &Pending) -> Result<bytes::Bytes, Refused> {
         for _ in 0..PATIENCE_TICKS {
             if let Some(reply) = self.client(who).replies.remove(&seq) {
                 return match Code::from_u32(reply.code).unwrap_or(Code::Internal) {

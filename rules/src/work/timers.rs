@@ -88,7 +88,7 @@ impl Ctx<'_> {
         schedule: Schedule,
         message: &Encoded,
     ) -> Result {
-        let (body, running) = (self.checked_message(message)?, schedule.start(key, self.now()));
+        let (body, running) = (self.checked_message(message)?, schedule.start(key, self.now(), self.rules)?);
         check_key(&running.key)?;
         self.attempt(|ctx| {
             ctx.stop_any_timers(entity, message.code, Some(&running.key))?;
@@ -249,7 +249,7 @@ impl Ctx<'_> {
 
     /// Schedules the next run of a repeating timer, unless its message is retired.
     fn repeat(&mut self, timer: &Timer) -> Option<TimerId> {
-        let next = self.entry(timer)?.running.as_ref()?.next(self.now())?;
+        let next = self.entry(timer)?.running.as_ref()?.next(self.now(), self.rules)?;
         self.rules.app.receiver(timer.code, false)?;
         let id = self.raw.after(millis(next.due - self.now()), *timer)?;
         let entry = self.entry_mut(timer)?;

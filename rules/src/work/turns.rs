@@ -15,22 +15,20 @@ pub(crate) struct Turns {
 }
 
 impl Ctx<'_> {
-    /// Runs a system for each entity that has a component, in a transaction of its own.
+    /// Runs a system for each entity that has one of some components, in a transaction of its own.
     #[inline]
     pub(crate) fn take_turns(
         &mut self,
         (name, number): (&'static str, u32),
-        component: u32,
+        components: &[u32],
         system: impl Fn(&mut Self, Entity) -> Result,
     ) {
-        let (entities, removals) = (self.raw.with_tag(component), self.removals);
+        let (entities, removals) = (self.all_with_any(components), self.removals);
         let resumed = self.raw.resource::<Stored<Turns>>().and_then(|turns| turns.0.next.get(&number).copied());
         let first = resumed.map_or(0, |first| entities.len().min(first as usize));
         for at in (first..entities.len()).chain(0..first) {
             let entity = entities[at];
-            if self.removals != removals
-                && !(self.raw.slot_of(entity).is_some() && self.raw.has_component(entity, component))
-            {
+            if self.removals != removals && !(self.raw.slot_of(entity).is_some() && self.has_any(entity, components)) {
                 continue;
             }
             if let Err(error) = self.timed(name, |ctx| ctx.attempt_as(Some(entity), |ctx| system(ctx, entity))) {
@@ -44,6 +42,23 @@ impl Ctx<'_> {
         if resumed.is_some() {
             self.turns_mut().remove(&number);
         }
+    }
+
+    /// This region's entities that have one of these components, each once, in the order of their slots.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn all_with_any(&self, components: &[u32]) -> Vec<Entity> {
+        if let [only] = components {
+            return self.raw.with_tag(*only);
+        }
+        let mut entities = Vec::from_iter(components.iter().flat_map(|code| self.raw.with_tag(*code)));
+        entities.sort_by_cached_key(|entity| self.raw.slot_of(*entity));
+        entities.dedup();
+        entities
+    }
+
+    pub(crate) fn has_any(&self, entity: Entity, components: &[u32]) -> bool {
+        components.iter().any(|code| self.raw.has_component(entity, *code))
     }
 
     fn turns_mut(&mut self) -> &mut BTreeMap<u32, u32> {

@@ -5,15 +5,17 @@ use std::time::Duration;
 
 use marchland::dynamic::Encoded;
 use marchland::instances::Template;
-use marchland::{App, Content, Error, Rules};
+use marchland::{App, Change, Content, Error, Rules};
 use marchland_gdscript::Value;
 
 use super::convert::{Assigned, ComponentClass, MessageClass, Name, Stored};
 use super::plugins::Plugins;
 use super::{Answer, Argument, Function};
+use crate::families::{Family, codes};
 use crate::game::{Registered, Role};
 use crate::handler::{Handler, OnEntity, OnRegion, signatures, with_details};
 use crate::layout::Layouts;
+use crate::limits::WORK_STEPS;
 use crate::run::{Env, Outcome, Scope, misuse};
 
 pub(super) const NO_SETUP: &str = "`App` can only be used while `plugin` runs, not in a handler";
@@ -68,6 +70,11 @@ impl Env<'_, '_, '_> {
         class.register(self.app()?);
         Ok(class.ty.code)
     }
+
+    /// The same for a class that may be abstract.
+    fn register_own(&mut self, family: &Family) -> Outcome<Option<u32>> {
+        family.own().map(|class| self.register(&ComponentClass(class.clone()))).transpose()
+    }
 }
 
 signatures! {
@@ -93,12 +100,15 @@ pub(super) const APP: &[Function] = functions! {
     fn table(e, r#type: MessageClass, path: Content) { e.app()?.table_of(&r#type.ty, path); }
     /// Registers one of Marchland's own components, such as `Wall`. Those of the game need no call.
     fn component(e, r#type: ComponentClass) { e.register(&r#type)?; }
-    /// Gives a new object of a component to every character that lacks it, including existing ones.
-    fn every_character(e, r#type: ComponentClass) {
-        e.register(&r#type)?;
-        let object = r#type.0.layout.class.map_or(Ok(Value::Null), |class| e.instance(class))?;
+    /// Gives a new object of a component to every character that has neither it nor a subclass, including existing ones.
+    fn every_character(e, r#type: Family) {
+        let Some(class) = r#type.own() else {
+            return misuse(format!("{} is abstract; name one of its subclasses", r#type.name()));
+        };
+        e.register_own(&r#type)?;
+        let object = class.layout.class.map_or(Ok(Value::Null), |class| e.instance(class))?;
         let component = Encoded::take(e, object)?;
-        e.app()?.every_character_has(component);
+        e.app()?.every_character_has(component, codes(r#type.subclasses()));
     }
     /// Registers a class whose objects `tell` sends to clients.
     fn event(e, r#type: MessageClass) { e.app()?.event_of(&r#type.ty); }
@@ -118,15 +128,22 @@ pub(super) const APP: &[Function] = functions! {
     fn every_tick(e, system: OnRegion) { e.add(system.0, |app, it| app.every_tick(it.on_region()))?; }
     /// Runs in every region once per period. After a sleep or an outage that included its turn, it runs once.
     fn every(e, seconds: Duration, system: OnRegion) { e.add(system.0, |app, it| app.every(seconds, it.on_region()))?; }
-    /// Runs on every tick for each entity that has a component, in a transaction of its own.
-    fn each(e, r#type: ComponentClass, system: OnEntity) {
-        let code = e.register(&r#type)?;
-        e.add(system.0, |app, it| app.each_with(code, it.on_entity()))?;
+    /// Runs on every tick for each entity that has a component or a subclass of it, in a transaction of its own.
+    fn each(e, r#type: Family, system: OnEntity) {
+        let own = e.register_own(&r#type)?;
+        e.add(system.0, |app, it| app.each_with(own, codes(r#type.subclasses()), it.on_entity()))?;
     }
-    /// Runs when an entity gains a component, within the transaction that adds it.
-    fn on_add(e, r#type: ComponentClass, hook: OnEntity) {
-        let code = e.register(&r#type)?;
-        e.add(hook.0, |app, it| app.on_add_of(code, it.on_entity()))?;
+    /// Runs when an entity gains a component or a subclass of it, for each one, within the transaction that adds it.
+    fn on_add(e, r#type: Family, hook: OnEntity) {
+        if let Some(code) = e.register_own(&r#type)? {
+            e.add(hook.0.clone(), |app, it| app.on_add_of(code, it.on_entity()))?;
+        }
+        for code in codes(r#type.subclasses()) {
+            e.values.spend(WORK_STEPS)?;
+            e.add(hook.0.clone(), |app, it| app.on_add_of(code, move |ctx, entity| {
+                if ctx.in_force(Change::Subclasses) { it.call(Scope::Region(ctx), (entity,)) } else { Ok(()) }
+            }))?;
+        }
     }
     /// Runs once in a new world, in one of its regions.
     fn on_world_created(e, hook: OnRegion) { e.add(hook.0, |app, it| app.on_world_created(it.on_region()))?; }

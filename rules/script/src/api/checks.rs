@@ -1,13 +1,16 @@
 //! Bots, invariants and stored characters: the parts that read a world from outside its regions.
 
+use std::collections::BTreeSet;
+
 use marchland::drill::{Bot, Snapshot};
 use marchland::goods::Goods;
 use marchland::{Entity, Error, SavedCharacter, Vec2, Vec3, code_of};
 use marchland_gdscript::Value;
 
-use super::convert::{ComponentClass, Lambda, MessageClass, NULL, Name, Pairs, Sent, Stored, Text};
+use super::convert::{Lambda, MessageClass, NULL, Name, Pairs, Sent, Stored, Text};
 use super::cost::STRING_STEPS;
 use super::{Answer, Function};
+use crate::families::{Family, codes};
 use crate::handler::{Handler, signatures, with_details};
 use crate::run::{Env, Outcome, Scope, misuse};
 
@@ -82,15 +85,16 @@ pub(super) const BOT: &[Function] = functions! {
     /// The template of the instance that it is in. It is empty in the world.
     fn instance(e) -> String { e.bot()?.instance().unwrap_or_default().to_owned() }
     /// A component of its character, or null if its client does not see one.
-    fn component(e, r#type: ComponentClass) -> Option<Sent> {
-        e.bot()?.get_encoded(r#type.0.ty.code).cloned().map(|plain| Sent(r#type.0, plain))
+    fn component(e, r#type: Family) -> Option<Sent> {
+        let bot = e.bot()?;
+        r#type.find(|code| bot.get_encoded(code).cloned()).map(|(class, plain)| Sent(class, plain))
     }
     /// The nearest entity in view whose component passes a test, or null. See `Ctx.nearest_where`.
     fn nearest_where(e, test: Lambda) -> Option<Entity> {
-        let class = e.tested_class(test.0)?;
+        let family = e.tested_family(test.0)?;
         let mut found = None;
-        for (entity, _, plain) in e.bot()?.seen_with(class.ty.code) {
-            let component = Sent(class.clone(), plain).give(e)?;
+        for (entity, member, plain) in e.bot()?.seen_with(&codes(family.members())) {
+            let component = Sent(family.members()[member].clone(), plain).give(e)?;
             if e.passes(test.0, component)? {
                 found = Some(entity);
                 break;
@@ -131,9 +135,15 @@ pub(super) const BOT: &[Function] = functions! {
 };
 
 pub(super) const SNAPSHOT: &[Function] = functions! {
-    /// All components of a class, by their entities. It includes offline characters.
-    fn all(e, r#type: ComponentClass) -> Pairs<Entity, Stored> {
-        keyed(&r#type.0, e.snapshot()?.encoded_components(r#type.0.ty.code))
+    /// The component of each entity that has this class or a subclass, by entity. It includes offline characters.
+    fn all(e, r#type: Family) -> Pairs<Entity, Stored> {
+        let mut all = Vec::new();
+        for class in r#type.members() {
+            all.extend(keyed(class, e.snapshot()?.encoded_components(class.ty.code)).0);
+        }
+        let mut listed = BTreeSet::new();
+        all.retain(|(entity, _)| listed.insert(*entity));
+        Pairs(all)
     }
     /// The resource of each region that has changed it.
     fn resources(e, r#type: MessageClass) -> Vec<Stored> {
@@ -161,8 +171,9 @@ pub(super) const SNAPSHOT: &[Function] = functions! {
 
 pub(super) const SAVED: &[Function] = functions! {
     /// A copy of one of its components, or null.
-    fn component(e, r#type: ComponentClass) -> Option<Stored> {
-        e.saved()?.get_encoded(r#type.0.ty.code).cloned().map(|stored| Stored(r#type.0, stored))
+    fn component(e, r#type: Family) -> Option<Stored> {
+        let saved = e.saved()?;
+        r#type.find(|code| saved.get_encoded(code).cloned()).map(|(class, stored)| Stored(class, stored))
     }
     /// Where it is, or where it left the world.
     fn position(e) -> Vec2 { e.saved()?.position() }

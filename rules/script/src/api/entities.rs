@@ -5,10 +5,11 @@ use std::time::Duration;
 use marchland::{Audience, CharacterId, Ctx, Entity, Error, Vec2, Vec3};
 use marchland_gdscript::Value;
 
-use super::convert::{ComponentClass, Components, Lambda, MessageClass, NULL, Text};
-use super::cost::OBJECT_STEPS;
+use super::convert::{Components, Lambda, MessageClass, NULL, Text};
+use super::cost::{LISTED_STEPS, OBJECT_STEPS};
 use super::space::flat;
 use super::{Argument, Function};
+use crate::families::{Family, codes};
 use crate::game::Role;
 use crate::limits::{REGION_ENTITIES_MAX, WORK_STEPS};
 use crate::run::{Env, Outcome, misuse};
@@ -38,24 +39,81 @@ impl<'w> Env<'_, '_, 'w> {
         Ok(found)
     }
 
-    fn nearest_where(&mut self, to: Entity, radius: f32, test: Value) -> Outcome<Option<Entity>> {
+    /// The entities and ghosts that may have a member of a family, nearest first.
+    fn candidates(&mut self, family: &Family, centre: [f32; 3], radius: f32) -> Outcome<Vec<Entity>> {
         const SORT_STEPS: usize = 2;
-        let class = self.tested_class(test)?;
-        if !self.view()?.is_on_ghosts(&class.ty)? {
-            let name = class.ty.name;
-            return misuse(format!("a search reads across borders, so {name} needs `const ON_GHOSTS := true`"));
-        }
+        let world = self.view()?.world();
+        let found = match family {
+            Family::One(class) => world.near_with_tag(class.ty.code, centre, radius),
+            Family::Many(_) => {
+                let mut all = Vec::new();
+                world.each_near(centre, radius, |near| all.push((near.distance_sq, near.entity)));
+                all.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(&b.1)));
+                all.into_iter().map(|(_, entity)| entity).collect()
+            }
+        };
+        self.values.spend(SORT_STEPS * found.len())?;
+        Ok(found)
+    }
+
+    /// The nearest other entity that has a member for which `is_wanted` is true.
+    fn nearest_member(
+        &mut self,
+        to: Entity,
+        radius: f32,
+        family: &Family,
+        is_wanted: impl Fn(&mut Self, Entity, &MessageClass) -> Outcome<bool>,
+    ) -> Outcome<Option<Entity>> {
         self.nearest(to, radius, |e, centre| {
-            let found = e.view()?.world().near_with_tag(class.ty.code, centre, radius);
-            e.values.spend(SORT_STEPS * found.len())?;
-            for near in found.into_iter().filter(|near| *near != to) {
-                let component = e.charge(OBJECT_STEPS)?.live(Some(near), &class)?;
-                if e.passes(test, component)? {
-                    return Ok(Some(near));
+            for near in e.candidates(family, centre, radius)?.into_iter().filter(|near| *near != to) {
+                let members = match family {
+                    Family::One(class) => vec![class.clone()],
+                    Family::Many(_) => e.charge_subclasses(family)?.members_on(near, family)?,
+                };
+                for class in members {
+                    if is_wanted(e, near, &class)? {
+                        return Ok(Some(near));
+                    }
                 }
             }
             Ok(None)
         })
+    }
+
+    fn nearest_with(&mut self, to: Entity, radius: f32, family: &Family) -> Outcome<Option<Entity>> {
+        match family {
+            Family::One(class) => self.nearest(to, radius, |e, centre| {
+                Ok(e.view()?.world().nearest_with_tag(class.ty.code, centre, radius, |it| it != to))
+            }),
+            Family::Many(_) => self.nearest_member(to, radius, family, |_, _, _| Ok(true)),
+        }
+    }
+
+    fn nearest_where(&mut self, to: Entity, radius: f32, test: Value) -> Outcome<Option<Entity>> {
+        let family = self.tested_family(test)?;
+        for class in family.members() {
+            if !self.view()?.is_on_ghosts(&class.ty)? {
+                let name = class.ty.name;
+                return misuse(format!("a search reads across borders, so {name} needs `const ON_GHOSTS := true`"));
+            }
+        }
+        self.nearest_member(to, radius, &family, |e, near, class| {
+            let component = e.charge(OBJECT_STEPS)?.live(Some(near), class)?;
+            e.passes(test, component)
+        })
+    }
+
+    fn remove(&mut self, entity: Entity, family: &Family) -> Outcome<()> {
+        let mut members = self.members_on(entity, family)?;
+        if members.is_empty() {
+            // It still fails for an entity that cannot be changed.
+            members.extend(family.members().first().cloned());
+        }
+        for class in members {
+            self.charge(WORK_STEPS)?.region()?.replace_encoded(entity, class.ty.code, class.ty.name, None)?;
+            self.host.session.live.forget(entity, class.ty.code, None);
+        }
+        Ok(())
     }
 }
 
@@ -76,22 +134,25 @@ pub(super) const CTX: &[Function] = functions! {
         e.region()?.insert_encoded(entity, &components.0)?;
         components.0.iter().for_each(|it| e.host.session.live.forget(entity, it.code(), Some(it.stored())));
     }
-    /// Takes a component off an entity, if it has one.
-    fn remove(e, entity: Entity, r#type: ComponentClass) {
-        let ty = &r#type.0.ty;
-        e.charge(WORK_STEPS)?.region()?.replace_encoded(entity, ty.code, ty.name, None)?;
-        e.host.session.live.forget(entity, ty.code, None);
-    }
-    /// Whether an entity or a ghost has a component.
-    fn has(e, entity: Option<Entity>, r#type: ComponentClass) -> bool {
+    /// Takes a component and all its subclasses off an entity, if it has any.
+    fn remove(e, entity: Entity, r#type: Family) { e.remove(entity, &r#type)?; }
+    /// Whether an entity or a ghost has a component, or a subclass of it.
+    fn has(e, entity: Option<Entity>, r#type: Family) -> bool {
         let world = e.view()?.world();
-        entity.is_some_and(|entity| world.has_component(entity, r#type.0.ty.code))
+        entity.is_some_and(|entity| r#type.members().iter().any(|class| world.has_component(entity, class.ty.code)))
     }
-    /// An entity's component, which you can change. The handler fails if the entity lacks it.
-    fn component(e, entity: Entity, r#type: ComponentClass) -> Value { e.live(Some(entity), &r#type.0)? }
-    /// This region's entities that have a component, without ghosts.
-    fn all(e, r#type: ComponentClass) -> Vec<Entity> {
-        e.charge(WORK_STEPS)?.view()?.world().with_tag(r#type.0.ty.code)
+    /// An entity's component, or else the first of its subclasses by name, which you can change. The handler fails if
+    /// the entity has none.
+    fn component(e, entity: Entity, r#type: Family) -> Value { e.live_member(entity, &r#type)? }
+    /// This region's entities that have a component or a subclass of it, without ghosts.
+    fn all(e, r#type: Family) -> Vec<Entity> {
+        if let Family::Many(base) = &r#type {
+            // They are merged, and an entity can have several.
+            let world = e.view()?.world();
+            let rows: usize = base.members.iter().map(|class| world.with_tag(class.ty.code).len()).sum();
+            e.values.spend(LISTED_STEPS * rows)?;
+        }
+        e.charge(WORK_STEPS)?.view()?.all_with_any(&codes(r#type.members()))
     }
     /// This region's object of a class that extends `RegionResource`, which you can change.
     fn resource(e, r#type: MessageClass) -> Value {
@@ -100,10 +161,9 @@ pub(super) const CTX: &[Function] = functions! {
         }
         e.live(None, &r#type)?
     }
-    /// The nearest other entity or ghost within a radius that has a component, or null.
-    fn nearest_with(e, to: Entity, radius: f32, r#type: ComponentClass) -> Option<Entity> {
-        let tag = r#type.0.ty.code;
-        e.nearest(to, radius, |e, centre| Ok(e.view()?.world().nearest_with_tag(tag, centre, radius, |it| it != to)))?
+    /// The nearest other entity or ghost within a radius that has a component or a subclass of it, or null.
+    fn nearest_with(e, to: Entity, radius: f32, r#type: Family) -> Option<Entity> {
+        e.nearest_with(to, radius, &r#type)?
     }
     /// The nearest one whose component passes a test such as `func(it: Well) -> bool: return it.gold > 0`, or null.
     fn nearest_where(e, to: Entity, radius: f32, test: Lambda) -> Option<Entity> {
@@ -155,13 +215,6 @@ pub(super) const CTX: &[Function] = functions! {
 };
 
 impl Env<'_, '_, '_> {
-    /// The component that a test takes.
-    pub(super) fn tested_class(&mut self, test: Value) -> Outcome<MessageClass> {
-        let class = self.values.function(test).and_then(|it| self.class_of(it.parameters.first()?));
-        let missing = || misuse("the parameter of the test needs a component as its type, as in `func(it: Well)`");
-        class.filter(|class| class.is_component()).map_or_else(missing, Ok)
-    }
-
     pub(super) fn passes(&mut self, test: Value, component: Value) -> Outcome<bool> {
         let result = self.call(test, &[component])?;
         bool::take(self, result).map_err(|failure| failure.about("the result of the test"))

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use marchland::dynamic::{Encoded, Key, TypeInfo};
 use marchland::goods::{Goods, Place};
-use marchland::{CharacterId, Entity, Forward, Message, Outgoing, Recipients, Schedule, Target, Time, To};
+use marchland::{CharacterId, Entity, Forward, Message, Outgoing, Recipients, Schedule, Target, Time, To, Weekday};
 use marchland_gdscript::Value;
 
 use super::convert::{MessageClass, Text, answers, arguments};
+use super::time_zones::check_time_of_day;
 use super::{Argument, Function};
 use crate::run::{Env, Outcome, misuse};
 
@@ -163,6 +164,19 @@ pub(super) const SCHEDULE_STATICS: &[Function] = functions! {
     fn at(_e, time: Time) -> Schedule { Schedule::at(time) }
     /// Repeatedly, starting one period from now.
     fn every(_e, seconds: Duration) -> Schedule { Schedule::every(seconds) }
+    /// Once every day, when the clocks of a time zone such as `"Europe/Berlin"` show this hour and minute.
+    fn daily(e, hour: u8, minute: u8, time_zone: Text = "UTC") -> Schedule {
+        check_time_of_day(hour, minute)?;
+        Schedule::daily(hour, minute, e.time_zone(&time_zone)?.name())
+    }
+    /// Like `daily`, on one day of each week, such as `Time.WEEKDAY_MONDAY`.
+    fn weekly(e, weekday: i64, hour: u8, minute: u8, time_zone: Text = "UTC") -> Schedule {
+        check_time_of_day(hour, minute)?;
+        let Some(day) = weekday.try_into().ok().and_then(|it| Weekday::from_sunday_zero_offset(it).ok()) else {
+            return misuse(format!("a weekday is from 0 for Sunday to 6 for Saturday, not {weekday}"));
+        };
+        Schedule::weekly(day, hour, minute, e.time_zone(&time_zone)?.name())
+    }
 };
 
 pub(super) const SCHEDULE: &[Function] = functions! {

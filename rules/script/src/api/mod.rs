@@ -53,6 +53,7 @@ mod common;
 mod convert;
 mod cost;
 mod entities;
+mod families;
 mod goods;
 mod instances;
 mod json;
@@ -62,6 +63,7 @@ mod plugins;
 mod services;
 mod space;
 mod test_world;
+mod time_zones;
 
 use std::sync::LazyLock;
 
@@ -143,6 +145,7 @@ pub(crate) const CLASSES: &[ApiClass] = &[
             instances::APP,
             plugins::APP,
             checks::APP,
+            time_zones::APP,
         ],
         chains: true,
         ..ApiClass::new("App", "Registers the parts of a game. It can only be used while `plugin` runs.")
@@ -160,6 +163,7 @@ pub(crate) const CLASSES: &[ApiClass] = &[
             instances::CTX,
             plugins::CTX,
             common::CLOCK,
+            time_zones::CLOCK,
             common::RANDOM,
             common::TABLES,
         ],
@@ -172,6 +176,7 @@ pub(crate) const CLASSES: &[ApiClass] = &[
             goods::MOVING,
             goods::ASSETS,
             common::CLOCK,
+            time_zones::CLOCK,
             common::RANDOM,
             common::TABLES,
         ],
@@ -247,7 +252,7 @@ pub(crate) const CLASSES: &[ApiClass] = &[
         ..ApiClass::new("Snapshot", "The whole world at rest, for an invariant.")
     },
     ApiClass {
-        methods: &[test_world::WORLD, common::TABLES],
+        methods: &[test_world::WORLD, time_zones::CLOCK, common::TABLES],
         ..ApiClass::new(
             "TestWorld",
             "A world in memory. `marchland test` gives a new one to each `func test_…(world)`.",

@@ -1,6 +1,6 @@
 //! The social and economy plugins, with their hooks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use marchland::dynamic::Encoded;
@@ -15,6 +15,7 @@ use marchland_social::{self as social, Chat, Keep, Leaderboards, Matchmaking, Qu
 
 use super::convert::{Lambda, MessageClass, Name, Season, Text, Written};
 use super::messages::Passed;
+use super::time_zones::check_time_of_day;
 use super::{Answer, Argument, Function};
 use crate::built_in::DealTerms;
 use crate::handler::{Handler, signatures};
@@ -37,8 +38,9 @@ signatures! {
 pub(super) struct Plugins {
     chat: Option<Chat>,
     leaderboards: Option<Leaderboards>,
-    /// Whether each leaderboard has seasons, and no hook for their end yet.
-    boards: BTreeMap<Name, bool>,
+    boards: BTreeMap<Name, Reset>,
+    /// The leaderboards that have a hook for the end of a season.
+    rewarded: BTreeSet<Name>,
     queues: BTreeMap<Name, Queue>,
     is_retiring: bool,
 }
@@ -71,6 +73,10 @@ impl Env<'_, '_, '_> {
         let (app, setup) = self.both()?;
         _ = if setup.plugins.is_retiring { app.retire_plugin(plugin) } else { app.plugin(plugin) };
         Ok(())
+    }
+
+    fn has_seasons(&mut self, board: &str) -> Outcome<bool> {
+        Ok(self.plugins()?.boards.get(board).is_some_and(|reset| *reset != Reset::Never))
     }
 
     fn plugins(&mut self) -> Outcome<&mut Plugins> {
@@ -116,14 +122,22 @@ pub(super) const APP: &[Function] = functions! {
             Season::Daily => Reset::Daily,
             Season::Weekly => Reset::Weekly,
         };
-        if name.len() > 40 || e.plugins()?.boards.insert(name, !matches!(reset, Reset::Never)).is_some() {
+        if name.len() > 40 || e.plugins()?.boards.insert(name, reset).is_some() {
             return misuse("each leaderboard needs a name of its own, of at most 40 bytes");
         }
         change(&mut e.plugins()?.leaderboards, |boards| boards.board(name, keep, reset));
     }
+    /// Starts the seasons of a leaderboard when the clocks of a time zone show this hour and minute.
+    fn season_starts(e, board: Name, hour: u8, minute: u8, time_zone: Name) {
+        check_time_of_day(hour, minute)?;
+        if !e.has_seasons(board)? {
+            return misuse(format!("first add the leaderboard `{board}` with a season"));
+        }
+        change(&mut e.plugins()?.leaderboards, |boards| boards.season_starts(board, hour, minute, time_zone));
+    }
     /// Runs for each of the best characters when a season of a leaderboard ends.
     fn on_season_end(e, board: Name, top: u32, reward: Reward) {
-        if !e.plugins()?.boards.get_mut(board).is_some_and(std::mem::take) {
+        if !e.has_seasons(board)? || !e.plugins()?.rewarded.insert(board) {
             return misuse(format!("first add the leaderboard `{board}` with a season; it can have one such hook"));
         }
         change(&mut e.plugins()?.leaderboards, |boards| {

@@ -1,5 +1,6 @@
 //! The world of a test.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use marchland::dynamic::Key;
@@ -11,7 +12,8 @@ use marchland_gdscript::Value;
 use serde_json::Value as Json;
 
 use super::Function;
-use super::convert::{ComponentClass, Components, Lambda, MessageClass, NULL, Pairs, Sent, Stored, Text, Written};
+use super::convert::{Components, Lambda, MessageClass, NULL, Pairs, Sent, Stored, Text, Written};
+use crate::families::Family;
 use crate::run::{Env, Failure, Outcome, Scope, misuse};
 use crate::tests::Trial;
 
@@ -70,6 +72,26 @@ pub(super) const WORLD: &[Function] = functions! {
     fn refusal(e, who: Entity, route: Text, request: Value = NULL) -> String {
         e.act(who, &route, request)?.err().map(|Refused(reason)| reason).unwrap_or_default()
     }
+    /// Sends a call without running a tick, so that several calls can race. Pass the result to `outcome` or `reply`.
+    fn begin(e, who: Entity, route: Text, request: Value = NULL) -> u64 {
+        let [request_type, reply_type] = e.route_types(&route)?;
+        let plain = e.write_request(&request_type, request)?;
+        let pending = e.world()?.begin_code(who, code_of(&route), plain);
+        e.trial()?.add_call(pending, reply_type)
+    }
+    /// Waits for a call that was begun, and returns the reason for which it is refused. It is empty if it succeeds.
+    fn outcome(e, begun: u64) -> String {
+        e.trial()?.finish_call(begun)?.1.err().map(|Refused(reason)| reason).unwrap_or_default()
+    }
+    /// Waits for a call that was begun, and returns its reply. A refusal fails the test.
+    fn reply(e, begun: u64) -> Value {
+        let (ty, outcome) = e.trial()?.finish_call(begun)?;
+        e.read_reply(&ty, &outcome?)?
+    }
+    /// Makes a client stop or resume acknowledging events, as one with a bad connection does.
+    fn stall(e, character: Entity, is_stalled: bool) { e.world()?.stall(character, is_stalled); }
+    /// Holds back a region's messages to services, as a network partition would, or lets them pass again.
+    fn hold_messages(e, region: u32, are_held: bool) { e.world()?.hold_messages(region, are_held); }
     /// Runs a `func(ctx: Ctx)` like a handler in the region of an entity, and returns its result.
     fn run(e, near: Entity, code: Lambda) -> Value { e.run_in_world(near, code.0)? }
     /// The time of the last tick.
@@ -97,15 +119,20 @@ pub(super) const WORLD: &[Function] = functions! {
     /// The instances that are open.
     fn instances(e) -> Vec<InstanceInfo> { e.world()?.instances() }
     /// A copy of an entity's component, or null.
-    fn component(e, entity: Entity, r#type: ComponentClass) -> Option<Stored> {
-        e.world()?.get_encoded(entity, r#type.0.ty.code).map(|stored| Stored(r#type.0, stored))
+    fn component(e, entity: Entity, r#type: Family) -> Option<Stored> {
+        let world = e.world()?;
+        r#type.find(|code| world.get_encoded(entity, code)).map(|(class, stored)| Stored(class, stored))
     }
     /// A component as a player's client knows it, or null.
-    fn seen_by(e, player: Entity, entity: Entity, r#type: ComponentClass) -> Option<Sent> {
-        e.world()?.encoded_seen_by(player, entity, r#type.0.ty.code).map(|plain| Sent(r#type.0, plain))
+    fn seen_by(e, player: Entity, entity: Entity, r#type: Family) -> Option<Sent> {
+        let world = e.world()?;
+        r#type.find(|code| world.encoded_seen_by(player, entity, code)).map(|(class, plain)| Sent(class, plain))
     }
-    /// The entities of all regions that have a component.
-    fn all(e, r#type: ComponentClass) -> Vec<Entity> { e.world()?.all_with(r#type.0.ty.code) }
+    /// The entities of all regions that have a component or a subclass of it.
+    fn all(e, r#type: Family) -> Vec<Entity> {
+        let world = e.world()?;
+        BTreeSet::from_iter(r#type.members().iter().flat_map(|class| world.all_with(class.ty.code))).into_iter().collect()
+    }
     /// Takes the events of one class that a player has received.
     fn events(e, player: Entity, r#type: MessageClass) -> Vec<Sent> {
         e.world()?.encoded_events(player, r#type.ty.code).into_iter().map(|plain| Sent(r#type.clone(), plain)).collect()
