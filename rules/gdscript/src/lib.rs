@@ -21,14 +21,17 @@
 //! | `reflect` | describes its classes and functions to a host |
 //! | `run` | evaluates it |
 //! | `library` | built-in functions and methods, whose signatures both `check` and `run` use |
+//! | `geometry`, `pathfinding` | the algorithms behind `Geometry2D` and the A* classes |
 
 #![forbid(unsafe_code)]
 
 mod check;
 mod diagnostic;
 mod fingerprint;
+mod geometry;
 mod library;
 pub mod limits;
+mod pathfinding;
 mod program;
 mod project;
 mod reflect;

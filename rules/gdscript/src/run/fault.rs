@@ -32,6 +32,8 @@ pub enum Error {
     Index { index: i64, size: usize },
     #[error("the dictionary has no key {0}")]
     NoKey(String),
+    #[error("the graph or grid has no point {0}")]
+    NoPoint(String),
     #[error("`{name}` needs {} arguments than {found}", if *.is_short { "more" } else { "fewer" })]
     Arguments { name: String, found: usize, is_short: bool },
     #[error(

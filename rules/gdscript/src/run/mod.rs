@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 pub(crate) use self::access::{axis_named, position};
 pub(crate) use self::compare::{Likeness, deeper};
-pub(crate) use self::convert::{make_vector, to_int};
+pub(crate) use self::convert::{make_vector, to_i32, to_int};
 pub use self::fault::{Call, Error, Fault};
 pub(crate) use self::fault::{Outcome, check_arity, ensure, mismatch};
 pub(crate) use self::heap::{Callable, Heap, VALUE_BYTES};

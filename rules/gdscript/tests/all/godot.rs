@@ -8,7 +8,7 @@ use super::{SAMPLE, calls, programs, run};
 
 const FAILED: &str = "FAILED";
 
-fn count() -> u64 {
+pub fn count() -> u64 {
     std::env::var("MARCHLAND_PROGRAMS").map_or(300, |count| count.parse().unwrap())
 }
 
@@ -26,8 +26,8 @@ fn in_godot(sources: &[String]) -> Vec<String> {
 }
 
 #[derive(Debug, Default)]
-struct Tally {
-    same: usize,
+pub struct Tally {
+    pub same: usize,
     both_fail: usize,
     /// The output is the same up to an overflow, at which Godot continues.
     overflows: usize,
@@ -35,7 +35,7 @@ struct Tally {
     only_here: usize,
 }
 
-fn compare(sources: &[String]) -> Tally {
+pub fn compare(sources: &[String]) -> Tally {
     let mut tally = Tally::default();
     let mut differences = 0;
     for (source, theirs) in sources.iter().zip(sources.chunks(2000).flat_map(in_godot)) {

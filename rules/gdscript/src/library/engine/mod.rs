@@ -5,6 +5,10 @@
 
 pub(crate) mod catalogue;
 mod errors;
+mod geometry;
+mod graphs;
+mod grid;
+mod noise;
 mod random;
 mod resources;
 mod time;
@@ -19,7 +23,18 @@ use super::{Body, Table};
 use crate::source::{ENGINE_FOLDER, Role, Source};
 use crate::syntax;
 
-const CLASSES: &[EngineClass] = &[resources::CLASS, errors::CLASS, random::CLASS, time::CLASS];
+const CLASSES: &[EngineClass] = &[
+    resources::CLASS,
+    errors::CLASS,
+    random::CLASS,
+    time::CLASS,
+    noise::BASE,
+    noise::CLASS,
+    geometry::CLASS,
+    graphs::IN_2D,
+    graphs::IN_3D,
+    grid::CLASS,
+];
 
 pub(crate) struct EngineClass {
     name: &'static str,
