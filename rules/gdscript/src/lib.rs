@@ -42,7 +42,7 @@ mod tree;
 mod types;
 
 pub use crate::check::check_hiding;
-pub use crate::check::compile;
+pub use crate::check::{compile, compile_project};
 pub use crate::diagnostic::{Diagnostic, Diagnostics, Problem};
 pub use crate::library::engine::engine_signatures;
 pub use crate::library::signatures;
@@ -51,5 +51,6 @@ pub use crate::project::Project;
 pub use crate::reflect::{ClassInfo, FunctionInfo, Variable};
 pub use crate::run::{Budget, Call, Error, Fault, Handle, Host, Machine, Printed, Run, Value, Values, WATCHER_ALL};
 pub use crate::source::Source;
+pub use crate::syntax::Mentions;
 pub use crate::tree::{ClassId, EnumId};
 pub use crate::types::{Compound, Kind, Packed, Plain, Type};

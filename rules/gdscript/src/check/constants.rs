@@ -116,14 +116,11 @@ impl<'a> Checker<'a> {
 
     pub(super) fn preload(&mut self, path: &str) -> Checked<Typed> {
         let here = &self.sources[self.span.file as usize].path;
-        let joined = path.strip_prefix("res://").map_or_else(|| format!("{here}/../{path}"), str::to_owned);
-        let mut parts = Vec::new();
-        for part in joined.split('/').filter(|part| !matches!(*part, "" | ".")) {
-            if part != ".." || parts.pop().is_none() {
-                parts.push(part);
-            }
-        }
-        match self.sources.binary_search_by_key(&&parts.join("/"), |source| &source.path) {
+        let Some(resolved) = self.project.resolve(here, path) else {
+            let remedy = "Godot keeps the uid of a script in a `.uid` file beside it; add that file, or use the path";
+            return self.span.advise(Problem::NoFile(path.into()), remedy);
+        };
+        match self.sources.binary_search_by_key(&&resolved, |source| &source.path) {
             Ok(file) => Ok(self.class_constant(ClassId(file as u32))),
             Err(_) => self
                 .span

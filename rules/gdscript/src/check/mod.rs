@@ -28,12 +28,17 @@ use crate::limits::{NESTING_MAX, SOURCE_MAX_BYTES, STEPS_MAX};
 use crate::source::{Role, Source, Span};
 use crate::tree::{ClassId, EnumId, Node, NodeId, Symbol};
 use crate::types::Type;
-use crate::{Machine, Program, Value, syntax};
+use crate::{Machine, Program, Project, Value, syntax};
 
 const DIAGNOSTICS_MAX: usize = 20;
 
 /// Compiles the files of one project. Their order does not matter.
 pub fn compile(sources: &[Source]) -> Result<Program, Diagnostics> {
+    compile_project(sources, &Project::default())
+}
+
+/// Like [`compile`], for scripts that can also name uids and resources.
+pub fn compile_project(sources: &[Source], project: &Project) -> Result<Program, Diagnostics> {
     let mut sources = Vec::from_iter(sources.iter().chain(engine::sources_for(sources)));
     sources.sort_by_key(|source| &source.path);
     let mut refusals = Vec::new();
@@ -49,7 +54,7 @@ pub fn compile(sources: &[Source]) -> Result<Program, Diagnostics> {
         }
     }
     if refusals.is_empty() {
-        let mut checker = Checker { sources: &sources, ..Checker::default() };
+        let mut checker = Checker { sources: &sources, project: project.clone(), ..Checker::default() };
         checker.constants.reset(STEPS_MAX);
         checker.check(&files);
         if checker.refusals.is_empty() {
@@ -65,6 +70,7 @@ pub fn compile(sources: &[Source]) -> Result<Program, Diagnostics> {
 struct Checker<'a> {
     /// The class of a file has the file's index.
     sources: &'a [&'a Source],
+    project: Project,
     program: Program,
     /// For each node, whether it can run a script's function.
     may_call: Vec<bool>,

@@ -4,11 +4,13 @@ pub(crate) mod ast;
 mod declarations;
 mod expressions;
 mod lexer;
+mod mentions;
 mod statements;
 
 use self::ast::Name;
 use self::lexer::{Class, Token};
 pub(crate) use self::lexer::{names, outline};
+pub use self::mentions::Mentions;
 use crate::diagnostic::{Checked, Problem};
 use crate::limits::NESTING_MAX;
 
