@@ -3,6 +3,9 @@
 //! That library's integer arithmetic is meant to wrap, but a game can be built with overflow checks. So it never gets a
 //! seed or a coordinate that would overflow.
 
+mod octaves;
+mod simplex;
+
 use fastnoise_lite::{
     CellularDistanceFunction as Distance, CellularReturnType as Return, DomainWarpType, FastNoiseLite, FractalType,
     NoiseType,
@@ -221,8 +224,6 @@ impl Settings {
         }
         let octaves = if it.fractal_type == FractalType::None { 0 } else { self.fractal_octaves.max(0) };
         if it.cellular_return_type == Return::CellValue {
-            let has_room = self.seed.checked_add(octaves).is_some();
-            ensure(has_room, "for `RETURN_CELL_VALUE`, the seed plus the octaves must be below 2 ** 31")?;
             it.seed = self.seed;
         }
         let price = prices(it.noise_type)[axes - 2];
@@ -264,6 +265,19 @@ fn with_octaves(
     Ok(generator)
 }
 
+/// The seed can be any here, so the library gets one octave at a time.
+fn cell_values(generator: &FastNoiseLite, point: Vec3, sample: fn(&FastNoiseLite, Vec3) -> f32) -> f32 {
+    octaves::sum(generator, point * generator.frequency, |seed, at| {
+        let mut octave = FastNoiseLite::with_seed(seed);
+        octave.set_noise_type(Some(NoiseType::Cellular));
+        octave.frequency = 1.0;
+        octave.cellular_distance_function = generator.cellular_distance_function;
+        octave.cellular_return_type = Return::CellValue;
+        octave.cellular_jitter_modifier = generator.cellular_jitter_modifier;
+        sample(&octave, at)
+    })
+}
+
 fn warped_2d(e: &mut Evaluator<'_>, settings: &Settings, point: Vec2) -> Outcome<Vec2> {
     if !settings.domain_warp_enabled {
         return Ok(point);
@@ -281,14 +295,29 @@ fn sample_1d(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome {
 fn sample_2d(e: &mut Evaluator<'_>, a: Arguments<'_>, point: Vec2) -> Outcome {
     let settings = e.state::<Settings>(a.this)?;
     let point = warped_2d(e, &settings, point + settings.offset.truncate())?;
-    float(settings.generator(e, point.extend(0.0), 2)?.get_noise_2d(point.x, point.y))
+    let generator = settings.generator(e, point.extend(0.0), 2)?;
+    if generator.cellular_return_type == Return::CellValue {
+        return float(cell_values(&generator, point.extend(0.0), |octave, at| octave.get_noise_2d(at.x, at.y)));
+    }
+    float(generator.get_noise_2d(point.x, point.y))
 }
 
 fn sample_3d(e: &mut Evaluator<'_>, a: Arguments<'_>, point: Vec3) -> Outcome {
     let settings = e.state::<Settings>(a.this)?;
     let mut point = point + settings.offset;
     if settings.domain_warp_enabled {
-        point = settings.warp(e, point, 3)?.domain_warp_3d(point.x, point.y, point.z).into();
+        let warp = settings.warp(e, point, 3)?;
+        point = match warp.domain_warp_type {
+            DomainWarpType::BasicGrid => warp.domain_warp_3d(point.x, point.y, point.z).into(),
+            DomainWarpType::OpenSimplex2 | DomainWarpType::OpenSimplex2Reduced => simplex::warp(&warp, point),
+        };
     }
-    float(settings.generator(e, point, 3)?.get_noise_3d(point.x, point.y, point.z))
+    let generator = settings.generator(e, point, 3)?;
+    float(if generator.noise_type == NoiseType::OpenSimplex2 {
+        simplex::noise(&generator, point)
+    } else if generator.cellular_return_type == Return::CellValue {
+        cell_values(&generator, point, |octave, at| octave.get_noise_3d(at.x, at.y, at.z))
+    } else {
+        generator.get_noise_3d(point.x, point.y, point.z)
+    })
 }

@@ -122,7 +122,7 @@ pub fn noise(seed: u64) -> String {
         let settings = [
             ("noise_type", scene.int(0, 5).to_string()),
             ("seed", scene.int(-1 << 32, 1 << 32).to_string()),
-            ("seed", scene.pick("0|-1|2147483600|-2147483648").into()),
+            ("seed", scene.pick("0|-1|2147483647|-2147483648").into()),
             ("frequency", scene.float(-0.1, 0.9)),
             ("offset", scene.vector(3)),
             ("fractal_type", scene.int(0, 3).to_string()),
