@@ -106,10 +106,20 @@ fn history(all: &[Listed]) -> String {
     format!("{rows}\n")
 }
 
+/// A game can have thousands.
+const RESOURCES_SHOWN_MAX: usize = 100;
+
 fn preview(plan: &Plan, breaks_clients: &[String]) -> String {
     let mut text = plan.patch.to_string();
-    for (path, change) in &plan.scripts {
+    let (resources, scripts): (Vec<_>, Vec<_>) = plan.scripts.iter().partition(|(path, _)| path.ends_with(".tres"));
+    for (path, change) in scripts {
         text += &format!("script {}: {change}\n", printable(path));
+    }
+    for (path, change) in resources.iter().take(RESOURCES_SHOWN_MAX) {
+        text += &format!("resource {}: {change}\n", printable(path));
+    }
+    if resources.len() > RESOURCES_SHOWN_MAX {
+        text += &format!("{} more resources differ; --json lists them\n", resources.len() - RESOURCES_SHOWN_MAX);
     }
     for change in breaks_clients {
         text += &format!("warning: this breaks clients that were generated earlier: {}\n", printable(change));

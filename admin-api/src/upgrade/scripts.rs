@@ -1,4 +1,4 @@
-//! Finds the scripts that a publish changes. Regions know only one digest of all scripts together.
+//! Finds the scripts and resources that a publish changes. Regions know only one digest of all scripts together.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -9,7 +9,7 @@ use super::upload::{Responding, get};
 use crate::client::AdminNode;
 use crate::files::read_list;
 
-/// A published file with a line for each script: its digest, a space, and its path.
+/// A published file with a line for each script and resource: its digest, a space, and its path.
 const SCRIPT_LIST: &str = "rules.list";
 
 /// What a publish does to a script. Comments and layout do not count.

@@ -10,8 +10,8 @@ use syn::LitStr;
 /// Levels, and Tiled's maps, tilesets and templates.
 const EXTENSIONS: [&str; 8] = ["level", "tmx", "tmj", "tsx", "tsj", "tx", "tj", "json"];
 
-/// Scripts and tables.
-const SCRIPT_EXTENSIONS: [&str; 5] = ["gd", "csv", "tsv", "txt", "toml"];
+/// Scripts, tables and resources, and the files with which Godot gives uids and hides folders.
+const SCRIPT_EXTENSIONS: [&str; 9] = ["gd", "csv", "tsv", "txt", "toml", "tres", "uid", "import", "gdignore"];
 
 pub(crate) fn expand(folder: &LitStr) -> syn::Result<TokenStream> {
     let paths = paths(&folder.value(), &EXTENSIONS, folder.span())?;
@@ -52,7 +52,7 @@ fn list(root: &Path, folder: &str, extensions: &[&str], paths: &mut Vec<String>)
         let (path, extension) = (format!("{folder}/{name}"), name.rsplit_once('.').map(|it| it.1.to_ascii_lowercase()));
         match extension {
             // Such as `.godot`, and the `._map.tmx` that macOS leaves on other file systems.
-            _ if name.starts_with('.') || name == "drafts" => {}
+            _ if name.starts_with('.') && name != ".gdignore" || name == "drafts" => {}
             _ if root.join(&path).is_dir() => list(root, &path, extensions, paths)?,
             Some(extension) if extensions.contains(&&*extension) => paths.push(path),
             _ => {}

@@ -9,7 +9,7 @@ use marchland::schema::{self, Scalar, Shape, Types};
 use marchland::wire::DecodeError;
 use marchland::{App, Content, Error, Rules};
 use marchland_gdscript::limits::DEPTH_MAX;
-use marchland_gdscript::{Budget, ClassId, Machine, Program, Value, Variable};
+use marchland_gdscript::{Budget, ClassId, Machine, Program, Project, Value, Variable};
 use rustc_hash::FxHashMap;
 
 use crate::api::Setup;
@@ -134,6 +134,7 @@ pub(crate) struct Registered {
 pub(crate) struct Game {
     pub(crate) program: Arc<Program>,
     pub(crate) api: Api,
+    pub(crate) project: Arc<Project>,
     pub(crate) content: Arc<[Content]>,
     pub(crate) output: Output,
     pub(crate) this: Weak<Self>,
@@ -206,6 +207,7 @@ impl Game {
         let game = Arc::new_cyclic(|this| Self {
             program: pack.program.clone(),
             api: Api::of(&pack.program),
+            project: pack.project.clone(),
             content: pack.content.clone(),
             output,
             this: this.clone(),

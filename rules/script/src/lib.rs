@@ -15,6 +15,7 @@
 //!
 //! | Module | Job |
 //! |---|---|
+//! | `project` | chooses the files that make up a game |
 //! | `pack` | compiles a game's files, and stores the result |
 //! | `published` | the same as the files that a world stores |
 //! | `api` | the one table of all that scripts can call |
@@ -44,6 +45,7 @@ mod mistake;
 mod names;
 mod output;
 mod pack;
+mod project;
 mod published;
 mod reference;
 mod run;
@@ -52,7 +54,8 @@ mod tests;
 mod unknown;
 
 pub use crate::mistake::Mistakes;
-pub use crate::pack::{LoadError, Pack, RULES_FOLDER, SHARED_FOLDER, Scripts, is_game_file};
+pub use crate::pack::{LoadError, Pack, Scripts};
+pub use crate::project::{IGNORE_FILE, RULES_FOLDER, SHARED_FOLDER, is_game_file};
 pub use crate::published::host;
 pub use crate::reference::reference;
 pub use crate::stubs::{STUBS_FOLDER, stubs};

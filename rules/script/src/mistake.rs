@@ -128,6 +128,10 @@ pub(crate) fn locate(SetupErrors(errors): SetupErrors, sources: &[Source]) -> Mi
     for error in errors {
         let mut problem = error.to_string();
         let spellings = match &error {
+            // Two scripts add one of Marchland's plugins, as the copy of a script does.
+            SetupError::Duplicate { first, second, .. } if first == second && first.starts_with("marchland") => {
+                vec![format!(".{}(", snake_case(first.rsplit("::").next().unwrap_or(first)))]
+            }
             SetupError::Duplicate { name, .. }
             | SetupError::BadName(name)
             | SetupError::Prefix(name, _)
@@ -148,7 +152,16 @@ pub(crate) fn locate(SetupErrors(errors): SetupErrors, sources: &[Source]) -> Mi
         };
         let lines = sources.iter().flat_map(|source| (1..).zip(source.text().lines()).map(move |it| (source, it)));
         let mut found = lines.filter(|(_, (_, text))| spellings.iter().any(|it| text.contains(it)));
-        let place = found.nth(matches!(error, SetupError::Duplicate { .. }).into());
+        let mut place = found.next();
+        if matches!(error, SetupError::Duplicate { .. }) {
+            let first = std::mem::replace(&mut place, found.next());
+            if let (Some((first, (line, _))), Some((second, _))) = (first, place)
+                && first.path() != second.path()
+                && !problem.contains(first.path())
+            {
+                problem += &format!("; see also {RULES_FOLDER}/{}:{line}", first.path());
+            }
+        }
         let shown = place.map(|(source, (line, _))| Mistake::new(source.path(), line, &problem).render(sources));
         let shown = shown.unwrap_or(problem);
         if !all.contains(&shown) {

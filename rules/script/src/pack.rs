@@ -1,4 +1,4 @@
-//! A game's compiled scripts, with its maps and tables.
+//! A game's compiled scripts, with its maps, tables and resources.
 //!
 //! Nodes run the compiled form, so they start quickly, and a mistake is found before anything is deployed.
 
@@ -7,24 +7,18 @@ use std::sync::Arc;
 
 use marchland::engine::hash;
 use marchland::{App, Bytes, Content, Message, Plugin, Rules};
-use marchland_gdscript::{Program, Source, compile};
+use marchland_gdscript::{Program, Project, Source};
 
 use crate::game::Game;
 use crate::limits::{ARRIVED_ENTITIES_MAX, PACK_MAX_BYTES};
-use crate::mistake::{Mistake, Mistakes, locate};
+use crate::mistake::{Mistakes, locate};
 use crate::names::{keep, keep_bytes};
 use crate::output::Output;
+use crate::project::{self, Chosen};
+pub(crate) use crate::project::{RULES_FOLDER, is_map_file, is_tileset_file};
 use crate::stubs;
 
-/// The Godot project with a game's scripts.
-pub const RULES_FOLDER: &str = "rules";
-/// The scripts within [`RULES_FOLDER`] that clients get a copy of.
-pub const SHARED_FOLDER: &str = "shared";
-
 const HEADER: &[u8] = b"marchland pack 1\n";
-const MAP_EXTENSIONS: [&str; 3] = ["level", "tmx", "tmj"];
-const TILESET_EXTENSIONS: [&str; 5] = ["tsx", "tsj", "tx", "tj", "json"];
-const TABLE_EXTENSIONS: [&str; 4] = ["csv", "tsv", "txt", "toml"];
 
 /// Why bytes are not a pack that this build can run.
 #[derive(Debug, thiserror::Error)]
@@ -48,6 +42,7 @@ struct Stored {
     program: Bytes,
     content: BTreeMap<String, Bytes>,
     script_list: String,
+    uids: BTreeMap<String, String>,
 }
 
 /// A compiled game. Pass it to [`App::plugin`].
@@ -59,68 +54,38 @@ pub struct Pack {
     /// A line for each script: its own digest, a space, and its path.
     pub(crate) script_list: String,
     pub(crate) program: Arc<Program>,
+    pub(crate) project: Arc<Project>,
+    /// In the order of their paths.
     pub(crate) content: Arc<[Content]>,
     sources: Arc<[Source]>,
 }
 
-fn has_extension(path: &str, extensions: &[&str]) -> bool {
-    path.rsplit_once('.').is_some_and(|(_, own)| extensions.iter().any(|it| own.eq_ignore_ascii_case(it)))
-}
-
-pub(crate) fn is_map_file(path: &str) -> bool {
-    has_extension(path, &MAP_EXTENSIONS) || is_tileset_file(path)
-}
-
-/// Whether a file may be one that a map names.
-pub(crate) fn is_tileset_file(path: &str) -> bool {
-    has_extension(path, &TILESET_EXTENSIONS)
-}
-
-/// The path within the project of the rules, for a script that is neither a stub nor a plugin of the editor.
-fn script_path(path: &str) -> Option<&str> {
-    let inside = path.strip_prefix(RULES_FOLDER)?.strip_prefix('/')?;
-    (has_extension(inside, &["gd"]) && !inside.starts_with("addons/")).then_some(inside)
-}
-
-/// Whether a file is a script, a map or a table. The path starts at the game's folder, and has `/` as its separator.
-#[must_use]
-pub fn is_game_file(path: &str) -> bool {
-    let is_ignored = path.split('/').any(|part| part.starts_with('.') || part == "drafts");
-    let is_content = path.starts_with("content/") && (is_map_file(path) || has_extension(path, &TABLE_EXTENSIONS));
-    !is_ignored && (is_content || script_path(path).is_some())
-}
-
-fn read_script(path: &str, bytes: &[u8]) -> Result<Source, Mistakes> {
-    let text = str::from_utf8(bytes).map_err(|error| bytes[..error.valid_up_to()].split(|it| *it == b'\n').count());
-    match text {
-        Ok(text) if !text.contains('\0') => Ok(Source::new(path, text)),
-        _ => {
-            let mistake = Mistake::new(path, text.err().unwrap_or(1) as u32, "the file is not UTF-8");
-            Err(Mistakes(vec![mistake.remedy("save it as UTF-8, which Godot needs too").to_string()]))
-        }
-    }
-}
-
 impl Pack {
-    /// Compiles a game from its files. Those for which [`is_game_file`] is false are ignored.
+    /// Compiles a game from its files. Those for which [`is_game_file`](crate::is_game_file) is false are ignored.
     ///
     /// # Errors
     /// What the compiler refuses. [`App::build`] reports the mistakes in the use of the API.
     pub fn compile<'a>(name: &str, files: impl IntoIterator<Item = (&'a str, &'a [u8])>) -> Result<Self, Mistakes> {
-        let files = BTreeMap::from_iter(files.into_iter().filter(|(path, _)| is_game_file(path)));
-        let scripts = files.iter().filter_map(|(path, bytes)| Some(read_script(script_path(path)?, bytes)));
-        let sources = scripts.collect::<Result<Vec<_>, _>>()?;
-        let program = compile(&[stubs::sources(), sources.clone()].concat())?;
-        check_shared(&sources)?;
+        let Chosen { program, sources, project, content } = project::compile(files)?;
+        let content_bytes: usize = content.values().map(|bytes| bytes.len()).sum();
+        if content_bytes >= PACK_MAX_BYTES / 2 {
+            let problem = format!("the maps, tables and resources are larger than {} MiB", PACK_MAX_BYTES >> 21);
+            return Err(Mistakes(vec![problem]));
+        }
         let outlines = Vec::from_iter(sources.iter().map(|source| [source.path().to_owned(), source.outline()]));
         let line = |[path, text]: &[String; 2]| format!("{:016x} {RULES_FOLDER}/{path}\n", hash(0, text.as_bytes()));
-        let content = files.iter().filter(|(path, _)| script_path(path).is_none());
+        // A script means something else if one of its uids moves to another file.
+        let texts = outlines.iter().flatten().chain(project::uids_of(&project, &outlines).flatten());
         Ok(Self {
             name: name.to_owned(),
-            digest: outlines.iter().flatten().fold(0, |sum, text| hash(sum, text.as_bytes())),
+            digest: texts.fold(0, |sum, text| hash(sum, text.as_bytes())),
             script_list: outlines.iter().map(line).collect(),
             program: program.into(),
-            content: content.map(|(path, bytes)| Content { path: keep(path), bytes: keep_bytes(bytes) }).collect(),
+            project: project.into(),
+            content: content
+                .iter()
+                .map(|(path, bytes)| Content { path: keep(path), bytes: keep_bytes(bytes) })
+                .collect(),
             sources: sources.into(),
         })
     }
@@ -145,7 +110,9 @@ impl Pack {
         let content = self.content.iter().map(|file| (file.path.to_owned(), Bytes::from_static(file.bytes))).collect();
         let program = self.program.encode().into();
         let script_list = self.script_list.clone();
-        let body = Stored { name: self.name.clone(), digest: self.digest, program, content, script_list }.encode();
+        let uids = self.project.uids.clone();
+        let body =
+            Stored { name: self.name.clone(), digest: self.digest, program, content, script_list, uids }.encode();
         [HEADER, &crc32fast::hash(&body).to_le_bytes(), &body].concat()
     }
 
@@ -165,8 +132,10 @@ impl Pack {
             let bytes = marchland::to_utf8(path, bytes.clone());
             Content { path: keep(path), bytes: keep_bytes(&bytes) }
         });
+        let resources = project::resources_of(stored.content.iter().map(|(path, bytes)| (path.as_str(), &bytes[..])));
         Ok(Self {
             program: Program::decode(&stored.program)?.into(),
+            project: Project { uids: stored.uids, resources }.into(),
             content: content.collect(),
             name: stored.name,
             digest: stored.digest,
@@ -203,18 +172,6 @@ impl Pack {
             app.reject(mistakes.into());
         }
     }
-}
-
-/// A client has neither the API nor the other scripts.
-fn check_shared(sources: &[Source]) -> Result<(), Mistakes> {
-    let prefix = format!("{SHARED_FOLDER}/");
-    let shared = Vec::from_iter(sources.iter().filter(|source| source.path().starts_with(&prefix)).cloned());
-    compile(&shared).map(drop).map_err(|mut errors| {
-        for error in &mut errors.0 {
-            error.remedy = Some(format!("clients get a copy of `{prefix}`, so its scripts can only use each other"));
-        }
-        errors.into()
-    })
 }
 
 impl Plugin for Pack {

@@ -24,6 +24,7 @@ impl App {
         let mut app = std::mem::take(self);
         app.add_retired_plugins();
         app.resolve_item_data();
+        app.note_unused_keys();
         let (land, map_entities) = app.load_lands();
         app.stored.sort_by(|a, b| (a.role, &a.name).cmp(&(b.role, &b.name)));
 

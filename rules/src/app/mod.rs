@@ -1,5 +1,6 @@
 //! [`App`]: where plugins register a game's parts.
 
+pub(crate) mod archive;
 mod build;
 mod characters;
 mod extension;
@@ -24,6 +25,7 @@ pub(crate) use self::characters::{Creation, encode_options};
 use self::hooks::{Hooks, MessageHandler};
 pub use self::publishable::Publishable;
 pub use self::setting::Setting;
+use crate::dynamic::TableSource;
 use crate::hook::EntityHook;
 use crate::map::blueprint::{Spawner, spawner};
 use crate::migrate::wrapped::ActionFilter;
@@ -84,6 +86,10 @@ pub struct App {
     pub(crate) table_warnings: Vec<crate::TableError>,
     /// The columns whose headers resemble a field.
     pub(crate) misspelt: Vec<crate::TableError>,
+    /// The keys of each table's JSON, with the table's path.
+    pub(crate) table_keys: Vec<(&'static str, crate::table::Keys)>,
+    /// The tables that scripts keep themselves, by the class of their rows. Only the preview of a patch reads them.
+    pub(crate) shown_tables: BTreeMap<String, crate::dynamic::ShownTable>,
     /// The components that every character has, with their initial values.
     pub(crate) common: BTreeMap<u32, Bytes>,
     pub(crate) limits: Vec<crate::filters::Limit>,
@@ -202,7 +208,7 @@ impl App {
         self
     }
 
-    /// Loads a table from a CSV or TOML file, with one `R` per row. Rules read it with
+    /// Loads a table from a CSV, TOML or JSON file, with one `R` per row. Rules read it with
     /// [`Ctx::table`](crate::Ctx::table).
     pub fn table<R: Message>(&mut self, file: Content) -> &mut Self {
         if let Some(table) = self.load_table::<R>(file) {
@@ -212,20 +218,44 @@ impl App {
     }
 
     pub(crate) fn load_table<R: Message>(&mut self, file: Content) -> Option<Table<R>> {
-        Table::read(file.path, &file.read(&self.files))
+        self.load_table_from(TableSource::File(file), |_| {})
+    }
+
+    pub(crate) fn load_table_from<R: Message>(
+        &mut self,
+        source: TableSource,
+        adapt: fn(&mut serde_json::Value),
+    ) -> Option<Table<R>> {
+        Table::read(source.path(), &source.parts(&self.files), adapt)
             .map_err(|errors| self.errors.extend(errors.into_iter().map(SetupError::Table)))
             .ok()
     }
 
-    pub(crate) fn add_table<R: Message>(&mut self, table: Table<R>) {
+    pub(crate) fn add_table<R: Message>(&mut self, mut table: Table<R>) {
         let hash = mix(R::CODE.into(), table.hash);
-        self.note_doubts(&table);
+        self.note_doubts(&mut table);
         self.add_any_table(Box::new(table), hash);
     }
 
-    pub(crate) fn note_doubts<R>(&mut self, table: &Table<R>) {
+    pub(crate) fn note_doubts<R>(&mut self, table: &mut Table<R>) {
         self.table_warnings.extend_from_slice(table.warnings());
         self.misspelt.extend_from_slice(&table.misspelt);
+        self.table_keys.push((table.file, std::mem::take(&mut table.keys)));
+    }
+
+    /// Reports the keys of JSON for which no table of the same file has a field.
+    fn note_unused_keys(&mut self) {
+        let tables = std::mem::take(&mut self.table_keys);
+        for (path, keys) in &tables {
+            let same_file = Vec::from_iter(tables.iter().filter(|(other, _)| other == path).map(|(_, keys)| keys));
+            let (warning, misspelt) = keys.doubts(&same_file);
+            if let Some(warning) = warning
+                && !self.table_warnings.contains(&warning)
+            {
+                self.table_warnings.push(warning);
+            }
+            self.misspelt.extend(misspelt);
+        }
     }
 
     pub(crate) fn add_any_table(&mut self, table: Box<dyn AnyTable>, hash: u64) {

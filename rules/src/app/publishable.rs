@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_region_core::{BACK_FILE, Files, GAME_FILE, PAST_FILE, Rebuild, Succession, TileGround};
 
-use super::App;
+use super::{App, archive};
 use crate::content::keep;
 use crate::map::normalised;
 use crate::migrate::encodings::to_utf8;
@@ -35,8 +35,13 @@ impl Publishable {
     /// Sets the game up.
     #[must_use]
     pub fn app(&self) -> App {
-        let mut app = (self.set_up)(&self.files);
-        app.files = self.files.clone();
+        let unpacked = archive::unpack(&self.files);
+        let files = unpacked.as_ref().unwrap_or(&self.files);
+        let mut app = (self.set_up)(files);
+        app.files = files.clone();
+        if let Err(archive) = unpacked {
+            app.errors.push(SetupError::Script(format!("the publication's {archive} is damaged").into()));
+        }
         app.publishable = Some(self.clone());
         app
     }
@@ -120,7 +125,7 @@ impl Content {
 
 impl Rebuild<Self> for Rules {
     fn files(&self) -> &Files {
-        &self.app.files
+        self.app.publishable.as_ref().map_or(&self.app.files, |game| &game.files)
     }
 
     fn is_blank(&self) -> bool {

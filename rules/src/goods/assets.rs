@@ -3,6 +3,8 @@
 use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::Value as Json;
+
 use super::{Goods, Lot};
 use crate::limits::{AMOUNT_MAX, ASSET_ID_MAX_BYTES, FORMER_IDS_MAX};
 use crate::spelling::suggest;
@@ -72,6 +74,25 @@ pub(crate) struct AssetRow {
 }
 
 impl AssetRow {
+    /// A row from JSON or from a resource is also the game's own description of the item.
+    pub(super) fn adapt(row: &mut Json) {
+        let Json::Object(values) = row else { return };
+        if let Some(Json::Array(ids)) = values.get("was")
+            && let Some(ids) = ids.iter().map(Json::as_str).collect::<Option<Vec<_>>>()
+        {
+            values.insert("was".into(), ids.join("|").into());
+        }
+        values.retain(|column, value| match column.as_str() {
+            "id" | "form" => true,
+            // Many games use this word for "weapon" or "potion".
+            "kind" if !value.is_number() => false,
+            // The variables of a resource cannot be empty.
+            "kind" | "limit" | "stack" => *value != 0,
+            "retired" => *value != false,
+            _ => *value != "",
+        });
+    }
+
     pub(super) fn asset(&self) -> Asset {
         let Self { id, form, name, limit, stack, kind, equip, binds, .. } = self.duplicate();
         Asset { id, form, name, limit, stack, kind, equip, binds }

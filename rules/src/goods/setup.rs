@@ -7,6 +7,7 @@ use marchland_region_core::{hash, mix};
 
 use super::assets::AssetRow;
 use super::{Assets, Goods, Lot, Wallet, custody, depot, fee, item_data, ledger, orders, trail, unclaimed, waiting};
+use crate::dynamic::TableSource;
 use crate::hook::EntityHook;
 use crate::service::queued;
 use crate::{
@@ -44,8 +45,14 @@ impl App {
     /// # });
     /// ```
     pub fn assets(&mut self, file: Content) -> &mut Self {
+        self.assets_from(TableSource::File(file))
+    }
+
+    /// Like [`App::assets`], for scripts.
+    #[doc(hidden)]
+    pub fn assets_from(&mut self, source: TableSource) -> &mut Self {
         let is_second = std::mem::replace(&mut self.goods.is_on, true);
-        if let Some(mut table) = self.load_table::<AssetRow>(file) {
+        if let Some(mut table) = self.load_table_from::<AssetRow>(source, AssetRow::adapt) {
             if !is_second {
                 for add in [Assets::add, Assets::add_former_ids] {
                     let errors = table.errors(|row| add(&mut self.goods.assets, row));

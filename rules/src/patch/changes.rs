@@ -6,12 +6,13 @@ use serde_json::Value as Json;
 
 use super::manifest::{Manifest, SavedMap, SavedTable};
 use super::{PatchChange as Change, PatchItem, PatchSubject as Subject};
+use crate::dynamic::ShownRow;
 use crate::goods::Asset;
 use crate::map::saved::SavedObject;
 use crate::record::{Record, key};
 use crate::schema::{Role, StoredType};
 use crate::type_info::TypeInfo;
-use crate::{Rules, Vec2};
+use crate::{Message, Rules, Vec2};
 
 /// Precedes a plugin's name among the tracked settings.
 pub(crate) const RETIRED_PLUGIN: &str = "retired plugin ";
@@ -71,6 +72,18 @@ fn rows(table: &SavedTable, ty: &TypeInfo) -> Option<BTreeMap<String, Fields>> {
         Some((fields.get("id").cloned().unwrap_or_else(|| json.to_string()), fields))
     };
     if table.is_too_large { None } else { table.rows.iter().map(row).collect() }
+}
+
+fn shown_rows(table: &SavedTable) -> Option<BTreeMap<String, Fields>> {
+    let row = |bytes: &crate::Bytes| ShownRow::decode(bytes).ok().map(|row| (row.id, row.values));
+    if table.is_too_large { None } else { table.rows.iter().map(row).collect() }
+}
+
+/// The rows that differ. Without the rows, the table has changed as a whole.
+fn row_changes(path: &str, rows: Option<(BTreeMap<String, Fields>, BTreeMap<String, Fields>)>) -> Vec<PatchItem> {
+    let name = |id: &str| format!("{id:.160} of {path}");
+    let Some((was, is)) = rows else { return vec![item(Subject::Row, name("*"), Change::Changed, Vec::new())] };
+    pairs(&was, &is).filter_map(|(id, was, is)| compare(Subject::Row, name(id), was, is)).collect()
 }
 
 fn point(at: Vec2) -> String {
@@ -159,13 +172,15 @@ impl Rules {
             if was.hash == is.hash {
                 continue;
             }
-            let name = |id: &str| format!("{id:.160} of {}", table.file());
             match rows(was, &ty).zip(rows(is, &ty)) {
-                None => items.push(item(Subject::Row, name("*"), Change::Changed, Vec::new())),
                 Some((was, is)) if ty.is::<Asset>() => items.extend(self.asset_changes(&was, &is, &old.retired_assets)),
-                Some((was, is)) => {
-                    items.extend(pairs(&was, &is).filter_map(|(id, was, is)| compare(Subject::Row, name(id), was, is)));
-                }
+                rows => items.extend(row_changes(table.file(), rows)),
+            }
+        }
+        for (name, table) in &self.app.shown_tables {
+            let [was, is] = [old, new].map(|manifest| manifest.tables.get(name).unwrap_or(&empty));
+            if was.hash != is.hash {
+                items.extend(row_changes(&table.path, shown_rows(was).zip(shown_rows(is))));
             }
         }
         items

@@ -74,6 +74,12 @@ impl Manifest {
             let is_too_large = fit(&mut room, &mut rows, Bytes::len);
             manifest.tables.insert(table.row_type().name.into(), SavedTable { hash: *hash, rows, is_too_large });
         }
+        for (name, table) in &app.shown_tables {
+            let hash = table.rows.iter().fold(0, |sum, row| marchland_region_core::hash(sum, row));
+            let mut rows = table.rows.clone();
+            let is_too_large = fit(&mut room, &mut rows, Bytes::len);
+            manifest.tables.insert(name.clone(), SavedTable { hash, rows, is_too_large });
+        }
         let mut room = DETAIL_MAX_BYTES;
         for (code, land) in rules.atlas().lands() {
             let plan = app.templates.plans.get(&code);

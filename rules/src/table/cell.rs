@@ -37,6 +37,10 @@ fn list_without_separator(
     doubt: &mut dyn FnMut(&str),
 ) -> Result<Json, JsonError> {
     let split = |separator| cell.split(separator).map(str::trim);
+    // The commas of `(1, 2)` are within one vector.
+    if matches!(ty, Type::Named(_)) && cell.contains('(') {
+        return Ok(Json::Array(vec![cell.into()]));
+    }
     let Type::Scalar(scalar) = *ty else { return Ok(split(",").collect()) };
     let one = value(cell, ty, delimiter, doubt);
     let separators: &[&str] = match scalar {

@@ -47,7 +47,7 @@ pub(super) fn read(
             let problem = format!("{text:?} is read as one element; write several as a|b|c, or use a JSON list");
             doubts.entry(at).or_insert_with(|| Fault::new(place_of(at), problem));
         };
-        if !add(Row { values: values(&cells, columns, delimiter, &mut doubt), place: &place }) {
+        if !add(Row { values: values(&cells, columns, delimiter, &mut doubt), key: None, place: &place }) {
             break;
         }
     }
@@ -175,7 +175,7 @@ fn header<'a>(
 }
 
 /// The field that a header is probably meant to be. Short words differ in few letters, like `note` and `name`.
-fn resembled<'a>(header: &str, fields: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+pub(super) fn resembled<'a>(header: &str, fields: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let header = plain_name(header);
     let is_near = |field: &&str| {
         let field = plain_name(field);

@@ -19,7 +19,7 @@ use anyhow::Context;
 use clap::Args;
 use marchland_types::output::println;
 use marchland_types::seam::Clock;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use self::files::Files;
 pub(crate) use self::project::Project;
@@ -28,6 +28,8 @@ use crate::seams::SystemClock;
 
 /// Between two looks at the files.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// With thousands of files, the pause is this many times as long as the look, so that `dev` stays nearly idle.
+const PAUSE_PER_LOOK: u32 = 10;
 
 /// Arguments of `marchland dev`.
 #[derive(Args, Debug)]
@@ -141,9 +143,13 @@ async fn publish(server: &Server) -> bool {
 /// writes it, and save several.
 async fn change(project: &Project, files: &mut Files) -> u64 {
     let mut changed = None;
+    let mut pause = LOOK_EVERY;
     loop {
-        sleep(LOOK_EVERY).await;
-        match (files.look(&project.watched()), changed) {
+        sleep(pause).await;
+        let begun = Instant::now();
+        let found = files.look(&project.watched());
+        pause = if found.is_some() { LOOK_EVERY } else { LOOK_EVERY.max(begun.elapsed() * PAUSE_PER_LOOK) };
+        match (found, changed) {
             (None, Some(saved_ms)) => return saved_ms,
             (found, _) => changed = found.or(changed),
         }

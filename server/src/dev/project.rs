@@ -46,7 +46,7 @@ impl Project {
         #[cfg(feature = "tools")]
         if scripts::is_game(Path::new(".")) {
             // A folder's time changes when it gains or loses a file. The next build reports what cannot be listed.
-            let listed = scripts::list(Path::new(".")).unwrap_or_else(|_| vec!["rules".into(), "content".into()]);
+            let listed = scripts::watched(Path::new(".")).unwrap_or_else(|_| vec!["rules".into(), "content".into()]);
             return listed.into_iter().chain([scripts::MANIFEST.into()]).map(PathBuf::from).collect();
         }
         let mut files = vec![PathBuf::from("Cargo.toml")];

@@ -19,6 +19,8 @@ use crate::scripts;
 
 /// Far more than the client of any game.
 const GENERATED_MAX_MIB: u64 = 64;
+/// The files that one report names. A game can share thousands of resources.
+const NAMED_MAX: usize = 50;
 
 /// Printing the schema takes milliseconds, but a game's own `main` may do anything before that.
 const SCHEMA_TIMEOUT: Duration = Duration::from_secs(60);
@@ -109,18 +111,37 @@ async fn schema_of(program: &Path) -> anyhow::Result<String> {
 /// Brings the files of the game in `folder` up to date, and returns how many it wrote.
 fn update(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<usize> {
     let written = write_stale(args, files(args, folder, schema)?).map(report)?;
-    let orphans = scripts::orphaned_copies(folder)?;
-    for path in &orphans {
-        ensure!(!args.check, "out of date: {}; run `marchland generate` without --check", path.display());
+    let copies = scripts::shared::changes(folder)?;
+    let stale = Vec::from_iter(copies.written.iter().map(|(_, path)| path).chain(&copies.removed).cloned());
+    check_current(args, &stale)?;
+    // First, because a file that was renamed to another case is the same file on Windows and macOS.
+    for path in &copies.removed {
         marchland_os::remove_file(path).with_context(|| format!("cannot remove {}", path.display()))?;
-        println!("removed {}", path.display());
     }
-    Ok(written + orphans.len())
+    report_as("removed", &copies.removed);
+    write(copies.written).map(report)?;
+    Ok(written + stale.len())
 }
 
 fn report(written: Vec<PathBuf>) -> usize {
-    written.iter().for_each(|path| println!("wrote {}", path.display()));
+    report_as("wrote", &written);
     written.len()
+}
+
+fn report_as(verb: &str, paths: &[PathBuf]) {
+    named(paths).iter().for_each(|name| println!("{verb} {name}"));
+}
+
+fn named(paths: &[PathBuf]) -> Vec<String> {
+    let more = paths.len().saturating_sub(NAMED_MAX);
+    let names = paths.iter().take(NAMED_MAX).map(|path| path.display().to_string());
+    names.chain((more > 0).then(|| format!("{more} more files"))).collect()
+}
+
+fn check_current(args: &GenerateArgs, stale: &[PathBuf]) -> anyhow::Result<()> {
+    let names = named(stale).join(", ");
+    ensure!(!args.check || stale.is_empty(), "out of date: {names}; run `marchland generate` without --check");
+    Ok(())
 }
 
 /// The content and the path of each generated file.
@@ -151,16 +172,18 @@ fn write_stale(args: &GenerateArgs, files: Vec<(String, PathBuf)>) -> anyhow::Re
         }
         stale.push((content, path));
     }
-    if args.check && !stale.is_empty() {
-        let paths: Vec<_> = stale.iter().map(|(_, path)| path.display().to_string()).collect();
-        bail!("out of date: {}; run `marchland generate` without --check", paths.join(", "));
-    }
-    for (content, path) in &stale {
+    check_current(args, &Vec::from_iter(stale.iter().map(|(_, path)| path.clone())))?;
+    write(stale)
+}
+
+/// Returns the paths.
+fn write(files: Vec<(impl AsRef<[u8]>, PathBuf)>) -> anyhow::Result<Vec<PathBuf>> {
+    for (content, path) in &files {
         std::fs::create_dir_all(path.parent().unwrap_or(path))
             .and_then(|()| std::fs::write(path, content))
             .with_context(|| format!("cannot write {}", path.display()))?;
     }
-    Ok(stale.into_iter().map(|(_, path)| path).collect())
+    Ok(files.into_iter().map(|(_, path)| path).collect())
 }
 
 #[cfg(test)]
@@ -217,6 +240,49 @@ mod tests {
         assert_eq!(update(&GenerateArgs::default(), folder.path(), &schema("Purse")).unwrap(), 2);
         assert!(fs::read_to_string(path("godot/shared/new.gd")).unwrap().ends_with("\nclass_name Damage\n"));
         assert!(!path("godot/shared/old.gd").exists() && path("godot/shared/own.gd").exists());
+    }
+
+    #[test]
+    fn a_client_gets_shared_resources_with_their_uids_and_keeps_its_own_work() {
+        let folder = game(&[
+            ("godot/project.godot", ""),
+            ("godot/shared/item.gd.uid", "uid://clientitem"),
+            ("godot/shared/limits.gd.uid", "uid://clientlimits"),
+            ("godot/shared/own.json", "[]"),
+            ("rules/project.godot", ""),
+            ("rules/secret.tres", "drop rates"),
+            ("rules/shared/item.gd.uid", "uid://item"),
+            ("rules/shared/limits.gd.uid", "uid://limits"),
+            ("rules/shared/items/sword.tres", "uid://item\n"),
+            ("rules/shared/items/sword.png", "art"),
+            ("rules/shared/items/sword.png.import", "uid://art"),
+            ("rules/shared/old/.gdignore", ""),
+            ("rules/shared/old/axe.tres", ""),
+        ]);
+        let path = |path: &str| folder.path().join(path);
+        let copy = |name: &str| fs::read_to_string(path("godot/shared").join(name)).ok();
+        let update = |check| {
+            let args = GenerateArgs { check, ..GenerateArgs::default() };
+            update(&args, folder.path(), &schema("Purse")).map_err(|error| error.to_string())
+        };
+        update(false).unwrap();
+        let names = ["item.gd.uid", "limits.gd.uid", "items/sword.png", "items/sword.png.import"];
+        assert_eq!(names.map(|it| copy(it).unwrap()), ["uid://item", "uid://clientlimits", "art", "uid://art"]);
+        assert_eq!([copy("old/axe.tres"), copy("../secret.tres")], [None, None]);
+
+        fs::write(path("godot/shared/items/sword.tres"), "uid://item\r\n").unwrap();
+        fs::write(path("godot/shared/items/sword.png.import"), "uid://art, imported").unwrap();
+        assert_eq!(update(true), Ok(0));
+        fs::write(path("rules/shared/items/sword.tres"), "cheaper").unwrap();
+        fs::remove_file(path("rules/shared/items/sword.png")).unwrap();
+        assert!(update(true).unwrap_err().contains("sword.tres"));
+        update(false).unwrap();
+        let copies = ["items/sword.tres", "items/sword.png", "own.json"].map(copy);
+        assert_eq!(copies, [Some("cheaper".into()), None, Some("[]".into())]);
+
+        fs::write(path("godot/shared/items/sword.tres"), "edited here").unwrap();
+        assert!(update(false).unwrap_err().contains("move it there to keep its changes"));
+        assert_eq!(copy("items/sword.tres").unwrap(), "edited here");
     }
 
     #[test]

@@ -73,8 +73,9 @@ async fn publish(cluster: &AdminCluster, files: &Files) -> Result<Option<String>
         return Ok(None);
     }
     let failure = plan.carry_out(cluster, false, "saved in `marchland dev`", &|_| ()).await?.failure;
-    // The digest of the scripts is recorded as a setting, but the developer has changed none.
-    plan.patch.items.retain(|item| item.subject() != PatchSubject::Setting || item.name != "scripts");
+    // The digests of scripts and resources are recorded as settings, but the developer has changed none.
+    let is_digest = |name: &str| matches!(name, "scripts" | "resources");
+    plan.patch.items.retain(|item| item.subject() != PatchSubject::Setting || !is_digest(&item.name));
     let summary = plan.patch.summary();
     if failure.is_none() && !summary.is_empty() {
         println!("patch: {summary}");

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use marchland::dynamic::Encoded;
+use marchland::dynamic::{Encoded, TableSource};
 use marchland::instances::Template;
-use marchland::{App, Change, Content, Error, Rules};
+use marchland::{App, Change, Error, Rules};
 use marchland_gdscript::Value;
 
 use super::convert::{Assigned, ComponentClass, MessageClass, Name, Stored};
@@ -96,8 +96,8 @@ pub(super) const APP: &[Function] = functions! {
     fn max_speed(e, speed: f32) { e.app()?.max_speed(speed); }
     /// Sets how long a character stays in the world after its connection is lost, which is 15 s by default.
     fn linger(e, seconds: Duration) { e.app()?.linger(seconds); }
-    /// Loads a CSV or TOML file such as `content/wares.csv`, with one object of `type` per row.
-    fn table(e, r#type: MessageClass, path: Content) { e.app()?.table_of(&r#type.ty, path); }
+    /// Loads a CSV, TOML or JSON file such as `content/wares.csv`, with one object of `type` per row.
+    fn table(e, r#type: MessageClass, path: TableSource) { e.app()?.table_of(&r#type.ty, path); }
     /// Registers one of Marchland's own components, such as `Wall`. Those of the game need no call.
     fn component(e, r#type: ComponentClass) { e.register(&r#type)?; }
     /// Gives a new object of a component to every character that has neither it nor a subclass, including existing ones.

@@ -4,10 +4,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use marchland::dynamic::Encoded;
+use marchland::dynamic::{Encoded, TableSource};
 use marchland::goods::{Asset, Goods, LineClass, Lot};
 use marchland::instances::{InstanceInfo, InstanceQuery};
-use marchland::references::suggest;
 use marchland::{Bytes, Character, CharacterId, Content, Entity, ItemId, Message, Staff, Time, Vec2, Vec3, Walk, Wall};
 use marchland_economy::Exchange;
 use marchland_gdscript::{Kind, Plain, Type, Value};
@@ -169,15 +168,6 @@ fn component(class: Arc<Class>) -> Outcome<Arc<Class>> {
     if class.is_component() { Ok(class) } else { misuse(format!("{} must extend `Component`", class.ty.name)) }
 }
 
-fn content(e: &mut Env<'_, '_, '_>, value: Value) -> Outcome<Content> {
-    let path = e.values.text(value)?;
-    let files = &e.host.game.content;
-    files.iter().find(|file| file.path == &*path).copied().ok_or_else(|| {
-        let hint = suggest(&path, files.iter().map(|file| file.path));
-        Failure::Misuse(format!("there is no file `{path}`; a path starts with `content/`{hint}"))
-    })
-}
-
 arguments! {
     Value: "Variant" object, |_e, value| Ok(value);
     (): "void", |_e, _value| Ok(());
@@ -211,7 +201,14 @@ arguments! {
         Scope::Setup(..) => Ok(keep(&Text::take(e, value)?)),
         _ => misuse(super::app::NO_SETUP),
     };
-    Content: "String", |e, value| content(e, value).and_then(|file| e.charge_file(&file).map(|()| file));
+    Content: "String", |e, value| {
+        let path = e.values.text(value)?;
+        e.file(&path)
+    };
+    TableSource: "String", |e, value| {
+        let path = e.values.text(value)?;
+        e.table_source(&path)
+    };
     Entity: "Entity" object, |e, value| id(e, Id::Entity, value).map(Entity);
     CharacterId: "CharacterId" object, |e, value| id(e, Id::Character, value).map(CharacterId);
     ItemId: "ItemId" object, |e, value| id(e, Id::Item, value).map(ItemId);

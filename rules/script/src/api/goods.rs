@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use marchland::dynamic::Encoded;
+use marchland::dynamic::{Encoded, TableSource};
 use marchland::goods::{Asset, BoundTo, Goods, LineClass, Lot, Place};
-use marchland::{Change, CharacterId, Content, Entity, Error, ItemId, Rules};
+use marchland::{Change, CharacterId, Entity, Error, ItemId, Rules};
 use marchland_gdscript::Value;
 
 use super::convert::{MessageClass, Name, Sent, Stored, Text, arguments};
@@ -86,23 +86,24 @@ signatures! {
 
 pub(super) const APP: &[Function] = functions! {
     /// Declares the game's currencies, stacks and unique items, from a table such as `content/assets.csv`.
-    fn assets(e, path: Content) { e.app()?.assets(path); }
+    fn assets(e, path: TableSource) { e.app()?.assets_from(path); }
     /// Declares the class of the data that the items of these unique assets have.
     fn item_data(e, r#type: MessageClass, assets: Vec<String>) {
         let assets = assets.into_iter().map(|asset| (asset, None)).collect();
         e.app()?.item_data_of(&r#type.ty, "item_data", assets);
     }
     /// Loads a table whose column `id` has unique assets. `initial` makes the data of a new item from its row.
-    fn item_table(e, path: Content, initial: NewData) {
+    fn item_table(e, path: TableSource, initial: NewData) {
         let row = initial.0.classes[0].clone();
         let data = e.result_class(&initial.0)?;
         let mut assets = Vec::new();
+        let file = path.path();
         for (id, plain) in e.app()?.table_of(&row.ty, path) {
             let row = Sent(row.clone(), plain).give(e)?;
             let made = e.call(initial.0.callable(), &[row])?;
             assets.push((id, Some(e.encode(&data.layout, made)?.into())));
         }
-        e.app()?.item_data_of(&data.ty, path.path, assets);
+        e.app()?.item_data_of(&data.ty, file, assets);
     }
     /// Lets a hook change the data of each new item of one class, for example to roll its stats.
     fn on_new_item(e, hook: OnNewItem) {

@@ -54,6 +54,7 @@ mod convert;
 mod cost;
 mod entities;
 mod families;
+mod files;
 mod goods;
 mod instances;
 mod json;
