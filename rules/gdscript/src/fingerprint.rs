@@ -65,7 +65,8 @@ impl Program {
             Static(class, at) | SetStatic(class, at, _) => {
                 (format!("{} {at}", until('(')), tree.static_code(*class).collect())
             }
-            OwnClass(_) | Corrected(_) => (until('('), Vec::new()),
+            Preload(_, path) => (named(path), Vec::new()),
+            OwnClass(_) | Corrected(_) | Load(_) => (until('('), Vec::new()),
             Constant(id) => (until('('), Vec::from_iter(tree.constants.get(id.at()).copied())),
             Lambda(id, _) | Call(id, _) => (until('('), vec![tree[*id].body]),
             Zero(_) | Array(..) | Dictionary(..) | Index(_) | SetIndex(_) | ChangesInPlace(_) | All(_) | Any(_)

@@ -19,6 +19,7 @@
 //! | `check` | resolves names and types, and makes every conversion and the order of evaluation explicit |
 //! | `tree`, `program` | the compiled form, and its validation |
 //! | `reflect` | describes its classes and functions to a host |
+//! | `resource` | loads `.tres` files into objects |
 //! | `run` | evaluates it |
 //! | `library` | built-in functions and methods, whose signatures both `check` and `run` use |
 //! | `geometry`, `pathfinding` | the algorithms behind `Geometry2D` and the A* classes |
@@ -35,6 +36,7 @@ mod pathfinding;
 mod program;
 mod project;
 mod reflect;
+mod resource;
 mod run;
 mod source;
 mod syntax;
@@ -49,6 +51,7 @@ pub use crate::library::signatures;
 pub use crate::program::{LoadError, Program};
 pub use crate::project::Project;
 pub use crate::reflect::{ClassInfo, FunctionInfo, Variable};
+pub use crate::resource::ResourceError;
 pub use crate::run::{Budget, Call, Error, Fault, Handle, Host, Machine, Printed, Run, Value, Values, WATCHER_ALL};
 pub use crate::source::Source;
 pub use crate::syntax::Mentions;

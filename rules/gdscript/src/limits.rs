@@ -21,5 +21,11 @@ pub const MEMORY_MAX_BYTES: usize = 64 << 20;
 pub const DEPTH_MAX: u32 = 1600;
 /// Containers within containers, when they are compared, copied or printed.
 pub const VALUE_NESTING_MAX: u32 = 64;
+/// Of one `.tres` file.
+pub const RESOURCE_MAX_BYTES: usize = 16 << 20;
+/// For loading all resource files, with the scripts that run for them.
+pub const RESOURCES_STEPS_MAX: u64 = 200_000_000;
+/// See [`RESOURCES_STEPS_MAX`].
+pub const RESOURCES_MEMORY_MAX_BYTES: usize = 256 << 20;
 /// The native stack that compiling or running needs at most, even without optimisation.
 pub const STACK_BYTES: usize = 2 << 20;

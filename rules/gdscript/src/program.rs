@@ -201,6 +201,8 @@ impl Tree {
             CallGlobal(name, _) | CallHost(name, _) => self.has_symbol(name),
             CallMethod(name, values) | CallEngine(name, values) => self.has_symbol(name) && !values.is_empty(),
             Lambda(id, values) | Call(id, values) => id.at() < self.functions.len() && !values.is_empty(),
+            Preload(id, path) => id.at() < self.classes.len() && self.has_symbol(path),
+            Load(_) => true,
             Class(id) | OwnClass(id) => id.at() < self.classes.len(),
             Static(id, at) | SetStatic(id, at, _) => {
                 self.classes.get(id.at()).is_some_and(|it| (*at as usize) < it.statics.len())

@@ -201,6 +201,10 @@ pub(crate) enum Node {
     Lambda(FunctionId, Box<[NodeId]>),
     /// A built-in function as a callable.
     Global(Symbol),
+    /// The object of a resource file, with its class. It only occurs as a constant.
+    Preload(ClassId, Symbol),
+    /// The resource or the script at a path.
+    Load(NodeId),
 
     Local(Slot),
     SetLocal(Slot, NodeId),
@@ -259,7 +263,8 @@ impl Node {
         match self {
             Null | Bool(_) | Int(_) | Float(_) | Text(_) | Class(_) | Constant(_) | Zero(_) | Global(_) => &[],
             Local(_) | Field(_) | Static(..) | OwnClass(_) | Break | Continue => &[],
-            SetStatic(_, _, one) => std::slice::from_ref(one),
+            Preload(..) => &[],
+            SetStatic(_, _, one) | Load(one) => std::slice::from_ref(one),
             SetLocal(_, one) | SetField(_, one) | Member(one, _) | ChangesInPlace(one) | Unary(_, one) => {
                 std::slice::from_ref(one)
             }

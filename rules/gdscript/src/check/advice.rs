@@ -24,10 +24,7 @@ const BY_NAME: &[(&str, &str)] = &[
         "SceneTree get_tree get_node get_node_or_null get_parent get_children add_child queue_free instantiate NodePath",
         NO_NODES,
     ),
-    (
-        "FileAccess DirAccess ConfigFile ResourceLoader ResourceSaver ResourceUID XMLParser ZIPReader load take_over_path",
-        NO_FILES,
-    ),
+    ("FileAccess DirAccess ConfigFile ResourceSaver ResourceUID XMLParser ZIPReader take_over_path", NO_FILES),
     ("HTTPRequest HTTPClient IP TCPServer UDPServer ENetConnection multiplayer", NO_NETWORK),
     ("Input InputMap DisplayServer AudioServer RenderingServer TranslationServer tr tr_n", NO_DEVICES),
     ("Thread Mutex Semaphore WorkerThreadPool", NO_THREADS),

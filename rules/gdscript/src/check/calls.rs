@@ -91,6 +91,7 @@ impl<'a> Checker<'a> {
         match (name.text, arguments, self.scope.function) {
             ("preload", [path], _) if let Form::String(path) = &*path.form => return self.preload(path),
             ("preload", ..) => return self.refuse(Problem::Expected("a path in quotes")),
+            ("load", ..) => return self.load(arguments),
             ("_host", [], Some(id)) if self.sources[self.span.file as usize].role != Role::Script => {
                 return Ok(self.call_host(id));
             }

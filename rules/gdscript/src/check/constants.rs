@@ -2,6 +2,7 @@
 
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
+use crate::resource::is_script;
 use crate::run::{Evaluator, Outcome, Printed, Value};
 use crate::syntax::ast::{Expression, Name, Variable};
 use crate::tree::{Binary, ClassId, ConstantId, Enum, EnumId, Node, NodeId};
@@ -51,7 +52,10 @@ impl<'a> Checker<'a> {
         make: &dyn Fn(Box<[NodeId]>) -> Node,
     ) -> Checked<Typed> {
         let result = self.operation(operands, ty.into(), make)?;
-        if operands.iter().all(|operand| operand.value.is_some()) { self.fold(result) } else { Ok(result) }
+        if operands.iter().any(|operand| operand.value.is_none()) || self.reads_resource(result, operands)? {
+            return Ok(result);
+        }
+        self.fold(result)
     }
 
     pub(super) fn evaluate<T>(&mut self, work: impl FnOnce(&mut Evaluator<'_>) -> Outcome<T>) -> Checked<T> {
@@ -120,6 +124,9 @@ impl<'a> Checker<'a> {
             let remedy = "Godot keeps the uid of a script in a `.uid` file beside it; add that file, or use the path";
             return self.span.advise(Problem::NoFile(path.into()), remedy);
         };
+        if !is_script(&resolved) {
+            return self.preload_resource(&resolved);
+        }
         match self.sources.binary_search_by_key(&&resolved, |source| &source.path) {
             Ok(file) => Ok(self.class_constant(ClassId(file as u32))),
             Err(_) => self

@@ -13,6 +13,7 @@ mod functions;
 mod hiding;
 mod names;
 mod patterns;
+mod preloads;
 mod statements;
 mod statics;
 mod typing;
@@ -39,7 +40,7 @@ pub fn compile(sources: &[Source]) -> Result<Program, Diagnostics> {
 
 /// Like [`compile`], for scripts that can also name uids and resources.
 pub fn compile_project(sources: &[Source], project: &Project) -> Result<Program, Diagnostics> {
-    let mut sources = Vec::from_iter(sources.iter().chain(engine::sources_for(sources)));
+    let mut sources = Vec::from_iter(sources.iter().chain(engine::sources_for(sources, project)));
     sources.sort_by_key(|source| &source.path);
     let mut refusals = Vec::new();
     let mut files = Vec::new();

@@ -15,6 +15,7 @@ pub(super) const FUNCTIONS: Table = &[
     ("printerr(...)", |e, a| print(e, a, "")),
     ("push_warning(Variant, ...)", |e, a| print(e, a, "")),
     ("push_error(Variant, ...)", |e, a| print(e, a, "")),
+    ("str_to_var(String) -> Variant", |e, a| e.text(a.get(0)).and_then(|text| e.read_value(&text))),
     ("str(Variant, ...) -> String", |e, a| join(e, a.values, "").and_then(|text| e.string(&text))),
     ("len(Variant) -> int", |e, a| int(e.size(a.get(0))? as i64)),
     ("range(int, int?, int?) -> Array", range),

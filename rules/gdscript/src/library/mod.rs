@@ -159,7 +159,7 @@ pub(crate) fn is_missing_function(name: &str) -> bool {
         cubic_interpolate_angle_in_time cubic_interpolate_in_time db_to_linear dict_to_inst error_string \
         get_stack hash inst_to_dict instance_from_id is_instance_id_valid linear_to_db load nearest_po2 print_debug \
         print_rich print_stack print_verbose printraw \
-        rid_allocate_id rid_from_int64 step_decimals str_to_var type_convert \
+        rid_allocate_id rid_from_int64 step_decimals type_convert \
         type_exists var_to_bytes var_to_bytes_with_objects var_to_str weakref";
     NAMES.split(' ').any(|it| it == name)
 }

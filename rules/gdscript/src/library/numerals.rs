@@ -86,7 +86,7 @@ pub(super) fn is_valid_int(text: &str) -> bool {
     matches!(digits(signed(text).1), (whole, "") if !whole.is_empty())
 }
 
-pub(super) fn is_valid_float(text: &str) -> bool {
+pub(crate) fn is_valid_float(text: &str) -> bool {
     let (whole, rest) = digits(signed(text).1);
     let (fraction, rest) = rest.strip_prefix('.').map_or(("", rest), digits);
     let rest = rest.strip_prefix(['e', 'E']).map_or(rest, |exponent| digits(signed(exponent).1).1);

@@ -28,12 +28,14 @@ impl Evaluator<'_> {
         self.machine.stack[self.frame]
     }
 
-    pub(super) fn stored_constant(&self, id: ConstantId) -> Outcome {
-        self.machine
-            .constants
-            .get(id.at())
-            .copied()
-            .ok_or_else(|| Error::Invalid("a constant is used too early").into())
+    pub(super) fn stored_constant(&mut self, id: ConstantId) -> Outcome {
+        let Some(&value) = self.machine.constants.get(id.at()) else {
+            return Err(Error::Invalid("a constant is used too early").into());
+        };
+        if self.machine.resources.has_reserved() {
+            self.load_reserved_in(value)?;
+        }
+        Ok(value)
     }
 
     /// The most common leaves cost no step.
@@ -130,6 +132,8 @@ impl Evaluator<'_> {
             (Node::Is(ty, _), [value]) => Ok(Value::Bool(self.is(**ty, *value))),
             (Node::FailAssertion(_), [why]) => self.show(*why).and_then(|why| Err(Error::Assertion(why).into())),
             (Node::Text(text), _) => self.string(&self.program.tree[*text]),
+            (Node::Preload(class, path), _) => self.reserve_resource(*class, &self.program.tree[*path]),
+            (Node::Load(_), [path]) => self.load_by_path(*path),
             (Node::Zero(ty), _) => self.zero(**ty),
             (Node::Array(item, _), _) => self.list(Type::array_of(*item), values.to_vec()),
             (Node::Dictionary(ty, _), _) => self.map(**ty, values.as_chunks().0),

@@ -44,6 +44,10 @@ pub enum Error {
     Invalid(&'static str),
     #[error("an assertion failed{}{}", if .0.is_empty() { "" } else { ": " }, .0)]
     Assertion(String),
+    #[error("cannot load `{path}`: {problem}")]
+    Unloadable { path: String, problem: &'static str },
+    #[error(transparent)]
+    Resource(Box<crate::ResourceError>),
     /// The host keeps its own error.
     #[error("the host refused the call")]
     Host,

@@ -115,10 +115,15 @@ fn notify(notified: &mut Vec<u32>, watcher: u32) {
 }
 
 impl Heap {
-    pub(super) fn freeze(&mut self) {
+    /// Makes all current arrays and dictionaries read-only, but not the fields of objects.
+    pub(crate) fn protect_containers(&mut self) {
         self.seeded = None;
         self.arrays[self.frozen.arrays..].iter_mut().for_each(|it| it.is_read_only = true);
         self.dictionaries[self.frozen.dictionaries..].iter_mut().for_each(|it| it.is_read_only = true);
+    }
+
+    pub(super) fn freeze(&mut self) {
+        self.protect_containers();
         self.frozen = Counts {
             texts: self.texts.len(),
             arrays: self.arrays.len(),
@@ -361,7 +366,7 @@ impl Evaluator<'_> {
     }
 
     /// All of its fields are null.
-    pub(super) fn allocate(&mut self, class: ClassId) -> Outcome {
+    pub(crate) fn allocate(&mut self, class: ClassId) -> Outcome {
         // An object without fields still needs a handle of its own.
         let count = (self.program.tree.first_field(class) as usize + self.program.tree[class].fields.len()).max(1);
         self.spend(count)?;

@@ -29,9 +29,10 @@ pub(crate) use self::heap::{Callable, Heap, VALUE_BYTES};
 pub(crate) use self::states::State;
 pub use self::value::{Handle, Value};
 pub use self::values::{Values, WATCHER_ALL};
-use crate::Program;
-use crate::limits::{DEPTH_MAX, MEMORY_MAX_BYTES, STEPS_MAX};
+use crate::limits::{DEPTH_MAX, MEMORY_MAX_BYTES, RESOURCES_MEMORY_MAX_BYTES, RESOURCES_STEPS_MAX, STEPS_MAX};
+use crate::resource::Resources;
 use crate::tree::{ClassId, NodeId};
+use crate::{Program, Project};
 
 /// All that a script can reach outside its own values.
 pub trait Host {
@@ -89,6 +90,9 @@ pub struct Budget {
 impl Budget {
     /// The limits.
     pub const FULL: Self = Self { steps: STEPS_MAX, depth: DEPTH_MAX, memory_bytes: MEMORY_MAX_BYTES };
+    /// For all resource files of a project together.
+    pub const OF_RESOURCES: Self =
+        Self { steps: RESOURCES_STEPS_MAX, depth: DEPTH_MAX, memory_bytes: RESOURCES_MEMORY_MAX_BYTES };
 }
 
 /// The memory and the budget with which a program runs. After a [reset](Machine::reset), it behaves like a new one.
@@ -97,6 +101,7 @@ pub struct Machine {
     program: Arc<Program>,
     pub(crate) heap: Heap,
     pub(crate) constants: Vec<Value>,
+    pub(crate) resources: Arc<Resources>,
     /// Of each class that has started.
     statics: BTreeMap<ClassId, Vec<Value>>,
     is_starting: bool,
@@ -110,14 +115,24 @@ pub struct Machine {
 impl Machine {
     /// Evaluates the program's constants and static variables.
     pub fn new(program: Arc<Program>) -> Outcome<Self> {
-        let mut machine = Self { program: program.clone(), steps_left: STEPS_MAX, ..Self::default() };
+        Self::with_project(program, Arc::default())
+    }
+
+    /// Like [`Machine::new`], and also loads the project's resources.
+    pub fn with_project(program: Arc<Program>, project: Arc<Project>) -> Outcome<Self> {
+        let resources = Resources::of(project).into();
+        let mut machine = Self { program: program.clone(), resources, steps_left: STEPS_MAX, ..Self::default() };
         machine.set_corrections(true);
         for constant in &program.tree.constants {
             let value = machine.run(&mut Printed::default()).constant(*constant)?;
             machine.constants.push(value);
         }
         machine.steps_left = STEPS_MAX;
-        machine.run(&mut Printed::default()).evaluator().start_classes()?;
+        let silent = &mut Printed::default();
+        let evaluator = &mut Evaluator::new(&program, &mut machine, silent);
+        evaluator.open_resources();
+        evaluator.start_classes()?;
+        evaluator.finish_resources()?;
         machine.freeze();
         machine.reset(STEPS_MAX);
         Ok(machine)

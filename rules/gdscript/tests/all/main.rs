@@ -7,6 +7,7 @@ mod limits;
 mod programs;
 mod refusals;
 mod released;
+mod resources;
 mod spatial;
 
 use marchland_gdscript::{Fault, Machine, Printed, Program, Source, compile};

@@ -4,10 +4,12 @@
 //! has only those that it names. Their methods run in Rust, and keep their data in a [`State`](crate::run::State).
 
 pub(crate) mod catalogue;
+mod curve;
 mod errors;
 mod geometry;
 mod graphs;
 mod grid;
+mod loader;
 mod noise;
 mod random;
 mod resources;
@@ -21,10 +23,12 @@ pub(crate) use self::errors::error_constant;
 pub(crate) use self::resources::RESOURCE;
 use super::{Body, Table};
 use crate::source::{ENGINE_FOLDER, Role, Source};
-use crate::syntax;
+use crate::{Project, syntax};
 
 const CLASSES: &[EngineClass] = &[
     resources::CLASS,
+    curve::CLASS,
+    loader::CLASS,
     errors::CLASS,
     random::CLASS,
     time::CLASS,
@@ -125,7 +129,7 @@ pub(crate) fn has_member(name: &str) -> bool {
 
 /// The files of the engine classes that a project names, and of those that these name in turn. A project's own
 /// `class_name` hides an engine class.
-pub(crate) fn sources_for(project: &[Source]) -> Vec<&'static Source> {
+pub(crate) fn sources_for(project: &[Source], files: &Project) -> Vec<&'static Source> {
     let mut named = Vec::new();
     let mut seen = BTreeSet::new();
     for source in project {
@@ -139,6 +143,15 @@ pub(crate) fn sources_for(project: &[Source]) -> Vec<&'static Source> {
                 named.push(name);
             }
         }
+    }
+    // A script can call the methods of such a resource without naming its class.
+    if named.contains(&RESOURCE) {
+        let is_in_files = |name: &&str| {
+            let heading = format!("type=\"{name}\"");
+            files.resources.values().any(|text| text.contains(&heading))
+        };
+        let classes = CLASSES.iter().map(|class| class.name).filter(|name| catalogue::inherits(name, RESOURCE));
+        named.extend(classes.filter(is_in_files));
     }
     let mut sources = Vec::new();
     while let Some(name) = named.pop() {
