@@ -36,7 +36,7 @@ const BY_NAME: &[(&str, &str)] = &[
     ),
     ("get_meta set_meta has_meta remove_meta get_meta_list", "only a `Resource` has metadata; declare a variable"),
     (
-        "get_instance_id instance_from_id is_instance_id_valid hash weakref WeakRef free get_rid RID",
+        "get_instance_id instance_from_id is_instance_id_valid weakref WeakRef free get_rid RID",
         "it depends on addresses or lifetimes; use the value itself",
     ),
     ("Projection", "use a `Transform3D`, or keep its columns in `Vector4`s"),

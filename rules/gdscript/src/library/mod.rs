@@ -5,6 +5,7 @@
 mod arrays;
 mod case;
 mod dictionaries;
+mod encoding;
 pub(crate) mod engine;
 mod format;
 mod general;
@@ -19,7 +20,7 @@ use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
 use crate::run::{Evaluator, Outcome, Value};
-use crate::types::{KINDS, Kind, Plain, Type};
+use crate::types::{KINDS, Kind, Packed, Plain, Type};
 
 pub(crate) type Body = fn(&mut Evaluator<'_>, Arguments<'_>) -> Outcome;
 type Table = &'static [(&'static str, Body)];
@@ -101,25 +102,29 @@ impl Builtin {
 
     /// Whether a call with constant arguments is a constant.
     pub(crate) fn is_constant(&self) -> bool {
-        let is_random = random::FUNCTIONS.iter().any(|(signature, _)| *signature == self.signature);
-        self.receiver.is_none() && !self.returns.is(Kind::Nil) && !self.returns.is(Kind::Array) && !is_random
+        let mut impure = random::FUNCTIONS.iter().chain(encoding::FUNCTIONS);
+        let is_impure = impure.any(|(signature, _)| *signature == self.signature);
+        self.receiver.is_none() && !self.returns.is(Kind::Nil) && !self.returns.is(Kind::Array) && !is_impure
     }
 }
 
 fn tables(receiver: Option<Kind>) -> &'static [Table] {
     match receiver {
-        None => &[general::FUNCTIONS, math::FUNCTIONS, random::FUNCTIONS],
+        None => &[general::FUNCTIONS, math::FUNCTIONS, random::FUNCTIONS, encoding::FUNCTIONS],
         Some(Kind::Nil | Kind::Bool | Kind::Int | Kind::Float) => &[],
-        Some(Kind::String | Kind::StringName) => &[strings::METHODS],
+        Some(Kind::String | Kind::StringName) => &[strings::METHODS, encoding::text::OF_STRINGS],
         Some(Kind::Vector2) => &[vectors::OF_ALL, vectors::OF_FLOATS, vectors::OF_2D],
         Some(Kind::Vector3) => &[vectors::OF_ALL, vectors::OF_FLOATS, vectors::OF_3D],
         Some(Kind::Vector2i | Kind::Vector3i) => &[vectors::OF_ALL],
         Some(Kind::Compound(_)) => &[],
         Some(Kind::Object) => &[objects::OF_OBJECTS],
         Some(Kind::Callable) => &[objects::OF_CALLABLES],
-        Some(Kind::Dictionary) => &[dictionaries::METHODS],
-        Some(Kind::Array) => &[arrays::OF_ALL, arrays::OF_PLAIN, random::OF_ARRAYS],
-        Some(Kind::Packed(_)) => &[arrays::OF_ALL, arrays::OF_PACKED],
+        Some(Kind::Dictionary) => &[dictionaries::METHODS, encoding::hash::OF_CONTAINERS],
+        Some(Kind::Array) => &[arrays::OF_ALL, arrays::OF_PLAIN, random::OF_ARRAYS, encoding::hash::OF_CONTAINERS],
+        Some(Kind::Packed(Packed::Byte)) => {
+            &[arrays::OF_ALL, arrays::OF_PACKED, encoding::bytes::OF_BYTES, encoding::text::OF_BYTES]
+        }
+        Some(Kind::Packed(_)) => &[arrays::OF_ALL, arrays::OF_PACKED, encoding::bytes::OF_OTHER_PACKED],
     }
 }
 
@@ -154,12 +159,10 @@ pub fn signatures() -> impl Iterator<Item = (Option<Kind>, String)> {
 
 /// Godot would call its own function even if the script has one of this name.
 pub(crate) fn is_missing_function(name: &str) -> bool {
-    const NAMES: &str = "Color8 acosh asinh atanh bezier_derivative bezier_interpolate bytes_to_var \
-        bytes_to_var_with_objects convert cubic_interpolate cubic_interpolate_angle \
-        cubic_interpolate_angle_in_time cubic_interpolate_in_time db_to_linear dict_to_inst error_string \
-        get_stack hash inst_to_dict instance_from_id is_instance_id_valid linear_to_db load nearest_po2 print_debug \
-        print_rich print_stack print_verbose printraw \
-        rid_allocate_id rid_from_int64 step_decimals type_convert \
-        type_exists var_to_bytes var_to_bytes_with_objects var_to_str weakref";
+    const NAMES: &str = "Color8 acosh asinh atanh bezier_derivative bezier_interpolate bytes_to_var_with_objects \
+        convert cubic_interpolate cubic_interpolate_angle cubic_interpolate_angle_in_time cubic_interpolate_in_time \
+        db_to_linear dict_to_inst error_string get_stack inst_to_dict instance_from_id is_instance_id_valid \
+        linear_to_db load nearest_po2 print_debug print_rich print_stack print_verbose printraw rid_allocate_id \
+        rid_from_int64 step_decimals type_exists var_to_bytes_with_objects weakref";
     NAMES.split(' ').any(|it| it == name)
 }

@@ -38,10 +38,7 @@ pub(super) const METHODS: Table = &[
             int(if text.is_empty() || separator.is_empty() { 0 } else { text.split(separator).count() as i64 })
         })
     }),
-    ("hash() -> int", |e, a| {
-        // Bernstein's hash, which Godot uses.
-        int(e.text(a.this)?.chars().fold(5381_u32, |hash, c| hash.wrapping_mul(33).wrapping_add(c.into())).into())
-    }),
+    ("hash() -> int", |e, a| int(super::encoding::hash::of_text(&e.text(a.this)?).into())),
     ("to_int() -> int", |e, a| int(read_int(&e.text(a.this)?)?)),
     ("to_float() -> float", |e, a| float(read_float(&e.text(a.this)?))),
     ("is_valid_int() -> bool", |e, a| boolean(is_valid_int(&e.text(a.this)?))),

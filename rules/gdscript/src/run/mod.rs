@@ -26,6 +26,7 @@ pub(crate) use self::convert::{make_vector, to_i32, to_int};
 pub use self::fault::{Call, Error, Fault};
 pub(crate) use self::fault::{Outcome, check_arity, ensure, mismatch};
 pub(crate) use self::heap::{Callable, Heap, VALUE_BYTES};
+pub(crate) use self::show::quoted;
 pub(crate) use self::states::State;
 pub use self::value::{Handle, Value};
 pub use self::values::{Values, WATCHER_ALL};

@@ -9,7 +9,7 @@ const COLOR_DECIMALS: usize = 4;
 const ESCAPED: &str = "\\\u{7}\u{8}\u{c}\n\r\t\u{b}'\"";
 const ESCAPES: &[u8] = b"\\abfnrtv'\"";
 
-fn quoted(text: &str) -> String {
+pub(crate) fn quoted(text: &str) -> String {
     let mut out = String::from('"');
     for c in text.chars() {
         match ESCAPED.find(c) {

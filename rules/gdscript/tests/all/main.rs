@@ -9,6 +9,7 @@ mod refusals;
 mod released;
 mod resources;
 mod spatial;
+mod toolbox;
 
 use marchland_gdscript::{Fault, Machine, Printed, Program, Source, compile};
 

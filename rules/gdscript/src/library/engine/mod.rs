@@ -9,7 +9,10 @@ mod errors;
 mod geometry;
 mod graphs;
 mod grid;
+mod hashing;
+mod json;
 mod loader;
+mod marshalls;
 mod noise;
 mod random;
 mod resources;
@@ -32,6 +35,9 @@ const CLASSES: &[EngineClass] = &[
     errors::CLASS,
     random::CLASS,
     time::CLASS,
+    json::CLASS,
+    marshalls::CLASS,
+    hashing::CLASS,
     noise::BASE,
     noise::CLASS,
     geometry::CLASS,
