@@ -8,6 +8,7 @@ func _tests() -> Array[Callable]:
 		_large_spheres_and_top_level_shapes_match_godot,
 		_a_kill_plane_spans_the_level,
 		_imported_points_keep_what_they_say,
+		_a_spawn_point_says_where_players_look,
 		_every_kind_of_start_ends_up_on_the_spawn_layer,
 		_a_running_scene_reports_tweened_bodies_and_generated_names,
 		_a_running_scene_has_the_bodies_of_scripts,
@@ -72,6 +73,12 @@ func _a_kill_plane_spans_the_level() -> void:
 	_check(MarchlandOutlines.bounds(abyss.outline) == Rect2().grow(64), abyss.outline)
 	_scene.get_node("Abyss").position.y = -1000
 	_export("Abyss: its world boundary is beyond the level")
+
+
+func _a_spawn_point_says_where_players_look() -> void:
+	_check(_export().spawns()[0].properties.facing == snappedf(-PI / 2, 0.0001), "north")
+	_spawn.rotation.y = PI
+	_check(_export().spawns()[0].properties.facing == snappedf(PI / 2, 0.0001), "south")
 
 
 func _imported_points_keep_what_they_say() -> void:
@@ -181,5 +188,17 @@ func _regions_of_a_terrain_are_joined() -> void:
 	var map := _export("50 height samples").height_maps[0]
 	_check(map.origin == Vector2(-8, 16) and map.spacing == Vector2(2, 2), map.origin)
 	_check(is_nan(map.values[1]) and Array(map.values.slice(2, 5)) == [1.0, 1.0, 2.0], map.values)
+	# Terrain3D 1.0 repeats the last row.
+	_check(Array(map.values.slice(20)) == [1.0, 1.0, 1.0, 1.0, 1.0], map.values)
+	var material := MissingResource.new()
+	material.recording_properties = true
+	material.set("_shader_parameters", {"ground_level": -7.0, "region_blend": 1.0})
+	terrain.set("material", material)
+	map = _export().height_maps[0]
+	# Terrain3D 1.1 has no such row, and fades to the ground level.
+	_check(is_nan(map.values[20]) and map.values[2] == -7.0 and map.values[12] == 1.0, map.values)
+	_check(absf(map.values[17] - 0.18) < 0.01, map.values)
+	material.set("world_background", 0)
+	_check(_export().height_maps[0].values[2] == 1.0, "without a background, nothing fades")
 	_scene.set_meta("bounds", AABB(Vector3.ZERO, Vector3.ONE * 40))
 	_export("25 height samples")
