@@ -69,11 +69,7 @@ impl Game {
                 subclasses.entry(id).or_default();
                 continue;
             };
-            for base in self
-                .program
-                .classes()
-                .filter(|base| *base != id && self.program.inherits(id, *base) && self.extends(*base, "Component"))
-            {
+            for base in self.program.lineage(id).skip(1).take_while(|base| self.extends(*base, "Component")) {
                 subclasses.entry(base).or_default().push(class.clone());
             }
         }

@@ -27,9 +27,9 @@ const NOT_BOUND: [(&str, &str); 3] = [
     (
         "Ctx",
         "behaviour character get get_mut iter or_undo postpone random resource_mut search_max_m send_postponed \
-         set_item_data setting settings with_ledger_class",
+         set_item_data setting settings time_zone with_ledger_class",
     ),
-    ("ServiceCtx", "behaviour display_name mute_account random region_of setting settings"),
+    ("ServiceCtx", "behaviour display_name mute_account random region_of setting settings time_zone"),
 ];
 
 /// The documented methods in the `impl` blocks of a type.

@@ -32,6 +32,14 @@ fn passes_its_tests(game: &str, count: usize) {
     assert_eq!(all.len(), count);
 }
 
+/// Runs each test of a game, and returns why they have failed.
+pub fn failures(pack: &Pack) -> Vec<String> {
+    let mut tests = Tests::new(pack).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let all = tests.list();
+    assert!(!all.is_empty());
+    all.iter().filter_map(|it| Some(format!("{}: {}", it.name, tests.run(it).failure?))).collect()
+}
+
 #[test]
 fn the_first_template() {
     passes_its_tests("../../games/meadow", 3);
@@ -103,4 +111,51 @@ func test_it(world: TestWorld) -> void:
     let outcome = tests.run(&tests.list()[0]);
     assert!(outcome.failure.is_some_and(|failure| failure.contains("border")));
     assert_eq!(outcome.printed[..2], ["mining", "(rolled back at a region's border)"]);
+}
+
+#[test]
+fn calls_that_are_begun_race_in_one_tick() {
+    let script = "class Chest extends Component:
+	var gold := 7
+func plugin(app: App) -> void:
+	app.open_ground(200.0).route('loot', loot)
+func loot(ctx: Ctx, _who: Entity, chest: Entity) -> Array[float]:
+	require(ctx.exists(chest), 'too late')
+	var gold: int = ctx.component(chest, Chest).gold
+	ctx.despawn(chest)
+	return [gold, ctx.now()]
+func test_race(world: TestWorld) -> void:
+	var players := [world.join('Ada'), world.join('Bob')]
+	var chest := world.spawn(Vector2(100, 100), Chest.new())
+	var start := world.now()
+	var calls := players.map(func(who: Entity) -> int: return world.begin(who, 'loot', {chest = chest}))
+	expect_equal(world.now(), start)
+	var outcomes := calls.map(world.outcome)
+	assert('' in outcomes and 'too late' in outcomes)
+	assert(world.now() - start < 0.06)
+	expect_equal(world.reply(calls[outcomes.find('')])[0], 7.0)
+	world.reply(calls[outcomes.find('too late')])
+func test_unknown(world: TestWorld) -> void:
+	world.outcome(1)";
+    let expected = [
+        "rules/main.gd::test_race: refused: too late, in test_race (rules/main.gd:21)",
+        "rules/main.gd::test_unknown: 1 is not a result of `begin`, in test_unknown (rules/main.gd:23)",
+    ];
+    assert_eq!(failures(&crate::pack(script)), expected);
+}
+
+#[test]
+fn tests_share_their_rules_but_not_their_failures() {
+    let script = "class Bomb extends Component:
+	var left: int
+func plugin(app: App) -> void:
+	app.each(Bomb, func(ctx: Ctx, it: Entity) -> void: print(1 / ctx.component(it, Bomb).left))
+func test_first(world: TestWorld) -> void:
+	world.spawn(Vector2.ONE, Bomb.new())
+func test_second(world: TestWorld) -> void:
+	world.spawn(Vector2.ONE, Bomb.new())
+func test_third(world: TestWorld) -> void:
+	assert(world.all(Bomb).is_empty())";
+    let failures = failures(&crate::pack(script));
+    assert!(failures.len() == 2 && failures.iter().all(|it| it.contains("division by zero")), "{failures:?}");
 }
