@@ -20,9 +20,12 @@ function example(type, types, depth) {
   const inner = (/** @type {GameType} */ it) => (depth < DEPTH_MAX ? example(it, types, depth + 1) : null);
   if (type.optional) return inner(type.optional);
   if (type.list) return [inner(type.list)];
-  if (type.map) return { [String(inner(type.map[0]))]: inner(type.map[1]) };
+  if (type.map) {
+    const key = inner(type.map[0]);
+    return { [key instanceof Object ? `(${Object.values(key).join(', ')})` : String(key)]: inner(type.map[1]) };
+  }
   const { kind, fields = [] } = types[type.named ?? ''] ?? {};
-  if (kind === 'enum') return fields[0].name;
+  if (kind === 'enum') return fields[0].spelling ?? fields[0].name;
   return Object.fromEntries(fields.slice(0, kind === 'oneof' ? 1 : undefined).map((it) => [it.name, inner(it.type)]));
 }
 
@@ -52,7 +55,7 @@ function one({ name: own, doc, type: declared, default: hasDefault }, types, pat
     const { controls, read } = struct(named.fields, types, path);
     return { controls: h('fieldset.stack', {}, h('legend', {}, label), controls), read };
   }
-  if (named?.kind === 'enum') return leaf(choice(named.fields.map((variant) => variant.name)));
+  if (named?.kind === 'enum') return leaf(choice(named.fields.map((variant) => variant.spelling ?? variant.name)));
   if (scalar === 'bool') return leaf(choice(['false', 'true']), (text) => text === 'true');
   if (scalar === 'string' || scalar === 'duration') return leaf(input(label, name, {}, help));
   if (INTEGER.test(scalar) || /^f\d+$/.test(scalar)) {

@@ -94,7 +94,7 @@ interface Failure { text: string; last_ms: number; count: number }
 interface CallReport { results: { region: number | null; outcome: string; result?: unknown; error?: string }[] }
 
 type GameType = string | { named?: string; optional?: GameType; list?: GameType; map?: GameType[] };
-interface GameField { name: string; doc: string; type: GameType; default?: boolean }
+interface GameField { name: string; spelling?: string; doc: string; type: GameType; default?: boolean }
 type GameTypes = Record<string, { doc: string; kind: 'struct' | 'enum' | 'oneof'; fields: GameField[] }>;
 interface Command {
   name: string; arguments: Values; request?: { name: string; types: GameTypes } | null; character?: boolean;

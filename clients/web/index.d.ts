@@ -517,7 +517,10 @@ export interface TypeSchema {
 
 export interface FieldSchema {
   name: string;
-  number: number;
+  /** As a script writes it. The codec gives the members of an enum by their spellings. */
+  spelling?: string;
+  /** For a member of an enum, its value. It is a text if a `number` would round it. */
+  number: number | string;
   doc?: string;
   type: FieldType;
   /** Show the field as a bar that is full at this value. */

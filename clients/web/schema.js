@@ -2,7 +2,8 @@
 // Encodes and decodes a game's messages (proto3), driven by its schema.
 //
 // 64-bit integers are always a BigInt, an enum is its variant's name, a oneof is `{ kind, value }`, a map is a Map, and
-// an absent optional is undefined. An enum number that the schema does not know stays a number.
+// an absent optional is undefined. An enum number that the schema does not know stays a number. A vector that is the key
+// of a map is a text such as `3,4`, because a Map would compare objects by their identity.
 
 import { CodecError, Reader, Writer } from './codec.js';
 
@@ -215,14 +216,39 @@ function oneof(variants) {
  * @returns {Coder}
  */
 function enumeration(variants) {
-  const nameOf = (/** @type {number} */ number) => variants.find((one) => one.number === number)?.name ?? number;
+  const spellings = variants.map(({ name, spelling }) => spelling ?? name);
+  const values = variants.map(({ number }) => BigInt(number));
+  const nameOf = (/** @type {bigint} */ value) =>
+    spellings[values.indexOf(value)] ?? (Number.isSafeInteger(Number(value)) ? Number(value) : value);
   return {
     wire: VARINT,
-    zero: () => nameOf(0),
-    read: (reader) => nameOf(reader.int32()),
-    write(writer, value) {
-      const variant = variants.find(({ name }) => name === value);
-      writer.int32((variant ?? mismatch(`one of ${variants.map(({ name }) => name).join(', ')}`, value)).number);
+    zero: () => nameOf(0n),
+    read: (reader) => nameOf(BigInt.asIntN(64, BigInt(reader.uint64()))),
+    write(writer, name) {
+      const at = spellings.includes(name) ? spellings.indexOf(name) : variants.findIndex((one) => one.name === name);
+      writer.uint64(BigInt.asUintN(64, values[at] ?? mismatch(`one of ${spellings.join(', ')}`, name)));
+    },
+  };
+}
+
+/**
+ * @param {FieldSchema[]} axes
+ * @param {Coder} vector
+ * @returns {Coder}
+ */
+function vectorAsText(axes, vector) {
+  const names = axes.map(({ name }) => name);
+  const text = (/** @type {Record<string, number>} */ value) => names.map((name) => value[name]).join();
+  return {
+    wire: vector.wire,
+    zero: () => text(vector.zero()),
+    read: (reader) => text(vector.read(reader)),
+    write(writer, key) {
+      const parts = typeof key === 'string' ? key.split(',') : [];
+      if (parts.length !== names.length || parts.some((part) => part.trim() === '')) {
+        mismatch(`a key of the form "${names.join()}"`, key);
+      }
+      vector.write(writer, Object.fromEntries(names.map((name, at) => [name, Number(parts[at])])));
     },
   };
 }
@@ -355,11 +381,18 @@ export class Codec {
   }
 
   /** @param {FieldSchema} field */
-  #field({ name, number, type }) {
+  #field({ name, number: given, type }) {
+    const number = Number(given);
     if (typeof type === 'string' || 'named' in type) return single(name, number, this.#coder(type), false);
     if ('optional' in type) return single(name, number, this.#coder(type.optional), true);
     if ('list' in type) return list(name, number, this.#coder(type.list));
-    return map(name, number, type.map.map((part) => this.#coder(part)));
+    return map(name, number, [this.#keyCoder(type.map[0]), this.#coder(type.map[1])]);
+  }
+
+  /** @param {SingleType} type */
+  #keyCoder(type) {
+    const named = typeof type === 'string' ? undefined : this.#type(type.named);
+    return named?.kind === 'struct' ? vectorAsText(named.fields, this.#coder(type)) : this.#coder(type);
   }
 
   /**

@@ -101,7 +101,9 @@ function items(schema, type, value) {
       ?? inWords(schema, of, item);
   if (typeof type === 'string') return [];
   if ('list' in type) return [...value].map((item) => row(type.list, item));
-  return 'map' in type ? [...value].map(([key, item]) => `${row(type.map[0], key)}: ${row(type.map[1], item)}`) : [];
+  if (!('map' in type)) return [];
+  const keyInWords = (/** @type {unknown} */ key) => (typeof key === 'string' ? key : row(type.map[0], key));
+  return [...value].map(([key, item]) => `${keyInWords(key)}: ${row(type.map[1], item)}`);
 }
 
 /**
@@ -136,7 +138,9 @@ export function inputsFor(schema, type, path = []) {
   if (typeof type === 'string') return [{ path, type, hint: type === 'bytes' ? 'hex' : type }];
   if ('optional' in type && typeof type.optional === 'string') return [{ path, type, hint: `${type.optional}?` }];
   const named = 'named' in type ? schema.types[type.named] : undefined;
-  if (named?.kind === 'enum') return [{ path, type, hint: '', choices: named.fields.map(({ name }) => name) }];
+  if (named?.kind === 'enum') {
+    return [{ path, type, hint: '', choices: named.fields.map(({ name, spelling }) => spelling ?? name) }];
+  }
   return [{ path, type, hint: named ? `JSON: {"kind": "${named.fields[0].name}", "value": {}}` : 'JSON' }];
 }
 

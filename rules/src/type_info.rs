@@ -9,7 +9,7 @@ use std::sync::Arc;
 use marchland_region_core::Loader;
 use serde_json::Value as Json;
 
-use crate::schema::{Shape, Type, Types};
+use crate::schema::{Origin, Shape, Type, Types};
 use crate::stored::decode;
 use crate::wire::{self, DecodeError};
 use crate::{Error, Message, Result, code_of};
@@ -102,9 +102,7 @@ impl TypeInfo {
     /// It and its parts.
     #[must_use]
     pub fn types(&self) -> Types {
-        let mut types = Types::default();
-        self.describe(&mut types);
-        types
+        Types::describing(|types| _ = self.describe(types))
     }
 
     /// See [`Shape::versions_of`].
@@ -146,8 +144,12 @@ impl TypeInfo {
     }
 
     /// The type with all that it refers to, from which the console builds a form.
-    pub(crate) fn describe_json(&self) -> Json {
-        serde_json::json!({ "name": self.name, "types": self.types() })
+    pub(crate) fn describe_json(&self, origin: Origin) -> Json {
+        let mut types = self.types();
+        if origin == Origin::EarlierCaller {
+            types.definitions.values_mut().flat_map(|it| &mut it.fields).for_each(|field| field.spelling = None);
+        }
+        serde_json::json!({ "name": self.name, "types": types })
     }
 
     pub(crate) fn loader(&self) -> Loader {

@@ -1549,7 +1549,7 @@ class _Asset:
 			writer.write_string(id)
 		if form != 0:
 			writer.write_uint64(16)
-			writer.write_int32(form)
+			writer.write_int64(form)
 		if has_name:
 			writer.write_uint64(26)
 			writer.write_string(name)
@@ -1567,7 +1567,7 @@ class _Asset:
 			writer.write_string(equip)
 		if has_binds:
 			writer.write_uint64(64)
-			writer.write_int32(binds)
+			writer.write_int64(binds)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -1577,7 +1577,7 @@ class _Asset:
 			if key == 10:
 				id = reader.read_string()
 			elif key == 16:
-				form = reader.read_int32() as FrontierGame.AssetForm
+				form = reader.read_int64() as FrontierGame.AssetForm
 			elif key == 26:
 				name = reader.read_string()
 				has_name = true
@@ -1594,7 +1594,7 @@ class _Asset:
 				equip = reader.read_string()
 				has_equip = true
 			elif key == 64:
-				binds = reader.read_int32() as FrontierGame.Binding
+				binds = reader.read_int64() as FrontierGame.Binding
 				has_binds = true
 			else:
 				reader.skip(key, key >> 3 <= 8)
@@ -1976,7 +1976,7 @@ class _BankContents:
 			writer.write_bytes(element.encode())
 		if rank != 0:
 			writer.write_uint64(16)
-			writer.write_int32(rank)
+			writer.write_int64(rank)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -1990,7 +1990,7 @@ class _BankContents:
 				lots.append(element)
 				reader.leave(outer)
 			elif key == 16:
-				rank = reader.read_int32() as FrontierGame.GroupRank
+				rank = reader.read_int64() as FrontierGame.GroupRank
 			else:
 				reader.skip(key, key >> 3 <= 2)
 
@@ -2111,7 +2111,7 @@ class _BankRank:
 		var writer := MarchlandWriter.new()
 		if rank != 0:
 			writer.write_uint64(8)
-			writer.write_int32(rank)
+			writer.write_int64(rank)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -2119,7 +2119,7 @@ class _BankRank:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				rank = reader.read_int32() as FrontierGame.GroupRank
+				rank = reader.read_int64() as FrontierGame.GroupRank
 			else:
 				reader.skip(key, key >> 3 == 1)
 
@@ -2258,7 +2258,7 @@ class _ChatLine:
 		var writer := MarchlandWriter.new()
 		if channel != 0:
 			writer.write_uint64(8)
-			writer.write_int32(channel)
+			writer.write_int64(channel)
 		if not to.is_empty():
 			writer.write_uint64(18)
 			writer.write_string(to)
@@ -2284,7 +2284,7 @@ class _ChatLine:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				channel = reader.read_int32() as FrontierGame.ChatChannel
+				channel = reader.read_int64() as FrontierGame.ChatChannel
 			elif key == 18:
 				to = reader.read_string()
 			elif key == 24:
@@ -2323,7 +2323,7 @@ class _ChatRecall:
 		var writer := MarchlandWriter.new()
 		if channel != 0:
 			writer.write_uint64(8)
-			writer.write_int32(channel)
+			writer.write_int64(channel)
 		if not to.is_empty():
 			writer.write_uint64(18)
 			writer.write_string(to)
@@ -2337,7 +2337,7 @@ class _ChatRecall:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				channel = reader.read_int32() as FrontierGame.ChatChannel
+				channel = reader.read_int64() as FrontierGame.ChatChannel
 			elif key == 18:
 				to = reader.read_string()
 			elif key == 24:
@@ -2368,7 +2368,7 @@ class _ChatSay:
 		var writer := MarchlandWriter.new()
 		if channel != 0:
 			writer.write_uint64(8)
-			writer.write_int32(channel)
+			writer.write_int64(channel)
 		if not to.is_empty():
 			writer.write_uint64(18)
 			writer.write_string(to)
@@ -2382,7 +2382,7 @@ class _ChatSay:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				channel = reader.read_int32() as FrontierGame.ChatChannel
+				channel = reader.read_int64() as FrontierGame.ChatChannel
 			elif key == 18:
 				to = reader.read_string()
 			elif key == 26:
@@ -2531,7 +2531,7 @@ class _Contact:
 			writer.write_string(name)
 		if relation != 0:
 			writer.write_uint64(24)
-			writer.write_int32(relation)
+			writer.write_int64(relation)
 		if region != 0:
 			writer.write_uint64(32)
 			writer.write_uint32(region)
@@ -2546,7 +2546,7 @@ class _Contact:
 			elif key == 18:
 				name = reader.read_string()
 			elif key == 24:
-				relation = reader.read_int32() as FrontierGame.Relation
+				relation = reader.read_int64() as FrontierGame.Relation
 			elif key == 32:
 				region = reader.read_uint32()
 			else:
@@ -3276,10 +3276,10 @@ class _GroupChanged:
 		var writer := MarchlandWriter.new()
 		if kind != 0:
 			writer.write_uint64(8)
-			writer.write_int32(kind)
+			writer.write_int64(kind)
 		if change != 0:
 			writer.write_uint64(16)
-			writer.write_int32(change)
+			writer.write_int64(change)
 		if not name.is_empty():
 			writer.write_uint64(26)
 			writer.write_string(name)
@@ -3290,9 +3290,9 @@ class _GroupChanged:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				kind = reader.read_int32() as FrontierGame.GroupKind
+				kind = reader.read_int64() as FrontierGame.GroupKind
 			elif key == 16:
-				change = reader.read_int32() as FrontierGame.GroupChange
+				change = reader.read_int64() as FrontierGame.GroupChange
 			elif key == 26:
 				name = reader.read_string()
 			else:
@@ -3373,7 +3373,7 @@ class _GroupInvitation:
 		var writer := MarchlandWriter.new()
 		if kind != 0:
 			writer.write_uint64(8)
-			writer.write_int32(kind)
+			writer.write_int64(kind)
 		if not key.is_empty():
 			writer.write_uint64(18)
 			writer.write_string(key)
@@ -3390,7 +3390,7 @@ class _GroupInvitation:
 		while reader.position < reader.limit:
 			var key_here := reader.read_key()
 			if key_here == 8:
-				kind = reader.read_int32() as FrontierGame.GroupKind
+				kind = reader.read_int64() as FrontierGame.GroupKind
 			elif key_here == 18:
 				key = reader.read_string()
 			elif key_here == 26:
@@ -3429,7 +3429,7 @@ class _GroupMember:
 			writer.write_string(name)
 		if rank != 0:
 			writer.write_uint64(24)
-			writer.write_int32(rank)
+			writer.write_int64(rank)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -3441,7 +3441,7 @@ class _GroupMember:
 			elif key == 18:
 				name = reader.read_string()
 			elif key == 24:
-				rank = reader.read_int32() as FrontierGame.GroupRank
+				rank = reader.read_int64() as FrontierGame.GroupRank
 			else:
 				reader.skip(key, key >> 3 <= 3)
 
@@ -3469,7 +3469,7 @@ class _GroupPromote:
 			writer.write_string(name)
 		if rank != 0:
 			writer.write_uint64(16)
-			writer.write_int32(rank)
+			writer.write_int64(rank)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -3479,7 +3479,7 @@ class _GroupPromote:
 			if key == 10:
 				name = reader.read_string()
 			elif key == 16:
-				rank = reader.read_int32() as FrontierGame.GroupRank
+				rank = reader.read_int64() as FrontierGame.GroupRank
 			else:
 				reader.skip(key, key >> 3 <= 2)
 
@@ -4584,7 +4584,7 @@ class _MatchChanged:
 			writer.write_string(queue)
 		if state != 0:
 			writer.write_uint64(16)
-			writer.write_int32(state)
+			writer.write_int64(state)
 		return writer.bytes
 
 	## Takes over the fields that follow, as protobuf merges them.
@@ -4594,7 +4594,7 @@ class _MatchChanged:
 			if key == 10:
 				queue = reader.read_string()
 			elif key == 16:
-				state = reader.read_int32() as FrontierGame.MatchState
+				state = reader.read_int64() as FrontierGame.MatchState
 			else:
 				reader.skip(key, key >> 3 <= 2)
 
@@ -4864,7 +4864,7 @@ class _SocialLineRemoved:
 		var writer := MarchlandWriter.new()
 		if channel != 0:
 			writer.write_uint64(8)
-			writer.write_int32(channel)
+			writer.write_int64(channel)
 		if not to.is_empty():
 			writer.write_uint64(18)
 			writer.write_string(to)
@@ -4878,7 +4878,7 @@ class _SocialLineRemoved:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				channel = reader.read_int32() as FrontierGame.ChatChannel
+				channel = reader.read_int64() as FrontierGame.ChatChannel
 			elif key == 18:
 				to = reader.read_string()
 			elif key == 24:

@@ -388,7 +388,7 @@ class _ChatLine:
 		var writer := MarchlandWriter.new()
 		if channel != 0:
 			writer.write_uint64(8)
-			writer.write_int32(channel)
+			writer.write_int64(channel)
 		if not to.is_empty():
 			writer.write_uint64(18)
 			writer.write_string(to)
@@ -414,7 +414,7 @@ class _ChatLine:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				channel = reader.read_int32() as MeadowGame.ChatChannel
+				channel = reader.read_int64() as MeadowGame.ChatChannel
 			elif key == 18:
 				to = reader.read_string()
 			elif key == 24:
@@ -453,7 +453,7 @@ class _ChatRecall:
 		var writer := MarchlandWriter.new()
 		if channel != 0:
 			writer.write_uint64(8)
-			writer.write_int32(channel)
+			writer.write_int64(channel)
 		if not to.is_empty():
 			writer.write_uint64(18)
 			writer.write_string(to)
@@ -467,7 +467,7 @@ class _ChatRecall:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				channel = reader.read_int32() as MeadowGame.ChatChannel
+				channel = reader.read_int64() as MeadowGame.ChatChannel
 			elif key == 18:
 				to = reader.read_string()
 			elif key == 24:
@@ -498,7 +498,7 @@ class _ChatSay:
 		var writer := MarchlandWriter.new()
 		if channel != 0:
 			writer.write_uint64(8)
-			writer.write_int32(channel)
+			writer.write_int64(channel)
 		if not to.is_empty():
 			writer.write_uint64(18)
 			writer.write_string(to)
@@ -512,7 +512,7 @@ class _ChatSay:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				channel = reader.read_int32() as MeadowGame.ChatChannel
+				channel = reader.read_int64() as MeadowGame.ChatChannel
 			elif key == 18:
 				to = reader.read_string()
 			elif key == 26:
@@ -607,7 +607,7 @@ class _Contact:
 			writer.write_string(name)
 		if relation != 0:
 			writer.write_uint64(24)
-			writer.write_int32(relation)
+			writer.write_int64(relation)
 		if region != 0:
 			writer.write_uint64(32)
 			writer.write_uint32(region)
@@ -622,7 +622,7 @@ class _Contact:
 			elif key == 18:
 				name = reader.read_string()
 			elif key == 24:
-				relation = reader.read_int32() as MeadowGame.Relation
+				relation = reader.read_int64() as MeadowGame.Relation
 			elif key == 32:
 				region = reader.read_uint32()
 			else:
@@ -830,7 +830,7 @@ class _SocialLineRemoved:
 		var writer := MarchlandWriter.new()
 		if channel != 0:
 			writer.write_uint64(8)
-			writer.write_int32(channel)
+			writer.write_int64(channel)
 		if not to.is_empty():
 			writer.write_uint64(18)
 			writer.write_string(to)
@@ -844,7 +844,7 @@ class _SocialLineRemoved:
 		while reader.position < reader.limit:
 			var key := reader.read_key()
 			if key == 8:
-				channel = reader.read_int32() as MeadowGame.ChatChannel
+				channel = reader.read_int64() as MeadowGame.ChatChannel
 			elif key == 18:
 				to = reader.read_string()
 			elif key == 24:

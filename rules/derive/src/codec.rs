@@ -122,9 +122,8 @@ impl Body {
 fn describe(member: &Member, number: u32, ty: TokenStream) -> TokenStream {
     let Member { name, doc, default, bar, .. } = member;
     let (default, bar) = (default.is_some(), bar.as_ref().map_or(quote!(None), |bar| quote!(Some((#bar) as f64))));
-    quote!(schema::Field {
-        name: #name.into(), number: #number, doc: #doc.into(), ty: #ty, default: #default, bar: #bar,
-    })
+    let number = i64::from(number);
+    quote!(schema::Field { doc: #doc.into(), default: #default, bar: #bar, ..schema::Field::new(#name, #number, #ty) })
 }
 
 fn define(name: &str, doc: &str, kind: TokenStream, fields: &TokenStream) -> TokenStream {

@@ -45,7 +45,8 @@ pub enum Compound {
 
 impl Compound {
     /// The components of the value that a constructor without arguments gives.
-    pub(crate) const fn default_components(self) -> &'static [f32] {
+    #[must_use]
+    pub const fn default_components(self) -> &'static [f32] {
         match self {
             Self::Rect2 | Self::Rect2i | Self::Vector4 | Self::Vector4i | Self::Plane => &[0.0; 4],
             Self::Quaternion | Self::Color => &[0.0, 0.0, 0.0, 1.0],

@@ -206,10 +206,10 @@ impl Layouts {
             let form = match &field_type(definition, field) {
                 Type::Optional(ty) => Form::Optional(item(ty, variable.ty.base)?),
                 Type::List(ty) => Form::List(item(ty, variable.ty.item)?),
-                Type::Map(key, ty) if let Type::Scalar(key) = **key => Form::Map(key, item(ty, variable.ty.item)?),
+                Type::Map(key, ty) => Form::Map(item(key, variable.ty.key)?, item(ty, variable.ty.item)?),
                 ty => Form::One(item(ty, variable.ty.base)?),
             };
-            let plain = Field::new(&field.name, field.number, form, variable.ty);
+            let plain = Field::new(&field.name, field.tag(), form, variable.ty);
             Some(Field { doc: field.doc.clone(), bar: field.bar, default: field.default.then(|| vec![0; 8]), ..plain })
         });
         let layout = Layout {
@@ -230,7 +230,7 @@ impl Layouts {
             Type::Named(name) if is_class(ty) => Item::Message(self.built_in(program, api, name)?),
             Type::Named(name) => {
                 let definition = BUILT_IN.types.definitions[name].clone();
-                let it = Arc::new(Enum::new(name, keep(&full_name(name)), definition));
+                let it = Arc::new(Enum::new(keep(name), keep(&full_name(name)), definition));
                 if let Plain::Enum(id) = declared {
                     self.enums.insert(id, it.clone());
                 }

@@ -1,6 +1,7 @@
 //! Converts between a script's values and protobuf. Equal values give the bytes that the derives in Rust give.
 
 use marchland::Change;
+use marchland::schema::values::Part;
 use marchland::schema::{Kind, Scalar};
 use marchland::wire::{self, DecodeError, Input, Key, Source, WireType, write_key, write_varint};
 use marchland_gdscript::limits::BYTES_PER_STEP;
@@ -8,7 +9,7 @@ use marchland_gdscript::{self as gd, Packed, Value};
 use smallvec::SmallVec;
 
 use crate::game::Id;
-use crate::layout::{Field, Form, Item, Layout, Migration, vector_layout};
+use crate::layout::{Field, Form, Item, Layout, Migration, ValueLayout, value_type};
 use crate::run::{Env, Failure, Outcome, misuse};
 
 /// A value for each field of a layout.
@@ -82,6 +83,14 @@ fn vector(parts: &[Value]) -> Value {
 enum MapKey {
     Number(i128),
     Text(std::sync::Arc<str>),
+    /// Of a float or a vector, each as [`ordered`] gives it.
+    Components(Vec<i64>),
+}
+
+/// An integer with the order of [`f64::total_cmp`]. As for a dictionary, all NaNs are equal.
+fn ordered(float: f64) -> i64 {
+    let bits = if float.is_nan() { i64::MAX } else { float.to_bits().cast_signed() };
+    if bits < 0 { bits ^ i64::MAX } else { bits }
 }
 
 /// Whether an object has a container's items, or the mark that it has none.
@@ -110,6 +119,9 @@ impl Env<'_, '_, '_> {
     }
 
     fn write_object(&mut self, layout: &Layout, object: Value, out: &mut Vec<u8>) -> Outcome<()> {
+        if let Some(base) = layout.resource_base {
+            self.check_resource(base, object)?;
+        }
         if !matches!(object, Value::Object(class, _) if Some(class) == layout.class) {
             let hint = match object {
                 Value::Null => "; only a variable without an initial value can store null",
@@ -119,7 +131,7 @@ impl Env<'_, '_, '_> {
             return misuse(format!("expected an object of {}, found {}{hint}", layout.name, self.describe(object)));
         }
         self.watch(object);
-        let values = (0..layout.fields.len() as u32).map(|at| self.values.field(object, at));
+        let values = layout.indexes().map(|at| self.values.field(object, at));
         let values = values.collect::<Result<Fields, _>>()?;
         self.write_fields(layout, &values, out)?;
         self.write_unknown(object, out)
@@ -166,7 +178,7 @@ impl Env<'_, '_, '_> {
                 entries.sort_by(|a, b| a.0.cmp(&b.0));
                 for (_, [key, value]) in entries {
                     let start = wire::begin_nested(number, out);
-                    self.write_keyed(1, &Item::Scalar(*key_type), wraps, false, key, out)?;
+                    self.write_keyed(1, key_type, wraps, false, key, out)?;
                     self.write_keyed(2, item, wraps, false, value, out)?;
                     wire::end_nested(start, out);
                 }
@@ -180,7 +192,11 @@ impl Env<'_, '_, '_> {
             Value::Null => MapKey::Number(0),
             Value::Bool(it) => MapKey::Number(it.into()),
             Value::Int(it) => MapKey::Number(it.into()),
+            Value::Float(it) => MapKey::Components(vec![ordered(it)]),
             Value::Object(..) => MapKey::Number(self.id_number(key)?.into()),
+            _ if key.kind().components() > 0 => {
+                MapKey::Components(self.values.components(key)?.into_iter().map(ordered).collect())
+            }
             _ => MapKey::Text(self.values.text(key)?),
         })
     }
@@ -208,7 +224,9 @@ impl Env<'_, '_, '_> {
     fn write_item(&mut self, item: &Item, wraps: bool, value: Value, out: &mut Vec<u8>) -> Outcome<()> {
         match (item, value) {
             (Item::Scalar(scalar), _) => return self.write_scalar(*scalar, wraps, value, out),
-            (Item::Enum(it), Value::Int(number)) if it.has(number as u64) || it.keeps(number as u64) => {
+            (Item::Enum(it), Value::Int(number))
+                if it.holds(number) || it.combines(number) && self.is_in_force(Change::ScriptValues) =>
+            {
                 write_varint(number as u64, out);
                 return Ok(());
             }
@@ -220,10 +238,57 @@ impl Env<'_, '_, '_> {
             self.write_object(layout, value, out)?;
         } else if let Item::Vector(kind) = item {
             let vector = self.values.convert((*kind).into(), value)?;
-            self.write_fields(vector_layout(*kind), &parts(vector), out)?;
+            let fields = self.take_apart(vector)?;
+            self.write_fields(&value_type(*kind).layout, &fields, out)?;
         }
         wire::end_nested(start, out);
         Ok(())
+    }
+
+    /// The fields of a value type, such as the position and the size of a rectangle.
+    fn take_apart(&mut self, value: Value) -> Outcome<Fields> {
+        let Value::Compound(..) = value else { return Ok(parts(value)) };
+        let ValueLayout { described, layout, .. } = value_type(value.kind());
+        let mut components = self.values.components(value)?;
+        described.transpose(&mut components);
+        let mut rest = &mut components[..];
+        let mut fields = Fields::new();
+        for (field, (_, _, part)) in layout.fields.iter().zip(described.fields) {
+            let own = rest.split_off_mut(..part.components()).unwrap_or_default();
+            fields.push(match (field.form.item(), part) {
+                (Item::Vector(kind), Part::Of(it)) => {
+                    it.transpose(own);
+                    self.values.with_components(*kind, own)?
+                }
+                (_, Part::Int) => Value::Int(own[0] as i64),
+                (_, Part::Float | Part::Of(_)) => Value::Float(own[0]),
+            });
+        }
+        Ok(fields)
+    }
+
+    /// The reverse of [`Self::take_apart`].
+    fn put_together(&mut self, kind: gd::Kind, fields: &[Value]) -> Outcome<Value> {
+        let gd::Kind::Compound(_) = kind else { return Ok(vector(fields)) };
+        let mut components = Vec::new();
+        for field in fields {
+            match *field {
+                Value::Int(it) => components.push(it as f64),
+                Value::Float(it) => components.push(it),
+                part => {
+                    let mut own = self.values.components(part)?;
+                    value_type(part.kind()).described.transpose(&mut own);
+                    components.extend(own);
+                }
+            }
+        }
+        value_type(kind).described.transpose(&mut components);
+        Ok(self.values.with_components(kind, &components)?)
+    }
+
+    /// Outside a region, no log is replayed.
+    fn is_in_force(&self, change: Change) -> bool {
+        self.host.scope.region().is_none_or(|ctx| ctx.in_force(change))
     }
 
     fn write_scalar(&mut self, scalar: Scalar, wraps: bool, value: Value, out: &mut Vec<u8>) -> Outcome<()> {
@@ -293,7 +358,7 @@ impl Env<'_, '_, '_> {
     /// Gives an object that a migration creates the initial values that its class had first. Otherwise the result would
     /// depend on when a character returns.
     pub(crate) fn set_blanks(&mut self, layout: &Layout, object: Value) -> Outcome<()> {
-        for (at, field) in (0..).zip(&layout.fields) {
+        for (at, field) in layout.indexes().zip(&layout.fields) {
             if let Some(blank) = field.blank.get() {
                 let value = self.read_blank(field, blank)?;
                 let value = self.values.convert(field.ty, value)?;
@@ -305,8 +370,10 @@ impl Env<'_, '_, '_> {
 
     fn read_blank(&mut self, field: &Field, blank: &[u8]) -> Outcome<Value> {
         if let Form::One(item) = &field.form {
-            let bytes = if blank.is_empty() { &ZEROS } else { blank };
-            return self.read_item(item, false, &mut Input::new(bytes, Source::Storage));
+            if blank.is_empty() {
+                return self.read_absent(item, false, Source::Storage);
+            }
+            return self.read_item(item, false, &mut Input::new(blank, Source::Storage));
         }
         let (mut input, mut items) = (Input::new(blank, Source::Storage), Vec::new());
         self.values.spend(blank.len() / BYTES_PER_STEP)?;
@@ -318,6 +385,15 @@ impl Env<'_, '_, '_> {
             Form::One(_) | Form::Optional(_) => Ok(items.pop().unwrap_or(Value::Null)),
             Form::List(_) | Form::Map(..) => self.container(field, items),
         }
+    }
+
+    /// The value of a variable without an initial one. That of a color or a transform is not all zeros.
+    fn read_absent(&mut self, item: &Item, wraps: bool, source: Source) -> Outcome<Value> {
+        let Item::Vector(kind @ gd::Kind::Compound(compound)) = item else {
+            return self.read_item(item, wraps, &mut Input::new(&ZEROS, source));
+        };
+        let components = Vec::from_iter(compound.default_components().iter().copied().map(f64::from));
+        Ok(self.values.with_components(*kind, &components)?)
     }
 
     /// Of a list's items, or of a map's keys and values.
@@ -354,12 +430,13 @@ impl Env<'_, '_, '_> {
         }
         let object = self.values.allocate(class)?;
         self.keep_unknown(object, unknown);
-        self.fill(object, &values).map(|()| object)
+        self.initialise_resource(layout, object)?;
+        self.fill(layout, object, &values).map(|()| object)
     }
 
     /// Runs `read` for input that no script has made. Stored values have passed through their setters before.
     pub(crate) fn through_setters<T>(&mut self, read: impl FnOnce(&mut Self) -> Outcome<T>) -> Outcome<T> {
-        let is_in_force = self.host.scope.region().is_none_or(|ctx| ctx.in_force(Change::RequestSetters));
+        let is_in_force = self.is_in_force(Change::RequestSetters);
         let outer = std::mem::replace(&mut self.host.session.calls_setters, is_in_force);
         let result = read(self);
         self.host.session.calls_setters = outer;
@@ -370,9 +447,9 @@ impl Env<'_, '_, '_> {
     /// input cannot overwrite what they derive.
     fn assign_all(&mut self, layout: &Layout, class: gd::ClassId, values: &[Value]) -> Outcome<Value> {
         let object = self.values.with_initial_values(self.host, class)?;
-        for (at, field) in layout.fields.iter().enumerate() {
+        for ((at, field), value) in layout.indexes().zip(&layout.fields).zip(values) {
             if !field.has_setter {
-                self.values.set_field(object, at as u32, values[at])?;
+                self.values.set_field(object, at, *value)?;
             }
         }
         for (field, value) in layout.fields.iter().zip(values) {
@@ -383,8 +460,8 @@ impl Env<'_, '_, '_> {
         Ok(object)
     }
 
-    pub(crate) fn fill(&mut self, object: Value, values: &[Value]) -> Outcome<()> {
-        (0..).zip(values).try_for_each(|(at, value)| self.values.set_field(object, at, *value))?;
+    pub(crate) fn fill(&mut self, layout: &Layout, object: Value, values: &[Value]) -> Outcome<()> {
+        layout.indexes().zip(values).try_for_each(|(at, value)| self.values.set_field(object, at, *value))?;
         self.watch(object);
         Ok(())
     }
@@ -427,6 +504,9 @@ impl Env<'_, '_, '_> {
             let mut items = || lists.get_mut(at).map(std::mem::take).unwrap_or_default();
             values[at] = match &field.form {
                 Form::One(item) => {
+                    // A variable that was never set may hold no member of its enum. A parameter must.
+                    let is_variable = matches!(item, Item::Enum(_)) && layout.class.is_some();
+                    let own = if is_variable { Source::Other } else { source };
                     let value = match values[at] {
                         // An id of 0 is null too, but it is absent unless the field has a default.
                         Value::Null
@@ -436,9 +516,9 @@ impl Env<'_, '_, '_> {
                             self.read_blank(field, blank)?
                         }
                         Value::Null if let Some(default) = &field.default => {
-                            self.read_item(item, wraps, &mut Input::new(default, source))?
+                            self.read_item(item, wraps, &mut Input::new(default, own))?
                         }
-                        Value::Null => self.read_item(item, wraps, &mut Input::new(&ZEROS, source))?,
+                        Value::Null => self.read_absent(item, wraps, own)?,
                         value => value,
                     };
                     if let Value::String(_) = value { self.values.convert(field.ty, value)? } else { value }
@@ -451,10 +531,21 @@ impl Env<'_, '_, '_> {
                     self.read_blank(field, blank)?
                 }
                 Form::Optional(_) => values[at],
+                Form::Map(..) if source == Source::Client => self.requested_map(field, items())?,
                 Form::List(_) | Form::Map(..) => self.container(field, items())?,
             };
         }
         Ok(values)
+    }
+
+    /// A repeated key is refused, because one of its values would be ignored.
+    fn requested_map(&mut self, field: &Field, items: Vec<Value>) -> Outcome<Value> {
+        let entries = items.len() / 2;
+        let map = self.container(field, items)?;
+        if self.values.size(map)? < entries && self.is_in_force(Change::ScriptValues) {
+            return Err(DecodeError::RepeatedKey(field.number).into());
+        }
+        Ok(map)
     }
 
     fn read_repeated(
@@ -469,7 +560,7 @@ impl Env<'_, '_, '_> {
         if let Form::Map(key_type, _) = form {
             key.expect(WireType::Length)?;
             let mut entry = input.delimited()?;
-            let parts = [&Item::Scalar(*key_type), item];
+            let parts = [key_type, item];
             let mut pair = [None; 2];
             while !entry.rest().is_empty() {
                 let key = entry.key()?;
@@ -482,9 +573,7 @@ impl Env<'_, '_, '_> {
                 }
             }
             for (found, part) in pair.into_iter().zip(parts) {
-                items.push(
-                    found.map_or_else(|| self.read_item(part, wraps, &mut Input::new(&ZEROS, input.source())), Ok)?,
-                );
+                items.push(found.map_or_else(|| self.read_absent(part, wraps, input.source()), Ok)?);
             }
         } else if key.wire == wire_type(item) {
             items.push(self.read_item(item, wraps, input)?);
@@ -501,14 +590,20 @@ impl Env<'_, '_, '_> {
     fn read_item(&mut self, item: &Item, wraps: bool, input: &mut Input<'_>) -> Outcome<Value> {
         match item {
             Item::Scalar(scalar) => self.read_scalar(*scalar, wraps, input),
-            Item::Enum(it) => match input.varint()? {
-                number if it.has(number) || it.keeps(number) && input.source() != Source::Client => {
-                    Ok(Value::Int(number as i64))
-                }
-                number => Err(DecodeError::UnknownVariant(number).into()),
-            },
+            Item::Enum(it) => {
+                let number = input.varint()?;
+                let value = number.cast_signed();
+                let is_valid = match input.source() {
+                    Source::Client => it.has(value),
+                    Source::Storage | Source::Other => it.holds(value) || it.combines(value),
+                };
+                if is_valid { Ok(Value::Int(value)) } else { Err(DecodeError::UnknownVariant(number).into()) }
+            }
             Item::Vector(gd::Kind::Vector2) => self.read_vector2(input.delimited()?),
-            Item::Vector(kind) => Ok(vector(&self.read_fields(vector_layout(*kind), input.delimited()?)?)),
+            Item::Vector(kind) => {
+                let fields = self.read_fields(&value_type(*kind).layout, input.delimited()?)?;
+                self.put_together(*kind, &fields)
+            }
             Item::Message(layout) => self.read_object(layout, input.delimited()?),
         }
     }

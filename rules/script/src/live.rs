@@ -242,7 +242,11 @@ impl<'w> Env<'_, '_, 'w> {
                 let values = e.read_fields(&class.layout, Input::new(plain, Source::Storage))?;
                 // Scripts only read the containers of Marchland's own components, and may loop over them meanwhile.
                 let is_built_in = matches!(class.role, Role::BuiltInComponent(_));
-                if is_built_in { e.fill(object, &values) } else { e.merge(&class.layout, object, &values) }
+                if is_built_in {
+                    e.fill(&class.layout, object, &values)
+                } else {
+                    e.merge(&class.layout, object, &values)
+                }
             })?;
         }
         self.host.session.live.set_stored(at, new);

@@ -21,7 +21,7 @@ pub(crate) struct Stray {
 
 impl Env<'_, '_, '_> {
     pub(crate) fn merge(&mut self, layout: &Layout, object: Value, values: &[Value]) -> Outcome<()> {
-        for ((at, field), &new) in (0..).zip(&layout.fields).zip(values) {
+        for ((at, field), &new) in layout.indexes().zip(&layout.fields).zip(values) {
             let old = self.values.field(object, at)?;
             let mut before = Vec::new();
             let mut after = Vec::new();
@@ -43,7 +43,7 @@ impl Env<'_, '_, '_> {
         match item {
             _ if new == Value::Null || !self.values.is_writable(old) => Ok(new),
             Item::Message(layout) => {
-                let values = (0..layout.fields.len() as u32).map(|at| self.values.field(new, at));
+                let values = layout.indexes().map(|at| self.values.field(new, at));
                 let values = values.collect::<Result<Vec<_>, _>>()?;
                 self.merge(layout, old, &values).map(|()| old)
             }

@@ -116,7 +116,7 @@ fn class_file(class: &ApiClass) -> String {
 
 /// The enums of the namespace, with their values.
 pub(crate) fn enums() -> Vec<(&'static str, Vec<String>)> {
-    let constant = |name: &str, number: u32| format!("{} = {number}", snake_case(name).to_ascii_uppercase());
+    let constant = |name: &str, number: i64| format!("{} = {number}", snake_case(name).to_ascii_uppercase());
     let stored = BUILT_IN.types.definitions.iter().filter(|(_, definition)| definition.kind == Kind::Enum);
     let stored =
         stored.map(|(name, it)| (short_name(name), it.fields.iter().map(|it| constant(&it.name, it.number)).collect()));

@@ -102,7 +102,13 @@ impl App {
     }
 
     fn schema(&self) -> Schema {
-        let mut types = Types::default();
+        let mut types = Types::describing(|types| {
+            let visible = self.components.values().filter(|it| it.seen_by != SeenBy::Server).map(|it| &it.ty);
+            let calls = self.routes.values().flat_map(|route| [&route.request, &route.reply]);
+            for ty in visible.chain(calls).chain(self.events.values()) {
+                ty.describe(types);
+            }
+        });
         let mut name = |ty: &TypeInfo| ty.describe(&mut types).to_string();
         let shape = |ty: &TypeInfo| shape_hash((&ty.types(), ty.name));
         let components = self.components.iter().map(|(&code, component)| ComponentSchema {

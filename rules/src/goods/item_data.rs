@@ -8,6 +8,7 @@ use super::line::Shipment;
 use super::{Asset, AssetForm, Assets, Goods, Lot};
 use crate::delivery::target::Encoded;
 use crate::limits::{HELD_DATA_MAX_BYTES, ITEM_DATA_MAX_BYTES};
+use crate::schema::Origin;
 use crate::schema::Role;
 use crate::stored::{decode, encode};
 use crate::type_info::TypeInfo;
@@ -165,11 +166,11 @@ impl Assets {
         Some(json[..json.floor_char_boundary(8 * ITEM_DATA_MAX_BYTES)].to_owned())
     }
 
-    pub(super) fn data_from_text(&self, asset: &str, json: &str) -> Result<Bytes> {
+    pub(super) fn data_from_text(&self, asset: &str, json: &str, origin: Origin) -> Result<Bytes> {
         let ty = self.data.get(&self.get(asset)?.id).or_refuse(format!("`{asset}` has no item data"))?;
         let invalid = |error: &dyn ToString| Error::Refused(format!("invalid data: {}", error.to_string()).into());
         let json = serde_json::from_str(json).map_err(|error| invalid(&error))?;
-        let plain = ty.types().encode_json(ty.name, &json).map_err(|error| invalid(&error))?;
+        let plain = ty.types().encode_json_from(origin, ty.name, &json).map_err(|error| invalid(&error))?;
         let data = ty.to_stored(&plain);
         Error::check_limit(data.len(), ITEM_DATA_MAX_BYTES, || "the bytes of the data".into()).map(|()| data.into())
     }

@@ -6,6 +6,7 @@ use super::depot::{Depot, Seize};
 use super::{Goods, Lot};
 use crate::delivery::to_service::Room;
 use crate::limits::AMOUNT_MAX;
+use crate::schema::Origin;
 use crate::service::mail::Mail;
 use crate::stored::decode;
 use crate::{App, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, refuse};
@@ -72,7 +73,8 @@ pub(super) fn register(app: &mut App) {
 }
 
 fn grant_item(ctx: &mut Ctx<'_>, who: Entity, GrantItem { asset, data, reason }: GrantItem) -> Result<GoodsGranted> {
-    let data = check_reason(&reason).and(ctx.assets()?.data_from_text(&asset, &data))?;
+    let origin = Origin::of_caller(ctx.behaviour());
+    let data = check_reason(&reason).and(ctx.assets()?.data_from_text(&asset, &data, origin))?;
     let item = ctx.new_item(
         &asset,
         |_| Ok(data),
@@ -93,7 +95,10 @@ pub(crate) fn check_early(rules: &crate::Rules, name: &str, request: &[u8]) -> R
         }
         (GRANT_ITEM, Ok(assets)) if rules.app.commands[GRANT_ITEM].request.is::<GrantItem>() => {
             let GrantItem { asset, data, reason } = decode(request)?;
-            assets.data_from_text(&asset, &data).and(assets.check_mintable(&asset)).and(check_reason(&reason))
+            assets
+                .data_from_text(&asset, &data, Origin::Caller)
+                .and(assets.check_mintable(&asset))
+                .and(check_reason(&reason))
         }
         (CONFISCATE, Ok(assets)) => {
             let Lot { asset, item, .. } = decode::<GoodsConfiscate>(request)?.at_most()?;

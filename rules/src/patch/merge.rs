@@ -10,9 +10,6 @@ use crate::type_info::TypeInfo;
 use crate::wire::{self, DecodeError, EMPTY_MARK, Input, Source};
 use crate::{Error, Result};
 
-/// Half of one position and half of another would be a place that nobody has chosen.
-const VECTORS: [&str; 4] = ["Vec2", "Vec3", "Vec2i", "Vec3i"];
-
 /// The encoded entries of each field, with their keys, by its number.
 pub(super) type Fields<'a> = BTreeMap<u32, Vec<&'a [u8]>>;
 
@@ -48,11 +45,12 @@ fn by_key<'a>(fields: &Fields<'a>, number: u32) -> Result<BTreeMap<Vec<&'a [u8]>
     fields.get(&number).into_iter().flatten().map(with_key).collect()
 }
 
-/// The name of a field's type, if that is one struct.
+/// The name of a field's type, if that is one struct. A value type such as a vector is merged as a whole, because half
+/// of one position and half of another would be an arbitrary place.
 fn nested<'a>(types: &Types, ty: &'a Type) -> Option<&'a str> {
     match ty {
         Type::Optional(ty) => nested(types, ty),
-        Type::Named(name) if types.definitions[name].kind == Kind::Struct && !VECTORS.contains(&name.as_str()) => {
+        Type::Named(name) if types.definitions[name].kind == Kind::Struct && types.value_type(name).is_none() => {
             Some(name)
         }
         Type::Named(_) | Type::Scalar(_) | Type::List(_) | Type::Map(..) => None,
@@ -68,7 +66,7 @@ pub(super) fn merge(types: &Types, name: &str, messages: [&[u8]; 3]) -> Result<V
     let [live, old, new] = messages.map(fields);
     let (mut all, mut out) = ([live?, old?, new?], Vec::new());
     for field in &definition.fields {
-        let number = field.number;
+        let number = field.tag();
         let own = all.each_ref().map(|fields| entries(fields, number));
         match (nested(types, &field.ty), &field.ty, own.each_ref().map(Vec::as_slice)) {
             (Some(part), _, [[live], [old], [new]]) if all.iter().all(|fields| fields.contains_key(&number)) => {
@@ -122,10 +120,10 @@ impl TypeInfo {
             let copied = copied.collect::<Result<BTreeSet<_>, _>>()?;
             let (migrated, new, mut out) = (fields(&migrated)?, fields(&new)?, Vec::new());
             for field in &types.definitions[self.name].fields {
-                let own = value(&entries(&migrated, field.number))?;
+                let own = value(&entries(&migrated, field.tag()))?;
                 let blank = types.notes.blanks.get(&(self.name.to_owned(), field.name.clone()));
                 let is_computed = !is_zero(&own) && !copied.contains(&own) && blank.is_none_or(|blank| *blank != own);
-                out.extend(entries(if is_computed { &new } else { &migrated }, field.number).concat());
+                out.extend(entries(if is_computed { &new } else { &migrated }, field.tag()).concat());
             }
             Ok(out)
         };

@@ -12,7 +12,7 @@ use marchland_region_core::{BACK_FILE, Files, Game, PAST_FILE, hash};
 
 use crate::goods::AssetRow;
 use crate::schema::sent::{Lineage, Marks};
-use crate::schema::{Field, Inherited, Kind, QueuedType, StoredType, is_zero};
+use crate::schema::{Field, Inherited, Kind, QueuedType, Shape, StoredType, is_zero};
 use crate::type_info::TypeInfo;
 use crate::{App, Bytes, Message, Rules, SeenBy};
 
@@ -72,8 +72,10 @@ struct Variable<'a> {
     /// In [`Past::blanks`]. A class gets another name when it becomes an earlier version, so this has the stored name
     /// and the version.
     key: String,
-    /// Its type's name and its own.
-    names: &'a (String, String),
+    /// The same with the qualified name of its class, which stays when another class gets the plain one.
+    qualified_key: String,
+    /// Its type's unique name and its own.
+    names: (String, String),
     initial: &'a Bytes,
     /// Optional values count too.
     is_container: bool,
@@ -83,11 +85,25 @@ struct Variable<'a> {
 fn variables(app: &App) -> impl Iterator<Item = Variable<'_>> {
     app.stored.iter().flat_map(|stored| {
         (1..).zip(&stored.versions).flat_map(move |(version, shape)| {
-            shape.types.notes.blanks.iter().map(move |(names @ (ty, field), initial)| {
-                let owner = if *ty == shape.root { format!("{} {version}", stored.name) } else { ty.clone() };
+            shape.types.notes.blanks.iter().map(move |((ty, field), initial)| {
                 let layout = shape.types.layout_of(ty, field);
-                let key = format!("{owner}.{field} {layout}");
-                Variable { key, names, initial, is_container: layout.is_empty(), stored_in: &stored.name }
+                let owners = shape.types.names_of(ty);
+                let [key, qualified_key] = owners.map(|owner| {
+                    if *ty == shape.root {
+                        format!("{} {version}.{field} {layout}", stored.name)
+                    } else {
+                        format!("{owner}.{field} {layout}")
+                    }
+                });
+                let names = (owners[0].to_owned(), field.clone());
+                Variable {
+                    key,
+                    qualified_key,
+                    names,
+                    initial,
+                    is_container: layout.is_empty(),
+                    stored_in: &stored.name,
+                }
             })
         })
     })
@@ -96,7 +112,8 @@ fn variables(app: &App) -> impl Iterator<Item = Variable<'_>> {
 fn declared(app: &App) -> BTreeSet<String> {
     let queued = app.queued_types();
     let shapes = app.stored.iter().flat_map(|stored| &stored.versions).chain(queued.iter().map(|it| &it.shape));
-    let definitions = shapes.flat_map(|shape| &shape.types.definitions);
+    let definitions =
+        shapes.flat_map(|Shape { types, .. }| types.definitions.iter().map(|(ty, it)| (types.names_of(ty)[0], it)));
     let fields = definitions.flat_map(|(ty, it)| {
         it.fields.iter().flat_map(move |Field { name, number, .. }| {
             [format!("{ty}.{name}")].into_iter().chain((it.kind == Kind::Enum).then(|| format!("{ty}={number}")))
@@ -152,21 +169,26 @@ impl Past {
 
     fn is_unmarked(&self, variable: &Variable<'_>) -> bool {
         let is_older = self.definitions.is_empty() || self.retired.contains(variable.stored_in);
-        variable.is_container
-            && (self.unmarked.contains(&variable.key) || is_older && !self.blanks.contains_key(&variable.key))
+        let is_listed = self.unmarked.contains(&variable.key) || self.unmarked.contains(&variable.qualified_key);
+        variable.is_container && (is_listed || is_older && self.blank(variable).is_none())
+    }
+
+    fn blank(&self, variable: &Variable<'_>) -> Option<&Bytes> {
+        self.blanks.get(&variable.qualified_key).or(self.blanks.get(&variable.key))
     }
 
     pub(crate) fn inherit(&self, app: &App) -> Inherited {
         let mut inherited = Inherited::default();
         for variable in variables(app).filter(|variable| !self.is_unmarked(variable)) {
-            let Variable { key, names, initial, is_container, .. } = variable;
-            let blank = self.blanks.get(&key).unwrap_or(initial);
+            let known = self.blank(&variable);
+            let Variable { names, initial, is_container, .. } = variable;
+            let blank = known.unwrap_or(initial);
             if !is_container && is_zero(blank) {
                 inherited.zeros.insert(names.clone());
-                inherited.known_zeros.extend(self.blanks.contains_key(&key).then(|| names.clone()));
+                inherited.known_zeros.extend(known.is_some().then(|| names.clone()));
             }
             if (is_container || blank != initial) && !(is_zero(blank) && is_zero(initial)) {
-                inherited.blanks.insert(names.clone(), blank.clone());
+                inherited.blanks.insert(names, blank.clone());
             }
         }
         if !self.shelved.is_empty() {
@@ -174,7 +196,9 @@ impl Past {
             inherited.shelved.retain(|name| !app.retired.contains(&name.as_str()));
             let owners = BTreeSet::from_iter(inherited.shelved.iter().filter_map(|it| Some(it.rsplit_once('.')?.0)));
             for StoredType { name, versions, .. } in &app.stored {
-                if versions.iter().flat_map(|it| it.types.definitions.keys()).any(|part| owners.contains(&**part)) {
+                let mut parts =
+                    versions.iter().flat_map(|it| it.types.definitions.keys().flat_map(|ty| it.types.names_of(ty)));
+                if parts.any(|part| owners.contains(part)) {
                     inherited.partly_shelved.insert(crate::code_of(name));
                 }
             }
@@ -252,10 +276,13 @@ impl Rules {
     pub(crate) fn next_past(&self) -> Past {
         let (app, mut past) = (&self.app, self.app.past.clone());
         for variable in variables(app) {
-            if app.past.is_unmarked(&variable) {
-                past.unmarked.insert(variable.key.clone());
+            let blank = past.blank(&variable).unwrap_or(variable.initial).clone();
+            for key in [&variable.key, &variable.qualified_key] {
+                if app.past.is_unmarked(&variable) {
+                    past.unmarked.insert(key.clone());
+                }
+                past.blanks.insert(key.clone(), blank.clone());
             }
-            past.blanks.entry(variable.key).or_insert_with(|| variable.initial.clone());
         }
         for (_, route) in app.routes.iter().filter(|(code, _)| !self.inherited.changed_routes.contains(code)) {
             let Shapes { all } = past.shapes.entry(route.name.to_owned()).or_default();
@@ -303,7 +330,7 @@ impl Rules {
     /// For scripts: the numbers of an enum's members that only later rules have.
     #[doc(hidden)]
     #[must_use]
-    pub fn kept_members(&self, enumeration: &str) -> Vec<u32> {
+    pub fn kept_members(&self, enumeration: &str) -> Vec<i64> {
         let number = |name: &String| name.strip_prefix(enumeration)?.strip_prefix('=')?.parse().ok();
         self.inherited.shelved.iter().filter_map(number).collect()
     }

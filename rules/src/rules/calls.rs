@@ -184,14 +184,14 @@ impl Rules {
         }
         let mut order: Order = serde_json::from_slice(body).map_err(|error| refusal(Code::Malformed, error))?;
         crate::schema::json::make_integers(&mut order.arguments);
-        let Some(name) = order.command else { return Ok(self.list_commands().to_string().into()) };
+        let Some(name) = order.command else { return Ok(self.list_commands(ctx.behaviour()).to_string().into()) };
         let found = if name == RESTORE_COMMAND { None } else { self.find_command(ctx, &name) };
         let Some((_, command)) = found else {
             let known: Vec<_> = self.app.own_commands().map(|(name, _)| *name).collect();
             let known = if known.is_empty() { "no commands".to_owned() } else { known.join(", ") };
             return Err(refusal(Code::UnknownAction, format!("unknown command {name:?}; the game has {known}")));
         };
-        let request = encode_arguments(command, &order.arguments, Origin::Caller)?;
+        let request = encode_arguments(command, &order.arguments, Origin::of_caller(ctx.behaviour()))?;
         let who = match (command.for_character, order.character) {
             (true, Some(character)) => Some(find_character(ctx, &character)?),
             (false, None) => None,
@@ -255,9 +255,10 @@ impl Rules {
         self.app.routes.get(&code)
     }
 
-    fn list_commands(&self) -> Json {
+    fn list_commands(&self, behaviour: u32) -> Json {
         let describe = |(name, command): (&&str, &Command)| {
-            let (arguments, request) = (command.request.field_types(), command.request.describe_json());
+            let arguments = command.request.field_types();
+            let request = command.request.describe_json(Origin::of_caller(behaviour));
             json!({ "name": name, "character": command.for_character, "arguments": arguments, "request": request })
         };
         self.app.own_commands().map(describe).collect()

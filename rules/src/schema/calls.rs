@@ -22,8 +22,17 @@ const HASH_BYTES: usize = 4;
 /// A request or a reply: the name of its type, among these types.
 pub(crate) type Root<'a> = (&'a Types, &'a str);
 
+/// The order in which the fields of a type count. Only the members of an enum can have negative numbers.
+#[derive(Clone, Copy)]
+enum Order {
+    Ascending,
+    /// It finds the shape that an enum had before it gained a member such as `NONE = -1`.
+    NegativeLast,
+}
+
 struct Walk<'a, F> {
     types: &'a Types,
+    order: Order,
     seen: Vec<&'a str>,
     /// Gets a type's number of fields, and returns how many of them count. `None` ends the walk.
     count: F,
@@ -48,20 +57,25 @@ impl<'a, F: FnMut(usize) -> Option<usize>> Walk<'a, F> {
         self.seen.push(name);
         let definition = self.types.definitions.get(name)?;
         let mut fields = Vec::from_iter(&definition.fields);
-        fields.sort_by_key(|field| field.number);
+        match self.order {
+            Order::Ascending => fields.sort_by_key(|field| field.number),
+            Order::NegativeLast => fields.sort_by_key(|field| field.number.cast_unsigned()),
+        }
+        // A further name for a member changes nothing that is sent.
+        fields.dedup_by_key(|field| field.number);
         fields[..(self.count)(fields.len())?].iter().try_fold(definition.kind as u64, |sum, field| {
-            Some(mix(hash(mix(sum, field.number.into()), field.name.as_bytes()), self.of_type(&field.ty)?))
+            Some(mix(hash(mix(sum, field.number.cast_unsigned()), field.name.as_bytes()), self.of_type(&field.ty)?))
         })
     }
 }
 
-fn walk((types, root): Root<'_>, count: impl FnMut(usize) -> Option<usize>) -> Option<[u8; HASH_BYTES]> {
-    Walk { types, seen: Vec::new(), count }.of_definition(root).map(|sum| (sum as u32).to_le_bytes())
+fn walk((types, root): Root<'_>, order: Order, count: impl FnMut(usize) -> Option<usize>) -> Option<[u8; HASH_BYTES]> {
+    Walk { types, order, seen: Vec::new(), count }.of_definition(root).map(|sum| (sum as u32).to_le_bytes())
 }
 
 pub(super) fn part_of(root: Root<'_>) -> Vec<u8> {
     let mut part = Vec::new();
-    let sum = walk(root, |fields| {
+    let sum = walk(root, Order::Ascending, |fields| {
         wire::write_varint(fields as u64, &mut part);
         Some(fields)
     });
@@ -98,9 +112,16 @@ pub(super) enum Part {
 }
 
 pub(super) fn compare(root: Root<'_>, part: &[u8]) -> Part {
+    match compare_in(Order::Ascending, root, part) {
+        Part::Other => compare_in(Order::NegativeLast, root, part),
+        found @ (Part::Known | Part::Longer) => found,
+    }
+}
+
+fn compare_in(order: Order, root: Root<'_>, part: &[u8]) -> Part {
     let Some((counts, sum)) = part.split_last_chunk() else { return Part::Other };
     let (mut counts, mut is_longer) = (Input::new(counts, Source::Other), false);
-    let own = walk(root, |fields| {
+    let own = walk(root, order, |fields| {
         let count = usize::try_from(counts.varint().ok()?).ok()?;
         is_longer = count > fields;
         (!is_longer).then_some(count)

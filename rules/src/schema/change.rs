@@ -9,7 +9,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::Inherited;
-use super::{Field, Kind, Notes, Queue, Scalar, Type, Types};
+use super::{Definition, Field, Kind, Notes, Queue, Scalar, Type, Types, flag_mask};
 use crate::Message;
 
 /// One version of a stored type.
@@ -58,12 +58,12 @@ pub enum Incompatible {
     #[error("`{field}` was removed or renamed")]
     Removed { field: String },
     #[error("`{field}` moved from number {from} to {to}; add new ones at the end{remedy}")]
-    Moved { field: String, from: u32, to: u32, remedy: String },
+    Moved { field: String, from: i64, to: i64, remedy: String },
     #[error(
         "`{field}` has the number {number}, under which the world keeps `{kept}` of a patch that was undone; declare \
          `{kept}` again before it"
     )]
-    Taken { field: String, number: u32, kept: String },
+    Taken { field: String, number: i64, kept: String },
     #[error("`{field}` changed from {from} to {to}")]
     Retyped { field: String, from: String, to: String },
     #[error("`{field}` gained or lost its `default` or initial value, which would change stored zeros{remedy}")]
@@ -109,7 +109,10 @@ impl Change<'_> {
                 self.version(old_name, new_name, path)?;
                 let (old, new) = (&self.old.definitions[old_name], &self.new.definitions[new_name]);
                 match (old.kind == new.kind, path) {
-                    (true, _) => old.fields.iter().try_for_each(|field| self.field(field, old_name, new_name, path)),
+                    (true, _) => {
+                        old.fields.iter().try_for_each(|field| self.field(field, old_name, new_name, path))?;
+                        self.flags(old_name, new_name, path)
+                    }
                     (false, "") => Err(Incompatible::Kind),
                     (false, _) => {
                         retyped(format!("{old_name} ({:?})", old.kind), format!("{new_name} ({:?})", new.kind))
@@ -118,6 +121,18 @@ impl Change<'_> {
             }
             _ => retyped(old.to_string(), new.to_string()),
         }
+    }
+
+    /// A script may have stored combinations of an enum's flags.
+    fn flags(&self, old_name: &str, new_name: &str, path: &str) -> Result<(), Incompatible> {
+        let (old, new) = (&self.old.definitions[old_name], &self.new.definitions[new_name]);
+        let had_flags =
+            old.kind == Kind::Enum && self.new.script_path(new_name).is_some() && flag_mask(old.values()) != 0;
+        if !had_flags || self.reader != Reader::Rules || flag_mask(old.values().chain(new.values())) != 0 {
+            return Ok(());
+        }
+        let to = "other values; give a new member a bit of its own, such as twice the last one".into();
+        Err(Incompatible::Retyped { field: path.to_owned(), from: "flags".into(), to })
     }
 
     /// Only the outermost type of a stored value carries a version, so no other `from` ever runs.
@@ -158,14 +173,24 @@ impl Change<'_> {
         if definition.kind != Kind::Enum {
             self.place.set(script.or(self.place.get()));
         }
-        match definition.fields.iter().find(|new| new.name == old.name) {
-            None if self.inherited.keeps_field(old_type, &old.name) => {
+        let [unique, qualified] = self.new.names_of(new_type);
+        // `ZONE_1_1` and `ZONE_11` have the same stored name.
+        match definition.fields.iter().filter(|new| new.name == old.name).min_by_key(|new| new.number != old.number) {
+            None if [old_type, unique, qualified].iter().any(|ty| self.inherited.keeps_field(ty, &old.name)) => {
                 let taken = |new: &Field| Incompatible::Taken {
                     field: new.name.clone(),
                     number: new.number,
                     kept: old.name.clone(),
                 };
-                definition.fields.iter().find(|new| new.number == old.number).map(taken).map_or(Ok(()), Err)
+                // Going back may remove one of two names for a member.
+                let was_known = |new: &Field| {
+                    self.old.definitions[old_type]
+                        .fields
+                        .iter()
+                        .any(|it| it.name == new.name && it.number == new.number)
+                };
+                let mut others = definition.fields.iter().filter(|new| new.number == old.number && !was_known(new));
+                others.next().map(taken).map_or(Ok(()), Err)
             }
             None => Err(Incompatible::Removed { field }),
             Some(new) if new.number != old.number && !is_json => {
@@ -173,7 +198,9 @@ impl Change<'_> {
                     // A client's schema does not tell the language.
                     _ if self.new.owners.is_empty() => String::new(),
                     (None, _) => format!(", or use #[field(number = {})]", old.number),
-                    (Some(path), Kind::Enum) => format!(", or write `{} = {}`", member(path, new.number), old.number),
+                    (Some(path), Kind::Enum) => {
+                        format!(", or write `{} = {}`", member(path, definition, new), old.number)
+                    }
                     (Some(_), _) => format!(", or give it the `number` {} in `FIELDS`", old.number),
                 };
                 Err(Incompatible::Moved { field, from: old.number, to: new.number, remedy })
@@ -197,15 +224,17 @@ impl Change<'_> {
     /// Whether a script's variable reads as zero from a value that lacks it, before and after its change.
     fn stays_zero(&self, new_type: &str, old: &Field) -> bool {
         let variable = (new_type.to_owned(), old.name.clone());
+        let [unique, _] = self.new.names_of(new_type);
+        let inherited = (unique.to_owned(), old.name.clone());
         let is_zero = |blank: &crate::Bytes| super::is_zero(blank);
         match old.default {
             // A client reads zero in any case, and the server sends every other value.
             _ if self.new.owners.is_empty() && self.reader == Reader::Client => true,
             false => {
-                self.inherited.zeros.contains(&variable) || self.new.notes.blanks.get(&variable).is_some_and(is_zero)
+                self.inherited.zeros.contains(&inherited) || self.new.notes.blanks.get(&variable).is_some_and(is_zero)
             }
             true => {
-                self.inherited.known_zeros.contains(&variable)
+                self.inherited.known_zeros.contains(&inherited)
                     || self.reader != Reader::Rules && self.new.notes.blanks.contains_key(&variable)
             }
         }
@@ -213,9 +242,9 @@ impl Change<'_> {
 }
 
 /// A member of a script's enum as it is written there. The enum's path lists them, as in `{A=0, B=1}`.
-fn member(path: &str, number: u32) -> &str {
-    let mut members = path.split(['{', ',', '}', ' ']).filter_map(|member| member.split_once('='));
-    members.find(|(_, own)| *own == number.to_string()).map_or("NAME", |(name, _)| name)
+fn member<'a>(path: &'a str, definition: &Definition, member: &Field) -> &'a str {
+    let members = path.split(['{', ',', '}', ' ']).filter_map(|member| member.split_once('='));
+    members.zip(&definition.fields).find(|(_, own)| *own == member).map_or("NAME", |((name, _), _)| name)
 }
 
 /// Describes a type with all of its parts, but without the names of types.

@@ -2,10 +2,16 @@
 //!
 //! A struct is an object, a map is an object with its keys as text, and bytes are a list of numbers. An enum is the
 //! name of its variant, or `{"Variant": {…}}` if it has data. Durations and times are milliseconds.
+//!
+//! Input can also have what a script would write: a member's spelling or value, and the shorter forms of
+//! [value types](super::values).
+
+use std::collections::BTreeSet;
 
 use serde_json::{Map, Value as Json};
 
-use super::{Definition, Field, Kind, Scalar, Type, Types};
+use super::{Definition, Field, Kind, Scalar, Type, Types, flag_mask};
+use crate::Change;
 use crate::wire::{self, DecodeError, Input, Key, Source, Value, WireType, write_key, write_nested, write_varint};
 
 /// JSON that does not fit its type.
@@ -82,10 +88,18 @@ pub(crate) fn rename(json: &mut Json, former: &[String], name: &str) {
 pub(crate) enum Origin {
     /// Logs contain calls that were refused, so accepting more here would change their replay.
     Caller,
+    /// The same in a region without [`Change::ScriptValues`].
+    EarlierCaller,
     /// A variant may be spelled in another style, such as `TWO_HANDED`.
     Table,
     /// It was valid when it was stored, so a missing field was added later, and reads as zero or its default.
     Stored,
+}
+
+impl Origin {
+    pub(crate) fn of_caller(behaviour: u32) -> Self {
+        if Change::ScriptValues.is_in(behaviour) { Self::Caller } else { Self::EarlierCaller }
+    }
 }
 
 impl Types {
@@ -118,7 +132,10 @@ impl Encoder<'_> {
     /// Spreadsheets capitalise words as they are typed, so an exact match is only preferred.
     fn variant<'a>(&self, definition: &'a Definition, name: &str) -> Option<&'a Field> {
         let all = || definition.fields.iter();
-        let exact = all().find(|variant| variant.name == name);
+        let exact = match self.origin {
+            Origin::EarlierCaller => all().find(|variant| variant.name == name),
+            Origin::Caller | Origin::Table | Origin::Stored => definition.member(name),
+        };
         exact.or_else(|| all().find(|variant| variant.name.eq_ignore_ascii_case(name))).or_else(|| {
             let name = (self.origin == Origin::Table).then(|| plain_name(name))?;
             let mut similar = all().filter(|variant| plain_name(&variant.name) == name);
@@ -127,6 +144,50 @@ impl Encoder<'_> {
                 (_, Some(_)) => None,
             }
         })
+    }
+
+    /// The value of an enum. Flags can be joined, as in `FIRE|ICE`.
+    fn member(&self, definition: &Definition, json: &Json) -> Result<i64, JsonError> {
+        let named = |name: &str| Some(self.variant(definition, name)?.number);
+        if self.origin == Origin::EarlierCaller {
+            return json.as_str().and_then(named).ok_or_else(|| JsonError::expected(one_of(definition), json));
+        }
+        let spelt = |text: &str| {
+            let mut similar = definition.fields.iter().filter(|it| it.spelt().eq_ignore_ascii_case(text));
+            named(text).or_else(|| Some(similar.next()?.number)).or_else(|| text.parse().ok())
+        };
+        let value = match json.as_str() {
+            Some(text) if flag_mask(definition.values()) != 0 => {
+                text.split('|').try_fold(0, |all, flag| Some(all | spelt(flag.trim())?))
+            }
+            Some(text) => spelt(text),
+            None => json.as_i64(),
+        };
+        value.filter(|value| definition.holds(*value)).ok_or_else(|| {
+            let members = Vec::from_iter(definition.fields.iter().map(Field::spelt));
+            JsonError::expected(format!("one of {}", members.join(", ")), json)
+        })
+    }
+
+    fn write_entries(
+        &self,
+        [key_type, value_type]: [&Type; 2],
+        number: u32,
+        entries: &Map<String, Json>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), JsonError> {
+        let mut keys = BTreeSet::new();
+        for (key, value) in entries {
+            let start = wire::begin_nested(number, out);
+            self.write_field(key_type, 1, &key.as_str().into(), out).map_err(|error| error.within(key))?;
+            // A member or a vector can be written in several ways.
+            if matches!(key_type, Type::Named(_)) && !keys.insert(out[start..].to_vec()) {
+                return Err(JsonError::new("another key has the same value").within(key));
+            }
+            self.write_field(value_type, 2, value, out).map_err(|error| error.within(key))?;
+            wire::end_nested(start, out);
+        }
+        Ok(())
     }
 
     fn write_message(&self, name: &str, json: &Json, out: &mut Vec<u8>) -> Result<(), JsonError> {
@@ -140,7 +201,7 @@ impl Encoder<'_> {
             let chosen = chosen.and_then(|(name, data)| Some((self.variant(definition, name)?, data)));
             let (variant, data) = chosen.ok_or_else(|| JsonError::expected(one_of(definition), json))?;
             return self
-                .write_field(&variant.ty, variant.number, data, out)
+                .write_field(&variant.ty, variant.tag(), data, out)
                 .map_err(|error| error.within(&variant.name));
         }
         let object = match json {
@@ -155,7 +216,7 @@ impl Encoder<'_> {
         for field in &definition.fields {
             let start = out.len();
             let written = match object.get(&field.name).filter(|value| !value.is_null()) {
-                Some(value) => self.write_field(&field.ty, field.number, value, out),
+                Some(value) => self.write_field(&field.ty, field.tag(), value, out),
                 None if field.is_required() && self.origin != Origin::Stored => {
                     Err(JsonError::new(format!("missing; expected {}, because it is not optional", field.ty)))
                 }
@@ -169,7 +230,7 @@ impl Encoder<'_> {
             };
             written.map_err(|error| error.within(&field.name))?;
             if out.len() == start && self.types.notes.marked.contains(&(name.to_owned(), field.name.clone())) {
-                crate::wire::write_empty_mark(field.number, out);
+                crate::wire::write_empty_mark(field.tag(), out);
             }
         }
         Ok(())
@@ -183,22 +244,22 @@ impl Encoder<'_> {
                 return values.iter().try_for_each(|value| self.write_field(ty, number, value, out));
             }
             (Type::Map(key_type, value_type), Json::Object(entries)) => {
-                for (key, value) in entries {
-                    write_nested(number, out, |out| {
-                        written = (self.write_field(key_type, 1, &Json::String(key.clone()), out))
-                            .and_then(|()| self.write_field(value_type, 2, value, out));
-                    });
-                    written.clone().map_err(|error| error.within(key))?;
-                }
+                return self.write_entries([key_type, value_type], number, entries, out);
             }
             (Type::List(_) | Type::Map(..), _) => return Err(JsonError::expected(format!("a {ty}"), json)),
             (Type::Scalar(scalar), _) => written = write_scalar(*scalar, number, json, out),
             (Type::Named(name), _) => match &self.types.definitions[name] {
                 definition if definition.kind == Kind::Enum => {
-                    let variant = json.as_str().and_then(|name| self.variant(definition, name));
-                    let variant = variant.ok_or_else(|| JsonError::expected(one_of(definition), json))?;
+                    let value = self.member(definition, json)?;
                     write_key(number, WireType::Varint, out);
-                    write_varint(variant.number.into(), out);
+                    write_varint(value.cast_unsigned(), out);
+                }
+                _ if (json.is_string() || json.is_array())
+                    && self.origin != Origin::EarlierCaller
+                    && let Some(ty) = self.types.value_type(name) =>
+                {
+                    let object = ty.expand(json).ok_or_else(|| JsonError::expected(ty.forms(), json))?;
+                    write_nested(number, out, |out| written = self.write_message(name, &object, out));
                 }
                 _ => write_nested(number, out, |out| written = self.write_message(name, json, out)),
             },
@@ -218,7 +279,7 @@ impl Types {
         let listed = if kind == Kind::Oneof { &fields[..1] } else { fields };
         let mut object: Map<_, _> = listed.iter().map(|field| (field.name.clone(), self.zero(&field.ty))).collect();
         input.fields(|key, input| {
-            let Some(field) = fields.iter().find(|field| field.number == key.number) else { return input.skip(key) };
+            let Some(field) = fields.iter().find(|field| field.tag() == key.number) else { return input.skip(key) };
             if kind == Kind::Oneof {
                 object.clear();
             }
@@ -255,8 +316,7 @@ impl Types {
                 let fields =
                     [Field::new("key", 1, (**key_type).clone()), Field::new("value", 2, (**value_type).clone())];
                 let mut entry = self.read_message(&fields, Kind::Struct, input.delimited()?)?;
-                let text = entry["key"].as_str().map_or_else(|| entry["key"].to_string(), str::to_owned);
-                entries.insert(text, entry["value"].take());
+                entries.insert(self.key_text(key_type, &entry["key"]), entry["value"].take());
             }
             (Type::Optional(ty), json) => self.read_field(ty, key, input, json)?,
             (ty, json) => {
@@ -267,6 +327,14 @@ impl Types {
         Ok(())
     }
 
+    fn key_text(&self, ty: &Type, key: &Json) -> String {
+        match (ty, key) {
+            (_, Json::String(text)) => text.clone(),
+            (Type::Named(name), _) if let Some(ty) = self.value_type(name) => ty.text(key),
+            _ => key.to_string(),
+        }
+    }
+
     fn read_value(&self, ty: &Type, input: &mut Input<'_>) -> Result<Json, DecodeError> {
         fn read<T: Value>(input: &mut Input<'_>) -> Result<T, DecodeError> {
             let mut value = T::zero();
@@ -274,11 +342,10 @@ impl Types {
         }
         Ok(match ty {
             Type::Named(name) => match &self.definitions[name] {
-                Definition { kind: Kind::Enum, fields, .. } => {
-                    let number = input.varint()?;
-                    let variant = fields.iter().find(|variant| u64::from(variant.number) == number);
-                    // A world that has gone back can have the member of later rules.
-                    variant.map_or(number.into(), |variant| variant.name.as_str().into())
+                definition if definition.kind == Kind::Enum => {
+                    let value = input.varint()?.cast_signed();
+                    // It can also be 0, a combination of flags, or a member of the rules from which a world went back.
+                    definition.name_of(value).map_or(value.into(), Json::from)
                 }
                 Definition { kind, fields, .. } => self.read_message(fields, *kind, input.delimited()?)?,
             },

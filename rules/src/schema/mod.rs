@@ -9,9 +9,12 @@ mod clients;
 mod history;
 mod inherited;
 pub(crate) mod json;
+mod members;
+mod names;
 mod queued;
 mod sample;
 pub(crate) mod sent;
+pub mod values;
 
 use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +28,8 @@ pub(crate) use self::change::{Role, StoredType};
 pub(crate) use self::inherited::Inherited;
 pub use self::json::JsonError;
 pub(crate) use self::json::{Origin, plain_name};
+pub use self::members::flag_mask;
+pub use self::names::Names;
 pub(crate) use self::queued::{Queue, QueuedType};
 use crate::wire::DecodeError;
 use crate::{Bytes, Pcg, SeenBy};
@@ -113,6 +118,9 @@ pub struct Types {
     /// Names that two different types have, with the paths of both.
     #[serde(skip)]
     pub(crate) conflicts: BTreeMap<String, [&'static str; 2]>,
+    /// The names in place of which the parts of scripts' types have [qualified ones](Names).
+    #[serde(skip)]
+    clashing: BTreeSet<String>,
     #[serde(skip)]
     pub(crate) notes: Notes,
     #[serde(skip)]
@@ -140,6 +148,9 @@ pub(crate) struct Notes {
     /// For each of a script's classes that has a `migrate`: a hash of that code.
     #[serde(skip)]
     pub(crate) migrations: BTreeMap<String, u64>,
+    /// Of each of a script's types.
+    #[serde(skip)]
+    names: BTreeMap<String, Names>,
 }
 
 /// Whether an encoded value is that of a field which was left out.
@@ -276,7 +287,9 @@ impl Types {
         for definition in self.definitions.values_mut() {
             definition.doc.clear();
             for field in &mut definition.fields {
-                (field.doc, field.bar) = (String::new(), None);
+                field.doc.clear();
+                field.bar = None;
+                field.spelling = None;
             }
         }
         self
@@ -311,7 +324,12 @@ pub enum Kind {
 #[expect(missing_docs, reason = "see the attributes of `Message`")]
 pub struct Field {
     pub name: String,
-    pub number: u32,
+    /// As a script writes it, if generated code would otherwise give it another style.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spelling: Option<String>,
+    /// For a member of an enum, its value. That is sent as protobuf's `int64`.
+    #[serde(with = "members::exact_number")]
+    pub number: i64,
     pub doc: String,
     #[serde(rename = "type")]
     pub ty: Type,
@@ -323,8 +341,16 @@ pub struct Field {
 }
 
 impl Field {
-    pub(crate) fn new(name: &str, number: u32, ty: Type) -> Self {
-        Self { name: name.to_owned(), number, doc: String::new(), ty, default: false, bar: None }
+    /// One without options or a doc comment.
+    #[must_use]
+    pub fn new(name: &str, number: i64, ty: Type) -> Self {
+        Self { name: name.to_owned(), spelling: None, number, doc: String::new(), ty, default: false, bar: None }
+    }
+
+    /// The number of a field, which unlike the value of an enum's member has at most 29 bits.
+    #[must_use]
+    pub fn tag(&self) -> u32 {
+        self.number as u32
     }
 }
 

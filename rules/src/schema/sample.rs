@@ -29,7 +29,7 @@ impl Sampler<'_> {
 
     fn named(&mut self, definition: &Definition) -> Json {
         let fields = match definition.kind {
-            Kind::Enum => return self.pick(&definition.fields).name.as_str().into(),
+            Kind::Enum => return definition.name_of(self.pick(&definition.fields).number).into(),
             Kind::Oneof => std::slice::from_ref(self.pick(&definition.fields)),
             Kind::Struct => &definition.fields,
         };

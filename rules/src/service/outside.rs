@@ -19,6 +19,7 @@ use crate::delivery::kept;
 use crate::goods::custody;
 use crate::goods::orders::CONFISCATE;
 use crate::limits::{IDEMPOTENCY_KEPT, IDEMPOTENCY_KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
+use crate::schema::Origin;
 use crate::schema::json::{make_integers, rename};
 use crate::type_info::TypeInfo;
 use crate::{CharacterId, Error, Message, Result, Rules, Schedule};
@@ -286,7 +287,7 @@ pub(super) fn list(cx: &ServiceCtx<'_>) -> ServiceReply {
     let (app, mut calls) = (&cx.rules.app, BTreeMap::new());
     let mut add = |name: &'static str, kind: &str, request: Option<&TypeInfo>| {
         let arguments = request.map(TypeInfo::field_types).unwrap_or_default();
-        let request = request.map(TypeInfo::describe_json);
+        let request = request.map(|ty| ty.describe_json(Origin::Caller));
         let role = match app.services.staff.get(name) {
             Some(Staff::Viewer) => "viewer",
             Some(Staff::GameMaster) => "game_master",

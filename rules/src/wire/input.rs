@@ -23,6 +23,8 @@ pub enum DecodeError {
     NotFinite,
     #[error("a string is not valid UTF-8")]
     NotUtf8,
+    #[error("field {0} has the same key twice")]
+    RepeatedKey(u32),
 }
 
 /// Where bytes come from, which decides how strictly they are read.

@@ -300,7 +300,7 @@ fn random_shape(random: &mut Pcg) -> Shape {
                 (_, 0) if number <= 3 => contained(Type::Named(format!("T{number}")), random),
                 _ => contained(Type::Scalar(SCALARS[random.below(18) as usize]), random),
             };
-            Field { name: format!("f{level}_{number}"), number, doc: String::new(), ty, default: false, bar: None }
+            Field::new(&format!("f{level}_{number}"), number.into(), ty)
         };
         let fields = (first..first + 5).map(&mut field).collect();
         types.definitions.insert(format!("T{level}"), Definition { doc: String::new(), kind, fields });

@@ -2,9 +2,9 @@
 //!
 //! Names are checked before they become code, and doc comments cannot leave their comment.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use marchland_rules::schema::{Kind, Schema, Type};
 
 /// The first line of every generated file, after the comment sign.
@@ -41,15 +41,19 @@ impl Bindings {
     }
 
     /// A script with the `class_name` `class`.
-    #[must_use]
-    pub fn gdscript(&self, class: &str) -> String {
-        crate::godot::game::script(&self.0, class)
+    ///
+    /// # Errors
+    /// Two of the game's names would be the same in it.
+    pub fn gdscript(&self, class: &str) -> Result<String> {
+        crate::godot::game::script(&self.0, class).context("cannot generate GDScript")
     }
 
     /// A module that exports the client class `class`.
-    #[must_use]
-    pub fn typescript(&self, class: &str) -> String {
-        crate::typescript::module(&self.0, class)
+    ///
+    /// # Errors
+    /// Two of the game's names would be the same in it.
+    pub fn typescript(&self, class: &str) -> Result<String> {
+        crate::typescript::module(&self.0, class).context("cannot generate TypeScript")
     }
 }
 
@@ -70,7 +74,7 @@ fn check(schema: &Schema) -> Result<()> {
         identifier(name)?;
         ensure!(definition.kind == Kind::Struct || !definition.fields.is_empty(), "{name} has no variants");
         for field in &definition.fields {
-            identifier(&field.name)?;
+            identifier(&field.name).and_then(|()| identifier(field.spelt()))?;
             check_type(schema, &field.ty).with_context(|| format!("{name}.{}", field.name))?;
         }
     }
@@ -117,18 +121,25 @@ pub(crate) fn one_line(doc: &str) -> String {
         .join(" ")
 }
 
-/// The names that are in use in one scope of the generated code.
+/// The names that are in use in one scope of the generated code, each with the part of the game that has it.
 #[derive(Clone)]
-pub(crate) struct Scope(BTreeSet<String>);
+pub(crate) struct Scope(BTreeMap<String, Option<String>>);
 
 impl Scope {
     pub(crate) fn with<'a>(reserved: impl IntoIterator<Item = &'a str>) -> Self {
-        Self(reserved.into_iter().map(str::to_owned).collect())
+        Self(reserved.into_iter().map(|name| (name.to_owned(), None)).collect())
+    }
+
+    /// The same names, all of them reserved.
+    pub(crate) fn reserved(&self) -> Self {
+        Self::with(self.0.keys().map(String::as_str))
     }
 
     /// Takes `name` if it is free.
     pub(crate) fn take(&mut self, name: String) -> bool {
-        self.0.insert(name)
+        let is_free = !self.0.contains_key(&name);
+        self.0.entry(name).or_default();
+        is_free
     }
 
     /// Takes `name`, with `suffix` appended as often as needed to make it unique.
@@ -137,5 +148,18 @@ impl Scope {
             name.push_str(suffix);
         }
         name
+    }
+
+    /// The same for a part of the game, such as ``the route `shop.buy` ``. It only gives way to reserved names. If it
+    /// gave way to another part, adding one could change the meaning of a client's code without an error.
+    pub(crate) fn claim_for(&mut self, source: String, mut name: String, suffix: &str) -> Result<String> {
+        while let Some(holder) = self.0.get(&name) {
+            if let Some(other) = holder {
+                bail!("{other} and {source} would both be named `{name}`; rename one");
+            }
+            name.push_str(suffix);
+        }
+        self.0.insert(name.clone(), Some(source));
+        Ok(name)
     }
 }

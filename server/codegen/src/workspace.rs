@@ -36,8 +36,8 @@ pub fn generate(root: &Path) -> Result<Vec<Output>> {
     let addon = godot::Script { class: "MarchlandMessages", message_endings: true, command: COMMAND };
     let demo = godot::Script { class: "Frontier", message_endings: false, command: COMMAND };
     let social = demo_schema()?;
-    let [web_types, web_schema] = typescript::types_and_schema(&social, COMMAND);
-    let godot_calls = godot::game::script(&social, "FrontierGame").replacen("marchland generate", COMMAND, 1);
+    let [web_types, web_schema] = typescript::types_and_schema(&social, COMMAND)?;
+    let godot_calls = godot::game::script(&social, "FrontierGame")?.replacen("marchland generate", COMMAND, 1);
     let texts = [
         ("clients/web/demo-types.ts", web_types),
         ("clients/web/demo-schema.js", web_schema),

@@ -150,8 +150,8 @@ fn files(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<Vec
     let class = class_name(bindings.name());
     let [gdscript, typescript] = args.paths(folder, bindings.name());
     ensure!(gdscript.is_none() || gdscript != typescript, "--gdscript and --typescript name the same file");
-    let gdscript = gdscript.map(|path| (bindings.gdscript(&class), path));
-    let typescript = typescript.map(|path| (bindings.typescript(&class), path));
+    let gdscript = gdscript.map(|path| bindings.gdscript(&class).map(|text| (text, path))).transpose()?;
+    let typescript = typescript.map(|path| bindings.typescript(&class).map(|text| (text, path))).transpose()?;
     Ok(gdscript.into_iter().chain(typescript).chain(scripts::generated_files(folder)?).collect())
 }
 

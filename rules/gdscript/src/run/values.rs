@@ -120,6 +120,11 @@ impl<'a> Values<'a> {
         self.evaluator().list(ty, items)
     }
 
+    /// The length of a text or a container. It takes no steps.
+    pub fn size(&mut self, value: Value) -> Outcome<usize> {
+        self.evaluator().size(value)
+    }
+
     /// The items of an array.
     pub fn items(&mut self, array: Value) -> Outcome<Vec<Value>> {
         self.evaluator().items(array)

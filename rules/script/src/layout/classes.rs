@@ -3,19 +3,22 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use marchland::schema::{self, Definition, Scalar};
-use marchland_gdscript::{ClassId, EnumId, Kind, Packed, Plain, Type, Variable};
+use marchland::schema::Scalar;
+use marchland_gdscript::{ClassId, Compound, EnumId, Kind, Packed, Plain, Program, Type, Variable};
 
+use super::naming::Declarations;
 use super::options::{FieldOptions, NUMBER_MAX, field_options, stored_name};
-use super::{Enum, Field, Form, Item, Layout, Migration};
+use super::{Enum, Field, Form, Item, Layout, Migration, value_type};
 use crate::limits::CLASS_NESTING_MAX;
 use crate::mistake::Mistake;
-use crate::names::{is_identifier, keep, pascal_case};
+use crate::names::{is_identifier, keep};
 use crate::pack::RULES_FOLDER;
 use crate::run::Env;
 
-const STORABLE: &str = "use bool, int, float, String, a vector, an enum, Entity, CharacterId, ItemId, another class, \
-    or a typed container of these, such as `Array[int]` or `Dictionary[String, int]`";
+const STORABLE: &str = "use bool, int, float, String, a vector or a type like it, an enum, Entity, CharacterId, ItemId, \
+    another class, or a typed container of these, such as `Array[int]` or `Dictionary[String, int]`";
+const BY_REFERENCE: &str = "store its id or its `resource_path` as a String, and look the resource up when you need it";
+const RESOURCE: &str = "Resource";
 const UNTYPED: &str = "give it a type, as in `health: int`, or write `:=` before its initial value";
 
 #[derive(Clone, Default)]
@@ -24,6 +27,7 @@ pub(crate) struct Layouts {
     pub(crate) enums: BTreeMap<EnumId, Arc<Enum>>,
     /// The classes whose layouts are being derived, outermost first.
     open: Vec<ClassId>,
+    declarations: Option<Arc<Declarations>>,
 }
 
 fn at(variable: &Variable<'_>, problem: String) -> Mistake {
@@ -39,7 +43,29 @@ fn is_same_family(a: Scalar, b: Scalar) -> bool {
     family(a) == family(b)
 }
 
+fn engine_base(program: &Program, class: ClassId) -> Option<ClassId> {
+    program.lineage(class).find(|base| program.is_engine(*base))
+}
+
+/// The objects of other engine classes have state that no variable shows.
+fn has_only_variables(program: &Program, class: ClassId) -> bool {
+    engine_base(program, class).is_none_or(|base| base != class && program.class(base).name == RESOURCE)
+}
+
+fn can_be_key(item: &Item) -> bool {
+    match item {
+        Item::Scalar(scalar) => *scalar != Scalar::Bytes,
+        Item::Enum(_) => true,
+        Item::Vector(kind) => value_type(*kind).described.is_flat(),
+        Item::Message(_) => false,
+    }
+}
+
 impl Layouts {
+    fn declarations(&mut self, e: &Env<'_, '_, '_>) -> &Declarations {
+        self.declarations.get_or_insert_with(|| Declarations::of(&e.values).into())
+    }
+
     pub(crate) fn of_class(&mut self, e: &mut Env<'_, '_, '_>, class: ClassId) -> Result<Arc<Layout>, Mistake> {
         if let Some(known) = self.by_class.get(&class) {
             return Ok(known.clone());
@@ -62,12 +88,14 @@ impl Layouts {
     fn derive(&mut self, e: &mut Env<'_, '_, '_>, class: ClassId) -> Result<Layout, Mistake> {
         let program = e.values.program;
         let info = program.class(class);
+        let resource_base = engine_base(program, class);
+        let first_index = resource_base.map_or(0, |base| program.fields(base).len());
         let variables = program.fields(class);
         let options = field_options(&mut e.values, class)?;
         let initial = e.values.with_initial_values(e.host, class).map_err(|fault| e.mistake(fault.into(), class))?;
         let mut fields: Vec<Field> = Vec::new();
         let mut numbers = BTreeMap::new();
-        for (index, variable) in (0..).zip(&variables) {
+        for (index, variable) in (0..).zip(&variables).skip(first_index) {
             let options = options.get(variable.name).copied().unwrap_or_default();
             let number = options.number.unwrap_or(fields.last().map_or(1, |last| last.number + 1));
             if numbers.insert(number, variable.name).is_some() || number > NUMBER_MAX {
@@ -106,7 +134,16 @@ impl Layouts {
         let version = migration.as_ref().map_or(1, |it| it.previous.version + 1);
         let path = keep(&format!("{} ({RULES_FOLDER}/{}:{})", info.name, info.path, info.line));
         let layout = Layout::new(stored_name(&mut e.values, class)?, path, fields);
-        Ok(Layout { doc: info.doc.to_owned(), class: Some(class), migration, version, ..layout })
+        Ok(Layout {
+            names: self.declarations(e).of_class(program, class, layout.name),
+            doc: info.doc.to_owned(),
+            class: Some(class),
+            resource_base,
+            first_index: first_index as u32,
+            migration,
+            version,
+            ..layout
+        })
     }
 
     fn migration(&mut self, e: &mut Env<'_, '_, '_>, class: ClassId) -> Result<Option<Migration>, Mistake> {
@@ -163,15 +200,16 @@ impl Layouts {
         }
         let scalar = |scalar| Ok(Some(Item::Scalar(scalar)));
         let packed = |packed| match packed {
-            Packed::Byte => Some(Form::One(Item::Scalar(Scalar::Bytes))),
-            Packed::Int32 => Some(Form::List(Item::Scalar(Scalar::I32))),
-            Packed::Int64 => Some(Form::List(Item::Scalar(Scalar::I64))),
-            Packed::Float32 => Some(Form::List(Item::Scalar(Scalar::F32))),
-            Packed::Float64 => Some(Form::List(Item::Scalar(Scalar::F64))),
-            Packed::String => Some(Form::List(Item::Scalar(Scalar::String))),
-            Packed::Vector2 => Some(Form::List(Item::Vector(Kind::Vector2))),
-            Packed::Vector3 => Some(Form::List(Item::Vector(Kind::Vector3))),
-            Packed::Color | Packed::Vector4 => None,
+            Packed::Byte => Form::One(Item::Scalar(Scalar::Bytes)),
+            Packed::Int32 => Form::List(Item::Scalar(Scalar::I32)),
+            Packed::Int64 => Form::List(Item::Scalar(Scalar::I64)),
+            Packed::Float32 => Form::List(Item::Scalar(Scalar::F32)),
+            Packed::Float64 => Form::List(Item::Scalar(Scalar::F64)),
+            Packed::String => Form::List(Item::Scalar(Scalar::String)),
+            Packed::Vector2 => Form::List(Item::Vector(Kind::Vector2)),
+            Packed::Vector3 => Form::List(Item::Vector(Kind::Vector3)),
+            Packed::Vector4 => Form::List(Item::Vector(Compound::Vector4.into())),
+            Packed::Color => Form::List(Item::Vector(Compound::Color.into())),
         };
         let mut item = |plain| match (self.item(e, variable, plain)?, options.scalar) {
             (None, Some(wanted)) if options.is_optional => scalar(wanted),
@@ -182,20 +220,26 @@ impl Layouts {
         let form = match ty.base {
             Plain::Of(Kind::Array) => item(ty.item)?.map(Form::List),
             Plain::Of(Kind::Dictionary) => match (item(ty.item)?, self.item(e, variable, ty.key)?) {
-                (Some(item), Some(Item::Scalar(key))) if !matches!(key, Scalar::F64 | Scalar::Bytes) => {
-                    Some(Form::Map(key, item))
-                }
+                (Some(item), Some(key)) if can_be_key(&key) => Some(Form::Map(key, item)),
                 (Some(_), Some(_)) => {
                     let mistake = at(variable, format!("the keys of `{name}` cannot be stored"));
-                    return Err(mistake.remedy("use int, String, bool, Entity, CharacterId or ItemId"));
+                    let remedy = "use a number, String, bool, an enum, a vector, Color, Entity, CharacterId or ItemId";
+                    return Err(mistake.remedy(remedy));
                 }
                 _ => None,
             },
-            Plain::Of(Kind::Packed(it)) if options.scalar.is_none() => packed(it),
+            Plain::Of(Kind::Packed(it)) if options.scalar.is_none() => Some(packed(it)),
             plain => item(plain)?.map(Form::One),
         };
         let type_name = e.values.program.type_name(ty);
-        let remedy = if ty.base == Plain::Any { UNTYPED } else { STORABLE };
+        let has_resource = [ty.base, ty.key, ty.item]
+            .into_iter()
+            .any(|plain| matches!(plain, Plain::Class(class) if e.values.program.is_resource(class)));
+        let remedy = match ty.base {
+            Plain::Any => UNTYPED,
+            _ if has_resource => BY_REFERENCE,
+            _ => STORABLE,
+        };
         form.ok_or_else(|| {
             at(variable, format!("`{name}` is stored or sent, so it cannot be a `{type_name}`")).remedy(remedy)
         })
@@ -208,15 +252,23 @@ impl Layouts {
         plain: Plain,
     ) -> Result<Option<Item>, Mistake> {
         let api = &e.host.game.api;
+        let program = e.values.program;
         Ok(Some(match plain {
             Plain::Of(Kind::Bool) => Item::Scalar(Scalar::Bool),
             Plain::Of(Kind::Int) => Item::Scalar(Scalar::I64),
             Plain::Of(Kind::Float) => Item::Scalar(Scalar::F64),
             Plain::Of(Kind::String | Kind::StringName) => Item::Scalar(Scalar::String),
             Plain::Of(Kind::Packed(Packed::Byte)) => Item::Scalar(Scalar::Bytes),
-            Plain::Of(kind @ (Kind::Vector2 | Kind::Vector3 | Kind::Vector2i | Kind::Vector3i)) => Item::Vector(kind),
+            Plain::Of(kind) if kind.components() > 0 => Item::Vector(kind),
             Plain::Enum(id) => Item::Enum(self.enumeration(e, variable, id)?),
             Plain::Class(class) if let Some(id) = api.id_of(class) => Item::Scalar(id.scalar()),
+            Plain::Class(class) if !has_only_variables(program, class) => return Ok(None),
+            Plain::Class(class) if program.is_resource(class) => {
+                Item::Message(self.of_class(e, class).map_err(|inner| {
+                    let Variable { name, path, line, .. } = variable;
+                    inner.remedy(format!("`{name}` ({RULES_FOLDER}/{path}:{line}) holds this resource; {BY_REFERENCE}"))
+                })?)
+            }
             Plain::Class(class) if self.by_class.contains_key(&class) || !api.declares(class) => {
                 Item::Message(self.of_class(e, class)?)
             }
@@ -224,35 +276,22 @@ impl Layouts {
         }))
     }
 
-    fn enumeration(&mut self, e: &Env<'_, '_, '_>, variable: &Variable<'_>, id: EnumId) -> Result<Arc<Enum>, Mistake> {
+    fn enumeration(
+        &mut self,
+        e: &mut Env<'_, '_, '_>,
+        variable: &Variable<'_>,
+        id: EnumId,
+    ) -> Result<Arc<Enum>, Mistake> {
         if let Some(known) = self.enums.get(&id) {
             return Ok(known.clone());
         }
-        let (name, values) = e.values.program.enumeration(id);
-        let variants = values.iter().map(|(name, number)| {
-            let name = pascal_case(name);
-            let ty = schema::Type::Scalar(Scalar::Unit);
-            if !is_identifier(&name) {
-                return None;
-            }
-            let number = u32::try_from(i32::try_from(*number).ok()?).ok()?;
-            Some(schema::Field { name, number, doc: String::new(), ty, default: false, bar: None })
-        });
-        let is_valid = |all: &Vec<schema::Field>| {
-            let numbers = BTreeMap::from_iter(all.iter().map(|it| (it.number, ())));
-            all.first().is_some_and(|first| first.number == 0) && numbers.len() == all.len() && is_identifier(name)
-        };
-        let fields = variants.collect::<Option<Vec<_>>>().filter(is_valid).ok_or_else(|| {
+        let program = e.values.program;
+        let (name, members) = program.enumeration(id);
+        let (names, file) = self.declarations(e).of_enum(&mut e.values, id, keep(variable.path));
+        let new = Enum::of_script(name, members, names, file).ok_or_else(|| {
             at(variable, format!("the enum `{name}` cannot be stored or sent"))
-                .remedy("its first value must be 0, and the others different and positive, with ASCII names")
+                .remedy("give it at least one member, and use ASCII letters in its names")
         })?;
-        let definition = Definition { doc: String::new(), kind: schema::Kind::Enum, fields };
-        // Enums with the same name and values are one type.
-        let path = keep(&format!(
-            "enum {name} {{{}}}",
-            Vec::from_iter(values.iter().map(|it| format!("{}={}", it.0, it.1))).join(", ")
-        ));
-        let new = Enum::new(name, path, definition);
         Ok(self.enums.entry(id).insert_entry(new.into()).get().clone())
     }
 }

@@ -1,28 +1,38 @@
 //! How a class is stored and sent. It has the encoding and the schema of the Rust type with the same fields.
 
 mod classes;
+mod enums;
+mod naming;
 mod options;
+mod resources;
 
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use marchland::Bytes;
-use marchland::schema::{self, Definition, Kind, Scalar, Shape, Types};
-use marchland_gdscript::{self as gd, ClassId, Value};
+use marchland::schema::values::{Part, VALUE_TYPES, ValueType};
+use marchland::schema::{self, Definition, Kind, Names, Scalar, Shape, Types};
+use marchland_gdscript::{self as gd, ClassId};
 
 pub(crate) use self::classes::Layouts;
+pub(crate) use self::enums::Enum;
 pub(crate) use self::options::component_options;
 
 pub(crate) struct Layout {
     pub(crate) name: &'static str,
+    pub(crate) names: Names,
     /// Where it is declared.
     pub(crate) path: &'static str,
     pub(crate) doc: String,
     pub(crate) kind: Kind,
     /// `None` if its values are not objects, like the parameters of a route.
     pub(crate) class: Option<ClassId>,
+    /// `Resource`, if the class extends that.
+    pub(crate) resource_base: Option<ClassId>,
+    /// The index in an object of the first of `fields`. Those before it are the properties of `Resource`.
+    pub(crate) first_index: u32,
     /// In the order of their indexes in an object.
     pub(crate) fields: Vec<Field>,
-    /// Those indexes, in the order of the fields' numbers.
+    /// Their positions, in the order of the fields' numbers.
     pub(crate) order: Vec<usize>,
     pub(crate) migration: Option<Migration>,
     pub(crate) version: u8,
@@ -64,37 +74,17 @@ pub(crate) enum Form {
     One(Item),
     Optional(Item),
     List(Item),
-    Map(Scalar, Item),
+    /// The keys and the values.
+    Map(Item, Item),
 }
 
 #[derive(Clone)]
 pub(crate) enum Item {
     Scalar(Scalar),
     Enum(Arc<Enum>),
+    /// A vector, or another [value type](ValueType) such as `Color`.
     Vector(gd::Kind),
     Message(Arc<Layout>),
-}
-
-pub(crate) struct Enum {
-    pub(crate) name: String,
-    pub(crate) path: &'static str,
-    pub(crate) definition: Definition,
-    /// The numbers of members that later rules have added, and that stored values may have.
-    pub(crate) kept: OnceLock<Vec<u32>>,
-}
-
-impl Enum {
-    pub(crate) fn new(name: &str, path: &'static str, definition: Definition) -> Self {
-        Self { name: name.to_owned(), path, definition, kept: OnceLock::new() }
-    }
-
-    pub(crate) fn has(&self, number: u64) -> bool {
-        self.definition.fields.iter().any(|member| number == u64::from(member.number))
-    }
-
-    pub(crate) fn keeps(&self, number: u64) -> bool {
-        self.kept.get().into_iter().flatten().any(|kept| number == u64::from(*kept))
-    }
 }
 
 impl Field {
@@ -121,8 +111,12 @@ impl Field {
 
     /// Whether a client that leaves a zero out would be misunderstood.
     fn has_other_default(&self) -> bool {
-        matches!(self.form, Form::One(Item::Scalar(_) | Item::Enum(_)))
-            && self.default.as_ref().is_some_and(|bytes| bytes.iter().any(|byte| *byte != 0))
+        let can_be_zero = match &self.form {
+            Form::One(Item::Scalar(_)) => true,
+            Form::One(Item::Enum(it)) => it.has(0),
+            Form::One(Item::Vector(_) | Item::Message(_)) | Form::Optional(_) | Form::List(_) | Form::Map(..) => false,
+        };
+        can_be_zero && self.default.as_ref().is_some_and(|bytes| bytes.iter().any(|byte| *byte != 0))
     }
 }
 
@@ -137,10 +131,13 @@ impl Layout {
         });
         Self {
             name,
+            names: Names::plain(name),
             path,
             doc: String::new(),
             kind: Kind::Struct,
             class: None,
+            resource_base: None,
+            first_index: 0,
             fields,
             order,
             migration: None,
@@ -150,14 +147,24 @@ impl Layout {
         }
     }
 
+    /// The index of each field in an object.
+    pub(crate) fn indexes(&self) -> std::ops::Range<u32> {
+        self.first_index..self.first_index + self.fields.len() as u32
+    }
+
     pub(crate) fn describe(&self, types: &mut Types) -> schema::Type {
-        types.define_described(self.name, self.path, self.version, |types| {
+        self.describe_as(self.name, types)
+    }
+
+    fn describe_as(&self, name: &str, types: &mut Types) -> schema::Type {
+        types.define_described(name, self.path, self.version, |types| {
             if self.is_scripted() {
-                self.note_scripted(types);
+                self.note_scripted(name, types);
             }
             let fields = self.fields.iter().map(|field| schema::Field {
                 name: field.name.clone(),
-                number: field.number,
+                spelling: (!self.wraps_integers && field.name.contains(char::is_uppercase)).then(|| field.name.clone()),
+                number: field.number.into(),
                 doc: field.doc.clone(),
                 ty: field.form.describe(types),
                 // An object needs an initial value only so as not to be optional, which in Rust needs no `default`.
@@ -174,28 +181,28 @@ impl Layout {
     }
 
     /// What a publish must know about a script's class, besides its fields.
-    fn note_scripted(&self, types: &mut Types) {
+    fn note_scripted(&self, name: &str, types: &mut Types) {
+        types.note_names(name, self.names);
         for field in &self.fields {
             let initial =
                 if field.is_container() { &field.initial } else { field.default.as_deref().unwrap_or_default() };
-            types.note_blank(self.name, &field.name, initial);
+            types.note_blank(name, &field.name, initial);
             if field.marks_empty.get().is_some() {
-                types.note_marked(self.name, &field.name);
+                types.note_marked(name, &field.name);
             }
             if !field.initial.is_empty() {
-                types.note_initial(self.name, &field.name, &field.initial);
+                types.note_initial(name, &field.name, &field.initial);
             }
         }
         if let Some(migration) = &self.migration {
-            types.note_migration(self.name, migration.code_hash);
+            types.note_migration(name, migration.code_hash);
         }
     }
 
     /// Oldest first.
     pub(crate) fn earlier_versions(&self) -> Vec<Shape> {
         let Some(Migration { previous, .. }) = &self.migration else { return Vec::new() };
-        let mut types = Types::default();
-        previous.describe(&mut types);
+        let types = Types::describing(|types| _ = previous.describe(types));
         let mut versions = previous.earlier_versions();
         versions.push(Shape { root: previous.name.to_owned(), types: types.without_hints() });
         versions
@@ -234,7 +241,7 @@ impl Form {
             Self::One(_) => item,
             Self::Optional(_) => schema::Type::Optional(item.into()),
             Self::List(_) => schema::Type::List(item.into()),
-            Self::Map(key, _) => schema::Type::Map(schema::Type::Scalar(*key).into(), item.into()),
+            Self::Map(key, _) => schema::Type::Map(key.describe(types).into(), item.into()),
         }
     }
 }
@@ -251,30 +258,38 @@ impl Item {
     fn describe(&self, types: &mut Types) -> schema::Type {
         match self {
             Self::Scalar(scalar) => schema::Type::Scalar(*scalar),
-            Self::Enum(it) => types.define_described(&it.name, it.path, 1, |_| it.definition.clone()),
-            Self::Vector(kind) => vector_layout(*kind).describe(types),
-            Self::Message(layout) => layout.describe(types),
+            Self::Enum(it) => it.describe(types),
+            Self::Vector(kind) => value_type(*kind).layout.describe(types),
+            Self::Message(layout) => layout.describe_as(types.name_of_part(layout.name, layout.names), types),
         }
     }
 }
 
-/// The same as that of `Vec2` and `Vec3` in Rust, where the height has the last number.
-pub(crate) fn vector_layout(kind: gd::Kind) -> &'static Layout {
-    static LAYOUTS: LazyLock<[Layout; 4]> = LazyLock::new(|| {
-        let layout = |name, doc: &str, scalar, part: Value, numbers: &[u32]| {
-            let field = |(axis, number): (&&str, &u32)| {
-                Field::new(axis, *number, Form::One(Item::Scalar(scalar)), part.kind().into())
+/// A vector or a similar type, as the language and as a schema know it.
+pub(crate) struct ValueLayout {
+    kind: gd::Kind,
+    pub(crate) described: &'static ValueType,
+    pub(crate) layout: Layout,
+}
+
+/// `kind` must have components.
+pub(crate) fn value_type(kind: gd::Kind) -> &'static ValueLayout {
+    static ALL: LazyLock<Vec<ValueLayout>> = LazyLock::new(|| VALUE_TYPES.iter().map(ValueLayout::new).collect());
+    ALL.iter().find(|it| it.kind == kind).expect("each kind with components has a value type")
+}
+
+impl ValueLayout {
+    fn new(described: &'static ValueType) -> Self {
+        let kind_of = |it: &ValueType| gd::Kind::named(it.godot).expect("the language has each value type");
+        let fields = described.fields.iter().map(|&(name, number, part)| {
+            let (item, kind) = match part {
+                Part::Float => (Item::Scalar(Scalar::F32), gd::Kind::Float),
+                Part::Int => (Item::Scalar(Scalar::I32), gd::Kind::Int),
+                Part::Of(it) => (Item::Vector(kind_of(it)), kind_of(it)),
             };
-            let fields = ["x", "y", "z"].iter().zip(numbers).map(field).collect();
-            Layout { doc: doc.to_owned(), ..Layout::new(name, name, fields) }
-        };
-        [
-            layout("Vec2", "Metres east and south.", Scalar::F32, Value::Float(0.0), &[1, 2]),
-            layout("Vec3", "Metres east, up and south.", Scalar::F32, Value::Float(0.0), &[1, 3, 2]),
-            layout("Vec2i", "", Scalar::I32, Value::Int(0), &[1, 2]),
-            layout("Vec3i", "", Scalar::I32, Value::Int(0), &[1, 3, 2]),
-        ]
-    });
-    let kinds = [gd::Kind::Vector2, gd::Kind::Vector3, gd::Kind::Vector2i];
-    &LAYOUTS[kinds.iter().position(|it| *it == kind).unwrap_or(kinds.len())]
+            Field::new(name, number, Form::One(item), kind.into())
+        });
+        let layout = Layout::new(described.name, described.name, fields.collect());
+        Self { kind: kind_of(described), described, layout: Layout { doc: described.doc.to_owned(), ..layout } }
+    }
 }

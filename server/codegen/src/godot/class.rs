@@ -31,12 +31,16 @@ pub(super) enum Value {
     Bool,
     String,
     Bytes,
-    Vector2,
-    Vector3,
-    /// `zero` is the constant with the number 0.
+    /// One of Godot's own types, such as `Vector2`. `initial` is an expression.
+    BuiltIn {
+        name: &'static str,
+        method: String,
+        initial: String,
+    },
+    /// `zero` is the constant with the number 0, if it has one.
     Enum {
         name: String,
-        zero: String,
+        zero: Option<String>,
     },
     Message(String),
 }
@@ -74,9 +78,8 @@ impl Value {
             Self::Bool => (0, "bool", "bool", "false"),
             Self::String => (2, "string", "String", "\"\""),
             Self::Bytes => (2, "bytes", "PackedByteArray", "PackedByteArray()"),
-            Self::Vector2 => (2, "vector2", "Vector2", "Vector2.ZERO"),
-            Self::Vector3 => (2, "vector3", "Vector3", "Vector3.ZERO"),
-            Self::Enum { name, zero } => (0, "int32", name, zero),
+            Self::BuiltIn { name, method, initial } => (2, method, name, initial),
+            Self::Enum { name, zero } => (0, "int64", name, zero.as_deref().unwrap_or("0")),
             Self::Message(name) => (2, "bytes", name, "null"),
         }
     }
@@ -141,6 +144,9 @@ impl Field {
             Label::Optional { .. } if self.value.is_message() => writeln!(out, "\tvar {name}: {ty}"),
             Label::Plain | Label::Optional { .. } => match &self.value {
                 Value::Message(_) => writeln!(out, "\tvar {name} := {ty}.new()"),
+                Value::Enum { zero: None, .. } => {
+                    writeln!(out, "\t@warning_ignore(\"enum_variable_without_default\")\n\tvar {name}: {ty}")
+                }
                 Value::Enum { .. } => writeln!(out, "\tvar {name} := {ty}.{zero}"),
                 _ => writeln!(out, "\tvar {name} := {zero}"),
             },
@@ -159,7 +165,7 @@ impl Field {
             Value::String | Value::Bytes => Some(format!("not {name}.is_empty()")),
             Value::Float | Value::Double => Some(format!("{name} != 0.0")),
             Value::Integer { .. } | Value::Enum { .. } => Some(format!("{name} != 0")),
-            Value::Vector2 | Value::Vector3 => None,
+            Value::BuiltIn { .. } => None,
         })
     }
 }

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use anyhow::Result;
+use marchland_rules::schema::values::ValueType;
 use marchland_rules::schema::{self, Definition, Kind, RouteSchema, Scalar, Schema, Type};
 
 use super::class::{Class, Field, Label, Value};
@@ -22,27 +24,33 @@ struct Script<'a> {
     schema: &'a Schema,
     /// How the script refers to each type: `_Class` or `Script.Enum`.
     names: BTreeMap<&'a str, String>,
+    /// The names of each type's variants.
+    constants: BTreeMap<&'a str, Vec<String>>,
     types: Scope,
     members: Scope,
     /// By their GDScript names.
     classes: BTreeMap<String, Class>,
 }
 
-pub(crate) fn script(schema: &Schema, class: &str) -> String {
+pub(crate) fn script(schema: &Schema, class: &str) -> Result<String> {
     let mut types = Scope::with([class, "Which", "SHAPES"]);
     let [kinds, components] = ["EntityKind", "Components"].map(|name| types.claim(name.to_owned(), "Type"));
     let components = inner(&components);
-    let names = schema.types.definitions.iter().map(|(name, definition)| {
-        let claimed = types.claim(free_type(&pascal(name)), "Message");
-        (name.as_str(), if definition.kind == Kind::Enum { format!("{class}.{claimed}") } else { inner(&claimed) })
-    });
-    let names = names.collect();
-    let mut script =
-        Script { schema, names, types, members: Scope::with(MEMBERS.split(' ')), classes: BTreeMap::new() };
-    for (name, definition) in schema.types.definitions.iter().filter(|(_, definition)| definition.kind != Kind::Enum) {
-        script.add_class(script.names[name.as_str()].clone(), definition);
+    let mut names = BTreeMap::new();
+    let mut constants = BTreeMap::new();
+    for (name, definition) in &schema.types.definitions {
+        let claimed =
+            types.claim_for(format!("the type `{name}`"), free_type(&type_name(name, definition)), "Message")?;
+        let claimed = if definition.kind == Kind::Enum { format!("{class}.{claimed}") } else { inner(&claimed) };
+        names.insert(name.as_str(), claimed);
+        constants.insert(name.as_str(), constants_of(name, definition)?);
     }
-    script.add_components(&components);
+    let members = Scope::with(MEMBERS.split(' '));
+    let mut script = Script { schema, names, constants, types, members, classes: BTreeMap::new() };
+    for (name, definition) in schema.types.definitions.iter().filter(|(_, definition)| definition.kind != Kind::Enum) {
+        script.add_class(name, definition)?;
+    }
+    script.add_components(&components)?;
 
     let mut out = format!(
         "# {HEADER}\n# gdlint: disable=max-file-lines,max-line-length,max-public-methods,function-arguments-number\n\
@@ -50,10 +58,18 @@ pub(crate) fn script(schema: &Schema, class: &str) -> String {
          ## The game's routes, events and components.\n##\n\
          ## Routes are static functions. For the signals and [member own], create an instance and keep it.\n"
     );
-    let functions: Vec<_> =
-        schema.routes.iter().map(|route| script.members.claim(free_function(&lower(&route.name)), "_action")).collect();
-    let handlers = script.signals(&mut out, &components);
-    script.enums(&mut out, &kinds);
+    let mut functions = Vec::new();
+    for RouteSchema { name, .. } in &schema.routes {
+        functions.push(script.members.claim_for(
+            format!("the route `{name}`"),
+            free_function(&lower(name)),
+            "_action",
+        )?);
+    }
+    // A route and its event often have one name. Godot reports a signal that is mistaken for the function.
+    script.members = script.members.reserved();
+    let handlers = script.signals(&mut out, &components)?;
+    script.enums(&mut out, &kinds)?;
     let mut body = String::new();
     script.instance(&mut body, &components, &handlers);
     let mut replies = BTreeMap::new();
@@ -75,7 +91,7 @@ pub(crate) fn script(schema: &Schema, class: &str) -> String {
     for class in script.classes.values() {
         class.emit(&mut out);
     }
-    out
+    Ok(out)
 }
 
 /// The branches that emit the signals.
@@ -91,13 +107,13 @@ impl Script<'_> {
         name.split_once('.').map_or_else(|| public(name), |(_, enumeration)| enumeration)
     }
 
-    fn add_class(&mut self, name: String, definition: &Definition) {
+    fn add_class(&mut self, ty: &str, definition: &Definition) -> Result<()> {
         let is_oneof = definition.kind == Kind::Oneof;
         let mut scope = Scope::with(if is_oneof { &["which", "chosen"][..] } else { &[] }.iter().copied());
         let mut fields = Vec::new();
-        for (field, constant) in definition.fields.iter().zip(constants(definition)) {
+        for (at, field) in definition.fields.iter().enumerate() {
             let (value, label) = match &field.ty {
-                ty if is_oneof => (self.value(ty), Label::Variant { constant }),
+                body if is_oneof => (self.value(body), Label::Variant { constant: self.constants[ty][at].clone() }),
                 Type::Optional(inner) => (self.value(inner), Label::Optional { oneof: None }),
                 Type::List(inner) => (self.value(inner), Label::List { packed: true }),
                 Type::Map(key, value) => {
@@ -106,20 +122,16 @@ impl Script<'_> {
                 }
                 single => (self.value(single), Label::Plain),
             };
-            let mut field = Field {
-                name: free_field(&lower(&field.name)),
-                number: field.number,
-                doc: one_line(&field.doc),
-                value,
-                label,
-            };
-            field.name = scope.claim(field.name, "_value");
+            let name = scope.claim_for(format!("`{ty}.{}`", field.name), free_field(&field_name(field)), "_value")?;
+            let mut field = Field { name, number: field.tag(), doc: one_line(&field.doc), value, label };
             while field.marker().is_some_and(|marker| !scope.take(marker)) {
                 field.name = scope.claim(field.name, "_value");
             }
             fields.push(field);
         }
+        let name = self.names[ty].clone();
         self.classes.insert(name.clone(), Class { name, doc: one_line(&definition.doc), fields });
+        Ok(())
     }
 
     /// Adds the class for the entries of a map, and returns its name.
@@ -142,18 +154,22 @@ impl Script<'_> {
     }
 
     /// A look is a message whose field numbers are component codes.
-    fn add_components(&mut self, name: &str) {
+    fn add_components(&mut self, name: &str) -> Result<()> {
         let mut scope = Scope::with([]);
-        let fields = self.visible().map(|(component, ty)| Field {
-            name: scope.claim(free_field(&lower(&component.name)), "_value"),
-            number: component.code,
-            doc: one_line(&self.schema.types.definitions[ty].doc),
-            value: Value::Message(self.names[ty.as_str()].clone()),
-            label: Label::Optional { oneof: None },
-        });
+        let mut fields = Vec::new();
+        for (component, ty) in self.visible() {
+            fields.push(Field {
+                name: scope.claim_for(source_of(component), free_field(&lower(&component.name)), "_value")?,
+                number: component.code,
+                doc: one_line(&self.schema.types.definitions[ty].doc),
+                value: Value::Message(self.names[ty.as_str()].clone()),
+                label: Label::Optional { oneof: None },
+            });
+        }
         let doc = "The components of an entity. Those that it lacks or hides are [code]null[/code].".to_owned();
-        let class = Class { name: name.to_owned(), doc, fields: fields.collect() };
+        let class = Class { name: name.to_owned(), doc, fields };
         self.classes.insert(name.to_owned(), class);
+        Ok(())
     }
 
     /// The components that clients can receive, with their types.
@@ -178,11 +194,12 @@ impl Script<'_> {
             Type::Named(name) => {
                 let (definition, class) = (&self.schema.types.definitions[name], self.names[name.as_str()].clone());
                 match definition.kind {
-                    Kind::Enum => Value::Enum { name: class, zero: constants(definition).swap_remove(0) },
-                    Kind::Struct if name == "Vec2" && is_vector(definition, &[("x", 1), ("y", 2)]) => Value::Vector2,
-                    Kind::Struct if name == "Vec3" && is_vector(definition, &[("x", 1), ("y", 3), ("z", 2)]) => {
-                        Value::Vector3
+                    Kind::Enum => {
+                        let zero = definition.values().position(|value| value == 0);
+                        let zero = zero.map(|at| self.constants[name.as_str()][at].clone());
+                        Value::Enum { name: class, zero }
                     }
+                    Kind::Struct if let Some(ty) = self.schema.types.value_type(name) => built_in(ty),
                     Kind::Struct | Kind::Oneof => Value::Message(class),
                 }
             }
@@ -190,11 +207,12 @@ impl Script<'_> {
         }
     }
 
-    fn signals(&mut self, out: &mut String, components: &str) -> Handlers {
+    fn signals(&mut self, out: &mut String, components: &str) -> Result<Handlers> {
         let mut handlers = Handlers { events: String::new(), own: String::new() };
         let mut declarations = String::new();
         for event in &self.schema.events {
-            let name = self.members.claim(free_field(&lower(&event.name)), "_event");
+            let source = format!("the event `{}`", event.name);
+            let name = self.members.claim_for(source, free_field(&lower(&event.name)), "_event")?;
             let class = &self.names[event.ty.as_str()];
             comment(&mut declarations, "", &self.classes[class].doc);
             signature(&mut declarations, &format!("signal {name}"), &[format!("event: {class}")], "");
@@ -205,8 +223,10 @@ impl Script<'_> {
                 event.code
             );
         }
-        for field in &self.classes[components].fields {
-            let name = self.members.claim(free_field(&format!("{}_changed", field.name)), "_event");
+        let sources = Vec::from_iter(self.visible().map(|(component, _)| source_of(component)));
+        for (field, source) in self.classes[components].fields.iter().zip(sources) {
+            let name = free_field(&format!("{}_changed", field.name));
+            let name = self.members.claim_for(format!("the signal of {source}"), name, "_event")?;
             let doc = "The player's component was added or changed. [code]null[/code] if it was removed.";
             comment(&mut declarations, "", doc);
             signature(&mut declarations, &format!("signal {name}"), &[format!("component: {}", field.ty())], "");
@@ -215,10 +235,10 @@ impl Script<'_> {
         if !declarations.is_empty() {
             let _ = write!(out, "\n{declarations}");
         }
-        handlers
+        Ok(handlers)
     }
 
-    fn enums(&self, out: &mut String, kinds: &str) {
+    fn enums(&self, out: &mut String, kinds: &str) -> Result<()> {
         let _ = writeln!(
             out,
             "\n## Values of [member MarchlandEntity.kind]: the first component that an entity was spawned with.\n\
@@ -226,7 +246,8 @@ impl Script<'_> {
         );
         let mut scope = Scope::with(["CHARACTER"]);
         for component in &self.schema.components {
-            let _ = writeln!(out, "\t{} = {},", scope.claim(upper(&component.name), "_COMPONENT"), component.code);
+            let kind = scope.claim_for(source_of(component), upper(&component.name), "_COMPONENT")?;
+            let _ = writeln!(out, "\t{kind} = {},", component.code);
         }
         out.push_str("}\n");
         for (name, definition) in
@@ -235,12 +256,13 @@ impl Script<'_> {
             out.push('\n');
             comment(out, "", &one_line(&definition.doc));
             let _ = writeln!(out, "enum {} {{", self.public_name(name));
-            for (variant, constant) in definition.fields.iter().zip(constants(definition)) {
+            for (variant, constant) in definition.fields.iter().zip(&self.constants[name.as_str()]) {
                 comment(out, "\t", &one_line(&variant.doc));
                 let _ = writeln!(out, "\t{constant} = {},", variant.number);
             }
             out.push_str("}\n");
         }
+        Ok(())
     }
 
     fn shapes(&self, out: &mut String) {
@@ -343,15 +365,40 @@ fn reply(out: &mut String, name: &str, message: &Class) {
     }
 }
 
-fn is_vector(definition: &Definition, axes: &[(&str, u32)]) -> bool {
-    let fields = definition.fields.iter().map(|field| (field.name.as_str(), field.number, &field.ty));
-    fields.eq(axes.iter().map(|&(name, number)| (name, number, &Type::Scalar(Scalar::F32))))
+fn source_of(component: &schema::ComponentSchema) -> String {
+    format!("the component `{}`", component.name)
+}
+
+fn built_in(ty: &ValueType) -> Value {
+    let name = ty.godot;
+    let initial = if name.starts_with("Vector") { format!("{name}.ZERO") } else { format!("{name}()") };
+    Value::BuiltIn { name, method: name.to_lowercase(), initial }
 }
 
 /// The names of a type's variants as constants.
-fn constants(definition: &Definition) -> Vec<String> {
+fn constants_of(ty: &str, definition: &Definition) -> Result<Vec<String>> {
+    if definition.kind == Kind::Struct {
+        return Ok(Vec::new());
+    }
     let mut scope = Scope::with([]);
-    definition.fields.iter().map(|variant| scope.claim(upper(&variant.name), "_VALUE")).collect()
+    let constant = |variant: &schema::Field| {
+        let name = variant.spelling.as_deref().map_or_else(|| upper(&variant.name), free_value);
+        scope.claim_for(format!("`{ty}.{}`", variant.spelt()), name, "_VALUE")
+    };
+    definition.fields.iter().map(constant).collect()
+}
+
+/// A script's enum keeps a name such as `ITEM_TYPE`. In lower case, it could be that of a function.
+fn type_name(name: &str, definition: &Definition) -> String {
+    if definition.is_script_enum() && name.starts_with(char::is_uppercase) { name.to_owned() } else { pascal(name) }
+}
+
+/// The names of the generated classes start with an underscore.
+fn field_name(field: &schema::Field) -> String {
+    match &field.spelling {
+        Some(spelling) if !spelling.starts_with('_') => spelling.clone(),
+        Some(_) | None => lower(&field.name),
+    }
 }
 
 /// In snake case. Rust's `_1` would be left with a digit in front.

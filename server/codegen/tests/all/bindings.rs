@@ -61,14 +61,14 @@ pub fn tool(variable: &str) -> String {
     std::env::var(variable).unwrap_or_else(|_| panic!("{variable} must name the program that this test needs"))
 }
 
-fn run(folder: &Path, command: &mut Command) {
+pub fn run(folder: &Path, command: &mut Command) {
     let output = command.current_dir(folder).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && !text.contains("SCRIPT ERROR"), "{command:?} failed:\n{text}");
 }
 
 /// A folder with the given files of the workspace.
-fn folder_with(files: &[&str]) -> tempfile::TempDir {
+pub fn folder_with(files: &[&str]) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     run(&workspace_root(), Command::new("cp").arg("-r").args(files).arg(folder.path()));
     folder
@@ -122,7 +122,7 @@ fn with_godot_gdscript_agrees_with_the_derived_codecs_and_is_clean() {
     fs::create_dir(folder.join("demo")).unwrap();
     fs::copy(workspace_root().join("clients/godot/demo/frontier.gd"), folder.join("demo/frontier.gd")).unwrap();
     let odd = odd_script();
-    let script = Bindings::parse(&json).unwrap().gdscript("SampleGame");
+    let script = Bindings::parse(&json).unwrap().gdscript("SampleGame").unwrap();
     let strict = fs::read_to_string(workspace_root().join("clients/godot/test/strict.cfg")).unwrap();
     for (name, text) in
         [("demo/sample.gd", script), ("demo/odd.gd", odd), ("schema.json", json), ("cases.txt", lines(&cases))]
@@ -155,7 +155,7 @@ fn with_tsc_typescript_compiles_and_runs_with_the_packed_client() {
     let tsc = tool("MARCHLAND_TSC");
     let folder = folder_with(&["server/codegen/tests/usage.ts"]);
     let folder = folder.path();
-    let module = Bindings::parse(&sample_game::schema()).unwrap().typescript("SampleGame");
+    let module = Bindings::parse(&sample_game::schema()).unwrap().typescript("SampleGame").unwrap();
     fs::write(folder.join("sample.ts"), module).unwrap();
     fs::write(folder.join("package.json"), r#"{"type": "module"}"#).unwrap();
     run(folder, Command::new("npm").arg("pack").arg(workspace_root().join("clients/web")));
@@ -175,7 +175,7 @@ fn the_templates_script_is_up_to_date() {
 
 fn check_script(name: &str, class: &str, game: fn(&mut App)) {
     let schema = App::new(name).plugin(game).build().unwrap().schema().unwrap();
-    let script = Bindings::parse(&schema).unwrap().gdscript(class);
+    let script = Bindings::parse(&schema).unwrap().gdscript(class).unwrap();
     let path = workspace_root().join(format!("games/{name}/godot/{name}.gd"));
     if std::env::var_os("MARCHLAND_WRITE_VECTORS").is_some() {
         fs::write(&path, &script).unwrap();

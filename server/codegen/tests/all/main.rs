@@ -5,3 +5,4 @@ mod bindings;
 mod codec;
 mod generated;
 mod sample_game;
+mod scripted_game;

@@ -101,7 +101,6 @@ pub struct Node {
     constructor: String,
     __proto__: Promise,
     toString: u32,
-    to_string: u32,
     _1: u32,
     purse_changed: Map,
 }
@@ -138,7 +137,6 @@ pub struct SampleGame;
 #[derive(Message)]
 pub enum Which {
     Pi,
-    PI,
     Null,
 }
 
@@ -170,7 +168,7 @@ pub fn schema() -> String {
     app.component::<Character>().component::<TemporaryInvulnerabilityShield>().component::<Secret>();
     app.event::<Event>().event::<Purse>().event::<Error>();
     app.route("echo.containers", echo::<Containers>).route("echo.deep.scalars", echo::<Scalars>);
-    app.route("echo_deep.scalars", echo::<Node>).route("echo.constructor", echo::<Script>);
+    app.route("echo_deep.node", echo::<Node>).route("echo.constructor", echo::<Script>);
     app.route("walk.fast", echo::<State>).route("then", echo::<()>).route("constructor", echo::<Error>);
     app.route("new", echo::<Purse>).route("reload", echo::<Purse>).route("print", echo::<Purse>);
     app.route("shields.temporary.cast_on_myself", echo::<TemporaryInvulnerabilityShield>);
