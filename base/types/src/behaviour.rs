@@ -80,6 +80,8 @@ pub enum Change {
     /// Commands take the values of scripts as scripts write them, an enum of flags can hold a combination, and a
     /// request cannot repeat a key of a dictionary.
     ScriptValues,
+    /// Scripts give Godot's results in the rare cases where release 0.2.0 did not, as for overridden static functions.
+    GodotResults,
 }
 
 impl Change {
