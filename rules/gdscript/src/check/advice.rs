@@ -40,8 +40,7 @@ const BY_NAME: &[(&str, &str)] = &[
         "it depends on addresses or lifetimes; use the value itself",
     ),
     ("Projection", "use a `Transform3D`, or keep its columns in `Vector4`s"),
-    ("print_debug print_rich print_verbose printraw", "use `print`"),
-    ("RegEx RegExMatch", "use the methods of `String`, such as `match`, `split` and `is_valid_int`"),
+    ("print_verbose printraw", "use `print`"),
     ("Crypto CryptoKey", "its random bytes would differ between machines; take random numbers from the host"),
     (
         "Signal connect disconnect is_connected emit emit_signal has_signal add_user_signal changed",
@@ -61,8 +60,18 @@ const BY_BASE: &[(&str, &str)] = &[
     ("Object", "this class of Godot is left out; use it in the client, or write what the rules need in GDScript"),
 ];
 
+fn remedy_by_name(name: &str) -> Option<&'static str> {
+    BY_NAME.iter().find(|(names, _)| names.split(' ').any(|it| it == name)).map(|(_, remedy)| *remedy)
+}
+
+/// For a missing member of an engine class that is mostly left out, such as `Engine`.
+pub(super) fn check_partial_class(class: &str, member: Name<'_>) -> Checked<()> {
+    let Some(remedy) = remedy_by_name(class) else { return Ok(()) };
+    member.span.advise(Problem::Unsupported(format!("{class}.{}", member.text)), remedy)
+}
+
 fn remedy_for(name: &str) -> Option<&'static str> {
-    if let Some((_, remedy)) = BY_NAME.iter().find(|(names, _)| names.split(' ').any(|it| it == name)) {
+    if let Some(remedy) = remedy_by_name(name) {
         return Some(remedy);
     }
     let is_physics = name.starts_with("Physics") || name.starts_with("Navigation");

@@ -92,6 +92,7 @@ impl<'a> Checker<'a> {
             ("preload", [path], _) if let Form::String(path) = &*path.form => return self.preload(path),
             ("preload", ..) => return self.refuse(Problem::Expected("a path in quotes")),
             ("load", ..) => return self.load(arguments),
+            ("print_rich" | "print_debug", ..) => return self.call_by_name(Name { text: "print", ..name }, arguments),
             ("_host", [], Some(id)) if self.sources[self.span.file as usize].role != Role::Script => {
                 return Ok(self.call_host(id));
             }

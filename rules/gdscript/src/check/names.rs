@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::f64::consts::{PI, TAU};
 
-use super::advice::unknown;
+use super::advice::{check_partial_class, unknown};
 use super::classes::Resolved;
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
@@ -19,6 +19,13 @@ fn global_constant(name: &str) -> Option<Value> {
         "TAU" => Value::Float(TAU),
         "INF" => Value::Float(f64::INFINITY),
         "NAN" => Value::Float(f64::NAN),
+        // No value has these types, but a `match` over `typeof` can still list them.
+        "TYPE_PROJECTION" => Value::Int(19),
+        "TYPE_NODE_PATH" => Value::Int(22),
+        "TYPE_RID" => Value::Int(23),
+        "TYPE_SIGNAL" => Value::Int(26),
+        "TYPE_MAX" => Value::Int(39),
+        _ if let Some(flags) = library::engine::usage_constant(name) => Value::Int(flags),
         _ if let Some(code) = library::engine::error_constant(name) => Value::Int(code),
         _ => Value::Int(KINDS.iter().find(|row| row.2 == name)?.3),
     })
@@ -146,6 +153,9 @@ impl<'a> Checker<'a> {
         if let Some(class) = class {
             let remedy = "send its `resource_path` to the client, and keep what the rules need in exported variables";
             self.check_not_opaque(class, remedy)?;
+            if self.program.is_engine(class) {
+                check_partial_class(self.program.class(class).name, name)?;
+            }
         }
         let lineage = class.into_iter().flat_map(|class| self.program.tree.lineage(class));
         let declared = lineage.flat_map(|class| self.classes[class.at()].members.keys().copied());

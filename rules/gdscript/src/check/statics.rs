@@ -70,17 +70,11 @@ impl<'a> Checker<'a> {
     }
 
     pub(super) fn note_call(&mut self, owner: Typed, method: Name<'a>) {
-        let changes = match owner.class() {
-            Some(class) => self.program.class(class).name == "RandomNumberGenerator" && method.text.starts_with("rand"),
-            None => {
-                let is_container = match owner.ty.kind() {
-                    Some(kind) => kind.is_list() || kind == Kind::Dictionary,
-                    None => !self.owners.contains_key(method.text),
-                };
-                is_container && CHANGING_METHODS.split(' ').any(|it| it == method.text)
-            }
+        let is_container = match owner.ty.kind() {
+            Some(kind) => kind.is_list() || kind == Kind::Dictionary,
+            None => !self.owners.contains_key(method.text),
         };
-        if changes {
+        if is_container && CHANGING_METHODS.split(' ').any(|it| it == method.text) {
             self.note_change(owner);
         }
     }

@@ -4,15 +4,13 @@ use super::Parser;
 use super::ast::{Accessor, Class, Expression, Field, Form, Function, Member, Name, TypeName, Variable};
 use super::lexer::{self, unquote};
 use crate::diagnostic::{Checked, Problem};
+use crate::library::engine::{USAGE_STORAGE, usage_constant};
 use crate::tree::Binary;
 
 /// The annotations that make Godot save a variable, without their prefix `export`.
 const EXPORTS: &str = "_color_no_alpha _custom _dir _enum _exp_easing _file _file_path _flags _flags_2d_navigation \
     _flags_2d_physics _flags_2d_render _flags_3d_navigation _flags_3d_physics _flags_3d_render _flags_avoidance \
     _global_dir _global_file _multiline _node_path _placeholder _range _storage";
-/// The flag of a property that Godot saves, and the constants that include it.
-const USAGE_STORAGE: i64 = 2;
-const USAGES_WITH_STORAGE: [&str; 3] = ["PROPERTY_USAGE_STORAGE", "PROPERTY_USAGE_DEFAULT", "PROPERTY_USAGE_NO_EDITOR"];
 
 /// What the annotations before a declaration say about it.
 #[derive(Default)]
@@ -26,7 +24,7 @@ fn has_storage(usage: &Expression<'_>) -> bool {
     match &*usage.form {
         Form::Int(flags) => flags & USAGE_STORAGE != 0,
         Form::Name(name) | Form::Member(_, name) if name.text.starts_with("PROPERTY_USAGE_") => {
-            USAGES_WITH_STORAGE.contains(&name.text)
+            usage_constant(name.text).is_some_and(|flags| flags & USAGE_STORAGE != 0)
         }
         Form::Binary(Binary::BitOr | Binary::Add, a, b) => has_storage(a) || has_storage(b),
         _ => true,

@@ -3,9 +3,11 @@
 mod calls;
 mod godot;
 mod hosting;
+mod language;
 mod limits;
 mod programs;
 mod refusals;
+mod regex;
 mod released;
 mod resources;
 mod spatial;

@@ -5,6 +5,7 @@
 
 pub(crate) mod catalogue;
 mod curve;
+mod editor;
 mod errors;
 mod geometry;
 mod graphs;
@@ -14,7 +15,9 @@ mod json;
 mod loader;
 mod marshalls;
 mod noise;
+mod patterns;
 mod random;
+mod regex;
 mod resources;
 mod time;
 
@@ -22,6 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::sync::LazyLock;
 
+pub(crate) use self::editor::{USAGE_STORAGE, usage_constant};
 pub(crate) use self::errors::error_constant;
 pub(crate) use self::resources::RESOURCE;
 use super::{Body, Table};
@@ -30,6 +34,9 @@ use crate::{Project, syntax};
 
 const CLASSES: &[EngineClass] = &[
     resources::CLASS,
+    editor::CLASS,
+    regex::CLASS,
+    regex::MATCH_CLASS,
     curve::CLASS,
     loader::CLASS,
     errors::CLASS,
@@ -100,11 +107,6 @@ static BODIES: LazyLock<BTreeMap<(&str, &str), Body>> = LazyLock::new(|| {
     let methods = CLASSES.iter().flat_map(|class| class.methods.iter().map(|method| (class.name, method)));
     methods.map(|(class, (signature, body))| ((class, method_name(signature)), *body)).collect()
 });
-
-/// A class that Godot has, which a global enum is not.
-pub(crate) fn find(name: &str) -> Option<&'static EngineClass> {
-    CLASSES.iter().find(|class| class.name == name && !is_global_enum(name))
-}
 
 /// Whether the name stands for the enum of that name within the class.
 pub(crate) fn is_global_enum(name: &str) -> bool {
