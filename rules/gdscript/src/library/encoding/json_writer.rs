@@ -107,9 +107,11 @@ impl Writer<'_> {
             *out += if self.indent.is_empty() { ":" } else { ": " };
             self.write(e, out, *value, deeper(depth)?)?;
         }
-        if !entries.is_empty() {
-            self.start_line(e, out, depth)?;
+        // Godot leaves a blank line in an empty dictionary.
+        if entries.is_empty() {
+            self.start_line(e, out, 0)?;
         }
+        self.start_line(e, out, depth)?;
         e.append(out, "}")
     }
 }

@@ -5,6 +5,7 @@
 pub(super) mod binary;
 pub(super) mod bytes;
 mod conversion;
+mod grisu;
 pub(super) mod hash;
 pub(super) mod json_reader;
 pub(super) mod json_writer;

@@ -1,5 +1,6 @@
 //! `var_to_str`, which writes values as resource files have them.
 
+use super::grisu::Decimal;
 use super::{NESTING_HEIGHT, content_kind, refuse_object, sorted_entries};
 use crate::library::numerals::FLOAT_STEPS;
 use crate::run::{Evaluator, Outcome, Value, deeper, quoted};
@@ -8,25 +9,20 @@ use crate::types::Plain;
 /// A number has no exponent if its decimal point comes after this many of its digits.
 const PLAIN_POINTS: std::ops::RangeInclusive<i32> = -3..=15;
 
-/// A finite number with the fewest digits that identify it, as Godot's `String.num_scientific` writes it.
+/// A finite number other than zero, as Godot's `String.num_scientific` writes it.
 pub(super) fn scientific(double: f64) -> String {
-    with_layout_of_godot(dtoa::Buffer::new().format_finite(double.abs()), double < 0.0)
+    laid_out(Decimal::of_double(double.abs()), double < 0.0)
 }
 
-fn with_layout_of_godot(number: &str, is_negative: bool) -> String {
-    let (mantissa, exponent) = number.split_once('e').unwrap_or((number, "0"));
-    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    let all = [whole, fraction].concat();
-    let digits = all.trim_start_matches('0');
-    let point = digits.len() as i32 - fraction.len() as i32 + exponent.parse::<i32>().unwrap_or_default();
-    let digits = digits.trim_end_matches('0');
+fn laid_out(number: Decimal, is_negative: bool) -> String {
+    let digits = number.digits.to_string();
+    let point = digits.len() as i32 + number.exponent;
     let sign = if is_negative { "-" } else { "" };
     let split = |at: usize| match digits.split_at_checked(at) {
         Some((before, after)) if !after.is_empty() => format!("{before}.{after}"),
         _ => format!("{digits:0<at$}"),
     };
     match point {
-        _ if digits.is_empty() => "0".to_owned(),
         _ if !PLAIN_POINTS.contains(&point) => format!("{sign}{}e{:+03}", split(1), point - 1),
         ..=0 => format!("{sign}0.{}{digits}", "0".repeat(point.unsigned_abs() as usize)),
         1.. => format!("{sign}{}", split(point as usize)),
@@ -37,11 +33,10 @@ fn real(e: &mut Evaluator<'_>, float: f64) -> Outcome<String> {
     e.spend(FLOAT_STEPS)?;
     Ok(match float {
         _ if float.is_nan() => "nan".to_owned(),
+        0.0 => "0".to_owned(),
         f64::INFINITY => "inf".to_owned(),
         f64::NEG_INFINITY => "inf_neg".to_owned(),
-        _ if f64::from(float as f32) == float => {
-            with_layout_of_godot(&format!("{:e}", float.abs() as f32), float < 0.0)
-        }
+        _ if f64::from(float as f32) == float => laid_out(Decimal::of_single(float.abs() as f32), float < 0.0),
         _ => scientific(float),
     })
 }

@@ -230,11 +230,14 @@ impl Moment {
     }
 }
 
-/// The first three numbers between separators.
+/// The first number of each of the first three parts.
 fn numbers(text: &str, separator: char, otherwise: &'static str) -> Outcome<[i64; 3]> {
     let mut parts = text.split(separator).filter(|part| !part.is_empty());
     let mut next = || -> Outcome<i64> {
-        let number = read_int(parts.next().ok_or(Error::Invalid(otherwise))?)?;
+        let part = parts.next().ok_or(Error::Invalid(otherwise))?;
+        let part = part.trim_start_matches(|c| !matches!(c, '0'..='9' | '+' | '-'));
+        let after = part.strip_prefix(['+', '-']).unwrap_or(part).trim_start_matches(|c: char| c.is_ascii_digit());
+        let number = read_int(&part[..part.len() - after.len()])?;
         Ok(i32::try_from(number).map_err(|_| Error::Overflow)?.into())
     };
     Ok([next()?, next()?, next()?])

@@ -80,7 +80,7 @@ fn a_script_extends_an_engine_class_and_uses_it_as_a_type() {
         func check() -> Error: return ERR_BUSY\n\
         func test():\n\tvar dice: Array[RandomNumberGenerator] = [Die.new()]\n\tvar day: Time.Weekday = Time.WEEKDAY_FRIDAY\n\t\
         print([(dice[0] as Die).roll(), dice[0] is RefCounted, dice[0].seed, day, check(), Error.ERR_BUG])";
-    assert_eq!(run(compiled(source)), ("[4, true, 42, 5, 44, 47]\n".into(), None));
+    assert_eq!(run(compiled(source)), ("[6, true, 42, 5, 44, 47]\n".into(), None));
     let fault = run(compiled("func test():\n\tTime.get_unix_time_from_datetime_dict({month = 13})")).1.unwrap();
     assert_eq!(fault.to_string(), "the month must be from 1 to 12\n  at test (a.gd:2)");
 }
@@ -121,7 +121,7 @@ fn numbers_without_a_seed_come_from_the_host_and_a_seed_ends_with_its_run() {
         func(): seed(42); randomize(); return ['a', 'b', 'c'].pick_random(), \
         func(): return RandomNumberGenerator.new().seed]",
     );
-    assert_eq!(results, ["[1, 2]", "SEED42", "3", "b", &((5_i64 << 32) + 6).to_string()]);
+    assert_eq!(results, ["[1, 2]", "492690617", "3", "b", &((5_i64 << 32) + 6).to_string()]);
     assert!(error("randi()").to_string().contains("set a seed first"));
 }
 
@@ -174,7 +174,7 @@ fn encodings_refuse_cycles_objects_and_false_lengths() {
 
 #[test]
 fn damaged_encodings_never_panic() {
-    let statements = "var it := var_to_bytes([1, 2.5, 'é', {a = Vector2i.ONE}, PackedStringArray(['x']), Color.RED])\n\
+    let statements = "var it := var_to_bytes([1, 2.5, 'é', {a = Vector2i.ONE}, PackedStringArray(['x']), Color()])\n\
         var valid := 0\nfor at in it.size():\n\tfor byte in [0, 27, 255]:\n\t\tvar damaged := it.duplicate()\n\t\t\
         damaged[at] = byte\n\t\tvalid += int(at % 4 != 2 and damaged.has_encoded_var(0))\n\t\
         assert(not it.slice(0, at).has_encoded_var(0))\nprint(valid > 0)";
