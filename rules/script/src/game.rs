@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use marchland::dynamic::{ComponentOptions, Description, TypeInfo, set_load_failure};
 use marchland::references::nearest;
-use marchland::schema::{self, Scalar, Shape, Types};
+use marchland::schema::{self, Names, Scalar, Shape, Types};
 use marchland::wire::DecodeError;
 use marchland::{App, Content, Error, Rules};
 use marchland_gdscript::limits::DEPTH_MAX;
@@ -21,6 +21,7 @@ use crate::mistake::{Mistake, NO_NODES};
 use crate::names::{keep, resembles};
 use crate::output::Output;
 use crate::pack::{Pack, RULES_FOLDER};
+use crate::resources;
 use crate::run::{Env, Pool, Scope, Worker};
 use crate::stubs::{ENTRY, STUBS_FOLDER};
 
@@ -129,6 +130,7 @@ pub(crate) struct Registered {
     pub(crate) calls: BTreeMap<u32, Arc<Class>>,
     /// The reply of each handler of a service, by the codes of its state and its message.
     pub(crate) replies: BTreeMap<[u32; 2], TypeInfo>,
+    pub(crate) resources: resources::Tables,
 }
 
 pub(crate) struct Game {
@@ -202,8 +204,8 @@ impl Description for Described {
 
 impl Game {
     pub(crate) fn load(pack: &Pack, output: Output) -> Result<Arc<Self>, Vec<Mistake>> {
-        let machine = Machine::new(pack.program.clone());
-        let machine = machine.map_err(|fault| vec![Mistake::new("", 0, format!("a constant fails: {fault}"))])?;
+        let machine = Machine::with_project(pack.program.clone(), pack.project.clone());
+        let machine = machine.map_err(|fault| vec![resources::failed_start(&fault)])?;
         let game = Arc::new_cyclic(|this| Self {
             program: pack.program.clone(),
             api: Api::of(&pack.program),
@@ -239,13 +241,15 @@ impl Game {
     pub(crate) fn inherit(&self, rules: &Rules) {
         for layout in self.layouts.get().iter().flat_map(|layouts| layouts.by_class.values()) {
             for field in &layout.fields {
-                if let Some(blank) = rules.blank_of(layout.name, &field.name) {
+                if let Some(blank) = rules.blank_of(layout.names.unique, &field.name) {
                     field.blank.get_or_init(|| blank.clone());
                 }
             }
         }
         for enumeration in self.layouts.get().iter().flat_map(|layouts| layouts.enums.values()) {
-            enumeration.kept.get_or_init(|| rules.kept_members(&enumeration.name));
+            let Names { unique, qualified } = enumeration.names;
+            let members = [unique, qualified].into_iter().flat_map(|name| rules.kept_members(name));
+            enumeration.kept.get_or_init(|| members.collect());
         }
         if rules.keeps_unknown_fields() {
             self.keeps_unknown.get_or_init(|| ());
@@ -390,7 +394,8 @@ impl Game {
             let remedy = "start a script with `extends MarchlandRules`, and give it `func plugin(app: App) -> void`";
             mistakes.push(Mistake::new(path, 1, "no script has a function `plugin`").remedy(remedy));
         }
-        self.registered.get_or_init(|| setup.finish(app));
+        let registered = self.registered.get_or_init(|| setup.finish(app));
+        mistakes.extend(self.track_resources(app, &registered.resources).err());
         worker.machine.freeze();
         self.handlers.get_or_init(|| Pool::new(worker.machine));
         if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }

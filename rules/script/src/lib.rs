@@ -23,6 +23,7 @@
 //! | `layout`, `built_in`, `codec`, `unknown` | how classes are stored and sent |
 //! | `game`, `handler` | a loaded program, and the functions that it has registered |
 //! | `families` | the subclasses that a query for a component finds |
+//! | `resources` | tables of `.tres` files |
 //! | `run`, `live`, `merge` | one run of a handler, and the components that it has read |
 //! | `tests` | runs a game's own tests |
 
@@ -48,6 +49,7 @@ mod pack;
 mod project;
 mod published;
 mod reference;
+mod resources;
 mod run;
 mod stubs;
 mod tests;

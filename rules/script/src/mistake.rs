@@ -7,6 +7,7 @@ use marchland_gdscript::{Diagnostic, Diagnostics, Problem, Source};
 
 use crate::names::snake_case;
 use crate::pack::RULES_FOLDER;
+use crate::resources::shown;
 
 /// Why a game's scripts cannot be used. Each mistake is shown with its file, its line and a remedy.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -46,7 +47,7 @@ impl Mistake {
 
 impl fmt::Display for Mistake {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{RULES_FOLDER}/{}:{}: {}", self.path, self.line, self.problem)?;
+        write!(f, "{}:{}: {}", shown(&self.path), self.line, self.problem)?;
         self.remedy.iter().try_for_each(|remedy| write!(f, "; {remedy}"))
     }
 }

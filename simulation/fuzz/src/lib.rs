@@ -14,6 +14,7 @@ mod log;
 mod map;
 mod pieces;
 mod region;
+mod resource;
 mod script;
 mod token;
 
@@ -45,7 +46,7 @@ pub struct Target {
 }
 
 /// Every target. `simulation/fuzz/run` has the same list.
-pub static TARGETS: [Target; 15] = [
+pub static TARGETS: [Target; 16] = [
     Target { name: "client", seeds: client::seeds, run: client::run },
     Target { name: "handshake", seeds: handshake::seeds, run: handshake::run },
     Target { name: "frames", seeds: frames::seeds, run: frames::run },
@@ -61,4 +62,5 @@ pub static TARGETS: [Target; 15] = [
     Target { name: "script", seeds: script::source_seeds, run: script::run_source },
     Target { name: "program", seeds: script::program_seeds, run: script::run_program },
     Target { name: "pack", seeds: script::pack_seeds, run: script::run_pack },
+    Target { name: "resource", seeds: resource::seeds, run: resource::run },
 ];

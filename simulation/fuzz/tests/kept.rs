@@ -12,7 +12,7 @@ fn every_target_takes_its_seeds_and_is_known_to_the_script() {
         seeds.iter().for_each(|seed| (target.run)(seed));
     }
     let names = TARGETS.each_ref().map(|target| target.name).join(" ");
-    assert!(include_str!("../run").contains(&format!("targets=\"{names}\"")));
+    assert!(include_str!("../run").replace("\\\n", "").contains(&format!("targets=\"{names}\"")));
 }
 
 #[test]

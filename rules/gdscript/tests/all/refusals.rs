@@ -27,7 +27,7 @@ fn habits_from_godot_and_mistakes_are_explained() {
         ("extends Node", "no nodes"),
         ("func f(icon: Texture2D): return icon.get_width()", "send its `resource_path` to the client"),
         ("func f(): return Gradient.new()", "`preload` that"),
-        ("extends Curve", "extend `Resource`"),
+        ("extends Gradient", "extend `Resource`"),
         ("class A:\n\tstatic var cache := {}\nfunc f(): A.cache[1] = 2", "keep state"),
         ("signal died", "call a function"),
         ("@onready var a = 1", "no scene tree"),

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use marchland::dynamic::{Encoded, TableSource};
+use marchland::dynamic::Encoded;
 use marchland::instances::Template;
 use marchland::{App, Change, Error, Rules};
 use marchland_gdscript::Value;
 
-use super::convert::{Assigned, ComponentClass, MessageClass, Name, Stored};
+use super::convert::{Assigned, ComponentClass, MessageClass, Name, Stored, Text};
 use super::plugins::Plugins;
+use super::tables::RowClass;
 use super::{Answer, Argument, Function};
 use crate::families::{Family, codes};
 use crate::game::{Registered, Role};
@@ -24,7 +25,7 @@ pub(super) const NO_SETUP: &str = "`App` can only be used while `plugin` runs, n
 #[derive(Default)]
 pub(crate) struct Setup {
     pub(super) layouts: Layouts,
-    pub(super) registered: Registered,
+    pub(crate) registered: Registered,
     pub(super) templates: BTreeMap<usize, Template<Encoded>>,
     pub(super) plugins: Plugins,
     pub(super) has_tilesets: bool,
@@ -55,7 +56,7 @@ impl Env<'_, '_, '_> {
         self.both().map(|(app, _)| app)
     }
 
-    pub(super) fn setup(&mut self) -> Outcome<&mut Setup> {
+    pub(crate) fn setup(&mut self) -> Outcome<&mut Setup> {
         self.both().map(|(_, setup)| setup)
     }
 
@@ -96,8 +97,9 @@ pub(super) const APP: &[Function] = functions! {
     fn max_speed(e, speed: f32) { e.app()?.max_speed(speed); }
     /// Sets how long a character stays in the world after its connection is lost, which is 15 s by default.
     fn linger(e, seconds: Duration) { e.app()?.linger(seconds); }
-    /// Loads a CSV, TOML or JSON file such as `content/wares.csv`, with one object of `type` per row.
-    fn table(e, r#type: MessageClass, path: TableSource) { e.app()?.table_of(&r#type.ty, path); }
+    /// Loads a CSV, TOML or JSON file such as `content/wares.csv`, with one object of `type` per row. If `type` extends
+    /// `Resource`, the rows are the `.tres` files in a folder such as `res://shared/items`.
+    fn table(e, r#type: RowClass, path: Text) { e.add_table(&r#type, &path)?; }
     /// Registers one of Marchland's own components, such as `Wall`. Those of the game need no call.
     fn component(e, r#type: ComponentClass) { e.register(&r#type)?; }
     /// Gives a new object of a component to every character that has neither it nor a subclass, including existing ones.

@@ -7,9 +7,10 @@ use marchland::goods::{Asset, BoundTo, Goods, LineClass, Lot, Place};
 use marchland::{Change, CharacterId, Entity, Error, ItemId, Rules};
 use marchland_gdscript::Value;
 
-use super::convert::{MessageClass, Name, Sent, Stored, Text, arguments};
+use super::convert::{MessageClass, Name, Stored, Text, arguments};
 use super::cost::OBJECT_STEPS;
-use super::{Answer, Argument, Function};
+use super::tables::NewData;
+use super::{Argument, Function};
 use crate::handler::{OnEntity, signatures};
 use crate::run::{Env, Outcome, Scope};
 
@@ -79,7 +80,6 @@ arguments! {
 }
 
 signatures! {
-    NewData: "func(row: *) -> YourClass";
     OnNewItem: "func(ctx: Ctx, holder: Entity, asset: Marchland.Asset, data: *)";
     LimitGoods: "func(ctx: Ctx, holder: Entity, goods: Goods)";
 }
@@ -93,18 +93,7 @@ pub(super) const APP: &[Function] = functions! {
         e.app()?.item_data_of(&r#type.ty, "item_data", assets);
     }
     /// Loads a table whose column `id` has unique assets. `initial` makes the data of a new item from its row.
-    fn item_table(e, path: TableSource, initial: NewData) {
-        let row = initial.0.classes[0].clone();
-        let data = e.result_class(&initial.0)?;
-        let mut assets = Vec::new();
-        let file = path.path();
-        for (id, plain) in e.app()?.table_of(&row.ty, path) {
-            let row = Sent(row.clone(), plain).give(e)?;
-            let made = e.call(initial.0.callable(), &[row])?;
-            assets.push((id, Some(e.encode(&data.layout, made)?.into())));
-        }
-        e.app()?.item_data_of(&data.ty, file, assets);
-    }
+    fn item_table(e, path: Text, initial: NewData) { e.add_item_table(&path, &initial)?; }
     /// Lets a hook change the data of each new item of one class, for example to roll its stats.
     fn on_new_item(e, hook: OnNewItem) {
         let class = hook.0.classes[0].clone();

@@ -63,6 +63,7 @@ mod messages;
 mod plugins;
 mod services;
 mod space;
+mod tables;
 mod test_world;
 mod time_zones;
 
@@ -166,7 +167,7 @@ pub(crate) const CLASSES: &[ApiClass] = &[
             common::CLOCK,
             time_zones::CLOCK,
             common::RANDOM,
-            common::TABLES,
+            tables::ROWS,
         ],
         ..ApiClass::new("Ctx", "A handler's access to its region. If the handler fails, all its changes are undone.")
     },
@@ -179,7 +180,7 @@ pub(crate) const CLASSES: &[ApiClass] = &[
             common::CLOCK,
             time_zones::CLOCK,
             common::RANDOM,
-            common::TABLES,
+            tables::ROWS,
         ],
         ..ApiClass::new("ServiceCtx", "A handler's access to one key of a service.")
     },
@@ -237,23 +238,23 @@ pub(crate) const CLASSES: &[ApiClass] = &[
         ..ApiClass::new("Letters", "Mail from the game itself. It needs `app.mail`.")
     },
     ApiClass {
-        methods: &[checks::SAVED, common::TABLES],
+        methods: &[checks::SAVED, tables::ROWS],
         ..ApiClass::new("SavedCharacter", "A character as it was stored, for the selection screen.")
     },
     ApiClass {
-        methods: &[common::TABLES, goods::ASSETS],
+        methods: &[tables::ROWS, goods::ASSETS],
         ..ApiClass::new("GameData", "The tables and assets, for a check at startup.")
     },
     ApiClass {
-        methods: &[checks::BOT, common::RANDOM, common::TABLES],
+        methods: &[checks::BOT, common::RANDOM, tables::ROWS],
         ..ApiClass::new("Bot", "A simulated player. It knows only what a client would.")
     },
     ApiClass {
-        methods: &[checks::SNAPSHOT, common::TABLES],
+        methods: &[checks::SNAPSHOT, tables::ROWS],
         ..ApiClass::new("Snapshot", "The whole world at rest, for an invariant.")
     },
     ApiClass {
-        methods: &[test_world::WORLD, time_zones::CLOCK, common::TABLES],
+        methods: &[test_world::WORLD, time_zones::CLOCK, tables::ROWS],
         ..ApiClass::new(
             "TestWorld",
             "A world in memory. `marchland test` gives a new one to each `func test_…(world)`.",

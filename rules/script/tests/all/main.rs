@@ -5,6 +5,7 @@ mod defaults;
 mod failures;
 mod games;
 mod generated_games;
+mod local_time;
 mod manual;
 mod mistakes;
 mod played_state;
@@ -12,6 +13,8 @@ mod publishes;
 mod random_patches;
 mod references;
 mod released;
+mod resources;
+mod subclasses;
 mod upgrades;
 mod work;
 
