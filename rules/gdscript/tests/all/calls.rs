@@ -32,9 +32,10 @@ const OPERATORS: &str = "+|-|*|/|%|**|==|!=|<|<=|>|>=|in|not in|and|or|&|^";
 const FORMATS: &str = "s|d|5s|-5s|05d|+d|x|X|o|f|.2f|8.3f|-8.1f|+08.0f|v|6.1v|%|s %s|*d";
 /// The last digit of their results depends on the C library that Godot uses.
 const INEXACT: &str = "sin cos tan sinh cosh tanh asin acos atan atan2 exp log pow ease angle angle_to angle_to_point \
-    signed_angle_to rotated Vector2.from_angle";
+    signed_angle_to rotated randfn Vector2.from_angle";
 /// It only knows the supported types, and these write to Godot's error log.
-const SKIPPED: &str = "type_string push_error push_warning";
+const SKIPPED: &str = "type_string push_error push_warning has_encoded_var";
+const RANDOM: &str = "randi randf randi_range randf_range randfn shuffle pick_random";
 
 pub fn one_of(random: &mut Pcg64Mcg, options: &'static str) -> &'static str {
     Vec::from_iter(options.split('|')).choose(random).unwrap()
@@ -95,6 +96,9 @@ pub fn call(random: &mut Pcg64Mcg, receiver: Option<&str>, signature: &str) -> O
     let is_in = |names: &str| names.split(' ').any(|it| it == name);
     let mut statements =
         receiver.map_or(Some(String::new()), |ty| Some(format!("var it = {}; ", value(random, ty)?)))?;
+    if is_in(RANDOM) {
+        statements += "seed(7); ";
+    }
     let mut arguments = Vec::new();
     for (ty, name) in parameters.split_terminator(", ").zip(["a", "b", "c", "d", "e"]) {
         if ty.ends_with(['?', '.']) && random.random_bool(0.4) {
