@@ -1,7 +1,7 @@
 //! Tells whether a method still does the same in another program.
 //!
 //! Lines, comments and the names of variables and classes do not count. A member that is used by its name counts as
-//! every function and constant with that name.
+//! every function and constant with that name, other than those of engine classes, which a new release can add.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -54,8 +54,7 @@ impl Program {
                 (named(name), Vec::new())
             }
             Member(_, name) | SetMember(name, _) | CallMethod(name, _) => {
-                let classes = (0..).map(ClassId).zip(&tree.classes);
-                let members = classes.filter_map(|(id, class)| Some((id, *class.members.get(name)?)));
+                let members = self.classes().filter_map(|class| Some((class, *tree[class].members.get(name)?)));
                 (named(name), members.flat_map(|(class, member)| tree.code_of(class, member)).collect())
             }
             Class(class) => {

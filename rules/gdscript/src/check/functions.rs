@@ -161,7 +161,11 @@ impl<'a> Checker<'a> {
         base: Option<FunctionId>,
     ) -> Checked<()> {
         if HOOKS.contains(&ast.name.text) {
-            return self.span.advise(Problem::Unsupported(ast.name.text.into()), "rename it, and call it yourself");
+            let remedy = match ast.name.text {
+                "_notification" => "nothing sends notifications; use `_init`, or a function that you call yourself",
+                _ => "declare each property as a variable, with `@export`, `get` or `set` as needed",
+            };
+            return self.span.advise(Problem::Unsupported(ast.name.text.into()), remedy);
         }
         if ast.name.text == STATIC_INIT {
             let is_plain = ast.is_static && ast.parameters.is_empty();

@@ -66,6 +66,7 @@ pub(super) const OF_PACKED: Table = &[
 ];
 
 pub(super) const OF_PLAIN: Table = &[
+    ("duplicate_deep(int?) -> Self", super::engine::duplicate_container),
     ("append(Item)", |e, a| append(e, a.this, a.values)),
     ("push_back(Item)", |e, a| append(e, a.this, a.values)),
     ("push_front(Item)", |e, a| splice(e, a.this, 0..0, a.values)),

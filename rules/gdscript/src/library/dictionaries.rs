@@ -9,6 +9,7 @@ use crate::types::{Plain, Type};
 const MOVES_PER_STEP: usize = 4;
 
 pub(super) const METHODS: Table = &[
+    ("duplicate_deep(int?) -> Self", super::engine::duplicate_container),
     ("size() -> int", |e, a| int(e.size(a.this)? as i64)),
     ("is_empty() -> bool", |e, a| boolean(!e.is_true(a.this))),
     ("clear()", |e, a| refill(e, a.this, &[])),

@@ -23,6 +23,9 @@ class Item:
 	func _init(start := 2) -> void:
 		price = start
 
+	func rename(names: Array[String]) -> void:
+		print(names)
+
 	func _validate_property(property: Dictionary) -> void:
 		if Engine.is_editor_hint():
 			property.usage |= PROPERTY_USAGE_READ_ONLY
@@ -88,3 +91,7 @@ func copies() -> void:
 		prints(copy.upgrade == copy, copy.tags is Array[String], copy.get_meta("none", 0))
 		copy.upgrade = null
 	sword.upgrade = null
+	var both := [own, {"s": shared}].duplicate_deep()
+	prints(both[0] == own, both[1].s == shared, sword.effects.duplicate_deep(2).c == shared)
+	var untyped = sword
+	untyped.rename(["sharp"])

@@ -98,6 +98,19 @@ fn a_program_of_the_first_format_keeps_its_bytes_and_has_no_corrections() {
 }
 
 #[test]
+fn engine_classes_and_corrections_leave_a_fingerprint_as_it_was() {
+    let fingerprint = |source: &str| {
+        let program = compiled(source);
+        let class = program.classes().next().unwrap();
+        program.fingerprint(&program.method(class, "f").unwrap())
+    };
+    let plain = "static func f(a): return a.duplicate()";
+    assert_eq!(fingerprint(plain), fingerprint(&format!("{plain}\nvar icon: Texture2D")));
+    let calls = fingerprint("static func f(): g()\nstatic func g(): pass");
+    assert_eq!(calls, "CallMethod \"g\" 1\nClass 0\nNull 0\n");
+}
+
+#[test]
 fn resources_and_static_variables_behave_as_in_godot() {
     let program = Program::decode(&compiled(SAMPLE).encode()).unwrap();
     assert_eq!(run(program), (include_str!("language.txt").to_owned(), None));

@@ -79,3 +79,10 @@ fn a_stored_program_keeps_its_output_and_steps() {
     let program = Program::decode(include_bytes!("released.tree")).unwrap();
     assert_eq!(outcome(program), include_str!("released.txt").trim_end());
 }
+
+/// It was compiled from `language.gd`, so it has resources, static variables and corrections.
+#[test]
+fn a_stored_program_of_the_second_format_keeps_its_output_and_steps() {
+    let program = Program::decode(include_bytes!("second.tree")).unwrap();
+    assert_eq!(outcome(program), include_str!("second.txt").trim_end());
+}

@@ -27,7 +27,7 @@ use std::sync::LazyLock;
 
 pub(crate) use self::editor::{USAGE_STORAGE, usage_constant};
 pub(crate) use self::errors::error_constant;
-pub(crate) use self::resources::RESOURCE;
+pub(crate) use self::resources::{RESOURCE, duplicate_container};
 use super::{Body, Table};
 use crate::source::{ENGINE_FOLDER, Role, Source};
 use crate::{Project, syntax};

@@ -6,7 +6,7 @@ use rustc_hash::FxHashMap;
 
 use super::{EngineClass, catalogue};
 use crate::library::{Arguments, boolean};
-use crate::run::{Evaluator, Handle, Outcome, Value, deeper, ensure, mismatch};
+use crate::run::{Error, Evaluator, Handle, Outcome, Value, deeper, ensure, mismatch};
 use crate::tree::ClassId;
 
 pub(crate) const RESOURCE: &str = "Resource";
@@ -78,9 +78,15 @@ fn is_built_in(e: &mut Evaluator<'_>, resource: Value) -> Outcome<bool> {
 }
 
 fn duplicate_deep(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome {
-    let depths = [Depth::Containers, Depth::BuiltInResources, Depth::AllResources];
-    ensure((0..depths.len() as i64).contains(&a.int(0)), "the mode is not a `Resource.DeepDuplicateMode`")?;
-    Duplicator::new(depths[a.int(0) as usize]).resource(e, a.this, 0)
+    let depth = Depth::of_mode(a.int(0)).ok_or(Error::Invalid("the mode is not a `Resource.DeepDuplicateMode`"))?;
+    Duplicator::new(depth).resource(e, a.this, 0)
+}
+
+/// `duplicate_deep` of an array or a dictionary. Any mode but the first copies the resources in the container itself.
+pub(crate) fn duplicate_container(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome {
+    let depth = if a.values.is_empty() { Some(Depth::BuiltInResources) } else { Depth::of_mode(a.int(0)) };
+    let copies_any = depth != Some(Depth::Containers);
+    Duplicator { copies_any, ..Duplicator::new(depth.unwrap_or(Depth::Containers)) }.value(e, a.this, 0)
 }
 
 /// What is copied along with a resource. Each level includes the previous one.
@@ -92,8 +98,16 @@ enum Depth {
     AllResources,
 }
 
+impl Depth {
+    fn of_mode(mode: i64) -> Option<Self> {
+        [Self::Containers, Self::BuiltInResources, Self::AllResources].get(usize::try_from(mode).ok()?).copied()
+    }
+}
+
 struct Duplicator {
     depth: Depth,
+    /// It holds only outside of resources, and overrides `depth` there.
+    copies_any: bool,
     /// By the handle of the original. A resource that occurs twice is copied once, which also ends cycles.
     copies: FxHashMap<Handle, Value>,
 }
@@ -103,7 +117,7 @@ impl Duplicator {
     const HEIGHT: u32 = 6;
 
     fn new(depth: Depth) -> Self {
-        Self { depth, copies: FxHashMap::default() }
+        Self { depth, copies_any: false, copies: FxHashMap::default() }
     }
 
     /// As in Godot, the copy is a new instance that is given the exported values, so `_init` and accessors run.
@@ -117,6 +131,7 @@ impl Duplicator {
         let copy = e.instantiate(class, &[])?;
         self.copies.insert(handle, copy);
         e.copy_state(original, copy)?;
+        let outer = std::mem::take(&mut self.copies_any);
         self.own_fields(e, [original, copy], nesting)?;
         // Godot lists the variables of a class before those of its base.
         for field in program.tree.lineage(class).flat_map(|owner| &program.tree[owner].fields) {
@@ -127,6 +142,7 @@ impl Duplicator {
                 e.set_member(copy, field.name, value)?;
             }
         }
+        self.copies_any = outer;
         Ok(copy)
     }
 
@@ -148,6 +164,7 @@ impl Duplicator {
             return Ok(false);
         }
         match self.depth {
+            _ if self.copies_any => Ok(true),
             Depth::Shallow | Depth::Containers => Ok(false),
             Depth::BuiltInResources => is_built_in(e, object),
             Depth::AllResources => Ok(true),
