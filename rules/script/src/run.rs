@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 
 use marchland::drill::{Bot, Snapshot};
 use marchland::wire::DecodeError;
-use marchland::{App, Ctx, Entity, Error, SavedCharacter, ServiceCtx};
+use marchland::{App, Change, Ctx, Entity, Error, Pcg, SavedCharacter, ServiceCtx};
 use marchland_gdscript::{self as gd, Budget, Call, ClassId, Fault, Host, Machine, Value, Values};
 use rustc_hash::FxHashMap;
 
@@ -27,6 +27,10 @@ use crate::tests::Trial;
 /// Replies and kept messages store these texts, so they cannot change.
 const FAILED: Error = Error::Script("the script has an error");
 const OVER_LIMIT: Error = Error::Script("the script has exceeded a limit");
+
+const NO_RANDOM: &str = "only handlers that can change the world, bots and tests have random numbers; \
+    draw them in such a handler, or set a seed first";
+const NO_CLOCK: &str = "only the handlers of regions and services, and tests, have a clock; read it in a handler";
 
 thread_local! {
     /// What is left to the handler that has called into Rust on this thread.
@@ -158,6 +162,27 @@ impl<'w> Scope<'_, 'w> {
         }
     }
 
+    /// Outside regions and services, the latest behaviour applies.
+    #[inline]
+    pub(crate) fn in_force(&self, change: Change) -> bool {
+        if let Self::Service(cx) = self {
+            cx.in_force(change)
+        } else {
+            self.region().is_none_or(|it| it.in_force(change))
+        }
+    }
+
+    /// The stream of the running handler or bot.
+    pub(crate) fn random(&mut self) -> Option<&mut Pcg> {
+        match self {
+            Self::Region(ctx) => Some(ctx.random()),
+            Self::Service(cx) => Some(cx.random()),
+            Self::Bot(bot) => Some(bot.random()),
+            Self::None | Self::Setup(..) | Self::View(_) | Self::Saved(_) | Self::Rules(_) => None,
+            Self::Snapshot(_) | Self::Test(_) => None,
+        }
+    }
+
     /// See [`Ctx::take_effort`].
     #[inline]
     pub(crate) fn take_effort(&self) -> Option<usize> {
@@ -191,6 +216,8 @@ pub(crate) struct Session {
     pub(crate) calls_setters: bool,
     /// See [`REPEATED_STEPS_MAX`](crate::limits::REPEATED_STEPS_MAX).
     pub(crate) repeated_steps: u64,
+    /// The stream of a test itself, which is the same in each run.
+    test_random: Option<Pcg>,
     /// Why the last call of the host has failed.
     failure: Option<Failure>,
     printed: Vec<String>,
@@ -238,8 +265,18 @@ impl Worker {
     }
 
     fn reset(&mut self) {
-        let Session { ids, live, held, unknown, migrating, calls_setters, repeated_steps, failure, printed } =
-            &mut self.session;
+        let Session {
+            ids,
+            live,
+            held,
+            unknown,
+            migrating,
+            calls_setters,
+            repeated_steps,
+            test_random,
+            failure,
+            printed,
+        } = &mut self.session;
         self.machine.reset(0);
         ids.clear();
         live.clear();
@@ -249,6 +286,7 @@ impl Worker {
         printed.clear();
         *calls_setters = false;
         *repeated_steps = 0;
+        *test_random = None;
         *failure = None;
     }
 
@@ -259,6 +297,7 @@ impl Worker {
         budget: Budget,
         work: impl FnOnce(&mut Env<'_, '_, '_>) -> T,
     ) -> T {
+        self.machine.set_corrections(scope.in_force(Change::GodotResults));
         self.machine.set_budget(budget);
         let host = &mut Bridge { game, scope, session: &mut self.session };
         work(&mut Env { values: Values::new(&game.program, &mut self.machine), host, this: Value::Null })
@@ -307,6 +346,22 @@ impl Host for Bridge<'_, '_> {
         let is_entity = matches!(object, Value::Object(class, _) if self.game.api.id_of(class) == Some(Id::Entity));
         let e = &mut Env { values: Values::new(&self.game.program, machine), host: self, this: Value::Null };
         !is_entity || Entity::take(e, object).is_ok_and(|it| e.host.scope.region().is_none_or(|ctx| ctx.exists(it)))
+    }
+
+    fn random(&mut self) -> Result<u32, Box<Fault>> {
+        match &mut self.scope {
+            Scope::Test(_) => Ok(self.session.test_random.get_or_insert_with(|| Pcg::new(0, 0)).next_u32()),
+            other => other.random().map(Pcg::next_u32).ok_or_else(|| gd::Error::Invalid(NO_RANDOM).into()),
+        }
+    }
+
+    fn unix_time_ms(&mut self) -> Result<i64, Box<Fault>> {
+        let now = match &mut self.scope {
+            Scope::Service(cx) => cx.now(),
+            Scope::Test(trial) => trial.world().now(),
+            other => other.region().ok_or(gd::Error::Invalid(NO_CLOCK))?.now(),
+        };
+        Ok(now.unix_ms() as i64)
     }
 
     fn call(&mut self, machine: &mut Machine, name: &str, arguments: &[Value]) -> Result<Value, Box<Fault>> {

@@ -1,10 +1,10 @@
-//! What several classes have in common: the clock, random numbers and tables. And the functions of every script.
+//! What several classes have in common: the clock and random numbers. And the functions of every script.
 
 use marchland::dynamic::{Encoded, Key};
 use marchland::{Error, Outgoing, Pcg, Rules, Time, To};
 use marchland_gdscript::Value;
 
-use super::convert::{Assigned, MessageClass};
+use super::convert::MessageClass;
 use super::messages::Passed;
 use super::{Argument, Function};
 use crate::run::{Env, Outcome, Scope, misuse};
@@ -31,11 +31,7 @@ impl Env<'_, '_, '_> {
         if !matches!(self.host.scope, Scope::Service(_) | Scope::Bot(_)) {
             return Ok(self.region_as_it_is()?.random());
         }
-        match &mut self.host.scope {
-            Scope::Service(cx) => Ok(cx.random()),
-            Scope::Bot(bot) => Ok(bot.random()),
-            _ => misuse("there are no random numbers here"),
-        }
+        self.host.scope.random().map_or_else(|| misuse("there are no random numbers here"), Ok)
     }
 
     fn refuse(&mut self, reason: Value) -> Outcome<()> {
@@ -127,16 +123,5 @@ pub(super) const RANDOM: &[Function] = functions! {
         let random = e.random()?;
         (1..items.len()).rev().for_each(|at| items.swap(at, random.below(at as u32 + 1) as usize));
         items
-    }
-};
-
-pub(super) const TABLES: &[Function] = functions! {
-    /// Copies of all rows of a table that `app.table` has loaded.
-    fn table(e, r#type: MessageClass) -> Vec<Assigned> {
-        e.rules()?.encoded_rows(&r#type.ty)?.into_iter().map(|row| Assigned(r#type.clone(), row)).collect()
-    }
-    /// A copy of the row with this value in its column `id`, or null.
-    fn table_row(e, r#type: MessageClass, id: Key) -> Option<Assigned> {
-        e.rules()?.encoded_row(&r#type.ty, &id.text)?.map(|row| Assigned(r#type, row))
     }
 };

@@ -59,8 +59,7 @@ impl<'w> Env<'_, '_, 'w> {
     fn has_real_costs(&self) -> bool {
         match &self.host.scope {
             Scope::None | Scope::Setup(..) => false,
-            Scope::Service(cx) => cx.in_force(Change::RealCosts),
-            other => other.region().is_none_or(|ctx| ctx.in_force(Change::RealCosts)),
+            other => other.in_force(Change::RealCosts),
         }
     }
 

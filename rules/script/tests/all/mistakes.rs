@@ -9,8 +9,8 @@ fn each_mistake_has_its_line_and_a_remedy() {
     const PLUGIN: &str = "func plugin(app: App) -> void:\n\t";
     let in_plugin = [
         ("await get_tree().create_timer(1).timeout", "ctx.after"),
-        ("print(randi())", "ctx.random_int"),
-        ("print(Time.get_ticks_msec())", "ctx.now()"),
+        ("print(randi())", "set a seed first"),
+        ("print(Time.get_ticks_msec())", "read it in a handler"),
         ("FileAccess.open('a', 1)", "app.table"),
         ("app.rout('a', plugin)", "route"),
         ("app.route('a', func(who: Entity, ctx: Ctx): pass)", "would get a Ctx for `who`"),
