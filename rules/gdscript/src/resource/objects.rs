@@ -90,7 +90,12 @@ impl<'a> File<'a> {
     fn class_of(&self, e: &mut Evaluator<'_>, section: &Section<'_>) -> Outcome<Option<ClassId>> {
         let Some((_, property)) = section.script() else { return Ok(e.program.loadable_class(&section.class)) };
         let script = self.script(property)?;
-        if !is_script(&script.target(&e.machine.resources.project, self.path)) {
+        let target = script.target(&e.machine.resources.project, self.path);
+        // A host leaves out the scripts of addons that are only for clients, such as that of a dialogue.
+        if target.starts_with("addons/") && !e.machine.resources.scripts.contains_key(&target) {
+            return Ok(None);
+        }
+        if !is_script(&target) {
             return self.fail(script.line, format!("`{}` is not GDScript", script.path));
         }
         match self.external(e, script)? {

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use marchland::dynamic::{Encoded, TableSource};
+use marchland::dynamic::Encoded;
 use marchland::goods::{Asset, Goods, LineClass, Lot};
 use marchland::instances::{InstanceInfo, InstanceQuery};
 use marchland::{Bytes, Character, CharacterId, Content, Entity, ItemId, Message, Staff, Time, Vec2, Vec3, Walk, Wall};
@@ -204,10 +204,6 @@ arguments! {
     Content: "String", |e, value| {
         let path = e.values.text(value)?;
         e.file(&path)
-    };
-    TableSource: "String", |e, value| {
-        let path = e.values.text(value)?;
-        e.table_source(&path)
     };
     Entity: "Entity" object, |e, value| id(e, Id::Entity, value).map(Entity);
     CharacterId: "CharacterId" object, |e, value| id(e, Id::Character, value).map(CharacterId);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use marchland::dynamic::{Encoded, TableSource};
+use marchland::dynamic::Encoded;
 use marchland::goods::{Asset, BoundTo, Goods, LineClass, Lot, Place};
 use marchland::{Change, CharacterId, Entity, Error, ItemId, Rules};
 use marchland_gdscript::Value;
@@ -86,7 +86,10 @@ signatures! {
 
 pub(super) const APP: &[Function] = functions! {
     /// Declares the game's currencies, stacks and unique items, from a table such as `content/assets.csv`.
-    fn assets(e, path: TableSource) { e.app()?.assets_from(path); }
+    fn assets(e, path: Text) {
+        let source = e.asset_source(&path)?;
+        e.app()?.assets_from(source);
+    }
     /// Declares the class of the data that the items of these unique assets have.
     fn item_data(e, r#type: MessageClass, assets: Vec<String>) {
         let assets = assets.into_iter().map(|asset| (asset, None)).collect();

@@ -47,6 +47,7 @@ macro_rules! either {
 }
 
 mod app;
+mod assets;
 mod calls;
 mod checks;
 mod common;

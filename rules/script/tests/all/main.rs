@@ -9,12 +9,14 @@ mod local_time;
 mod manual;
 mod mistakes;
 mod played_state;
+mod project;
 mod publishes;
 mod random_patches;
 mod references;
 mod released;
 mod resources;
 mod subclasses;
+mod toolbox;
 mod upgrades;
 mod work;
 
