@@ -62,34 +62,42 @@ pub(crate) const NO_NODES: &str = "write `extends MarchlandRules`, and keep data
 /// The names that the language refuses, and what to do here instead.
 const REMEDIES: &[(&str, &str)] = &[
     ("Node Node2D Node3D CharacterBody2D CharacterBody3D Area2D Area3D StaticBody2D StaticBody3D Control", NO_NODES),
-    ("Resource", "use a class that extends `Message`, and load its values with `app.table`"),
-    ("await yield Timer SceneTree get_tree call_deferred", "use `ctx.after(seconds, entity, message)` with `app.on`"),
     (
-        "signal Signal connect emit emit_signal",
+        "await yield Timer SceneTreeTimer Tween create_timer create_tween SceneTree get_tree call_deferred",
+        "use `ctx.after(seconds, entity, message)` with `app.on`",
+    ),
+    (
+        "signal Signal connect disconnect emit emit_signal",
         "use `ctx.send(entity, message)` with `app.on`, or `ctx.tell(who, event)` for a client",
     ),
     ("@rpc rpc rpc_id multiplayer", "clients call an `app.route`, and `ctx.tell(who, event)` answers them later"),
     (
-        "randi randf randi_range randf_range randfn randomize seed RandomNumberGenerator pick_random shuffle",
-        "replicas must agree: use `ctx.random_int`, `ctx.random_float`, `ctx.pick_random` or `ctx.shuffled`",
+        "OS Engine ProjectSettings",
+        "replicas must agree: use `Time` or `ctx.delta()` for the time, and a constant or `app.table` for a setting",
     ),
-    ("Time OS Engine", "replicas must agree: use `ctx.now()`, `ctx.delta()` or `ctx.next_utc(hour, minute)`"),
-    ("add_child instantiate PackedScene", "use `ctx.spawn(position, component)`"),
-    ("queue_free free", "use `ctx.despawn(entity)`"),
+    ("add_child", "use `ctx.spawn(position, component)`"),
+    ("queue_free", "use `ctx.despawn(entity)`"),
     ("get_node $ % @onready", "use `ctx.component(entity, Class)`, or search with `ctx.nearest_with`"),
-    ("FileAccess DirAccess ResourceLoader JSON ConfigFile", "rules read no files: use `app.table` for game data"),
+    (
+        "FileAccess DirAccess ConfigFile ResourceSaver",
+        "rules reach no files: use `app.table` or `preload` for game data, and a `Component` for what is saved",
+    ),
     ("HTTPRequest HTTPClient", "rules reach no network: `ctx.emit` an event, which a webhook passes on"),
 ];
 
 const ONLY_AN_ID: &str = "an `Entity` is an id: use `ctx.position(entity)` or `ctx.component(entity, Class)`";
 const NO_STATE: &str = "keep it in a `Component`, a `RegionResource` or a service, or make it a `const`";
+const NO_STATIC_STATE: &str =
+    "keep it in a `Component`, a `RegionResource` or a service, or fill it once in `_static_init`";
 
 impl From<Diagnostics> for Mistakes {
     fn from(Diagnostics(all): Diagnostics) -> Self {
         let advised = all.into_iter().map(|mut diagnostic| {
             let remedy = match &diagnostic.problem {
                 Problem::HiddenState => Some(NO_STATE),
+                Problem::StaticChange(_) => Some(NO_STATIC_STATE),
                 Problem::Unsupported(name) | Problem::Unknown(name) => {
+                    let name = name.split_once('.').map_or(name.as_str(), |(class, _)| class);
                     REMEDIES.iter().find(|(names, _)| names.split(' ').any(|it| it == name)).map(|(_, remedy)| *remedy)
                 }
                 Problem::NoMember { owner, .. } if owner == "Entity" => Some(ONLY_AN_ID),

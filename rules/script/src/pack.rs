@@ -90,6 +90,15 @@ impl Pack {
         })
     }
 
+    /// Refuses declarations such as `class Timer`, as Godot does. Release 0.2.0 accepted them, so [`Pack::compile`]
+    /// does too, and a world that has them still opens.
+    ///
+    /// # Errors
+    /// Each name that hides one of Godot's.
+    pub fn check_names(&self) -> Result<(), Mistakes> {
+        Ok(marchland_gdscript::check_hiding(&self.sources)?)
+    }
+
     /// The game's name, which generated clients get.
     #[must_use]
     pub fn name(&self) -> &str {

@@ -22,13 +22,16 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 pub(crate) fn files_of(game: &Path, shows_warnings: bool) -> anyhow::Result<Files> {
     if scripts::is_game(game) {
         let (pack, rules) = scripts::load(game)?;
+        pack.check_names()?;
         if shows_warnings {
             scripts::print_warnings(&rules);
         }
         return Ok(pack.to_files());
     }
     ensure!(game.join("Cargo.toml").is_file(), "this is not a game's folder: it has no marchland.toml or Cargo.toml");
-    let files = scripts::compile_as(game, &name_of_rust_game(game)?)?.to_files();
+    let pack = scripts::compile_as(game, &name_of_rust_game(game)?)?;
+    pack.check_names()?;
+    let files = pack.to_files();
     ensure!(files.len() > 1, "there is nothing to publish: the folders `rules` and `content` have no game files");
     Ok(files)
 }

@@ -96,6 +96,10 @@ pub(crate) fn build() -> anyhow::Result<PathBuf> {
 fn build_to(BuildArgs { out, base }: &BuildArgs) -> anyhow::Result<PathBuf> {
     let (pack, rules) = load(Path::new("."))?;
     print_warnings(&rules);
+    // A world of release 0.2.0 needs a server with exactly its scripts.
+    if let Err(mistakes) = pack.check_names() {
+        eprintln!("{mistakes}\nwarning: `test` and `publish` refuse the game until these names are changed");
+    }
     let name = format!("{}{}", file_stem(pack.name()), std::env::consts::EXE_SUFFIX);
     let out = out.clone().unwrap_or_else(|| Path::new("target").join(name));
     let base = base.clone().map_or_else(std::env::current_exe, Ok).context("cannot find this program")?;

@@ -106,3 +106,18 @@ func test_count() -> void:
     let failure = tests.run(first).failure.unwrap();
     assert!(failure.contains("reaches 80 m") && failure.contains("rules/main.gd:9"), "{failure}");
 }
+
+#[test]
+fn a_static_function_follows_its_instance_only_after_the_upgrade() {
+    let game = pack(
+        "class Wolf:\n\tstatic func base(): return 1\n\tstatic func health(): return base()\n\
+        class Alpha extends Wolf:\n\tstatic func base(): return 5\n\
+        func plugin(app: App): app.route('health', func(ctx: Ctx, who: Entity) -> int: return Alpha.new().health())",
+    );
+    for (behaviour, expected) in [(6, 1), (marchland::BEHAVIOUR, 5), (6, 1)] {
+        let mut world = TestWorld::with_behaviour(game.clone(), 1, 1, behaviour);
+        let ada = world.join("Ada");
+        let reply = world.call_code(ada, marchland::code_of("health"), Vec::new()).unwrap();
+        assert_eq!(Number::decode(&reply).unwrap().value, expected);
+    }
+}

@@ -36,6 +36,9 @@ fn each_mistake_has_its_line_and_a_remedy() {
         ("class Life extends Component: var dead: bool: get: return true", "cannot have a getter"),
         ("class Life extends Component: var left = 100", "write `:=`"),
         ("signal died", "ctx.send"),
+        ("static var kills := 0; func f(): kills += 1", "`RegionResource` or a service, or fill it once"),
+        ("func f(): return Engine.get_physics_frames()", "ctx.delta()"),
+        ("func f(): return OS.get_unix_time()", "use `Time`"),
         ("func _process(delta): pass", "app.every_tick"),
         ("func _ready(): pass", "func plugin"),
         ("class Bag extends Component: var items := []", "Array[int]"),
@@ -78,4 +81,13 @@ fn a_damaged_pack_is_refused() {
     assert!(matches!(Pack::decode(&bytes[..bytes.len() - 1]), Err(LoadError::Damaged)));
     bytes[100] ^= 1;
     assert!(matches!(Pack::decode(&bytes), Err(LoadError::Damaged)));
+}
+
+#[test]
+fn a_name_that_hides_one_of_godots_is_refused_but_its_world_still_opens() {
+    let game =
+        pack("class Timer extends Component: var left: float\nfunc plugin(app: App): app.every_character(Timer)");
+    assert!(game.rules().is_ok());
+    let told = game.check_names().unwrap_err().to_string();
+    assert!(told.contains("`Timer` hides a global class") && told.contains("rules/main.gd:2"), "{told}");
 }
