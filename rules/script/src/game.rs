@@ -145,6 +145,8 @@ pub(crate) struct Game {
     /// Its machines also have the functions that were registered.
     pub(crate) handlers: OnceLock<Pool>,
     pub(crate) classes: OnceLock<FxHashMap<ClassId, Arc<Class>>>,
+    /// The first class with each code.
+    by_code: OnceLock<FxHashMap<u32, ClassId>>,
     pub(crate) bases: OnceLock<FxHashMap<ClassId, Arc<Base>>>,
     pub(crate) layouts: OnceLock<Layouts>,
     pub(crate) registered: OnceLock<Registered>,
@@ -216,6 +218,7 @@ impl Game {
             plain: Pool::new(machine),
             handlers: OnceLock::new(),
             classes: OnceLock::new(),
+            by_code: OnceLock::new(),
             bases: OnceLock::new(),
             layouts: OnceLock::new(),
             registered: OnceLock::new(),
@@ -337,6 +340,13 @@ impl Game {
         }
         // A mistake in a part is found again by each class that contains it.
         mistakes.dedup_by_key(|mistake| mistake.to_string());
+        let mut by_code = FxHashMap::default();
+        for id in self.program.classes() {
+            if let Some(class) = classes.get(&id) {
+                by_code.entry(class.ty.code).or_insert(id);
+            }
+        }
+        self.by_code.get_or_init(|| by_code);
         self.classes.get_or_init(|| classes);
         self.bases.get_or_init(|| self.find_bases());
         self.layouts.get_or_init(|| layouts);
@@ -358,8 +368,7 @@ impl Game {
     /// For tests, bots and filters, which meet the types of any route.
     pub(crate) fn class_with_code(&self, code: u32) -> Option<&Arc<Class>> {
         let call = self.registered.get().and_then(|registered| registered.calls.get(&code));
-        let classes = self.classes.get()?.iter().filter(|(_, class)| class.ty.code == code);
-        call.or(classes.min_by_key(|(id, _)| **id).map(|(_, class)| class))
+        call.or_else(|| self.class(*self.by_code.get()?.get(&code)?))
     }
 
     /// Registers all components and resources, and runs each script's `plugin` in the order of their paths.

@@ -1,5 +1,6 @@
 //! Runs a game's own tests: the functions whose names start with `test_`.
 
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -17,11 +18,8 @@ use crate::run::{Env, Outcome, Scope, Worker, misuse};
 
 /// The tests of a game.
 pub struct Tests {
-    pack: Pack,
     game: Arc<Game>,
-    output: Arc<Mutex<TestOutput>>,
-    /// See [`Trial::rules`].
-    rules: Option<Arc<Rules>>,
+    trial: Trial,
 }
 
 /// One of them.
@@ -42,12 +40,34 @@ pub struct TestOutcome {
     pub failure: Option<String>,
 }
 
-/// The world of a running test. It is made on first use, so that the test can choose its grid.
-pub(crate) struct Trial {
+/// Makes the tests' worlds. Building the rules and creating a world take time in proportion to the whole game, so both
+/// are done once, and each test gets a copy.
+struct Worlds {
     pack: Pack,
-    output: Output,
-    /// Each test passes them on to the next, because building them takes time in proportion to the whole game.
+    output: Arc<Mutex<TestOutput>>,
     rules: Option<Arc<Rules>>,
+    /// By their grids, each with the lines that its creation has printed.
+    new: BTreeMap<[u32; 2], (TestWorld, Vec<String>)>,
+}
+
+impl Worlds {
+    fn create(&mut self, columns: u32, rows: u32) -> Box<TestWorld> {
+        let output = || self.output.lock().unwrap_or_else(PoisonError::into_inner);
+        let (world, printed) = self.new.entry([columns, rows]).or_insert_with(|| {
+            let game = |app: &mut App| self.pack.add_or_reject(app, Output::Test(self.output.clone()));
+            let rules = self.rules.get_or_insert_with(|| TestWorld::build_rules(game));
+            let earlier_lines = output().lines.len();
+            let world = TestWorld::with_rules(rules.clone(), columns, rows, BEHAVIOUR);
+            (world, output().lines.split_off(earlier_lines))
+        });
+        output().lines.extend_from_slice(printed);
+        world.copy_for_scripts().into()
+    }
+}
+
+/// The running test. Its world is made on first use, so that the test can choose its grid.
+pub(crate) struct Trial {
+    worlds: Worlds,
     world: Option<Box<TestWorld>>,
     /// Those that the test has begun, each with the type of its reply.
     calls: Vec<(TypeInfo, Begun)>,
@@ -59,22 +79,15 @@ enum Begun {
 }
 
 impl Trial {
-    fn create(&mut self, columns: u32, rows: u32) -> Box<TestWorld> {
-        let game = |app: &mut App| self.pack.add_or_reject(app, self.output.clone());
-        let rules = self.rules.get_or_insert_with(|| TestWorld::build_rules(game));
-        TestWorld::with_rules(rules.clone(), columns, rows, BEHAVIOUR).into()
-    }
-
     pub(crate) fn world(&mut self) -> &mut TestWorld {
-        let world = self.world.take().unwrap_or_else(|| self.create(1, 1));
-        self.world.insert(world)
+        self.world.get_or_insert_with(|| self.worlds.create(1, 1))
     }
 
     pub(crate) fn use_grid(&mut self, columns: u32, rows: u32) -> Outcome<()> {
         if self.world.is_some() {
             return misuse("`use_grid` must come before all other uses of the world");
         }
-        self.world = Some(self.create(columns, rows));
+        self.world = Some(self.worlds.create(columns, rows));
         Ok(())
     }
 
@@ -107,7 +120,8 @@ impl Tests {
     pub fn new(pack: &Pack) -> Result<Self, Mistakes> {
         let output = Arc::<Mutex<TestOutput>>::default();
         let game = pack.add_to(&mut App::new(pack.name()), Output::Test(output.clone()))?;
-        Ok(Self { pack: pack.clone(), game, output, rules: None })
+        let worlds = Worlds { pack: pack.clone(), output, rules: None, new: BTreeMap::new() };
+        Ok(Self { game, trial: Trial { worlds, world: None, calls: Vec::new() } })
     }
 
     /// In the order of their files and lines.
@@ -125,12 +139,9 @@ impl Tests {
     /// Runs a test in a new world. The world reports its failures by panics, which this catches.
     #[must_use]
     pub fn run(&mut self, test: &Test) -> TestOutcome {
-        let output = Output::Test(self.output.clone());
-        let mut trial =
-            Trial { pack: self.pack.clone(), output, rules: self.rules.take(), world: None, calls: Vec::new() };
         let budget = Budget { steps: TEST_STEPS_MAX, ..Budget::FULL };
         let result = self.game.plain.with(|worker| {
-            worker.run(&self.game, Scope::Test(&mut trial), budget, |e| {
+            worker.run(&self.game, Scope::Test(&mut self.trial), budget, |e| {
                 let script = e.instance(test.class)?;
                 let function = e.values.member(script, &test.function)?;
                 let takes_world = e.values.function(function).is_some_and(|it| !it.parameters.is_empty());
@@ -138,8 +149,10 @@ impl Tests {
                 e.call(function, &[world][..takes_world.into()])
             })
         });
-        self.rules = trial.rules.take();
-        let printed = std::mem::take(&mut *self.output.lock().unwrap_or_else(PoisonError::into_inner)).lines;
+        self.trial.world = None;
+        self.trial.calls.clear();
+        let output = &self.trial.worlds.output;
+        let printed = std::mem::take(&mut *output.lock().unwrap_or_else(PoisonError::into_inner)).lines;
         TestOutcome { printed, failure: result.err().map(|stop| stop.details()) }
     }
 }

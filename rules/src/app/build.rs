@@ -55,8 +55,12 @@ impl App {
     }
 
     fn check_routes(&mut self, own_filters: usize) {
+        let mut sorted = Vec::from_iter(self.routes.values_mut().filter(|it| it.variant_of.is_none()));
+        sorted.sort_by_key(|route| route.name);
         for (at, filter) in self.filters.iter().enumerate() {
-            let matching = self.routes.values_mut().filter(|it| it.variant_of.is_none() && filter.matches(it.name));
+            // The names that a pattern matches follow each other.
+            let first = sorted.partition_point(|it| it.name < filter.pattern.trim_end_matches('*'));
+            let matching = sorted[first..].iter_mut().take_while(|it| filter.matches(it.name));
             let matching =
                 matching.filter(|it| at < own_filters || self.extensions.codes.contains_key(&code_of(it.name)));
             if matching.map(|route| route.filters.push(at)).count() == 0 && at < own_filters {

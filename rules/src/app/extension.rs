@@ -108,7 +108,9 @@ impl App {
             extension(self);
             self.extensions.codes.extend(codes(self).difference(&before).map(|code| (*code, change)));
         }
-        self.stored.truncate(stored);
+        for ty in self.stored.split_off(stored) {
+            self.stored_codes.remove(&(ty.role, code_of(&ty.name)));
+        }
     }
 
     /// Whether an extension must leave this name to the game.

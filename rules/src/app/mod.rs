@@ -33,7 +33,7 @@ use crate::patch::past::Past;
 use crate::route::{Command, Filter, Route};
 use crate::rules::Dispatch;
 use crate::rules::registered::{ComponentInfo, ResourceInfo};
-use crate::schema::StoredType;
+use crate::schema::{Role, StoredType};
 use crate::service::Catalogue;
 use crate::table::{AnyTable, Table};
 use crate::type_info::TypeInfo;
@@ -73,6 +73,8 @@ pub struct App {
     pub(crate) templates: crate::instances::template::Templates,
     pub(crate) settings: Vec<Box<dyn Any + Send + Sync>>,
     pub(crate) stored: Vec<StoredType>,
+    /// The role and the code of each of them.
+    stored_codes: BTreeSet<(Role, u32)>,
     /// See [`App::unhashed`].
     pub(crate) unhashed: BTreeSet<u32>,
     pub(crate) extensions: extension::Extensions,
@@ -83,6 +85,8 @@ pub struct App {
     pub(crate) retired: Vec<&'static str>,
     /// Each with its hash.
     pub(crate) tables: Vec<(Box<dyn AnyTable>, u64)>,
+    /// Their indexes, by the codes of their rows.
+    pub(crate) tables_by_code: BTreeMap<u32, Vec<usize>>,
     pub(crate) table_warnings: Vec<crate::TableError>,
     /// The columns whose headers resemble a field.
     pub(crate) misspelt: Vec<crate::TableError>,
@@ -260,9 +264,11 @@ impl App {
 
     pub(crate) fn add_any_table(&mut self, table: Box<dyn AnyTable>, hash: u64) {
         let row = table.row_type();
-        if self.tables.iter().any(|(known, _)| known.row_type().can_be(&row)) {
+        let same_code = self.tables_by_code.entry(row.code).or_default();
+        if same_code.iter().any(|at| self.tables[*at].0.row_type().can_be(&row)) {
             return self.errors.push(SetupError::SecondTable { row: row.name, file: table.file() });
         }
+        same_code.push(self.tables.len());
         self.tables.push((table, hash));
     }
 
@@ -338,7 +344,10 @@ impl App {
     /// ```
     pub fn every_character<C: Component + Default>(&mut self) -> &mut Self {
         let equip = |ctx: &mut Ctx<'_>, who| if ctx.has::<C>(who) { Ok(()) } else { ctx.insert(who, C::default()) };
-        self.hooks.equip.push(EntityHook::new(Some(type_name::<C>()), equip));
+        // Each rate limit asks for the same component.
+        if self.hooks.equip.iter().all(|hook| hook.name != type_name::<C>()) {
+            self.hooks.equip.push(EntityHook::new(Some(type_name::<C>()), equip));
+        }
         self.common.insert(C::CODE, crate::stored::encode(&C::default()).into());
         self.component::<C>()
     }

@@ -64,7 +64,7 @@ impl App {
 
     /// Adds a type to the stored schema. Returns whether it is new there.
     pub(crate) fn store_type(&mut self, ty: &TypeInfo, role: Role) -> bool {
-        let is_new = self.claim(ty) && !self.stored.iter().any(|known| known.role == role && known.name == ty.name);
+        let is_new = self.claim(ty) && self.stored_codes.insert((role, ty.code));
         if is_new {
             self.stored.push(StoredType { role, name: ty.name.to_owned(), versions: ty.versions() });
         }

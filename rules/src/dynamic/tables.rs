@@ -114,8 +114,8 @@ impl App {
 #[doc(hidden)]
 impl Rules {
     fn any_table(&self, row: &TypeInfo) -> Result<&dyn AnyTable> {
-        let found = self.app.tables.iter().find(|(table, _)| table.row_type().code == row.code);
-        found.map(|(table, _)| &**table).ok_or(Error::NotRegistered { name: row.name, method: "table" })
+        let found = self.app.tables_by_code.get(&row.code).and_then(|indexes| indexes.first());
+        found.map(|at| &*self.app.tables[*at].0).ok_or(Error::NotRegistered { name: row.name, method: "table" })
     }
 
     /// As plain protobuf.

@@ -1,5 +1,7 @@
 //! Writes a region's [`Record`] of stored types, and checks a build against it.
 
+use std::collections::BTreeMap;
+
 use marchland_region_core::{Ground, StoredState};
 
 use super::Rules;
@@ -31,9 +33,10 @@ impl Rules {
             return Vec::new();
         }
         let recorded = state.resource::<Stored<Record>>().map(|record| record.0.types()).unwrap_or_default();
+        let indexes = [&recorded, &self.app.stored].map(|all| by_key(all));
         let is_unchanged = |(role, ty): &&(Role, &TypeInfo)| {
-            let [old, new] = [&recorded, &self.app.stored].map(|all| {
-                let stored = all.iter().find(|it| it.role == *role && it.name == ty.name)?;
+            let [old, new] = indexes.each_ref().map(|index| {
+                let stored = index.get(&(*role, ty.name))?;
                 Some((stored.versions.len(), &stored.versions.last()?.types.definitions))
             });
             old.is_some() && old == new
@@ -95,6 +98,11 @@ impl Rules {
         detail.queued.extend(queued);
         record.detail = serde_json::to_string(&detail).expect("a schema is plain data");
     }
+}
+
+/// By role and name. The first of several wins.
+fn by_key(types: &[StoredType]) -> BTreeMap<(Role, &str), &StoredType> {
+    types.iter().rev().map(|ty| ((ty.role, ty.name.as_str()), ty)).collect()
 }
 
 impl App {

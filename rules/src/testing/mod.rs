@@ -106,6 +106,11 @@ fn build(game: impl Plugin, past: Past) -> Arc<Rules> {
     Arc::new(rules)
 }
 
+fn forget_earlier_world(rules: &Rules) {
+    rules.log.clear();
+    *rules.test_code.lock().unwrap_or_else(PoisonError::into_inner) = None;
+}
+
 /// The corner of a grid, and the size of its cells.
 fn cell(rules: &Rules, columns: u32, rows: u32) -> ([f32; 2], [f32; 2]) {
     let ground = rules.ground(&rules.parameters()).unwrap_or_else(|error| panic!("{error}"));
@@ -142,8 +147,7 @@ impl TestWorld {
     /// The rules collect the failures of a world, so only one world at a time can use them.
     #[doc(hidden)]
     pub fn with_rules(rules: Arc<Rules>, columns: u32, rows: u32, behaviour: u32) -> Self {
-        rules.log.clear();
-        *rules.test_code.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        forget_earlier_world(&rules);
         let (origin, size) = cell(&rules, columns, rows);
         let mut country =
             Country::with_behaviour(rules.clone(), &rules.parameters(), [columns, rows], [origin, size], behaviour);
@@ -165,6 +169,19 @@ impl TestWorld {
         world.tick();
         world.settle();
         world
+    }
+
+    /// For scripts' tests: a copy of a world that has had no players. That is much faster than creating one.
+    ///
+    /// Scripts cannot break the engine's invariants, so the copy checks those only when it restores a replica.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn copy_for_scripts(&self) -> Self {
+        assert!(self.clients.is_empty(), "a world with players cannot be copied");
+        forget_earlier_world(&self.rules);
+        let mut country = self.country.copy();
+        country.checks_each_tick = false;
+        Self { country, rules: self.rules.clone(), clients: BTreeMap::new(), services: self.services.copy(), ..*self }
     }
 
     /// The time of the last tick.

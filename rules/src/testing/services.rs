@@ -48,6 +48,18 @@ pub(super) struct ServiceGroups {
 }
 
 impl ServiceGroups {
+    pub(super) fn copy(&self) -> Self {
+        Self {
+            records: self.records.clone(),
+            queue: self.queue.clone(),
+            sent: self.sent.clone(),
+            channels: self.channels.clone(),
+            held: self.held.clone(),
+            entering: None,
+            ..*self
+        }
+    }
+
     pub(super) fn topics(&self, character: u64) -> Vec<Bytes> {
         let lists = self.records.values().filter_map(|all| all.get(&subscriptions_key(CharacterId(character))));
         let lists = lists.map(|list| prost::Message::decode(list.clone()).expect("a valid record"));

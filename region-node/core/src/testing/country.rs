@@ -67,6 +67,11 @@ fn restored<G: Game>(region: &Region<G>) -> Region<G> {
     copy
 }
 
+/// Unlike [`restored`], it shares the rows, so its time does not depend on their size.
+fn shared<G: Game>(region: &Region<G>) -> Region<G> {
+    Region::with_state(region.game.clone(), region.world.state.share(), region.ground.clone())
+}
+
 fn cells(grid: [u32; 2], origin: [f32; 2], size: [f32; 2]) -> Vec<Neighbour> {
     let [columns, rows] = grid;
     let corner = |column: u32, row: u32| (origin[0] + column as f32 * size[0], origin[1] + row as f32 * size[1]);
@@ -102,6 +107,8 @@ pub struct Country<G: Game> {
     clients: BTreeMap<u64, Client>,
     now_ms: u64,
     downtime_ms: u64,
+    /// Whether each tick checks the engine's invariants, which hashes the whole state. A restore always checks them.
+    pub checks_each_tick: bool,
     /// What each region did in the last tick.
     pub effects: BTreeMap<RegionId, Effects<G>>,
 }
@@ -141,6 +148,7 @@ impl<G: Game> Country<G> {
             clients: BTreeMap::new(),
             now_ms: BEGIN_MS,
             downtime_ms: 0,
+            checks_each_tick: true,
             effects: BTreeMap::new(),
             map,
             game,
@@ -162,6 +170,25 @@ impl<G: Game> Country<G> {
             country.add(genesis);
         }
         country
+    }
+
+    /// A country that continues from this one's state on its own. It lacks the effects of the last tick.
+    #[must_use]
+    pub fn copy(&self) -> Self {
+        let copy = |part: &Part<G>| Part {
+            region: shared(&part.region),
+            replica: part.replica.as_ref().map(shared),
+            next: part.next.clone(),
+            ..*part
+        };
+        Self {
+            game: self.game.clone(),
+            map: self.map.clone(),
+            parts: self.parts.iter().map(|(number, part)| (*number, copy(part))).collect(),
+            clients: self.clients.clone(),
+            effects: BTreeMap::new(),
+            ..*self
+        }
     }
 
     fn add(&mut self, genesis: Genesis) {
@@ -392,7 +419,9 @@ impl<G: Game> Country<G> {
             tick.downtime_ms = Some(self.downtime_ms);
             crate::LoggedGhosts::default().shrink(part.region.world(), &mut tick);
             self.effects.insert(*number, part.apply(&entry(region_entry::Body::Tick(tick))));
-            part.region.check().unwrap_or_else(|violation| panic!("region {number}: {violation}"));
+            if self.checks_each_tick {
+                part.region.check().unwrap_or_else(|violation| panic!("region {number}: {violation}"));
+            }
         }
         self.deliver();
         self.show();

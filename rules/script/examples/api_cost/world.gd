@@ -4,14 +4,22 @@ extends MarchlandRules
 const CENTRE := Vector2(200, 200)
 
 
-class Mark:
+@abstract class Token:
 	extends Component
+
+
+@abstract class Relic:
+	extends Token
+
+
+class Mark:
+	extends Token
 	var value: int
 
 
 ## Nearly all entities have had it, and one still has.
 class Rare:
-	extends Component
+	extends Relic
 	var value: int
 
 
@@ -111,6 +119,7 @@ func plugin(app: App) -> void:
 	app.every_character(Diary).event(Note).export(Note).rows(Note).on(take).on_region(take_in_region)
 	app.friends().parties().party_instances(Cave).chat().trade().mail("gold").market("gold")
 	app.leaderboard("best", Marchland.Keep.values()[0])
+	app.time_zones("content/time_zones.csv").leaderboard("today", Marchland.Keep.BEST, Marchland.Season.DAILY)
 	app.template("cave", Cave).open_ground(100).on(take_in_region)
 	app.serve(fill_key).serve(take_at_key)
 	app.route("echo", echo).route("fill_character", fill_character).route("enter_cave", enter_cave)

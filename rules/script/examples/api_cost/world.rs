@@ -33,6 +33,7 @@ fn compile(handlers: &str, added: &str) -> Pack {
         ("content/rows.csv", lines("id,text\n", 10_000, |it| format!("row{it},some words about it\n"))),
         ("content/swords.csv", b"id,text\nsword,sharp\n".to_vec()),
         ("content/vendors.csv", lines("vendor,ware,currency,price\n", 1000, |it| format!("smith,ore{it},gold,5\n"))),
+        ("content/time_zones.csv", include_bytes!("../../../tests/all/time_zones.csv").to_vec()),
         ("content/maps/cave.tmj", map.into_bytes()),
     ];
     Pack::compile("bench", files.iter().map(|(path, bytes)| (*path, &bytes[..]))).unwrap_or_else(|it| panic!("{it}"))
