@@ -61,6 +61,33 @@ impl Compound {
         self.default_components().len()
     }
 
+    /// The type of the same shape with the other kind of components.
+    pub(crate) const fn twin(self) -> Option<Self> {
+        match self {
+            Self::Rect2 => Some(Self::Rect2i),
+            Self::Rect2i => Some(Self::Rect2),
+            Self::Vector4 => Some(Self::Vector4i),
+            Self::Vector4i => Some(Self::Vector4),
+            Self::Transform2D | Self::Plane | Self::Quaternion | Self::Aabb => None,
+            Self::Basis | Self::Transform3D | Self::Color => None,
+        }
+    }
+
+    /// Whether an assignment converts a value of another kind to it.
+    fn converts_from(self, kind: Kind) -> bool {
+        let Kind::Compound(other) = kind else {
+            return self == Self::Color && matches!(kind, Kind::Int | Kind::String);
+        };
+        self.twin() == Some(other)
+            || matches!(
+                (other, self),
+                (Self::Basis, Self::Quaternion)
+                    | (Self::Quaternion, Self::Basis)
+                    | (Self::Transform3D, Self::Transform2D)
+                    | (Self::Transform2D | Self::Quaternion | Self::Basis, Self::Transform3D)
+            )
+    }
+
     pub(crate) const fn has_integers(self) -> bool {
         matches!(self, Self::Rect2i | Self::Vector4i)
     }
@@ -153,6 +180,10 @@ impl Kind {
         matches!(self, Self::String | Self::StringName)
     }
 
+    pub(crate) fn is_4d_vector(self) -> bool {
+        matches!(self, Self::Compound(Compound::Vector4 | Compound::Vector4i))
+    }
+
     pub(crate) fn is_list(self) -> bool {
         matches!(self, Self::Array | Self::Packed(_))
     }
@@ -185,11 +216,12 @@ impl Kind {
             Self::Packed(Packed::Vector3) => Some(Self::Vector3),
             Self::Packed(Packed::Color) => Some(Self::Compound(Compound::Color)),
             Self::Packed(Packed::Vector4) => Some(Self::Compound(Compound::Vector4)),
-            Self::Compound(Compound::Vector4 | Compound::Quaternion | Compound::Color) => Some(Self::Float),
+            Self::Compound(Compound::Vector4 | Compound::Quaternion) => Some(Self::Float),
             Self::Compound(Compound::Vector4i) => Some(Self::Int),
-            Self::Compound(Compound::Transform2D) => Some(Self::Vector2),
-            Self::Compound(Compound::Basis | Compound::Transform3D) => Some(Self::Vector3),
-            Self::Compound(Compound::Rect2 | Compound::Rect2i | Compound::Plane | Compound::Aabb) => None,
+            Self::Compound(Compound::Transform2D | Compound::Rect2) => Some(Self::Vector2),
+            Self::Compound(Compound::Rect2i) => Some(Self::Vector2i),
+            Self::Compound(Compound::Basis | Compound::Aabb) => Some(Self::Vector3),
+            Self::Compound(Compound::Plane | Compound::Transform3D | Compound::Color) => None,
             Self::Nil | Self::Bool | Self::Int | Self::Float | Self::StringName => None,
             Self::Object | Self::Callable | Self::Dictionary | Self::Array => None,
         }
@@ -203,6 +235,7 @@ impl Kind {
             || both.iter().all(|kind| matches!(kind, Self::Bool | Self::Int | Self::Float))
             || self.is_text() && to.is_text()
             || self.axes() > 0 && self.axes() == to.axes()
+            || matches!(to, Self::Compound(compound) if compound.converts_from(self))
             || self.is_list() && to.is_list() && both.contains(&Self::Array)
     }
 }

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use super::classes::Resolved;
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
-use crate::library::{self, Builtin};
+use crate::library::{self, Builtin, compounds};
 use crate::run::check_arity;
 use crate::source::Role;
 use crate::syntax::ast::{Expression, Form, Name};
@@ -113,6 +113,12 @@ impl<'a> Checker<'a> {
     }
 
     fn construct(&mut self, kind: Kind, arguments: Arguments<'a>) -> Checked<Typed> {
+        if let Kind::Compound(compound) = kind {
+            let arguments = self.arguments("", &Signature::UNKNOWN, arguments)?;
+            let kinds = Vec::from_iter(arguments.iter().map(|it| it.ty.kind()));
+            self.span.ensure(compounds::has_constructor(compound, &kinds), "no constructor takes these arguments")?;
+            return self.pure(&arguments, kind, &|nodes| Node::Construct(kind, nodes));
+        }
         let count = arguments.len();
         let is_known = count <= 1 || count == kind.axes() || count == 2 && kind == Kind::Callable;
         self.span.ensure(is_known && kind != Kind::Object, "no supported constructor has this number of arguments")?;

@@ -34,6 +34,13 @@ impl<'a> Checker<'a> {
             Form::Array(items) => this.container(Kind::Array, expected, items),
             Form::Dictionary(entries) => this.container(Kind::Dictionary, expected, entries),
             Form::Lambda(function) => this.lambda(function),
+            Form::Member(owner, name)
+                if let Form::Member(vector, inner) = &*owner.form
+                    && let Some(kind) = this.named_kind(vector)
+                    && Self::is_axis_enum(Some(kind), *inner) =>
+            {
+                this.static_member(kind, *name)
+            }
             Form::Member(owner, name) => match this.named_kind(owner) {
                 Some(kind) => this.static_member(kind, *name),
                 None => this.value(owner).and_then(|owner| this.member(owner, *name)),
@@ -121,7 +128,10 @@ impl<'a> Checker<'a> {
 
     pub(super) fn element_type(&mut self, owner: Typed, key: Typed) -> Checked<Type> {
         let Some(kind) = owner.ty.kind() else { return Ok(Type::ANY) };
-        self.span.ensure(kind.is_shared() || kind.element().is_some(), "this type of value has no elements")?;
+        self.span.ensure(
+            kind.is_shared() || kind.element().is_some() || kind.components() > 0,
+            "this type of value has no elements",
+        )?;
         self.check_fit(
             if kind.is_list() || kind == Kind::String { Kind::Int.into() } else { owner.ty.key.into() },
             key.ty,

@@ -8,6 +8,7 @@ use super::classes::Resolved;
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
 use crate::library;
+use crate::library::compounds::{self, Part};
 use crate::run::{Value, axis_named};
 use crate::syntax::ast::Name;
 use crate::tree::{ClassId, Node, Slot, Symbol};
@@ -27,23 +28,8 @@ fn global_constant(name: &str) -> Option<Value> {
         "TYPE_MAX" => Value::Int(39),
         _ if let Some(flags) = library::engine::usage_constant(name) => Value::Int(flags),
         _ if let Some(code) = library::engine::error_constant(name) => Value::Int(code),
+        _ if let Some(value) = library::engine::geometry_constant(name) => Value::Int(value),
         _ => Value::Int(KINDS.iter().find(|row| row.2 == name)?.3),
-    })
-}
-
-fn vector_constant(kind: Kind, name: &str) -> Option<[f64; 3]> {
-    Some(match (name, kind.axes()) {
-        (_, 0) => return None,
-        ("ZERO", _) => [0.0; 3],
-        ("ONE", _) => [1.0; 3],
-        ("INF", _) => [f64::INFINITY; 3],
-        ("LEFT", _) => [-1.0, 0.0, 0.0],
-        ("RIGHT", _) => [1.0, 0.0, 0.0],
-        ("UP", 2) | ("DOWN", 3) => [0.0, -1.0, 0.0],
-        ("UP" | "DOWN", _) => [0.0, 1.0, 0.0],
-        ("FORWARD", 3) => [0.0, 0.0, -1.0],
-        ("BACK", 3) => [0.0, 0.0, 1.0],
-        _ => return None,
     })
 }
 
@@ -181,15 +167,23 @@ impl<'a> Checker<'a> {
         self.no_member(owner.class().map_or(owner.ty, |class| Plain::Class(class).into()), name)
     }
 
+    /// Whether `owner.name` is a vector's enum `Axis`, which is an `int` here.
+    pub(super) fn is_axis_enum(owner: Option<Kind>, name: Name<'_>) -> bool {
+        name.text == "Axis" && owner.is_some_and(|kind| compounds::axis_constant(kind, "AXIS_X").is_some())
+    }
+
     /// A member of a built-in type, such as `Vector2.UP`.
     pub(super) fn static_member(&mut self, kind: Kind, name: Name<'a>) -> Checked<Typed> {
-        let Some(parts) = vector_constant(kind, name.text) else {
+        if let Some(axis) = compounds::axis_constant(kind, name.text) {
+            return Ok(self.scalar(Value::Int(axis)));
+        }
+        let Some(parts) = compounds::constant(kind, name.text) else {
             return self
                 .global_callable(&format!("{kind}.{}", name.text))
                 .unwrap_or_else(|| self.no_member(kind.into(), name));
         };
-        let parts = parts.map(|part| self.scalar(Value::Float(part)));
-        self.pure(&parts[..kind.axes()], kind, &|nodes| Node::Construct(kind, nodes))
+        let parts = Vec::from_iter(parts.into_iter().map(|part| self.scalar(Value::Float(part))));
+        self.pure(&parts, kind, &|nodes| Node::Construct(kind, nodes))
     }
 
     pub(super) fn declared_member(&mut self, owner: Typed, name: Name<'_>) -> Checked<Option<Resolved>> {
@@ -227,6 +221,7 @@ impl<'a> Checker<'a> {
             }
             (None, None | Some(Kind::Dictionary)) => owner.names_enum.map_or(owner.ty.item, Plain::Enum).into(),
             (None, Some(kind)) if axis_named(kind, name.text).is_some() => kind.element().map_or(Type::ANY, Type::from),
+            (None, Some(kind)) if let Some(part) = Part::named(kind, name.text) => part.kind().into(),
             (None, kind) if library::find(kind, name.text).is_some() => Kind::Callable.into(),
             (None, Some(_)) => self.check_possible(owner, name).map(|()| Type::ANY)?,
         };

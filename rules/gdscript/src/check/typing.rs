@@ -3,7 +3,7 @@
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
 use crate::limits::STEPS_MAX;
-use crate::run::{Evaluator, Outcome, Printed, Value, make_vector};
+use crate::run::{Evaluator, Outcome, Printed, Value};
 use crate::syntax::ast::{Expression, Name, TypeName, Variable};
 use crate::tree::{ClassId, Node, NodeId};
 use crate::types::{Kind, Plain, Type};
@@ -27,6 +27,9 @@ impl<'a> Checker<'a> {
             (None, [Name { text: "RefCounted", .. }]) => return Ok(Plain::Of(Kind::Object)),
             (None, [Name { text: "GDScript" | "Script", .. }]) => return Ok(Plain::Script),
             (None, [name]) if let Some(kind) = self.kind_named(name.text) => return Ok(Plain::Of(kind)),
+            (None, [vector, name]) if Self::is_axis_enum(self.kind_named(vector.text), *name) => {
+                return Ok(Plain::Of(Kind::Int));
+            }
             _ => {}
         }
         for name in path {
@@ -120,7 +123,11 @@ impl<'a> Checker<'a> {
         let samples = operands.iter().map(|operand| match operand.ty.kind() {
             Some(Kind::Object) => Ok(Value::Class(ClassId(0))),
             Some(Kind::Int) => Ok(Value::Int(1)),
-            Some(kind) if kind.axes() > 0 => make_vector(kind, &mut |_| Ok(Value::Int(1))),
+            Some(kind) if kind.axes() > 0 || kind.is_4d_vector() => {
+                evaluator.with_components(kind, &vec![1.0; kind.components()])
+            }
+            // It is valid as a number and as a color.
+            Some(kind) if kind.is_text() => evaluator.string("000").and_then(|text| evaluator.coerce(kind, text)),
             _ => evaluator.zero(operand.ty.base.into()),
         });
         let result = samples.collect::<Outcome<Vec<_>>>().and_then(|samples| apply(evaluator, &samples));

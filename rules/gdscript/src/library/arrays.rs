@@ -6,7 +6,7 @@ use std::ops::Range;
 use super::general::stride;
 use super::{Arguments, Table, boolean, index, int};
 use crate::run::{Evaluator, Outcome, VALUE_BYTES, Value, deeper, ensure, position};
-use crate::types::{Kind, Plain, Type};
+use crate::types::{Kind, Packed, Plain, Type};
 
 const MOVES_PER_STEP: usize = 32;
 
@@ -28,7 +28,7 @@ pub(super) const OF_ALL: Table = &[
     }),
     ("reverse()", |e, a| e.items(a.this).and_then(|items| refill(e, a.this, &Vec::from_iter(items.into_iter().rev())))),
     ("sort()", |e, a| {
-        sorted(e.items(a.this)?, &mut |x, y| is_less(e, x, y)).and_then(|items| refill(e, a.this, &items))
+        sorted(e.items(a.this)?, &mut |x, y| is_before(e, a.this, x, y)).and_then(|items| refill(e, a.this, &items))
     }),
     ("has(Item) -> bool", |e, a| {
         e.as_item(e.type_of(a.this), a.get(0))?;
@@ -50,7 +50,11 @@ pub(super) const OF_ALL: Table = &[
         while !left.is_empty() {
             let middle = left.start.midpoint(left.end);
             let item = e.array(a.this)?.items[middle];
-            let is_later = if a.flag(1, true) { is_less(e, item, wanted)? } else { !is_less(e, wanted, item)? };
+            let is_later = if a.flag(1, true) {
+                is_before(e, a.this, item, wanted)?
+            } else {
+                !is_before(e, a.this, wanted, item)?
+            };
             left = if is_later { middle + 1..left.end } else { left.start..middle };
         }
         index(Some(left.start))
@@ -256,6 +260,14 @@ fn first_that(e: &mut Evaluator<'_>, a: Arguments<'_>, wanted: bool) -> Outcome<
         at += 1;
     }
     Ok(None)
+}
+
+/// Colors have an order only within a packed array.
+fn is_before(e: &mut Evaluator<'_>, array: Value, a: Value, b: Value) -> Outcome<bool> {
+    if array.kind() != Kind::Packed(Packed::Color) {
+        return is_less(e, a, b);
+    }
+    e.spend(1).map(|()| e.parts_of(a).lt(e.parts_of(b)))
 }
 
 pub(super) fn is_less(e: &mut Evaluator<'_>, a: Value, b: Value) -> Outcome<bool> {

@@ -64,13 +64,11 @@ impl Evaluator<'_> {
             'c' if value.kind() == Kind::String && self.size(value)? == 1 => self.show(value)?,
             'c' => character(integer(value)?)?.into(),
             'f' => return self.format_float(specifier, number(value)?),
-            'v' if value.parts().is_some() => {
+            'v' if value.parts().is_some() || value.kind().is_4d_vector() => {
                 let specifier = Specifier { has_plus: false, ..specifier };
-                let part = |axis| self.format_float(specifier, f64::from(number(value.part(axis))? as f32) + 0.0);
-                return Ok(format!(
-                    "({})",
-                    (0..value.kind().axes()).map(part).collect::<Outcome<Vec<_>>>()?.join(", ")
-                ));
+                let parts = self.components(value)?.into_iter();
+                let parts = parts.map(|part| self.format_float(specifier, f64::from(part as f32) + 0.0));
+                return Ok(format!("({})", parts.collect::<Outcome<Vec<_>>>()?.join(", ")));
             }
             'd' | 'o' | 'x' | 'X' => {
                 let value = integer(value)?;

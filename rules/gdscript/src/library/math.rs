@@ -3,11 +3,16 @@
 use std::f64::consts::{PI, TAU};
 
 use super::{Arguments, Table, boolean, float, int};
-use crate::run::{Error, Evaluator, Outcome, Value, ensure, make_vector, mismatch, to_int};
+use crate::run::{Error, Evaluator, Outcome, Value, ensure, make_vector, mismatch, to_i32, to_int};
 use crate::tree::Binary;
-use crate::types::Kind;
+use crate::types::{Compound, Kind};
 
 pub(super) const EPSILON: f64 = 0.00001;
+const DECIBELS_PER_NEPER: f64 = 8.685_889_638_065_037;
+const NEPERS_PER_DECIBEL: f64 = 0.115_129_254_649_702_28;
+/// The least fraction with each number of decimals. They allow for rounding.
+const DECIMAL_THRESHOLDS: [f64; 10] =
+    [9.999e-1, 9.999e-2, 9.999e-3, 9.999e-4, 9.999e-5, 9.999e-6, 9.999e-7, 9.999e-8, 9.999e-9, 9.999e-10];
 
 pub(super) const FUNCTIONS: Table = &[
     ("sin(float) -> float", |_, a| float(libm::sin(a.float(0)))),
@@ -20,28 +25,41 @@ pub(super) const FUNCTIONS: Table = &[
     ("acos(float) -> float", |_, a| float(libm::acos(clamp(a.float(0), -1.0, 1.0)))),
     ("atan(float) -> float", |_, a| float(libm::atan(a.float(0)))),
     ("atan2(float, float) -> float", |_, a| float(libm::atan2(a.float(0), a.float(1)))),
+    ("asinh(float) -> float", |_, a| float(libm::asinh(a.float(0)))),
+    ("acosh(float) -> float", |_, a| float(libm::acosh(max(1.0, a.float(0))))),
+    ("atanh(float) -> float", |_, a| float(libm::atanh(clamp(a.float(0), -1.0, 1.0)))),
+    ("linear_to_db(float) -> float", |_, a| float(libm::log(a.float(0)) * DECIBELS_PER_NEPER)),
+    ("db_to_linear(float) -> float", |_, a| float(libm::exp(a.float(0) * NEPERS_PER_DECIBEL))),
+    ("nearest_po2(int) -> int", |_, a| {
+        let power = a.int(0).cast_unsigned().checked_next_power_of_two().unwrap_or(0);
+        int(if a.int(0) == 0 { 0 } else { power.cast_signed() })
+    }),
+    ("step_decimals(float) -> int", |_, a| {
+        let fraction = a.float(0).abs() - f64::from(to_i32(a.float(0).abs())?);
+        int(DECIMAL_THRESHOLDS.iter().position(|it| fraction >= *it).unwrap_or(0) as i64)
+    }),
     ("exp(float) -> float", |_, a| float(libm::exp(a.float(0)))),
     ("log(float) -> float", |_, a| float(libm::log(a.float(0)))),
     ("pow(float, float) -> float", |_, a| float(libm::pow(a.float(0), a.float(1)))),
     ("sqrt(float) -> float", |_, a| float(a.float(0).sqrt())),
     ("deg_to_rad(float) -> float", |_, a| float(a.float(0) * (PI / 180.0))),
     ("rad_to_deg(float) -> float", |_, a| float(a.float(0) * (180.0 / PI))),
-    ("abs(Variant) -> Variant", |_, a| abs(a.get(0))),
+    ("abs(Variant) -> Variant", |e, a| of_any(e, a, |[it, _]| abs(it))),
     ("absf(float) -> float", |_, a| abs(a.get(0))),
     ("absi(int) -> int", |_, a| abs(a.get(0))),
-    ("sign(Variant) -> Variant", |_, a| signum(a.get(0))),
+    ("sign(Variant) -> Variant", |e, a| of_any(e, a, |[it, _]| signum(it))),
     ("signf(float) -> float", |_, a| signum(a.get(0))),
     ("signi(int) -> int", |_, a| signum(a.get(0))),
-    ("floor(Variant) -> Variant", |_, a| each(a.get(0), Some, libm::floor)),
+    ("floor(Variant) -> Variant", |e, a| of_any(e, a, |[it, _]| each(it, Some, libm::floor))),
     ("floorf(float) -> float", |_, a| float(libm::floor(a.float(0)))),
     ("floori(float) -> int", |_, a| int(to_int(libm::floor(a.float(0)))?)),
-    ("ceil(Variant) -> Variant", |_, a| each(a.get(0), Some, libm::ceil)),
+    ("ceil(Variant) -> Variant", |e, a| of_any(e, a, |[it, _]| each(it, Some, libm::ceil))),
     ("ceilf(float) -> float", |_, a| float(libm::ceil(a.float(0)))),
     ("ceili(float) -> int", |_, a| int(to_int(libm::ceil(a.float(0)))?)),
-    ("round(Variant) -> Variant", |_, a| each(a.get(0), Some, libm::round)),
+    ("round(Variant) -> Variant", |e, a| of_any(e, a, |[it, _]| each(it, Some, libm::round))),
     ("roundf(float) -> float", |_, a| float(libm::round(a.float(0)))),
     ("roundi(float) -> int", |_, a| int(to_int(libm::round(a.float(0)))?)),
-    ("snapped(Variant, Variant) -> Variant", |_, a| snapped(a.get(0), a.get(1))),
+    ("snapped(Variant, Variant) -> Variant", |e, a| of_any(e, a, |[it, step]| snapped(it, step))),
     ("snappedf(float, float) -> float", |_, a| snapped(a.get(0), a.get(1))),
     ("snappedi(float, int) -> int", |_, a| snapped(a.get(0), a.get(1))),
     ("min(Variant, Variant, ...) -> Variant", |e, a| extreme(e, a, Binary::Greater)),
@@ -57,10 +75,7 @@ pub(super) const FUNCTIONS: Table = &[
     ("clampf(float, float, float) -> float", |_, a| float(clamp(a.float(0), a.float(1), a.float(2)))),
     ("clampi(int, int, int) -> int", |_, a| int(clamp(a.int(0), a.int(1), a.int(2)))),
     ("fmod(float, float) -> float", |_, a| float(libm::fmod(a.float(0), a.float(1)))),
-    ("fposmod(float, float) -> float", |_, a| {
-        let rest = libm::fmod(a.float(0), a.float(1));
-        float(rest + if sign(rest) * sign(a.float(1)) < 0.0 { a.float(1) } else { 0.0 })
-    }),
+    ("fposmod(float, float) -> float", |_, a| float(float_posmod(a.float(0), a.float(1)))),
     ("posmod(int, int) -> int", |_, a| {
         int(posmod(a.int(0).into(), a.int(1).into()).ok_or(Error::DivisionByZero)? as i64)
     }),
@@ -74,6 +89,11 @@ pub(super) const FUNCTIONS: Table = &[
     }),
     ("lerp(Variant, Variant, float) -> Variant", |e, a| {
         let [from, to] = [a.get(0), a.get(1)];
+        if let Some(method) = blending_method(from.kind())
+            && from.kind() == to.kind()
+        {
+            return e.call_named(from, method, &a.values[1..]);
+        }
         let applies = from.kind() == to.kind()
             && (from.number().is_some() || matches!(from.kind(), Kind::Vector2 | Kind::Vector3));
         ensure(applies, "`lerp` needs two ints, two floats or two vectors of floats")?;
@@ -126,7 +146,7 @@ pub(super) fn clamp<T: PartialOrd>(value: T, low: T, high: T) -> T {
     if value < low { low } else { min(high, value) }
 }
 
-fn sign(value: f64) -> f64 {
+pub(super) fn sign(value: f64) -> f64 {
     f64::from(value > 0.0) - f64::from(value < 0.0)
 }
 
@@ -154,6 +174,36 @@ fn is_close(a: f64, b: f64) -> bool {
     a == b || (a - b).abs() < max(EPSILON, EPSILON * a.abs())
 }
 
+pub(super) fn float_posmod(value: f64, modulus: f64) -> f64 {
+    let rest = libm::fmod(value, modulus);
+    rest + if sign(rest) * sign(modulus) < 0.0 { modulus } else { 0.0 }
+}
+
+/// The method that `lerp` calls for a compound.
+fn blending_method(kind: Kind) -> Option<&'static str> {
+    let Kind::Compound(compound) = kind else { return None };
+    match compound {
+        Compound::Vector4 | Compound::Color => Some("lerp"),
+        Compound::Quaternion | Compound::Basis => Some("slerp"),
+        Compound::Transform2D | Compound::Transform3D => Some("interpolate_with"),
+        Compound::Rect2 | Compound::Rect2i | Compound::Vector4i | Compound::Plane | Compound::Aabb => None,
+    }
+}
+
+/// Applies a function to the first two arguments, or to each of their components if all are 4D vectors of one type.
+fn of_any(e: &mut Evaluator<'_>, a: Arguments<'_>, function: fn([Value; 2]) -> Outcome) -> Outcome {
+    let kind = a.get(0).kind();
+    if !kind.is_4d_vector() || a.values.iter().any(|it| it.kind() != kind) {
+        return function([a.get(0), a.get(1)]);
+    }
+    let mut parts = [0.0; 4];
+    for (axis, part) in (0..).map(Value::Int).zip(&mut parts) {
+        let second = a.values.get(1).map(|it| e.index(*it, axis)).transpose()?;
+        *part = number(function([e.index(a.get(0), axis)?, second.unwrap_or_default()])?)?;
+    }
+    e.with_components(kind, &parts)
+}
+
 fn posmod(value: i128, modulus: i128) -> Option<i128> {
     (value.checked_rem(modulus)? + modulus).checked_rem(modulus)
 }
@@ -176,12 +226,15 @@ pub(super) fn signum(value: Value) -> Outcome {
     each(value, |it| Some(it.signum()), sign)
 }
 
+pub(super) fn snap(value: f64, step: f64) -> f64 {
+    if step == 0.0 { value } else { libm::floor(value / step + 0.5) * step }
+}
+
 pub(super) fn snapped(value: Value, step: Value) -> Outcome {
     if value.parts().is_some() && value.kind() == step.kind() {
         return make_vector(value.kind(), &mut |axis| snapped(value.part(axis), step.part(axis)));
     }
-    let [value, size] = [number(value)?, number(step)?];
-    let result = if size == 0.0 { value } else { libm::floor(value / size + 0.5) * size };
+    let result = snap(number(value)?, number(step)?);
     if step.int().is_some() { int(to_int(result)?) } else { float(result) }
 }
 

@@ -4,6 +4,8 @@
 
 mod arrays;
 mod case;
+pub(crate) mod compounds;
+mod curves;
 mod dictionaries;
 mod encoding;
 pub(crate) mod engine;
@@ -19,6 +21,7 @@ mod vectors;
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
+use self::compounds::{Ints, Vec2, Vec3};
 use crate::run::{Evaluator, Outcome, Value};
 use crate::types::{KINDS, Kind, Packed, Plain, Type};
 
@@ -110,13 +113,37 @@ impl Builtin {
 
 fn tables(receiver: Option<Kind>) -> &'static [Table] {
     match receiver {
-        None => &[general::FUNCTIONS, math::FUNCTIONS, random::FUNCTIONS, encoding::FUNCTIONS],
+        None => &[
+            general::FUNCTIONS,
+            math::FUNCTIONS,
+            curves::FUNCTIONS,
+            compounds::COLOR_FUNCTIONS,
+            compounds::ROTATION_FUNCTIONS,
+            compounds::VECTOR_FUNCTIONS,
+            random::FUNCTIONS,
+            encoding::FUNCTIONS,
+        ],
         Some(Kind::Nil | Kind::Bool | Kind::Int | Kind::Float) => &[],
         Some(Kind::String | Kind::StringName) => &[strings::METHODS, encoding::text::OF_STRINGS],
-        Some(Kind::Vector2) => &[vectors::OF_ALL, vectors::OF_FLOATS, vectors::OF_2D],
-        Some(Kind::Vector3) => &[vectors::OF_ALL, vectors::OF_FLOATS, vectors::OF_3D],
-        Some(Kind::Vector2i | Kind::Vector3i) => &[vectors::OF_ALL],
-        Some(Kind::Compound(_)) => &[],
+        Some(Kind::Vector2) => &[
+            vectors::OF_ALL,
+            vectors::OF_FLOATS,
+            vectors::OF_2D,
+            Vec2::METHODS,
+            Vec2::BEZIER_METHODS,
+            compounds::OF_VECTOR2,
+        ],
+        Some(Kind::Vector3) => &[
+            vectors::OF_ALL,
+            vectors::OF_FLOATS,
+            vectors::OF_3D,
+            Vec3::METHODS,
+            Vec3::BEZIER_METHODS,
+            compounds::OF_VECTOR3,
+        ],
+        Some(Kind::Vector2i) => &[vectors::OF_ALL, Ints::<2>::METHODS, compounds::OF_VECTOR2I],
+        Some(Kind::Vector3i) => &[vectors::OF_ALL, Ints::<3>::METHODS],
+        Some(Kind::Compound(compound)) => compounds::methods(compound),
         Some(Kind::Object) => &[objects::OF_OBJECTS],
         Some(Kind::Callable) => &[objects::OF_CALLABLES],
         Some(Kind::Dictionary) => &[dictionaries::METHODS, encoding::hash::OF_CONTAINERS],
@@ -159,10 +186,8 @@ pub fn signatures() -> impl Iterator<Item = (Option<Kind>, String)> {
 
 /// Godot would call its own function even if the script has one of this name.
 pub(crate) fn is_missing_function(name: &str) -> bool {
-    const NAMES: &str = "Color8 acosh asinh atanh bezier_derivative bezier_interpolate bytes_to_var_with_objects \
-        convert cubic_interpolate cubic_interpolate_angle cubic_interpolate_angle_in_time cubic_interpolate_in_time \
-        db_to_linear dict_to_inst error_string get_stack inst_to_dict instance_from_id is_instance_id_valid \
-        linear_to_db load nearest_po2 print_debug print_rich print_stack print_verbose printraw rid_allocate_id \
-        rid_from_int64 step_decimals type_exists var_to_bytes_with_objects weakref";
+    const NAMES: &str = "bytes_to_var_with_objects convert dict_to_inst error_string get_stack inst_to_dict \
+        instance_from_id is_instance_id_valid load print_debug print_rich print_stack print_verbose \
+        printraw rid_allocate_id rid_from_int64 type_exists var_to_bytes_with_objects weakref";
     NAMES.split(' ').any(|it| it == name)
 }

@@ -41,6 +41,7 @@ pub(super) const METHODS: Table = &[
     ("hash() -> int", |e, a| int(super::encoding::hash::of_text(&e.text(a.this)?).into())),
     ("to_int() -> int", |e, a| int(read_int(&e.text(a.this)?)?)),
     ("to_float() -> float", |e, a| float(read_float(&e.text(a.this)?))),
+    ("is_valid_html_color() -> bool", |e, a| boolean(super::compounds::is_html(&e.text(a.this)?))),
     ("is_valid_int() -> bool", |e, a| boolean(is_valid_int(&e.text(a.this)?))),
     ("is_valid_float() -> bool", |e, a| boolean(is_valid_float(&e.text(a.this)?))),
     ("to_lower() -> String", |e, a| recase(e, a, |text| text.chars().map(lower).collect())),

@@ -1,5 +1,6 @@
 //! The methods of vectors. Like Godot, they compute in 32 bits.
 
+use super::compounds::{self, Basis};
 use super::math::{self, abs, each, lerp, signum, snapped};
 use super::{Arguments, Table, boolean, float, int};
 use crate::run::{Error, Outcome, Value, ensure, make_vector};
@@ -80,19 +81,8 @@ pub(super) const OF_3D: Table = &[
     }),
     ("cross(Self) -> Self", |_, a| a.own().cross(a.other()).done()),
     ("rotated(Self, float) -> Self", |_, a| {
-        ensure(a.other().is_normalized(), "the axis must be normalized")?;
-        let axis = a.other().parts;
-        let (sin, cos) = libm::sincosf(a.float(1) as f32);
-        // Rodrigues' rotation matrix.
-        let entry = |row: usize, column: usize| match (3 + column - row) % 3 {
-            0 => axis[row] * axis[row] + cos * (1.0 - axis[row] * axis[row]),
-            turn => {
-                axis[row] * axis[column] * (1.0 - cos) + axis[3 - row - column] * if turn == 1 { -sin } else { sin }
-            }
-        };
-        Ok(Value::Vector3(
-            [0, 1, 2].map(|row| Vector { parts: [0, 1, 2].map(|it| entry(row, it)), axes: 3 }.dot(a.own())),
-        ))
+        let rotation = Basis::rodrigues(compounds::Vector(a.other().parts), libm::sincosf(a.float(1) as f32))?;
+        Ok(Value::Vector3(rotation.apply(compounds::Vector(a.own().parts)).0))
     }),
 ];
 

@@ -1,8 +1,9 @@
 //! Reads and writes members and indexes.
 
 use super::{Callable, Error, Evaluator, Outcome, Value, make_vector, mismatch, to_int};
+use crate::library::compounds::Part;
 use crate::tree::{Member, Symbol};
-use crate::types::Kind;
+use crate::types::{Compound, Kind};
 
 const SHOWN_CHARS_MAX: usize = 60;
 
@@ -13,6 +14,11 @@ pub(crate) fn position(index: Value, size: usize) -> Outcome<usize> {
     };
     let at = usize::try_from(if index < 0 { index + size as i64 } else { index }).ok();
     at.filter(|at| *at < size).ok_or_else(|| Error::Index { index, size }.into())
+}
+
+pub(crate) fn axis_at(index: Value, axes: usize) -> Outcome<usize> {
+    super::ensure(index.number().is_none_or(|it| it > -1.0), "the index of a vector cannot be negative")?;
+    position(index, axes)
 }
 
 pub(crate) fn axis_named(kind: Kind, name: &str) -> Option<usize> {
@@ -63,6 +69,9 @@ impl Evaluator<'_> {
         if let Some(axis) = axis_named(owner.kind(), &tree[name]) {
             return Ok(Some(owner.part(axis)));
         }
+        if let Some(part) = Part::named(owner.kind(), &tree[name]) {
+            return self.read_part(owner, part).map(Some);
+        }
         self.program
             .builtin(Some(owner.kind()), name)
             .map(|_| self.make_callable(Callable::Method(owner, name)))
@@ -94,6 +103,9 @@ impl Evaluator<'_> {
             };
             return Ok(owner);
         }
+        if let Some(part) = Part::named(owner.kind(), &tree[name]) {
+            return self.with_part(owner, part, value);
+        }
         let key = match axis_named(owner.kind(), &tree[name]) {
             Some(axis) => Value::Int(axis as i64),
             None if owner.kind() == Kind::Dictionary => self.string_name(name)?,
@@ -105,6 +117,17 @@ impl Evaluator<'_> {
     fn member_named(&mut self, owner: Value, name: Value) -> Outcome<Symbol> {
         let name = self.text(name)?;
         self.program.symbol(&name).map_or_else(|| self.no_member(owner, &name), Ok)
+    }
+
+    /// What an index or the name of a member stands for in a compound.
+    fn part_at(&mut self, compound: Compound, key: Value) -> Outcome<Part> {
+        if !key.kind().is_text() {
+            return Part::indexed(compound, key);
+        }
+        let name = self.text(key)?;
+        let owner = Kind::from(compound);
+        Part::named(owner, &name)
+            .ok_or_else(|| Error::NoMember { owner: owner.to_string(), name: shortened(&name) }.into())
     }
 
     pub(crate) fn char_at(&mut self, string: Value, index: Value) -> Outcome<(usize, char)> {
@@ -122,21 +145,20 @@ impl Evaluator<'_> {
                 Some((_, value)) => Ok(value),
                 None => Err(Error::NoKey(shortened(&self.show(key)?)).into()),
             },
+            Value::Compound(compound, _) => self.part_at(compound, key).and_then(|part| self.read_part(owner, part)),
             _ if key.kind().is_text() => self.member_named(owner, key).and_then(|name| self.member(owner, name)),
             Value::String(_) => self.char_at(owner, key).and_then(|(_, c)| self.string(c.encode_utf8(&mut [0; 4]))),
-            _ if owner.kind().axes() > 0 => self.axis(owner, key).map(|axis| owner.part(axis)),
+            _ if owner.kind().axes() > 0 => axis_at(key, owner.kind().axes()).map(|axis| owner.part(axis)),
             _ => self.array(owner).and_then(|array| Ok(array.items[position(key, array.items.len())?])),
         }
-    }
-
-    fn axis(&self, vector: Value, key: Value) -> Outcome<usize> {
-        super::ensure(key.number().is_none_or(|it| it > -1.0), "the index of a vector cannot be negative")?;
-        position(key, vector.kind().axes())
     }
 
     pub(crate) fn set_index(&mut self, owner: Value, key: Value, value: Value) -> Outcome {
         match owner {
             Value::Dictionary(_) => self.insert(owner, key, value).map(|()| owner),
+            Value::Compound(compound, _) => {
+                self.part_at(compound, key).and_then(|part| self.with_part(owner, part, value))
+            }
             _ if key.kind().is_text() => {
                 self.member_named(owner, key).and_then(|name| self.set_member(owner, name, value))
             }
@@ -147,7 +169,7 @@ impl Evaluator<'_> {
                 self.string(&text)
             }
             _ if owner.kind().axes() > 0 => {
-                let changed = self.axis(owner, key)?;
+                let changed = axis_at(key, owner.kind().axes())?;
                 make_vector(owner.kind(), &mut |axis| Ok(if axis == changed { value } else { owner.part(axis) }))
             }
             _ if !owner.can_hold(value) => mismatch(format!("an element of {}", owner.kind()), value.kind()),

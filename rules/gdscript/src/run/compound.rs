@@ -11,7 +11,7 @@ const SCALAR_KEY_WORDS: usize = 6;
 
 impl Evaluator<'_> {
     #[inline]
-    fn words(&self, value: Value) -> &[u32] {
+    pub(crate) fn words(&self, value: Value) -> &[u32] {
         let Value::Compound(compound, first) = value else { return &[] };
         &self.machine.heap.words[first.at()..][..compound.components()]
     }
@@ -24,6 +24,17 @@ impl Evaluator<'_> {
         let first = Handle(all.len() as u32);
         all.extend_from_slice(words);
         Ok(Value::Compound(compound, first))
+    }
+
+    /// A copy of a compound in which every `stride`th word from `first` on is replaced.
+    pub(crate) fn with_words(&mut self, value: Value, first: usize, stride: usize, words: &[u32]) -> Outcome {
+        let Value::Compound(compound, old) = value else { return Ok(value) };
+        self.reserve(compound.components(), WORD_BYTES)?;
+        let all = &mut self.machine.heap.words;
+        let new = all.len();
+        all.extend_from_within(old.at()..old.at() + compound.components());
+        all[new + first..].iter_mut().step_by(stride).zip(words).for_each(|(word, changed)| *word = *changed);
+        Ok(Value::Compound(compound, Handle(new as u32)))
     }
 
     /// The first components of a compound of floats. Any other value gives zeros.

@@ -72,9 +72,11 @@ impl Evaluator<'_> {
         match (ty.base, value) {
             (Plain::Any, _) | (Plain::Script, Value::Class(_)) => Ok(value),
             (Plain::Class(wanted), Value::Object(class, _)) if class == wanted => Ok(value),
+            (Plain::Of(Kind::Compound(wanted)), Value::Compound(compound, _)) if compound == wanted => Ok(value),
             (Plain::Of(Kind::Int) | Plain::Enum(_), Value::Int(_))
             | (Plain::Of(Kind::Float), Value::Float(_))
             | (Plain::Of(Kind::Vector2), Value::Vector2(_))
+            | (Plain::Of(Kind::Vector3), Value::Vector3(_))
                 if !ty.has_parameters() =>
             {
                 Ok(value)
@@ -146,6 +148,7 @@ impl Evaluator<'_> {
             (Kind::Float, Value::String(_) | Value::StringName(_)) => Value::Float(read_float(&self.text(value)?)),
             (Kind::String, Value::StringName(handle)) => Value::String(handle),
             (Kind::StringName, Value::String(handle)) => Value::StringName(handle),
+            (Kind::Compound(compound), _) => return self.construct_compound(compound, &[value]),
             (Kind::Array, Value::Packed(..)) => {
                 return self.items(value).and_then(|items| self.list(kind.into(), items));
             }
@@ -173,6 +176,7 @@ impl Evaluator<'_> {
     pub(crate) fn construct(&mut self, kind: Kind, arguments: &[Value]) -> Outcome {
         match *arguments {
             [] => self.zero(kind.into()),
+            _ if let Kind::Compound(compound) = kind => self.construct_compound(compound, arguments),
             [only] => self.coerce(kind, only),
             [object, name] if kind == Kind::Callable => {
                 let text = self.text(name)?;

@@ -20,7 +20,7 @@ mod values;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(crate) use self::access::{axis_named, position};
+pub(crate) use self::access::{axis_at, axis_named, position};
 pub(crate) use self::compare::{Likeness, deeper};
 pub(crate) use self::convert::{make_vector, to_i32, to_int};
 pub use self::fault::{Call, Error, Fault};

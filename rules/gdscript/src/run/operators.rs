@@ -85,6 +85,7 @@ impl Evaluator<'_> {
             (Unary::Not, _) => Ok(Value::Bool(!self.is_true(value))),
             (Unary::Invert, Value::Int(int)) => Ok(Value::Int(!int)),
             (Unary::Invert, _) => mismatch(Kind::Int, value.kind()),
+            (_, Value::Compound(compound, _)) => self.compound_unary(operator, compound, value),
             _ if value.number().is_none() && value.parts().is_none() => mismatch("a number or a vector", value.kind()),
             (Unary::Plus, _) => Ok(value),
             (Unary::Negate, _) => self.binary(Binary::Multiply, value, Value::Int(-1)),
@@ -120,6 +121,9 @@ impl Evaluator<'_> {
                 let ty = if self.type_of(a) == self.type_of(b) { self.type_of(a) } else { Kind::Array.into() };
                 let joined = [self.items(a)?, self.items(b)?].concat();
                 return self.list(ty, joined);
+            }
+            _ if matches!((a, b), (Value::Compound(..), _) | (_, Value::Compound(..))) => {
+                self.compound_binary(operator, a, b)?
             }
             _ => of_vectors(operator, a, b)?,
         };

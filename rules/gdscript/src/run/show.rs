@@ -1,6 +1,6 @@
 //! Turns values into text, as `str` does. No text contains an address.
 
-use super::{Evaluator, Outcome, Value, deeper};
+use super::{Evaluator, Outcome, Value, deeper, to_int};
 use crate::library::numerals::{FLOAT_STEPS, Precision, show_real, show_rounded};
 use crate::types::Compound;
 
@@ -45,7 +45,10 @@ impl Evaluator<'_> {
 
     fn show_compound(&mut self, compound: Compound, value: Value) -> Outcome<String> {
         self.spend(FLOAT_STEPS * compound.components())?;
-        let show_short = |part| show_real(part, Precision::Single).trim_end_matches(".0").to_owned();
+        let show_short = |part: f64| match to_int(part) {
+            Ok(whole) if whole as f64 == part => whole.to_string(),
+            _ => show_real(part, Precision::Single),
+        };
         let parts = Vec::from_iter(self.parts_of(value).enumerate().map(|(at, part)| match compound {
             Compound::Rect2i | Compound::Vector4i => (part as i32).to_string(),
             Compound::Color => show_rounded(part, COLOR_DECIMALS),

@@ -72,6 +72,15 @@ impl Value {
         if let Self::Float(float) = self { Some(float) } else { self.int().map(|int| int as f64) }
     }
 
+    /// A transform starts with its basis, so the two can share their components.
+    pub(crate) fn basis_of_transform(self) -> Self {
+        if let Self::Compound(Compound::Transform3D, first) = self {
+            Self::Compound(Compound::Basis, first)
+        } else {
+            self
+        }
+    }
+
     /// An index and `in` convert less for a packed array than its methods do.
     pub(crate) fn can_hold(self, item: Self) -> bool {
         self.kind()

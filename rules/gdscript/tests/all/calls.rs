@@ -5,6 +5,8 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_pcg::Pcg64Mcg;
 
+use crate::values;
+
 const VALUES: &[(&str, &str)] = &[
     ("Variant", "null"),
     ("bool", "true|false"),
@@ -32,7 +34,7 @@ const OPERATORS: &str = "+|-|*|/|%|**|==|!=|<|<=|>|>=|in|not in|and|or|&|^";
 const FORMATS: &str = "s|d|5s|-5s|05d|+d|x|X|o|f|.2f|8.3f|-8.1f|+08.0f|v|6.1v|%|s %s|*d";
 /// The last digit of their results depends on the C library that Godot uses.
 const INEXACT: &str = "sin cos tan sinh cosh tanh asin acos atan atan2 exp log pow ease angle angle_to angle_to_point \
-    signed_angle_to rotated randfn Vector2.from_angle";
+    signed_angle_to rotated randfn Vector2.from_angle asinh acosh atanh linear_to_db db_to_linear";
 /// It only knows the supported types, and these write to Godot's error log.
 const SKIPPED: &str = "type_string push_error push_warning has_encoded_var";
 const RANDOM: &str = "randi randf randi_range randf_range randfn shuffle pick_random";
@@ -41,14 +43,14 @@ pub fn one_of(random: &mut Pcg64Mcg, options: &'static str) -> &'static str {
     Vec::from_iter(options.split('|')).choose(random).unwrap()
 }
 
-fn value(random: &mut Pcg64Mcg, ty: &str) -> Option<&'static str> {
+pub fn value(random: &mut Pcg64Mcg, ty: &str) -> Option<&'static str> {
     let options = match ty {
         "Variant" | "..." => {
             let end = if random.random_bool(0.7) { 5 } else { VALUES.len() };
             VALUES[..end].choose(random)?.1
         }
         "Callable" => CALLABLES,
-        _ => VALUES.iter().find(|(name, _)| *name == ty)?.1,
+        _ => VALUES.iter().chain(values::AWKWARD).find(|(name, _)| *name == ty)?.1,
     };
     Some(one_of(random, options))
 }
@@ -100,7 +102,7 @@ pub fn call(random: &mut Pcg64Mcg, receiver: Option<&str>, signature: &str) -> O
         statements += "seed(7); ";
     }
     let mut arguments = Vec::new();
-    for (ty, name) in parameters.split_terminator(", ").zip(["a", "b", "c", "d", "e"]) {
+    for (ty, name) in parameters.split_terminator(", ").zip(["a", "b", "c", "d", "e", "f", "g", "h"]) {
         if ty.ends_with(['?', '.']) && random.random_bool(0.4) {
             break;
         }
@@ -111,6 +113,7 @@ pub fn call(random: &mut Pcg64Mcg, receiver: Option<&str>, signature: &str) -> O
     statements += &match result {
         _ if is_in(SKIPPED) => return None,
         "" => call,
+        _ if values::is_compound(result.trim_start_matches(" -> ")) => format!("print(var_to_str({call}))"),
         " -> Callable" => format!("show({call}.call(1))"),
         " -> float" if is_in(INEXACT) => format!("print(str(snappedf({call}, 0.001)).left(10))"),
         _ if is_in(INEXACT) => format!("print(({call} * 37).round())"),

@@ -12,6 +12,7 @@ mod released;
 mod resources;
 mod spatial;
 mod toolbox;
+mod values;
 
 use marchland_gdscript::{Fault, Machine, Printed, Program, Source, compile};
 

@@ -6,6 +6,7 @@
 pub(crate) mod catalogue;
 mod curve;
 mod editor;
+mod enums;
 mod errors;
 mod geometry;
 mod graphs;
@@ -26,6 +27,7 @@ use std::fmt::Write;
 use std::sync::LazyLock;
 
 pub(crate) use self::editor::{USAGE_STORAGE, usage_constant};
+pub(crate) use self::enums::geometry_constant;
 pub(crate) use self::errors::error_constant;
 pub(crate) use self::resources::{RESOURCE, duplicate_container};
 use super::{Body, Table};
@@ -40,6 +42,11 @@ const CLASSES: &[EngineClass] = &[
     curve::CLASS,
     loader::CLASS,
     errors::CLASS,
+    enums::SIDE,
+    enums::CORNER,
+    enums::ORIENTATION,
+    enums::CLOCK_DIRECTION,
+    enums::EULER_ORDER,
     random::CLASS,
     time::CLASS,
     json::CLASS,
@@ -110,7 +117,7 @@ static BODIES: LazyLock<BTreeMap<(&str, &str), Body>> = LazyLock::new(|| {
 
 /// Whether the name stands for the enum of that name within the class.
 pub(crate) fn is_global_enum(name: &str) -> bool {
-    name == errors::CLASS.name
+    name == errors::CLASS.name || enums::ALL.iter().any(|class| class.name == name)
 }
 
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
