@@ -21,7 +21,8 @@ const BY_NAME: &[(&str, &str)] = &[
     ),
     ("OS Engine Performance ProjectSettings", "it would differ between machines; use a constant, or ask the host"),
     (
-        "SceneTree get_tree get_node get_node_or_null get_parent get_children add_child queue_free instantiate NodePath",
+        "SceneTree NodePath get_tree get_node get_node_or_null get_parent get_children add_child queue_free \
+        instantiate can_instantiate",
         NO_NODES,
     ),
     ("FileAccess DirAccess ConfigFile ResourceSaver ResourceUID XMLParser ZIPReader take_over_path", NO_FILES),
@@ -29,11 +30,16 @@ const BY_NAME: &[(&str, &str)] = &[
     ("Input InputMap DisplayServer AudioServer RenderingServer TranslationServer tr tr_n", NO_DEVICES),
     ("Thread Mutex Semaphore WorkerThreadPool", NO_THREADS),
     (
-        "ClassDB Expression get_class is_class get_property_list get_method_list get_script_property_list \
-        get_script_method_list get_script_constant_map get_base_script get_global_name set_script get_indexed \
-        set_indexed inst_to_dict dict_to_inst get_stack print_stack type_exists",
+        "ClassDB Expression get_property_list get_method_list get_script_property_list \
+        get_script_method_list get_script_constant_map set_script get_indexed set_indexed \
+        inst_to_dict dict_to_inst",
         NO_REFLECTION,
     ),
+    (
+        "get_class is_class get_global_name get_base_script type_exists",
+        "test the class with `is`, or give it a constant with its name",
+    ),
+    ("get_stack print_stack", "an error or a failed `assert` shows its stack trace"),
     ("get_meta set_meta has_meta remove_meta get_meta_list", "only a `Resource` has metadata; declare a variable"),
     (
         "get_instance_id instance_from_id is_instance_id_valid weakref WeakRef free get_rid RID",
@@ -43,7 +49,8 @@ const BY_NAME: &[(&str, &str)] = &[
     ("print_verbose printraw", "use `print`"),
     ("Crypto CryptoKey", "its random bytes would differ between machines; take random numbers from the host"),
     (
-        "Signal connect disconnect is_connected emit emit_signal has_signal add_user_signal changed",
+        "Signal connect disconnect is_connected emit emit_signal has_signal add_user_signal changed \
+        get_incoming_connections get_signal_list",
         "there are no signals; call a function, or keep a `Callable` for the listener",
     ),
     ("call_deferred set_deferred rpc rpc_id", "call the function directly"),

@@ -196,3 +196,13 @@ fn a_projects_own_class_comes_before_one_that_release_0_2_0_lacked() {
         func test():\n\tvar it: Rect2 = Rect2.new()\n\tprints(Color.RED, it.w, Resource.new().ore)";
     assert_eq!(run(compiled(source)), ("4 5 6\n".to_owned(), None));
 }
+
+#[test]
+fn the_loader_refuses_a_cache_mode_that_would_give_a_new_copy() {
+    let load = |mode: &str| {
+        let call = format!("ResourceLoader.load('res://a.png', '', ResourceLoader.CACHE_MODE_{mode})");
+        run(compiled(&format!("func test(): print({call} != null)")))
+    };
+    assert!(load("IGNORE").1.unwrap().to_string().contains("loaded only once"));
+    assert_eq!(load("REUSE"), ("true\n".to_owned(), None));
+}
