@@ -166,6 +166,11 @@ impl<'a> Checker<'a> {
     }
 
     fn call_method(&mut self, owner: Typed, name: Name<'a>, arguments: Arguments<'a>) -> Checked<Typed> {
+        // A static method of a built-in type can be called on a value, as in `basis.looking_at(target)`.
+        if let Some(builtin) = owner.ty.kind().and_then(|kind| library::find(None, &format!("{kind}.{}", name.text))) {
+            let call = self.call_global(builtin, arguments)?;
+            return Ok(self.typed(Node::Block([owner.node, call.node].into()), call.ty));
+        }
         let signature = self.method_signature(owner, name)?;
         let mut operands = self.arguments(name.text, &signature, arguments)?;
         self.note_call(owner, name);

@@ -46,6 +46,7 @@ func test() -> void:
 	var order: EulerOrder = EULER_ORDER_ZXY
 	var basis := Basis.from_euler(Vector3(0.1, 0.2, 0.3), order)
 	print(basis.get_euler(order), Quaternion(basis), Transform3D(basis, Vector3.UP) * Vector3.MODEL_FRONT)
+	print(basis.looking_at(Vector3.LEFT))
 	print(Transform2D(PI / 2, Vector2.ONE) * PackedVector2Array([Vector2.RIGHT, Vector2.DOWN]))
 	print(AABB(Vector3.ZERO, Vector3.ONE).intersects_ray(Vector3(0.5, 3, 0.5), Vector3.DOWN), -Plane.PLANE_XZ)
 
