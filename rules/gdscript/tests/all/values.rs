@@ -154,7 +154,9 @@ fn value(random: &mut Pcg64Mcg, ty: &str) -> String {
 
 /// Declares `a`, `b` and so on, and returns their names.
 fn declare<'t>(random: &mut Pcg64Mcg, out: &mut String, types: impl IntoIterator<Item = &'t str>) -> Vec<String> {
-    let is_typed = random.random();
+    let types = Vec::from_iter(types);
+    // Only without types does Godot refuse to divide a vector of integers by 0.0.
+    let is_typed = random.random() || types == ["Vector4i", "float"];
     let declare = |(ty, name): (&str, char)| {
         *out += &format!("var {name}: {} = {}; ", if is_typed { ty } else { "Variant" }, value(random, ty));
         name.to_string()

@@ -5,7 +5,7 @@ use std::sync::{Arc, LazyLock};
 use super::basis::{AXES_STEPS, Basis, ROTATION_STEPS};
 use super::bounds::{Aabb, Rect2, Rect2i};
 use super::color::{Color, TEXT_STEPS};
-use super::native::{ANGLE_STEPS, MATRIX_STEPS, natives};
+use super::native::{ANGLE_STEPS, FromValue, IntoValue, MATRIX_STEPS, natives};
 use super::plane::Plane;
 use super::quaternion::Quaternion;
 use super::transform_2d::Transform2D;
@@ -17,7 +17,7 @@ use crate::types::{Compound, Kind, Type};
 
 const ARGUMENTS_MAX: usize = 4;
 
-/// Without those that copy a value, and those that take one number for each of four components.
+/// Without those that only copy, convert or list components.
 const CONSTRUCTORS: Table = natives! {
     "Rect2(Vector2, Vector2)" => Rect2::new,
     "Rect2i(Vector2i, Vector2i)" => Rect2i::new,
@@ -34,7 +34,6 @@ const CONSTRUCTORS: Table = natives! {
     "Basis(Quaternion)" [MATRIX_STEPS] => |rotation: Quaternion| Basis::from(rotation),
     "Basis(Vector3, float)" [ROTATION_STEPS] => Basis::rotation,
     "Basis(Vector3, Vector3, Vector3)" [MATRIX_STEPS] => Basis::from_columns,
-    "Transform2D(Transform3D)" => Transform3D::flattened,
     "Transform2D(float, Vector2)" [ANGLE_STEPS] => Transform2D::rotation,
     "Transform2D(float, Vector2, float, Vector2)" [2 * ANGLE_STEPS] => Transform2D::composed,
     "Transform2D(Vector2, Vector2, Vector2)" => |x: Vec2, y: Vec2, origin: Vec2| Transform2D { x, y, origin },
@@ -86,6 +85,10 @@ impl Evaluator<'_> {
             [only] if only.kind() == compound.into() => return Ok(only),
             [Value::Int(rgba)] if compound == Compound::Color => {
                 return self.make_floats(compound, Color::from_rgba32(rgba).0.0);
+            }
+            // In the table, it would also take what converts to a `Transform3D`.
+            [only @ Value::Compound(Compound::Transform3D, _)] if compound == Compound::Transform2D => {
+                return Transform3D::from_value(self, only)?.flattened().into_value(self);
             }
             [only @ Value::Compound(other, _)] if other.twin() == Some(compound) => {
                 let mut parts = [0.0; ARGUMENTS_MAX];
