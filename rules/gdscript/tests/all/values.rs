@@ -21,7 +21,8 @@ pub const AWKWARD: &[(&str, &str)] = &[
     ("Plane", "Plane()|Plane.PLANE_XZ|Plane(0.48, 0.64, 0.6, -0.3)|Plane(1.5, -2.5, 7.7, 3)|Plane(NAN, 0, INF, 1)"),
     (
         "Color",
-        "Color()|Color.TRANSPARENT|Color.CORAL|Color(0.1, 0.7, 0.3, 0.4)|Color(2, -0.5, 0.001)|Color(NAN, INF, -0.0, 0)",
+        "Color()|Color.TRANSPARENT|Color.CORAL|Color(0.1, 0.7, 0.3, 0.4)|Color(2, -0.5, 0.001)|\
+         Color(NAN, INF, -0.0, 0)",
     ),
     (
         "Vector4",
@@ -36,7 +37,8 @@ pub const AWKWARD: &[(&str, &str)] = &[
     (
         "Basis",
         "Basis()|Basis.FLIP_Y|Basis.from_scale(Vector3(2, 0, 0.1))|Basis(Vector3.UP, Vector3.BACK, Vector3.RIGHT)|\
-         Basis(Vector3(0.48, 0.64, 0.6), 2.5)|Basis(Vector3.RIGHT, PI / 2)|Basis(Vector3.UP, -PI / 2)|Basis(Vector3.UP, 3)",
+         Basis(Vector3(0.48, 0.64, 0.6), 2.5)|Basis(Vector3.RIGHT, PI / 2)|\
+         Basis(Vector3.UP, -PI / 2)|Basis(Vector3.UP, 3)",
     ),
     (
         "Transform2D",
