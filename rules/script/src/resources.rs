@@ -63,6 +63,11 @@ fn explain_fault(fault: &Fault) -> String {
 pub(crate) fn failed_start(fault: &Fault) -> Mistake {
     match &fault.error {
         gd::Error::Resource(error) => Mistake::new(&error.path, error.line, &error.problem),
+        error
+            if let Some(call) = fault.trace.iter().find(|call| !call.path.starts_with(crate::stubs::STUBS_FOLDER)) =>
+        {
+            Mistake::new(&call.path, call.line, format!("this fails when the scripts start: {error}"))
+        }
         _ => Mistake::new("", 0, format!("a constant fails: {fault}")),
     }
 }

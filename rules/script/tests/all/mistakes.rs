@@ -36,6 +36,7 @@ fn each_mistake_has_its_line_and_a_remedy() {
         ("class Life extends Component: var dead: bool: get: return true", "cannot have a getter"),
         ("class Life extends Component: var left = 100", "write `:=`"),
         ("signal died", "ctx.send"),
+        ("static var roll := randi()", "no random numbers here"),
         ("static var kills := 0; func f(): kills += 1", "`RegionResource` or a service, or fill it once"),
         ("func f(): return Engine.get_physics_frames()", "ctx.delta()"),
         ("func f(): return OS.get_unix_time()", "use `Time`"),
