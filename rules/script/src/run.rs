@@ -251,7 +251,8 @@ impl Pool {
         let taken = idle().pop();
         let mut worker = taken.unwrap_or_else(|| Worker::new(self.machine.clone()).into());
         let result = work(&mut worker);
-        if worker.machine.used_bytes() <= KEPT_MAX_BYTES {
+        // Replacing a machine with many resources must not cost more than the handler's own work.
+        if worker.machine.used_bytes() <= KEPT_MAX_BYTES.max(self.machine.frozen_bytes()) {
             worker.reset();
             idle().push(worker);
         }

@@ -13,7 +13,7 @@ use crate::types::{Kind, Plain, Type};
 
 const METADATA_FIELD: &str = "__metadata";
 /// Only the editor reads such metadata, and it adds some when it saves a file.
-const EDITOR_METADATA: &str = "metadata/_";
+const EDITOR_METADATA: [&str; 2] = ["metadata/_custom_type_script", "metadata/_edit"];
 const OVER_BUDGET: &str = "the resources exceed the limit on the steps or the memory for loading them";
 const WARNINGS_MAX: usize = 20;
 
@@ -175,7 +175,7 @@ impl<'a> File<'a> {
     fn try_assign(&self, e: &mut Evaluator<'_>, object: Value, property: &Property<'_>, has_script: bool) -> Built<()> {
         let Value::Object(class, _) = object else { return Ok(()) };
         let name = &*property.name;
-        if name == "script" || name.starts_with(EDITOR_METADATA) {
+        if name == "script" || EDITOR_METADATA.iter().any(|prefix| name.starts_with(prefix)) {
             return Ok(());
         }
         if let Some(key) = name.strip_prefix("metadata/") {

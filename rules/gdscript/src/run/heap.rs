@@ -70,7 +70,7 @@ pub(crate) struct Heap {
     pub(super) states: States,
     /// The generator behind `randi()`, from a call of `seed` until the next reset.
     pub(crate) seeded: Option<rand_pcg::Pcg32>,
-    /// By the handle of an object. It ends after the last watched one.
+    /// By the handle of an object, from the first that is not frozen. It ends after the last watched one.
     watchers: Vec<u32>,
     /// The watchers of what was written to. See [`Values::watch`](super::Values::watch).
     pub(super) notified: Vec<u32>,
@@ -117,13 +117,14 @@ fn notify(notified: &mut Vec<u32>, watcher: u32) {
 impl Heap {
     /// Makes all current arrays and dictionaries read-only, but not the fields of objects.
     pub(crate) fn protect_containers(&mut self) {
-        self.seeded = None;
         self.arrays[self.frozen.arrays..].iter_mut().for_each(|it| it.is_read_only = true);
         self.dictionaries[self.frozen.dictionaries..].iter_mut().for_each(|it| it.is_read_only = true);
     }
 
     pub(super) fn freeze(&mut self) {
         self.protect_containers();
+        self.seeded = None;
+        self.watchers.clear();
         self.frozen = Counts {
             texts: self.texts.len(),
             arrays: self.arrays.len(),
@@ -181,9 +182,15 @@ impl Heap {
         at < self.frozen.fields
     }
 
+    /// 0 if there is none.
+    #[inline]
+    fn watcher_of_object(&self, at: usize) -> u32 {
+        at.checked_sub(self.frozen.fields).and_then(|at| self.watchers.get(at)).copied().unwrap_or(0)
+    }
+
     /// Saves the native state of a watched object, and notifies its watcher.
     pub(super) fn before_change_of_state(&mut self, at: usize) {
-        let watcher = self.watchers.get(at).copied().unwrap_or(0);
+        let watcher = self.watcher_of_object(at);
         if watcher != 0
             && let Some(saved) = self.savepoints.last_mut()
         {
@@ -202,11 +209,21 @@ impl Heap {
                 Some(&mut self.dictionaries[it.at()].watcher)
             }
             Value::Object(_, it) if it.at() >= self.frozen.fields => {
-                self.watchers.resize(self.watchers.len().max(it.at() + 1), 0);
-                Some(&mut self.watchers[it.at()])
+                let at = it.at() - self.frozen.fields;
+                self.watchers.resize(self.watchers.len().max(at + 1), 0);
+                Some(&mut self.watchers[at])
             }
             _ => None,
         }
+    }
+}
+
+impl super::Machine {
+    /// A nominal size of the frozen values, which a clone of the machine copies.
+    #[must_use]
+    pub fn frozen_bytes(&self) -> usize {
+        let Counts { texts, arrays, dictionaries, callables, fields, words } = self.heap.frozen;
+        (texts + arrays + dictionaries + callables) * HEADER_BYTES + fields * VALUE_BYTES + words * size_of::<u32>()
     }
 }
 
@@ -396,7 +413,7 @@ impl Evaluator<'_> {
         }
         let heap = &mut self.machine.heap;
         let old = std::mem::replace(&mut heap.fields[at], value);
-        let watcher = heap.watchers.get(at - index as usize).copied().unwrap_or(0);
+        let watcher = heap.watcher_of_object(at - index as usize);
         if let Some(saved) = heap.savepoints.last_mut().filter(|_| watcher != 0) {
             saved.fields.entry(at).or_insert(old);
         }
