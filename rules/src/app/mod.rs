@@ -25,7 +25,6 @@ pub(crate) use self::characters::{Creation, encode_options};
 use self::hooks::{Hooks, MessageHandler};
 pub use self::publishable::Publishable;
 pub use self::setting::Setting;
-use crate::dynamic::TableSource;
 use crate::hook::EntityHook;
 use crate::map::blueprint::{Spawner, spawner};
 use crate::migrate::wrapped::ActionFilter;
@@ -35,7 +34,7 @@ use crate::rules::Dispatch;
 use crate::rules::registered::{ComponentInfo, ResourceInfo};
 use crate::schema::{Role, StoredType};
 use crate::service::Catalogue;
-use crate::table::{AnyTable, Table};
+use crate::table::{AnyTable, Table, TableSource};
 use crate::type_info::TypeInfo;
 use crate::{Bundle, Component, Content, Ctx, MapObject, Message, Resource, Result, SetupError};
 
@@ -93,7 +92,7 @@ pub struct App {
     /// The keys of each table's JSON, with the table's path.
     pub(crate) table_keys: Vec<(&'static str, crate::table::Keys)>,
     /// The tables that scripts keep themselves, by the class of their rows. Only the preview of a patch reads them.
-    pub(crate) shown_tables: BTreeMap<String, crate::dynamic::ShownTable>,
+    pub(crate) shown_tables: BTreeMap<String, crate::table::ShownTable>,
     /// The components that every character has, with their initial values.
     pub(crate) common: BTreeMap<u32, Bytes>,
     pub(crate) limits: Vec<crate::filters::Limit>,

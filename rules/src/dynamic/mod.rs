@@ -19,14 +19,13 @@ mod tables;
 mod types;
 
 pub use self::routes::CallKind;
-pub(crate) use self::tables::ShownTable;
-pub use self::tables::{ShownRow, TableSource};
 pub use self::types::ComponentOptions;
 pub use crate::app::archive::to_archives;
 pub use crate::delivery::target::Encoded;
 pub use crate::log::{add_details, set_load_failure, take_details, with_details};
 pub use crate::service::chat_mutes::{ChatMutes, MuteChange, MuteChanges};
 pub use crate::service::personal::Key;
+pub use crate::table::{ShownRow, TableSource};
 pub use crate::type_info::{Description, TypeInfo};
 
 /// Decodes a value of a Rust type from its stored form.

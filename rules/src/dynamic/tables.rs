@@ -1,57 +1,9 @@
 //! Tables whose rows stay encoded.
 
-use std::collections::BTreeMap;
-
-use marchland_region_core::Files;
-
 use crate::schema::JsonError;
-use crate::table::{AnyTable, Part, RowType, Table};
+use crate::table::{AnyTable, RowType, ShownRow, ShownTable, Table, TableSource};
 use crate::type_info::TypeInfo;
-use crate::{App, Bytes, Content, Error, Message, Result, Rules, SetupError};
-
-/// Where the rows of a table are.
-pub enum TableSource {
-    /// In one file of any format.
-    File(Content),
-    /// In these files of a folder.
-    Folder(&'static str, Vec<Content>),
-    /// A script has read each from a resource in a folder. They have the paths of their files.
-    Resources(&'static str, Vec<(&'static str, serde_json::Value)>),
-}
-
-impl TableSource {
-    /// Of the file or the folder.
-    #[must_use]
-    pub fn path(&self) -> &'static str {
-        match self {
-            Self::File(Content { path, .. }) | Self::Folder(path, _) | Self::Resources(path, _) => path,
-        }
-    }
-
-    pub(crate) fn parts(self, published: &Files) -> Vec<Part> {
-        let read = |file: Content| Part::File(file.path, file.read(published));
-        match self {
-            Self::File(file) => vec![read(file)],
-            Self::Folder(_, files) => files.into_iter().map(read).collect(),
-            Self::Resources(_, rows) => rows.into_iter().map(|(path, values)| Part::Row(path, values)).collect(),
-        }
-    }
-}
-
-/// A row as the preview of a patch shows it. Regions store it in their manifests.
-#[derive(Message)]
-pub struct ShownRow {
-    /// Unique in its table.
-    pub id: String,
-    /// The text of each value, by its name.
-    pub values: BTreeMap<String, String>,
-}
-
-pub(crate) struct ShownTable {
-    pub(crate) path: String,
-    /// Each is an encoded [`ShownRow`].
-    pub(crate) rows: Vec<Bytes>,
-}
+use crate::{App, Bytes, Error, Message, Result, Rules, SetupError};
 
 /// A table whose rows have no Rust type.
 struct EncodedTable(TypeInfo, Table<Bytes>);
@@ -71,6 +23,10 @@ impl AnyTable for EncodedTable {
 
     fn encoded_row(&self, id: &str) -> Option<Bytes> {
         self.1.by_id(id).cloned()
+    }
+
+    fn outer_ids(&self) -> Vec<String> {
+        self.1.outer_ids.clone()
     }
 }
 

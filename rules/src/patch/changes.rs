@@ -6,11 +6,11 @@ use serde_json::Value as Json;
 
 use super::manifest::{Manifest, SavedMap, SavedTable};
 use super::{PatchChange as Change, PatchItem, PatchSubject as Subject};
-use crate::dynamic::ShownRow;
 use crate::goods::Asset;
 use crate::map::saved::SavedObject;
 use crate::record::{Record, key};
 use crate::schema::{Role, StoredType};
+use crate::table::ShownRow;
 use crate::type_info::TypeInfo;
 use crate::{Message, Rules, Vec2};
 
@@ -65,13 +65,14 @@ fn compare(subject: Subject, name: String, old: Option<&Fields>, new: Option<&Fi
 fn rows(table: &SavedTable, ty: &TypeInfo) -> Option<BTreeMap<String, Fields>> {
     let types = ty.types();
     let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let row = |bytes: &crate::Bytes| {
+    let outer_ids = if table.ids.len() == table.rows.len() { &table.ids[..] } else { &[] };
+    let row = |(at, bytes): (usize, &crate::Bytes)| {
         let json = types.to_json(ty.name, bytes).ok()?;
         let values = json.as_object()?.iter().filter(|(_, value)| !value.is_null());
         let fields = Fields::from_iter(values.map(|(field, value)| (field.clone(), text(value))));
-        Some((fields.get("id").cloned().unwrap_or_else(|| json.to_string()), fields))
+        Some((fields.get("id").or(outer_ids.get(at)).cloned().unwrap_or_else(|| json.to_string()), fields))
     };
-    if table.is_too_large { None } else { table.rows.iter().map(row).collect() }
+    if table.is_too_large { None } else { table.rows.iter().enumerate().map(row).collect() }
 }
 
 fn shown_rows(table: &SavedTable) -> Option<BTreeMap<String, Fields>> {

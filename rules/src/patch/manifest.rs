@@ -33,6 +33,8 @@ pub(super) struct SavedTable {
     pub(super) hash: u64,
     pub(super) rows: Vec<Bytes>,
     pub(super) is_too_large: bool,
+    /// Of each row, if the file has ids for which the rows have no field.
+    pub(super) ids: Vec<String>,
 }
 
 #[derive(Message)]
@@ -71,14 +73,15 @@ impl Manifest {
         let mut room = DETAIL_MAX_BYTES;
         for (table, hash) in &app.tables {
             let mut rows = table.encoded_rows();
-            let is_too_large = fit(&mut room, &mut rows, Bytes::len);
-            manifest.tables.insert(table.row_type().name.into(), SavedTable { hash: *hash, rows, is_too_large });
+            let mut ids = table.outer_ids();
+            let is_too_large = fit(&mut room, &mut rows, Bytes::len) | fit(&mut room, &mut ids, String::len);
+            manifest.tables.insert(table.row_type().name.into(), SavedTable { hash: *hash, rows, is_too_large, ids });
         }
         for (name, table) in &app.shown_tables {
             let hash = table.rows.iter().fold(0, |sum, row| marchland_region_core::hash(sum, row));
             let mut rows = table.rows.clone();
             let is_too_large = fit(&mut room, &mut rows, Bytes::len);
-            manifest.tables.insert(name.clone(), SavedTable { hash, rows, is_too_large });
+            manifest.tables.insert(name.clone(), SavedTable { hash, rows, is_too_large, ids: Vec::new() });
         }
         let mut room = DETAIL_MAX_BYTES;
         for (code, land) in rules.atlas().lands() {

@@ -218,7 +218,9 @@ impl Encoder<'_> {
             let written = match object.get(&field.name).filter(|value| !value.is_null()) {
                 Some(value) => self.write_field(&field.ty, field.tag(), value, out),
                 None if field.is_required() && self.origin != Origin::Stored => {
-                    Err(JsonError::new(format!("missing; expected {}, because it is not optional", field.ty)))
+                    let is_scripted = self.origin == Origin::Table && self.types.script_path(name).is_some();
+                    let reason = if is_scripted { "the variable has no initial value" } else { "it is not optional" };
+                    Err(JsonError::new(format!("missing; expected {}, because {reason}", field.ty)))
                 }
                 None if self.origin == Origin::Table => {
                     out.extend(

@@ -55,7 +55,8 @@ pub(super) fn read(
 ) -> Result<(), Fault> {
     let parsed = parse_to_ast(text, &CollectOptions::default(), &SYNTAX).map_err(|error| {
         let place = format!("line {}, column {}", error.line_display(), error.column_display());
-        Fault::new(place, error.kind().to_string().to_lowercase())
+        let found = text.get(error.range().start..).and_then(|rest| rest.lines().next()).unwrap_or_default();
+        Fault::new(place, format!("{}, at `{found:.40}`", error.kind().to_string().to_lowercase()))
     })?;
     let root = parsed.value.ok_or_else(|| Fault::new("line 1", format!("the file is empty; {SHAPES}")))?;
     let lines = [0].into_iter().chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();

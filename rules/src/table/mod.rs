@@ -4,6 +4,8 @@ mod cell;
 mod csv;
 mod json;
 mod keys;
+mod shown;
+mod source;
 mod toml;
 
 use std::collections::BTreeMap;
@@ -13,6 +15,9 @@ use marchland_region_core::hash;
 use serde_json::Value as Json;
 
 pub(crate) use self::keys::Keys;
+pub use self::shown::ShownRow;
+pub(crate) use self::shown::ShownTable;
+pub use self::source::TableSource;
 use crate::limits::TABLE_MAX_BYTES;
 use crate::schema::{Definition, JsonError, Origin, Scalar, Type, Types};
 use crate::spelling::suggest;
@@ -33,6 +38,8 @@ pub struct Table<R> {
     /// The file of each row, and its place there, such as `row 3`.
     places: Vec<(&'static str, String)>,
     by_id: BTreeMap<String, usize>,
+    /// See [`AnyTable::outer_ids`].
+    pub(crate) outer_ids: Vec<String>,
     /// Of the values, so that saving the file in another way does not change the world's content.
     pub(crate) hash: u64,
     warnings: Vec<TableError>,
@@ -110,6 +117,8 @@ pub(crate) trait AnyTable: std::any::Any + Send + Sync {
     fn row_type(&self) -> TypeInfo;
     fn encoded_rows(&self) -> Vec<Bytes>;
     fn encoded_row(&self, id: &str) -> Option<Bytes>;
+    /// The id of each row, if the rows have ids but no field for them.
+    fn outer_ids(&self) -> Vec<String>;
 }
 
 impl<R: Message> AnyTable for Table<R> {
@@ -127,6 +136,10 @@ impl<R: Message> AnyTable for Table<R> {
 
     fn encoded_row(&self, id: &str) -> Option<Bytes> {
         self.by_id(id).map(|row| row.encode().into())
+    }
+
+    fn outer_ids(&self) -> Vec<String> {
+        self.outer_ids.clone()
     }
 }
 
@@ -191,8 +204,18 @@ impl<R> Table<R> {
     }
 
     pub(crate) fn convert<T>(self, convert: impl Fn(&R) -> T) -> Table<T> {
-        let Self { file, rows, places, by_id, hash, warnings, misspelt, keys } = self;
-        Table { file, rows: rows.iter().map(convert).collect(), places, by_id, hash, warnings, misspelt, keys }
+        let Self { file, rows, places, by_id, outer_ids, hash, warnings, misspelt, keys } = self;
+        Table {
+            file,
+            rows: rows.iter().map(convert).collect(),
+            places,
+            by_id,
+            outer_ids,
+            hash,
+            warnings,
+            misspelt,
+            keys,
+        }
     }
 
     /// Adds a row that the file does not have.
@@ -219,6 +242,7 @@ impl<R> Table<R> {
             places: Vec::new(),
             rows: Vec::new(),
             by_id: BTreeMap::new(),
+            outer_ids: Vec::new(),
             hash: 0,
             warnings: Vec::new(),
             misspelt: Vec::new(),
@@ -281,6 +305,7 @@ impl<R> Table<R> {
         let own_id = types.to_json(name, &bytes).map_err(unreadable)?.get(ID).cloned();
         if let (None, Some(key)) = (&own_id, key) {
             self.hash = hash(self.hash, key.as_bytes());
+            self.outer_ids.push(key.to_owned());
         }
         if let Some(id) = own_id.or(key.map(Json::from)) {
             let text = id.as_str().map_or_else(|| id.to_string(), str::to_owned);

@@ -1,5 +1,7 @@
 //! Tables are read as people save them, and mistakes are reported with their place.
 
+mod json;
+
 use std::sync::Arc;
 
 use marchland::engine::{Files, GAME_FILE, Game};

@@ -10,6 +10,7 @@ mod lone_binary;
 mod maps;
 mod released_client;
 mod replay;
+mod resources;
 mod start;
 mod template_lints;
 mod vaults;
