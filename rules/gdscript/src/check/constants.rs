@@ -121,8 +121,8 @@ impl<'a> Checker<'a> {
     pub(super) fn preload(&mut self, path: &str) -> Checked<Typed> {
         let here = &self.sources[self.span.file as usize].path;
         let Some(resolved) = self.project.resolve(here, path) else {
-            let remedy = "Godot keeps the uid of a script in a `.uid` file beside it; add that file, or use the path";
-            return self.span.advise(Problem::NoFile(path.into()), remedy);
+            let remedy = "use the path, or add the `.uid` file or `.import` file in which Godot keeps the uid";
+            return self.span.advise(Problem::Invalid("no file of this project has this uid"), remedy);
         };
         if !is_script(&resolved) {
             return self.preload_resource(&resolved);
