@@ -2,8 +2,8 @@
 // Encodes and decodes a game's messages (proto3), driven by its schema.
 //
 // 64-bit integers are always a BigInt, an enum is its variant's name, a oneof is `{ kind, value }`, a map is a Map, and
-// an absent optional is undefined. An enum number that the schema does not know stays a number. A vector that is the key
-// of a map is a text such as `3,4`, because a Map would compare objects by their identity.
+// an absent optional is undefined. An enum number that the schema does not know stays a number. A vector that is the
+// key of a map is a text such as `3,4`, because a Map would compare objects by their identity.
 
 import { CodecError, Reader, Writer } from './codec.js';
 

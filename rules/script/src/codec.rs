@@ -225,7 +225,7 @@ impl Env<'_, '_, '_> {
         match (item, value) {
             (Item::Scalar(scalar), _) => return self.write_scalar(*scalar, wraps, value, out),
             (Item::Enum(it), Value::Int(number))
-                if it.holds(number) || it.combines(number) && self.is_in_force(Change::ScriptValues) =>
+                if it.holds(number) || it.combines(number) && self.host.scope.in_force(Change::ScriptValues) =>
             {
                 write_varint(number as u64, out);
                 return Ok(());
@@ -284,11 +284,6 @@ impl Env<'_, '_, '_> {
         }
         value_type(kind).described.transpose(&mut components);
         Ok(self.values.with_components(kind, &components)?)
-    }
-
-    /// Outside a region, no log is replayed.
-    fn is_in_force(&self, change: Change) -> bool {
-        self.host.scope.region().is_none_or(|ctx| ctx.in_force(change))
     }
 
     fn write_scalar(&mut self, scalar: Scalar, wraps: bool, value: Value, out: &mut Vec<u8>) -> Outcome<()> {
@@ -436,7 +431,7 @@ impl Env<'_, '_, '_> {
 
     /// Runs `read` for input that no script has made. Stored values have passed through their setters before.
     pub(crate) fn through_setters<T>(&mut self, read: impl FnOnce(&mut Self) -> Outcome<T>) -> Outcome<T> {
-        let is_in_force = self.is_in_force(Change::RequestSetters);
+        let is_in_force = self.host.scope.region().is_none_or(|ctx| ctx.in_force(Change::RequestSetters));
         let outer = std::mem::replace(&mut self.host.session.calls_setters, is_in_force);
         let result = read(self);
         self.host.session.calls_setters = outer;
@@ -542,7 +537,7 @@ impl Env<'_, '_, '_> {
     fn requested_map(&mut self, field: &Field, items: Vec<Value>) -> Outcome<Value> {
         let entries = items.len() / 2;
         let map = self.container(field, items)?;
-        if self.values.size(map)? < entries && self.is_in_force(Change::ScriptValues) {
+        if self.values.size(map)? < entries && self.host.scope.in_force(Change::ScriptValues) {
             return Err(DecodeError::RepeatedKey(field.number).into());
         }
         Ok(map)

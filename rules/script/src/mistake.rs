@@ -149,7 +149,9 @@ pub(crate) fn locate(SetupErrors(errors): SetupErrors, sources: &[Source]) -> Mi
             | SetupError::NoMap(name)
             | SetupError::UnusedSelector { selector: name, .. } => vec![format!("\"{name}\""), format!("'{name}'")],
             SetupError::SameName { name, first, second } => {
-                problem = format!("{first} and {second} are both named `{name}`; rename one");
+                problem = format!(
+                    "{first} and {second} are both named `{name}`; rename one, or give its class another `const NAME`"
+                );
                 vec![format!("enum {name} "), format!("class {name} "), format!("class {name}:")]
             }
             SetupError::MissingPlugin { plugin, required } => {

@@ -48,13 +48,15 @@ impl Definition {
     }
 
     /// The member with exactly this spelling or name.
-    pub(super) fn member(&self, name: &str) -> Option<&Field> {
+    #[must_use]
+    pub fn member(&self, name: &str) -> Option<&Field> {
         let all = || self.fields.iter();
         all().find(|member| member.spelt() == name).or_else(|| all().find(|member| member.name == name))
     }
 
     /// The stored name of a value, or its spelling if that name would mean another value.
-    pub(super) fn name_of(&self, value: i64) -> Option<&str> {
+    #[must_use]
+    pub fn name_of(&self, value: i64) -> Option<&str> {
         let member = self.fields.iter().find(|member| member.number == value)?;
         let is_unique = self.member(&member.name).is_some_and(|found| found.number == value);
         Some(if is_unique { &member.name } else { member.spelt() })

@@ -1,11 +1,13 @@
 //! Chooses between the two kinds of tables: rows that are decoded for each use, and resources.
 
+use marchland::Change;
 use marchland::dynamic::Key;
 use marchland_gdscript::{ClassId, Plain, Value};
 
 use super::convert::{Assigned, MessageClass, Sent, arguments};
 use super::{Answer, Argument, Function};
 use crate::handler::{Handler, signatures};
+use crate::layout::{Form, Item};
 use crate::names::keep;
 use crate::resources::is_resource_path;
 use crate::run::{Env, Outcome, misuse};
@@ -113,6 +115,12 @@ impl Env<'_, '_, '_> {
     fn row(&mut self, class: RowClass, id: &str) -> Outcome<Option<AnyRow>> {
         Ok(match class {
             RowClass::Message(class) => {
+                let id = match class.layout.fields.iter().find(|field| field.name == "id").map(|field| &field.form) {
+                    Some(Form::One(Item::Enum(ids))) if self.host.scope.in_force(Change::ScriptValues) => {
+                        ids.stored_name(id).unwrap_or(id)
+                    }
+                    Some(_) | None => id,
+                };
                 self.rules()?.encoded_row(&class.ty, id)?.map(|row| AnyRow::Encoded(Assigned(class, row)))
             }
             RowClass::Resource(class) => self.resource_row(class, id)?.map(AnyRow::Resource),

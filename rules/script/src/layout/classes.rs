@@ -15,8 +15,8 @@ use crate::names::{is_identifier, keep};
 use crate::pack::RULES_FOLDER;
 use crate::run::Env;
 
-const STORABLE: &str = "use bool, int, float, String, a vector or a type like it, an enum, Entity, CharacterId, ItemId, \
-    another class, or a typed container of these, such as `Array[int]` or `Dictionary[String, int]`";
+const STORABLE: &str = "use bool, int, float, String, a vector or a type like it, an enum, Entity, CharacterId, \
+    ItemId, another class, or a typed container of these, such as `Array[int]` or `Dictionary[String, int]`";
 const BY_REFERENCE: &str = "store its id or its `resource_path` as a String, and look the resource up when you need it";
 const RESOURCE: &str = "Resource";
 const UNTYPED: &str = "give it a type, as in `health: int`, or write `:=` before its initial value";

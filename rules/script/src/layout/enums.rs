@@ -57,6 +57,12 @@ impl Enum {
         value & !(flag_mask(self.definition.values()) | flag_mask(self.all_values())) == 0
     }
 
+    /// What JSON has for the member with this value or spelling.
+    pub(crate) fn stored_name(&self, text: &str) -> Option<&str> {
+        let value = text.parse().ok().or_else(|| Some(self.definition.member(text)?.number))?;
+        self.definition.name_of(value)
+    }
+
     fn all_values(&self) -> impl Iterator<Item = i64> {
         self.definition.values().chain(self.kept.get().into_iter().flatten().copied())
     }

@@ -6,7 +6,7 @@ use marchland::SeenBy;
 use marchland::dynamic::ComponentOptions;
 use marchland::references::suggest;
 use marchland::schema::Scalar;
-use marchland_gdscript::{ClassId, Value, Values};
+use marchland_gdscript::{ClassId, Compound, Value, Values};
 
 use super::Layout;
 use crate::mistake::Mistake;
@@ -50,9 +50,8 @@ fn mistake(values: &Values<'_>, class: ClassId, problem: &str, remedy: &str) -> 
 pub(super) fn stored_name(values: &mut Values<'_>, class: ClassId) -> Result<&'static str, Mistake> {
     let program = values.program;
     let constant = values.constant(class, "NAME");
-    let mut bases =
-        program.classes().filter(|base| constant.is_some() && *base != class && program.inherits(class, *base));
-    let is_inherited = bases.any(|base| values.constant(base, "NAME").is_some());
+    let is_inherited =
+        constant.is_some() && program.lineage(class).skip(1).any(|base| values.constant(base, "NAME").is_some());
     let name = match constant {
         Some(name) if !is_inherited => values.text(name).ok(),
         Some(_) | None => Some(program.class(class).name.into()),
@@ -105,6 +104,13 @@ pub(super) fn field_options(
     Ok(all)
 }
 
+fn colour_code(values: &mut Values<'_>, colour: Value) -> Option<String> {
+    let Value::Compound(Compound::Color, _) = colour else { return Some(values.text(colour).ok()?.to_string()) };
+    let [red, green, blue, _] = values.components(colour).ok()?.try_into().ok()?;
+    let [red, green, blue] = [red, green, blue].map(|channel: f64| (channel * 255.0).round() as u8);
+    Some(format!("#{red:02x}{green:02x}{blue:02x}"))
+}
+
 pub(crate) fn component_options(
     values: &mut Values<'_>,
     class: ClassId,
@@ -126,10 +132,13 @@ pub(crate) fn component_options(
     let is_colour = |text: &str| {
         text.strip_prefix('#').is_some_and(|hex| hex.len() == 6 && hex.bytes().all(|it| it.is_ascii_hexdigit()))
     };
-    let colour = match values.constant(class, "COLOUR").or(values.constant(class, "COLOR")).map(|it| values.text(it)) {
+    let constant = values.constant(class, "COLOUR").or(values.constant(class, "COLOR"));
+    let colour = match constant.map(|it| colour_code(values, it)) {
         None => None,
-        Some(Ok(text)) if is_colour(&text) => Some(keep(&text)),
-        Some(_) => return Err(mistake(values, class, "invalid `COLOUR`", "write six digits, as in \"#c9a227\"")),
+        Some(Some(text)) if is_colour(&text) => Some(keep(&text)),
+        Some(_) => {
+            return Err(mistake(values, class, "invalid `COLOUR`", "write a `Color`, or six digits as in \"#c9a227\""));
+        }
     };
     Ok(ComponentOptions { seen_by, on_ghosts, colour, is_fixed_size: layout.is_fixed_size })
 }

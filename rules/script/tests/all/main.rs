@@ -15,6 +15,7 @@ mod random_patches;
 mod references;
 mod released;
 mod resources;
+mod stored_types;
 mod subclasses;
 mod toolbox;
 mod upgrades;
