@@ -78,8 +78,6 @@ mod type_info;
 
 mod schedule;
 
-mod time_zone;
-
 mod table;
 
 mod setup_error;
@@ -121,6 +119,8 @@ mod ctx;
 mod route;
 
 pub mod filters;
+
+mod time_zone;
 
 pub mod patch;
 

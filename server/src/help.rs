@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use clap::Command;
 
 const ROLES: [(&str, &[&str]); 5] = [
-    ("Develop a game", &["up", "new", "dev", "generate", "schema", "vendor"]),
+    ("Develop a game", &["up", "new", "dev", "generate", "schema", "time-zones", "vendor"]),
     ("Test a game", &["drill", "size", "bots", "bench", "replay"]),
     ("Run a cluster", &["init", "node", "publish", "admin", "verify", "certs"]),
     ("Recover a world", &["restore", "recover", "fork"]),

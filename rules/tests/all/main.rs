@@ -30,6 +30,7 @@ mod services;
 mod setup;
 mod stored;
 mod tables;
+mod time_zones;
 mod timers;
 mod visibility;
 mod walls;

@@ -272,3 +272,17 @@ fn a_message_to_every_region_reaches_each_map_that_has_been_entered_once() {
     assert_eq!(diaries, ["world ".repeat(3), "Town ".repeat(3), String::new()]);
     assert_eq!(world.kept(), []);
 }
+
+#[test]
+fn a_new_character_looks_in_the_direction_of_its_spawn_point() {
+    let text = "<map width='9' height='9' tilewidth='1' tileheight='1'>\
+        <properties><property name='walk_on_empty' value='true'/></properties>\
+        <objectgroup name='spawn'><object id='1' x='5' y='5'>\
+        <properties><property name='facing' value='1.5708'/></properties></object></objectgroup></map>";
+    for (behaviour, expected) in [(6, [1.0, 0.0]), (7, [0.0, 1.0])] {
+        let game = |app: &mut App| _ = app.map(Content { path: "town.tmx", bytes: text.as_bytes() });
+        let mut world = TestWorld::with_behaviour(game, 1, 1, behaviour);
+        let ada = world.join("Ada");
+        assert_near(world.run(ada, move |ctx| ctx.facing(ada)).unwrap(), expected);
+    }
+}

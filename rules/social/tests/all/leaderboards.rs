@@ -116,3 +116,37 @@ fn the_best_of_a_season_are_rewarded_once_even_after_a_long_outage() {
         assert_eq!(Vec::from_iter(rewarded), Vec::from_iter((1..=52).map(|rank| [rank, 55 - rank])));
     }
 }
+
+#[test]
+fn seasons_follow_a_time_zone_and_keep_their_scores_when_they_get_one() {
+    use marchland_social::leaderboards::{LeaderboardEntry, submit};
+    use marchland_social::{Keep, Leaderboards, Reset};
+    const HOUR: Duration = Duration::from_hours(1);
+    let game = |is_local: bool| {
+        move |app: &mut App| {
+            let boards = Leaderboards::default().board("week", Keep::Sum, Reset::Weekly);
+            let boards = if is_local { boards.season_starts("week", 6, 0, "Europe/Berlin") } else { boards };
+            app.time_zones(content!("../tests/all/time_zones.csv")).export::<LeaderboardEntry>();
+            app.plugin(boards.on_season_end("week", 1, |cx, entry| cx.emit(entry)));
+        }
+    };
+    // The last week of winter time ends on Monday, 1 April 2024.
+    let monday = Time::from_unix_ms(1_711_929_600_000);
+    let mut world = TestWorld::new(game(false));
+    world.restart(monday - world.now() - 3 * DAY);
+    let score = |world: &mut TestWorld| {
+        let ada = world.join("Ada");
+        world.run(ada, move |ctx| submit(ctx, ada, "week", 5)).unwrap();
+        world.settle();
+        let page: LeaderboardPage = world.call(ada, "leaderboard.top", query("week")).unwrap();
+        world.leave(ada);
+        (page.entries[0].score, page.ends.unwrap())
+    };
+    assert_eq!(score(&mut world), (5, monday));
+    world.publish(game(true)).unwrap();
+    world.advance(monday + 3 * HOUR - world.now());
+    assert_eq!((score(&mut world), world.emitted(0).len()), ((10, monday + 4 * HOUR), 0));
+    world.advance(2 * HOUR);
+    assert_eq!(score(&mut world), (5, monday + 7 * DAY + 4 * HOUR));
+    assert_eq!(Vec::from_iter(world.emitted(0).iter().map(|it| it.data["score"].as_u64())), [Some(10)]);
+}
