@@ -2,6 +2,7 @@
 
 use smallvec::SmallVec;
 
+use super::convert::needs_no_conversion;
 use super::eval::{Flow, Operands};
 use super::{Call, Callable, Error, Evaluator, Fault, Outcome, Value, check_arity, ensure};
 use crate::library::{self, Arguments, Builtin};
@@ -183,11 +184,16 @@ impl Evaluator<'_> {
     fn call_builtin(&mut self, builtin: &Builtin, this: Value, arguments: &[Value]) -> Outcome {
         check_arity(builtin.name, arguments.len(), builtin.arity.clone())?;
         self.spend(1 + arguments.len() / SLOTS_PER_STEP)?;
-        let mut values = Operands::from(arguments);
-        for (value, ty) in values.iter_mut().zip(&builtin.parameters) {
-            *value = self.convert(*ty, *value)?;
+        let mut converted;
+        let mut values = arguments;
+        if !arguments.iter().zip(&builtin.parameters).all(|(value, ty)| needs_no_conversion(*ty, *value)) {
+            converted = Operands::from(arguments);
+            for (value, ty) in converted.iter_mut().zip(&builtin.parameters) {
+                *value = self.convert(*ty, *value)?;
+            }
+            values = &converted;
         }
-        self.descend(BUILTIN_HEIGHT, |evaluator| (builtin.run)(evaluator, Arguments { this, values: &values }))
+        self.descend(BUILTIN_HEIGHT, |evaluator| (builtin.run)(evaluator, Arguments { this, values }))
     }
 
     pub(super) fn call_host(&mut self, name: Symbol, arguments: &[Value]) -> Outcome {

@@ -25,6 +25,22 @@ pub(crate) fn make_vector(kind: Kind, part: &mut dyn FnMut(usize) -> Outcome) ->
     })
 }
 
+/// A quick test for the most common cases. It can be false for a value that has the type.
+#[inline]
+pub(super) fn needs_no_conversion(ty: Type, value: Value) -> bool {
+    let exact = match value {
+        Value::Int(_) => Kind::Int,
+        Value::Float(_) => Kind::Float,
+        Value::Bool(_) => Kind::Bool,
+        Value::Vector2(_) => Kind::Vector2,
+        Value::Vector2i(_) => Kind::Vector2i,
+        Value::Vector3(_) => Kind::Vector3,
+        Value::Compound(compound, _) => Kind::Compound(compound),
+        _ => return ty.base == Plain::Any,
+    };
+    ty.base == Plain::Of(exact) || ty.base == Plain::Any
+}
+
 impl Evaluator<'_> {
     pub(crate) fn type_of(&self, value: Value) -> Type {
         match value {
@@ -69,23 +85,14 @@ impl Evaluator<'_> {
     /// What an assignment to a variable of this type stores.
     #[inline]
     pub(crate) fn convert(&mut self, ty: Type, value: Value) -> Outcome {
-        match (ty.base, value) {
-            (Plain::Any, _) | (Plain::Script, Value::Class(_)) => Ok(value),
-            (Plain::Class(wanted), Value::Object(class, _)) if class == wanted => Ok(value),
-            (Plain::Of(Kind::Compound(wanted)), Value::Compound(compound, _)) if compound == wanted => Ok(value),
-            (Plain::Of(Kind::Int) | Plain::Enum(_), Value::Int(_))
-            | (Plain::Of(Kind::Float), Value::Float(_))
-            | (Plain::Of(Kind::Vector2), Value::Vector2(_))
-            | (Plain::Of(Kind::Vector3), Value::Vector3(_))
-                if !ty.has_parameters() =>
-            {
-                Ok(value)
-            }
-            _ => self.convert_any(ty, value),
-        }
+        if needs_no_conversion(ty, value) { Ok(value) } else { self.convert_any(ty, value) }
     }
 
+    #[inline(never)]
     fn convert_any(&mut self, ty: Type, value: Value) -> Outcome {
+        if let (Plain::Of(Kind::Float), Value::Int(int)) = (ty.base, value) {
+            return Ok(Value::Float(int as f64));
+        }
         match ty.kind() {
             _ if self.is(ty, value) => Ok(value),
             Some(Kind::Object) if value == Value::Null => Ok(value),

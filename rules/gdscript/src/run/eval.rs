@@ -3,7 +3,7 @@
 
 use smallvec::SmallVec;
 
-use super::{Callable, Error, Evaluator, Outcome, Value, ensure, mismatch};
+use super::{Callable, Error, Evaluator, Fault, Outcome, Value, ensure, mismatch};
 use crate::tree::{Binary, ClassId, ConstantId, FREE_OPERANDS, Node, NodeId, Slot};
 use crate::types::{Kind, Type};
 
@@ -46,11 +46,14 @@ impl Evaluator<'_> {
             Node::Int(int) => Ok(Value::Int(*int)),
             Node::Float(bits) => Ok(Value::Float(f64::from_bits(*bits))),
             Node::Corrected(both) => self.corrected(*both),
-            node => self.step(node).map_err(|mut fault| {
-                fault.line.get_or_insert(self.program.tree.lines[id.at()]);
-                fault
-            }),
+            node => self.step(node).map_err(|fault| self.located(fault, id)),
         }
+    }
+
+    #[cold]
+    fn located(&self, mut fault: Box<Fault>, id: NodeId) -> Box<Fault> {
+        fault.line.get_or_insert(self.program.tree.lines[id.at()]);
+        fault
     }
 
     #[inline(never)]
@@ -70,6 +73,8 @@ impl Evaluator<'_> {
         Value::Class(if let Value::Object(class, _) = self.this() { class } else { of_function })
     }
 
+    /// Kept apart, so that a leaf does not pay for this frame.
+    #[inline(never)]
     fn step(&mut self, node: &Node) -> Outcome {
         self.spend(1)?;
         match node {

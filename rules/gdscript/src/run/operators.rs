@@ -101,6 +101,7 @@ impl Evaluator<'_> {
         of_numbers.map_or_else(|| self.binary_of_any(operator, a, b), Ok)
     }
 
+    #[inline(never)]
     fn binary_of_any(&mut self, operator: Binary, a: Value, b: Value) -> Outcome {
         let are_texts = a.kind().is_text() && b.kind().is_text();
         let result = match operator {

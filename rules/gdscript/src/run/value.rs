@@ -16,6 +16,8 @@ impl Handle {
 /// Godot's `Variant`. One with a handle is valid until its machine is reset, and `==` compares only the handle.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 #[expect(missing_docs, reason = "Godot defines them")]
+// With a tag of one byte, values are copied in overlapping pieces, which stalls the processor after each store.
+#[repr(u32)]
 pub enum Value {
     #[default]
     Null,
