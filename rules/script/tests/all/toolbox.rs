@@ -14,7 +14,7 @@ class Draw extends Message:
 static var shared := RandomNumberGenerator.new()
 func plugin(app: App) -> void:
 	app.every_character(Luck).route('roll', roll).serve(drawn)
-	app.route('draw', func(_ctx: Ctx, _who: Entity) -> Forward: return forward(Urn, 'one', Draw.new()))
+	app.route('draw', func(_ctx: Ctx, _who: Entity) -> Forward: return forward(Urn, 'one', Draw.new()), Draw)
 func roll(ctx: Ctx, who: Entity) -> void:
 	var luck: Luck = ctx.component(who, Luck)
 	var own := RandomNumberGenerator.new()

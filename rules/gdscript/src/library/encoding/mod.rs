@@ -31,7 +31,7 @@ pub(super) const FUNCTIONS: Table = &[
     }),
     ("var_to_str(Variant) -> String", |e, a| notation::write(e, a.get(0)).and_then(|text| e.string(&text))),
     ("hash(Variant) -> int", |e, a| int(hash::of(e, a.get(0), 0)?.into())),
-    ("type_convert(Variant, int) -> Variant", |e, a| conversion::convert(e, a.get(0), numbered_kind(a.int(1))?)),
+    ("type_convert(Variant, int) -> Variant", |e, a| conversion::convert(e, a.get(0), a.int(1))),
 ];
 
 fn numbered_kind(number: i64) -> Outcome<Kind> {

@@ -3,13 +3,24 @@
 use super::{NESTING_HEIGHT, content_kind, refuse_object};
 use crate::library::numerals::{read_float, read_int};
 use crate::run::{Error, Evaluator, Outcome, Value, deeper};
-use crate::types::{Kind, Plain, Type};
+use crate::types::{Compound, Kind, Plain, Type};
 
 const MALFORMED: Error = Error::Invalid("the value is not one that `JSON.from_native` gives");
 
 fn prefixed(e: &mut Evaluator<'_>, prefix: &str, value: Value) -> Outcome {
     let text = e.show(value)?;
     e.string(&format!("{prefix}:{text}"))
+}
+
+/// Only this format has a basis column by column.
+fn with_basis_transposed(kind: Kind, mut components: Vec<f64>) -> Vec<f64> {
+    if matches!(kind, Kind::Compound(Compound::Basis | Compound::Transform3D)) && components.len() == kind.components()
+    {
+        for (row, column) in [(0, 1), (0, 2), (1, 2)] {
+            components.swap(3 * row + column, 3 * column + row);
+        }
+    }
+    components
 }
 
 /// The numbers or strings of a packed array, a vector or a compound.
@@ -22,7 +33,7 @@ fn scalars(e: &mut Evaluator<'_>, value: Value) -> Outcome<Vec<Value>> {
         }
         e.spend(item.kind().components())?;
         let number = if item.kind().has_integer_components() { |it| Value::Int(it as i64) } else { Value::Float };
-        scalars.extend(e.components(item)?.into_iter().map(number));
+        scalars.extend(with_basis_transposed(item.kind(), e.components(item)?).into_iter().map(number));
     }
     Ok(scalars)
 }
@@ -91,7 +102,7 @@ fn unprefixed(e: &mut Evaluator<'_>, string: Value) -> Outcome {
 
 fn composed(e: &mut Evaluator<'_>, kind: Kind, numbers: &[Value]) -> Outcome {
     let numbers: Option<Vec<f64>> = numbers.iter().map(|it| it.number()).collect();
-    e.with_components(kind, &numbers.ok_or(MALFORMED)?)
+    e.with_components(kind, &with_basis_transposed(kind, numbers.ok_or(MALFORMED)?))
 }
 
 pub(in crate::library) fn to_native(e: &mut Evaluator<'_>, json: Value, depth: u32) -> Outcome {

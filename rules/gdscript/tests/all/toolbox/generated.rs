@@ -158,8 +158,9 @@ fn time(random: &mut Random) -> String {
 }
 
 fn json(random: &mut Random) -> String {
+    // A space ends each exponent, because one beyond 32 bits overflows in Godot.
     const PIECES: &str =
-        r#"[|]|{|}|,|:|"|\| |"a"|"a":|1|-|.5|e3|E+|01|1e999|true|null|nul|'|\u00e9|\ud83d|\ude00|\q|é"#;
+        r#"[|]|{|}|,|:|"|\| |"a"|"a":|1|-|.5|e3 |E+ |01|1e999 |true|null|nul|'|\u00e9|\ud83d|\ude00|\q|é"#;
     let data = value(random, 3);
     let options = one_of(random, "|, '\\t'|, '', false|, '  ', true, true|, '', false, true");
     match random.random_range(0..8) {
@@ -227,12 +228,13 @@ fn variant(random: &mut Random) -> String {
             one_of(
                 random,
                 "null|true|7|-2.5|'12'|&'3'|Vector2(1.5, 2)|Vector3i.UP|Vector4.ONE|Rect2(1, 2, 3, 4.5)|[1, 2]|{1: 2}\
-                |PackedInt32Array([300])|Color.RED"
+                |PackedInt32Array([300])|Color.RED|'red'|Basis.FLIP_X * Basis.FLIP_Y|Quaternion(0, 1, 0, 0)\
+                |Transform3D.FLIP_X * Transform3D.FLIP_Z|Transform2D.FLIP_X"
             ),
             one_of(
                 random,
                 "NIL|BOOL|INT|FLOAT|STRING|STRING_NAME|VECTOR2|VECTOR2I|VECTOR3|VECTOR4I|RECT2I|ARRAY|DICTIONARY\
-                |PACKED_BYTE_ARRAY|PACKED_STRING_ARRAY|BASIS"
+                |PACKED_BYTE_ARRAY|PACKED_STRING_ARRAY|BASIS|QUATERNION|TRANSFORM2D|TRANSFORM3D|COLOR"
             ),
         ),
     }
