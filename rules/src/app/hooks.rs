@@ -179,9 +179,10 @@ impl App {
     {
         let name = self.name_of::<F>();
         let number = self.hooks.systems.len() as u32;
+        let has_subclasses = !subclasses.is_empty();
         let family = Vec::from_iter(own.into_iter().chain(subclasses));
         let run = move |ctx: &mut Ctx<'_>| {
-            let codes = if ctx.in_force(Change::Subclasses) { &family } else { own.as_slice() };
+            let codes = if has_subclasses && ctx.in_force(Change::Subclasses) { &family } else { own.as_slice() };
             ctx.take_turns((name, number), codes, &system);
             Ok(())
         };

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use marchland_proto::goods::{Balance, Balances};
 use marchland_proto::storage::{Admit, channel_message};
-use marchland_region_core::{GoodsCounter, GroupId};
+use marchland_region_core::{GoodsCounter, GroupId, World};
 
 use super::{Refused, TestWorld};
+use crate::delivery::queues::Visitor;
 use crate::goods::Goods;
 use crate::goods::count::Counter;
 use crate::{CharacterId, Entity};
@@ -60,9 +61,19 @@ impl TestWorld {
         self.settle();
     }
 
+    /// By the ids of the assets, including those of which nothing exists.
     fn balances(&self) -> Balances {
+        self.count_goods(|counter, region| counter.region(region))
+    }
+
+    /// By account. Its time does not depend on the number of assets that the game declares.
+    fn balances_in_use(&self) -> Balances {
+        self.count_goods(|counter, region| counter.visit_region(region))
+    }
+
+    fn count_goods(&self, count_region: impl Fn(&mut Counter<'_>, &World)) -> Balances {
         let (world, mut counter) = (self.whole(), Counter::new(&self.rules));
-        world.regions.iter().for_each(|region| counter.region(region));
+        world.regions.iter().for_each(|region| count_region(&mut counter, region));
         world.entities.iter().for_each(|record| counter.entity(record));
         world.messages.iter().for_each(|(to, message)| counter.message(*to, message));
         world.records.iter().for_each(|(key, value)| counter.record(key, value));
@@ -74,8 +85,15 @@ impl TestWorld {
     }
 
     pub(super) fn check_goods(&self) -> Result<(), Refused> {
-        let Balances { assets, items, items_expected } =
-            if self.rules.app.goods.is_on { self.balances() } else { return Ok(()) };
+        if !self.rules.app.goods.is_on {
+            return Ok(());
+        }
+        let mut balances = self.balances_in_use();
+        // The accounts of a renamed asset balance only in sum.
+        if balances.assets.values().any(|balance| balance.surplus() != 0) {
+            balances = self.balances();
+        }
+        let Balances { assets, items, items_expected } = balances;
         if let Some((asset, balance)) = assets.iter().find(|(_, balance)| balance.surplus() != 0) {
             return Err(Refused(format!("{asset} is off by {}: {balance:?}", balance.surplus())));
         }
