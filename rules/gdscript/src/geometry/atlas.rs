@@ -6,7 +6,7 @@ use super::sorting_steps;
 use crate::run::{Error, Evaluator, Outcome, ensure};
 
 const WIDTH_MAX: i32 = 4096;
-const COLUMNS_PER_STEP: usize = 8;
+const COLUMNS_PER_STEP: usize = 16;
 /// Godot's quicksort leaves ranges up to this length to a stable sort.
 const STABLE_LENGTH_MAX: usize = 16;
 
@@ -63,7 +63,7 @@ fn partition(tiles: &mut [Tile], depth_left: u32) -> Outcome<()> {
 
 /// Fills rows from the left. Tiles are stacked until they are higher than the row's first one.
 fn pack(e: &mut Evaluator<'_>, tiles: &[Tile], width: usize) -> Outcome<Atlas> {
-    e.spend(tiles.iter().map(|tile| 2 + tile.width / COLUMNS_PER_STEP).sum::<usize>() + width / COLUMNS_PER_STEP)?;
+    e.spend(tiles.iter().map(|tile| 1 + tile.width / COLUMNS_PER_STEP).sum::<usize>() + width / COLUMNS_PER_STEP)?;
     let mut atlas = Atlas { places: vec![[0; 2]; tiles.len()], size: [0; 2] };
     let mut skyline = vec![0_i32; width];
     let mut left = 0;

@@ -2,7 +2,7 @@
 //!
 //! The library cannot be interrupted, so the work of its sweep is counted and charged before it starts.
 
-use clipper2_rust::{ClipType, Clipper64, FillRule, Path64, Paths64, Point64};
+use clipper2_rust::{ClipType, Clipper64, FillRule, Path64, Paths64, Point64, is_very_small_triangle};
 use glam::Vec2;
 
 use super::wide::Wide;
@@ -12,11 +12,12 @@ use crate::run::{Evaluator, Outcome, ensure};
 /// Clipper2 computes with integers. For five decimal places, it scales by the next power of two.
 const SCALE: f64 = 131_072.0;
 const COORDINATE_MAX: f32 = 1e9;
-const STEPS_PER_SWEEP: usize = 200;
-const STEPS_PER_EDGE: usize = 40;
+const FAILED: &str = "the polygons cannot be clipped";
+const STEPS_PER_SWEEP: usize = 80;
+const STEPS_PER_EDGE: usize = 10;
 /// For two edges that the sweep line meets at the same time.
-const STEPS_PER_PAIR: usize = 3;
-const STEPS_PER_CROSSING: usize = 60;
+const STEPS_PER_PAIR: usize = 1;
+const STEPS_PER_CROSSING: usize = 40;
 
 pub(super) fn check_range(coordinate: f32) -> Outcome<()> {
     ensure(coordinate.abs() <= COORDINATE_MAX, "to clip or offset, coordinates and distances must be within 1e9")
@@ -67,13 +68,27 @@ pub(super) fn charge_sweep(e: &mut Evaluator<'_>, paths: &Paths64) -> Outcome<()
     Ok(())
 }
 
-/// Returns the closed and the open paths.
-pub(super) fn sweep(mut clipper: Clipper64, operation: ClipType, rule: FillRule) -> Outcome<[Paths64; 2]> {
-    let mut closed = Vec::new();
-    let mut open = Vec::new();
+pub(super) fn closed_paths(mut clipper: Clipper64, operation: ClipType, rule: FillRule) -> Outcome<Paths64> {
+    let mut paths = Vec::new();
     clipper.set_preserve_collinear(false);
-    ensure(clipper.execute(operation, rule, &mut closed, Some(&mut open)), "the polygons cannot be clipped")?;
-    Ok([closed, open])
+    ensure(clipper.execute(operation, rule, &mut paths, None), FAILED).map(|()| paths)
+}
+
+/// Reads the sweep's rings of points itself, because the library drops a path of one point, and Godot keeps it.
+fn open_paths(Clipper64 { base: mut sweep }: Clipper64, operation: ClipType) -> Outcome<Paths64> {
+    ensure(sweep.execute_internal(operation, FillRule::EvenOdd, false), FAILED)?;
+    let points = &sweep.outpt_arena;
+    let mut paths = Vec::new();
+    for last in sweep.outrec_list.iter().filter(|ring| ring.is_open).filter_map(|ring| ring.pts) {
+        let ring = std::iter::successors(Some(points[last].next), |&at| (at != last).then(|| points[at].next));
+        let mut path = Vec::from_iter(ring.map(|at| points[at].pt));
+        path.dedup();
+        let is_tiny = path.len() == 3 && is_very_small_triangle(last, points);
+        if points[last].next != last && !is_tiny {
+            paths.push(path);
+        }
+    }
+    Ok(paths)
 }
 
 /// What is clipped with a polygon.
@@ -93,11 +108,17 @@ pub(crate) fn clip(
     charge_sweep(e, &subjects)?;
     let clips = subjects.split_off(1);
     let mut clipper = Clipper64::new();
-    match subject {
-        Subject::Polygon => clipper.add_subject(&subjects),
-        Subject::Polyline => clipper.add_open_subject(&subjects),
-    }
-    clipper.add_clip(&clips);
-    let [closed, open] = sweep(clipper, operation, FillRule::EvenOdd)?;
-    Ok(unscaled(if subject == Subject::Polygon { &closed } else { &open }, SCALE))
+    let paths = match subject {
+        Subject::Polygon => {
+            clipper.add_subject(&subjects);
+            clipper.add_clip(&clips);
+            closed_paths(clipper, operation, FillRule::EvenOdd)?
+        }
+        Subject::Polyline => {
+            clipper.add_open_subject(&subjects);
+            clipper.add_clip(&clips);
+            open_paths(clipper, operation)?
+        }
+    };
+    Ok(unscaled(&paths, SCALE))
 }

@@ -7,7 +7,7 @@ use super::{edges, turn};
 use crate::run::{Error, Evaluator, Outcome, ensure};
 
 const STEPS_PER_CORNER: usize = 8;
-const POINTS_PER_STEP: usize = 2;
+const POINTS_PER_STEP: usize = 4;
 
 /// A corner of what is left of the polygon.
 #[derive(Clone, Copy)]
@@ -99,7 +99,7 @@ pub(crate) fn decompose(e: &mut Evaluator<'_>, mut polygon: Vec<Vec2>) -> Outcom
     while index < parts.len() {
         let mut at = 0;
         while at < parts[index].len() {
-            e.spend(STEPS_PER_CORNER + polygon.len() - index)?;
+            e.spend(STEPS_PER_CORNER + (polygon.len() - index) / POINTS_PER_STEP)?;
             at = if merge(&mut parts, index, at) { 0 } else { at + 1 };
         }
         index += 1;

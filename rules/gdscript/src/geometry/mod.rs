@@ -27,5 +27,5 @@ fn turn(a: Vec2, b: Vec2, c: Vec2) -> f32 {
 
 /// The steps for sorting `count` items.
 fn sorting_steps(count: usize) -> usize {
-    count * (1 + count.max(1).ilog2() as usize)
+    count * (2 + count.max(1).ilog2() as usize) / 2
 }

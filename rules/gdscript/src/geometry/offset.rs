@@ -7,7 +7,7 @@ use std::f64::consts::{PI, TAU};
 use clipper2_rust::{ClipType, Clipper64, FillRule, Path64, Paths64};
 use glam::Vec2;
 
-use super::clipping::{charge_sweep, check_range, exact, rounded, scaled, sweep, unscaled};
+use super::clipping::{charge_sweep, check_range, closed_paths, exact, rounded, scaled, unscaled};
 use super::edges;
 use super::wide::Wide;
 use crate::run::{Evaluator, Outcome};
@@ -22,8 +22,8 @@ const STRAIGHT_COSINE: f64 = 0.999;
 const MITER_COSINE_MIN: f64 = -0.5;
 /// A shorter vector has no direction.
 const LENGTH_MIN: f64 = 0.001;
-const STEPS_PER_CORNER: usize = 16;
-const STEPS_PER_ARC_POINT: usize = 4;
+const STEPS_PER_CORNER: usize = 6;
+const STEPS_PER_ARC_POINT: usize = 2;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Join {
@@ -248,7 +248,6 @@ pub(crate) fn offset(
     let mut clipper = Clipper64::new();
     clipper.set_reverse_solution(area < 0.0);
     clipper.add_subject(&outlines);
-    let [closed, _] =
-        sweep(clipper, ClipType::Union, if area < 0.0 { FillRule::Negative } else { FillRule::Positive })?;
-    Ok(unscaled(&closed, SCALE))
+    let rule = if area < 0.0 { FillRule::Negative } else { FillRule::Positive };
+    Ok(unscaled(&closed_paths(clipper, ClipType::Union, rule)?, SCALE))
 }

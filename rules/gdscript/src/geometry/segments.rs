@@ -71,6 +71,7 @@ pub(crate) fn lines_cross([origin, way]: [Vec2; 2], [other_origin, other_way]: [
 }
 
 /// Parallel segments never cross.
+#[inline]
 pub(crate) fn segments_cross([from, to]: [Vec2; 2], other: [Vec2; 2]) -> Option<Vec2> {
     let way = to - from;
     if way.length_squared() <= 0.0 {

@@ -6,9 +6,8 @@ use super::{EPSILON, edges, turn};
 use crate::run::{Evaluator, Outcome};
 
 const STEPS_PER_EAR: usize = 3;
-const STEPS_PER_CIRCLE: usize = 6;
-const POINTS_PER_STEP: usize = 2;
-const COMPARISONS_PER_STEP: usize = 4;
+const STEPS_PER_CIRCLE: usize = 3;
+const POINTS_PER_STEP: usize = 4;
 /// The half width and the height of the first triangle, in sizes of the points' bounds.
 const ENCLOSING_SCALE: f32 = 16.0;
 
@@ -105,7 +104,7 @@ pub(crate) fn delaunay(e: &mut Evaluator<'_>, mut points: Vec<Vec2>) -> Outcome<
         for index in 0..outline.len() {
             let Some(edge) = outline[index] else { continue };
             let later = &mut outline[index + 1..];
-            e.spend(STEPS_PER_CIRCLE + later.len() / COMPARISONS_PER_STEP)?;
+            e.spend(STEPS_PER_CIRCLE + later.len() / POINTS_PER_STEP)?;
             // An edge of two broken triangles is inside the hole that they leave.
             match later.iter_mut().find(|other| **other == Some(edge)) {
                 Some(twin) => *twin = None,

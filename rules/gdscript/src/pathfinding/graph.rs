@@ -15,6 +15,7 @@ use crate::run::{Error, Evaluator, Outcome, Value};
 const DISTANCE_SQUARED_MAX: f32 = 1e20;
 const CAPACITY_INITIAL: u64 = 16;
 const CAPACITY_MIN: u64 = 4;
+const POINTS_PER_STEP: usize = 4;
 
 /// Points are numbered by us, so scripts cannot choose keys that collide.
 type Set<T> = IndexSet<T, FxBuildHasher>;
@@ -173,7 +174,7 @@ impl Space for Graph {
 
     fn successors(&self, e: &mut Evaluator<'_>, from: u32, _goal: u32, out: &mut Vec<u32>) -> Outcome<()> {
         let all = &self.points[from as usize].successors;
-        e.spend(all.len())?;
+        e.spend(all.len() / POINTS_PER_STEP)?;
         out.extend(all.iter().filter(|point| self.is_open(**point)));
         Ok(())
     }

@@ -29,6 +29,11 @@ pub(super) struct Queue {
 }
 
 impl Queue {
+    pub(super) fn reserve(&mut self, count: usize) {
+        self.heap.reserve(count);
+        self.places.reserve(count);
+    }
+
     pub(super) fn depth(&self) -> usize {
         (usize::BITS - self.heap.len().leading_zeros()) as usize
     }

@@ -7,12 +7,14 @@ use crate::run::{Evaluator, Outcome, Value};
 use crate::tree::FunctionId;
 use crate::types::Kind;
 
-const STEPS_PER_SEARCH: usize = 30;
+const STEPS_PER_SEARCH: usize = 40;
 /// Each level of the queue adds a step.
 const STEPS_PER_POINT: usize = 6;
 const STEPS_PER_NEIGHBOR: usize = 1;
 /// For a new or a cheaper way to a point.
 const STEPS_PER_IMPROVEMENT: usize = 4;
+/// A search starts with room for this many, because growing is most of the work of a short one.
+const SHORT_SEARCH_POINTS: usize = 48;
 /// The native stack of a search while it calls a script, in levels of a tree.
 const HEIGHT: u32 = 8;
 
@@ -86,6 +88,9 @@ impl<'a, S: Space> Search<'a, S> {
             return Ok(vec![start]);
         }
         e.spend(STEPS_PER_SEARCH)?;
+        self.visits.reserve(SHORT_SEARCH_POINTS);
+        self.indices.reserve(SHORT_SEARCH_POINTS);
+        self.queue.reserve(SHORT_SEARCH_POINTS);
         let end = self.explore(e, start)?;
         if self.visits[end].point != self.goal && !allows_partial {
             return Ok(Vec::new());

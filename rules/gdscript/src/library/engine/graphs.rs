@@ -13,9 +13,10 @@ use crate::types::{Kind, Packed};
 const POINT_BYTES: usize = 192;
 const SEGMENT_BYTES: usize = 96;
 const STEPS_PER_LOOKUP: usize = 2;
-const STEPS_PER_NEW_POINT: usize = 10;
-const STEPS_PER_LINK: usize = 16;
-const POINTS_PER_STEP: usize = 2;
+const STEPS_PER_NEW_POINT: usize = 16;
+const STEPS_PER_LINK: usize = 28;
+const POINTS_PER_STEP: usize = 4;
+const SEGMENTS_PER_STEP: usize = 2;
 
 macro_rules! class {
     ($name:literal, $vector:literal, $packed:expr) => {
@@ -73,7 +74,7 @@ macro_rules! class {
                 ),
                 (concat!("get_closest_position_in_segment(to_position: ", $vector, ") -> ", $vector), |e, a| {
                     let graph = graph(e, a)?;
-                    e.spend(graph.segments.len())?;
+                    e.spend(graph.segments.len() / SEGMENTS_PER_STEP)?;
                     Ok(vector($packed, graph.closest_position(vector3(a.get(0)))))
                 }),
                 (

@@ -15,8 +15,9 @@ use crate::pathfinding::search::Space;
 use crate::run::{Error, Evaluator, Outcome, State, Value, ensure};
 use crate::types::{Compound, Kind, Plain, Type};
 
-const CELLS_PER_STEP: usize = 8;
-const STEPS_PER_DESCRIPTION: usize = 40;
+const NEW_CELLS_PER_STEP: usize = 4;
+const FILLED_CELLS_PER_STEP: usize = 16;
+const STEPS_PER_DESCRIPTION: usize = 30;
 /// So that the difference between two points' numbers fits into 32 bits, whatever the limit on memory is.
 const CELLS_MAX: u64 = 1 << 29;
 
@@ -96,16 +97,14 @@ var default_estimate_heuristic: Heuristic: get = get_default_estimate_heuristic,
             boolean(!grid.is_open(point(&grid, a.get(0))?))
         }),
         ("set_point_solid(id: Vector2i, solid: bool = true) -> void", |e, a| {
-            let at = point(&*e.state(a.this)?, a.get(0))? as usize;
-            set(e, a, |grid| &mut grid.solid[at], a.flag(1, true))
+            set_cell(e, a, |grid| &mut grid.solid, a.flag(1, true))
         }),
         ("get_point_weight_scale(id: Vector2i) -> float", |e, a| {
             let grid = e.state::<Grid>(a.this)?;
             float(grid.weights[point(&grid, a.get(0))? as usize])
         }),
         ("set_point_weight_scale(id: Vector2i, weight_scale: float) -> void", |e, a| {
-            let at = point(&*e.state(a.this)?, a.get(0))? as usize;
-            set(e, a, |grid| &mut grid.weights[at], weight(a.float(1))?)
+            set_cell(e, a, |grid| &mut grid.weights, weight(a.float(1))?)
         }),
         ("fill_solid_region(region: Rect2i, solid: bool = true) -> void", |e, a| {
             fill(e, a, |grid| &mut grid.solid, a.flag(1, true))
@@ -190,7 +189,7 @@ fn update(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome {
         return Err(Error::Memory.into());
     }
     e.reserve(layout.cell_count() as usize, Grid::CELL_BYTES)?;
-    e.spend(layout.size[1] as usize + layout.cell_count() as usize / CELLS_PER_STEP)?;
+    e.spend(layout.size[1] as usize + layout.cell_count() as usize / NEW_CELLS_PER_STEP)?;
     e.state_mut::<Grid>(a.this)?.rebuild();
     Ok(Value::Null)
 }
@@ -209,6 +208,13 @@ fn point(grid: &Grid, id: Value) -> Outcome<u32> {
     }
 }
 
+fn set_cell<T>(e: &mut Evaluator<'_>, a: Arguments<'_>, cells: fn(&mut Grid) -> &mut Vec<T>, value: T) -> Outcome {
+    let grid = e.state_mut(a.this)?;
+    let at = point(grid, a.get(0))? as usize;
+    cells(grid)[at] = value;
+    Ok(Value::Null)
+}
+
 /// The points of each row within the first argument.
 fn rows(e: &Evaluator<'_>, a: Arguments<'_>) -> Outcome<impl Iterator<Item = Range<usize>> + Clone + use<>> {
     let grid = e.state::<Grid>(a.this)?;
@@ -220,7 +226,7 @@ fn rows(e: &Evaluator<'_>, a: Arguments<'_>) -> Outcome<impl Iterator<Item = Ran
 
 fn fill<T: Copy>(e: &mut Evaluator<'_>, a: Arguments<'_>, cells: fn(&mut Grid) -> &mut Vec<T>, value: T) -> Outcome {
     let rows = rows(e, a)?;
-    rows.clone().try_for_each(|row| e.spend(1 + row.len() / CELLS_PER_STEP))?;
+    rows.clone().try_for_each(|row| e.spend(1 + row.len() / FILLED_CELLS_PER_STEP))?;
     let cells = cells(e.state_mut(a.this)?);
     rows.for_each(|row| cells[row].fill(value));
     Ok(Value::Null)

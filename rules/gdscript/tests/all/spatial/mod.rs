@@ -106,7 +106,7 @@ fn a_search_stops_when_the_steps_run_out() {
         let script = program.script("a.gd").unwrap();
         let mut machine = Machine::new(program.into()).unwrap();
         let mut output = Printed::default();
-        machine.reset(30_000);
+        machine.reset(50_000);
         assert_eq!(machine.run(&mut output).call_named(script, "search", &[]).unwrap_err().error, Error::Steps);
         assert_eq!(output.0, "built\n");
     }

@@ -19,6 +19,20 @@ const REDUCED_SCALE: f32 = 7.716_049;
 /// From a warp's seed to that of its second grid.
 const SECOND_WARP_SEED: i32 = 1_293_373;
 
+/// The middles of a cube's twelve edges, five times, and then four of them again.
+static EDGES: [Vec3; 64] = {
+    let mut edges = [Vec3::ZERO; 64];
+    let mut at = 0;
+    while at < edges.len() {
+        let edge = if at < 60 { at % 12 } else { [8, 1, 9, 3][at - 60] };
+        let first = if edge & 1 == 0 { 1.0 } else { -1.0 };
+        let second = if edge & 2 == 0 { 1.0 } else { -1.0 };
+        edges[at] = Vec3::from_array([[0.0, first, second], [first, 0.0, second], [first, second, 0.0]][edge / 4]);
+        at += 1;
+    }
+    edges
+};
+
 /// The library's table of directions is private, but its simplest warp moves a corner by exactly one of them.
 static DIRECTIONS: LazyLock<[Vec3; 256]> = LazyLock::new(|| {
     let mut warp = FastNoiseLite::new();
@@ -37,18 +51,14 @@ fn byte(bits: i32) -> usize {
     usize::from(bits as u8)
 }
 
-fn hash(seed: i32, corner: [i32; 3]) -> i32 {
-    (0..3).fold(seed, |hash, axis| hash ^ corner[axis].wrapping_mul(PRIMES[axis])).wrapping_mul(HASH_FACTOR)
+fn hash(seed: i32, [x, y, z]: [i32; 3]) -> i32 {
+    let mixed = x.wrapping_mul(PRIMES[0]) ^ y.wrapping_mul(PRIMES[1]) ^ z.wrapping_mul(PRIMES[2]);
+    (seed ^ mixed).wrapping_mul(HASH_FACTOR)
 }
 
-/// Six bits choose the middle of one of a cube's twelve edges.
+/// Six bits choose one of [`EDGES`].
 fn gradient(bits: i32) -> Vec3 {
-    let edge = match byte(bits) % 64 {
-        index @ ..60 => index % 12,
-        index => [8, 1, 9, 3][index - 60],
-    };
-    let [first, second] = [1, 2].map(|bit| if edge & bit == 0 { 1.0 } else { -1.0 });
-    [Vec3::new(0.0, first, second), Vec3::new(first, 0.0, second), Vec3::new(first, second, 0.0)][edge / 4]
+    EDGES[byte(bits) % EDGES.len()]
 }
 
 fn rotated(point: Vec3) -> Vec3 {
@@ -65,16 +75,15 @@ fn for_each_corner(seeds: [i32; 2], point: Vec3, mut visit: impl FnMut(f32, i32,
     let mut distances = -back * way;
     for seed in seeds {
         let axis = distances.max_position();
-        let mut neighbor = corner;
-        let mut neighbor_way = way;
-        neighbor[axis] -= back[axis] as i32;
-        neighbor_way[axis] += back[axis];
-        let neighbor_falloff = falloff + 1.0 - back[axis] * 2.0 * neighbor_way[axis];
-        for (falloff, corner, way) in [(falloff, corner, way), (neighbor_falloff, neighbor, neighbor_way)] {
+        let mut visit_within_reach = |falloff: f32, corner, way| {
             if falloff > 0.0 {
                 visit((falloff * falloff) * (falloff * falloff), hash(seed, corner), way);
             }
-        }
+        };
+        visit_within_reach(falloff, corner, way);
+        let step = Vec3::AXES[axis] * back;
+        let neighbor = [corner[0] - step.x as i32, corner[1] - step.y as i32, corner[2] - step.z as i32];
+        visit_within_reach(falloff + 1.0 - 2.0 * step.dot(way + step), neighbor, way + step);
         distances = 0.5 - distances;
         way = back * distances;
         falloff += (0.75 - distances.x) - (distances.y + distances.z);
