@@ -51,7 +51,8 @@ struct Parser {
 }
 
 impl State for Parser {
-    const FROZEN: &'static str = "all handlers share this JSON object, so it cannot change; use `JSON.new()` or `JSON.parse_string` in the handler";
+    const FROZEN: &'static str = "all handlers share this JSON object, so it cannot change; \
+        use `JSON.new()` or `JSON.parse_string` in the handler";
 
     fn size_bytes(&self) -> usize {
         0

@@ -203,7 +203,8 @@ fn bytes(random: &mut Random) -> String {
         10 => format!("show({text}.{}_{}())", one_of(random, "md5|sha1|sha256"), one_of(random, "text|buffer")),
         _ => format!(
             "var at = it.encode_var({offset}, {}); print(at); \
-            print([it.decode_var({offset}), it.decode_var_size({offset}), it.has_encoded_var({offset})] if at > 0 else 0)",
+            print([it.decode_var({offset}), it.decode_var_size({offset}), it.has_encoded_var({offset})] \
+            if at > 0 else 0)",
             value(random, 1)
         ),
     };

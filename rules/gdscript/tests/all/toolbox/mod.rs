@@ -78,7 +78,8 @@ fn a_script_extends_an_engine_class_and_uses_it_as_a_type() {
     let source = "class Die extends RandomNumberGenerator:\n\tvar sides := 6\n\tfunc _init(): seed = 42\n\t\
         func roll() -> int: return self.randi_range(1, sides)\n\
         func check() -> Error: return ERR_BUSY\n\
-        func test():\n\tvar dice: Array[RandomNumberGenerator] = [Die.new()]\n\tvar day: Time.Weekday = Time.WEEKDAY_FRIDAY\n\t\
+        func test():\n\tvar dice: Array[RandomNumberGenerator] = [Die.new()]\n\t\
+        var day: Time.Weekday = Time.WEEKDAY_FRIDAY\n\t\
         print([(dice[0] as Die).roll(), dice[0] is RefCounted, dice[0].seed, day, check(), Error.ERR_BUG])";
     assert_eq!(run(compiled(source)), ("[6, true, 42, 5, 44, 47]\n".into(), None));
     let fault = run(compiled("func test():\n\tTime.get_unix_time_from_datetime_dict({month = 13})")).1.unwrap();
