@@ -14,7 +14,7 @@ const SECONDS_PER_DAY: i64 = 86_400;
 const YEARS_PER_ERA: i64 = 400;
 const DAYS_PER_ERA: i64 = 146_097;
 const EPOCH: Date = date(1970, 1, 1);
-const CALENDAR_STEPS: usize = 8;
+const CALENDAR_STEPS: usize = 32;
 
 const ALL_KEYS: &[&str] = &["year", "month", "day", "weekday", "hour", "minute", "second"];
 const DATE_KEYS: &[&str] = &["year", "month", "day", "weekday"];
