@@ -119,6 +119,13 @@ impl Field {
         is_marked.then(|| format!("has_{}", self.name))
     }
 
+    /// The lines before a variable that has its type and no initial value.
+    pub(super) fn annotation(&self) -> &'static str {
+        let is_single = matches!(self.label, Label::Plain | Label::Optional { .. });
+        let lacks_zero = matches!(self.value, Value::Enum { zero: None, .. });
+        if is_single && lacks_zero { "\t@warning_ignore(\"enum_variable_without_default\")\n" } else { "" }
+    }
+
     fn tag(&self, wire: u32) -> u32 {
         self.number << 3 | wire
     }
@@ -144,9 +151,7 @@ impl Field {
             Label::Optional { .. } if self.value.is_message() => writeln!(out, "\tvar {name}: {ty}"),
             Label::Plain | Label::Optional { .. } => match &self.value {
                 Value::Message(_) => writeln!(out, "\tvar {name} := {ty}.new()"),
-                Value::Enum { zero: None, .. } => {
-                    writeln!(out, "\t@warning_ignore(\"enum_variable_without_default\")\n\tvar {name}: {ty}")
-                }
+                Value::Enum { zero: None, .. } => writeln!(out, "{}\tvar {name}: {ty}", self.annotation()),
                 Value::Enum { .. } => writeln!(out, "\tvar {name} := {ty}.{zero}"),
                 _ => writeln!(out, "\tvar {name} := {zero}"),
             },

@@ -355,13 +355,18 @@ fn reply(out: &mut String, name: &str, message: &Class) {
         message.name
     );
     let mut scope = Scope::with(REPLY_MEMBERS.split(' '));
-    let which = message.variants().next().map(|_| ("which".to_owned(), format!("{}.Which", message.name)));
-    let fields = message.fields.iter().flat_map(|field| {
-        [Some((field.name.clone(), field.ty())), field.marker().map(|marker| (marker, "bool".to_owned()))]
-    });
-    for (member, ty) in [which].into_iter().chain(fields).flatten() {
-        let name = scope.claim(member.clone(), "_value");
-        let _ = writeln!(out, "\tvar {name}: {ty}:\n\t\tget:\n\t\t\treturn message.{member}");
+    let mut forward = |annotation: &str, member: &str, ty: &str| {
+        let name = scope.claim(member.to_owned(), "_value");
+        let _ = writeln!(out, "{annotation}\tvar {name}: {ty}:\n\t\tget:\n\t\t\treturn message.{member}");
+    };
+    if message.variants().next().is_some() {
+        forward("", "which", &format!("{}.Which", message.name));
+    }
+    for field in &message.fields {
+        forward(field.annotation(), &field.name, &field.ty());
+        if let Some(marker) = field.marker() {
+            forward("", &marker, "bool");
+        }
     }
 }
 

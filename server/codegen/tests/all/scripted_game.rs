@@ -176,7 +176,7 @@ fn with_godot_each_value_of_a_script_makes_a_round_trip() {
             fs::write(folder.join(name), text).unwrap();
         }
         let godot = tool("MARCHLAND_GODOT");
-        for arguments in [&["--import"][..], &["-s", "main.gd"]] {
+        for arguments in [&["--import"][..], &["--quit-after", "2", "-s", "main.gd"]] {
             run(folder, Command::new("timeout").args(["120", &godot, "--headless", "--path", "."]).args(arguments));
         }
         fs::read(folder.join("request")).unwrap()
