@@ -101,7 +101,8 @@ fn a_search_stops_when_the_steps_run_out() {
     for jumps in [false, true] {
         let program = compiled(&format!(
             "static func search(): {GRID}; it.size = Vector2i(400, 400); it.update(); it.jumping_enabled = {jumps}; \
-            it.set_point_solid(Vector2i(399, 399)); print('built'); it.get_id_path(Vector2i.ONE, it.size - Vector2i.ONE, true)"
+            it.set_point_solid(Vector2i(399, 399)); print('built'); \
+            it.get_id_path(Vector2i.ONE, Vector2i(399, 399), true)"
         ));
         let script = program.script("a.gd").unwrap();
         let mut machine = Machine::new(program.into()).unwrap();
