@@ -2,9 +2,9 @@
 
 use marchland::Change;
 use marchland::dynamic::Key;
-use marchland_gdscript::{ClassId, Plain, Value};
+use marchland_gdscript::{ClassId, Plain, Type, Value};
 
-use super::convert::{Assigned, MessageClass, Sent, arguments};
+use super::convert::{Assigned, MessageClass, Sent, answers, arguments};
 use super::{Answer, Argument, Function};
 use crate::handler::{Handler, signatures};
 use crate::layout::{Form, Item};
@@ -102,18 +102,21 @@ impl Env<'_, '_, '_> {
         Ok(())
     }
 
-    fn rows(&mut self, class: RowClass) -> Outcome<Vec<AnyRow>> {
-        Ok(match class {
+    fn rows(&mut self, class: RowClass) -> Outcome<Value> {
+        match class {
             RowClass::Message(class) => {
                 let rows = self.rules()?.encoded_rows(&class.ty)?.into_iter();
-                rows.map(|row| AnyRow::Encoded(Assigned(class.clone(), row))).collect()
+                Vec::from_iter(rows.map(|row| Assigned(class.clone(), row))).give(self)
             }
-            RowClass::Resource(class) => self.resource_rows(class)?.into_iter().map(AnyRow::Resource).collect(),
-        })
+            RowClass::Resource(class) => {
+                let rows = self.resource_rows(class)?;
+                Ok(self.values.list(Type::array_of(Plain::Class(class)), rows)?)
+            }
+        }
     }
 
-    fn row(&mut self, class: RowClass, id: &str) -> Outcome<Option<AnyRow>> {
-        Ok(match class {
+    fn row(&mut self, class: RowClass, id: &str) -> Outcome<Value> {
+        match class {
             RowClass::Message(class) => {
                 let id = match class.layout.fields.iter().find(|field| field.name == "id").map(|field| &field.form) {
                     Some(Form::One(Item::Enum(ids))) if self.host.scope.in_force(Change::ScriptValues) => {
@@ -121,34 +124,23 @@ impl Env<'_, '_, '_> {
                     }
                     Some(_) | None => id,
                 };
-                self.rules()?.encoded_row(&class.ty, id)?.map(|row| AnyRow::Encoded(Assigned(class, row)))
+                self.rules()?.encoded_row(&class.ty, id)?.map(|row| Assigned(class, row)).give(self)
             }
-            RowClass::Resource(class) => self.resource_row(class, id)?.map(AnyRow::Resource),
-        })
-    }
-}
-
-enum AnyRow {
-    Encoded(Assigned),
-    Resource(Value),
-}
-
-impl Answer for AnyRow {
-    fn name() -> String {
-        Assigned::name()
-    }
-
-    fn give(self, e: &mut Env<'_, '_, '_>) -> Outcome<Value> {
-        match self {
-            Self::Encoded(row) => row.give(e),
-            Self::Resource(object) => Ok(object),
+            RowClass::Resource(class) => Ok(self.resource_row(class, id)?.unwrap_or_default()),
         }
     }
 }
 
+/// An array of rows.
+struct Rows(Value);
+
+answers! {
+    Rows: "Array", |_e, Rows(array)| Ok(array);
+}
+
 pub(super) const ROWS: &[Function] = functions! {
     /// Copies of all rows of a table that `app.table` has loaded. Resources are not copied, and are read-only.
-    fn table(e, r#type: RowClass) -> Vec<AnyRow> { e.rows(r#type)? }
+    fn table(e, r#type: RowClass) -> Rows { Rows(e.rows(r#type)?) }
     /// Like `table`, for the row with this id, or null.
-    fn table_row(e, r#type: RowClass, id: Key) -> Option<AnyRow> { e.row(r#type, &id.text)? }
+    fn table_row(e, r#type: RowClass, id: Key) -> Value { e.row(r#type, &id.text)? }
 };

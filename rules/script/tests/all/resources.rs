@@ -18,7 +18,8 @@ func show(ctx: Ctx, _who: Entity) -> String:
 \treturn str(bow.price + bow.ammunition.price + TUNING.tax)
 func test_rows(world: TestWorld) -> void:
 \texpect_equal(world.table(Item).map(func(it: Item) -> int: return it.price), [2, 1, 30])
-\texpect_equal(world.table(Weapon).size(), 1)
+\tvar weapons: Array[Weapon] = world.table(Weapon)
+\texpect_equal(weapons.size(), 1)
 \texpect_equal(world.table_row(Weapon, 'arrow'), null)
 \texpect_equal(world.table_row(Item, 'ore').resource_path, 'res://items/iron.tres')
 \texpect_equal(world.table_row(Weapon, 'bow').ammunition == load('uid://arrow'), true)
