@@ -4,6 +4,8 @@
 //! cargo run --release -p marchland-script --example resource_cost
 //! ```
 
+#![allow(clippy::disallowed_methods, reason = "a benchmark")]
+
 use std::time::Instant;
 
 use marchland_script::Pack;
