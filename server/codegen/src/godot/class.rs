@@ -119,11 +119,17 @@ impl Field {
         is_marked.then(|| format!("has_{}", self.name))
     }
 
-    /// The lines before a variable that has its type and no initial value.
-    pub(super) fn annotation(&self) -> &'static str {
+    /// Indents the declaration of a variable that has its type and no initial value. Godot warns of one whose enum has
+    /// no zero.
+    pub(super) fn annotated(&self, declaration: &str) -> String {
+        const IGNORED: &str = "@warning_ignore(\"enum_variable_without_default\")";
         let is_single = matches!(self.label, Label::Plain | Label::Optional { .. });
-        let lacks_zero = matches!(self.value, Value::Enum { zero: None, .. });
-        if is_single && lacks_zero { "\t@warning_ignore(\"enum_variable_without_default\")\n" } else { "" }
+        if !is_single || !matches!(self.value, Value::Enum { zero: None, .. }) {
+            return format!("\t{declaration}");
+        }
+        // As `gdformat` writes it.
+        let fits = format!("    {IGNORED} {declaration}").len() <= COLUMNS;
+        format!("\t{IGNORED}{}{declaration}", if fits { " " } else { "\n\t" })
     }
 
     fn tag(&self, wire: u32) -> u32 {
@@ -151,7 +157,7 @@ impl Field {
             Label::Optional { .. } if self.value.is_message() => writeln!(out, "\tvar {name}: {ty}"),
             Label::Plain | Label::Optional { .. } => match &self.value {
                 Value::Message(_) => writeln!(out, "\tvar {name} := {ty}.new()"),
-                Value::Enum { zero: None, .. } => writeln!(out, "{}\tvar {name}: {ty}", self.annotation()),
+                Value::Enum { zero: None, .. } => writeln!(out, "{}", self.annotated(&format!("var {name}: {ty}"))),
                 Value::Enum { .. } => writeln!(out, "\tvar {name} := {ty}.{zero}"),
                 _ => writeln!(out, "\tvar {name} := {zero}"),
             },

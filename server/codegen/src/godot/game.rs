@@ -355,17 +355,18 @@ fn reply(out: &mut String, name: &str, message: &Class) {
         message.name
     );
     let mut scope = Scope::with(REPLY_MEMBERS.split(' '));
-    let mut forward = |annotation: &str, member: &str, ty: &str| {
-        let name = scope.claim(member.to_owned(), "_value");
-        let _ = writeln!(out, "{annotation}\tvar {name}: {ty}:\n\t\tget:\n\t\t\treturn message.{member}");
+    let mut forward = |field: Option<&Field>, member: &str, ty: &str| {
+        let declaration = format!("var {}: {ty}:", scope.claim(member.to_owned(), "_value"));
+        let line = field.map_or_else(|| format!("\t{declaration}"), |field| field.annotated(&declaration));
+        let _ = writeln!(out, "{line}\n\t\tget:\n\t\t\treturn message.{member}");
     };
     if message.variants().next().is_some() {
-        forward("", "which", &format!("{}.Which", message.name));
+        forward(None, "which", &format!("{}.Which", message.name));
     }
     for field in &message.fields {
-        forward(field.annotation(), &field.name, &field.ty());
+        forward(Some(field), &field.name, &field.ty());
         if let Some(marker) = field.marker() {
-            forward("", &marker, "bool");
+            forward(None, &marker, "bool");
         }
     }
 }
