@@ -102,7 +102,8 @@ pub(super) const APP: &[Function] = functions! {
     fn table(e, r#type: RowClass, path: Text) { e.add_table(&r#type, &path)?; }
     /// Registers one of Marchland's own components, such as `Wall`. Those of the game need no call.
     fn component(e, r#type: ComponentClass) { e.register(&r#type)?; }
-    /// Gives a new object of a component to every character that has neither it nor a subclass, including existing ones.
+    /// Gives a new object of a component to every character that has neither it nor a subclass, including existing
+    /// ones.
     fn every_character(e, r#type: Family) {
         let Some(class) = r#type.own() else {
             return misuse(format!("{} is abstract; name one of its subclasses", r#type.name()));

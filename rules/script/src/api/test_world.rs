@@ -131,7 +131,8 @@ pub(super) const WORLD: &[Function] = functions! {
     /// The entities of all regions that have a component or a subclass of it.
     fn all(e, r#type: Family) -> Vec<Entity> {
         let world = e.world()?;
-        BTreeSet::from_iter(r#type.members().iter().flat_map(|class| world.all_with(class.ty.code))).into_iter().collect()
+        let entities = r#type.members().iter().flat_map(|class| world.all_with(class.ty.code));
+        BTreeSet::from_iter(entities).into_iter().collect()
     }
     /// Takes the events of one class that a player has received.
     fn events(e, player: Entity, r#type: MessageClass) -> Vec<Sent> {
