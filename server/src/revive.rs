@@ -135,7 +135,8 @@ fn restore_backup(
     }
     let serve = |world: &WorldConfig| {
         let own = serve(world)?;
-        if args.upgrade { Ok(own) } else { revival::game_of_backup(own, (shelf, &backup)) }
+        let choose = if args.upgrade { revival::successor_of_backup } else { revival::game_of_backup };
+        choose(own, (shelf, &backup))
     };
     let mut plan = match args.config.as_deref().zip(config.as_ref()) {
         Some(node) => args.choices.plan(node, shelf, (number, &backup))?,
@@ -209,6 +210,9 @@ fn restore_backup(
         false => println!("restored backup {number} as {name:?}: {groups} groups match their hashes at cut {cut}"),
     }
     println!("  source   {source}\n  taken    {}\n  members  {}", backup.taken(), Member::list(&backup.members));
+    if args.upgrade {
+        println!("  rules    those of this build, with its newest behaviour");
+    }
     match &plan.accounts {
         AccountSource::Same => backup.accounts.iter().for_each(|accounts| println!("  accounts {accounts}")),
         AccountSource::Backup(other) => println!("  accounts {}, as of {}", other.accounts.unwrap_or(0), other.taken()),

@@ -17,7 +17,7 @@ pub struct BackupChoice {
     /// Number of the backup. [default: the newest of this world, or of the folder's only world]
     #[arg(long, value_name = "NUMBER")]
     pub backup: Option<u32>,
-    /// Take the last backup up to this time, such as 2027-01-31T14:05:00Z, '2027-01-31 15:05 +01:00' or '2h ago'.
+    /// Take the last backup up to this time, such as 2027-01-31T14:05:00Z, '2027-01-31 15:05+01:00' or '2h ago'.
     #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "backup")]
     pub at: Option<u64>,
     /// File with the secret key of an encrypted backup.

@@ -100,8 +100,8 @@ pub enum CommandError {
     /// There is no map, or it was not changed.
     #[error(transparent)]
     Map(#[from] MapError),
-    /// The world's rules were not changed.
-    #[error("nothing was changed: {0}")]
+    /// The world's rules were not changed, or not in every region.
+    #[error("{outcome}: {0}", outcome = .0.outcome())]
     Upgrade(#[from] UpgradeError),
     /// No rules were published, or the outcome is unknown.
     #[error("cannot publish: {0}")]

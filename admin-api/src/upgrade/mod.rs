@@ -149,9 +149,10 @@ pub enum UpgradeError {
     NotStarted(GroupId),
     /// There is nothing new.
     #[error(
-        "no reachable node has newer rules than the world, which has rules {0}: start the new build on one of the \
-         nodes with marchland node --await-rules; to roll back to older rules, select a node that has them with \
-         --like NODE; if the world runs published rules, change its scripts, tables and maps with marchland publish"
+        "no reachable node has newer rules than the world, which has rules {0}: if you have interrupted an upgrade, \
+         it has finished, as operation list shows; otherwise start the new build on one of the nodes with marchland \
+         node --await-rules; to roll back to older rules, select a node that has them with --like NODE; if the world \
+         runs published rules, change its scripts, tables and maps with marchland publish"
     )]
     NothingNew(Rules),
     /// Several builds may be meant.
@@ -239,6 +240,13 @@ pub enum UpgradeError {
     /// The operation was refused or stopped early, or its outcome is unknown.
     #[error("{0}")]
     Operation(String),
+}
+
+impl UpgradeError {
+    /// What an operator may conclude from it.
+    pub(crate) fn outcome(&self) -> &'static str {
+        if matches!(self, Self::Operation(_)) { "cannot upgrade" } else { "nothing was changed" }
+    }
 }
 
 impl From<OperateError> for UpgradeError {

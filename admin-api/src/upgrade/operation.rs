@@ -78,8 +78,10 @@ pub(super) async fn follow(
         let found = list(cluster, Some(id), 1).await?.pop().filter(|found| found.id == id);
         let operation = found.ok_or(OperateError::NoOperation(id))?;
         if operation.state() == OperationState::Cancelled {
+            let changed = operation.upgrade.as_ref().map_or(0, |progress| progress.changed);
             return Err(UpgradeError::Operation(format!(
-                "operation {id} was cancelled ({}): run the command again to finish the upgrade",
+                "operation {id} was cancelled ({}) after at least {changed} regions had switched, which keep their new \
+                 rules and behaviour: run the command again to finish the upgrade",
                 operation.note
             )));
         }

@@ -83,6 +83,16 @@ pub(super) async fn switch_services(cluster: &AdminCluster, world: WorldId, rule
 /// Has a region wait for the rules, and waits until it resumes. Returns for how long it paused, or why it has its old
 /// rules.
 async fn switch_region(cluster: &AdminCluster, group: GroupId, wanted: Upgrade) -> Result<Duration, String> {
+    let first = pause_region(cluster, group, wanted).await;
+    if first.is_ok() {
+        return first;
+    }
+    // A node that has both sets of rules switches between them as in a publish, which keeps the behaviour.
+    let rules = Look::at(cluster).await.leader(group).and_then(|leader| leader.rules.as_ref().map(Rules::from));
+    if rules == Some(wanted.into()) { pause_region(cluster, group, wanted).await } else { first }
+}
+
+async fn pause_region(cluster: &AdminCluster, group: GroupId, wanted: Upgrade) -> Result<Duration, String> {
     let began = order_region(cluster, group, wanted).await?;
     while began.elapsed() < CHANGED_WITHIN {
         if let Some(outcome) = Look::at(cluster).await.outcome(group, wanted) {

@@ -90,6 +90,9 @@ pub fn check(
         region_to_install(served, (shelf, backup), state, upgrades)
             .with_context(|| format!("cannot restore {}", state.id()))?;
     }
+    if upgrades {
+        super::upgrade::try_stored(served, (shelf, backup))?;
+    }
     super::accounts::pages(shelf, backup).try_for_each(|page| page.map(drop))?;
     let genesis = described.world.context("the backup has no directory")?;
     if let Some(group) = described.groups.iter().find(|group| !present.contains(group)) {

@@ -49,7 +49,7 @@ pub use self::check::check;
 pub use self::credentials::Credentials;
 pub use self::later::{ChatMute, LaterChanges};
 pub use self::nodes::LastKnown;
-pub use self::published::game_of_backup;
+pub use self::published::{game_of_backup, successor_of_backup};
 pub use self::renames::{Rename, Renames};
 pub use self::restore::{AccountSource, RestorePlan, restore, restore_with};
 pub use self::survivors::Sources;

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use marchland_admin::backup::{Manifest, Shelf};
 use marchland_admin::files::{by_digest, digest, read_list};
 use marchland_proto::storage::{FileChunk, GameVersion, Publications, RulesIndex};
-use marchland_region_core::RulesId;
+use marchland_region_core::{BACK_FILE, Files, PAST_FILE, RulesId};
 use marchland_router::chunk_records;
 use marchland_router_core::Key;
 use marchland_types::GroupKind;
@@ -67,6 +67,36 @@ pub fn game_of_backup(
     build(&served, backup, last)
 }
 
+/// The game that `restore --upgrade` gives a backup: the build's, as if its files were published to that world.
+pub fn successor_of_backup(
+    served: AnyServed<Production>,
+    backup: (&Shelf, &Manifest),
+) -> anyhow::Result<AnyServed<Production>> {
+    let mut files = served.game.files();
+    if files.is_empty() {
+        return Ok(served);
+    }
+    let Some(running) = last_published(&served, backup)? else { return Ok(served) };
+    let mut published = running.game.files();
+    published.retain(|path, _| ![PAST_FILE, BACK_FILE].contains(&path.as_str()));
+    if published == files {
+        return Ok(running);
+    }
+    let past = running.game.with_services().and_then(|game| Some(game.succession()?.past()));
+    files.insert(PAST_FILE.to_owned(), past.unwrap_or_default());
+    served.with_files(files).map_err(|why| anyhow!("this build's rules cannot follow the backup's: {why}"))
+}
+
+/// `None` if no files were published, or if they need another server.
+pub(super) fn last_published(
+    served: &AnyServed<Production>,
+    backup: (&Shelf, &Manifest),
+) -> anyhow::Result<Option<AnyServed<Production>>> {
+    let Some(last) = versions(backup)?.pop().filter(|last| last.files != 0) else { return Ok(None) };
+    let game = served.with_files(files_of(backup, last)?).ok();
+    Ok(game.filter(|game| game.rules().fit(last.rules_version, last.content_hash)))
+}
+
 /// The game of an earlier publication. `None` if none had these rules, or if they need another server.
 pub(super) fn earlier_game(
     served: &AnyServed<Production>,
@@ -95,13 +125,17 @@ fn build(
     backup: (&Shelf, &Manifest),
     version: GameVersion,
 ) -> anyhow::Result<AnyServed<Production>> {
+    let files = files_of(backup, version)?;
+    served.with_files(files).map_err(|why| anyhow!("this server cannot build the backup's rules: {why}"))
+}
+
+fn files_of(backup: (&Shelf, &Manifest), version: GameVersion) -> anyhow::Result<Files> {
     let list = match version.files {
         0 => Vec::new(),
         list => read_list(&read_files(backup, &[list].into())?[&list])?,
     };
     let files = read_files(backup, &list.iter().map(|file| file.digest).collect())?;
-    let files = list.into_iter().map(|file| (file.path, files[&file.digest].clone())).collect();
-    served.with_files(files).map_err(|why| anyhow!("this server cannot build the backup's rules: {why}"))
+    Ok(list.into_iter().map(|file| (file.path, files[&file.digest].clone())).collect())
 }
 
 impl Stopped {

@@ -1,21 +1,25 @@
 //! `restore --upgrade`: the services and the published rules follow the regions to the rules of this build.
 
-use anyhow::{anyhow, ensure};
+use anyhow::{Context, anyhow, ensure};
+use bytes::Bytes;
+use marchland_admin::backup::{Manifest, Shelf};
 use marchland_admin::files::by_digest;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{
-    DirectoryOperations, FileChunk, GameVersion, GroupPlan, RulesIndex, ServiceOrder, ServiceSetup,
+    DirectoryOperations, FileChunk, GameVersion, GroupPlan, RulesIndex, ServiceOrder, ServiceSetup, VaultCharacter,
 };
+use marchland_router::chunk_records;
 use marchland_router_core::Key;
 use marchland_router_core::operation::{check_service_groups, running_publish};
 use marchland_storage::keyed::{KeyedNode, KeyedStore};
-use marchland_types::{GroupId, ReplicaId};
+use marchland_types::{GroupId, GroupKind, ReplicaId};
 use prost::Message;
 
 use super::Stopped;
+use super::published::last_published;
 use super::records::replace;
 use crate::game::folder::{Folder, RulesFolder};
-use crate::game::served::AnyServed;
+use crate::game::served::{AnyServed, WithServices};
 use crate::operations::FILE_CHUNK_BYTES;
 use crate::seams::{Production, Seams};
 
@@ -28,6 +32,34 @@ pub(super) fn check(served: &AnyServed<Production>, operations: &DirectoryOperat
     ensure!(!served.game.is_blank(), "this server has no rules of its own: use --upgrade in the game's folder");
     ensure!(running_publish(operations).is_none(), "the backup was taken during a publish: upgrade another backup");
     check_service_groups(operations, service_groups(served)).map_err(|objection| anyhow!("{objection}"))
+}
+
+/// Tries the rules on what no region has, as a publish does: offline characters, parked instances and services.
+pub(super) fn try_stored(served: &AnyServed<Production>, (shelf, backup): (&Shelf, &Manifest)) -> anyhow::Result<()> {
+    let game = served.game.with_services();
+    let Some(rules) = game.as_deref().and_then(WithServices::succession) else { return Ok(()) };
+    let published = last_published(served, (shelf, backup))?.and_then(|published| published.game.with_services());
+    // Without the backup's rules, there are no earlier results of an edited migration to compare with.
+    let running = published.as_deref().and_then(WithServices::succession).unwrap_or(rules);
+    let changed = rules.changed_records();
+    let try_record = |key: &Bytes, value: &Bytes| {
+        let tried = match Key::decode(key) {
+            Ok(Key::Kept(_)) => rules.try_character(running, &VaultCharacter::decode(value.clone())?.record),
+            Ok(Key::Service(key)) if changed.iter().any(|range| range.contains(&key)) => {
+                rules.try_record(running, &key, value)
+            }
+            Ok(_) | Err(_) => Ok(()),
+        };
+        tried.map_err(anyhow::Error::msg).context("this build's rules cannot take the backup over")
+    };
+    for state in backup.groups.iter().filter(|it| matches!(it.id().kind(), Some(GroupKind::Vault | GroupKind::Service)))
+    {
+        for chunk in shelf.pages(state) {
+            let (page, _) = chunk_records(chunk?)?;
+            page.keys.iter().zip(&page.values).try_for_each(|(key, value)| try_record(key, value))?;
+        }
+    }
+    Ok(())
 }
 
 impl Stopped {

@@ -11,6 +11,7 @@ mod maps;
 mod released_client;
 mod replay;
 mod resources;
+mod restored_rules;
 mod start;
 mod template_lints;
 mod vaults;

@@ -83,6 +83,14 @@ fn a_publish_changes_adds_and_removes_an_item_and_can_be_undone() {
     run("publish", &["--yes", "--back"]);
     assert_eq!(prices(), "club 3, sword 10");
 
+    // The files of that time lack the bow, which the world has kept as a retired asset.
+    fs::remove_file(game.join("rules/shared/items/bow.tres")).unwrap();
+    write_item(&game, "club", 4);
+    fs::write(game.join("rules/main.gd"), MAIN).unwrap();
+    run("admin", &["backup", "--out", "../backups"]);
+    let check = marchland(&["restore", "--from", "../backups", "--check", "--upgrade"]).current_dir(&game).output();
+    assert!(check.as_ref().unwrap().status.success(), "{check:?}");
+
     // The stored sample of a publication with resources and archives. Never export it again.
     run("publish", &["--yes", "--from", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/all/resources.bundle")]);
     assert_eq!(prices(), "club 4, sword 11");
