@@ -7,7 +7,7 @@ use marchland_proto::cluster::{
 };
 use marchland_proto::codes::Code;
 use marchland_raft::{Applied, Fit, Group, ProposeError, Snapshot};
-use marchland_region::{MemoryBody, RulesFacts};
+use marchland_region::{MemoryBody, RulesFacts, RulesLibrary};
 use marchland_region_core::{RulesId, order_rules};
 use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, ReplicaId, point};
@@ -40,8 +40,12 @@ impl<C: Clock> NodeAdmin<C> {
         if !request.only_tries {
             // After a publish that was only tried, the node also has the former rules, and the replica runs those.
             let current = self.library.get().map(|library| library.current().rules);
-            let has_wanted =
+            let mut has_wanted =
                 rules.build == wanted || current.is_some_and(|it| it.fit(wanted.rules_version, wanted.content_hash));
+            // A node with other scripts fetches the region's from its peers, and never waits. So this one fetches too.
+            if !has_wanted && let Some(library) = self.library.get() {
+                has_wanted = library.find(wanted).await.is_some();
+            }
             return order(&raft, &rules, (wanted, has_wanted), request.behaviour).await;
         }
         match region.try_published(wanted).await {
