@@ -1,5 +1,6 @@
 extends RefCounted
-## Typical uses of each engine class and value type. Each function without an underscore is a workload.
+## Typical uses of each engine class and value type. Each function without an underscore is a
+## workload.
 
 const TURNS := 5000
 const SIDE := 48
@@ -177,7 +178,10 @@ static func geometry_queries() -> int:
 		var point := Vector2(i % 90, i % 70)
 		if Geometry2D.is_point_in_polygon(point, polygon):
 			hits += int(Geometry2D.get_closest_point_to_segment(point, polygon[0], polygon[5]).x)
-		if Geometry2D.segment_intersects_segment(point, Vector2.ZERO, polygon[1], polygon[7]) != null:
+		if (
+			Geometry2D.segment_intersects_segment(point, Vector2.ZERO, polygon[1], polygon[7])
+			!= null
+		):
 			hits += 1
 	return hits
 

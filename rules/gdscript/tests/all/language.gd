@@ -65,7 +65,9 @@ class Sales:
 func test() -> void:
 	copies()
 	prints(Prices.early, Prices.by_name, Prices.doubled, Sales.capped, Sales.new().late)
-	prints(Sales.new().get("late"), TYPE_NODE_PATH, TYPE_PROJECTION, TYPE_RID, TYPE_SIGNAL, TYPE_MAX)
+	prints(
+		Sales.new().get("late"), TYPE_NODE_PATH, TYPE_PROJECTION, TYPE_RID, TYPE_SIGNAL, TYPE_MAX
+	)
 
 
 func copies() -> void:
@@ -86,7 +88,9 @@ func copies() -> void:
 		sword.duplicate_deep(Resource.DEEP_DUPLICATE_ALL),
 	]:
 		prints(copy.price, copy.wear, copy.resource_name, copy.is_built_in(), copy.icon == null)
-		prints(is_same(copy.tags, sword.tags), is_same(copy.get_meta("notes"), sword.get_meta("notes")))
+		prints(
+			is_same(copy.tags, sword.tags), is_same(copy.get_meta("notes"), sword.get_meta("notes"))
+		)
 		prints(copy.effects.a == own, copy.effects.a == copy.effects.b, copy.effects.c == shared)
 		prints(copy.upgrade == copy, copy.tags is Array[String], copy.get_meta("none", 0))
 		copy.upgrade = null
