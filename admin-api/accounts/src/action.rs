@@ -51,7 +51,8 @@ const UNITS: [(char, u32); 4] = [('d', 86_400), ('h', 3600), ('m', 60), ('s', 1)
 #[must_use]
 pub fn parse_seconds(text: &str) -> Option<u32> {
     let duration = text.parse::<Span>().ok()?.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
-    if duration.subsec_nanos() != 0 {
+    // The library reads the comma of `1,000s` as a decimal point.
+    if duration.subsec_nanos() != 0 || text.contains(',') {
         return None;
     }
     duration.as_secs().try_into().ok()
@@ -65,7 +66,7 @@ impl FromStr for Period {
             return Ok(Self::Forever);
         }
         let seconds = parse_seconds(text);
-        seconds.map(Self::Seconds).ok_or("expected forever, or a duration such as 30m or 7d of at most 100 years")
+        seconds.map(Self::Seconds).ok_or("expected forever, or a duration such as 30m, 12h or 7d, of at most 36500d")
     }
 }
 
@@ -363,7 +364,7 @@ mod tests {
     fn a_duration_is_a_whole_number_of_seconds() {
         let valid = ["0s", "30m", "1h 30m", "7d", "36500d", "4294967295s"].map(|text| parse_seconds(text).unwrap());
         assert_eq!(valid, [0, 1800, 5400, 604_800, 3_153_600_000, u32::MAX]);
-        for text in ["", "7", "-1s", "1.5s", "1mo", "4294967296s", "soon"] {
+        for text in ["", "7", "-1s", "1.5s", "1,000s", "1mo", "4294967296s", "soon"] {
             assert_eq!(parse_seconds(text), None, "{text:?}");
         }
     }

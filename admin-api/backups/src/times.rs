@@ -38,7 +38,8 @@ pub fn parse_time(text: &str) -> Result<u64, TimeError> {
 fn parse(text: &str, now_ms: u64) -> Result<u64, TimeError> {
     let at_ms = match text.trim() {
         "now" => Some(now_ms),
-        text if text.ends_with("ago") => relative(text, now_ms),
+        // The library reads the comma of `1,000 seconds` as a decimal point.
+        text if text.ends_with("ago") && !text.contains(',') => relative(text, now_ms),
         text => absolute(text),
     };
     match at_ms {
@@ -97,6 +98,7 @@ mod tests {
             "01/07/2027 14:05 UTC",
             "2026-02-30 14:05Z",
             "1969-01-01T00:01Z",
+            "1,000 seconds ago",
             "вчера в 12:00",
             "42",
             "ago",

@@ -28,7 +28,7 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let (text, _, is_malformed) = UTF_8.decode(bytes);
     let invalid = if is_malformed { text.find(['\0', char::REPLACEMENT_CHARACTER]) } else { text.find('\0') };
     match invalid {
-        Some(at) => Err(NotText { line: text[..at].split('\n').count() }),
+        Some(at) => Err(NotText { line: text[..at].replace("\r\n", "\n").split(['\n', '\r']).count() }),
         None => Ok(text),
     }
 }
@@ -110,6 +110,7 @@ mod tests {
     #[test]
     fn other_encodings_are_refused_with_the_line() {
         assert_eq!(decode(b"id\r\nAda\r\nJos\xe9\r\n"), Err(NotText { line: 3 }));
+        assert_eq!(decode(b"id\rAda\rJos\x8e\r"), Err(NotText { line: 3 }), "Excel's CSV for the Macintosh");
         assert_eq!(decode(&utf16("node = 1", u16::to_le_bytes)), Err(NotText { line: 1 }));
         assert_eq!(decode(b"\xff\xfe\0\0a\0\0\0"), Err(NotText { line: 1 }), "UTF-32");
     }
