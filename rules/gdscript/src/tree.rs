@@ -25,6 +25,9 @@ pub(crate) struct Tree {
     /// Arguments that are written as an array or a dictionary, in calls whose function is only known at run time.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) literals: BTreeSet<NodeId>,
+    /// The [`Node::Corrected`]s whose two forms can both succeed with different results, with the paths of their files.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) ambiguous: BTreeMap<NodeId, String>,
 }
 
 macro_rules! ids {
@@ -82,11 +85,16 @@ pub(crate) struct Class {
     pub(crate) doc: String,
     pub(crate) base: Option<ClassId>,
     pub(crate) is_abstract: bool,
+    /// Whether its base is `Object` instead of `RefCounted`. Only the name of its engine class depends on that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) extends_object: bool,
     /// Without the inherited ones, which come first in an object.
     pub(crate) fields: Vec<Field>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) statics: Vec<Field>,
     pub(crate) members: BTreeMap<Symbol, Member>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) signals: BTreeSet<Symbol>,
 }
 
 /// The function that Godot calls after it has given a class's static variables their initial values.
@@ -109,6 +117,18 @@ pub(crate) struct Field {
     pub(crate) setter: Option<Symbol>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_exported: bool,
+    /// For a variable with an annotation such as `@export`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) property: Option<Property>,
+}
+
+/// How `get_property_list` shows a variable.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Property {
+    /// The `PROPERTY_USAGE_` flags of its annotation.
+    pub(crate) usage: i64,
+    /// The type of an untyped variable's initial value.
+    pub(crate) inferred: Option<Plain>,
 }
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]

@@ -68,7 +68,8 @@ const REMEDIES: &[(&str, &str)] = &[
     ),
     (
         "signal Signal connect disconnect emit emit_signal",
-        "use `ctx.send(entity, message)` with `app.on`, or `ctx.tell(who, event)` for a client",
+        "only a `Resource` has signals, and only a client can listen; use `ctx.send(entity, message)` with `app.on`, \
+        or `ctx.tell(who, event)` for a client",
     ),
     ("@rpc rpc rpc_id multiplayer", "clients call an `app.route`, and `ctx.tell(who, event)` answers them later"),
     (

@@ -10,8 +10,9 @@ const NO_NETWORK: &str = "scripts cannot reach the network; let the host pass th
 const NO_DEVICES: &str = "input, sound, translation and display belong to the client; pass what the rules need";
 const NO_PHYSICS: &str = "Godot's physics and navigation are missing; use the host's, `Geometry2D` or `AStarGrid2D`";
 const NO_THREADS: &str = "a script runs on one thread; call the function directly";
-const NO_REFLECTION: &str =
-    "scripts cannot list members; name them in a constant, and use `get`, `set`, `call` or `is`";
+const NO_REFLECTION: &str = "scripts can list only variables; use `get_property_list`, `get`, `set`, `call` or `is`";
+pub(super) const NO_LISTENERS: &str =
+    "a `Resource` can emit signals, but only a client can listen; call a function, or keep a `Callable`";
 
 /// The parts of Godot that people reach for first, and what to do instead.
 const BY_NAME: &[(&str, &str)] = &[
@@ -22,7 +23,7 @@ const BY_NAME: &[(&str, &str)] = &[
     ("OS Engine Performance ProjectSettings", "it would differ between machines; use a constant, or ask the host"),
     (
         "SceneTree NodePath get_tree get_node get_node_or_null get_parent get_children add_child queue_free \
-        instantiate can_instantiate",
+        instantiate",
         NO_NODES,
     ),
     ("FileAccess DirAccess ConfigFile ResourceSaver ResourceUID XMLParser ZIPReader take_over_path", NO_FILES),
@@ -30,14 +31,9 @@ const BY_NAME: &[(&str, &str)] = &[
     ("Input InputMap DisplayServer AudioServer RenderingServer TranslationServer tr tr_n", NO_DEVICES),
     ("Thread Mutex Semaphore WorkerThreadPool", NO_THREADS),
     (
-        "ClassDB Expression get_property_list get_method_list get_script_property_list \
-        get_script_method_list get_script_constant_map set_script get_indexed set_indexed \
-        inst_to_dict dict_to_inst",
+        "ClassDB Expression get_method_list get_script_method_list get_script_constant_map set_script get_indexed \
+        set_indexed inst_to_dict dict_to_inst type_exists",
         NO_REFLECTION,
-    ),
-    (
-        "get_class is_class get_global_name get_base_script type_exists",
-        "test the class with `is`, or give it a constant with its name",
     ),
     ("get_stack print_stack", "an error or a failed `assert` shows its stack trace"),
     ("get_meta set_meta has_meta remove_meta get_meta_list", "only a `Resource` has metadata; declare a variable"),
@@ -51,7 +47,7 @@ const BY_NAME: &[(&str, &str)] = &[
     (
         "Signal connect disconnect is_connected emit emit_signal has_signal add_user_signal changed \
         get_incoming_connections get_signal_list",
-        "there are no signals; call a function, or keep a `Callable` for the listener",
+        NO_LISTENERS,
     ),
     ("call_deferred set_deferred rpc rpc_id", "call the function directly"),
 ];

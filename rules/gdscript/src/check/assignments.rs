@@ -1,13 +1,14 @@
 //! Assignments, in Godot's order. For `a.b[k] += v` that is `a.b`, `v`, `k`, and then the old value. If `a.b` is a
 //! vector or a string, its changed copy is written back.
 
+use super::ambiguities::Doubt;
 use super::classes::Resolved;
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
 use crate::run::Error;
 use crate::syntax::ast::{Expression, Form, Name};
 use crate::tree::{Binary, Node, NodeId, Slot};
-use crate::types::Kind;
+use crate::types::{Kind, Type};
 
 enum Place<'a> {
     Local(Slot),
@@ -50,18 +51,22 @@ impl<'a> Checker<'a> {
             value = self.binary(operator, target.current, value)?;
         }
         let write = self.write(&target, value)?;
-        steps.push(if is_bare && value.value.is_none() { self.unconverted(write)? } else { write });
+        steps.push(if is_bare && value.value.is_none() { self.unconverted(write, value.ty)? } else { write });
         Ok(self.sequence(steps))
     }
 
     /// Within a class, Godot passes a computed value to a setter without converting it to the variable's type.
-    fn unconverted(&mut self, write: NodeId) -> Checked<NodeId> {
+    fn unconverted(&mut self, write: NodeId, given: Type) -> Checked<NodeId> {
         let Node::SetMember(name, [this, value]) = self.program.tree[write] else { return Ok(write) };
         let name = self.program.tree[name].clone();
         let Some(Resolved::Field(class, at)) = self.find_member(self.scope.class, &name)? else { return Ok(write) };
         let Some(setter) = self.program.tree[class].fields[at as usize].setter else { return Ok(write) };
         let call = self.push(Node::CallMethod(setter, [value, this].into()));
-        Ok(self.push(Node::Corrected([write, call])))
+        let ty = self.program.tree[class].fields[at as usize].ty;
+        if self.always_is(ty, given) {
+            return Ok(self.push(Node::Corrected([write, call])));
+        }
+        Ok(self.corrected([write, call], self.scope.class, setter, Doubt::Conversion(0, ty)))
     }
 
     fn target(
@@ -147,7 +152,9 @@ impl<'a> Checker<'a> {
                 Ok(Node::SetField(self.program.tree.first_field(class) + at, value.node))
             }
             Some(Resolved::Static(class, at)) => self.write_static(owner, class, at, value),
-            Some(Resolved::Function(_) | Resolved::Constant(_)) => self.refuse(Problem::Expected("a variable")),
+            Some(Resolved::Function(_) | Resolved::Constant(_) | Resolved::Signal) => {
+                self.refuse(Problem::Expected("a variable"))
+            }
             None if owner.is_class() => self.refuse(Problem::Fails(Error::ReadOnly)),
             Some(Resolved::Field(..)) | None => {
                 Ok(Node::SetMember(self.program.intern(name.text), [owner.node, value.node]))

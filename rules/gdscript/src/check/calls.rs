@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use super::ambiguities::Doubt;
 use super::classes::Resolved;
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
@@ -12,7 +13,7 @@ use crate::syntax::ast::{Expression, Form, Name};
 use crate::tree::{ClassId, FunctionId, Node, Slot};
 use crate::types::{Kind, Plain, Type};
 
-type Arguments<'a> = &'a [Expression<'a>];
+pub(super) type Arguments<'a> = &'a [Expression<'a>];
 
 pub(super) struct Signature {
     parameters: Vec<Type>,
@@ -21,7 +22,7 @@ pub(super) struct Signature {
 }
 
 impl Signature {
-    const UNKNOWN: Self = Self { parameters: Vec::new(), arity: 0..=usize::MAX, returns: Type::ANY };
+    pub(super) const UNKNOWN: Self = Self { parameters: Vec::new(), arity: 0..=usize::MAX, returns: Type::ANY };
 }
 
 impl From<&Builtin> for Signature {
@@ -37,6 +38,9 @@ impl<'a> Checker<'a> {
             Form::Super => self.call_base(None, arguments),
             Form::Member(owner, name) if matches!(*owner.form, Form::Super) => {
                 self.call_base(Some(name.text), arguments)
+            }
+            Form::Member(signal, name) if name.text == "emit" && self.may_be_signal(signal) => {
+                self.emit(signal, *name, arguments)
             }
             Form::Member(owner, name) => match self.named_kind(owner) {
                 Some(kind) => match library::find(None, &format!("{kind}.{}", name.text)) {
@@ -105,10 +109,10 @@ impl<'a> Checker<'a> {
         }
         let is_static = match member {
             Some(Resolved::Function(id)) => self.program.tree[id].is_static,
-            Some(Resolved::Field(..) | Resolved::Static(..) | Resolved::Constant(_)) => false,
+            Some(Resolved::Field(..) | Resolved::Static(..) | Resolved::Constant(_) | Resolved::Signal) => false,
             None => name.text == "new",
         };
-        let this = if is_static { self.own_class() } else { self.this() };
+        let this = if is_static { self.own_class(name.text) } else { self.this() };
         self.call_method(this, name, arguments)
     }
 
@@ -165,7 +169,7 @@ impl<'a> Checker<'a> {
         self.operation(&operands, signature.returns, &|nodes| Node::Call(id, nodes))
     }
 
-    fn call_method(&mut self, owner: Typed, name: Name<'a>, arguments: Arguments<'a>) -> Checked<Typed> {
+    pub(super) fn call_method(&mut self, owner: Typed, name: Name<'a>, arguments: Arguments<'a>) -> Checked<Typed> {
         // A static method of a built-in type can be called on a value, as in `basis.looking_at(target)`.
         if let Some(builtin) = owner.ty.kind().and_then(|kind| library::find(None, &format!("{kind}.{}", name.text))) {
             let call = self.call_global(builtin, arguments)?;
@@ -174,9 +178,14 @@ impl<'a> Checker<'a> {
         let signature = self.method_signature(owner, name)?;
         let mut operands = self.arguments(name.text, &signature, arguments)?;
         self.note_call(owner, name);
+        if let ("has_method", [method]) = (name.text, arguments)
+            && let Form::String(method) | Form::StringName(method) = &*method.form
+        {
+            self.scope.optional_methods.insert(method);
+        }
         for (at, (operand, argument)) in operands.iter_mut().zip(arguments).enumerate() {
             match signature.parameters.get(at) {
-                Some(ty) => *operand = self.for_override(name, *ty, *operand),
+                Some(ty) => *operand = self.for_override(owner, name, at, *ty, *operand),
                 None if matches!(*argument.form, Form::Array(_) | Form::Dictionary(_)) => {
                     self.program.tree.literals.insert(operand.node);
                 }
@@ -189,14 +198,20 @@ impl<'a> Checker<'a> {
     }
 
     /// Godot converts a constant by the signature that the caller sees, even if an override has no types.
-    fn for_override(&mut self, method: Name<'a>, ty: Type, argument: Typed) -> Typed {
+    fn for_override(&mut self, owner: Typed, method: Name<'a>, at: usize, ty: Type, argument: Typed) -> Typed {
         let has_override = self.owners.get(method.text).is_some_and(|classes| classes.len() > 1);
         if !has_override || argument.value.is_none() || self.always_is(ty, argument.ty) {
             return argument;
         }
         // A conversion that fails does so in the call.
         let Ok(converted) = self.convert(ty, argument) else { return argument };
-        Typed { node: self.push(Node::Corrected([argument.node, converted.node])), ..argument }
+        let forms = [argument.node, converted.node];
+        let name = self.program.intern(method.text);
+        let node = match owner.class() {
+            Some(class) => self.corrected(forms, class, name, Doubt::Conversion(at, ty)),
+            None => self.push(Node::Corrected(forms)),
+        };
+        Typed { node, ..argument }
     }
 
     pub(super) fn method_result(&mut self, owner: Typed, name: Name<'a>) -> Checked<Type> {
@@ -207,6 +222,7 @@ impl<'a> Checker<'a> {
         match (self.declared_member(owner, name)?, owner.class()) {
             (Some(Resolved::Function(id)), _) => Ok(self.signature_of(id)),
             (Some(Resolved::Field(..) | Resolved::Static(..) | Resolved::Constant(_)), _) => self.not_a_function(),
+            (Some(Resolved::Signal), _) => self.signal_as_value(name),
             (None, Some(class)) if name.text == "new" && owner.is_class() => self.constructor(class),
             (None, _) => match owner.ty.kind().and_then(|kind| library::find(Some(kind), name.text)) {
                 Some(builtin) => Ok(builtin.into()),

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
+use crate::library::engine::USAGE_STORAGE;
 use crate::limits::INHERITANCE_MAX;
 use crate::source::{Role, Span};
 use crate::syntax::ast::{self, Accessor, Name};
-use crate::tree::{Class, ClassId, Field, FunctionId, Member, Symbol};
+use crate::tree::{Class, ClassId, Field, FunctionId, Member, Property, Symbol};
 use crate::types::{Kind, Plain};
 
 /// Many declarations on one long line would otherwise take quadratic time.
@@ -38,6 +39,7 @@ enum Declaration<'a> {
     /// An implicit value of an enum without a name: the last explicit one, and the distance from it.
     Successor(Option<Name<'a>>, i64),
     Class(ClassId),
+    Signal,
 }
 
 #[derive(Clone, Copy)]
@@ -46,6 +48,7 @@ pub(super) enum Resolved {
     Static(ClassId, u32),
     Function(FunctionId),
     Constant(Typed),
+    Signal,
 }
 
 impl<'a> Checker<'a> {
@@ -62,6 +65,7 @@ impl<'a> Checker<'a> {
             }
         }
         self.check_static_changes();
+        self.find_ambiguities();
     }
 
     fn add_class(&mut self, ast: &'a ast::Class<'a>, outer: Option<ClassId>) -> ClassId {
@@ -75,6 +79,7 @@ impl<'a> Checker<'a> {
             line,
             doc,
             is_abstract: ast.is_abstract,
+            extends_object: matches!(ast.base[..], [Name { text: "Object", .. }]),
             ..Class::default()
         });
         self.classes.push(ClassInfo {
@@ -111,6 +116,10 @@ impl<'a> Checker<'a> {
                 ast::Member::Constant(constant) => (constant.name, Declaration::Constant(constant)),
                 ast::Member::Class(inner) => (inner.name, Declaration::Class(self.add_class(inner, Some(class)))),
                 ast::Member::Enum(Some(name), values) => (*name, Declaration::Enum(values)),
+                ast::Member::Signal(name) => {
+                    self.add_signal(class, name.text);
+                    (*name, Declaration::Signal)
+                }
                 ast::Member::Enum(None, values) => {
                     self.declare_values(class, values)?;
                     continue;
@@ -162,9 +171,16 @@ impl<'a> Checker<'a> {
             });
         let line = field.variable.name.span.line;
         let doc = self.doc_at(field.variable.name.span);
-        let is_exported = field.is_exported;
-        let declared =
-            Field { name: self.program.intern(name), line, doc, getter, setter, is_exported, ..Field::default() };
+        let declared = Field {
+            name: self.program.intern(name),
+            line,
+            doc,
+            getter,
+            setter,
+            is_exported: field.export.is_some_and(|export| export.usage & USAGE_STORAGE != 0),
+            property: field.export.map(|export| Property { usage: export.usage, inferred: None }),
+            ..Field::default()
+        };
         let siblings = self.siblings(class, field);
         let at = siblings.len() as u32;
         siblings.push(declared);
@@ -247,6 +263,7 @@ impl<'a> Checker<'a> {
             Declaration::Function(function, id) => {
                 return self.signature(id, function).map(|()| Resolved::Function(id));
             }
+            Declaration::Signal => return Ok(Resolved::Signal),
             Declaration::Constant(constant) => self.constant_declaration(constant),
             Declaration::Enum(values) => self.enumeration(name, values),
             Declaration::Successor(anchor, by) => {
@@ -278,6 +295,7 @@ impl<'a> Checker<'a> {
             (_, Some(_)) => {
                 self.span.advise(Problem::Duplicate(name.into()), "a base class has it; choose another name")
             }
+            (Declaration::Signal, None) => self.check_signal(class),
             (Declaration::Field(field, at), None) => {
                 self.check_state(class, field).and_then(|()| self.field_bodies(class, field, at))
             }

@@ -1,6 +1,6 @@
 //! Methods, lambdas, and the accessors and initial values of fields, with their local variables.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::classes::Resolved;
 use super::statements::always_returns;
@@ -24,6 +24,8 @@ pub(super) struct Scope<'a> {
     pub(super) uses_self: bool,
     /// Its [`Node::OwnClass`]es, which depend on that.
     pub(super) own_classes: Vec<NodeId>,
+    /// The methods that it has asked for with `has_method`.
+    pub(super) optional_methods: BTreeSet<&'a str>,
     pub(super) is_in_loop: bool,
     /// Within a constant, literal containers are constants too.
     pub(super) is_constant: bool,
@@ -85,6 +87,11 @@ impl<'a> Checker<'a> {
         self.bind(name, local)
     }
 
+    pub(super) fn is_local(&self, name: &str) -> bool {
+        let mut scopes = std::iter::successors(Some(&self.scope), |scope| scope.outer.as_deref());
+        scopes.any(|scope| scope.locals.contains_key(name))
+    }
+
     pub(super) fn local(&mut self, name: &'a str) -> Checked<Option<Typed>> {
         if let Some(own) = self.scope.locals.get(name) {
             return Ok(Some(*own));
@@ -123,6 +130,7 @@ impl<'a> Checker<'a> {
         for (parameter, slot) in ast.parameters.iter().zip(&slots) {
             let (ty, default) = self.variable(parameter)?;
             let ty = field.unwrap_or(ty);
+            let default = default.map(|value| value.node);
             self.declare(parameter.name, *slot, ty)?;
             parameters.push(Parameter { name: self.program.intern(parameter.name.text), ty, default });
         }
@@ -204,7 +212,7 @@ impl<'a> Checker<'a> {
     pub(super) fn field_type(&mut self, class: ClassId, field: &'a ast::Field<'a>, at: u32) -> Checked<()> {
         self.siblings(class, field)[at as usize].ty = match &field.variable.ty {
             // There are no nodes, but a resource that names one for a client must still load.
-            Some(name) if field.is_exported && name.path[0].text == "NodePath" => Kind::String.into(),
+            Some(name) if field.export.is_some() && name.path[0].text == "NodePath" => Kind::String.into(),
             Some(name) => self.resolve_type(name)?,
             None if field.variable.is_inferred => self.initial_value(class, field, at)?,
             None => Type::ANY,
@@ -215,8 +223,15 @@ impl<'a> Checker<'a> {
     fn initial_value(&mut self, class: ClassId, field: &'a ast::Field<'a>, at: u32) -> Checked<Type> {
         let id = self.add_function(class, field.variable.name.text, field.is_static);
         let (ty, value) = self.in_function(id, |this| this.variable(&field.variable))?;
-        self.program.tree[id].body = self.push(value.map_or(Node::Null, Node::Return));
-        self.siblings(class, field)[at as usize].initial = Some(id);
+        self.program.tree[id].body = self.push(value.map_or(Node::Null, |value| Node::Return(value.node)));
+        let declared = &mut self.siblings(class, field)[at as usize];
+        declared.initial = Some(id);
+        if let Some(property) = &mut declared.property
+            && ty == Type::ANY
+            && field.export.is_some_and(|export| export.infers_type)
+        {
+            property.inferred = value.map(|value| value.ty.base);
+        }
         Ok(ty)
     }
 

@@ -20,8 +20,8 @@ const OBJECT_MEMBERS: &str = "script script_changed property_list_changed NOTIFI
 impl Checker<'_> {
     pub(super) fn kind_named(&self, name: &str) -> Option<Kind> {
         let kind = Kind::named(name)?;
-        let is_hidden = kind.can_be_hidden() && (self.owners.contains_key(name) || self.globals.contains_key(name));
-        if is_hidden { None } else { Some(kind) }
+        let is_declared = || self.owners.contains_key(name) || self.globals.contains_key(name) || self.is_local(name);
+        if kind.can_be_hidden() && is_declared() { None } else { Some(kind) }
     }
 
     /// The built-in type that an expression names.
@@ -41,7 +41,7 @@ fn find_hiding<'a>(class: &ast::Class<'a>, globals: &[&str], found: &mut Vec<ast
         match member {
             ast::Member::Field(field) => names.push(field.variable.name),
             ast::Member::Constant(constant) => names.push(constant.name),
-            ast::Member::Enum(Some(name), _) => names.push(*name),
+            ast::Member::Enum(Some(name), _) | ast::Member::Signal(name) => names.push(*name),
             ast::Member::Enum(None, values) => names.extend(values.iter().map(|value| value.name)),
             ast::Member::Function(_) => {}
             ast::Member::Class(inner) => {

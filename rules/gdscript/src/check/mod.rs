@@ -4,6 +4,7 @@
 //! `Variant`, whatever its first value is.
 
 mod advice;
+mod ambiguities;
 mod assignments;
 mod calls;
 mod classes;
@@ -14,11 +15,12 @@ mod hiding;
 mod names;
 mod patterns;
 mod preloads;
+mod signals;
 mod statements;
 mod statics;
 mod typing;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use self::classes::ClassInfo;
 use self::functions::Scope;
@@ -88,6 +90,9 @@ struct Checker<'a> {
     /// The nodes that give a static variable, with its name.
     static_reads: BTreeMap<NodeId, Symbol>,
     static_changes: Vec<statics::Change>,
+    /// The names of the signals of all classes.
+    signals: BTreeSet<&'a str>,
+    corrections: Vec<ambiguities::Correction>,
     scope: Scope<'a>,
     /// Of the statement or expression that is being checked.
     span: Span,

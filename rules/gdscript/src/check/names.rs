@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::f64::consts::{PI, TAU};
 
 use super::advice::{check_partial_class, unknown};
+use super::ambiguities::Doubt;
 use super::classes::Resolved;
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
@@ -60,12 +61,15 @@ impl<'a> Checker<'a> {
     }
 
     /// The receiver of `new` or of a static function that is called by its bare name.
-    pub(super) fn own_class(&mut self) -> Typed {
+    pub(super) fn own_class(&mut self, function: &str) -> Typed {
         let class = self.class_constant(self.scope.class);
         let released = if self.scope.has_self { self.push(Node::Local(Slot::SELF)) } else { class.node };
         let corrected = self.push(Node::OwnClass(self.scope.class));
         self.scope.own_classes.push(corrected);
-        Typed { node: self.push(Node::Corrected([released, corrected])), ..class }
+        let name = self.program.intern(function);
+        // In a method, release 0.2.0 failed on `new`.
+        let doubt = if function == "new" && !self.scope.has_self { Doubt::New } else { Doubt::Override };
+        Typed { node: self.corrected([released, corrected], self.scope.class, name, doubt), ..class }
     }
 
     pub(super) fn name(&mut self, name: Name<'a>) -> Checked<Typed> {
@@ -79,10 +83,10 @@ impl<'a> Checker<'a> {
                 return Ok(self.read_static(owner, class, at));
             }
             Some(Resolved::Function(id)) if self.scope.has_self && self.program.tree[id].is_static => {
-                let owner = self.own_class();
+                let owner = self.own_class(name.text);
                 return Ok(self.typed(Node::Member(owner.node, self.program.tree[id].name), Kind::Callable));
             }
-            Some(Resolved::Field(..) | Resolved::Function(_)) => {
+            Some(Resolved::Field(..) | Resolved::Function(_) | Resolved::Signal) => {
                 let this = self.this();
                 return self.member(this, name);
             }
@@ -160,6 +164,9 @@ impl<'a> Checker<'a> {
         if is_builtin || owners.any(|it| owner.class().is_none_or(|base| self.program.tree.inherits(*it, base))) {
             return Ok(());
         }
+        if may_be(Kind::Object) && self.scope.optional_methods.contains(name.text) {
+            return Ok(());
+        }
         // A library can expect an object of an engine class that this project does not name.
         if may_be(Kind::Object) && owner.class().is_none() && library::engine::has_member(name.text) {
             return Ok(());
@@ -189,7 +196,7 @@ impl<'a> Checker<'a> {
     pub(super) fn declared_member(&mut self, owner: Typed, name: Name<'_>) -> Checked<Option<Resolved>> {
         let found = owner.class().map(|class| self.find_member(class, name.text)).transpose()?.flatten();
         let needs_instance = match found {
-            Some(Resolved::Field(..)) => true,
+            Some(Resolved::Field(..) | Resolved::Signal) => true,
             Some(Resolved::Function(id)) => !self.program.tree[id].is_static,
             Some(Resolved::Static(..) | Resolved::Constant(_)) | None => false,
         };
@@ -211,6 +218,7 @@ impl<'a> Checker<'a> {
         let ty = match (self.declared_member(owner, name)?, owner.ty.kind()) {
             (Some(Resolved::Constant(constant)), _) => return Ok(constant),
             (Some(Resolved::Static(class, at)), _) => return Ok(self.read_static(owner, class, at)),
+            (Some(Resolved::Signal), _) => return self.signal_as_value(name),
             (Some(Resolved::Function(_)), _) => Kind::Callable.into(),
             (Some(Resolved::Field(class, at)), _) => {
                 let field = &self.program.tree[class].fields[at as usize];

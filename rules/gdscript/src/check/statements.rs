@@ -63,7 +63,7 @@ impl<'a> Checker<'a> {
         let (ty, value) = self.variable(variable)?;
         let slot = self.new_slot()?;
         self.declare(variable.name, slot, ty)?;
-        Ok(Node::SetLocal(slot, value.unwrap_or_else(|| self.push(Node::Zero(ty.into())))))
+        Ok(Node::SetLocal(slot, value.map_or_else(|| self.push(Node::Zero(ty.into())), |value| value.node)))
     }
 
     fn branches(&mut self, branches: &'a [(Expression<'a>, Block<'a>)], otherwise: &'a Block<'a>) -> Checked<Node> {

@@ -5,7 +5,7 @@ use crate::diagnostic::{Checked, Problem};
 use crate::limits::STEPS_MAX;
 use crate::run::{Evaluator, Outcome, Printed, Value};
 use crate::syntax::ast::{Expression, Name, TypeName, Variable};
-use crate::tree::{ClassId, Node, NodeId};
+use crate::tree::{ClassId, Node};
 use crate::types::{Kind, Plain, Type};
 
 impl<'a> Checker<'a> {
@@ -47,7 +47,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Its type, and its converted value.
-    pub(super) fn variable(&mut self, variable: &'a Variable<'a>) -> Checked<(Type, Option<NodeId>)> {
+    pub(super) fn variable(&mut self, variable: &'a Variable<'a>) -> Checked<(Type, Option<Typed>)> {
         let ty = self.declared_type(variable)?;
         let Some(expression) = &variable.value else { return Ok((ty, None)) };
         let value = self.converted(ty, expression)?;
@@ -57,7 +57,7 @@ impl<'a> Checker<'a> {
                 .span
                 .advise(problem, "write the type, as in `var count: int = ...`, or use `=` instead of `:=`");
         }
-        Ok((if variable.is_inferred { value.ty } else { ty }, Some(value.node)))
+        Ok((if variable.is_inferred { value.ty } else { ty }, Some(value)))
     }
 
     /// Whether every value of `from` has the type `to`, without a conversion.

@@ -1,5 +1,7 @@
 //! The methods of objects and callables.
 
+mod reflection;
+
 use super::{Arguments, Table, boolean, int};
 use crate::run::{Callable, Error, Evaluator, Outcome, Value, ensure, mismatch};
 use crate::tree::{Member, Symbol};
@@ -12,9 +14,17 @@ pub(super) const OF_OBJECTS: Table = &[
             mismatch("a class", "an instance")
         }
     }),
-    ("get_script() -> Variant", |_, a| {
-        Ok(if let Value::Object(class, _) = a.this { Value::Class(class) } else { Value::Null })
+    ("get_script() -> Variant", |e, a| {
+        Ok(if let Value::Object(class, _) = a.this { reflection::script(e, class) } else { Value::Null })
     }),
+    ("get_class() -> String", |e, a| reflection::class_of(e, a.this).and_then(|name| e.string(name))),
+    ("is_class(String) -> bool", reflection::is_class),
+    ("get_property_list() -> Array", reflection::property_list),
+    ("get_script_property_list() -> Array", reflection::script_property_list),
+    ("get_global_name() -> StringName", reflection::global_name),
+    ("get_base_script() -> GDScript", reflection::base_script),
+    ("get_instance_base_type() -> StringName", reflection::instance_base_type),
+    ("can_instantiate() -> bool", |_, a| reflection::this_script(a).and_then(|_| boolean(true))),
     ("to_string() -> String", |e, a| e.show(a.this).and_then(|text| e.string(&text))),
     ("has_method(StringName) -> bool", |e, a| e.text(a.get(0)).and_then(|name| boolean(has_method(e, a.this, &name)))),
     ("call(StringName, ...) -> Variant", |e, a| {
@@ -79,7 +89,13 @@ fn symbol(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome<Option<Symbol>> {
 }
 
 fn has_method(e: &Evaluator<'_>, receiver: Value, name: &str) -> bool {
-    e.method_named(receiver, name).is_some() || super::find(Some(receiver.kind()), name).is_some()
+    if e.method_named(receiver, name).is_some() {
+        return true;
+    }
+    if reflection::OF_SCRIPTS.contains(&name) {
+        return matches!(receiver, Value::Class(_));
+    }
+    super::find(Some(receiver.kind()), name).is_some()
 }
 
 fn bind(e: &mut Evaluator<'_>, inner: Value, dropped: usize, added: &[Value]) -> Outcome {

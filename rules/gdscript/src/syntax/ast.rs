@@ -31,12 +31,23 @@ pub(crate) enum Member<'a> {
     Enum(Option<Name<'a>>, Vec<Variable<'a>>),
     Function(Box<Function<'a>>),
     Class(Class<'a>),
+    /// Nothing can listen to it, so its parameters do not matter.
+    Signal(Name<'a>),
+}
+
+/// An annotation such as `@export`.
+#[derive(Clone, Copy)]
+pub(crate) struct Export {
+    /// Its `PROPERTY_USAGE_` flags.
+    pub(crate) usage: i64,
+    /// Whether an untyped variable is listed with the type of its initial value.
+    pub(crate) infers_type: bool,
 }
 
 pub(crate) struct Field<'a> {
     pub(crate) variable: Variable<'a>,
     pub(crate) is_static: bool,
-    pub(crate) is_exported: bool,
+    pub(crate) export: Option<Export>,
     pub(crate) getter: Option<Accessor<'a>>,
     pub(crate) setter: Option<Accessor<'a>>,
 }

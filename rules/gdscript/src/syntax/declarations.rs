@@ -1,7 +1,7 @@
 //! Parses classes and their members.
 
 use super::Parser;
-use super::ast::{Accessor, Class, Expression, Field, Form, Function, Member, Name, TypeName, Variable};
+use super::ast::{Accessor, Class, Export, Expression, Field, Form, Function, Member, Name, TypeName, Variable};
 use super::lexer::{self, unquote};
 use crate::diagnostic::{Checked, Problem};
 use crate::library::engine::{USAGE_STORAGE, usage_constant};
@@ -12,22 +12,25 @@ const EXPORTS: &str = "_color_no_alpha _custom _dir _enum _exp_easing _file _fil
     _flags_2d_physics _flags_2d_render _flags_3d_navigation _flags_3d_physics _flags_3d_render _flags_avoidance \
     _global_dir _global_file _multiline _node_path _placeholder _range _storage";
 
+/// Saved, and shown in the inspector.
+const USAGE_DEFAULT: i64 = USAGE_STORAGE | 4;
+
 /// What the annotations before a declaration say about it.
 #[derive(Default)]
 pub(super) struct Marks {
     is_abstract: bool,
-    is_exported: bool,
+    export: Option<Export>,
 }
 
 /// For the last argument of `@export_custom`.
-fn has_storage(usage: &Expression<'_>) -> bool {
+fn usage_flags(usage: &Expression<'_>) -> i64 {
     match &*usage.form {
-        Form::Int(flags) => flags & USAGE_STORAGE != 0,
+        Form::Int(flags) => *flags,
         Form::Name(name) | Form::Member(_, name) if name.text.starts_with("PROPERTY_USAGE_") => {
-            usage_constant(name.text).is_some_and(|flags| flags & USAGE_STORAGE != 0)
+            usage_constant(name.text).unwrap_or(0)
         }
-        Form::Binary(Binary::BitOr | Binary::Add, a, b) => has_storage(a) || has_storage(b),
-        _ => true,
+        Form::Binary(Binary::BitOr | Binary::Add, a, b) => usage_flags(a) | usage_flags(b),
+        _ => USAGE_DEFAULT,
     }
 }
 
@@ -48,22 +51,24 @@ impl<'a> Parser<'a> {
             return span.advise(Problem::Unsupported(format!("@{text}")), "remove it; there is no scene tree");
         }
         let arguments = if self.eat("(") { self.list(")", Self::expression)? } else { Vec::new() };
-        let is_exported = match (text.strip_prefix("export"), &arguments[..]) {
-            (Some("_custom"), [_, _, usage]) => has_storage(usage),
-            (Some(suffix), _) => suffix.is_empty() || EXPORTS.split(' ').any(|it| it == suffix),
-            (None, _) => false,
+        let usage = match (text.strip_prefix("export"), &arguments[..]) {
+            (Some("_custom"), [_, _, usage]) => Some(usage_flags(usage)),
+            (Some("_storage"), _) => Some(USAGE_STORAGE),
+            (Some(suffix), _) if suffix.is_empty() || EXPORTS.split(' ').any(|it| it == suffix) => Some(USAGE_DEFAULT),
+            _ => None,
         };
-        Ok(Marks { is_abstract: text == "abstract", is_exported })
+        let export = usage.map(|usage| Export { usage, infers_type: text != "export_storage" });
+        Ok(Marks { is_abstract: text == "abstract", export })
     }
 
     fn member(&mut self, class: &mut Class<'a>, marks: &mut Marks) -> Checked<()> {
         if self.eat("@") {
-            let Marks { is_abstract, is_exported } = self.annotation()?;
+            let Marks { is_abstract, export } = self.annotation()?;
             marks.is_abstract |= is_abstract;
-            marks.is_exported |= is_exported;
+            marks.export = marks.export.or(export);
             return Ok(());
         }
-        let Marks { is_abstract, is_exported } = std::mem::take(marks);
+        let Marks { is_abstract, export } = std::mem::take(marks);
         let is_static = self.eat("static");
         let token = self.next();
         token.span.ensure(!is_static || matches!(token.text, "func" | "var"), "only a function can be static")?;
@@ -86,7 +91,7 @@ impl<'a> Parser<'a> {
                     self.base(class)?;
                 }
             }
-            "var" => class.members.push(self.field(is_static, is_exported)?),
+            "var" => class.members.push(self.field(is_static, export)?),
             "const" => class.members.push(Member::Constant(self.variable()?)),
             "enum" => class.members.push(self.enumeration()?),
             "class" => class.members.push(self.inner_class(is_abstract)?),
@@ -96,7 +101,12 @@ impl<'a> Parser<'a> {
                 function.is_static = is_static;
                 class.members.push(Member::Function(function));
             }
-            "signal" => return token.span.advise(Problem::Unsupported("signal".into()), "call a function instead"),
+            "signal" => {
+                class.members.push(Member::Signal(self.name()?));
+                if self.eat("(") {
+                    self.list(")", Self::variable)?;
+                }
+            }
             text if text == "pass" || token.class == lexer::Class::String => {}
             _ => return token.span.advise(Problem::Expected("a declaration"), "statements belong in a function"),
         }
@@ -157,9 +167,8 @@ impl<'a> Parser<'a> {
         Ok(variable)
     }
 
-    fn field(&mut self, is_static: bool, is_exported: bool) -> Checked<Member<'a>> {
-        let mut field =
-            Box::new(Field { variable: self.variable()?, is_static, is_exported, getter: None, setter: None });
+    fn field(&mut self, is_static: bool, export: Option<Export>) -> Checked<Member<'a>> {
+        let mut field = Box::new(Field { variable: self.variable()?, is_static, export, getter: None, setter: None });
         if self.eat(":") {
             self.suite(&mut |parser| parser.accessor(&mut field))?;
         }

@@ -6,7 +6,7 @@ use super::lexer::{Class, tokens, unquote};
 use crate::Source;
 
 /// The words that declare a name, which then is not that of another file.
-const DECLARATIONS: [&str; 6] = ["class", "class_name", "const", "enum", "func", "var"];
+const DECLARATIONS: [&str; 7] = ["class", "class_name", "const", "enum", "func", "signal", "var"];
 
 /// What a script's text says about other files.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -8,6 +8,9 @@ use super::{compiled, godot, run};
 /// It prints `language.txt` in Godot.
 const SAMPLE: &str = include_str!("language.gd");
 
+/// It prints `reflection.txt` in Godot.
+const REFLECTION: &str = include_str!("reflection.gd");
+
 /// A script, what it prints in Godot, and what it printed in release 0.2.0. `None` stands for an error.
 const CORRECTED: [(&str, &str, Option<&str>); 15] = [
     (
@@ -117,9 +120,29 @@ fn resources_and_static_variables_behave_as_in_godot() {
 }
 
 #[test]
+fn signals_of_resources_and_reflection_behave_as_in_godot() {
+    let program = Program::decode(&compiled(REFLECTION).encode()).unwrap();
+    assert_eq!(run(program), (include_str!("reflection.txt").to_owned(), None));
+}
+
+#[test]
+fn signals_and_reflection_fail_where_they_have_no_answer() {
+    for (statement, expected) in [
+        ("Resource.new().emit_signal('died')", "no signal with this name"),
+        ("var it: Resource = null; it.changed.emit()", "null has no"),
+        ("load('res://a.png').get_class()", "only a client knows"),
+        ("get_global_name()", "expected a script"),
+        ("Curve.new().get_property_list()", "are not listed"),
+    ] {
+        let fault = run(compiled(&format!("func test(): {statement}"))).1.expect(statement);
+        assert!(fault.to_string().contains(expected), "{fault}");
+    }
+}
+
+#[test]
 #[ignore = "needs Godot"]
 fn with_godot_resources_static_variables_and_corrections_are_the_same() {
-    let sources = Vec::from_iter(CORRECTED.iter().map(|case| case.0).chain([SAMPLE]).map(str::to_owned));
+    let sources = Vec::from_iter(CORRECTED.iter().map(|case| case.0).chain([SAMPLE, REFLECTION]).map(str::to_owned));
     assert_eq!(godot::compare(&sources).same, sources.len());
 }
 
@@ -195,6 +218,9 @@ fn a_projects_own_class_comes_before_one_that_release_0_2_0_lacked() {
     let source = "enum Color { RED = 4 }\nclass Rect2:\n\tvar w := 5\nclass Resource:\n\tvar ore := 6\n\
         func test():\n\tvar it: Rect2 = Rect2.new()\n\tprints(Color.RED, it.w, Resource.new().ore)";
     assert_eq!(run(compiled(source)), ("4 5 6\n".to_owned(), None));
+    let local = "func test():\n\tconst Color = {RED = 4}\n\tvar Plane := [5]\n\
+        \t(func(): prints(Color.RED, Plane.size())).call()";
+    assert_eq!(run(compiled(local)), ("4 1\n".to_owned(), None));
 }
 
 #[test]

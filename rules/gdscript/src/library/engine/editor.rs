@@ -12,7 +12,7 @@ pub(super) const CLASS: EngineClass = EngineClass {
 
 pub(crate) const USAGE_STORAGE: i64 = 2;
 
-/// The flags that `@export_custom` and `_validate_property` commonly use.
+/// The flags that scripts commonly use with `@export_custom`, `_validate_property` and `get_property_list`.
 pub(crate) fn usage_constant(name: &str) -> Option<i64> {
     Some(match name.strip_prefix("PROPERTY_USAGE_")? {
         "NONE" => 0,
@@ -20,8 +20,13 @@ pub(crate) fn usage_constant(name: &str) -> Option<i64> {
         "EDITOR" => 4,
         "DEFAULT" => 6,
         "INTERNAL" => 8,
+        "GROUP" => 1 << 6,
+        "CATEGORY" => 1 << 7,
+        "SUBGROUP" => 1 << 8,
         "SCRIPT_VARIABLE" => 1 << 12,
         "UPDATE_ALL_IF_MODIFIED" => 1 << 14,
+        "CLASS_IS_ENUM" => 1 << 16,
+        "NIL_IS_VARIANT" => 1 << 17,
         "READ_ONLY" => 1 << 28,
         _ => return None,
     })

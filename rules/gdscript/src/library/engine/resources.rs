@@ -5,7 +5,7 @@
 use rustc_hash::FxHashMap;
 
 use super::{EngineClass, catalogue};
-use crate::library::{Arguments, boolean};
+use crate::library::{Arguments, boolean, int};
 use crate::run::{Error, Evaluator, Handle, Outcome, Value, deeper, ensure, mismatch};
 use crate::tree::ClassId;
 
@@ -23,6 +23,8 @@ pub(super) const LOADED: [&str; 7] = [
 /// The indexes of fields in [`CLASS`].
 const PATH_FIELD: u32 = 1;
 const METADATA_FIELD: u32 = 3;
+/// What Godot's `emit_signal` returns if nothing listens.
+const ERR_UNAVAILABLE: i64 = 2;
 
 pub(super) const CLASS: EngineClass = EngineClass {
     name: RESOURCE,
@@ -30,6 +32,7 @@ pub(super) const CLASS: EngineClass = EngineClass {
     is_singleton: false,
     declarations: "\
 enum DeepDuplicateMode { DEEP_DUPLICATE_NONE, DEEP_DUPLICATE_INTERNAL, DEEP_DUPLICATE_ALL }
+signal changed
 var resource_local_to_scene: bool
 var resource_path: String
 var resource_name: String
@@ -54,6 +57,11 @@ func get_meta_list() -> Array[StringName]:
 \tnames.assign(__metadata.keys())
 \treturn names",
     methods: &[
+        ("has_signal(name: StringName) -> bool", |e, a| boolean(has_signal(e, a)?)),
+        ("emit_signal(name: StringName, ...arguments: Array) -> int", |e, a| {
+            ensure(has_signal(e, a)?, "the resource has no signal with this name")?;
+            int(ERR_UNAVAILABLE)
+        }),
         ("is_built_in() -> bool", |e, a| boolean(is_built_in(e, a.this)?)),
         ("duplicate(deep: bool = false) -> Resource", |e, a| {
             let depth = if a.flag(0, false) { Depth::BuiltInResources } else { Depth::Shallow };
@@ -68,6 +76,16 @@ pub(super) fn opaque_classes() -> impl Iterator<Item = EngineClass> {
     let is_opaque = |name| catalogue::inherits(name, RESOURCE) && !catalogue::inherits(name, "Script");
     let classes = catalogue::subclasses().filter(move |(name, _)| is_opaque(name));
     classes.map(|(name, base)| EngineClass { name, base, is_singleton: false, declarations: "", methods: &[] })
+}
+
+fn has_signal(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome<bool> {
+    let Value::Object(class, _) = a.this else { return mismatch(RESOURCE, a.this.kind()) };
+    let name = e.text(a.get(0))?;
+    if matches!(&*name, "script_changed" | "property_list_changed") {
+        return Ok(true);
+    }
+    let tree = &e.program.tree;
+    Ok(e.program.symbol(&name).is_some_and(|name| tree.lineage(class).any(|it| tree[it].signals.contains(&name))))
 }
 
 /// Whether a resource has no file of its own.
