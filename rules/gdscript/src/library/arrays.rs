@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::ops::Range;
 
 use super::general::stride;
+use super::objects::reflection::typed_script;
 use super::{Arguments, Table, boolean, index, int};
 use crate::run::{Evaluator, Outcome, VALUE_BYTES, Value, deeper, ensure, position};
 use crate::types::{Kind, Packed, Plain, Type};
@@ -131,6 +132,7 @@ pub(super) const OF_PLAIN: Table = &[
     ("is_typed() -> bool", |e, a| boolean(e.type_of(a.this).has_parameters())),
     ("is_same_typed(Self) -> bool", |e, a| boolean(e.type_of(a.this) == e.type_of(a.get(0)))),
     ("get_typed_builtin() -> int", |e, a| type_number(e.type_of(a.this).item)),
+    ("get_typed_script() -> Variant", |e, a| typed_script(e, e.type_of(a.this).item)),
 ];
 
 const NEGATIVE: &str = "the argument cannot be negative";

@@ -1,6 +1,7 @@
 //! The methods of dictionaries.
 
 use super::arrays::{duplicate, is_less, sorted, type_number};
+use super::objects::reflection::typed_script;
 use super::{Arguments, Table, boolean, int};
 use crate::run::{Evaluator, Likeness, Outcome, Value};
 use crate::types::{Plain, Type};
@@ -71,6 +72,10 @@ pub(super) const METHODS: Table = &[
     ("is_same_typed(Self) -> bool", |e, a| boolean(e.type_of(a.this) == e.type_of(a.get(0)))),
     ("get_typed_key_builtin() -> int", |e, a| type_number(e.type_of(a.this).key)),
     ("get_typed_value_builtin() -> int", |e, a| type_number(e.type_of(a.this).item)),
+    ("get_typed_key_script() -> Variant", |e, a| typed_script(e, e.type_of(a.this).key)),
+    ("get_typed_value_script() -> Variant", |e, a| typed_script(e, e.type_of(a.this).item)),
+    ("is_typed_key() -> bool", |e, a| boolean(e.type_of(a.this).key != Plain::Any)),
+    ("is_typed_value() -> bool", |e, a| boolean(e.type_of(a.this).item != Plain::Any)),
 ];
 
 fn get(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome {

@@ -1,6 +1,6 @@
 //! The methods of objects and callables.
 
-mod reflection;
+pub(super) mod reflection;
 
 use super::{Arguments, Table, boolean, int};
 use crate::run::{Callable, Error, Evaluator, Outcome, Value, ensure, mismatch};

@@ -63,6 +63,10 @@ func name_classes() -> void:
 	prints(plain.describe(), script.get_instance_base_type(), script.can_instantiate())
 	prints([script.get_global_name()], script.get_base_script() == Stats)
 	print(script.get_base_script().get_base_script() == null)
+	var bosses: Array[Boss] = []
+	var by_stats: Dictionary[Stats, Resource] = {}
+	prints(bosses.get_typed_script() == Boss, by_stats.get_typed_key_script() == Stats)
+	print(by_stats.get_typed_value_script() == null)
 
 
 func list_variables() -> void:

@@ -30,6 +30,11 @@ pub(super) fn script(e: &Evaluator<'_>, class: ClassId) -> Value {
     if e.program.is_engine(class) { Value::Null } else { Value::Class(class) }
 }
 
+/// The script of a typed container's keys or elements.
+pub(crate) fn typed_script(e: &Evaluator<'_>, ty: Plain) -> Outcome {
+    Ok(if let Plain::Class(class) = ty { script(e, class) } else { Value::Null })
+}
+
 pub(super) fn this_script(a: Arguments<'_>) -> Outcome<ClassId> {
     if let Value::Class(class) = a.this { Ok(class) } else { mismatch("a script", "an instance") }
 }
