@@ -180,6 +180,12 @@ pub trait Game: Send + Sync + Sized + 'static {
         None
     }
 
+    /// For the `App` layer: tries the rules on what earlier ones have stored.
+    #[doc(hidden)]
+    fn succession(&self) -> Option<&dyn crate::Succession> {
+        None
+    }
+
     /// Whether only scripts and Marchland's own code run, which cannot be nondeterministic. Otherwise a majority of the
     /// replicas confirms each tick's state before players see it.
     #[doc(hidden)]
@@ -321,8 +327,9 @@ pub trait Game: Send + Sync + Sized + 'static {
         Vec::new()
     }
 
-    /// Like [`Game::accepts`], once the region is decoded. Returns what the upgrade would change, for operators.
-    fn plan_upgrade(&self, _world: &World, _from: RulesId) -> Result<Vec<PatchItem>, String> {
+    /// Like [`Game::accepts`], once the region is decoded. Returns what the upgrade would change, for operators. Only
+    /// a publish knows the `running` rules.
+    fn plan_upgrade(&self, _world: &World, _from: RulesId, _running: Option<&Self>) -> Result<Vec<PatchItem>, String> {
         Ok(Vec::new())
     }
 

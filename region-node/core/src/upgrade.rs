@@ -182,7 +182,7 @@ pub fn try_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
 /// The rules cannot take the state over.
 pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
     catch_panic(|| {
-        let (region, plan) = take_over(game, state, game.behaviour())?;
+        let (region, plan) = take_over(game, None, state, game.behaviour())?;
         try_tick(region).map(|()| plan)
     })
 }
@@ -193,7 +193,7 @@ pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchIt
 /// The rules cannot take the state over.
 pub fn preview_publish<G: Game>(game: &Arc<G>, running: &G, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
     catch_panic(|| {
-        let (region, plan) = take_over(game, state, game.oldest_behaviour())?;
+        let (region, plan) = take_over(game, Some(running), state, game.oldest_behaviour())?;
         if let Some((new, running)) = game.rebuild().zip(running.rebuild()) {
             new.succession().try_unread(running.succession(), &region.world).map_err(Untaken)?;
         }
@@ -207,7 +207,7 @@ pub fn preview_publish<G: Game>(game: &Arc<G>, running: &G, state: &[u8]) -> Res
 /// The rules cannot take the state over.
 pub fn upgrade_state<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<u8>, Untaken> {
     catch_panic(|| {
-        let (region, _) = take_over(game, state, game.behaviour())?;
+        let (region, _) = take_over(game, None, state, game.behaviour())?;
         let upgraded = region.view().encode();
         try_tick(region).map(|()| upgraded)
     })
@@ -220,7 +220,12 @@ pub(crate) fn catch_panic<T>(run: impl FnOnce() -> Result<T, Untaken>) -> Result
     })
 }
 
-fn take_over<G: Game>(game: &Arc<G>, state: &[u8], behaviour_min: u32) -> Result<(Region<G>, Vec<PatchItem>), Untaken> {
+fn take_over<G: Game>(
+    game: &Arc<G>,
+    running: Option<&G>,
+    state: &[u8],
+    behaviour_min: u32,
+) -> Result<(Region<G>, Vec<PatchItem>), Untaken> {
     game.accepts(StoredState(state)).map_err(Untaken)?;
     let read = Region::decode_to_upgrade(game.clone(), state);
     if let Err(DecodeError::Parameters(reason)) = read {
@@ -228,7 +233,7 @@ fn take_over<G: Game>(game: &Arc<G>, state: &[u8], behaviour_min: u32) -> Result
     }
     let why = |error: DecodeError| game.load_failure().unwrap_or_else(|| error.to_string());
     let mut region = read.map_err(|error| Untaken(format!("they cannot read the world: {}", why(error))))?;
-    let plan = game.plan_upgrade(&region.world, region.world.state.core.rules()).map_err(Untaken)?;
+    let plan = game.plan_upgrade(&region.world, region.world.state.core.rules(), running).map_err(Untaken)?;
     let own = RulesId::of(&**game);
     for entry in [order_rules(own, false), activate_rules(own, behaviour_min)] {
         apply_whole(&mut region, &entry)?;

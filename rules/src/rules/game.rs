@@ -109,6 +109,10 @@ impl Game for Rules {
         if self.app.publishable.is_some() { Some(self) } else { None }
     }
 
+    fn succession(&self) -> Option<&dyn marchland_region_core::Succession> {
+        Some(self)
+    }
+
     fn behaviour(&self) -> u32 {
         LATEST
     }
@@ -175,7 +179,7 @@ impl Game for Rules {
         self.as_recorded(state)
     }
 
-    fn plan_upgrade(&self, world: &World, from: RulesId) -> Result<Vec<PatchItem>, String> {
+    fn plan_upgrade(&self, world: &World, from: RulesId, _running: Option<&Self>) -> Result<Vec<PatchItem>, String> {
         self.plan_patch(world, from)
     }
 

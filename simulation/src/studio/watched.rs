@@ -75,6 +75,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.rebuild().and(Some(self))
     }
 
+    fn succession(&self) -> Option<&dyn marchland_region_core::Succession> {
+        self.game.succession()
+    }
+
     fn restorable(&self, tag: u32) -> marchland_region_core::Restorable {
         self.game.restorable(tag)
     }
@@ -165,8 +169,13 @@ impl<G: Game> Game for Watched<G> {
         self.game.former_content_hash()
     }
 
-    fn plan_upgrade(&self, world: &World, from: RulesId) -> Result<Vec<marchland_proto::patch::PatchItem>, String> {
-        self.game.plan_upgrade(world, from)
+    fn plan_upgrade(
+        &self,
+        world: &World,
+        from: RulesId,
+        running: Option<&Self>,
+    ) -> Result<Vec<marchland_proto::patch::PatchItem>, String> {
+        self.game.plan_upgrade(world, from, running.map(|it| &*it.game))
     }
 
     fn components(&self, registry: &mut Registry) {
