@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashMap;
 
 use crate::Value;
-use crate::library::{self, Body, Builtin};
+use crate::library::{self, Body};
 use crate::limits::{INHERITANCE_MAX, LOCALS_MAX, PROGRAM_MAX_BYTES};
-use crate::tree::{Class, ClassId, FREE_OPERANDS, Function, Member, Node, NodeId, Slot, Symbol, Tree};
-use crate::types::{Kind, Plain, Type};
+use crate::run::{Code, Overload, Overloads, Routine, link};
+use crate::tree::{Class, ClassId, Function, Member, Node, NodeId, Slot, Symbol, Tree};
+use crate::types::{Plain, Type};
 
 const HEADER: &[u8] = b"gdscript tree 2\n";
 /// Of release 0.2.0. Such a program runs without [corrections](crate::Machine::set_corrections).
@@ -40,32 +41,15 @@ pub struct Program {
     pub(crate) has_first_format: bool,
     symbols: BTreeMap<String, Symbol>,
     /// The library's functions and methods, by symbol.
-    builtins: Vec<&'static [Builtin]>,
+    builtins: Vec<&'static Overloads>,
     /// The native methods of engine classes, by symbol.
-    pub(crate) engine_methods: Vec<Option<Body>>,
+    engine_methods: Vec<Option<Body>>,
+    /// By node, once the program is validated.
+    pub(crate) code: Vec<Code>,
     /// By function.
-    pub(crate) frames: Vec<Frame>,
-    /// By function.
-    pub(crate) stubs: Vec<Option<Stub>>,
-    /// Each class's own members. A call looks its method up every time, and the tree's ordered maps are slower.
+    pub(crate) routines: Vec<Routine>,
+    /// Each class's own members. Calls look their methods up here, because the tree's ordered maps are slower.
     members: FxHashMap<(ClassId, Symbol), Member>,
-}
-
-/// A function that only passes its parameters to the host or to an engine class. It runs without a frame, and costs
-/// the same steps.
-#[derive(Clone, Copy)]
-pub(crate) struct Stub {
-    pub(crate) name: Symbol,
-    pub(crate) is_of_engine: bool,
-    pub(crate) steps: usize,
-    /// What the host's result is converted to. `None` if the function returns nothing.
-    pub(crate) returns: Option<Type>,
-    pub(crate) line: u32,
-}
-
-impl Stub {
-    /// With `self`.
-    pub(crate) const ARGUMENTS_MAX: usize = 6;
 }
 
 /// What the evaluation of a node needs of the stacks.
@@ -127,14 +111,24 @@ impl Program {
             let symbol = Symbol(self.tree.symbols.len() as u32);
             self.tree.symbols.push(name.to_owned());
             self.symbols.insert(name.to_owned(), symbol);
-            self.builtins.push(library::named(name));
+            self.builtins.push(Overloads::named(name));
             self.engine_methods.push(library::engine::body(name));
             symbol
         })
     }
 
-    pub(crate) fn builtin(&self, receiver: Option<Kind>, name: Symbol) -> Option<&'static Builtin> {
-        self.builtins[name.at()].iter().find(|builtin| builtin.receiver == receiver)
+    pub(crate) fn overloads(&self, name: Symbol) -> &'static Overloads {
+        self.builtins[name.at()]
+    }
+
+    /// The built-in function that a valid node names.
+    pub(crate) fn global(&self, name: Symbol) -> &'static Overload {
+        self.overloads(name).function.expect("the node was validated")
+    }
+
+    /// The native method that a valid node names.
+    pub(crate) fn engine_method(&self, name: Symbol) -> Body {
+        self.engine_methods[name.at()].expect("the node was validated")
     }
 
     /// Like [`Tree::member`], in a validated program.
@@ -149,7 +143,7 @@ impl Program {
         for node in &tree.nodes {
             require(tree.is_valid_node(node) && node.children().iter().all(|it| it.at() < frames.len()), "node")?;
             if let Node::Global(name) | Node::CallGlobal(name, _) = node {
-                self.builtin(None, *name).ok_or_else(|| LoadError::UnknownFunction(tree[*name].clone()))?;
+                self.overloads(*name).function.ok_or_else(|| LoadError::UnknownFunction(tree[*name].clone()))?;
             }
             if let Node::CallEngine(name, _) = node {
                 self.engine_methods[name.at()].ok_or_else(|| LoadError::UnknownFunction(tree[*name].clone()))?;
@@ -169,14 +163,15 @@ impl Program {
         require(tree.classes.iter().all(|class| tree.is_valid_class(class)), "class")?;
         let mut classes = (0..tree.classes.len() as u32).map(ClassId);
         require(classes.all(|class| tree.lineage(class).nth(INHERITANCE_MAX).is_none()), "base class")?;
-        let frames: Option<_> = tree.functions.iter().map(|function| tree.frame_of(function, &frames)).collect();
-        self.frames = frames.ok_or(LoadError::Invalid("function"))?;
+        let routine = |function| Some(Routine::new(&self, function, tree.frame_of(function, &frames)?));
+        let routines: Option<_> = tree.functions.iter().map(routine).collect();
+        self.routines = routines.ok_or(LoadError::Invalid("function"))?;
         let members = (0..)
             .map(ClassId)
             .zip(&tree.classes)
             .flat_map(|(id, class)| class.members.iter().map(move |(name, member)| ((id, *name), *member)));
         self.members = members.collect();
-        self.stubs = tree.functions.iter().map(|function| tree.stub_of(function)).collect();
+        self.code = (0..tree.nodes.len() as u32).map(|id| link(&self, NodeId(id))).collect();
         Ok(self)
     }
 }
@@ -234,28 +229,6 @@ impl Tree {
                 Member::Function(id) => id.at() < self.functions.len(),
                 Member::Constant(id) => id.at() < self.constants.len(),
             })
-    }
-
-    fn stub_of(&self, function: &Function) -> Option<Stub> {
-        let (mut id, mut steps, mut returns) = (function.body, 1, None);
-        if let Node::Block(nodes) = &self[id] {
-            let [only] = nodes[..] else { return None };
-            (id, steps) = (only, steps + 1);
-        }
-        if let Node::Return(value) = &self[id] {
-            (id, steps, returns) = (*value, steps + 1, Some(Type::ANY));
-            if let Node::Convert(ty, value) = &self[id] {
-                (id, steps, returns) = (*value, steps + 1, Some(**ty));
-            }
-        }
-        let (Node::CallHost(name, values) | Node::CallEngine(name, values)) = &self[id] else { return None };
-        let is_slot = |(value, at): (&NodeId, u16)| matches!(self[*value], Node::Local(slot) if slot == Slot(at));
-        let is_plain = !function.has_rest && function.captures.is_empty() && values.len() <= Stub::ARGUMENTS_MAX;
-        (is_plain && values.len() == 1 + function.parameters.len() && values.iter().zip(0..).all(is_slot)).then(|| {
-            let steps = steps + values.len().saturating_sub(FREE_OPERANDS);
-            let is_of_engine = matches!(self[id], Node::CallEngine(..));
-            Stub { name: *name, is_of_engine, steps, returns, line: self.lines[id.at()] }
-        })
     }
 
     fn frame_of(&self, function: &Function, nodes: &[Frame]) -> Option<Frame> {

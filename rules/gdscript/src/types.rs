@@ -44,6 +44,8 @@ pub enum Compound {
 }
 
 impl Compound {
+    pub(crate) const COUNT: usize = Self::Color as usize + 1;
+
     /// The components of the value that a constructor without arguments gives.
     #[must_use]
     pub const fn default_components(self) -> &'static [f32] {
@@ -153,6 +155,30 @@ impl Kind {
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         KINDS[1..].iter().find(|row| row.1 == name).map(|row| row.0)
+    }
+
+    /// Numbers the kinds from 0 without gaps, for tables and sets of them.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub(crate) fn ordinal(self) -> usize {
+        const FIRST_COMPOUND: usize = 14;
+        match self {
+            Self::Nil => 0,
+            Self::Bool => 1,
+            Self::Int => 2,
+            Self::Float => 3,
+            Self::String => 4,
+            Self::StringName => 5,
+            Self::Vector2 => 6,
+            Self::Vector2i => 7,
+            Self::Vector3 => 8,
+            Self::Vector3i => 9,
+            Self::Object => 10,
+            Self::Callable => 11,
+            Self::Dictionary => 12,
+            Self::Array => 13,
+            Self::Compound(compound) => FIRST_COMPOUND + compound as usize,
+            Self::Packed(packed) => FIRST_COMPOUND + Compound::COUNT + packed as usize,
+        }
     }
 
     /// The number of components of a vector or a [`Compound`], or 0.

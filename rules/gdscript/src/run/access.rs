@@ -8,7 +8,15 @@ use crate::types::{Compound, Kind};
 const SHOWN_CHARS_MAX: usize = 60;
 
 /// A negative index counts from the end.
+#[inline]
 pub(crate) fn position(index: Value, size: usize) -> Outcome<usize> {
+    match index {
+        Value::Int(at) if (0..size as i64).contains(&at) => Ok(at as usize),
+        _ => position_of_any(index, size),
+    }
+}
+
+fn position_of_any(index: Value, size: usize) -> Outcome<usize> {
     let Some(index) = index.number().map(to_int).transpose()? else {
         return mismatch("an integer index", index.kind());
     };
@@ -73,7 +81,8 @@ impl Evaluator<'_> {
             return self.read_part(owner, part).map(Some);
         }
         self.program
-            .builtin(Some(owner.kind()), name)
+            .overloads(name)
+            .method_of(owner.kind())
             .map(|_| self.make_callable(Callable::Method(owner, name)))
             .transpose()
     }
@@ -139,7 +148,21 @@ impl Evaluator<'_> {
         Ok(self.text(string)?.char_indices().nth(at).unwrap_or_default())
     }
 
+    #[inline]
     pub(crate) fn index(&mut self, owner: Value, key: Value) -> Outcome {
+        match (owner, key) {
+            (Value::Array(_) | Value::Packed(..), Value::Int(_)) => self.element(owner, key),
+            _ => self.index_of_any(owner, key),
+        }
+    }
+
+    #[inline]
+    fn element(&self, array: Value, index: Value) -> Outcome {
+        let items = &self.array(array)?.items;
+        Ok(items[position(index, items.len())?])
+    }
+
+    fn index_of_any(&mut self, owner: Value, key: Value) -> Outcome {
         match owner {
             Value::Dictionary(_) => match self.find_entry(owner, key)? {
                 Some((_, value)) => Ok(value),
@@ -149,7 +172,7 @@ impl Evaluator<'_> {
             _ if key.kind().is_text() => self.member_named(owner, key).and_then(|name| self.member(owner, name)),
             Value::String(_) => self.char_at(owner, key).and_then(|(_, c)| self.string(c.encode_utf8(&mut [0; 4]))),
             _ if owner.kind().axes() > 0 => axis_at(key, owner.kind().axes()).map(|axis| owner.part(axis)),
-            _ => self.array(owner).and_then(|array| Ok(array.items[position(key, array.items.len())?])),
+            _ => self.element(owner, key),
         }
     }
 

@@ -2,12 +2,13 @@
 
 use smallvec::SmallVec;
 
-use super::convert::needs_no_conversion;
-use super::eval::{Flow, Operands};
-use super::{Call, Callable, Error, Evaluator, Fault, Outcome, Value, check_arity, ensure};
-use crate::library::{self, Arguments, Builtin};
+use super::convert::Target;
+use super::eval::{Flow, INLINE_VALUES};
+use super::link::Operand;
+use super::routine::{Callee, Routine, Stub};
+use super::{Call, Callable, Error, Evaluator, Fault, Outcome, Overload, Overloads, Value, check_arity, ensure};
+use crate::library::{Arguments, Body};
 use crate::limits::DEPTH_MAX;
-use crate::program::Stub;
 use crate::tree::{ClassId, Function, FunctionId, Member, NodeId, Symbol};
 use crate::types::Kind;
 
@@ -19,8 +20,15 @@ const HOST_HEIGHT: u32 = 32;
 const SLOTS_PER_STEP: usize = 8;
 const TRACE_MAX: usize = 32;
 
+type Values = SmallVec<Value, INLINE_VALUES>;
+
+#[inline]
+fn need_no_conversion(parameters: &[Target], arguments: &[Value]) -> bool {
+    parameters.iter().zip(arguments).all(|(parameter, argument)| parameter.takes(*argument))
+}
+
 impl Evaluator<'_> {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn descend<T>(&mut self, height: u32, work: impl FnOnce(&mut Self) -> Outcome<T>) -> Outcome<T> {
         if self.machine.depth + height > DEPTH_MAX {
             return Err(Error::Depth.into());
@@ -34,43 +42,85 @@ impl Evaluator<'_> {
     /// `closure` is `self`, followed by the values that a lambda has captured.
     pub(crate) fn call_function(&mut self, id: FunctionId, closure: &[Value], arguments: &[Value]) -> Outcome {
         let function = &self.program.tree[id];
-        let needs = self.program.frames[id.at()];
-        let has_all = arguments.len() == function.parameters.len();
-        if !has_all {
+        let routine = &self.program.routines[id.at()];
+        if arguments.len() != routine.parameters.len() {
             check_arity(&self.program.tree[function.name], arguments.len(), function.arity())?;
         }
-        self.spend(1 + (needs.slots as usize + closure.len()) / SLOTS_PER_STEP)?;
-        if let Some(stub) = self.program.stubs[id.at()].as_ref().filter(|_| has_all) {
-            let run = |this: &mut Self| this.call_stub(stub, function, closure[0], arguments);
-            return self.descend(needs.height + CALL_HEIGHT, run).map_err(|fault| self.traced(fault, function));
-        }
-        let outer = std::mem::replace(&mut self.frame, self.machine.stack.len());
-        self.machine.stack.resize(self.frame + needs.slots as usize, Value::Null);
-        let outcome = self.descend(needs.height + CALL_HEIGHT, |this| {
-            this.fill_frame(function, closure, arguments)?;
-            this.eval(function.body)
+        self.spend(1 + (routine.needs.slots as usize + closure.len()) / SLOTS_PER_STEP)?;
+        let outcome = self.descend(routine.needs.height + CALL_HEIGHT, |this| match &routine.stub {
+            Some(stub) => this.call_stub(function, routine, stub, closure[0], arguments),
+            None => this.call_in_frame(function, routine, closure, arguments),
         });
+        outcome.map_err(|fault| self.traced(fault, function))
+    }
+
+    #[inline]
+    fn call_in_frame(
+        &mut self,
+        function: &Function,
+        routine: &Routine,
+        closure: &[Value],
+        arguments: &[Value],
+    ) -> Outcome {
+        let outer = std::mem::replace(&mut self.frame, self.machine.stack.len());
+        self.machine.stack.resize(self.frame + routine.needs.slots as usize, Value::Null);
+        let outcome = self.fill_frame(function, routine, closure, arguments).and_then(|()| self.eval(&routine.body));
         self.machine.stack.truncate(self.frame);
         self.frame = outer;
         let has_returned = std::mem::replace(&mut self.flow, Flow::Next) == Flow::Return;
-        outcome
-            .map(|value| if has_returned { value } else { Value::Null })
-            .map_err(|fault| self.traced(fault, function))
+        outcome.map(|value| if has_returned { value } else { Value::Null })
     }
 
-    fn call_stub(&mut self, stub: &Stub, function: &Function, this: Value, arguments: &[Value]) -> Outcome {
-        let mut values = [if function.is_static { Value::Class(function.class) } else { this }; Stub::ARGUMENTS_MAX];
-        for ((value, parameter), argument) in values[1..].iter_mut().zip(&function.parameters).zip(arguments) {
-            *value = self.convert(parameter.ty, *argument)?;
+    #[inline]
+    fn call_stub(
+        &mut self,
+        function: &Function,
+        routine: &Routine,
+        stub: &Stub,
+        receiver: Value,
+        arguments: &[Value],
+    ) -> Outcome {
+        let this = if function.is_static { Value::Class(function.class) } else { receiver };
+        let count = routine.parameters.len();
+        let outcome = match stub.callee {
+            Callee::Engine(body) if arguments.len() == count && need_no_conversion(&routine.parameters, arguments) => {
+                self.run_stub(stub, |evaluator| evaluator.call_engine(body, this, arguments))
+            }
+            callee => {
+                let mut values = [this; Stub::ARGUMENTS_MAX];
+                for at in 0..count {
+                    values[1 + at] = self.argument(function, routine, arguments, at)?;
+                }
+                self.run_stub(stub, |evaluator| match callee {
+                    Callee::Host(name) => evaluator.call_host(name, &values[..=count]),
+                    Callee::Engine(body) => evaluator.call_engine(body, this, &values[1..=count]),
+                })
+            }
+        };
+        outcome.map_err(|fault| self.located(fault, stub.call))
+    }
+
+    #[inline]
+    fn run_stub(&mut self, stub: &Stub, call: impl FnOnce(&mut Self) -> Outcome) -> Outcome {
+        self.spend(stub.steps)?;
+        let result = call(self)?;
+        let Some(target) = &stub.returns else { return Ok(Value::Null) };
+        self.convert_to(target, result)
+    }
+
+    /// The value of one parameter.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn argument(&mut self, function: &Function, routine: &Routine, arguments: &[Value], at: usize) -> Outcome {
+        match arguments.get(at) {
+            Some(given) => self.convert_to(&routine.parameters[at], *given),
+            None => self.default_argument(function, at),
         }
-        let call = if stub.is_of_engine { Self::call_engine } else { Self::call_host };
-        let result = self.spend(stub.steps).and_then(|()| call(self, stub.name, &values[..=arguments.len()]));
-        result.and_then(|value| stub.returns.map_or(Ok(Value::Null), |ty| self.convert(ty, value))).map_err(
-            |mut fault| {
-                fault.line.get_or_insert(stub.line);
-                fault
-            },
-        )
+    }
+
+    #[inline(never)]
+    fn default_argument(&mut self, function: &Function, at: usize) -> Outcome {
+        let default = function.parameters[at].default.expect("the number of arguments was checked");
+        self.eval(&Operand::of(&self.program.tree, default))
     }
 
     #[cold]
@@ -87,19 +137,22 @@ impl Evaluator<'_> {
         fault
     }
 
-    fn fill_frame(&mut self, function: &Function, closure: &[Value], arguments: &[Value]) -> Outcome<()> {
+    #[inline]
+    fn fill_frame(
+        &mut self,
+        function: &Function,
+        routine: &Routine,
+        closure: &[Value],
+        arguments: &[Value],
+    ) -> Outcome<()> {
         // A static function that is called on an instance calls other static functions on the class of that instance.
         let has_self = !function.is_static || self.is_corrected() && matches!(closure[0], Value::Object(..));
         self.machine.stack[self.frame] = if has_self { closure[0] } else { Value::Class(function.class) };
         for (slot, value) in function.captures.iter().zip(&closure[1..]) {
             *self.local(*slot) = *value;
         }
-        for (at, parameter) in function.parameters.iter().enumerate() {
-            let value = match parameter.default.filter(|_| at >= arguments.len()) {
-                Some(default) => self.eval(default)?,
-                None => self.convert(parameter.ty, arguments[at])?,
-            };
-            self.machine.stack[self.frame + 1 + at] = value;
+        for at in 0..routine.parameters.len() {
+            self.machine.stack[self.frame + 1 + at] = self.argument(function, routine, arguments, at)?;
         }
         if function.has_rest {
             let rest = arguments.get(function.parameters.len()..).unwrap_or_default();
@@ -124,18 +177,10 @@ impl Evaluator<'_> {
         if let Some(id) = self.method(receiver, name) {
             return self.call_function(id, &[receiver], arguments);
         }
-        match self.program.builtin(Some(receiver.kind()), name) {
+        match self.program.overloads(name).method_of(receiver.kind()) {
             Some(builtin) => self.call_builtin(builtin, receiver, arguments),
             None => self.no_member(receiver, &self.program.tree[name]),
         }
-    }
-
-    #[inline]
-    pub(super) fn has_literal(&self, nodes: &[NodeId], arguments: &[Value]) -> bool {
-        let is_literal = |(node, argument): (&NodeId, &Value)| {
-            matches!(argument, Value::Array(_) | Value::Dictionary(_)) && self.program.tree.literals.contains(node)
-        };
-        nodes.iter().zip(arguments).any(is_literal) && self.is_corrected()
     }
 
     /// Godot guesses the class of an untyped receiver, and gives a literal container the type of its parameter.
@@ -148,6 +193,7 @@ impl Evaluator<'_> {
     ) -> Outcome {
         let tree = &self.program.tree;
         let function = match receiver {
+            _ if !self.is_corrected() => None,
             Value::Class(class) if tree[name] == "new" => {
                 let init = self.program.symbol("_init").and_then(|init| self.program.member(class, init));
                 if let Some(Member::Function(id)) = init { Some(id) } else { None }
@@ -155,7 +201,7 @@ impl Evaluator<'_> {
             _ => self.method(receiver, name),
         };
         let parameters = function.map_or(&[][..], |id| &tree[id].parameters);
-        let mut arguments = Operands::from(arguments);
+        let mut arguments = Values::from(arguments);
         for ((argument, parameter), node) in arguments.iter_mut().zip(parameters).zip(nodes) {
             if !parameter.ty.has_parameters() || !parameter.ty.is(argument.kind()) || !tree.literals.contains(node) {
                 continue;
@@ -170,48 +216,54 @@ impl Evaluator<'_> {
     }
 
     pub(crate) fn call_named(&mut self, receiver: Value, name: &str, arguments: &[Value]) -> Outcome {
-        match (self.program.symbol(name), library::find(Some(receiver.kind()), name)) {
-            (Some(name), _) => self.call_method(receiver, name, arguments),
-            (None, Some(builtin)) => self.call_builtin(builtin, receiver, arguments),
-            (None, None) => self.no_member(receiver, name),
+        if let Some(name) = self.program.symbol(name) {
+            return self.call_method(receiver, name, arguments);
+        }
+        match Overloads::named(name).method_of(receiver.kind()) {
+            Some(builtin) => self.call_builtin(builtin, receiver, arguments),
+            None => self.no_member(receiver, name),
         }
     }
 
-    pub(super) fn call_global(&mut self, name: Symbol, arguments: &[Value]) -> Outcome {
-        self.call_builtin(self.program.builtin(None, name).expect("the program was validated"), Value::Null, arguments)
-    }
-
-    fn call_builtin(&mut self, builtin: &Builtin, this: Value, arguments: &[Value]) -> Outcome {
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub(super) fn call_builtin(&mut self, overload: &Overload, this: Value, arguments: &[Value]) -> Outcome {
+        let Overload { builtin, parameters } = overload;
         check_arity(builtin.name, arguments.len(), builtin.arity.clone())?;
         self.spend(1 + arguments.len() / SLOTS_PER_STEP)?;
-        let mut converted;
-        let mut values = arguments;
-        if !arguments.iter().zip(&builtin.parameters).all(|(value, ty)| needs_no_conversion(*ty, *value)) {
-            converted = Operands::from(arguments);
-            for (value, ty) in converted.iter_mut().zip(&builtin.parameters) {
-                *value = self.convert(*ty, *value)?;
-            }
-            values = &converted;
+        if need_no_conversion(parameters, arguments) {
+            self.run_builtin(builtin.run, this, arguments)
+        } else {
+            self.run_converted(overload, this, arguments)
         }
-        self.descend(BUILTIN_HEIGHT, |evaluator| (builtin.run)(evaluator, Arguments { this, values }))
+    }
+
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn run_builtin(&mut self, body: Body, this: Value, values: &[Value]) -> Outcome {
+        self.descend(BUILTIN_HEIGHT, |evaluator| body(evaluator, Arguments { this, values }))
+    }
+
+    #[inline(never)]
+    fn run_converted(&mut self, overload: &Overload, this: Value, arguments: &[Value]) -> Outcome {
+        let mut values = Values::from(arguments);
+        for (value, target) in values.iter_mut().zip(&overload.parameters) {
+            *value = self.convert_to(target, *value)?;
+        }
+        self.run_builtin(overload.builtin.run, this, &values)
     }
 
     pub(super) fn call_host(&mut self, name: Symbol, arguments: &[Value]) -> Outcome {
         self.descend(HOST_HEIGHT, |this| this.host.call(this.machine, &this.program.tree[name], arguments))
     }
 
-    /// The first argument is `self`.
-    pub(super) fn call_engine(&mut self, name: Symbol, arguments: &[Value]) -> Outcome {
-        let run = self.program.engine_methods[name.at()].expect("the program was validated");
-        self.descend(ENGINE_HEIGHT, |evaluator| {
-            run(evaluator, Arguments { this: arguments[0], values: &arguments[1..] })
-        })
+    #[inline]
+    pub(super) fn call_engine(&mut self, body: Body, this: Value, values: &[Value]) -> Outcome {
+        self.descend(ENGINE_HEIGHT, |evaluator| body(evaluator, Arguments { this, values }))
     }
 
     pub(crate) fn call(&mut self, callable: Value, arguments: &[Value]) -> Outcome {
         match self.callable(callable)? {
             Callable::Null => Err(Error::Invalid("the callable is null").into()),
-            Callable::Global(name) => self.call_global(name, arguments),
+            Callable::Global(name) => self.call_builtin(self.program.global(name), Value::Null, arguments),
             Callable::Method(receiver, name) => self.call_method(receiver, name, arguments),
             Callable::Named(receiver, name) => {
                 self.text(name).and_then(|name| self.call_named(receiver, &name, arguments))

@@ -5,16 +5,19 @@ use crate::library::numerals::{read_float, read_int};
 use crate::types::{Kind, Packed, Plain, Type};
 
 /// In Godot, the result for a number out of range depends on the processor.
+#[inline]
 pub(crate) fn to_int(float: f64) -> Outcome<i64> {
     if (i64::MIN as f64..i64::MAX as f64).contains(&float) { Ok(float as i64) } else { Err(Error::Overflow.into()) }
 }
 
+#[inline]
 pub(crate) fn to_i32(float: f64) -> Outcome<i32> {
     to_int(float)?.try_into().map_err(|_| Error::Overflow.into())
 }
 
 /// `part` gives a number for each axis.
-pub(crate) fn make_vector(kind: Kind, part: &mut dyn FnMut(usize) -> Outcome) -> Outcome {
+#[inline]
+pub(crate) fn make_vector(kind: Kind, part: &mut impl FnMut(usize) -> Outcome) -> Outcome {
     let mut number = |axis| part(axis).and_then(|it| it.number().map_or_else(|| mismatch("a number", it.kind()), Ok));
     let [x, y] = [number(0)?, number(1)?];
     Ok(match kind {
@@ -25,20 +28,31 @@ pub(crate) fn make_vector(kind: Kind, part: &mut dyn FnMut(usize) -> Outcome) ->
     })
 }
 
-/// A quick test for the most common cases. It can be false for a value that has the type.
-#[inline]
-pub(super) fn needs_no_conversion(ty: Type, value: Value) -> bool {
-    let exact = match value {
-        Value::Int(_) => Kind::Int,
-        Value::Float(_) => Kind::Float,
-        Value::Bool(_) => Kind::Bool,
-        Value::Vector2(_) => Kind::Vector2,
-        Value::Vector2i(_) => Kind::Vector2i,
-        Value::Vector3(_) => Kind::Vector3,
-        Value::Compound(compound, _) => Kind::Compound(compound),
-        _ => return ty.base == Plain::Any,
-    };
-    ty.base == Plain::Of(exact) || ty.base == Plain::Any
+/// A type that many values are converted to, with a quick test for those that already have it.
+#[derive(Clone, Copy)]
+pub(super) struct Target {
+    ty: Type,
+    /// A bit for each [`Kind::ordinal`] whose values all have the type.
+    kinds: u64,
+}
+
+impl Target {
+    #[inline]
+    pub(super) fn new(ty: Type) -> Self {
+        let kinds = match ty.base {
+            Plain::Any => u64::MAX,
+            Plain::Of(kind) if !ty.has_parameters() => 1 << kind.ordinal(),
+            Plain::Enum(_) => 1 << Kind::Int.ordinal(),
+            Plain::Of(_) | Plain::Class(_) | Plain::Script => 0,
+        };
+        Self { ty, kinds }
+    }
+
+    /// It can be false for an object or a typed container that has the type.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub(super) fn takes(&self, value: Value) -> bool {
+        self.kinds >> value.kind().ordinal() & 1 != 0
+    }
 }
 
 impl Evaluator<'_> {
@@ -85,14 +99,20 @@ impl Evaluator<'_> {
     /// What an assignment to a variable of this type stores.
     #[inline]
     pub(crate) fn convert(&mut self, ty: Type, value: Value) -> Outcome {
-        if needs_no_conversion(ty, value) { Ok(value) } else { self.convert_any(ty, value) }
+        self.convert_to(&Target::new(ty), value)
+    }
+
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub(super) fn convert_to(&mut self, target: &Target, value: Value) -> Outcome {
+        match value {
+            _ if target.takes(value) => Ok(value),
+            Value::Int(int) if target.ty.base == Plain::Of(Kind::Float) => Ok(Value::Float(int as f64)),
+            _ => self.convert_any(target.ty, value),
+        }
     }
 
     #[inline(never)]
     fn convert_any(&mut self, ty: Type, value: Value) -> Outcome {
-        if let (Plain::Of(Kind::Float), Value::Int(int)) = (ty.base, value) {
-            return Ok(Value::Float(int as f64));
-        }
         match ty.kind() {
             _ if self.is(ty, value) => Ok(value),
             Some(Kind::Object) if value == Value::Null => Ok(value),
@@ -195,7 +215,10 @@ impl Evaluator<'_> {
             }
             _ => {
                 ensure(arguments.len() == kind.axes(), "no supported constructor has this number of arguments")?;
-                make_vector(kind, &mut |axis| self.convert(Kind::Float.into(), arguments[axis]))
+                make_vector(kind, &mut |axis| match arguments[axis] {
+                    number @ (Value::Int(_) | Value::Float(_)) => Ok(number),
+                    other => self.convert_any(Kind::Float.into(), other),
+                })
             }
         }
     }

@@ -77,6 +77,7 @@ pub(crate) type Outcome<T = super::Value> = Result<T, Box<Fault>>;
 
 impl From<Error> for Box<Fault> {
     #[cold]
+    #[inline(never)]
     fn from(error: Error) -> Self {
         Self::new(Fault { error, trace: Vec::new(), line: None })
     }
@@ -89,17 +90,23 @@ impl fmt::Display for Fault {
     }
 }
 
+#[inline]
 pub(crate) fn ensure(holds: bool, otherwise: &'static str) -> Outcome<()> {
     if holds { Ok(()) } else { Err(Error::Invalid(otherwise).into()) }
 }
 
+#[cold]
 pub(crate) fn mismatch<T>(expected: impl ToString, found: impl ToString) -> Outcome<T> {
     Err(Error::Mismatch { expected: expected.to_string(), found: found.to_string() }.into())
 }
 
+#[inline]
 pub(crate) fn check_arity(name: &str, found: usize, arity: std::ops::RangeInclusive<usize>) -> Outcome<()> {
-    if arity.contains(&found) {
-        return Ok(());
-    }
-    Err(Error::Arguments { name: name.to_owned(), found, is_short: found < *arity.start() }.into())
+    let is_short = found < *arity.start();
+    if is_short || found > *arity.end() { Err(wrong_arity(name, found, is_short)) } else { Ok(()) }
+}
+
+#[cold]
+fn wrong_arity(name: &str, found: usize, is_short: bool) -> Box<Fault> {
+    Error::Arguments { name: name.to_owned(), found, is_short }.into()
 }

@@ -100,6 +100,7 @@ struct Counts {
     callables: usize,
     fields: usize,
     words: usize,
+    states: usize,
 }
 
 fn add<T>(list: &mut Vec<T>, item: T) -> Handle {
@@ -132,6 +133,7 @@ impl Heap {
             callables: self.callables.len(),
             fields: self.fields.len(),
             words: self.words.len(),
+            states: self.states.len(),
         };
     }
 
@@ -142,9 +144,7 @@ impl Heap {
         self.callables.truncate(self.frozen.callables);
         self.fields.truncate(self.frozen.fields);
         self.words.truncate(self.frozen.words);
-        while self.states.last_key_value().is_some_and(|(at, _)| *at >= self.frozen.fields) {
-            self.states.pop_last();
-        }
+        self.states.truncate(self.frozen.states);
         self.seeded = None;
         self.watchers.clear();
         self.notified.clear();
@@ -173,7 +173,7 @@ impl Heap {
         for (at, old) in states {
             match old {
                 Some(old) => self.states.insert(at, old),
-                None => self.states.remove(&at),
+                None => self.states.swap_remove(&at),
             };
         }
     }
@@ -189,11 +189,17 @@ impl Heap {
     }
 
     /// Saves the native state of a watched object, and notifies its watcher.
+    #[inline]
     pub(super) fn before_change_of_state(&mut self, at: usize) {
         let watcher = self.watcher_of_object(at);
-        if watcher != 0
-            && let Some(saved) = self.savepoints.last_mut()
-        {
+        if watcher != 0 {
+            self.before_change_of_watched_state(at, watcher);
+        }
+    }
+
+    #[inline(never)]
+    fn before_change_of_watched_state(&mut self, at: usize, watcher: u32) {
+        if let Some(saved) = self.savepoints.last_mut() {
             saved.states.entry(at).or_insert_with(|| self.states.get(&at).cloned());
         }
         notify(&mut self.notified, watcher);
@@ -222,7 +228,7 @@ impl super::Machine {
     /// A nominal size of the frozen values, which a clone of the machine copies.
     #[must_use]
     pub fn frozen_bytes(&self) -> usize {
-        let Counts { texts, arrays, dictionaries, callables, fields, words } = self.heap.frozen;
+        let Counts { texts, arrays, dictionaries, callables, fields, words, states: _ } = self.heap.frozen;
         (texts + arrays + dictionaries + callables) * HEADER_BYTES + fields * VALUE_BYTES + words * size_of::<u32>()
     }
 }
@@ -278,6 +284,7 @@ impl Evaluator<'_> {
         })
     }
 
+    #[inline]
     pub(crate) fn array(&self, value: Value) -> Outcome<&Array> {
         let (Value::Array(handle) | Value::Packed(_, handle)) = value else {
             return mismatch(Kind::Array, value.kind());
@@ -285,22 +292,32 @@ impl Evaluator<'_> {
         Ok(&self.machine.heap.arrays[handle.at()])
     }
 
+    #[inline]
     pub(crate) fn array_mut(&mut self, value: Value) -> Outcome<&mut Array> {
         let (Value::Array(handle) | Value::Packed(_, handle)) = value else {
             return mismatch(Kind::Array, value.kind());
         };
-        let Heap { arrays, savepoints, .. } = &mut self.machine.heap;
-        if let Some(saved) = savepoints.last_mut().filter(|_| arrays[handle.at()].watcher != 0)
-            && let Entry::Vacant(place) = saved.arrays.entry(handle.at())
-        {
-            let count = place.insert(arrays[handle.at()].clone()).items.len();
-            self.spend(count)?;
+        if self.machine.heap.arrays[handle.at()].watcher != 0 {
+            self.before_change_of_watched_array(handle.at())?;
         }
         let array = &mut self.machine.heap.arrays[handle.at()];
-        notify(&mut self.machine.heap.notified, array.watcher);
         if array.is_read_only { Err(Error::ReadOnly.into()) } else { Ok(array) }
     }
 
+    #[inline(never)]
+    fn before_change_of_watched_array(&mut self, at: usize) -> Outcome<()> {
+        let Heap { arrays, savepoints, .. } = &mut self.machine.heap;
+        if let Some(saved) = savepoints.last_mut()
+            && let Entry::Vacant(place) = saved.arrays.entry(at)
+        {
+            let count = place.insert(arrays[at].clone()).items.len();
+            self.spend(count)?;
+        }
+        notify(&mut self.machine.heap.notified, self.machine.heap.arrays[at].watcher);
+        Ok(())
+    }
+
+    #[inline]
     pub(crate) fn item(&self, array: Value, at: usize) -> Outcome<Option<Value>> {
         Ok(self.array(array)?.items.get(at).copied())
     }
@@ -393,6 +410,7 @@ impl Evaluator<'_> {
         Ok(Value::Object(class, Handle((fields.len() - count) as u32)))
     }
 
+    #[inline]
     fn field_index(&self, object: Value, index: u32) -> Outcome<usize> {
         match object {
             Value::Object(_, first) if first.at() + (index as usize) < self.machine.heap.fields.len() => {
@@ -402,6 +420,7 @@ impl Evaluator<'_> {
         }
     }
 
+    #[inline]
     pub(crate) fn field(&self, object: Value, index: u32) -> Outcome {
         Ok(self.machine.heap.fields[self.field_index(object, index)?])
     }

@@ -10,8 +10,12 @@ mod convert;
 mod eval;
 mod fault;
 mod heap;
+mod link;
 mod operators;
+mod overloads;
+mod routine;
 mod show;
+mod sites;
 mod states;
 mod statics;
 mod value;
@@ -26,6 +30,10 @@ pub(crate) use self::convert::{make_vector, to_i32, to_int};
 pub use self::fault::{Call, Error, Fault};
 pub(crate) use self::fault::{Outcome, check_arity, ensure, mismatch};
 pub(crate) use self::heap::{Callable, Heap, VALUE_BYTES};
+pub(crate) use self::link::{Code, link};
+pub(crate) use self::operators::of_components;
+pub(crate) use self::overloads::{Overload, Overloads};
+pub(crate) use self::routine::Routine;
 pub(crate) use self::show::quoted;
 pub(crate) use self::states::State;
 pub use self::value::{Handle, Value};
@@ -230,19 +238,22 @@ pub(crate) struct Evaluator<'a> {
     pub(crate) program: &'a Program,
     pub(crate) machine: &'a mut Machine,
     pub(crate) host: &'a mut dyn Host,
+    /// That of the program, which each node would otherwise reach through one more pointer.
+    code: &'a [Code],
     /// Where the current call's slots start on the stack.
     frame: usize,
     flow: eval::Flow,
 }
 
 impl<'a> Evaluator<'a> {
+    #[inline]
     pub(crate) fn new(program: &'a Program, machine: &'a mut Machine, host: &'a mut dyn Host) -> Self {
-        Self { program, machine, host, frame: 0, flow: eval::Flow::Next }
+        Self { program, machine, host, code: &program.code, frame: 0, flow: eval::Flow::Next }
     }
 
     pub(crate) fn constant(&mut self, node: NodeId) -> Outcome {
         self.machine.stack.resize(1, Value::Null);
-        self.eval(node)
+        self.eval(&link::Operand::of(&self.program.tree, node))
     }
 
     /// See [`Machine::set_corrections`].
@@ -253,8 +264,15 @@ impl<'a> Evaluator<'a> {
 
     #[inline]
     pub(crate) fn spend(&mut self, steps: usize) -> Outcome<()> {
-        let left = self.machine.steps_left.checked_sub(steps as u64);
-        self.machine.steps_left = left.unwrap_or(0);
-        if left.is_some() { Ok(()) } else { Err(Error::Steps.into()) }
+        let Some(left) = self.machine.steps_left.checked_sub(steps as u64) else { return Err(self.run_out()) };
+        self.machine.steps_left = left;
+        Ok(())
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn run_out(&mut self) -> Box<Fault> {
+        self.machine.steps_left = 0;
+        Error::Steps.into()
     }
 }

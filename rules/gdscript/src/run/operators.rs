@@ -1,11 +1,13 @@
 //! Unary and binary operators. The checker learns their types by applying them to samples.
 
+use std::array::from_fn;
 use std::cmp::Ordering;
 
-use super::{Error, Evaluator, Likeness, Outcome, Value, ensure, make_vector, mismatch, to_int};
+use super::{Error, Evaluator, Fault, Likeness, Outcome, Value, ensure, make_vector, mismatch, to_int};
 use crate::tree::{Binary, Unary};
 use crate::types::{Kind, Packed};
 
+#[cfg_attr(not(debug_assertions), inline(always))]
 fn holds(operator: Binary, order: Option<Ordering>) -> Option<Value> {
     Some(Value::Bool(match operator {
         Binary::Equal => order.is_some_and(Ordering::is_eq),
@@ -18,7 +20,7 @@ fn holds(operator: Binary, order: Option<Ordering>) -> Option<Value> {
     }))
 }
 
-#[inline]
+#[cfg_attr(not(debug_assertions), inline(always))]
 fn of_ints(operator: Binary, a: i64, b: i64) -> Outcome<Option<Value>> {
     let result = match operator {
         Binary::Add => a.checked_add(b),
@@ -44,7 +46,7 @@ fn of_ints(operator: Binary, a: i64, b: i64) -> Outcome<Option<Value>> {
     result.map(|int| Some(Value::Int(int))).ok_or_else(|| Error::Overflow.into())
 }
 
-#[inline]
+#[cfg_attr(not(debug_assertions), inline(always))]
 fn of_floats(operator: Binary, a: f64, b: f64) -> Option<Value> {
     Some(Value::Float(match operator {
         Binary::Add => a + b,
@@ -56,27 +58,62 @@ fn of_floats(operator: Binary, a: f64, b: f64) -> Option<Value> {
     }))
 }
 
+/// `None` for an operator other than `+`, `-`, `*` and `/`.
+#[inline]
+pub(crate) fn of_components<const N: usize>(operator: Binary, a: [f32; N], b: [f32; N]) -> Option<[f32; N]> {
+    match operator {
+        Binary::Add => Some(from_fn(|axis| a[axis] + b[axis])),
+        Binary::Subtract => Some(from_fn(|axis| a[axis] - b[axis])),
+        Binary::Multiply => Some(from_fn(|axis| a[axis] * b[axis])),
+        Binary::Divide => Some(from_fn(|axis| a[axis] / b[axis])),
+        _ => None,
+    }
+}
+
+/// The operations that give a `Vector2` or a `Vector3`.
+#[inline]
+fn of_float_vectors(operator: Binary, a: Value, b: Value) -> Option<Value> {
+    let scales = matches!(operator, Binary::Multiply | Binary::Divide);
+    match (a, b) {
+        (Value::Vector2(a), Value::Vector2(b)) => of_components(operator, a, b).map(Value::Vector2),
+        (Value::Vector3(a), Value::Vector3(b)) => of_components(operator, a, b).map(Value::Vector3),
+        _ if !scales => None,
+        (Value::Vector2(a), _) => of_components(operator, a, [b.number()? as f32; 2]).map(Value::Vector2),
+        (Value::Vector3(a), _) => of_components(operator, a, [b.number()? as f32; 3]).map(Value::Vector3),
+        (Value::Vector2i(a), Value::Float(b)) => {
+            of_components(operator, a.map(|it| it as f32), [b as f32; 2]).map(Value::Vector2)
+        }
+        (Value::Vector3i(a), Value::Float(b)) => {
+            of_components(operator, a.map(|it| it as f32), [b as f32; 3]).map(Value::Vector3)
+        }
+        _ => None,
+    }
+}
+
 fn of_vectors(operator: Binary, a: Value, b: Value) -> Outcome<Option<Value>> {
     let [a, b] = if operator == Binary::Multiply && a.number().is_some() { [b, a] } else { [a, b] };
-    let is_whole = a.kind().element() == Some(Kind::Int) && b.kind() != Kind::Float;
-    let scales = matches!(operator, Binary::Multiply | Binary::Divide) || operator == Binary::Remainder && is_whole;
-    let adds = matches!(operator, Binary::Add | Binary::Subtract);
-    if a.kind().axes() == 0 || !(if a.kind() == b.kind() { scales || adds } else { scales && b.number().is_some() }) {
+    if !matches!(a, Value::Vector2i(_) | Value::Vector3i(_)) || matches!(b, Value::Float(_)) {
+        return Ok(of_float_vectors(operator, a, b));
+    }
+    let applies = match operator {
+        Binary::Add | Binary::Subtract => a.kind() == b.kind(),
+        Binary::Multiply | Binary::Divide | Binary::Remainder => a.kind() == b.kind() || b.kind() == Kind::Int,
+        _ => false,
+    };
+    if !applies {
         return Ok(None);
     }
-    let kind = if is_whole { a.kind() } else { [Kind::Vector2, Kind::Vector3][a.kind().axes() - 2] };
-    let vector = make_vector(kind, &mut |axis| {
-        // One operation in 64 bits rounds to the same result as in 32.
-        let narrow = |it: Value| f64::from(it.number().unwrap_or_default() as f32);
-        let result = match [a.part(axis), b.part(axis)] {
-            [Value::Int(a), Value::Int(b)] => {
-                of_ints(operator, a, i32::try_from(b).map_err(|_| Error::Overflow)?.into())?
-            }
-            [a, b] => of_floats(operator, narrow(a), narrow(b)),
-        };
-        Ok(result.unwrap_or_default())
+    let vector = make_vector(a.kind(), &mut |axis| {
+        let [a, b] = [a, b].map(|it| it.part(axis).int().unwrap_or_default());
+        let b = i32::try_from(b).map_err(|_| Error::Overflow)?;
+        Ok(of_ints(operator, a, b.into())?.unwrap_or_default())
     });
     vector.map(Some)
+}
+
+#[cold]
+fn refusal(operator: Binary, a: Value, b: Value) -> Box<Fault> {
+    Error::Operands(operator.sign(), a.kind(), b.kind()).into()
 }
 
 impl Evaluator<'_> {
@@ -92,17 +129,43 @@ impl Evaluator<'_> {
         }
     }
 
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn binary(&mut self, operator: Binary, a: Value, b: Value) -> Outcome {
         let of_numbers = match (a, b) {
             (Value::Int(a), Value::Int(b)) => of_ints(operator, a, b)?,
-            _ => a.number().zip(b.number()).and_then(|(a, b)| of_floats(operator, a, b)),
+            _ if let (Some(a), Some(b)) = (a.number(), b.number()) => of_floats(operator, a, b),
+            _ => None,
         };
-        of_numbers.map_or_else(|| self.binary_of_any(operator, a, b), Ok)
+        match of_numbers {
+            Some(result) => Ok(result),
+            None if operator <= Binary::Remainder => self.arithmetic(operator, a, b),
+            None => self.relation(operator, a, b),
+        }
     }
 
+    /// For `+`, `-`, `*`, `/` and `%`, unless they apply to two numbers.
     #[inline(never)]
-    fn binary_of_any(&mut self, operator: Binary, a: Value, b: Value) -> Outcome {
+    fn arithmetic(&mut self, operator: Binary, a: Value, b: Value) -> Outcome {
+        let result = match (a, b) {
+            (Value::String(_) | Value::StringName(_), _) if operator == Binary::Remainder => return self.format(a, b),
+            (Value::Compound(..), _) | (_, Value::Compound(..)) => self.compound_binary(operator, a, b)?,
+            (Value::String(_) | Value::StringName(_), _) if operator == Binary::Add && b.kind().is_text() => {
+                let joined = [self.text(a)?, self.text(b)?].concat();
+                return self.string(&joined);
+            }
+            (Value::Array(_) | Value::Packed(..), _) if operator == Binary::Add && a.kind() == b.kind() => {
+                let ty = if self.type_of(a) == self.type_of(b) { self.type_of(a) } else { Kind::Array.into() };
+                let joined = [self.items(a)?, self.items(b)?].concat();
+                return self.list(ty, joined);
+            }
+            _ => of_vectors(operator, a, b)?,
+        };
+        result.ok_or_else(|| refusal(operator, a, b))
+    }
+
+    /// For all other operators, unless they apply to two numbers.
+    #[inline(never)]
+    fn relation(&mut self, operator: Binary, a: Value, b: Value) -> Outcome {
         let are_texts = a.kind().is_text() && b.kind().is_text();
         let result = match operator {
             Binary::Matches if a.kind() != b.kind() && !are_texts => Some(Value::Bool(false)),
@@ -113,22 +176,9 @@ impl Evaluator<'_> {
                 self.order(a, b, 0)?.and_then(|order| holds(operator, order))
             }
             Binary::In => self.contains(b, a)?.map(Value::Bool),
-            Binary::Remainder if a.kind().is_text() => return self.format(a, b),
-            Binary::Add if are_texts => {
-                let joined = [self.text(a)?, self.text(b)?].concat();
-                return self.string(&joined);
-            }
-            Binary::Add if a.kind().is_list() && a.kind() == b.kind() => {
-                let ty = if self.type_of(a) == self.type_of(b) { self.type_of(a) } else { Kind::Array.into() };
-                let joined = [self.items(a)?, self.items(b)?].concat();
-                return self.list(ty, joined);
-            }
-            _ if matches!((a, b), (Value::Compound(..), _) | (_, Value::Compound(..))) => {
-                self.compound_binary(operator, a, b)?
-            }
-            _ => of_vectors(operator, a, b)?,
+            _ => None,
         };
-        result.ok_or_else(|| Error::Operands(operator.sign(), a.kind(), b.kind()).into())
+        result.ok_or_else(|| refusal(operator, a, b))
     }
 
     fn contains(&mut self, whole: Value, part: Value) -> Outcome<Option<bool>> {

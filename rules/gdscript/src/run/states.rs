@@ -3,8 +3,10 @@
 //! Copies of a machine share their frozen states, so a large grid exists once, however many handlers read it.
 
 use std::any::Any;
-use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use indexmap::IndexMap;
+use rustc_hash::FxBuildHasher;
 
 use super::{Error, Evaluator, Outcome, VALUE_BYTES, Value, mismatch};
 
@@ -12,8 +14,8 @@ use super::{Error, Evaluator, Outcome, VALUE_BYTES, Value, mismatch};
 const STATE_BYTES: usize = 128;
 
 pub(super) type Shared = Arc<dyn Any + Send + Sync>;
-/// By the handle of the object. An object without an entry has the default state.
-pub(super) type States = BTreeMap<usize, Shared>;
+/// By the handle of the object. An object without an entry has the default state. The frozen ones come first.
+pub(super) type States = IndexMap<usize, Shared, FxBuildHasher>;
 
 /// What an engine class keeps in each of its objects. The class reserves memory when the state grows.
 pub(crate) trait State: Any + Clone + Default + Send + Sync {
@@ -24,6 +26,7 @@ pub(crate) trait State: Any + Clone + Default + Send + Sync {
     fn size_bytes(&self) -> usize;
 }
 
+#[inline]
 fn place(object: Value) -> Outcome<usize> {
     let Value::Object(_, handle) = object else { return mismatch("an instance", object.kind()) };
     Ok(handle.at())
@@ -42,20 +45,28 @@ impl Evaluator<'_> {
         }
     }
 
+    #[inline]
     pub(crate) fn state_mut<T: State>(&mut self, object: Value) -> Outcome<&mut T> {
         let at = place(object)?;
         if self.is_frozen(object) {
             return Err(Error::Invalid(T::FROZEN).into());
         }
         self.machine.heap.before_change_of_state(at);
-        if self.machine.heap.states.get(&at).is_none_or(|state| Arc::strong_count(state) > 1) {
-            let shared = self.state::<T>(object)?;
-            self.spend(shared.size_bytes() / VALUE_BYTES)?;
-            self.reserve(1, STATE_BYTES + shared.size_bytes())?;
-            self.machine.heap.states.insert(at, Arc::new(T::clone(&shared)));
-        }
-        let state = self.machine.heap.states.get_mut(&at).and_then(Arc::get_mut);
+        let index = match self.machine.heap.states.get_full(&at) {
+            Some((index, _, state)) if Arc::strong_count(state) == 1 => index,
+            _ => self.make_own_state::<T>(object)?,
+        };
+        let state = Arc::get_mut(&mut self.machine.heap.states[index]);
         state.and_then(|state| state.downcast_mut()).map_or_else(of_another_class, Ok)
+    }
+
+    /// Copies a shared or default state, and returns the index of the copy.
+    #[cold]
+    fn make_own_state<T: State>(&mut self, object: Value) -> Outcome<usize> {
+        let shared = self.state::<T>(object)?;
+        self.spend(shared.size_bytes() / VALUE_BYTES)?;
+        self.reserve(1, STATE_BYTES + shared.size_bytes())?;
+        Ok(self.machine.heap.states.insert_full(place(object)?, Arc::new(T::clone(&shared))).0)
     }
 
     /// Gives a new object the state of another of its class. They share it until one of them changes.
@@ -70,6 +81,7 @@ impl Evaluator<'_> {
         Ok(())
     }
 
+    #[inline]
     pub(crate) fn is_frozen(&self, object: Value) -> bool {
         place(object).is_ok_and(|at| self.machine.heap.has_frozen_object(at))
     }

@@ -44,7 +44,7 @@ const _: () = assert!(size_of::<Value>() == super::VALUE_BYTES);
 impl Value {
     /// What `typeof` gives.
     #[must_use]
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn kind(self) -> Kind {
         match self {
             Self::Null => Kind::Nil,
@@ -66,10 +66,12 @@ impl Value {
         }
     }
 
+    #[inline]
     pub(crate) fn int(self) -> Option<i64> {
         if let Self::Int(int) = self { Some(int) } else { None }
     }
 
+    #[inline]
     pub(crate) fn number(self) -> Option<f64> {
         if let Self::Float(float) = self { Some(float) } else { self.int().map(|int| int as f64) }
     }
@@ -101,9 +103,21 @@ impl Value {
         }
     }
 
-    /// A vector's component as a script sees it.
+    /// A vector's component as a script sees it. `None` if the value has no such axis.
+    #[inline]
+    pub(crate) fn component(self, axis: usize) -> Option<Self> {
+        match self {
+            Self::Vector2(parts) => Some(Self::Float((*parts.get(axis)?).into())),
+            Self::Vector2i(parts) => Some(Self::Int((*parts.get(axis)?).into())),
+            Self::Vector3(parts) => Some(Self::Float((*parts.get(axis)?).into())),
+            Self::Vector3i(parts) => Some(Self::Int((*parts.get(axis)?).into())),
+            _ => None,
+        }
+    }
+
+    /// Like [`Value::component`], but a number stands for itself on each axis.
+    #[inline]
     pub(crate) fn part(self, axis: usize) -> Self {
-        let Some(parts) = self.parts() else { return self };
-        if self.kind().element() == Some(Kind::Int) { Self::Int(parts[axis] as i64) } else { Self::Float(parts[axis]) }
+        self.component(axis).unwrap_or(self)
     }
 }

@@ -7,9 +7,9 @@ use super::native::{FromValue, IntoValue, MATRIX_STEPS, Native};
 use super::quaternion::Quaternion;
 use super::transform_2d::Transform2D;
 use super::transform_3d::Transform3D;
-use super::vector::{Ints, Vec3, Vector};
+use super::vector::{Ints, Vec3};
 use crate::library::Arguments;
-use crate::run::{Error, Evaluator, Outcome, Value, mismatch};
+use crate::run::{Error, Evaluator, Outcome, Value, mismatch, of_components};
 use crate::tree::{Binary, Unary};
 use crate::types::{Compound, Kind, Packed};
 
@@ -133,15 +133,9 @@ impl Evaluator<'_> {
 
     /// `b` is a number, or has the type of `a`.
     fn by_component<const N: usize>(&mut self, compound: Compound, operator: Binary, a: Value, b: Value) -> Outcome {
-        let a = Vector(self.floats::<N>(a));
-        let b = Vector(b.number().map_or_else(|| self.floats(b), |number| [number as f32; N]));
-        let result = match operator {
-            Binary::Add => a + b,
-            Binary::Subtract => a - b,
-            Binary::Multiply => a * b,
-            _ => a / b,
-        };
-        self.make_floats(compound, result.0)
+        let b = b.number().map_or_else(|| self.floats(b), |number| [number as f32; N]);
+        let result = of_components(operator, self.floats(a), b).expect("the operator adds or scales");
+        self.make_floats(compound, result)
     }
 
     fn of_int_vectors(&mut self, operator: Binary, a: Value, b: Value) -> Outcome {
