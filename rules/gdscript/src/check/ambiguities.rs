@@ -1,7 +1,7 @@
 //! Finds the corrections that can silently change a result of release 0.2.0.
 //!
 //! Most corrections replace an error, or change nothing in a given program. See
-//! `Machine::keep_released_results` for the others.
+//! [`Machine::keep_released_results`](crate::Machine::keep_released_results) for the others.
 
 use std::collections::BTreeMap;
 

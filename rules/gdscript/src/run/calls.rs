@@ -304,7 +304,11 @@ impl Evaluator<'_> {
             for (at, field) in fields.clone() {
                 let zero = self.zero(field.ty)?;
                 // Godot keeps what the initial values of a base have put into an untyped field or an object's.
-                if zero != Value::Null || !self.is_corrected() {
+                let is_released = self.machine.keeps_released_results && self.field(object, at)? != Value::Null;
+                if zero == Value::Null && is_released {
+                    self.note_kept_result(&tree[tree[class].path], field.line);
+                }
+                if zero != Value::Null || !self.is_corrected() || is_released {
                     self.set_field(object, at, zero)?;
                 }
             }

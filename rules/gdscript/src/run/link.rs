@@ -51,7 +51,7 @@ impl Linker<'_> {
                 let leaf = self.operand(id);
                 Box::new(move |e| e.eval(&leaf))
             }
-            Node::Corrected(both) => self.corrected(both),
+            Node::Corrected(both) => self.corrected(id, both),
 
             Node::Null => self.code(|_| Ok(Value::Null)),
             Node::Bool(it) => self.code(move |_| Ok(Value::Bool(it))),
@@ -158,17 +158,20 @@ impl Linker<'_> {
         }
     }
 
-    fn corrected(&self, both: [NodeId; 2]) -> Code {
+    fn corrected(&self, id: NodeId, both: [NodeId; 2]) -> Code {
         let [released, corrected] = both.map(|id| self.operand(id));
         let (Node::Class(class) | Node::OwnClass(class)) = self.program.tree[both[1]] else {
-            return Box::new(move |e| e.eval(if e.is_corrected() { &corrected } else { &released }));
+            return Box::new(move |e| if e.takes_correction(id) { e.eval(&corrected) } else { e.eval(&released) });
         };
         let is_own = matches!(self.program.tree[both[1]], Node::OwnClass(_));
         // A corrected receiver costs the steps of the one that it replaces.
-        Box::new(move |e| match e.eval(&released)? {
-            receiver if !e.is_corrected() => Ok(receiver),
-            _ if is_own => Ok(e.own_class(class)),
-            _ => Ok(Value::Class(class)),
+        Box::new(move |e| {
+            let receiver = e.eval(&released)?;
+            let corrected = if is_own { e.own_class(class) } else { Value::Class(class) };
+            let is_same_class =
+                matches!(receiver, Value::Object(own, _) | Value::Class(own) if Value::Class(own) == corrected);
+            let is_taken = if is_same_class { e.is_corrected() } else { e.takes_correction(id) };
+            Ok(if is_taken { corrected } else { receiver })
         })
     }
 

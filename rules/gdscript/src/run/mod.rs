@@ -116,6 +116,10 @@ pub struct Machine {
     is_starting: bool,
     /// See [`Machine::set_corrections`].
     lacks_corrections: bool,
+    /// See [`Machine::keep_released_results`].
+    keeps_released_results: bool,
+    /// See [`Machine::take_kept_result`].
+    kept_result: Option<(String, u32)>,
     stack: Vec<Value>,
     steps_left: u64,
     depth: u32,
@@ -151,6 +155,19 @@ impl Machine {
     /// A host turns the corrections off to replay what that release ran. A program that it compiled never has them.
     pub fn set_corrections(&mut self, are_on: bool) {
         self.lacks_corrections = !are_on || self.program.has_first_format;
+        self.keeps_released_results = false;
+    }
+
+    /// Until the next [`Machine::set_corrections`], calls and initial values give the results of release 0.2.0, unless
+    /// that failed. It is for code that must do the same for that release's worlds and for new ones.
+    pub fn keep_released_results(&mut self) {
+        self.set_corrections(true);
+        self.keeps_released_results = true;
+    }
+
+    /// The path and the line at which [`Machine::keep_released_results`] has first left out a correction.
+    pub fn take_kept_result(&mut self) -> Option<(String, u32)> {
+        self.kept_result.take()
     }
 
     /// Makes all current values read-only, and keeps them through resets. A host can then store callables.
@@ -260,6 +277,24 @@ impl<'a> Evaluator<'a> {
     #[inline]
     pub(crate) fn is_corrected(&self) -> bool {
         !self.machine.lacks_corrections
+    }
+
+    /// For a [`Node::Corrected`](crate::tree::Node::Corrected) whose forms can give different results now.
+    #[inline]
+    fn takes_correction(&mut self, node: NodeId) -> bool {
+        let tree = &self.program.tree;
+        if self.machine.keeps_released_results
+            && let Some(path) = tree.ambiguous.get(&node)
+        {
+            self.note_kept_result(path, tree.lines[node.at()]);
+            return false;
+        }
+        self.is_corrected()
+    }
+
+    #[cold]
+    fn note_kept_result(&mut self, path: &str, line: u32) {
+        self.machine.kept_result.get_or_insert_with(|| (path.to_owned(), line));
     }
 
     #[inline]

@@ -1,7 +1,7 @@
 //! Resources, static variables, hidden names, and the corrections of release 0.2.0.
 
 use marchland_gdscript::limits::STEPS_MAX;
-use marchland_gdscript::{Machine, Printed, Program, Source, check_hiding, compile};
+use marchland_gdscript::{Machine, Printed, Program, Source, Value, check_hiding, compile};
 
 use super::{compiled, godot, run};
 
@@ -76,6 +76,10 @@ fn printed(program: Program, has_corrections: bool) -> Option<String> {
     let script = program.script("a.gd").unwrap();
     let mut machine = Machine::new(program.into()).unwrap();
     machine.set_corrections(has_corrections);
+    printed_by(&mut machine, script)
+}
+
+fn printed_by(machine: &mut Machine, script: Value) -> Option<String> {
     machine.reset(STEPS_MAX);
     let mut output = Printed::default();
     let instance = machine.run(&mut output).call_named(script, "new", &[]).ok()?;
@@ -88,6 +92,21 @@ fn corrections_give_godots_results_and_can_be_turned_off_for_a_replay() {
     for (source, in_godot, released) in CORRECTED {
         assert_eq!(printed(compiled(source), true).as_deref(), Some(in_godot), "{source}");
         assert_eq!(printed(compiled(source), false).as_deref(), released, "{source}");
+    }
+}
+
+#[test]
+fn a_machine_can_keep_the_results_that_the_release_had_and_report_them() {
+    // Keys and callables are always corrected.
+    let is_kept = |source: &str| !source.contains("&'a'") && !source.contains("Callable(");
+    for (source, in_godot, released) in CORRECTED.into_iter().filter(|case| is_kept(case.0)) {
+        let program = compiled(source);
+        let script = program.script("a.gd").unwrap();
+        let mut machine = Machine::new(program.into()).unwrap();
+        machine.keep_released_results();
+        let expected = released.unwrap_or(in_godot);
+        assert_eq!(printed_by(&mut machine, script).as_deref(), Some(expected), "{source}");
+        assert_eq!(machine.take_kept_result().is_some(), expected != in_godot, "{source}");
     }
 }
 
