@@ -1,4 +1,4 @@
-//! What a node has last seen of edges, operators and other worlds. It is kept in memory only.
+//! What a node has last seen of edges, older nodes, operators and other worlds. It is kept in memory only.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,6 +22,8 @@ pub(crate) struct Callers(Arc<Mutex<Seen>>);
 struct Seen {
     edges: VecDeque<(Instant, EdgeReport)>,
     operators: VecDeque<SeenCertificate>,
+    /// The runs of nodes of earlier releases, each with whether it is too old.
+    releases: VecDeque<(u64, bool)>,
     /// Those that use the realm on this world's nodes, once it has answered.
     other_worlds: Option<Vec<WorldStatus>>,
 }
@@ -52,6 +54,16 @@ impl Callers {
         let seen = self.seen();
         let (_, report) = seen.edges.iter().find(|(_, report)| report.run == run)?;
         Some(report.status.as_ref()?.executable)
+    }
+
+    pub(super) fn note_release(&self, run: u64, is_old: bool) {
+        let releases = &mut self.seen().releases;
+        releases.push_front((run, is_old));
+        releases.truncate(KEPT_MAX);
+    }
+
+    pub(super) fn is_old_node(&self, run: u64) -> Option<bool> {
+        self.seen().releases.iter().find(|(known, _)| *known == run).map(|(_, is_old)| *is_old)
     }
 
     pub(crate) fn edges(&self) -> Vec<EdgeReport> {

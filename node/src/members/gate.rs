@@ -156,7 +156,12 @@ impl<T: Transport> Gate for NodeGate<T> {
 
     fn outdated(&self, meeting: &Meeting) -> BoxFuture<'static, ()> {
         let (mut own, stage) = (self.own.subscribe(), meeting.own.stage);
-        let too_old = release::until_too_old(meeting, self.members.callers.clone());
+        let too_old = release::until_too_old(
+            meeting.clone(),
+            self.members.callers.clone(),
+            self.transport.clone(),
+            self.security.clone(),
+        );
         Box::pin(async move {
             let changed = async { own.wait_for(|own| own.stage != stage).await.is_ok() };
             tokio::select! {

@@ -14,16 +14,18 @@ use super::callers::Callers;
 
 /// A quarter of the time that the peer allows for the whole handshake.
 const ANSWER_WITHIN: Duration = Duration::from_millis(500);
-const LOOK_FOR_REPORT_EVERY: Duration = Duration::from_secs(1);
+const LATE_ANSWER_WITHIN: Duration = Duration::from_secs(10);
+const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
 /// `security` must have no gate. A node that does not answer is admitted, so that a slow one of 0.2.0 stays in.
+/// [`until_too_old`] keeps asking it.
 pub(super) async fn is_too_old<T: Transport>(
     meeting: &Meeting,
     callers: &Callers,
     transport: &T,
     security: &ClusterSecurity,
 ) -> bool {
-    let Meeting { peer, theirs, dialled, .. } = meeting;
+    let theirs = &meeting.theirs;
     if theirs.orders_version != 0 {
         return false;
     }
@@ -32,26 +34,57 @@ pub(super) async fn is_too_old<T: Transport>(
         Stage::Tool => false,
         Stage::Edge => is_old_edge(callers, theirs.run),
         Stage::Opening | Stage::Empty | Stage::Settled => {
-            let address = dialled.as_deref().unwrap_or(&theirs.address);
-            let mut client = OperationsClient::over(node_channel(transport, security, peer.node, address));
-            let answer = timeout(ANSWER_WITHIN, client.rules(RulesRequest::default())).await;
-            matches!(answer, Ok(Err(status)) if status.code() == tonic::Code::Unimplemented)
+            ask_node(meeting, callers, transport, security, ANSWER_WITHIN).await.unwrap_or(false)
         }
     }
 }
 
-/// Resolves if an admitted edge turns out to be too old.
-pub(super) fn until_too_old(meeting: &Meeting, callers: Callers) -> impl Future<Output = ()> + use<> {
-    let may_be_old = meeting.theirs.orders_version == 0 && meeting.theirs.stage() == Stage::Edge;
-    let run = meeting.theirs.run;
-    async move {
-        if !may_be_old {
-            std::future::pending::<()>().await;
-        }
-        while !is_old_edge(&callers, run) {
-            sleep(LOOK_FOR_REPORT_EVERY).await;
+/// Whether a node is too old. `None` if it has not answered yet.
+async fn ask_node<T: Transport>(
+    Meeting { peer, theirs, dialled, .. }: &Meeting,
+    callers: &Callers,
+    transport: &T,
+    security: &ClusterSecurity,
+    within: Duration,
+) -> Option<bool> {
+    if let Some(is_old) = callers.is_old_node(theirs.run) {
+        return Some(is_old);
+    }
+    let address = dialled.as_deref().unwrap_or(&theirs.address);
+    let mut client = OperationsClient::over(node_channel(transport, security, peer.node, address));
+    let is_old = match timeout(within, client.rules(RulesRequest::default())).await.ok()? {
+        Ok(_) => false,
+        Err(status) if status.code() == tonic::Code::PermissionDenied => false,
+        Err(status) if status.code() == tonic::Code::Unimplemented => true,
+        Err(_) => return None,
+    };
+    callers.note_release(theirs.run, is_old);
+    Some(is_old)
+}
+
+/// Resolves if an admitted edge, or a node that was slow to answer, turns out to be too old.
+pub(super) async fn until_too_old<T: Transport>(
+    meeting: Meeting,
+    callers: Callers,
+    transport: T,
+    security: ClusterSecurity,
+) {
+    loop {
+        let is_old = match meeting.theirs.stage() {
+            _ if meeting.theirs.orders_version != 0 => Some(false),
+            Stage::Unspecified | Stage::Tool => Some(false),
+            Stage::Edge => is_old_edge(&callers, meeting.theirs.run).then_some(true),
+            Stage::Opening | Stage::Empty | Stage::Settled => {
+                ask_node(&meeting, &callers, &transport, &security, LATE_ANSWER_WITHIN).await
+            }
+        };
+        match is_old {
+            Some(true) => return,
+            Some(false) => break,
+            None => sleep(LOOK_AGAIN).await,
         }
     }
+    std::future::pending().await
 }
 
 /// Every release since 0.2.0 reports a checksum of its executable.
@@ -83,6 +116,10 @@ mod tests {
         is_too_old(meeting, callers, &TokioTransport, &ClusterSecurity::simulated(identity(1))).await
     }
 
+    async fn until_closed(meeting: &Meeting, callers: &Callers) {
+        until_too_old(meeting.clone(), callers.clone(), TokioTransport, ClusterSecurity::simulated(identity(1))).await;
+    }
+
     #[tokio::test]
     async fn a_node_without_an_introduction_or_without_the_call_is_refused() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -91,9 +128,21 @@ mod tests {
         tokio::spawn(serve_cluster(listener, security, Routes::default(), std::future::pending()));
         let callers = Callers::default();
         assert!(is_refused(&meeting(Stage::Unspecified, 0, ""), &callers).await);
+        assert!(!is_refused(&meeting(Stage::Settled, 0, ""), &callers).await, "it cannot be asked");
         assert!(is_refused(&meeting(Stage::Settled, 0, &address), &callers).await);
         assert!(!is_refused(&meeting(Stage::Settled, 11, &address), &callers).await, "it is not asked");
-        assert!(!is_refused(&meeting(Stage::Settled, 0, ""), &callers).await, "it cannot be asked");
+    }
+
+    #[tokio::test]
+    async fn a_slow_node_is_refused_once_it_has_answered() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (slow, callers) =
+            (meeting(Stage::Settled, 0, &listener.local_addr().unwrap().to_string()), Callers::default());
+        assert!(!is_refused(&slow, &callers).await);
+        let security = ClusterSecurity::simulated(identity(2));
+        tokio::spawn(serve_cluster(listener, security, Routes::default(), std::future::pending()));
+        until_closed(&slow, &callers).await;
+        assert!(is_refused(&meeting(Stage::Settled, 0, ""), &callers).await, "its answer is remembered");
     }
 
     #[tokio::test(start_paused = true)]
@@ -102,7 +151,7 @@ mod tests {
         for (executable, is_old) in [(0, true), (0xabcd, false)] {
             let callers = Callers::default();
             assert!(!is_refused(&edge, &callers).await);
-            let closed = until_too_old(&edge, callers.clone());
+            let closed = until_closed(&edge, &callers);
             let status = Some(StatusReply { executable, ..StatusReply::default() });
             callers.note_edge(EdgeReport { run: 7, status, ..EdgeReport::default() });
             assert_eq!(timeout(Duration::from_secs(5), closed).await.is_ok(), is_old);
