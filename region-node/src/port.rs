@@ -109,6 +109,8 @@ pub struct RulesFacts {
     pub is_outdated: bool,
     /// What the state has; as of its beginning, there is none.
     pub state: Option<RulesId>,
+    /// What the state had before that, if it has changed since this replica was opened.
+    pub former: Option<RulesId>,
     /// What the region waits for: ticks have no effect meanwhile.
     pub awaited: Option<RulesId>,
     /// Whether this build cannot go on from the state, so that the replica applies nothing.
@@ -198,6 +200,9 @@ pub trait RegionPort: Send + Sync + 'static {
     /// Tries on a copy whether this build's rules can take over a state of the region: a peer's, or the newest
     /// checkpoint here. The error says why not.
     fn try_rules(self: Arc<Self>, state: Option<Snapshot>) -> BoxFuture<'static, Result<Vec<PatchItem>, String>>;
+
+    /// The encoded state that [`Self::try_rules`] would try.
+    fn read_state(&self, state: Option<Snapshot>) -> BoxFuture<'_, Result<Bytes, String>>;
 
     /// The same for rules that the node has loaded to publish them, on this replica's own state. `None` for any others.
     fn try_published(&self, _rules: RulesId) -> BoxFuture<'_, Option<Result<Vec<PatchItem>, String>>> {

@@ -324,6 +324,7 @@ impl<G: Game> Replica<G> {
             let now = RulesFacts {
                 build: RulesId::of(&**region.game()),
                 state,
+                former: if known.state == state { known.former } else { known.state },
                 build_behaviour: known.build_behaviour,
                 behaviour: region.world().behaviour(),
                 is_outdated: region.is_outdated(),

@@ -51,6 +51,7 @@ pub(super) fn renewed(upgraded: &Upgraded) -> String {
     let Upgraded {
         rules,
         regions,
+        tried,
         changed,
         longest_still_ms,
         kept,
@@ -66,13 +67,10 @@ pub(super) fn renewed(upgraded: &Upgraded) -> String {
         text += &format!("backup {backup} has the world as it was before\n");
     }
     text += &match (changed, kept.len(), remaining) {
+        (0, 0, 0) if *tried == 0 => format!("all {regions} regions already have rules {rules}\n"),
         _ if *dry_run => {
-            format!(
-                "dry run: rules {rules} can take over {} of {regions} regions; nothing was changed\n",
-                regions - remaining
-            )
+            format!("dry run: rules {rules} can take over {tried} of {regions} regions; nothing was changed\n")
         }
-        (0, 0, 0) => format!("all {regions} regions already have rules {rules}\n"),
         _ => format!(
             "{changed} of {regions} regions upgraded to rules {rules}; the longest pause was {longest_still_ms} ms\n"
         ),
@@ -87,8 +85,15 @@ pub(super) fn renewed(upgraded: &Upgraded) -> String {
         // Writing to a String cannot fail.
         let _ = writeln!(text, "{} kept its old rules: {}", region.group, region.reason);
     }
-    if let Some(id) = operation {
-        text += &format!("recorded as operation {id}\n");
+    match operation {
+        Some(id) if *changed == 0 && kept.is_empty() => {
+            text += &format!(
+                "operation {id} has finished that upgrade. For another, start the new build with --await-rules, or \
+                 select a node with --like NODE\n"
+            );
+        }
+        Some(id) => text += &format!("recorded as operation {id}\n"),
+        None => {}
     }
     text
 }

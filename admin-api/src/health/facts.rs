@@ -79,6 +79,8 @@ pub struct NodeFacts {
     pub replica: Option<ReplicaId>,
     /// The rules of its build.
     pub rules: Option<RulesId>,
+    /// Whether those were published. Its regions then switch to them by themselves.
+    pub runs_published: bool,
     /// Whether its players sign in through the realm.
     pub has_built_in_accounts: bool,
     /// The fingerprint of its accounts key, or 0 without built-in accounts. `None` for an edge.
@@ -143,6 +145,8 @@ pub struct ReplicaFacts {
     pub applied: LogIndex,
     /// Entries by which it says that it is behind its leader.
     pub lag: Option<u64>,
+    /// The rules in force, if it is a region's. Only a node's status has them.
+    pub rules: Option<RulesId>,
     /// The behaviour in force, if it is a region's.
     pub behaviour: Option<u32>,
     /// Undelivered messages. Only the leader's counts are current.
@@ -244,7 +248,7 @@ impl From<&StatusReply> for NodeFacts {
             node: NodeId(said.node),
             is_outside: said.outside,
             waits_for: (!said.waits_for.is_empty()).then(|| said.waits_for.clone()),
-            groups: said.groups.iter().map(|group| ReplicaFacts::of(group, is_full)).collect(),
+            groups: said.groups.iter().map(|group| ReplicaFacts::of(group, said, is_full)).collect(),
             is_registered: (is_full && !said.groups.is_empty()).then_some(!said.unregistered),
             edge: said.edge.as_ref().map(|edge| EdgeFacts {
                 clients: said.clients,
@@ -284,6 +288,7 @@ impl From<&StatusReply> for NodeFacts {
             troubles: said.troubles.clone(),
             replica: said.groups.first().map(|group| ReplicaId(group.replica)),
             rules: said.rules,
+            runs_published: said.runs_published,
             has_built_in_accounts: said.built_in_accounts(),
             accounts_key: said.accounts_key,
             realm: said.realm,
@@ -314,6 +319,7 @@ impl ReplicaFacts {
             committed: LogIndex(0),
             applied: LogIndex(0),
             lag: None,
+            rules: None,
             behaviour: None,
             kept: KeptStatus::default(),
             ticks: None,
@@ -321,7 +327,7 @@ impl ReplicaFacts {
         }
     }
 
-    fn of(said: &GroupStatus, is_full: bool) -> Self {
+    fn of(said: &GroupStatus, node: &StatusReply, is_full: bool) -> Self {
         let state = if said.has_role(ReplicaRole::Rebuilding) {
             ReplicaState::Rebuilding
         } else if !said.fault.is_empty() {
@@ -347,6 +353,7 @@ impl ReplicaFacts {
             committed: LogIndex(said.committed_index),
             applied: LogIndex(said.applied_index),
             lag: said.lag,
+            rules: if said.rules.is_some() && said.rules == node.former_rules { node.rules } else { said.rules },
             behaviour: (said.behaviour > 0).then_some(said.behaviour),
             kept: said.kept.unwrap_or_default(),
             ticks: said.ticks,

@@ -2,6 +2,7 @@
 
 mod wording;
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use marchland_types::{GroupId, LogIndex};
@@ -406,6 +407,11 @@ pub enum Finding {
         /// What still runs earlier rules, and why.
         reason: String,
     },
+    /// An upgrade has reached only some of a world's regions.
+    MixedRules {
+        /// How many regions run each of the rules.
+        regions: BTreeMap<String, usize>,
+    },
     /// Service groups run no handlers, because none of their running hosts has their rules.
     ServicesLackRules {
         /// Their names.
@@ -547,6 +553,7 @@ impl Finding {
             | Self::Discovery { .. }
             | Self::TaskFails { .. }
             | Self::OldRules { .. }
+            | Self::MixedRules { .. }
             | Self::BackupFails { .. }
             | Self::BackupsDamaged { .. }
             | Self::BackupsVanished { .. }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use marchland_proto::cluster::TroubleKind;
-use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, planted};
+use marchland_types::{GroupId, GroupKind, LogIndex, NodeId, WorldId, planted};
 use serde::Serialize;
 
 use super::backups::{self, CheckedBackups};
@@ -14,6 +14,7 @@ use super::judge::{LAG_MAX_ENTRIES, is_off, judge_placed};
 use super::quorums::Quorums;
 use super::results::judge_followed_ticks;
 use super::{Executables, Finding, Groups, KeptMessages, Level, Lineages, Rejection, is_served, judge_node};
+use crate::upgrade::Rules;
 
 /// One node's answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -159,7 +160,7 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
     }
     let mut odd_nodes = Vec::new();
     if !is_mixed {
-        for finding in quorums.findings() {
+        for finding in quorums.findings().chain(mixed_rules(&facts)) {
             tell(&mut told, None, finding);
         }
         odd_nodes.extend([behind(&facts), odd_accounts(&facts), backups::odd_settings(&facts)].into_iter().flatten());
@@ -214,6 +215,23 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
     };
     health.line = line(&health);
     health
+}
+
+/// The worlds whose regions run different rules. A publish finishes by itself, and its nodes report a failure.
+fn mixed_rules(facts: &[&NodeFacts]) -> Vec<Finding> {
+    let mut newest: BTreeMap<GroupId, (LogIndex, Rules)> = BTreeMap::new();
+    for node in facts.iter().filter(|node| !node.runs_published) {
+        for replica in node.groups.iter().filter(|replica| replica.state == ReplicaState::Runs) {
+            let Some(rules) = &replica.rules else { continue };
+            let known = (replica.applied, Rules::from(rules));
+            newest.entry(replica.group).and_modify(|best| *best = known.max(*best)).or_insert(known);
+        }
+    }
+    let mut worlds: BTreeMap<WorldId, BTreeMap<String, usize>> = BTreeMap::new();
+    for (group, (_, rules)) in newest {
+        *worlds.entry(group.world()).or_default().entry(rules.to_string()).or_default() += 1;
+    }
+    worlds.into_values().filter(|regions| regions.len() > 1).map(|regions| Finding::MixedRules { regions }).collect()
 }
 
 fn tell(told: &mut Vec<Told>, node: Option<NodeId>, finding: Finding) {

@@ -56,9 +56,14 @@ impl Look {
         self.placed(kind).filter(move |entry| !entry.hosts.iter().any(|host| new.contains(host)))
     }
 
-    /// Gives every service group a host with these rules, because all of them switch before the first region does.
-    pub(super) async fn cover_services(&self, cluster: &AdminCluster, rules: Rules) -> Result<(), OperateError> {
-        for (entry, to) in self.uncovered(GroupKind::Service, rules).zip(self.nodes_with(rules).iter().cycle()) {
+    /// Gives every group of one kind a host with these rules.
+    pub(super) async fn cover(
+        &self,
+        cluster: &AdminCluster,
+        kind: GroupKind,
+        rules: Rules,
+    ) -> Result<(), OperateError> {
+        for (entry, to) in self.uncovered(kind, rules).zip(self.nodes_with(rules).iter().cycle()) {
             let nodes = operations::nodes(cluster).await?;
             let member = |node: &u32| nodes.iter().find(|it| it.node == *node);
             // The move must not cost the group a live replica or a zone.

@@ -3,6 +3,7 @@
 //! ```text
 //! look    which rules have the regions, and which have the builds of the nodes?   refused in words if that cannot work
 //! try     a node with the new build takes over a copy of every region             refused if it fails for any
+//!         and loads the other data whose types have changed                       `stored.rs`
 //! order   the directory records an operation, and the command follows it          `operation.rs`
 //! switch  the directory's leader switches the services, then each region in turn  `switch.rs`
 //! ```
@@ -28,12 +29,13 @@ use futures::future::join_all;
 use futures::{StreamExt, TryStreamExt};
 use marchland_proto::cluster::{self, ChangeRulesRequest, GroupStatus, StatusReply};
 use marchland_proto::codes::Code;
-use marchland_proto::patch::Patch;
+use marchland_proto::patch::{Patch, PatchChange, PatchItem};
 use marchland_proto::role::ReplicaRole;
 use marchland_proto::storage::{GameVersion, Upgrade};
 use marchland_types::{GroupId, GroupKind, NodeId};
 use serde::Serialize;
 
+use self::stored::StoredData;
 use crate::client::{AdminCluster, AdminNode, CallError};
 use crate::operations::OperateError;
 
@@ -89,6 +91,8 @@ pub struct Upgraded {
     pub rules: Rules,
     /// Regions of the world.
     pub regions: u64,
+    /// Regions that needed the upgrade, and have passed the trial.
+    pub tried: u64,
     /// Regions that got the new rules just now.
     pub changed: u64,
     /// The longest time that one of them waited for them.
@@ -106,7 +110,7 @@ pub struct Upgraded {
     /// What the new rules change in the game's content.
     #[serde(serialize_with = "patch::serialize")]
     pub patch: Patch,
-    /// The upgrade's id in the audit log. There is none if no region needed it.
+    /// The id in the audit log of the upgrade that the command has ordered, followed or found finished.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub operation: Option<u64>,
 }
@@ -116,6 +120,7 @@ impl Upgraded {
         Self {
             rules,
             regions: regions as u64,
+            tried: 0,
             changed: 0,
             longest_still_ms: 0,
             kept: Vec::new(),
@@ -149,10 +154,9 @@ pub enum UpgradeError {
     NotStarted(GroupId),
     /// There is nothing new.
     #[error(
-        "no reachable node has newer rules than the world, which has rules {0}: if you have interrupted an upgrade, \
-         it has finished, as operation list shows; otherwise start the new build on one of the nodes with marchland \
-         node --await-rules; to roll back to older rules, select a node that has them with --like NODE; if the world \
-         runs published rules, change its scripts, tables and maps with marchland publish"
+        "no reachable node has newer rules than the world, which has rules {0}: start the new build on one of the \
+         nodes with marchland node --await-rules; to roll back to older rules, select a node that has them with \
+         --like NODE; if the world runs published rules, change its scripts, tables and maps with marchland publish"
     )]
     NothingNew(Rules),
     /// Several builds may be meant.
@@ -231,6 +235,9 @@ pub enum UpgradeError {
         /// What went wrong when a copy was tried.
         reason: String,
     },
+    /// The new rules fail on an offline character, a parked instance or a service, or could not be tried on them.
+    #[error("rules {0} cannot take over the stored data: {1}")]
+    Stored(Rules, String),
     /// These nodes would not understand the order.
     #[error(
         "these nodes still run an earlier release of Marchland: {}. Finish the update first, with unchanged rules",
@@ -332,6 +339,13 @@ impl Look {
         }
     }
 
+    /// Whether an upgrade to these rules has stopped halfway, and no node has brought a third build since.
+    fn is_halfway(&self, regions: &BTreeMap<GroupId, Option<Rules>>, rules: Rules) -> bool {
+        let Some(in_force) = regions.values().copied().collect::<Option<BTreeSet<Rules>>>() else { return false };
+        let builds = BTreeSet::from_iter(self.said().filter_map(|node| node.rules.as_ref().map(Rules::from)));
+        in_force.len() > 1 && builds.contains(&rules) && builds.is_subset(&in_force)
+    }
+
     /// Where the address is of a node that has these rules and a replica of the region. The leader comes first: if no
     /// build runs the region, it is the leader's checkpoint that the region goes on from.
     fn trier(&self, group: GroupId, rules: Rules) -> Option<usize> {
@@ -357,7 +371,7 @@ impl Look {
 }
 
 /// Gives a world the rules of the new build, or of that of the node `like`. `progress` is told how many of all regions
-/// are done.
+/// are done, also repeatedly while the rules are tried.
 pub async fn upgrade(
     cluster: &AdminCluster,
     like: Option<NodeId>,
@@ -392,8 +406,10 @@ pub(crate) async fn upgrade_regions(
 ) -> Result<Upgraded, UpgradeError> {
     let mut look = Look::at(cluster).await;
     let world = look.regions().keys().next().ok_or(UpgradeError::NoRegions)?.world();
-    let recent = if mode == Mode::DryRun { Vec::new() } else { operation::recent(cluster).await? };
-    if let Some((id, wanted)) = operation::running(&recent) {
+    let recent = operation::recent(cluster).await?;
+    if mode != Mode::DryRun
+        && let Some((id, wanted)) = operation::running(&recent)
+    {
         let ended = operation::follow(cluster, id, &mut progress).await?;
         let (rules, outdated) = (Rules::from(wanted), look.outdated(wanted.into()));
         look = Look::at(cluster).await;
@@ -404,7 +420,15 @@ pub(crate) async fn upgrade_regions(
         }
     }
     let regions = look.regions();
-    let rules = look.wanted(&regions, like)?;
+    let newest = operation::newest(&recent).map(|(id, wanted)| (id, Rules::from(wanted)));
+    let rules = match (look.wanted(&regions, like), newest) {
+        (_, Some((_, rules))) if like.is_none() && look.is_halfway(&regions, rules) => rules,
+        (Err(UpgradeError::NothingNew(_)), Some((id, rules))) if regions.values().all(|had| *had == Some(rules)) => {
+            let finished = Upgraded::unchanged(rules, regions.len());
+            return Ok(Upgraded { operation: Some(id), dry_run: mode == Mode::DryRun, ..finished });
+        }
+        (wanted, _) => wanted?,
+    };
     look.check_behaviour(rules)?;
     let (behaviour, outdated) = (look.behaviour_of(rules), look.outdated(rules));
     let is_old = |group: &GroupId| regions[group] != Some(rules) || outdated.contains(group);
@@ -414,7 +438,11 @@ pub(crate) async fn upgrade_regions(
     }
     let uncovered: BTreeSet<_> = look.uncovered(GroupKind::Region, rules).map(|entry| entry.id()).collect();
     let (remaining, old): (Vec<_>, Vec<_>) = old.into_iter().partition(|group| uncovered.contains(group));
+    if !old.is_empty() {
+        operation::check_releases(cluster).await?;
+    }
     let mut upgraded = Upgraded {
+        tried: old.len() as u64,
         remaining: remaining.len() as u64,
         dry_run: mode == Mode::DryRun,
         patch: try_all(cluster, &look, &old, rules).await?,
@@ -424,12 +452,30 @@ pub(crate) async fn upgrade_regions(
     if is_readable {
         patch::count_all_goods(cluster, &mut upgraded.patch).await;
     }
+    // A new behaviour alone migrates nothing.
+    let stored = match old.iter().find(|group| regions[group] != Some(rules)) {
+        Some(group) => StoredData::of_upgrade(cluster, &look, *group, rules).await?,
+        None => StoredData::default(),
+    };
     if mode == Mode::DryRun {
+        stored.try_upgrade(cluster, || progress(0, upgraded.tried)).await?;
+        if let groups @ 1.. = stored.uncovered(&look, rules).count() {
+            let name = format!("{groups} vaults and service groups have no host with these rules, and are tried later");
+            upgraded
+                .patch
+                .items
+                .insert(0, PatchItem { name, change: PatchChange::Added.into(), ..PatchItem::default() });
+        }
         return Ok(Upgraded { raised_behaviour: (!outdated.is_empty()).then_some(behaviour), ..upgraded });
     }
-    if !old.is_empty() {
-        operation::check_releases(cluster).await?;
+    // All services switch before the first region does. A vault needs the new build only for its trial.
+    let covered = look.cover(cluster, GroupKind::Service, rules).await;
+    covered.map_err(|error| UpgradeError::Services(rules, error.to_string()))?;
+    if stored.kinds.contains(&GroupKind::Vault) {
+        let covered = look.cover(cluster, GroupKind::Vault, rules).await;
+        covered.map_err(|error| UpgradeError::Stored(rules, error.to_string()))?;
     }
+    stored.try_upgrade(cluster, || progress(0, upgraded.tried)).await?;
     // A later run of a partial upgrade has no state to go back to, and only the old build can read the old state.
     let is_untouched = regions.values().all(|had| Some(had) == regions.values().next());
     let has_schedule = look.said().any(|node| node.backup.is_some());
@@ -438,7 +484,6 @@ pub(crate) async fn upgrade_regions(
         made.flaw().map_or(Ok(()), |flaw| Err(UpgradeError::Backup(flaw)))?;
         upgraded.backup = Some(made.backup);
     }
-    look.cover_services(cluster, rules).await.map_err(|error| UpgradeError::Services(rules, error.to_string()))?;
     if old.is_empty() {
         // The services may still have other rules, as after a cancelled upgrade. One request switches them.
         switch::switch_services(cluster, world, rules).await?;

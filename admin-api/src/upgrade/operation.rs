@@ -39,6 +39,11 @@ pub(super) fn running(recent: &[Operation]) -> Option<(u64, Upgrade)> {
     recent.iter().filter(|operation| is_running(operation)).find_map(|it| Some((it.id, upgrade_of(it)?)))
 }
 
+/// The newest upgrade, by its id.
+pub(super) fn newest(recent: &[Operation]) -> Option<(u64, Upgrade)> {
+    recent.iter().find_map(|it| Some((it.id, upgrade_of(it)?)))
+}
+
 /// The directory checks this too, but a leader of an earlier release cannot say what is wrong.
 pub(super) async fn check_releases(cluster: &AdminCluster) -> Result<(), UpgradeError> {
     let mut nodes = operations::ask(cluster, What::Nodes(true)).await?.nodes;
@@ -120,6 +125,7 @@ impl Upgraded {
             }
         }
         self.changed = progress.changed.into();
+        self.tried = self.changed + self.kept.len() as u64;
         self.longest_still_ms = progress.longest_still_ms;
         self.raised_behaviour = (self.changed > 0 && !raised.is_empty()).then_some(behaviour);
         self.operation = Some(ended.id);

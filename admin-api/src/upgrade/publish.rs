@@ -17,11 +17,12 @@ use marchland_proto::patch::{Patch, PatchItem};
 use marchland_proto::role::ReplicaRole;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{GameVersion, OperationOrder, Publication, Publish};
-use marchland_types::{GroupId, GroupKind};
+use marchland_types::GroupId;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
 pub use super::scripts::ScriptChange;
+use super::stored::StoredData;
 use super::succession::{have_same_files, prepare};
 use super::upload::{self, first_node};
 use super::{CHANGED_WITHIN, LOOK_AGAIN, Look, Rules, TRIED_AT_ONCE, UpgradeError, patch, request, scripts};
@@ -116,9 +117,8 @@ pub struct Plan {
     pub schemas: [String; 2],
     #[serde(skip)]
     order: Publish,
-    /// The groups outside regions whose data the rules could fail to load.
     #[serde(skip)]
-    stored: Vec<GroupKind>,
+    stored: StoredData,
     #[serde(skip)]
     has_backups: bool,
 }
@@ -171,7 +171,7 @@ pub(crate) fn build(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_
         let (wanted, files) = prepare(&nodes, source, running).await?;
         let built = upload::load(&nodes, wanted, &files).await?;
         let (version, former) = (built.version.unwrap_or_default(), running.and_then(|said| said.version));
-        let stored = [(GroupKind::Vault, built.changes_characters), (GroupKind::Service, built.changes_services)];
+        let stored = StoredData::of(version, &built);
         Ok(Plan {
             world: String::new(),
             rules: version.into(),
@@ -189,7 +189,7 @@ pub(crate) fn build(cluster: &AdminCluster, source: Source) -> LocalBoxFuture<'_
                 service_groups: built.service_groups,
                 skips_halts: false,
             },
-            stored: stored.into_iter().filter(|(_, is_changed)| *is_changed).map(|(kind, _)| kind).collect(),
+            stored,
             has_backups: false,
         })
     })
@@ -230,7 +230,7 @@ impl Plan {
         self.regions = tried.len() as u64;
         self.unchanged &= tried.is_empty();
         if !self.unchanged {
-            look.try_stored(cluster, (self.order.version.unwrap_or_default(), &self.stored), seen).await?;
+            self.stored.try_published(cluster, look, seen).await?;
         }
         self.halted = tried.iter().filter(|(_, items)| items.is_none()).map(|(group, _)| group.to_string()).collect();
         self.order.skips_halts = !self.halted.is_empty();

@@ -113,6 +113,18 @@ fn where_several_builds_may_be_meant_one_has_to_be_named() {
 }
 
 #[test]
+fn an_upgrade_that_has_stopped_halfway_is_resumed_unless_a_third_build_has_come() {
+    let is_halfway = |builds: [u64; 2], regions: [u64; 2], target| {
+        let look = Look(vec![node(1, builds[0], &regions), node(2, builds[1], &regions)]);
+        look.is_halfway(&look.regions(), rules(target))
+    };
+    assert!(is_halfway([2, 1], [2, 1], 2) && is_halfway([2, 1], [2, 1], 1));
+    assert!(!is_halfway([2, 1], [2, 2], 1), "no region has gone back");
+    assert!(!is_halfway([2, 3], [2, 1], 2));
+    assert!(!is_halfway([1, 1], [2, 1], 2));
+}
+
+#[test]
 fn rules_under_their_former_id_are_not_new() {
     let current = cluster::RulesId { rules_version: 1, content_hash: 8 };
     let updated = node(2, 1, &[1]).map(|it| StatusReply { rules: Some(current), former_rules: told(1), ..it });

@@ -423,6 +423,28 @@ fn a_replica_that_is_behind_serves_nobody_when_nothing_is_committed() {
 }
 
 #[test]
+fn regions_with_different_rules_are_a_finding_unless_a_publish_is_switching_them() {
+    let findings = |versions: [u64; 2], runs_published| {
+        let health = judge_world(&[1, 2, 3].map(|number| {
+            let mut node = NodeFacts { runs_published, ..well(number) };
+            let first = region(&mut node).clone();
+            node.groups.pop();
+            for (serial, rules_version) in (1..).zip(versions) {
+                let rules = Some(marchland_proto::cluster::RulesId { rules_version, content_hash: 7 });
+                let group = GroupId::region(REGION.world(), RegionId(serial));
+                node.groups.push(ReplicaFacts { group, rules, ..first.clone() });
+            }
+            word(Ok(node), 0)
+        }));
+        Vec::from_iter(health.findings.into_iter().map(|told| told.cause))
+    };
+    let cause = "an upgrade is unfinished, so the regions run different rules: rules 1 with content \
+                 0x0000000000000007 in 1, rules 2 with content 0x0000000000000007 in 1";
+    assert_eq!(findings([1, 2], false), [cause]);
+    assert!(findings([2, 2], false).is_empty() && findings([1, 2], true).is_empty());
+}
+
+#[test]
 fn only_failed_messages_make_a_world_unwell_and_a_due_upgrade_does_not() {
     let health = |failed| {
         judge_world(&[1, 2, 3].map(|number| {

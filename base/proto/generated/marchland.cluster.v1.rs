@@ -1420,7 +1420,8 @@ pub mod rules_request {
         TryStored(super::StoredTrial),
     }
 }
-/// Loads a page of a vault's or a service group's records with published rules. Nothing changes.
+/// Loads a page of a vault's or a service group's records with new rules. Nothing changes. For a region, the reply says
+/// instead what an upgrade from its rules must try.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct StoredTrial {
     #[prost(message, optional, tag = "1")]
@@ -1430,6 +1431,9 @@ pub struct StoredTrial {
     /// empty, or the `next` of the previous reply
     #[prost(bytes = "bytes", tag = "3")]
     pub from: ::prost::bytes::Bytes,
+    /// from the reply for a region; empty for a publish
+    #[prost(uint32, repeated, tag = "4")]
+    pub changed_types: ::prost::alloc::vec::Vec<u32>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FilePiece {
@@ -1488,6 +1492,9 @@ pub struct RulesReply {
     /// where its next page begins; empty after the last
     #[prost(bytes = "bytes", tag = "15")]
     pub next: ::prost::bytes::Bytes,
+    /// the codes of the types that an upgrade must try
+    #[prost(uint32, repeated, tag = "16")]
+    pub changed_types: ::prost::alloc::vec::Vec<u32>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct OperateRequest {
@@ -2230,6 +2237,9 @@ pub struct StatusReply {
     /// the most expensive ones
     #[prost(message, repeated, tag = "103")]
     pub handlers: ::prost::alloc::vec::Vec<HandlerLoad>,
+    /// `rules` are those of the world's last publication
+    #[prost(bool, tag = "104")]
+    pub runs_published: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HandlerLoad {

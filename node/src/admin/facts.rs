@@ -7,6 +7,7 @@ use marchland_admin::health::facts::{DiskFacts, EdgeFacts, NodeFacts, ReplicaFac
 use marchland_proto::cluster::{Trouble, TroubleKind};
 use marchland_raft::{Group, Role, Standing};
 use marchland_region::RegionFacts;
+use marchland_region::RulesLibrary;
 use marchland_types::headroom::Headroom;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, LogIndex};
@@ -68,6 +69,7 @@ impl<C: Clock> NodeAdmin<C> {
             behaviour: self.current_rules().map(|rules| rules.behaviour),
             replica: groups.map(|groups| groups.raft.replica()),
             rules: self.current_rules().map(|loaded| loaded.rules.current),
+            runs_published: groups.is_some_and(|groups| groups.library.has_published()),
             has_built_in_accounts: self.has_built_in_accounts,
             accounts_key: self.accounts_key,
             realm: *self.realm.borrow(),

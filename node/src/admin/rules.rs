@@ -1,13 +1,15 @@
 //! Handles a node's part of an upgrade. A node with the new rules tries them for the operator. The directory's leader
 //! then has the region's owner wait for them. Published files take the same trial.
 
+use std::sync::Arc;
+
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{
     ChangeRulesReply, ChangeRulesRequest, OperateRequest, RulesReply, RulesRequest, rules_request,
 };
 use marchland_proto::codes::Code;
 use marchland_raft::{Applied, Fit, Group, ProposeError, Snapshot};
-use marchland_region::{MemoryBody, RulesFacts, RulesLibrary};
+use marchland_region::{MemoryBody, RegionPort, RulesFacts, RulesLibrary};
 use marchland_region_core::{RulesId, order_rules};
 use marchland_types::seam::Clock;
 use marchland_types::{CutNumber, GroupId, ReplicaId, point};
@@ -56,33 +58,44 @@ impl<C: Clock> NodeAdmin<C> {
         if rules.build != wanted {
             return refuse(Code::Unavailable, format!("node {} has {}, not {wanted}", self.node, rules.build));
         }
-        let status = raft.status();
-        let mut peers = status.voters;
-        peers.sort_by_key(|peer| Some(*peer) != status.leader);
-        let Some(groups) = self.groups.get() else { return refuse(Code::Unavailable, "the node has not started yet") };
-        let own = groups.library.current().rules;
-        let state = if rules.state.is_some_and(|it| it == wanted || own.fit(it.rules_version, it.content_hash))
-            && !rules.waits
-        {
-            // Only the behaviour changes, and the world may have no other node.
+        let state = match self.state_to_try(&raft, &region).await {
+            Ok(state) => state,
+            Err(refusal) => return refusal,
+        };
+        point!("rules.before_try");
+        match region.try_rules(state).await {
+            Ok(patch) => ChangeRulesReply { patch, ..ChangeRulesReply::default() },
+            Err(reason) => refuse(Code::Refused, reason),
+        }
+    }
+
+    /// A region's present state, which only a replica with its rules has. `None` stands for the newest checkpoint.
+    pub(super) async fn state_to_try(
+        &self,
+        raft: &Group,
+        region: &Arc<dyn RegionPort>,
+    ) -> Result<Option<Snapshot>, ChangeRulesReply> {
+        let groups = self.groups.get().ok_or_else(|| refuse(Code::Unavailable, "the node has not started yet"))?;
+        let (rules, own) = (region.rules().borrow().clone(), groups.library.current().rules);
+        let has_rules = rules.state.is_some_and(|it| it == rules.build || own.fit(it.rules_version, it.content_hash));
+        let state = if has_rules && !rules.waits {
+            // The world may have no other node.
             let own = region.clone().state_at(CutNumber(0)).await.map_err(|fault| fault.reason);
             own.map(|(bytes, _)| Snapshot { applied: Applied::default(), body: Box::new(MemoryBody(bytes)) })
         } else {
-            groups.raft.state_of_peer(group, &peers).await.map_err(|error| error.to_string())
+            let status = raft.status();
+            let mut peers = status.voters;
+            peers.sort_by_key(|peer| Some(*peer) != status.leader);
+            groups.raft.state_of_peer(raft.id(), &peers).await.map_err(|error| error.to_string())
         };
-        let state = match state {
-            Ok(state) => Some(state),
-            // Nobody runs the region: it is as it was left.
-            Err(_) if region.rules().borrow().complete => None,
+        match state {
+            Ok(state) => Ok(Some(state)),
+            // No replica runs the region, so it is as it was left.
+            Err(_) if region.rules().borrow().complete => Ok(None),
             Err(_) if rules.waits && raft.fits().iter().all(|(_, fit)| fit.waits()) => {
-                return refuse(Code::Refused, UNFINISHED);
+                Err(refuse(Code::Refused, UNFINISHED))
             }
-            Err(error) => return refuse(Code::Unavailable, error),
-        };
-        point!("rules.before_try");
-        match region.clone().try_rules(state).await {
-            Ok(patch) => ChangeRulesReply { patch, ..ChangeRulesReply::default() },
-            Err(reason) => refuse(Code::Refused, reason),
+            Err(error) => Err(refuse(Code::Unavailable, error)),
         }
     }
 

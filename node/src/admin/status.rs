@@ -9,8 +9,9 @@ use marchland_proto::cluster::{
 };
 use marchland_proto::role::ReplicaRole;
 use marchland_raft::Role;
+use marchland_region::RulesLibrary;
 use marchland_types::seam::Clock;
-use marchland_types::{LogIndex, NodeId};
+use marchland_types::{GroupId, LogIndex, NodeId};
 
 use super::{Groups, NodeAdmin};
 
@@ -82,6 +83,7 @@ impl<C: Clock> NodeAdmin<C> {
                 .collect(),
             clock_ahead_ms: facts.clock_ahead_ms,
             rules: rules.map(|rules| rules.current),
+            runs_published: facts.runs_published,
             former_rules: rules.map(|rules| rules.former),
             realm: facts.realm,
             other_worlds: self.members.callers.other_worlds().unwrap_or_default(),
@@ -132,7 +134,15 @@ impl<C: Clock> NodeAdmin<C> {
             lag: known.lag,
             ticks: known.ticks,
             queue: known.queue,
+            outgrown: own.outgrown || self.has_left_own_scripts(known.group, groups),
             ..own
         }
+    }
+
+    /// A GDScript game's server follows an upgrade with the scripts of its peers, so its replicas never wait.
+    fn has_left_own_scripts(&self, group: GroupId, groups: &Groups) -> bool {
+        let former = self.region(group).and_then(|(_, region)| region.rules().borrow().former);
+        let own = groups.library.current().rules;
+        former.is_some_and(|it| own.fit(it.rules_version, it.content_hash)) && !groups.library.has_published()
     }
 }

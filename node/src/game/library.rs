@@ -16,7 +16,7 @@ use marchland_proto::cluster::rules_request::What;
 use marchland_proto::cluster::{FilePiece, RulesReply};
 use marchland_proto::storage::{GameVersion, ListedFile, RulesIndex};
 use marchland_region::{AnyRules, Executor, RulesLibrary};
-use marchland_region_core::{Files, RulesId};
+use marchland_region_core::{Files, RulesId, Succession};
 use marchland_router::{DirectoryView, Peers};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::{GroupId, point};
@@ -74,6 +74,17 @@ struct Shelf {
 
 fn id_of(version: GameVersion) -> RulesId {
     RulesId { rules_version: version.rules_version, content_hash: version.content_hash }
+}
+
+/// Adds the kinds of groups whose records these rules could fail to load.
+pub(crate) fn with_needed_trials(reply: RulesReply, rules: &dyn Succession, changed_types: &[u32]) -> RulesReply {
+    let trial = rules.trial(rules, changed_types);
+    RulesReply {
+        changes_characters: trial.changes_characters(),
+        changes_services: !trial.changed_records().is_empty(),
+        changed_types: changed_types.to_vec(),
+        ..reply
+    }
 }
 
 impl Library {
@@ -418,8 +429,7 @@ impl Library {
         {
             reply.schema.clone_from(&loaded.schema);
             reply.past = succession.past();
-            reply.changes_characters = succession.changes_characters();
-            reply.changes_services = !succession.changed_records().is_empty();
+            reply = with_needed_trials(reply, succession, &[]);
         }
         Ok(reply)
     }

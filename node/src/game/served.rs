@@ -164,7 +164,7 @@ pub trait WithServices: Send + Sync {
     fn maps(&self) -> Vec<(&'static str, [[f32; 2]; 2])> {
         Vec::new()
     }
-    /// Absent unless the game can be published to.
+    /// See [`Game::succession`].
     fn succession(&self) -> Option<&dyn Succession> {
         None
     }
@@ -186,7 +186,7 @@ impl<G: Game> WithServices for Typed<G> {
     }
 
     fn succession(&self) -> Option<&dyn Succession> {
-        Some(self.0.rebuild()?.succession())
+        self.0.succession()
     }
 
     fn dossier(&self, record: &[u8]) -> Option<Dossier> {

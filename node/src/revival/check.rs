@@ -51,6 +51,7 @@ pub fn check(
     let build = rules_of(served);
     let mut has_own_rules = false;
     let mut to_change = Vec::new();
+    let mut state_with_old_rules = None;
     for state in &backup.groups {
         let group = state.id();
         ensure!(state.index < u64::MAX / 2 && group.world() == id, "the manifest is damaged at {group}");
@@ -63,6 +64,7 @@ pub fn check(
                     to_change.push((state, facts.rules));
                 }
                 if !fits(served, facts.rules) {
+                    state_with_old_rules.get_or_insert(bytes);
                     return Ok(facts.state_hash);
                 }
                 has_own_rules = true;
@@ -90,8 +92,8 @@ pub fn check(
         region_to_install(served, (shelf, backup), state, upgrades)
             .with_context(|| format!("cannot restore {}", state.id()))?;
     }
-    if upgrades {
-        super::upgrade::try_stored(served, (shelf, backup))?;
+    if upgrades && let Some(state) = state_with_old_rules {
+        super::upgrade::try_stored(served, (shelf, backup), &state)?;
     }
     super::accounts::pages(shelf, backup).try_for_each(|page| page.map(drop))?;
     let genesis = described.world.context("the backup has no directory")?;

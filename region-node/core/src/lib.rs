@@ -94,7 +94,7 @@ pub use crate::inventory::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES, Inventory, 
 pub use crate::migrate::{OutdatedLog, migrate_state};
 pub use crate::profile::{HandlerTimes, Stopwatch, Timing};
 pub use crate::random::Pcg;
-pub use crate::rebuild::{Files, Rebuild, Succession};
+pub use crate::rebuild::{Files, Rebuild, RulesTrial, Succession};
 pub use crate::record::Record;
 pub use crate::region::{ApplyFault, ENTRY_FORMAT, ERA_ENTRY_FORMAT, Region, SessionInfo};
 pub use crate::revoke::revoke_sessions_in;

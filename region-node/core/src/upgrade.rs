@@ -194,8 +194,8 @@ pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchIt
 pub fn preview_publish<G: Game>(game: &Arc<G>, running: &G, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
     catch_panic(|| {
         let (region, plan) = take_over(game, Some(running), state, game.oldest_behaviour())?;
-        if let Some((new, running)) = game.rebuild().zip(running.rebuild()) {
-            new.succession().try_unread(running.succession(), &region.world).map_err(Untaken)?;
+        if let Some((new, running)) = game.succession().zip(running.succession()) {
+            new.try_unread(running, &region.world).map_err(Untaken)?;
         }
         try_tick(region).map(|()| plan)
     })

@@ -181,9 +181,15 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
 
     fn try_rules(self: Arc<Self>, state: Option<Snapshot>) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
         Box::pin(async move {
-            let state = state.map_or_else(|| self.as_it_came(), Ok).map_err(|fault| fault.reason)?;
-            let bytes = self.collect(state.body).await.map_err(|fault| fault.reason)?;
+            let bytes = self.read_state(state).await?;
             self.tries(bytes).await
+        })
+    }
+
+    fn read_state(&self, state: Option<Snapshot>) -> BoxFuture<'_, Result<Bytes, String>> {
+        Box::pin(async move {
+            let state = state.map_or_else(|| self.as_it_came(), Ok).map_err(|fault| fault.reason)?;
+            self.collect(state.body).await.map_err(|fault| fault.reason)
         })
     }
 

@@ -83,6 +83,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
                 behaviour: 0,
                 is_outdated: false,
                 state: Some(rules),
+                former: None,
                 awaited: None,
                 waits: true,
                 complete: true,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use marchland_region_core::{BACK_FILE, Files, GAME_FILE, PAST_FILE, Rebuild, Succession, TileGround};
+use marchland_region_core::{BACK_FILE, Files, GAME_FILE, PAST_FILE, Rebuild, TileGround};
 
 use super::{App, archive};
 use crate::content::keep;
@@ -135,10 +135,6 @@ impl Rebuild<Self> for Rules {
     fn with_files(&self, files: Files) -> Result<Self, String> {
         let set_up = self.app.publishable.as_ref().ok_or("the game does not use `App::publishable`")?.set_up.clone();
         Publishable { set_up, files: files.into(), is_blank: false }.app().build().map_err(|errors| errors.to_string())
-    }
-
-    fn succession(&self) -> &dyn Succession {
-        self
     }
 
     fn tiles(&self) -> Option<(&TileGround, &[u8], &[String])> {

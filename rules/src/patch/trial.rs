@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use marchland_region_core::service::Space;
-use marchland_region_core::{Item, Packed, Record, Succession, Timer, World};
+use marchland_region_core::{Item, Packed, Record, RulesTrial, StoredState, Succession, Timer, World};
 
 use crate::ctx::backlog::Backlog;
 use crate::data::Stored;
@@ -24,36 +24,44 @@ use crate::work::timers::Pending;
 use crate::{App, Bytes, Entity, Message, Rules, code_of};
 
 /// The codes of the stored types that have another definition than before.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Changed {
     components: BTreeSet<u32>,
     resources: BTreeSet<u32>,
     messages: BTreeSet<u32>,
     /// Those whose migration was edited, each with the name that waives the comparison of its results.
     edited: BTreeMap<u32, String>,
+    /// False for the rules of a build, which follow no publication.
+    has_past: bool,
 }
 
 /// Rules on trial, and the running ones if those are known.
 struct Trial<'a> {
     rules: &'a Rules,
     running: Option<&'a dyn Succession>,
+    changed: Changed,
 }
 
 impl Changed {
     pub(crate) fn of<'a>(types: impl Iterator<Item = &'a StoredType>) -> Self {
         let mut changed = Self::default();
-        for ty in types {
-            let codes = match ty.role {
-                Role::Component => &mut changed.components,
-                Role::Resource => &mut changed.resources,
-                Role::Message => &mut changed.messages,
-            };
-            codes.insert(code_of(&ty.name));
-        }
+        changed.add(types);
         changed
     }
 
+    fn add<'a>(&mut self, types: impl Iterator<Item = &'a StoredType>) {
+        for ty in types {
+            let codes = match ty.role {
+                Role::Component => &mut self.components,
+                Role::Resource => &mut self.resources,
+                Role::Message => &mut self.messages,
+            };
+            codes.insert(code_of(&ty.name));
+        }
+    }
+
     pub(crate) fn with_edits_of(mut self, app: &App) -> Self {
+        self.has_past = !app.past.encode().is_empty();
         for stored in app.stored.iter().filter(|stored| app.past.has_edited_migration(stored)) {
             let waiver = app.past.migration_waiver(stored);
             if !app.retired.contains(&waiver.as_str()) && !app.past.waives(&waiver) {
@@ -88,26 +96,35 @@ fn prefixed(space: Space, service: u32) -> Range<Bytes> {
 }
 
 impl Rules {
-    fn changes_entities(&self) -> bool {
-        let is_carried = |code: &u32| self.app.messages.contains_key(code) || self.app.goods.assets.is_data(*code);
-        !self.changed.components.is_empty() || self.changed.messages.iter().any(is_carried)
-    }
-
-    /// The components that these rules begin to give every character, with their values.
-    fn new_common(&self) -> impl Iterator<Item = (&u32, &Bytes)> {
-        self.app.common.iter().filter(|(code, _)| !self.app.past.was_common(**code))
-    }
-
     pub(super) fn try_region(&self, world: &World, record: &RegionRecord) -> Result<(), String> {
-        Trial { rules: self, running: None }.try_region(world, record)
+        Trial { rules: self, running: None, changed: self.changed.clone() }.try_region(world, record)
+    }
+
+    /// Without a past, the rules cannot tell whether a migration was edited.
+    fn may_have_edited_migration(&self, ty: &StoredType) -> bool {
+        ty.versions.len() > 1 && !self.changed.has_past
     }
 }
 
 impl Trial<'_> {
+    fn changes_entities(&self) -> bool {
+        let app = &self.rules.app;
+        let is_carried = |code: &u32| app.messages.contains_key(code) || app.goods.assets.is_data(*code);
+        !self.changed.components.is_empty() || self.changed.messages.iter().any(is_carried)
+    }
+
+    /// The components that these rules may begin to give every character, with their values.
+    fn new_common(&self) -> impl Iterator<Item = (&u32, &Bytes)> {
+        let past = &self.rules.app.past;
+        let is_new =
+            |code| if self.changed.has_past { !past.was_common(code) } else { self.changed.components.contains(&code) };
+        self.rules.app.common.iter().filter(move |(code, _)| is_new(**code))
+    }
+
     /// Returns the value in its new form. That must not depend on whether the running rules have loaded it before.
     fn load(&self, ty: &TypeInfo, stored: &[u8]) -> Result<Vec<u8>, String> {
         let loaded = load(ty, stored)?;
-        let Some((waiver, running)) = self.rules.changed.edited.get(&ty.code).zip(self.running) else {
+        let Some((waiver, running)) = self.changed.edited.get(&ty.code).zip(self.running) else {
             return Ok(loaded);
         };
         // An edit may repair a migration that fails.
@@ -129,15 +146,15 @@ impl Trial<'_> {
         let own = || record.components.iter().filter(|(code, _)| *code != Backlog::CODE);
         let is_character = record.identity.character.is_some();
         let mut loaded = BTreeMap::new();
-        for (code, stored) in own().filter(|(code, _)| self.rules.changed.components.contains(code)) {
+        for (code, stored) in own().filter(|(code, _)| self.changed.components.contains(code)) {
             loaded.insert(*code, Bytes::from(self.load(&self.rules.app.components[code].ty, stored)?));
         }
         if is_character {
-            let added = self.rules.new_common().filter(|(code, _)| own().all(|(own, _)| own != *code));
+            let added = self.new_common().filter(|(code, _)| own().all(|(own, _)| own != *code));
             loaded.extend(added.map(|(code, value)| (*code, value.clone())));
         }
         let pending = || record.get::<Stored<Pending>>().map(|it| it.0);
-        self.try_carried(&self.rules.changed, &record.inventory.items, &record.timers, pending)?;
+        self.try_carried(&self.changed, &record.inventory.items, &record.timers, pending)?;
         let Some(cause) = loaded.keys().find_map(|code| self.rules.app.codes.get(code)) else { return Ok(()) };
         let mut all = BTreeMap::from_iter(own().map(|(code, stored)| (*code, stored)));
         let old = all.values().map(|stored| stored.len()).sum();
@@ -196,7 +213,7 @@ impl Trial<'_> {
 
     fn try_parked(&self, packed: &Packed) -> Result<(), String> {
         packed.entities.iter().try_for_each(|entity| self.try_entity(entity))?;
-        for (code, stored) in packed.resources.iter().filter(|(code, _)| self.rules.changed.resources.contains(code)) {
+        for (code, stored) in packed.resources.iter().filter(|(code, _)| self.changed.resources.contains(code)) {
             let ty = &self.rules.app.resources[code].ty;
             check_size(ty, [stored.len(), self.load(ty, stored)?.len()], RESOURCE_MAX_BYTES)?;
         }
@@ -208,7 +225,9 @@ impl Trial<'_> {
         let recorded = record.types();
         let has_changed = |new: &&StoredType| recorded.iter().any(|old| old.is(new) && !old.reads_like(new));
         let mut changed = Changed::of(self.rules.app.stored.iter().filter(has_changed));
-        changed.messages.extend(&self.rules.changed.messages);
+        changed.messages.extend(&self.changed.messages);
+        let messages = self.rules.app.stored.iter().filter(|ty| ty.role == Role::Message);
+        changed.add(messages.filter(|ty| self.rules.may_have_edited_migration(ty)));
         for view in world.entities() {
             let entity = view.identity.entity;
             let named = |why| format!("entity {entity}: {why}");
@@ -218,7 +237,7 @@ impl Trial<'_> {
                 check_size(&self.rules.app.components[code].ty, [0, size], ENTITY_MAX_BYTES).map_err(named)?;
             }
             if view.identity.character.is_some() {
-                let own = changed.components.union(&self.rules.changed.components);
+                let own = changed.components.union(&self.changed.components);
                 let mut own = own.filter_map(|code| Some((*code, world.encoded(entity, *code)?)));
                 own.try_for_each(|(code, stored)| self.check_owned(code, &stored)).map_err(named)?;
             }
@@ -237,54 +256,25 @@ impl Succession for Rules {
         self.next_past().encode().into()
     }
 
-    fn changes_characters(&self) -> bool {
-        self.changes_entities() || self.new_common().any(|(_, value)| !value.is_empty())
-    }
-
     fn migrated(&self, code: u32, stored: &[u8]) -> Option<Vec<u8>> {
         load(self.app.codes.get(&code)?, stored).ok()
     }
 
-    fn try_character(&self, running: &dyn Succession, record: &[u8]) -> Result<(), String> {
-        // No rules could load a damaged record, so it must not keep these from being published.
-        let Ok(record) = Record::take(record) else { return Ok(()) };
-        Trial { rules: self, running: Some(running) }.try_entity(&record).map_err(|why| match &*record.identity.name {
-            "" => format!("a character that has never signed in: {why}"),
-            name => format!("the offline character {name:?}: {why}"),
-        })
+    fn changed_types(&self, state: StoredState<'_>) -> Vec<u32> {
+        let recorded = state.resource::<Stored<RegionRecord>>().map(|record| record.0.types()).unwrap_or_default();
+        let has_changed = |new: &StoredType| match recorded.iter().find(|old| old.is(new)) {
+            Some(old) => !old.reads_like(new),
+            // No value has it yet, but it can take a character over a limit of size.
+            None => self.app.common.get(&code_of(&new.name)).is_some_and(|value| !value.is_empty()),
+        };
+        let changed = self.app.stored.iter().filter(|ty| self.may_have_edited_migration(ty) || has_changed(ty));
+        changed.map(|ty| code_of(&ty.name)).collect()
     }
 
-    fn changed_records(&self) -> Vec<Range<Bytes>> {
-        let Changed { resources, messages, .. } = &self.changed;
-        let own = self.app.services.handlers.iter().filter(|(_, handler)| handler.plugin.is_some());
-        let services = BTreeSet::from_iter(own.map(|(selector, _)| selector.service));
-        let mut ranges = Vec::from_iter(services.intersection(messages).map(|it| prefixed(Space::State, *it)));
-        if !self.app.services.rows.is_disjoint(messages) {
-            ranges.extend(services.iter().map(|service| prefixed(Space::Row, *service)));
-        }
-        if !self.app.templates.plans.is_empty() && (self.changes_entities() || !resources.is_empty()) {
-            ranges.push(prefixed(Space::Row, Registry::CODE));
-        }
-        ranges.sort_by(|a, b| a.start.cmp(&b.start));
-        ranges
-    }
-
-    fn try_record(&self, running: &dyn Succession, key: &[u8], value: &[u8]) -> Result<(), String> {
-        let trial = Trial { rules: self, running: Some(running) };
-        let state = || Address::split(key.get(1..)?).map(|(address, _)| (address.clone(), address.service));
-        match Address::split_row(key).map(|(address, code, _)| (address, code)).or_else(state) {
-            Some((_, Luggage::CODE)) => {
-                let packed = Luggage::decode(value).ok().and_then(|it| Packed::take(&it.packed).ok());
-                packed.map_or(Ok(()), |it| trial.try_parked(&it)).map_err(|why| format!("a parked instance: {why}"))
-            }
-            Some((address, code)) if self.changed.messages.contains(&code) => {
-                let ty = &self.app.codes[&code];
-                let checked =
-                    trial.load(ty, value).and_then(|new| check_size(ty, [value.len(), new.len()], STATE_MAX_BYTES));
-                checked.map_err(|why| format!("the key {:?} of a service: {why}", address.key))
-            }
-            Some(_) | None => Ok(()),
-        }
+    fn trial<'a>(&'a self, running: &'a dyn Succession, changed_types: &[u32]) -> Box<dyn RulesTrial + 'a> {
+        let mut changed = self.changed.clone();
+        changed.add(self.app.stored.iter().filter(|ty| changed_types.contains(&code_of(&ty.name))));
+        Box::new(Trial { rules: self, running: Some(running), changed })
     }
 
     fn try_unread(&self, running: &dyn Succession, world: &World) -> Result<(), String> {
@@ -292,9 +282,57 @@ impl Succession for Rules {
         if self.changed.edited.is_empty() {
             return Ok(());
         }
-        let trial = Trial { rules: self, running: Some(running) };
+        let trial = Trial { rules: self, running: Some(running), changed: self.changed.clone() };
         world.entities().map(|view| view.identity.entity).try_for_each(|entity| {
             trial.try_unread_of(&self.changed, world, entity).map_err(|why| format!("entity {entity}: {why}"))
         })
+    }
+}
+
+impl RulesTrial for Trial<'_> {
+    fn changes_characters(&self) -> bool {
+        self.changes_entities() || self.new_common().any(|(_, value)| !value.is_empty())
+    }
+
+    fn try_character(&self, record: &[u8]) -> Result<(), String> {
+        // No rules could load a damaged record, so it must not keep these from being published.
+        let Ok(record) = Record::take(record) else { return Ok(()) };
+        self.try_entity(&record).map_err(|why| match &*record.identity.name {
+            "" => format!("a character that has never signed in: {why}"),
+            name => format!("the offline character {name:?}: {why}"),
+        })
+    }
+
+    fn changed_records(&self) -> Vec<Range<Bytes>> {
+        let Changed { resources, messages, .. } = &self.changed;
+        let app = &self.rules.app;
+        let own = app.services.handlers.iter().filter(|(_, handler)| handler.plugin.is_some());
+        let services = BTreeSet::from_iter(own.map(|(selector, _)| selector.service));
+        let mut ranges = Vec::from_iter(services.intersection(messages).map(|it| prefixed(Space::State, *it)));
+        if !app.services.rows.is_disjoint(messages) {
+            ranges.extend(services.iter().map(|service| prefixed(Space::Row, *service)));
+        }
+        if !app.templates.plans.is_empty() && (self.changes_entities() || !resources.is_empty()) {
+            ranges.push(prefixed(Space::Row, Registry::CODE));
+        }
+        ranges.sort_by(|a, b| a.start.cmp(&b.start));
+        ranges
+    }
+
+    fn try_record(&self, key: &[u8], value: &[u8]) -> Result<(), String> {
+        let state = || Address::split(key.get(1..)?).map(|(address, _)| (address.clone(), address.service));
+        match Address::split_row(key).map(|(address, code, _)| (address, code)).or_else(state) {
+            Some((_, Luggage::CODE)) => {
+                let packed = Luggage::decode(value).ok().and_then(|it| Packed::take(&it.packed).ok());
+                packed.map_or(Ok(()), |it| self.try_parked(&it)).map_err(|why| format!("a parked instance: {why}"))
+            }
+            Some((address, code)) if self.changed.messages.contains(&code) => {
+                let ty = &self.rules.app.codes[&code];
+                let checked =
+                    self.load(ty, value).and_then(|new| check_size(ty, [value.len(), new.len()], STATE_MAX_BYTES));
+                checked.map_err(|why| format!("the key {:?} of a service: {why}", address.key))
+            }
+            Some(_) | None => Ok(()),
+        }
     }
 }

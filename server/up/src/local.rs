@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::children::{Launch, NodeProcess};
@@ -119,10 +120,12 @@ impl LocalCluster {
 
     /// Waits until every world has the rules of its nodes.
     pub(super) async fn take_over(&mut self, view: &ReadyFile) -> anyhow::Result<()> {
+        let progress = Notify::new();
+        // The trial takes time for each offline character, so only a stall is limited.
+        let stalled = async { while timeout(READY_WITHIN, progress.notified()).await.is_ok() {} };
         tokio::select! {
-            given = timeout(READY_WITHIN, rules::give(view)) => {
-                given.with_context(|| format!("the upgrade did not finish within {} s", READY_WITHIN.as_secs()))?
-            }
+            given = rules::give(view, &progress) => given,
+            () = stalled => bail!("the upgrade has made no progress for {} s", READY_WITHIN.as_secs()),
             (index, status) = self.any_ended() => {
                 let node = &self.nodes[index];
                 bail!("node {} exited before it was ready ({}):\n{}", node.node, status?, node.last_words());

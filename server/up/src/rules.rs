@@ -12,6 +12,7 @@ use marchland_proto::cluster::GroupStatus;
 use marchland_proto::role::ReplicaRole;
 use marchland_types::NodeId;
 use marchland_types::output::println;
+use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use super::ready::ReadyFile;
@@ -20,21 +21,22 @@ use crate::cluster::Cluster;
 
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
-/// Gives every world the rules of its nodes, as soon as these can be asked.
-pub(super) async fn give(view: &ReadyFile) -> anyhow::Result<()> {
+/// Gives every world the rules of its nodes, as soon as these can be asked. `progress` is notified while an
+/// upgrade is under way.
+pub(super) async fn give(view: &ReadyFile, progress: &Notify) -> anyhow::Result<()> {
     for world in &view.worlds {
-        to_world(view, world).await?;
+        to_world(view, world, progress).await?;
     }
     Ok(())
 }
 
-async fn to_world(view: &ReadyFile, world: &str) -> anyhow::Result<()> {
+async fn to_world(view: &ReadyFile, world: &str, progress: &Notify) -> anyhow::Result<()> {
     let view = of_world(view, world);
     let first = NodeId(view.nodes.first().context("the world has no nodes")?.id);
     let cluster = Cluster::of(&view)?;
     until_led(&cluster).await;
     let upgraded = loop {
-        match upgrade(cluster.admin(), Some(first), |_, _| {}).await {
+        match upgrade(cluster.admin(), Some(first), |_, _| progress.notify_one()).await {
             Ok(upgraded) => break upgraded,
             Err(UpgradeError::NotStarted(_)) => sleep(LOOK_AGAIN).await,
             // It is being made.

@@ -5,8 +5,8 @@ use std::mem::take;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    DirectoryGenesis, DirectoryOperations, GroupCounts, Neighbour, Operation, OperationOrder, OperationState, Publish,
-    RegionMerge, ReplicaMove, Upgrade,
+    DirectoryGenesis, DirectoryOperations, GroupCounts, Neighbour, Operation, OperationOrder, OperationState,
+    Publication, Publications, Publish, RegionMerge, ReplicaMove, Upgrade,
 };
 use marchland_types::exact::Exact;
 use marchland_types::limits::SIDE_MIN_M;
@@ -152,6 +152,13 @@ pub fn running_upgrade(operations: &DirectoryOperations) -> Option<(&Operation, 
         Some(Change::Upgrade(wanted)) => Some((running, wanted)),
         _ => None,
     })
+}
+
+/// Appends a publication with the next number, and forgets the oldest beyond [`PUBLICATIONS_KEPT`].
+pub fn add_publication(operations: &mut DirectoryOperations, all: &mut Publications, publication: Publication) {
+    operations.published += 1;
+    all.kept.push(Publication { number: operations.published, ..publication });
+    all.kept.drain(..all.kept.len().saturating_sub(PUBLICATIONS_KEPT));
 }
 
 fn check_no_upgrade(operations: &DirectoryOperations) -> Result<(), Objection> {

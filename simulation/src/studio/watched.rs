@@ -60,10 +60,6 @@ impl<G: Game> Rebuild<Self> for Watched<G> {
     fn tiles(&self) -> Option<(&TileGround, &[u8], &[String])> {
         self.publishable().tiles()
     }
-
-    fn succession(&self) -> &dyn marchland_region_core::Succession {
-        self.publishable().succession()
-    }
 }
 
 // A method that is not passed on would silently have its default.

@@ -76,6 +76,7 @@ impl Finding {
             Self::ErasedDataRemains { .. } => "erased data may remain on disk".into(),
             Self::TaskFails { .. } => "a webhook or background task is failing".into(),
             Self::OldRules { .. } => "the published rules do not run everywhere".into(),
+            Self::MixedRules { .. } => "regions run different rules".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
             Self::WorkFailed { .. } => "failed hooks, timers or map objects are waiting for a fix".into(),
             Self::HandlerFails { .. } => "a handler keeps failing".into(),
@@ -207,6 +208,10 @@ impl Finding {
             }
             Self::TaskFails { task, reason } => format!("{task} is failing: {reason}"),
             Self::OldRules { reason } => reason.clone(),
+            Self::MixedRules { regions } => {
+                let counts = Vec::from_iter(regions.iter().map(|(rules, count)| format!("rules {rules} in {count}")));
+                format!("an upgrade is unfinished, so the regions run different rules: {}", counts.join(", "))
+            }
             Self::ServicesLackRules { groups } => {
                 format!("{groups}: calls wait, because no running host has the services' rules")
             }
@@ -419,6 +424,11 @@ impl Finding {
             ),
             Self::OldRules { .. } => {
                 "It is retried automatically. If the rules are at fault, publish a fix or use `publish --back`.".into()
+            }
+            Self::MixedRules { .. } => {
+                "Run `marchland admin world upgrade` to follow or finish it. To go back, add --like NODE with a node \
+                 that has the old build."
+                    .into()
             }
             Self::TaskFails { .. } => {
                 "Repair what it connects to. It is retried automatically, and continues where it stopped.".into()

@@ -113,6 +113,7 @@ func forget(ctx: Ctx, who: Entity) -> void:
         {
             let refusal = world.publish(rules(&migration(value))).unwrap_err().0;
             assert!(place.split('|').any(|it| refusal.starts_with(it)) && refusal.contains(cause), "{refusal}");
+            assert_eq!(world.upgrade(rules(&migration(value))).unwrap_err().0, refusal);
         }
         world.publish(rules(&migration("old.job"))).unwrap();
     }
@@ -135,7 +136,7 @@ fn an_edited_migration_is_tried_again_and_no_other_edit_is() {
     let refusal = world.publish(rules("", "smith")).unwrap_err().0;
     assert!(refusal.starts_with("the offline character \"Ada\": cannot migrate a Hero"), "{refusal}");
     world.publish(rules("const OTHER := ['a']\nfunc other() -> int:\n\treturn 7\n", "bard")).unwrap();
-    assert!(!world.rules().changes_characters());
+    assert!(!world.rules().trial(&**world.rules(), &[]).changes_characters());
 }
 
 /// The name in the refusal's `app.retire`, as a call.
@@ -313,6 +314,7 @@ fn the_trial_reads_the_keys_of_services() {
     world.service_command("ask", "inn", json!({})).unwrap();
     let refusal = world.publish(rules(&migration("{'bard': 'BARD'}[old.job]"))).unwrap_err().0;
     assert!(refusal.starts_with("the key \"inn\" of a service: cannot migrate a Hero"), "{refusal}");
+    assert_eq!(world.upgrade(rules(&migration("{'bard': 'BARD'}[old.job]"))).unwrap_err().0, refusal);
 }
 
 #[test]
@@ -439,5 +441,5 @@ fn a_stored_past_is_read() {
     files.insert(BACK_FILE.into(), marchland::Bytes::new());
     let rules = marchland_script::host(files).app().build().unwrap();
     assert_eq!(rules.blank_of("Hero", "luck").map(|blank| &blank[..]), Some(&[10][..]));
-    assert!(rules.keeps_unknown_fields() && rules.changes_characters());
+    assert!(rules.keeps_unknown_fields() && rules.trial(&rules, &[]).changes_characters());
 }

@@ -2,6 +2,8 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use marchland::engine::testing::Country;
+use marchland::engine::{StoredState, Succession};
 use marchland::prelude::*;
 
 use crate::pack;
@@ -55,15 +57,36 @@ fn migrated(job: &str) -> String {
 }
 
 #[test]
-fn a_character_whose_migration_fails_is_locked_out_until_a_fix() {
+fn an_upgrade_tries_offline_characters_only_if_a_type_could_fail() {
     let mut world = TestWorld::new(game(JOB_AS_TEXT, "hero.job"));
     let bob = world.join("Bob");
     world.leave(bob);
-    for job in ["{'smith': 'SMITH'}[old.job]", "{'cook': 'COOK'}[old.job]"] {
-        world.upgrade(game(&migrated(job), "hero.job")).unwrap();
-        let refusal = catch_unwind(AssertUnwindSafe(|| world.join("Bob"))).unwrap_err().downcast::<String>().unwrap();
-        assert_eq!(*refusal, "character 1 cannot enter, because its Hero cannot be read or migrated");
-    }
+    let larger = format!("{JOB_AS_TEXT}\tvar story := '{}'\n", "x".repeat(40_000));
+    let refusal = world.upgrade(game(&larger, "hero.job")).unwrap_err().0;
+    assert!(refusal.starts_with("the offline character \"Bob\": with ") && refusal.contains("limit"), "{refusal}");
+
+    let rules = TestWorld::build_rules(game(JOB_AS_TEXT, "hero.job + '!'"));
+    let country = Country::with_cells(world.rules().clone(), &[], [1, 1], [0.0; 2], [64.0; 2]);
+    let state = country.region(1).view().encode();
+    let trial = rules.trial(&*rules, &rules.changed_types(StoredState::new(&state)));
+    assert!(!trial.changes_characters() && trial.changed_records().is_empty());
+}
+
+#[test]
+fn a_character_whose_migration_fails_is_locked_out_until_a_fix() {
+    let mut world = TestWorld::new(game(JOB_AS_TEXT, "hero.job"));
+    // Only a character that is created after the trial can fail.
+    let mut bob = None;
+    let visit = |world: &mut TestWorld| {
+        let player = *bob.insert(world.join("Bob"));
+        world.leave(player);
+    };
+    world.upgrade_in_steps(game(&migrated("{'smith': 'SMITH'}[old.job]"), "hero.job"), &[1], visit).unwrap();
+    let bob = bob.unwrap();
+    let refusal = catch_unwind(AssertUnwindSafe(|| world.join("Bob"))).unwrap_err().downcast::<String>().unwrap();
+    assert_eq!(*refusal, "character 1 cannot enter, because its Hero cannot be read or migrated");
+    let refusal = world.upgrade(game(&migrated("{'cook': 'COOK'}[old.job]"), "hero.job")).unwrap_err().0;
+    assert!(refusal.starts_with("the offline character \"Bob\": cannot migrate a Hero"), "{refusal}");
     world.upgrade(game(&migrated("old.job.to_upper()"), "hero.job")).unwrap();
     let ada = world.join("Ada");
     assert_eq!(world.run(ada, |ctx| Ok(ctx.world().describe_locked_out())).unwrap(), None);

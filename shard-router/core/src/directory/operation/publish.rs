@@ -14,7 +14,7 @@ use marchland_proto::storage::{
 use super::{Desk, answer, refused};
 use crate::group::Abort;
 use crate::keys::Key;
-use crate::operation::{Objection, PUBLICATIONS_KEPT, running_publish};
+use crate::operation::{Objection, add_publication, running_publish, running_upgrade};
 use crate::txn::Txn;
 
 /// `world upgrade` gives the world the rules of a build. A world that has never published records nothing.
@@ -26,7 +26,8 @@ pub(in crate::directory) fn upgraded(txn: &mut Txn<'_>, version: GameVersion) ->
     let last = desk.publications()?.kept.pop().and_then(|last| last.version);
     let id = |version: GameVersion| (version.rules_version, version.content_hash);
     if last.is_some_and(|last| id(last) != id(version)) {
-        desk.add_publication(version, "", "world upgrade")?;
+        let order = running_upgrade(&desk.all).and_then(|(operation, _)| operation.order.clone());
+        desk.add_publication(version, &order.unwrap_or_default().actor, "world upgrade")?;
         desk.save();
     }
     answer(None)
@@ -39,15 +40,14 @@ impl Desk<'_, '_> {
 
     fn add_publication(&mut self, version: GameVersion, actor: &str, reason: &str) -> Result<(), Abort> {
         let mut all = self.publications()?;
-        self.all.published += 1;
-        all.kept.push(Publication {
-            number: self.all.published,
+        let publication = Publication {
             version: Some(version),
             at_ms: self.txn.counters.now_ms,
             actor: actor.to_owned(),
             reason: reason.to_owned(),
-        });
-        all.kept.drain(..all.kept.len().saturating_sub(PUBLICATIONS_KEPT));
+            ..Publication::default()
+        };
+        add_publication(&mut self.all, &mut all, publication);
         self.txn.put(&Key::Publications, &all);
         Ok(())
     }
