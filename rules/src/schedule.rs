@@ -149,7 +149,7 @@ impl Running {
                 local.day += (missed + 1) * days;
                 next.due = zone.time_on(local.day, local.hour, local.minute);
             }
-            // A patch has removed the zone. The timer keeps its offset from UTC until the zone is back.
+            // The rules have retired the zone. The timer keeps its offset from UTC until the zone is back.
             Err(error) => {
                 tracing::warn!(target: "marchland_rules", "the timer {:?} ignores daylight saving: {error}", self.key);
                 local.day += periods * days;

@@ -7,13 +7,14 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use jiff::tz::{self, Offset};
+use marchland_region_core::hash;
 
 use crate::content::keep;
 use crate::spelling::suggest;
 use crate::time::{DAY_MS, time_of_day_ms};
-use crate::{App, Content, Ctx, Error, Message, OrRefuse, Result, Rules, ServiceCtx, SetupError, Time};
+use crate::{App, Bytes, Content, Ctx, Error, Message, OrRefuse, Result, Rules, ServiceCtx, SetupError, Time};
 
-static UTC: TimeZone = TimeZone { name: "UTC", rules: tz::TimeZone::UTC };
+static UTC: TimeZone = TimeZone { name: "UTC", rules: tz::TimeZone::UTC, file: Bytes::new() };
 
 /// The result for a date after the year 9999.
 const NEVER: Time = Time::from_unix_ms(u64::MAX);
@@ -26,8 +27,24 @@ struct Row {
     tzif: String,
 }
 
-/// By their names.
-struct Zones(BTreeMap<&'static str, TimeZone>);
+/// A game's zones, by their names.
+#[derive(Default)]
+pub(crate) struct Zones {
+    own: BTreeMap<&'static str, TimeZone>,
+    /// Those of later rules from which the world has gone back. Timers may still follow them.
+    kept: BTreeMap<&'static str, TimeZone>,
+}
+
+impl Zones {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &'static str> {
+        self.own.keys().chain(self.kept.keys()).copied()
+    }
+
+    /// The files of its own zones, and those of the kept ones.
+    pub(crate) fn files(&self) -> [BTreeMap<String, Bytes>; 2] {
+        [&self.own, &self.kept].map(|zones| zones.values().map(|it| (it.name.to_owned(), it.file.clone())).collect())
+    }
+}
 
 /// One of the zones of [`App::time_zones`], or UTC.
 ///
@@ -39,14 +56,14 @@ struct Zones(BTreeMap<&'static str, TimeZone>);
 pub struct TimeZone {
     name: &'static str,
     rules: tz::TimeZone,
+    file: Bytes,
 }
 
 impl TimeZone {
-    fn read(row: &Row) -> Result<Self> {
-        let bytes = hex::decode(&row.tzif).ok();
-        let rules = bytes.and_then(|bytes| tz::TimeZone::tzif(&row.id, &bytes).ok());
+    fn read(name: &str, file: Bytes) -> Result<Self> {
+        let rules = tz::TimeZone::tzif(name, &file).ok();
         let rules = rules.or_refuse("the zone's rules are damaged; run `marchland time-zones` to write them again")?;
-        Ok(Self { name: keep(&row.id), rules })
+        Ok(Self { name: keep(name), rules, file })
     }
 
     /// Such as `Europe/Berlin`.
@@ -96,13 +113,25 @@ impl App {
         let Some(table) = self.load_table::<Row>(file) else { return self };
         let mut zones = BTreeMap::new();
         let errors = table.errors(|row| {
-            let zone = TimeZone::read(row)?;
+            let zone = TimeZone::read(&row.id, hex::decode(&row.tzif).unwrap_or_default().into())?;
             zones.insert(zone.name, zone);
             Ok(())
         });
         self.errors.extend(errors.into_iter().map(SetupError::Table));
         self.add_table(table);
-        self.untracked_setting(Zones(zones))
+        self.time_zones.own = zones;
+        self
+    }
+
+    /// Adds a zone of later rules, unless these have it or have retired it.
+    pub(crate) fn keep_time_zone(&mut self, name: &str, file: Bytes) {
+        if self.time_zones.own.contains_key(name) || self.retired.contains(&name) {
+            return;
+        }
+        if let Ok(zone) = TimeZone::read(name, file) {
+            self.track_setting(&format!("kept time zone {name}"), format_args!("{:016x}", hash(0, &zone.file)));
+            self.time_zones.kept.insert(zone.name, zone);
+        }
     }
 }
 
@@ -114,10 +143,10 @@ impl Rules {
         if name == UTC.name {
             return Ok(&UTC);
         }
-        let zones = self.setting::<Zones>().ok().map(|zones| &zones.0);
-        zones.and_then(|zones| zones.get(name)).ok_or_else(|| {
+        let zones = &self.app.time_zones;
+        zones.own.get(name).or(zones.kept.get(name)).ok_or_else(|| {
             let name = &name[..name.floor_char_boundary(SHOWN_MAX_BYTES)];
-            let hint = suggest(name, zones.into_iter().flat_map(|zones| zones.keys().copied()));
+            let hint = suggest(name, zones.names());
             Error::NoTimeZone(format!("`{name}`{hint}"))
         })
     }

@@ -8,8 +8,10 @@ use std::sync::Arc;
 pub struct Project {
     /// The path of each `uid://…`.
     pub uids: BTreeMap<String, String>,
-    /// The text of each `.tres` file, by its path.
+    /// The text of each `.tres` and `.json` file, by its path.
     pub resources: BTreeMap<String, Arc<str>>,
+    /// Leaves the id out of the path of an embedded resource. Godot can choose another id when it saves the file.
+    pub hides_embedded_ids: bool,
 }
 
 impl Project {

@@ -259,6 +259,11 @@ impl Game {
         }
     }
 
+    /// The machines with the most values: after the set-up, those with its functions and its rows.
+    pub(crate) fn machines(&self) -> &Pool {
+        self.handlers.get().unwrap_or(&self.plain)
+    }
+
     pub(crate) fn extends(&self, class: ClassId, base: &str) -> bool {
         self.api.class(base).is_some_and(|base| class != base && self.program.inherits(class, base))
     }
@@ -404,8 +409,8 @@ impl Game {
             mistakes.push(Mistake::new(path, 1, "no script has a function `plugin`").remedy(remedy));
         }
         let registered = self.registered.get_or_init(|| setup.finish(app));
-        mistakes.extend(self.track_resources(app, &registered.resources).err());
         worker.machine.freeze();
+        mistakes.extend(self.track_resources(app, &worker.machine, &registered.resources).err());
         self.handlers.get_or_init(|| Pool::new(worker.machine));
         if mistakes.is_empty() { Ok(()) } else { Err(mistakes) }
     }

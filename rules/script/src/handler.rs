@@ -140,8 +140,7 @@ impl Handler {
         }
         let is_logged = self.is_logged || matches!(scope, Scope::Service(_));
         let is_in_region = scope.region().is_some();
-        let pool = self.game.handlers.get().unwrap_or(&self.game.plain);
-        let result = pool.with(|worker| {
+        let result = self.game.machines().with(|worker| {
             worker.enter(&self.game, scope, budget, |e| {
                 let result = work(e);
                 let result = e.finish(result);

@@ -23,7 +23,7 @@
 //! | `layout`, `built_in`, `codec`, `unknown` | how classes are stored and sent |
 //! | `game`, `handler` | a loaded program, and the functions that it has registered |
 //! | `families` | the subclasses that a query for a component finds |
-//! | `resources` | tables of `.tres` files |
+//! | `resources`, `json_rows` | tables of resources, from `.tres` and JSON files |
 //! | `run`, `live`, `merge` | one run of a handler, and the components that it has read |
 //! | `tests` | runs a game's own tests |
 
@@ -38,6 +38,7 @@ mod codec;
 mod families;
 mod game;
 mod handler;
+mod json_rows;
 mod layout;
 pub mod limits;
 mod live;
@@ -57,7 +58,7 @@ mod unknown;
 
 pub use crate::mistake::Mistakes;
 pub use crate::pack::{LoadError, Pack, Scripts};
-pub use crate::project::{IGNORE_FILE, RULES_FOLDER, SHARED_FOLDER, is_game_file};
+pub use crate::project::{ArtReference, IGNORE_FILE, RULES_FOLDER, SHARED_FOLDER, is_game_file};
 pub use crate::published::host;
 pub use crate::reference::reference;
 pub use crate::stubs::{STUBS_FOLDER, stubs};

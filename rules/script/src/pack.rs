@@ -14,7 +14,7 @@ use crate::limits::{ARRIVED_ENTITIES_MAX, PACK_MAX_BYTES};
 use crate::mistake::{Mistakes, locate};
 use crate::names::{keep, keep_bytes};
 use crate::output::Output;
-use crate::project::{self, Chosen};
+use crate::project::{self, ArtReference, Chosen};
 pub(crate) use crate::project::{RULES_FOLDER, is_map_file, is_tileset_file};
 use crate::stubs;
 
@@ -43,6 +43,7 @@ struct Stored {
     content: BTreeMap<String, Bytes>,
     script_list: String,
     uids: BTreeMap<String, String>,
+    hides_embedded_ids: bool,
 }
 
 /// A compiled game. Pass it to [`App::plugin`].
@@ -99,6 +100,12 @@ impl Pack {
         Ok(marchland_gdscript::check_hiding(&self.sources)?)
     }
 
+    /// The files that resources name, but that a pack does not have. It cannot tell whether they exist.
+    #[must_use]
+    pub fn art(&self) -> Vec<ArtReference> {
+        project::art_of(&self.project, &self.content)
+    }
+
     /// The game's name, which generated clients get.
     #[must_use]
     pub fn name(&self) -> &str {
@@ -118,10 +125,16 @@ impl Pack {
     pub fn encode(&self) -> Vec<u8> {
         let content = self.content.iter().map(|file| (file.path.to_owned(), Bytes::from_static(file.bytes))).collect();
         let program = self.program.encode().into();
-        let script_list = self.script_list.clone();
-        let uids = self.project.uids.clone();
-        let body =
-            Stored { name: self.name.clone(), digest: self.digest, program, content, script_list, uids }.encode();
+        let stored = Stored {
+            name: self.name.clone(),
+            digest: self.digest,
+            program,
+            content,
+            script_list: self.script_list.clone(),
+            uids: self.project.uids.clone(),
+            hides_embedded_ids: self.project.hides_embedded_ids,
+        };
+        let body = stored.encode();
         [HEADER, &crc32fast::hash(&body).to_le_bytes(), &body].concat()
     }
 
@@ -144,7 +157,7 @@ impl Pack {
         let resources = project::resources_of(stored.content.iter().map(|(path, bytes)| (path.as_str(), &bytes[..])));
         Ok(Self {
             program: Program::decode(&stored.program)?.into(),
-            project: Project { uids: stored.uids, resources }.into(),
+            project: Project { uids: stored.uids, resources, hides_embedded_ids: stored.hides_embedded_ids }.into(),
             content: content.collect(),
             name: stored.name,
             digest: stored.digest,

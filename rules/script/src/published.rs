@@ -45,7 +45,7 @@ impl Pack {
         let content = paths.map(|path| Content { path: keep(path), bytes: &[] });
         Some(Self::decode(files.get(PROGRAM)?).map(|mut pack| {
             let resources = resources_of(files.iter().map(|(path, bytes)| (path.as_str(), &bytes[..])));
-            pack.project = Project { uids: pack.project.uids.clone(), resources }.into();
+            pack.project = Project { resources, ..Project::clone(&pack.project) }.into();
             pack.with_content(content.collect())
         }))
     }

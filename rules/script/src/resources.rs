@@ -1,36 +1,49 @@
-//! Tables of `.tres` files, and the place of resources in the identity of a game's rules.
+//! Tables of resources, and the place of resources in the identity of a game's rules.
 //!
 //! The machine has loaded and frozen all files before `plugin` runs. A table only selects some of them, so a row is the
-//! same object that `preload` gives, and reading it copies nothing.
+//! same object that `preload` gives, and reading it copies nothing. Rows from JSON are made by `plugin`, and are frozen
+//! after it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use marchland::App;
-use marchland::dynamic::ShownRow;
+use marchland::dynamic::{ShownClasses, ShownRow, StaleProperty};
 use marchland::engine::hash;
 use marchland::references::suggest;
-use marchland_gdscript::{self as gd, Budget, ClassId, Fault, Project, ResourceError, Value, Values};
+use marchland_gdscript::{self as gd, Budget, ClassId, Fault, Machine, Project, ResourceError, Value, Values};
 
 use crate::game::Game;
 use crate::mistake::Mistake;
-use crate::project::{RULES_FOLDER, inner_path};
+use crate::project::{RULES_FOLDER, has_extension, inner_path};
 use crate::run::{Env, Outcome, misuse};
 
 /// The property that names a row.
-const ID: &str = "id";
+pub(crate) const ID: &str = "id";
 /// The steps of selecting one file for a table.
 const ROW_STEPS: usize = 50;
 /// A mistake in a class would otherwise fill the screen.
 const ERRORS_MAX: usize = 10;
+const WARNINGS_MAX: usize = 20;
 
-/// The resource of one file.
+/// The resource of one file, or of one row of JSON.
 #[derive(Clone)]
 pub(crate) struct Row {
     /// Its property `id` if that is not empty, and otherwise the file's name without its extension.
     pub(crate) id: String,
     /// The part after `res://`.
     pub(crate) path: String,
+    /// Of a row in a JSON file.
+    pub(crate) place: Option<String>,
     pub(crate) object: Value,
+}
+
+impl std::fmt::Display for Row {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.place {
+            Some(place) => write!(f, "{}, {place},", shown(&self.path)),
+            None => f.write_str(&shown(&self.path)),
+        }
+    }
 }
 
 #[derive(Default)]
@@ -76,8 +89,8 @@ pub(crate) fn failed_start(fault: &Fault) -> Mistake {
 pub(crate) fn is_resource_path(project: &Project, typed: &str) -> bool {
     let path = resolved(project, typed);
     let folder = format!("{path}/");
-    project.resources.contains_key(path)
-        || project.resources.range(folder.clone()..).next().is_some_and(|(first, _)| first.starts_with(&folder))
+    let inside = project.resources.range(folder.clone()..).take_while(|(path, _)| path.starts_with(&folder));
+    project.resources.get_key_value(path).into_iter().chain(inside).any(|(path, _)| has_extension(path, &["tres"]))
 }
 
 fn resolved<'a>(project: &'a Project, typed: &'a str) -> &'a str {
@@ -86,11 +99,15 @@ fn resolved<'a>(project: &'a Project, typed: &'a str) -> &'a str {
 
 impl Game {
     /// Makes the values of all resources a part of the rules, and lets a patch list those that it changes.
-    pub(crate) fn track_resources(&self, app: &mut App, Tables(tables): &Tables) -> Result<(), Mistake> {
+    pub(crate) fn track_resources(
+        &self,
+        app: &mut App,
+        loaded: &Machine,
+        Tables(tables): &Tables,
+    ) -> Result<(), Mistake> {
         if !self.program.uses_resources() {
             return Ok(());
         }
-        let loaded = self.plain.machine();
         let mut machine = loaded.clone();
         machine.set_budget(Budget::OF_RESOURCES);
         let mut values = Values::new(&self.program, &mut machine);
@@ -98,34 +115,60 @@ impl Game {
         let mut described = BTreeMap::new();
         // A file's own uid does not count, unless a script could pass it to `load`.
         let mut uids = BTreeMap::from_iter(self.project.uids.iter().filter(|(uid, _)| self.program.has_text(uid)));
-        for (path, object) in loaded.resources("") {
-            digest = hash(digest, path.as_bytes());
-            let Ok(object) = object else { continue };
-            let properties = values.resource_properties(object);
+        let mut track = |path: &str, name: &str, object: Option<Value>| {
+            digest = hash(digest, name.as_bytes());
+            let properties = values.resource_properties(object.unwrap_or_default());
             let properties = properties.map_err(|fault| Mistake::new(path, 1, fault.error.to_string()))?;
             for (name, value) in &properties {
                 digest = hash(hash(digest, name.as_bytes()), value.as_bytes());
                 uids.extend(value.split('"').filter_map(|text| self.project.uids.get_key_value(text)));
             }
-            if matches!(object, Value::Object(class, _) if !self.program.is_opaque(class)) {
-                described.insert(path, BTreeMap::from_iter(properties));
+            Ok::<_, Mistake>(BTreeMap::from_iter(properties))
+        };
+        for (path, object) in loaded.resources("") {
+            let object = object.ok();
+            let properties = track(path, path, object)?;
+            if matches!(object, Some(Value::Object(class, _)) if !self.program.is_opaque(class)) {
+                described.insert(path, properties);
             }
+        }
+        for (class, table) in tables {
+            let mut rows = Vec::new();
+            for Row { id, path, place, object } in &table.rows {
+                let values = match place {
+                    Some(_) => Some(track(path, &format!("{path} {id}"), Some(*object))?),
+                    None => described.remove(path.as_str()),
+                };
+                rows.extend(values.map(|values| ShownRow { id: id.clone(), values }));
+            }
+            app.show_table(self.program.class(*class).name, &table.path, &rows);
         }
         for (uid, path) in uids {
             digest = hash(hash(digest, uid.as_bytes()), path.as_bytes());
         }
         app.track_setting("resources", format_args!("{digest:016x}"));
-        for (class, table) in tables {
-            let show = |row: &Row| Some(ShownRow { id: row.id.clone(), values: described.remove(row.path.as_str())? });
-            let rows = Vec::from_iter(table.rows.iter().filter_map(show));
-            app.show_table(self.program.class(*class).name, &table.path, &rows);
-        }
         let others = described.into_iter().map(|(path, values)| ShownRow { id: path.to_owned(), values });
         app.show_table("no table", RULES_FOLDER, &Vec::from_iter(others));
-        for warning in loaded.resource_warnings().map(explain) {
+        self.show_variables(app, loaded);
+        Ok(())
+    }
+
+    /// Lets a patch notice that a variable was renamed, but not its property in the files.
+    fn show_variables(&self, app: &mut App, loaded: &Machine) {
+        let name_of = |class| self.program.class(class).name.to_owned();
+        let mut shown_classes = ShownClasses::default();
+        for class in self.program.classes().filter(|class| self.program.is_resource(*class)) {
+            let exported = self.program.fields(class).into_iter().filter(|variable| variable.is_exported);
+            shown_classes.variables.extend(exported.map(|variable| format!("{}.{}", name_of(class), variable.name)));
+        }
+        for (class, name, error) in loaded.stale_properties() {
+            let place = format!("{}:{}", shown(&error.path), error.line);
+            shown_classes.stale.push(StaleProperty { class: name_of(class), name: name.to_owned(), place });
+        }
+        app.show_classes(shown_classes);
+        for warning in loaded.stale_properties().take(WARNINGS_MAX).map(|(.., error)| explain(error)) {
             app.warn(move |_| marchland::refuse(warning.clone()));
         }
-        Ok(())
     }
 }
 
@@ -134,7 +177,8 @@ impl Env<'_, '_, '_> {
         matches!(object, Value::Object(class, _) if self.values.program.inherits(class, base))
     }
 
-    fn id_of_row(&mut self, path: &str, object: Value) -> Outcome<String> {
+    /// The property `id`, unless it is missing or empty.
+    pub(crate) fn own_id(&mut self, object: Value) -> Outcome<Option<String>> {
         let id = match self.values.member(object, ID) {
             Ok(Value::Int(number)) => number.to_string(),
             Ok(text @ (Value::String(_) | Value::StringName(_))) => self.values.text(text)?.to_string(),
@@ -142,7 +186,11 @@ impl Env<'_, '_, '_> {
             Err(fault) if fault.trace.is_empty() && matches!(fault.error, gd::Error::NoMember { .. }) => String::new(),
             Err(fault) => return Err(fault.into()),
         };
-        if !id.is_empty() {
+        Ok((!id.is_empty()).then_some(id))
+    }
+
+    fn id_of_row(&mut self, path: &str, object: Value) -> Outcome<String> {
+        if let Some(id) = self.own_id(object)? {
             return Ok(id);
         }
         let name = path.rsplit('/').next().unwrap_or(path);
@@ -164,7 +212,7 @@ impl Env<'_, '_, '_> {
             self.values.spend(ROW_STEPS)?;
             match object {
                 Ok(object @ Value::Object(class, _)) if !game.program.is_engine(class) => {
-                    rows.push(Row { id: self.id_of_row(path, object)?, path: path.to_owned(), object });
+                    rows.push(Row { id: self.id_of_row(path, object)?, path: path.to_owned(), place: None, object });
                 }
                 Ok(_) => {}
                 Err(fault) => errors.push(explain_fault(&fault)),
@@ -177,25 +225,28 @@ impl Env<'_, '_, '_> {
         if errors.is_empty() { Ok(rows) } else { misuse(errors.join("\n")) }
     }
 
-    /// Adds the files that have a class, or a subclass of it, to its table, and returns them.
-    pub(crate) fn add_resource_table(&mut self, class: ClassId, typed: &str) -> Outcome<Vec<Row>> {
+    /// The `.tres` files that have a class, or a subclass of it.
+    pub(crate) fn resources_of_class(&mut self, class: ClassId, typed: &str) -> Outcome<Vec<Row>> {
         let mut rows = self.resources_in(typed)?;
         rows.retain(|row| self.inherits(row.object, class));
         if rows.is_empty() {
             let name = self.values.program.class(class).name;
             return misuse(format!("no `.tres` file at `{typed}` has the class {name}, or one that extends it"));
         }
+        Ok(rows)
+    }
+
+    pub(crate) fn add_resource_rows(&mut self, class: ClassId, typed: &str, rows: &[Row]) -> Outcome<()> {
         let table = self.setup()?.registered.resources.0.entry(class).or_default();
         if table.rows.is_empty() {
             table.path = shown(inner_path(typed));
         }
-        for row in &rows {
+        for row in rows {
             match table.by_id.get(&row.id).map(|at| &table.rows[*at]) {
-                Some(earlier) if earlier.path == row.path => {}
+                Some(earlier) if earlier.path == row.path && earlier.place == row.place => {}
                 Some(earlier) => {
-                    let [first, second] = [earlier, row].map(|row| shown(&row.path));
                     let remedy = format!("give each its own `{ID}`, which is the file's name by default");
-                    return misuse(format!("{first} and {second} both have the id `{}`; {remedy}", row.id));
+                    return misuse(format!("{earlier} and {row} both have the id `{}`; {remedy}", row.id));
                 }
                 None => {
                     table.by_id.insert(row.id.clone(), table.rows.len());
@@ -203,7 +254,7 @@ impl Env<'_, '_, '_> {
                 }
             }
         }
-        Ok(rows)
+        Ok(())
     }
 }
 
@@ -245,7 +296,6 @@ impl<'s> Env<'_, 's, '_> {
         let mut rows = rows.filter(|row| self.inherits(row.object, class));
         let Some(first) = rows.next() else { return Ok(None) };
         if let Some(second) = rows.find(|row| row.object != first.object) {
-            let [first, second] = [first, second].map(|row| shown(&row.path));
             return misuse(format!("{first} and {second} both have the id `{id}`; pass the class of one table"));
         }
         Ok(Some(first.object))

@@ -140,7 +140,7 @@ impl Tests {
     #[must_use]
     pub fn run(&mut self, test: &Test) -> TestOutcome {
         let budget = Budget { steps: TEST_STEPS_MAX, ..Budget::FULL };
-        let result = self.game.plain.with(|worker| {
+        let result = self.game.machines().with(|worker| {
             worker.run(&self.game, Scope::Test(&mut self.trial), budget, |e| {
                 let script = e.instance(test.class)?;
                 let function = e.values.member(script, &test.function)?;

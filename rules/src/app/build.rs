@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use marchland_region_core::{hash, mix};
 
 use super::App;
-use crate::data::code_of;
 use crate::map::Land;
 use crate::map::blueprint::MapEntity;
 use crate::route::Route;
@@ -13,7 +12,7 @@ use crate::rules::Rules;
 use crate::schema::sent::shape_hash;
 use crate::schema::{ComponentSchema, EventSchema, RouteSchema, Schema, Types};
 use crate::type_info::TypeInfo;
-use crate::{SeenBy, SetupError, SetupErrors};
+use crate::{SeenBy, SetupError, SetupErrors, code_of};
 
 impl App {
     /// Checks the game, loads its map, and returns its rules. The app is empty afterwards.
@@ -23,6 +22,7 @@ impl App {
     pub fn build(&mut self) -> Result<Rules, SetupErrors> {
         let mut app = std::mem::take(self);
         app.add_retired_plugins();
+        app.keep_time_zones();
         app.resolve_item_data();
         app.note_unused_keys();
         let (land, map_entities) = app.load_lands();

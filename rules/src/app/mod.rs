@@ -93,9 +93,11 @@ pub struct App {
     pub(crate) table_keys: Vec<(&'static str, crate::table::Keys)>,
     /// The tables that scripts keep themselves, by the class of their rows. Only the preview of a patch reads them.
     pub(crate) shown_tables: BTreeMap<String, crate::table::ShownTable>,
+    pub(crate) shown_classes: crate::table::ShownClasses,
     /// The components that every character has, with their initial values.
     pub(crate) common: BTreeMap<u32, Bytes>,
     pub(crate) limits: Vec<crate::filters::Limit>,
+    pub(crate) time_zones: crate::time_zone::Zones,
     pub(crate) past: Past,
     /// They run once the rules are built.
     pub(crate) finishers: Vec<Finisher>,

@@ -25,7 +25,7 @@ pub use crate::delivery::target::Encoded;
 pub use crate::log::{add_details, set_load_failure, take_details, with_details};
 pub use crate::service::chat_mutes::{ChatMutes, MuteChange, MuteChanges};
 pub use crate::service::personal::Key;
-pub use crate::table::{ShownRow, TableSource};
+pub use crate::table::{ShownClasses, ShownRow, StaleProperty, TableSource, TextCell, TextField, TextRow};
 pub use crate::type_info::{Description, TypeInfo};
 
 /// Decodes a value of a Rust type from its stored form.

@@ -1,7 +1,10 @@
 //! Tables whose rows stay encoded.
 
 use crate::schema::JsonError;
-use crate::table::{AnyTable, RowType, ShownRow, ShownTable, Table, TableSource};
+use crate::table::{
+    AnyTable, Keys, RowType, ShownClasses, ShownRow, ShownTable, Table, TableError, TableSource, TextField, TextRow,
+    text,
+};
 use crate::type_info::TypeInfo;
 use crate::{App, Bytes, Error, Message, Result, Rules, SetupError};
 
@@ -36,6 +39,22 @@ impl App {
     pub fn show_table(&mut self, class: &str, path: &str, rows: &[ShownRow]) {
         let rows = rows.iter().map(|row| row.encode().into()).collect();
         self.shown_tables.insert(format!("resources of {class}"), ShownTable { path: path.to_owned(), rows });
+    }
+
+    /// The same for the classes of resources.
+    #[doc(hidden)]
+    pub fn show_classes(&mut self, classes: ShownClasses) {
+        self.shown_classes = classes;
+    }
+
+    /// The rows of JSON files, for a table that scripts keep themselves. They do not change the content hash.
+    #[doc(hidden)]
+    pub fn json_rows(&mut self, fields: &[TextField<'_>], source: TableSource) -> Result<Vec<TextRow>, TableError> {
+        let path = source.path();
+        let mut keys = Keys::default();
+        let rows = text::read(fields, &source.parts(&self.files), &mut keys)?;
+        self.table_keys.push((path, keys));
+        Ok(rows)
     }
 
     /// Like [`App::table`]. It returns the rows that have ids, as plain protobuf.

@@ -20,6 +20,9 @@ pub(crate) const RETIRED_PLUGIN: &str = "retired plugin ";
 /// The values of something, by their names.
 type Fields = BTreeMap<String, String>;
 
+/// Of one value.
+const SHOWN_MAX_CHARS: usize = 80;
+
 const POSITION: &str = "position";
 const RETURNS: &str = "it returns any goods that it holds; they are not counted here";
 const EMPTIES: &str = "if it is a service, the goods in its slots return to their depositors or become unclaimed";
@@ -40,7 +43,13 @@ fn pairs<'a, K: Ord, V>(
 
 fn arrow(old: Option<&String>, new: Option<&String>) -> String {
     let [old, new] = [old, new].map(|value| value.map_or("none", String::as_str));
-    format!("{old:.80} -> {new:.80}")
+    // Long values are cut, so they start shortly before their first difference.
+    let common = old.bytes().zip(new.bytes()).take_while(|(old, new)| old == new).count();
+    if common > SHOWN_MAX_CHARS / 2 && old.len().max(new.len()) > SHOWN_MAX_CHARS {
+        let start = old.floor_char_boundary(common - SHOWN_MAX_CHARS / 2);
+        return format!("…{:.SHOWN_MAX_CHARS$} -> …{:.SHOWN_MAX_CHARS$}", &old[start..], &new[start..]);
+    }
+    format!("{old:.SHOWN_MAX_CHARS$} -> {new:.SHOWN_MAX_CHARS$}")
 }
 
 fn differences(old: &Fields, new: &Fields) -> Vec<String> {
@@ -173,15 +182,18 @@ impl Rules {
             if was.hash == is.hash {
                 continue;
             }
-            match rows(was, &ty).zip(rows(is, &ty)) {
-                Some((was, is)) if ty.is::<Asset>() => items.extend(self.asset_changes(&was, &is, &old.retired_assets)),
-                rows => items.extend(row_changes(table.file(), rows)),
+            if ty.is::<Asset>()
+                && let Some((was, is)) = rows(was, &ty).zip(rows(is, &ty))
+            {
+                items.extend(self.asset_changes(&was, &is, &old.retired_assets));
+            } else {
+                items.extend(row_changes(table.file(), rows(&was.without(is), &ty).zip(rows(&is.without(was), &ty))));
             }
         }
         for (name, table) in &self.app.shown_tables {
             let [was, is] = [old, new].map(|manifest| manifest.tables.get(name).unwrap_or(&empty));
             if was.hash != is.hash {
-                items.extend(row_changes(&table.path, shown_rows(was).zip(shown_rows(is))));
+                items.extend(row_changes(&table.path, shown_rows(&was.without(is)).zip(shown_rows(&is.without(was)))));
             }
         }
         items

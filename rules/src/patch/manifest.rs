@@ -13,8 +13,11 @@ use crate::map::{Land, SPAWN_LAYER};
 use crate::record::{KEEPER, StoredManifest};
 use crate::{Bytes, Ctx, MapObject, Message, Rules, Vec2};
 
-/// Of all rows, and again of all objects. A table or map that no longer fits is compared only as a whole.
+/// Of all rows, and again of all objects. A table or map that no longer fits is compared only as a whole, except that a
+/// publish takes the rows from the running rules.
 const DETAIL_MAX_BYTES: usize = 512 * 1024;
+/// Of the rows that differ in one table. Decoding more could exceed the time of a region's trial.
+const CHANGED_MAX_BYTES: usize = 4 << 20;
 
 #[derive(Message, Default)]
 pub(crate) struct Manifest {
@@ -26,6 +29,9 @@ pub(crate) struct Manifest {
     pub(super) settings: BTreeMap<String, String>,
     /// The stored types that are not retired, each with its role.
     pub(super) types: BTreeSet<String>,
+    pub(super) time_zones: BTreeSet<String>,
+    /// Of the classes of resources, as `Class.variable`.
+    pub(super) variables: BTreeSet<String>,
 }
 
 #[derive(Message, Default)]
@@ -54,6 +60,48 @@ fn fit<T>(room: &mut usize, list: &mut Vec<T>, size: impl Fn(&T) -> usize) -> bo
     left.is_none()
 }
 
+fn tables(rules: &Rules, mut room: usize) -> BTreeMap<String, SavedTable> {
+    let mut tables = BTreeMap::new();
+    for (table, hash) in &rules.app.tables {
+        let mut rows = table.encoded_rows();
+        let mut ids = table.outer_ids();
+        let is_too_large = fit(&mut room, &mut rows, Bytes::len) | fit(&mut room, &mut ids, String::len);
+        tables.insert(table.row_type().name.into(), SavedTable { hash: *hash, rows, is_too_large, ids });
+    }
+    for (name, table) in &rules.app.shown_tables {
+        let hash = table.rows.iter().fold(0, |sum, row| marchland_region_core::hash(sum, row));
+        let mut rows = table.rows.clone();
+        let is_too_large = fit(&mut room, &mut rows, Bytes::len);
+        tables.insert(name.clone(), SavedTable { hash, rows, is_too_large, ids: Vec::new() });
+    }
+    tables
+}
+
+/// [`Manifest::tables`] without its limit.
+pub(super) fn all_tables(rules: &Rules) -> BTreeMap<String, SavedTable> {
+    tables(rules, usize::MAX)
+}
+
+impl SavedTable {
+    /// Each row, with its id if the rows have no field for it.
+    fn entries(&self) -> impl Iterator<Item = (Option<&String>, &Bytes)> {
+        let ids = if self.ids.len() == self.rows.len() { &self.ids[..] } else { &[] };
+        self.rows.iter().enumerate().map(|(at, row)| (ids.get(at), row))
+    }
+
+    /// The rows that another table lacks, which are usually few. Only those need to be decoded.
+    pub(super) fn without(&self, other: &Self) -> Self {
+        let common = BTreeSet::from_iter(other.entries());
+        let mut rest = Self { hash: self.hash, is_too_large: self.is_too_large, ..Self::default() };
+        for (id, row) in self.entries().filter(|entry| !common.contains(entry)) {
+            rest.ids.extend(id.cloned());
+            rest.rows.push(row.clone());
+        }
+        rest.is_too_large |= fit(&mut { CHANGED_MAX_BYTES }, &mut rest.rows, Bytes::len);
+        rest
+    }
+}
+
 impl Manifest {
     pub(super) fn stored_in(world: &World) -> Option<Self> {
         Self::decode(&world.resource::<Stored<StoredManifest>>()?.0.encoded).ok()
@@ -65,24 +113,14 @@ impl Manifest {
             retired_assets: app.goods.assets.retired.clone(),
             settings: app.tracked.clone(),
             types: app.stored.iter().map(crate::record::key).collect(),
+            tables: tables(rules, DETAIL_MAX_BYTES),
+            variables: app.shown_classes.variables.clone(),
+            time_zones: app.time_zones.names().map(str::to_owned).collect(),
             ..Self::default()
         };
         manifest.settings.insert("version".into(), app.version.to_string());
         manifest.settings.extend(app.max_speed.map(|speed| ("max_speed".into(), speed.to_string())));
         manifest.settings.extend(app.linger.map(|it| ("linger".into(), format!("{} ms", it.as_millis()))));
-        let mut room = DETAIL_MAX_BYTES;
-        for (table, hash) in &app.tables {
-            let mut rows = table.encoded_rows();
-            let mut ids = table.outer_ids();
-            let is_too_large = fit(&mut room, &mut rows, Bytes::len) | fit(&mut room, &mut ids, String::len);
-            manifest.tables.insert(table.row_type().name.into(), SavedTable { hash: *hash, rows, is_too_large, ids });
-        }
-        for (name, table) in &app.shown_tables {
-            let hash = table.rows.iter().fold(0, |sum, row| marchland_region_core::hash(sum, row));
-            let mut rows = table.rows.clone();
-            let is_too_large = fit(&mut room, &mut rows, Bytes::len);
-            manifest.tables.insert(name.clone(), SavedTable { hash, rows, is_too_large, ids: Vec::new() });
-        }
         let mut room = DETAIL_MAX_BYTES;
         for (code, land) in rules.atlas().lands() {
             let plan = app.templates.plans.get(&code);

@@ -59,6 +59,9 @@ pub(crate) struct Past {
     sent: BTreeMap<u32, Lineage>,
     /// Of each route's reply, by the route's code.
     replies: BTreeMap<u32, Lineage>,
+    /// The files of the previous rules' time zones, and of those that they kept, by name.
+    time_zones: BTreeMap<String, Bytes>,
+    shelved_time_zones: BTreeMap<String, Bytes>,
 }
 
 #[derive(Message, Clone, Default)]
@@ -157,6 +160,7 @@ impl Past {
     pub(crate) fn going_back(mut self) -> Self {
         self.shelved.append(&mut self.declared);
         self.shelved_assets.append(&mut self.assets);
+        self.shelved_time_zones.append(&mut self.time_zones);
         let waivers = self.retired.iter().filter_map(|name| name.split_once(QueuedType::WAIVER_MARK));
         self.waived = waivers.map(|(name, _)| name.to_owned()).collect();
         self
@@ -260,6 +264,12 @@ impl Past {
 }
 
 impl App {
+    pub(crate) fn keep_time_zones(&mut self) {
+        for (name, file) in self.past.shelved_time_zones.clone() {
+            self.keep_time_zone(&name, file);
+        }
+    }
+
     /// For scripts: whether a container with this name must [mark](crate::wire::EMPTY_MARK) that it is empty. The
     /// set-up already encodes values, so this comes before the stored types are known, and includes more than it must.
     #[doc(hidden)]
@@ -305,7 +315,10 @@ impl Rules {
                 past.first_values.entry(*code).or_insert_with(|| value.clone());
             }
         }
+        let [time_zones, shelved_time_zones] = app.time_zones.files();
         Past {
+            time_zones,
+            shelved_time_zones,
             visible: app.components.iter().filter_map(|(code, it)| Some((*code, visibility(it.seen_by)?))).collect(),
             limits: app.limits.iter().map(|limit| limit.key.clone()).collect(),
             renamed_limits: self.inherited.renamed_limits.clone(),

@@ -6,7 +6,7 @@ use marchland_proto::codes::PARKED_REASON;
 use marchland_region_core::{RulesId, World};
 
 use super::changes::item;
-use super::manifest::{Manifest, SavedMap};
+use super::manifest::{Manifest, SavedMap, all_tables};
 use super::objects::Link;
 use super::{PatchChange, PatchItem, PatchSubject as Subject};
 use crate::data::Stored;
@@ -20,6 +20,9 @@ use crate::{Change, Rules, Vec2, code_of};
 
 /// The changes that are listed. With the counts, which are smaller, they must fit into one message.
 pub(crate) const ITEMS_MAX: usize = 4096;
+
+/// Of their names and details together.
+const TEXT_MAX_BYTES: usize = 1 << 20;
 
 pub(crate) fn note(text: impl Into<String>) -> PatchItem {
     item(Subject::Note, text, PatchChange::Added, Vec::new())
@@ -36,7 +39,12 @@ struct Planner<'a> {
 }
 
 impl Rules {
-    pub(crate) fn plan_patch(&self, world: &World, from: RulesId) -> Result<Vec<PatchItem>, String> {
+    pub(crate) fn plan_patch(
+        &self,
+        world: &World,
+        from: RulesId,
+        running: Option<&Self>,
+    ) -> Result<Vec<PatchItem>, String> {
         let empty = Record::default();
         let record = Record::of(world).unwrap_or(&empty);
         let map = world.instance().map_or(WORLD, |instance| &instance.template);
@@ -54,7 +62,7 @@ impl Rules {
         }
         if world.region() == KEEPER {
             planner.check_parked();
-            planner.compare();
+            planner.compare(running.filter(|running| from.fits(*running)));
         }
         planner.count();
         if planner.refusals.is_empty() && world.resource::<Stored<ParkedTemplates>>().is_some_and(|it| it.0.is_behind())
@@ -77,7 +85,7 @@ impl Planner<'_> {
         }));
     }
 
-    fn compare(&mut self) {
+    fn compare(&mut self, running: Option<&Rules>) {
         let Self { rules, record, .. } = *self;
         self.items.extend(rules.warnings().iter().flat_map(|warning| warning.lines()).map(note));
         for StoredType { name, .. } in rules.app.stored.iter().filter(|it| rules.app.past.has_edited_migration(it)) {
@@ -86,12 +94,18 @@ impl Planner<'_> {
                  migrated yet, such as those of offline characters. To change all values, add another migration"
             )));
         }
-        let Some(old) = Manifest::stored_in(self.world) else {
+        let Some(mut old) = Manifest::stored_in(self.world) else {
             self.items
                 .push(note("the world has not recorded its rows, objects and settings yet, so they are not compared"));
             return self.items.extend(rules.unrecorded_changes(record));
         };
-        let new = Manifest::of(rules);
+        let mut new = Manifest::of(rules);
+        if let Some(running) = running {
+            old.tables = all_tables(running);
+            new.tables = all_tables(rules);
+        }
+        self.check_time_zones(&old, &new);
+        self.refusals.extend(rules.app.shown_classes.lost_values(&old.variables));
         let mut heirs = BTreeMap::new();
         for (name, was) in &old.maps {
             let current = rules.current_map(name);
@@ -101,12 +115,34 @@ impl Planner<'_> {
             }
             self.refusals.extend(self.check_origin(current, was, is));
         }
-        let changes = rules.changes(record, &old, &new);
-        self.items.extend(
-            (changes.len() > ITEMS_MAX)
-                .then(|| note(format!("only {ITEMS_MAX} of {} changes are listed", changes.len()))),
-        );
-        self.items.extend(changes.into_iter().take(ITEMS_MAX));
+        self.list(rules.changes(record, &old, &new));
+    }
+
+    /// If there are too many changes, rows are left out first.
+    fn list(&mut self, mut changes: Vec<PatchItem>) {
+        changes.sort_by_key(|change| change.subject() == Subject::Row);
+        let all = changes.len();
+        let mut bytes = 0;
+        let fitting = changes.iter().take(ITEMS_MAX).take_while(|change| {
+            bytes += change.name.len() + change.details.iter().map(String::len).sum::<usize>();
+            bytes <= TEXT_MAX_BYTES
+        });
+        let listed = fitting.count();
+        if listed < all {
+            self.items.push(note(format!("only {listed} of {all} changes are listed")));
+        }
+        self.items.extend(changes.into_iter().take(listed));
+    }
+
+    /// The timers of offline characters and of services can follow a zone too, so it is not enough to look at regions.
+    fn check_time_zones(&mut self, old: &Manifest, new: &Manifest) {
+        let retired = &self.rules.app.retired;
+        for zone in old.time_zones.difference(&new.time_zones).filter(|zone| !retired.contains(&zone.as_str())) {
+            self.refusals.push(format!(
+                "the time zone {zone} is gone, but timers may still follow it. Add it again with `marchland \
+                 time-zones {zone}`, or let them ignore daylight saving with `app.retire(\"{zone}\")`"
+            ));
+        }
     }
 
     /// An editor shifts everything when it resizes a map on its west or north side. Stored positions would not follow.

@@ -179,8 +179,8 @@ impl Game for Rules {
         self.as_recorded(state)
     }
 
-    fn plan_upgrade(&self, world: &World, from: RulesId, _running: Option<&Self>) -> Result<Vec<PatchItem>, String> {
-        self.plan_patch(world, from)
+    fn plan_upgrade(&self, world: &World, from: RulesId, running: Option<&Self>) -> Result<Vec<PatchItem>, String> {
+        self.plan_patch(world, from, running)
     }
 
     fn way_out(&self, raw: &mut Context<'_, Self>, at: [f32; 3]) -> [f32; 3] {

@@ -47,7 +47,7 @@ pub(super) fn read(
             let problem = format!("{text:?} is read as one element; write several as a|b|c, or use a JSON list");
             doubts.entry(at).or_insert_with(|| Fault::new(place_of(at), problem));
         };
-        if !add(Row { values: values(&cells, columns, delimiter, &mut doubt), key: None, place: &place }) {
+        if !add(Row::new(values(&cells, columns, delimiter, &mut doubt), None, &place)) {
             break;
         }
     }

@@ -7,7 +7,7 @@ use jsonc_parser::common::Ranged;
 use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 use serde_json::Value as Json;
 
-use super::keys::{Keys, is_note};
+use super::keys::{Keys, field_of, is_note};
 use super::{Fault, ID, Row, RowType, csv};
 use crate::schema::{Definition, JsonError, Kind, Type, plain_name};
 use crate::spelling::suggest;
@@ -80,7 +80,13 @@ pub(super) fn read(
         };
         let fitted = keys.fit(row_type, &mut values, &unused).and_then(|()| check_id(entry.key, &values));
         let key = if is_single { Some(super::stem(path)) } else { entry.key };
-        if !add(Row { values: fitted.map(|()| values), key, place: &place }) {
+        let texts = || {
+            let fields = properties.iter().filter_map(|(key, it)| Some((field_of(reader.definition(), key)?, it)));
+            let mut fields = Vec::from_iter(fields);
+            fields.sort_by_key(|(field, _)| field.number);
+            fields.into_iter().map(|(field, it)| (field.name.as_str(), it.value.text(text))).collect()
+        };
+        if !add(Row { values: fitted.map(|()| values), key, place: &place, texts: &texts }) {
             break;
         }
     }

@@ -147,7 +147,7 @@ impl Fitter<'_> {
 }
 
 /// As with a header, `basePrice` matches `base_price`.
-fn field_of<'a>(definition: &'a Definition, key: &str) -> Option<&'a Field> {
+pub(super) fn field_of<'a>(definition: &'a Definition, key: &str) -> Option<&'a Field> {
     let exact = definition.fields.iter().find(|field| field.name == key);
     if exact.is_some() || is_note(key) {
         return exact;

@@ -6,6 +6,7 @@ mod json;
 mod keys;
 mod shown;
 mod source;
+pub(crate) mod text;
 mod toml;
 
 use std::collections::BTreeMap;
@@ -15,9 +16,10 @@ use marchland_region_core::hash;
 use serde_json::Value as Json;
 
 pub(crate) use self::keys::Keys;
-pub use self::shown::ShownRow;
 pub(crate) use self::shown::ShownTable;
+pub use self::shown::{ShownClasses, ShownRow, StaleProperty};
 pub use self::source::TableSource;
+pub use self::text::{TextCell, TextField, TextRow};
 use crate::limits::TABLE_MAX_BYTES;
 use crate::schema::{Definition, JsonError, Origin, Scalar, Type, Types};
 use crate::spelling::suggest;
@@ -106,6 +108,14 @@ struct Row<'a> {
     /// Its id, unless it has one in a field.
     key: Option<&'a str>,
     place: &'a Place<'a>,
+    /// Only JSON has this: each field with its value as the file spells it, in the order of the fields.
+    texts: &'a dyn Fn() -> Vec<(&'a str, &'a str)>,
+}
+
+impl<'a> Row<'a> {
+    fn new(values: Result<Json, JsonError>, key: Option<&'a str>, place: &'a Place<'a>) -> Self {
+        Self { values, key, place, texts: &Vec::new }
+    }
 }
 
 /// Names the place in the file of the value at a path, and counts the parts of the path that this name covers.
@@ -333,7 +343,7 @@ impl Part {
             Self::Row(path, values) => {
                 let mut values = values.clone();
                 (row_type.adapt)(&mut values);
-                add(Row { values: Ok(values), key: Some(stem(path)), place: &|_| (String::new(), 0) });
+                add(Row::new(Ok(values), Some(stem(path)), &|_| (String::new(), 0)));
                 return Ok(Doubts::default());
             }
         };

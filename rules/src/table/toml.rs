@@ -39,7 +39,7 @@ pub(super) fn read(text: &str, add: &mut dyn FnMut(Row<'_>) -> bool) -> Result<(
         if let (Some(id), Json::Object(values)) = (id, &mut values) {
             values.entry(ID).or_insert(id.into());
         }
-        if !add(Row { values: Ok(values), key: None, place: &place }) {
+        if !add(Row::new(Ok(values), None, &place)) {
             break;
         }
     }

@@ -18,9 +18,8 @@ pub(super) const FILE_MAX_MIB: u64 = PACK_MAX_BYTES as u64 >> 20;
 
 /// The folders and the files of a game that a build reads, by their paths within `game`.
 pub(super) fn list(game: &Path) -> anyhow::Result<Vec<String>> {
-    // Godot leaves a sidecar behind when its file is moved by another program.
-    let is_stale = |path: &str| owner_of(path).is_some_and(|owner| !game.join(owner).exists());
-    list_in(game, &[RULES_FOLDER, CONTENT_FOLDER], &|path| is_game_file(path) && !is_stale(path))
+    // The sidecars of art count without their files, so that a checkout without art gives the same rules.
+    list_in(game, &[RULES_FOLDER, CONTENT_FOLDER], &is_game_file)
 }
 
 /// For a file in which Godot keeps the uid of another one, the path of that other one.

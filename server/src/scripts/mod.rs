@@ -1,5 +1,6 @@
 //! Games whose rules are all GDScript, and which therefore need no Rust.
 
+mod art;
 mod files;
 pub(crate) mod program;
 pub(crate) mod shared;
@@ -85,6 +86,9 @@ pub(crate) fn print_warnings(rules: &Rules) {
 pub(crate) fn load(game: &Path) -> anyhow::Result<(Pack, Rules)> {
     let pack = compile(game)?;
     let rules = pack.rules()?;
+    if let Some(warning) = art::warning(game, &pack.art()) {
+        eprintln!("warning: {}", text::printable(&warning));
+    }
     Ok((pack, rules))
 }
 

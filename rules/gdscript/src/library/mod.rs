@@ -7,7 +7,7 @@ mod case;
 pub(crate) mod compounds;
 mod curves;
 mod dictionaries;
-mod encoding;
+pub(crate) mod encoding;
 pub(crate) mod engine;
 mod format;
 mod general;

@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 use crate::limits::BYTES_PER_STEP;
 use crate::run::{Callable, Evaluator, Handle, Outcome, Printed, Value, Values};
 use crate::tree::ClassId;
-use crate::types::Kind;
+use crate::types::{Kind, Type};
 
 /// A part that is nested deeper is written after the others, so that a long chain of resources needs no stack.
 const INLINE_DEPTH_MAX: u32 = 16;
@@ -123,7 +123,8 @@ impl<'e> Evaluator<'e> {
             for (at, field) in (tree.first_field(owner)..).zip(&tree[owner].fields) {
                 // An engine class keeps its values outside its fields.
                 let value = if is_engine { self.member(object, field.name)? } else { self.field(object, at)? };
-                if !is_engine || self.is_true(value) {
+                let is_set = if field.ty == Type::ANY { value != Value::Null } else { self.is_true(value) };
+                if !is_engine || is_set {
                     properties.push((tree[field.name].as_str(), value));
                 }
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::build::READING_HEIGHT;
 use super::document::SAVE_AS_TEXT;
 use super::objects::{File, in_file};
-use super::{Entry, Resources, has_extension, imported_class, is_script, with_document};
+use super::{Entry, Resources, has_extension, imported_class, is_json, is_script, with_document};
 use crate::run::{Budget, Error, Evaluator, Fault, Outcome, Value};
 use crate::tree::{ClassId, Node};
 
@@ -26,10 +26,13 @@ pub(super) fn class_of_reference<'a>(path: &str, declared: Option<&'a str>) -> O
     match (declared, imported_class(path)) {
         _ if path.starts_with("uid://") => unavailable(path, "no file has this uid"),
         _ if has_extension(path, "tres") => unavailable(path, "there is no such file"),
+        _ if is_json(path) => unavailable(path, "the project has no such file, or no script names it or its folder"),
         (None | Some("Resource"), _) if has_extension(path, "res") => unavailable(path, SAVE_AS_TEXT),
         (None | Some("Texture" | "Texture2D" | "AudioStream"), Some(imported)) => Ok(imported),
         (Some(declared), _) => Ok(declared),
-        (None, None) => unavailable(path, "it is not a script, a `.tres` file, a texture, a scene, a sound or a font"),
+        (None, None) => {
+            unavailable(path, "it is not a script, a `.tres` or JSON file, a texture, a scene, a sound or a font")
+        }
     }
 }
 
@@ -122,6 +125,10 @@ impl Evaluator<'_> {
         }
         let needs_all = program.loads_by_path();
         for path in self.machine.resources.project.clone().resources.keys() {
+            // A host may read a JSON file in its own way. One that a resource or a `preload` names is loaded for that.
+            if is_json(path) && !needs_all {
+                continue;
+            }
             self.load_with_references(path)?;
             if needs_all && let Some(Entry::Failed(fault)) = self.machine.resources.entries.get(path) {
                 return Err(fault.clone());
@@ -160,7 +167,7 @@ impl Evaluator<'_> {
         Ok(resources.project.resources.contains_key(&path) || resources.scripts.contains_key(&path))
     }
 
-    /// `ResourceLoader.list_directory`, for scripts and `.tres` files. The name of a folder ends with a slash.
+    /// `ResourceLoader.list_directory`, for scripts and resource files. The name of a folder ends with a slash.
     pub(crate) fn list_resources(&mut self, reference: Value) -> Outcome<BTreeSet<String>> {
         let folder = self.path_from_root(reference)?;
         let prefix = if folder.is_empty() { folder } else { folder + "/" };
@@ -238,6 +245,9 @@ impl Evaluator<'_> {
     fn visit(&mut self, path: &str, reserved: Option<Value>) -> Outcome<Visit> {
         let project = self.machine.resources.project.clone();
         let text = &project.resources[path];
+        if is_json(path) {
+            return Ok(Visit::Done(Entry::Loaded(self.load_json(path, text, reserved)?)));
+        }
         with_document(path, text, |document| {
             self.spend(text.len() / BYTES_PER_STEP).map_err(|fault| in_file(path, 1, "", *fault))?;
             let mut references = Vec::from_iter(document.externals.iter().map(|it| it.target(&project, path)));

@@ -8,12 +8,14 @@
 //! |---|---|
 //! | `literal`, `document` | parse values, and the sections of a file |
 //! | `build`, `objects` | make values and objects from those |
+//! | `json` | makes the resource of a JSON file, and converts JSON to the type of a variable |
 //! | `loading` | finds files, and loads them in the order of their references |
 //! | `describe` | gives the loaded values as text, for digests |
 
 mod build;
 mod describe;
 mod document;
+mod json;
 mod literal;
 mod loading;
 mod objects;
@@ -26,6 +28,7 @@ use rustc_hash::FxHashMap;
 use self::document::{Document, External};
 use self::literal::SyntaxError;
 use self::objects::File;
+use crate::library::engine::JSON;
 use crate::run::{Error, Fault, Handle, Outcome, Value};
 use crate::tree::{ClassId, Node};
 use crate::{Machine, Program, Project};
@@ -92,8 +95,8 @@ pub(crate) struct Resources {
     paths: FxHashMap<Handle, String>,
     /// The class of each script, by its path.
     scripts: BTreeMap<String, ClassId>,
-    /// The first one with each text.
-    warnings: BTreeMap<String, ResourceError>,
+    /// The first one for each class and property.
+    warnings: BTreeMap<(ClassId, String), ResourceError>,
 }
 
 impl Resources {
@@ -116,14 +119,24 @@ pub(crate) fn is_script(path: &str) -> bool {
     has_extension(path, "gd")
 }
 
+pub(crate) fn is_json(path: &str) -> bool {
+    has_extension(path, "json")
+}
+
 fn imported_class(path: &str) -> Option<&'static str> {
     let found = IMPORTED.iter().find(|(_, extensions)| extensions.split(' ').any(|it| has_extension(path, it)));
     found.map(|(class, _)| *class)
 }
 
+impl SyntaxError {
+    fn in_file(self, path: &str) -> ResourceError {
+        ResourceError::new(path, self.line, self.problem)
+    }
+}
+
 /// Parses a file, and passes it to `work`.
 fn with_document<T>(path: &str, text: &str, work: impl FnOnce(&Document<'_>) -> Outcome<T>) -> Outcome<T> {
-    let in_file = |SyntaxError { line, problem }| ResourceError::new(path, line, problem);
+    let in_file = |error: SyntaxError| error.in_file(path);
     let text = document::normalise(text).map_err(in_file)?;
     work(&Document::parse(&text).map_err(in_file)?)
 }
@@ -141,6 +154,9 @@ pub(crate) fn declared_class(project: &Project, path: &str) -> Outcome<Declared>
     let Some(text) = project.resources.get(path) else {
         return loading::class_of_reference(path, None).map(|class| Declared::Engine(class.to_owned()));
     };
+    if is_json(path) {
+        return Ok(Declared::Engine(JSON.to_owned()));
+    }
     with_document(path, text, |document| {
         let script = File::new(path, document).main_script(project)?;
         Ok(script.map_or_else(|| Declared::Engine(document.class.clone()), Declared::Script))
@@ -189,7 +205,7 @@ impl Program {
 }
 
 impl Machine {
-    /// The object or the error of each `.tres` file in a folder and its subfolders, or of one file, in the order of
+    /// The object or the error of each loaded file in a folder and its subfolders, or of one file, in the order of
     /// their paths. A path is the part after `res://`.
     pub fn resources<'a>(&'a self, within: &'a str) -> impl Iterator<Item = (&'a str, Outcome)> {
         self.resources.files_within(within).filter_map(|path| match self.resources.entries.get(path)? {
@@ -199,9 +215,9 @@ impl Machine {
         })
     }
 
-    /// The properties in files that their classes do not have.
-    pub fn resource_warnings(&self) -> impl Iterator<Item = &ResourceError> {
-        self.resources.warnings.values()
+    /// The properties in files that their classes do not have, each with its first place.
+    pub fn stale_properties(&self) -> impl Iterator<Item = (ClassId, &str, &ResourceError)> {
+        self.resources.warnings.iter().map(|((class, name), warning)| (*class, name.as_str(), warning))
     }
 }
 

@@ -15,7 +15,7 @@ const METADATA_FIELD: &str = "__metadata";
 /// Only the editor reads such metadata, and it adds some when it saves a file.
 const EDITOR_METADATA: [&str; 2] = ["metadata/_custom_type_script", "metadata/_edit"];
 const OVER_BUDGET: &str = "the resources exceed the limit on the steps or the memory for loading them";
-const WARNINGS_MAX: usize = 20;
+const WARNINGS_MAX: usize = 4096;
 
 /// Gives a failure a place in a file, unless it already has one in another.
 pub(super) fn in_file(path: &str, line: u32, subject: &str, fault: Fault) -> Box<Fault> {
@@ -131,7 +131,8 @@ impl<'a> File<'a> {
     }
 
     fn make_internal(&mut self, e: &mut Evaluator<'_>, section: &'a Section<'a>) -> Outcome<()> {
-        let path = format!("res://{}::{}", self.path, section.id);
+        let id = if e.machine.resources.project.hides_embedded_ids { "" } else { &section.id };
+        let path = format!("res://{}::{id}", self.path);
         let Some(class) = self.class_of(e, section)? else {
             self.internals.insert(&section.id, e.opaque(&section.class, &path, None)?);
             return Ok(());
@@ -207,17 +208,17 @@ impl<'a> File<'a> {
     /// Godot keeps the properties of deleted variables in a file until it is saved again, so they are common.
     fn warn(&self, e: &mut Evaluator<'_>, class: ClassId, Property { line, name, .. }: &Property<'_>) {
         if e.machine.resources.warnings.len() < WARNINGS_MAX {
-            let class = e.program.class(class).name;
-            let problem = format!("{class} has no variable `{}`, so its value is ignored, as in Godot", excerpt(name));
-            let warning = ResourceError::new(self.path, *line, problem.clone());
-            e.resources_mut().warnings.entry(problem).or_insert(warning);
+            let owner = e.program.class(class).name;
+            let problem = format!("{owner} has no variable `{}`, so its value is ignored, as in Godot", excerpt(name));
+            let warning = ResourceError::new(self.path, *line, problem);
+            e.resources_mut().warnings.entry((class, name.to_string())).or_insert(warning);
         }
     }
 }
 
 impl Evaluator<'_> {
     /// An object with its initial values.
-    fn new_resource(&mut self, class: ClassId, reserved: Option<Value>) -> Outcome {
+    pub(super) fn new_resource(&mut self, class: ClassId, reserved: Option<Value>) -> Outcome {
         ensure(!self.program.tree[class].is_abstract, "an abstract class has no instances")?;
         match reserved {
             Some(object @ Value::Object(own, _)) if own == class => self.initialise(class, object).map(|()| object),
@@ -248,7 +249,7 @@ impl Evaluator<'_> {
         mismatch("a Resource", object.kind())
     }
 
-    fn set_path(&mut self, object: Value, path: &str) -> Outcome<()> {
+    pub(super) fn set_path(&mut self, object: Value, path: &str) -> Outcome<()> {
         let path = self.string(path)?;
         self.set_field(object, self.resource_field(object, "resource_path")?, path).map(drop)
     }

@@ -155,7 +155,7 @@ fn a_mistake_is_reported_with_its_file_line_and_cause() {
 fn a_stale_property_is_ignored_with_one_warning() {
     let files = ["a.tres", "b.tres"].map(|path| (path, format!("{START}level = Object(Node)\n")));
     let (_, machine) = start(&[("thing.gd", THING)], project(files)).unwrap();
-    let warnings = Vec::from_iter(machine.resource_warnings().map(ToString::to_string));
+    let warnings = Vec::from_iter(machine.stale_properties().map(|(.., warning)| warning.to_string()));
     assert_eq!(warnings, ["res://a.tres:5: Thing has no variable `level`, so its value is ignored, as in Godot"]);
 }
 

@@ -98,7 +98,7 @@ pub(super) const APP: &[Function] = functions! {
     /// Sets how long a character stays in the world after its connection is lost, which is 15 s by default.
     fn linger(e, seconds: Duration) { e.app()?.linger(seconds); }
     /// Loads a CSV, TOML or JSON file such as `content/wares.csv`, with one object of `type` per row. If `type` extends
-    /// `Resource`, the rows are the `.tres` files in a folder such as `res://shared/items`.
+    /// `Resource`, the rows come from JSON, or are the `.tres` files in a folder such as `res://shared/items`.
     fn table(e, r#type: RowClass, path: Text) { e.add_table(&r#type, &path)?; }
     /// Registers one of Marchland's own components, such as `Wall`. Those of the game need no call.
     fn component(e, r#type: ComponentClass) { e.register(&r#type)?; }

@@ -22,7 +22,7 @@ impl Env<'_, '_, '_> {
             return self.table_source(typed);
         }
         let mut assets = Vec::new();
-        for Row { id, path, object } in self.resources_in(typed)? {
+        for Row { id, path, object, .. } in self.resources_in(typed)? {
             let Value::Object(class, _) = object else { continue };
             let mut properties = self.host.game.program.fields(class);
             properties.retain(|property| COLUMNS.contains(&property.name));

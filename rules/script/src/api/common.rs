@@ -6,6 +6,7 @@ use marchland_gdscript::Value;
 
 use super::convert::MessageClass;
 use super::messages::Passed;
+use super::time_zones::check_time_of_day;
 use super::{Argument, Function};
 use crate::run::{Env, Outcome, Scope, misuse};
 
@@ -94,9 +95,7 @@ pub(super) const CLOCK: &[Function] = functions! {
     fn now(e) -> Time { if let Scope::Service(cx) = &e.host.scope { cx.now() } else { e.view()?.now() } }
     /// The next time at which the clock in UTC shows this hour and minute.
     fn next_utc(e, hour: u8, minute: u8) -> Time {
-        if hour > 23 || minute > 59 {
-            return misuse(format!("{hour}:{minute:02} is not a time of day"));
-        }
+        check_time_of_day(hour, minute)?;
         either!(e.view(), ctx => ctx.now()).next_utc(hour, minute)
     }
 };

@@ -1,7 +1,7 @@
 //! Chooses between the two kinds of tables: rows that are decoded for each use, and resources.
 
 use marchland::Change;
-use marchland::dynamic::Key;
+use marchland::dynamic::{Key, TableSource};
 use marchland_gdscript::{ClassId, Plain, Type, Value};
 
 use super::convert::{Assigned, MessageClass, Sent, answers, arguments};
@@ -9,7 +9,8 @@ use super::{Answer, Argument, Function};
 use crate::handler::{Handler, signatures};
 use crate::layout::{Form, Item};
 use crate::names::keep;
-use crate::resources::is_resource_path;
+use crate::project::has_extension;
+use crate::resources::{Row, is_resource_path};
 use crate::run::{Env, Outcome, misuse};
 
 /// The class of a table's rows.
@@ -65,6 +66,24 @@ impl Env<'_, '_, '_> {
         let file = source.path();
         let rows = self.app()?.table_of(&class.ty, source);
         Ok((file, rows.into_iter().map(|(id, plain)| (id, Sent(class.clone(), plain))).collect()))
+    }
+
+    /// A folder that has `.tres` files is a table of those, and any other a table of its JSON files.
+    fn add_resource_table(&mut self, class: ClassId, path: &str) -> Outcome<Vec<Row>> {
+        let rows = if is_resource_path(&self.host.game.project, path) {
+            self.resources_of_class(class, path)?
+        } else {
+            match self.table_source(path) {
+                Ok(TableSource::File(file)) if !has_extension(file.path, &["json"]) => {
+                    let name = self.values.program.class(class).name;
+                    return misuse(format!("`{path}` has no resources and no JSON, so {name} must extend `Message`"));
+                }
+                Ok(source) => self.json_rows(class, source)?,
+                Err(missing) if has_extension(path, &["json"]) => return Err(missing),
+                Err(_) => self.resources_of_class(class, path)?,
+            }
+        };
+        self.add_resource_rows(class, path, &rows).map(|()| rows)
     }
 
     pub(super) fn add_table(&mut self, class: &RowClass, path: &str) -> Outcome<()> {

@@ -18,6 +18,7 @@ use crate::run::Env;
 const STORABLE: &str = "use bool, int, float, String, a vector or a type like it, an enum, Entity, CharacterId, \
     ItemId, another class, or a typed container of these, such as `Array[int]` or `Dictionary[String, int]`";
 const BY_REFERENCE: &str = "store its id or its `resource_path` as a String, and look the resource up when you need it";
+const AS_RESOURCE: &str = "A class that is only a row of JSON can extend `Resource` instead, and then needs no types";
 const RESOURCE: &str = "Resource";
 const UNTYPED: &str = "give it a type, as in `health: int`, or write `:=` before its initial value";
 
@@ -240,6 +241,9 @@ impl Layouts {
             _ if has_resource => BY_REFERENCE,
             _ => STORABLE,
         };
+        let is_untyped = ty.base == Plain::Any || type_name == "Array" || type_name == "Dictionary";
+        let is_in_class = is_untyped && self.open.last().is_some_and(|class| !e.values.program.is_resource(*class));
+        let remedy = if is_in_class { format!("{remedy}. {AS_RESOURCE}") } else { remedy.to_owned() };
         form.ok_or_else(|| {
             at(variable, format!("`{name}` is stored or sent, so it cannot be a `{type_name}`")).remedy(remedy)
         })

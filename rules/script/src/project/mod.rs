@@ -3,6 +3,7 @@
 //! Every script outside `addons/` is compiled. A script in there is compiled only if the rules use it, so the plugins
 //! of the editor and the code of clients never stop a build.
 
+mod art;
 mod outline;
 mod paths;
 mod usage;
@@ -13,6 +14,8 @@ use std::sync::Arc;
 
 use marchland_gdscript::{Mentions, Program, Project, Source, compile_project};
 
+pub use self::art::ArtReference;
+pub(crate) use self::art::art_of;
 use self::outline::{Outline, own_uid, uids_in};
 pub use self::paths::{IGNORE_FILE, RULES_FOLDER, SHARED_FOLDER, is_game_file};
 pub(crate) use self::paths::{Kind, has_extension, inner_path, is_map_file, is_tileset_file};
@@ -21,6 +24,9 @@ use self::usage::Usage;
 use crate::api::CLASSES;
 use crate::mistake::{Mistake, Mistakes};
 use crate::stubs;
+
+/// The names with which a script can read the path of a resource.
+const PATH_READERS: [&str; 2] = ["resource_path", "get_path"];
 
 /// The chosen files of a game, compiled.
 pub(crate) struct Chosen<'a> {
@@ -85,7 +91,11 @@ pub(crate) fn compile<'a>(files: impl IntoIterator<Item = (&'a str, &'a [u8])>) 
 
 /// The resources among the packed files, which have their game paths.
 pub(crate) fn resources_of<'a>(files: impl Iterator<Item = (&'a str, &'a [u8])>) -> BTreeMap<String, Arc<str>> {
-    let resources = files.filter(|(path, _)| Kind::of(path) == Some(Kind::Resource));
+    let resources = files.filter(|(path, _)| match Kind::of(path) {
+        Some(Kind::Resource) => true,
+        Some(Kind::Table) => has_extension(path, &["json"]),
+        Some(Kind::Script | Kind::Content | Kind::Sidecar | Kind::Scene | Kind::Ignore) | None => false,
+    });
     resources.map(|(path, bytes)| (inner_path(path).to_owned(), String::from_utf8_lossy(bytes).into())).collect()
 }
 
@@ -181,12 +191,20 @@ impl<'a> Tree<'a> {
         }
         for (path, resource) in self.resources.iter().filter(|(path, _)| !is_addon(path) || usage.data.contains(*path))
         {
-            let mut targets = resource.references.iter().filter_map(|reference| self.target(path, reference));
-            let has_script = targets.any(|target| usage.scripts.contains(target));
+            let targets = self.targets(path);
+            let has_script = targets.iter().any(|target| usage.scripts.contains(target));
+            if has_script {
+                let tables = targets.iter().filter_map(|it| Some((self.game_paths[it], *self.tables.get(it)?)));
+                content.extend(tables.map(|(path, bytes)| (path, Cow::from(bytes))));
+            }
             content.insert(self.game_paths[path], resource.for_server(has_script).into_bytes().into());
         }
         let resources = resources_of(content.iter().map(|(path, bytes)| (*path, &bytes[..])));
-        let project = Project { uids: self.uids(usage, &content)?, resources };
+        // The ids are values like any other if a script can read them, and otherwise must not change the rules.
+        let reads_paths =
+            sources.iter().map(Source::outline).any(|text| PATH_READERS.iter().any(|it| text.contains(it)));
+        let hides_embedded_ids = !reads_paths && !self.resources.is_empty();
+        let project = Project { uids: self.uids(usage, &content)?, resources, hides_embedded_ids };
         let program = compile_project(&[stubs::sources(), sources.clone()].concat(), &project)?;
         Ok(Chosen { program, sources, project, content })
     }

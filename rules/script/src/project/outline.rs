@@ -2,10 +2,12 @@
 
 use std::borrow::Cow;
 
+use marchland_gdscript::Project;
+
 /// A longer file is cut after this many bytes, and is refused if the rules use it.
 const TEXT_MAX_BYTES: usize = (16 << 20) + 1;
 /// The engine classes whose resources hold data that rules can read.
-const DATA_TYPES: [&str; 4] = ["Resource", "FastNoiseLite", "Curve", "Gradient"];
+const DATA_TYPES: [&str; 5] = ["Resource", "FastNoiseLite", "Curve", "Gradient", "JSON"];
 /// The art that Godot can embed in another resource, and that is often much larger than the rest.
 const BULKY_TYPES: [&str; 7] =
     ["Animation", "ArrayMesh", "AudioStreamWAV", "FontFile", "Image", "PortableCompressedTexture2D", "SpriteFrames"];
@@ -21,6 +23,14 @@ pub(super) struct Reference {
     pub(super) line: u32,
     pub(super) uid: Option<String>,
     pub(super) path: String,
+}
+
+impl Reference {
+    /// The inner path that it means in the file `from`. As in Godot, the uid counts before the path.
+    pub(super) fn resolve(&self, project: &Project, from: &str) -> Option<String> {
+        let resolve = |reference: &String| project.resolve(from, reference);
+        self.uid.as_ref().and_then(resolve).or_else(|| resolve(&self.path))
+    }
 }
 
 /// The value of `name="…"` in the heading of a section.

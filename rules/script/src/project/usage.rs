@@ -27,13 +27,11 @@ impl<'a> Tree<'a> {
         self.game_paths.get_key_value(path?.as_str()).map(|(path, _)| *path)
     }
 
-    /// As in Godot, the uid counts before the path.
-    pub(super) fn target(&self, from: &str, Reference { uid, path, .. }: &Reference) -> Option<&'a str> {
-        let resolve = |reference: &String| self.project.resolve(from, reference);
-        self.known(uid.as_ref().and_then(resolve).or_else(|| resolve(path)))
+    pub(super) fn target(&self, from: &str, reference: &Reference) -> Option<&'a str> {
+        self.known(reference.resolve(&self.project, from))
     }
 
-    fn targets(&self, from: &str) -> Vec<&'a str> {
+    pub(super) fn targets(&self, from: &str) -> Vec<&'a str> {
         let references = self.resources.get(from).into_iter().flat_map(|resource| &resource.references);
         references.filter_map(|reference| self.target(from, reference)).collect()
     }

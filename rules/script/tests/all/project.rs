@@ -102,7 +102,7 @@ fn an_addons_resource_is_a_row_if_it_extends_a_class_of_the_game() {
         ("rules/items/ruby.tres", &gem.replace("[resource]", dialogue)),
         ("rules/talk.tres", &resource("talk", "addons/talk/talk.gd", "")),
         ("rules/addons/gems/gem.gd", "extends Item"),
-        ("rules/addons/talk/talk.gd", "extends Resource\nsignal said"),
+        ("rules/addons/talk/talk.gd", "extends Resource\nvar box: Control"),
     ];
     assert_eq!(shown(&files), "7");
 }
@@ -177,6 +177,30 @@ fn json_is_found_by_any_of_its_paths() {
     let [workbook, misspelt] = ["content/wares.xlsx", "res://shared/ware.json"].map(script);
     assert_refused(&files(&workbook), &["does not have a supported format", ".json or .tres"]);
     assert_refused(&files(&misspelt), &["there is no file `res://shared/ware.json`"]);
+}
+
+#[test]
+fn a_json_file_is_a_resource_for_scripts_and_other_resources() {
+    let script =
+        main("", "preload('loot.json').data, preload('chest.tres').extra.data, load('res://n/%d.json' % 1).data");
+    let reference = "[ext_resource type=\"JSON\" path=\"res://gems.json\" id=\"2\"]\n[resource]";
+    let chest = resource("chest", "item.gd", "extra = ExtResource(\"2\")").replace("[resource]", reference);
+    let files = |loot| {
+        [
+            ("rules/main.gd", script.as_str()),
+            ("rules/item.gd", ITEM),
+            ("rules/chest.tres", &chest),
+            ("rules/gems.json", "[7]"),
+            ("rules/n/1.json", "\u{feff}true\r\n"),
+            ("rules/loot.json", loot),
+        ]
+    };
+    assert_eq!(shown(&files(r#"{"b": 1, "a": "x",}"#)), r#"{ "b": 1.0, "a": "x" }[7.0]true"#);
+    let [empty, spaced, other] = ["[]", "[ ]\n", "{}"].map(|loot| rules(&files(loot)).content_hash());
+    assert_eq!(empty, spaced);
+    assert_ne!(empty, other);
+    assert_refused(&files("[1,\n2 3]"), &["rules/loot.json:2: Expected ','"]);
+    assert_refused(&files("")[..5], &["cannot load `res://loot.json`"]);
 }
 
 #[test]

@@ -1,8 +1,8 @@
-//! Tables of `.tres` files. The tests of `marchland-gdscript` compare their values with Godot's.
+//! Tables of resources. The tests of `marchland-gdscript` compare their values with Godot's.
 
 use marchland::engine::Game;
 use marchland::prelude::*;
-use marchland_script::{Pack, Tests};
+use marchland_script::{ArtReference, Pack, Tests};
 
 use crate::START;
 use crate::publishes::show;
@@ -97,6 +97,21 @@ fn a_publish_changes_the_values_that_handlers_see() {
 }
 
 #[test]
+fn a_patch_cannot_rename_a_variable_without_its_property() {
+    let main = || with_plugin("func plugin(app: App) -> void:\n\tapp.table(Tuning, 'res://items')");
+    let tuned = |class: &str, values| {
+        game(&[main(), ("rules/tuning.gd", class.into()), ("rules/items/tuning.tres", file("tuning", values))])
+    };
+    let mut world = TestWorld::new(tuned(TUNING, "tax = 5"));
+    let renamed = TUNING.replace("tax", "fee");
+    let refusal = world.publish(tuned(&renamed, "tax = 5")).unwrap_err().0;
+    assert!(refusal.starts_with("rules/items/tuning.tres:5 sets `tax`, but Tuning now has `fee`"), "{refusal}");
+    world.publish(tuned(&renamed, "fee = 5")).unwrap();
+    // A deleted variable loses nothing that the rules could read.
+    world.publish(tuned("class_name Tuning\nextends Resource", "fee = 5")).unwrap();
+}
+
+#[test]
 fn only_the_values_count_in_the_content_hash() {
     let hash = |text: String| game(&[("rules/items/iron.tres", text)]).rules().unwrap().content_hash();
     let first = hash(file("item", "id = &\"ore\""));
@@ -121,5 +136,98 @@ fn a_mistake_in_a_table_stops_the_start_with_its_cause() {
     ] {
         let refusal = game(&[changed]).rules().err().expect(expected).to_string();
         assert!(refusal.contains(expected), "{refusal}");
+    }
+}
+
+#[test]
+fn the_id_of_an_embedded_resource_counts_only_if_a_script_can_read_it() {
+    let hash = |id: &str, code: &str| {
+        let embedded = format!("[sub_resource type=\"Resource\" id=\"{id}\"]\nscript = ExtResource(\"1\")\n[resource]");
+        let sling = file("weapon", &format!("ammunition = SubResource(\"{id}\")")).replace("[resource]", &embedded);
+        let main = with_plugin(&format!("func plugin(app: App) -> void:\n\tapp.table(Item, 'res://items')\n{code}"));
+        game(&[main, ("rules/items/sling.tres", sling)]).rules().unwrap().content_hash()
+    };
+    assert_eq!(hash("Resource_a", ""), hash("Resource_b", "# resource_path"));
+    let reader = "func path(it: Weapon) -> String: return it.ammunition.resource_path";
+    assert_ne!(hash("Resource_a", reader), hash("Resource_b", reader));
+}
+
+#[test]
+fn a_pack_lists_the_art_that_its_resources_name() {
+    let icon = "[ext_resource type=\"Texture2D\" path=\"../icons/ore.png\" id=\"2\"]\n[resource]";
+    let pack = game(&[("rules/items/iron.tres", file("item", "").replace("[resource]", icon))]);
+    assert_eq!(pack.art(), [ArtReference { file: "rules/items/iron.tres", line: 3, target: "icons/ore.png".into() }]);
+}
+
+const CARD: &str = "class_name Card
+extends Resource
+enum Kind { ATTACK, TWO_HANDED = 5 }
+class Effect:
+\tvar stat: StringName
+\tvar extra
+@export var id := ''
+@export var cost := 1:
+\tset(value): cost = mini(value, 9)
+@export var kind: Kind
+@export var size: Vector2i
+@export var tints: PackedColorArray
+@export var odds: Dictionary[Kind, int]
+@export var values: Dictionary
+@export var actions: Array[Dictionary]
+@export var any = false
+@export var reward: Item
+var effects: Array[Effect]
+";
+
+fn card_game(json: &str, test: &str) -> Pack {
+    let code = format!("func plugin(app: App) -> void:\n\tapp.table(Card, 'content/cards.json')\n{test}");
+    game(&[with_plugin(&code), ("rules/card.gd", CARD.into()), ("content/cards.json", json.into())])
+}
+
+#[test]
+fn rows_of_json_are_resources_with_variables_of_any_type() {
+    let json = r##"{
+        "strike": {"cost": 12.0, "kind": "Two-handed", "size": "Vector2i(1, 2)", "tints": ["#f00", [0, 1, 0]],
+            "odds": {"ATTACK": 2, "5": 3}, "values": {"z": 1, "a": [null]}, "actions": [{"draw": {}}],
+            "any": "text", "reward": "uid://arrow", "effects": [{"stat": "hp", "extra": 2}]},
+        "bash": {"inherits": "strike", "size": {"x": 3, "y": 4}, "cost": null, "values": {}}
+    }"##;
+    let test = r#"func test_cards(world: TestWorld) -> void:
+	var it: Card = world.table_row(Card, 'strike')
+	expect_equal(str([it.id, it.cost, it.kind, it.size, it.odds]), '["strike", 9, 5, (1, 2), { 0: 2, 5: 3 }]')
+	expect_equal(str([it.values, it.actions, it.any]), '[{ "z": 1.0, "a": [<null>] }, [{ "draw": {  } }], "text"]')
+	expect_equal(it.tints, PackedColorArray([Color.RED, Color.GREEN]))
+	expect_equal([it.reward.price, it.effects[0].stat, it.effects[0].extra], [2, &'hp', 2.0])
+	expect_equal(it.values.is_read_only(), true)
+	var bash: Card = world.table(Card)[1]
+	expect_equal([bash.id, bash.cost, bash.kind, bash.size, bash.values], ['bash', 1, 5, Vector2i(3, 4), {}])
+"#;
+    assert_tests_pass(&card_game(json, test));
+}
+
+#[test]
+fn a_patch_lists_the_values_of_json_rows_and_ignores_their_layout() {
+    let cards = |json| card_game(json, "");
+    let world = TestWorld::new(cards(r#"{"a": {"cost": 2, "any": [1]}}"#));
+    let preview = |json| world.preview(cards(json)).unwrap().to_string();
+    assert_eq!(preview(r#"[{"any": [ 1.0 ], "id": "a", "cost": 2.0}]"#), "");
+    let changed = preview(r#"{"a": {"cost": 2, "any": [3]}}"#);
+    assert!(changed.contains("row a of content/cards.json: changed\n    any: [1.0] -> [3.0]"), "{changed}");
+}
+
+#[test]
+fn a_mistake_in_a_json_resource_has_its_line() {
+    for (values, expected) in [
+        (r#""cost": 1.5"#, "line 2 (row `a`, cost): expected int, found 1.5"),
+        (r#""cost": 9007199254740993"#, "Godot rounds an integer of this size"),
+        (r#""kind": "SKILL""#, "expected Kind, found \"SKILL\""),
+        (r#""size": [1, 2.5]"#, "expected Vector2i, found [1.0, 2.5]"),
+        (r#""effects": [{"stats": "hp"}]"#, "expected a variable of Effect, found the key \"stats\""),
+        (r#""reward": "res://gone.tres""#, "cannot load `res://gone.tres`"),
+        (r#""any": 1, "valeus": {}"#, "the key \"valeus\" resembles `values`"),
+        (r#""id": "b""#, "the row's key is \"a\", but its id is \"b\""),
+    ] {
+        let refusal = card_game(&format!("{{\"a\": {{\n{values}}}}}"), "").rules().err().expect(expected).to_string();
+        assert!(refusal.contains("content/cards.json: line 2") && refusal.contains(expected), "{refusal}");
     }
 }

@@ -17,13 +17,13 @@ const LONE_TRAIL: &str = "Invalid UTF-16 sequence in string, unpaired trail surr
 
 /// Why a text is not JSON.
 #[derive(Clone, Default)]
-pub(in crate::library) struct Mistake {
+pub(crate) struct Mistake {
     /// From 0.
-    pub(in crate::library) line: usize,
-    pub(in crate::library) message: String,
+    pub(crate) line: usize,
+    pub(crate) message: String,
 }
 
-pub(in crate::library) fn parse(e: &mut Evaluator<'_>, text: &str) -> Outcome<Result<Value, Mistake>> {
+pub(crate) fn parse(e: &mut Evaluator<'_>, text: &str) -> Outcome<Result<Value, Mistake>> {
     e.spend(text.len() / BYTES_PER_STEP)?;
     let mut reader = Reader { e, rest: text };
     match reader.document() {

@@ -7,7 +7,7 @@ pub(super) mod bytes;
 mod conversion;
 mod grisu;
 pub(super) mod hash;
-pub(super) mod json_reader;
+pub(crate) mod json_reader;
 pub(super) mod json_writer;
 pub(super) mod native;
 mod notation;

@@ -7,8 +7,10 @@ use crate::library::encoding::native::{from_native, to_native};
 use crate::library::{Arguments, int};
 use crate::run::{Evaluator, Outcome, State, Value};
 
+pub(crate) const JSON: &str = "JSON";
+
 pub(super) const CLASS: EngineClass = EngineClass {
-    name: "JSON",
+    name: JSON,
     base: "Resource",
     is_singleton: false,
     declarations: "var data: Variant: get = get_data, set = set_data",

@@ -29,8 +29,10 @@ use std::sync::LazyLock;
 pub(crate) use self::editor::{USAGE_STORAGE, usage_constant};
 pub(crate) use self::enums::geometry_constant;
 pub(crate) use self::errors::error_constant;
+pub(crate) use self::json::JSON;
 pub(crate) use self::resources::{RESOURCE, duplicate_container};
 use super::{Body, Table};
+use crate::resource::is_json;
 use crate::source::{ENGINE_FOLDER, Role, Source};
 use crate::{Project, syntax};
 
@@ -147,12 +149,14 @@ pub(crate) fn has_member(name: &str) -> bool {
 pub(crate) fn sources_for(project: &[Source], files: &Project) -> Vec<&'static Source> {
     let mut named = Vec::new();
     let mut seen = BTreeSet::new();
+    let has_json = files.resources.keys().any(|path| is_json(path));
     for source in project {
         for (previous, name) in syntax::names(&source.text) {
             if previous == "class_name" {
                 seen.insert(name);
             } else if matches!(name, "preload" | "load" | "ResourceLoader") {
                 named.extend(resources::LOADED);
+                named.extend(has_json.then_some(JSON));
                 named.push(name);
             } else if previous != "." && SOURCES.contains_key(name) {
                 named.push(name);
