@@ -7,7 +7,7 @@ use marchland_region_core::InventoryError;
 
 use crate::Entity;
 use crate::limits::SEARCH_MAX_M;
-use crate::wire::DecodeError;
+use crate::protobuf::DecodeError;
 
 /// The result of a handler.
 pub type Result<T = (), E = Error> = std::result::Result<T, E>;

@@ -2,7 +2,8 @@
 
 use std::any::type_name;
 
-use crate::{Ctx, Entity, Error, Message, Result, wire};
+use crate::data::codec;
+use crate::{Ctx, Entity, Error, Message, Result};
 
 /// A hook, with its function's name for the log.
 pub(crate) struct Named<F: ?Sized> {
@@ -37,7 +38,7 @@ impl EntityHook {
 
 impl Receiver {
     pub(crate) fn new<M: Message, F: Fn(&mut Ctx<'_>, Entity, M) -> Result + Send + Sync + 'static>(run: F) -> Self {
-        let decode = |bytes: &[u8]| wire::decode_stored(bytes).map_err(|error| Error::Malformed(error.to_string()));
+        let decode = |bytes: &[u8]| codec::decode_stored(bytes).map_err(|error| Error::Malformed(error.to_string()));
         Self { name: type_name::<F>(), run: Box::new(move |ctx, entity, bytes| run(ctx, entity, decode(bytes)?)) }
     }
 }

@@ -5,44 +5,45 @@
 //!
 //! # Reading order
 //!
-//! 1. `data.rs`: messages, components and resources.
+//! 1. `data/mod.rs`: messages, components and resources.
 //! 2. `app/mod.rs` and `app/build.rs`: what a game registers, and the checks at startup.
 //! 3. `rules/dispatch.rs` and `rules/calls.rs`: the way from a tick or a player's call to its handler.
 //! 4. `ctx/mod.rs` and `ctx/transaction.rs`: what a handler can do, and how it is undone.
-//! 5. `delivery/mod.rs`: what becomes of a message.
-//! 6. The `mod.rs` of the feature that you want to change.
+//! 5. `mail/mod.rs` and `delivery/mod.rs`: what a message is, and what becomes of it.
+//! 6. `service/mod.rs` and `rules/services.rs`: world-wide state, and the way from a message to its handler there.
+//! 7. The `mod.rs` of the feature that you want to change.
 //!
 //! # Layers
 //!
 //! | Layer | Module | Job |
 //! |---|---|---|
-//! | 1 | [`limits`], `time`, `content`, `spelling`, `effort`, `ground` | plain values |
-//! | 2 | `wire`, `data`, [`schema`], `stored`, `type_info` | a game's types, their codec and their description |
-//! | | `error`, `setup_error`, `schedule`, `table` | errors, the schedules of timers, and tables |
+//! | 1 | [`limits`], `time`, `code`, `content`, `spelling`, `effort`, `ground` | plain values |
+//! | | `protobuf`, `error` | the wire format, and why a handler fails |
+//! | 2 | [`schema`], `wire`, `data`, `stored`, `type_info` | a game's types, their description and their codec |
+//! | | `schedule`, `table`, `setup_error` | the schedules of timers, tables, and mistakes at startup |
 //! | 3 | `log`, `hook`, `plugin`, `bundle`, `record`, `saved_character` | what the features share |
 //! | | [`references`] | checks of names in tables and maps |
+//! | | `mail`, `shipment` | the stored forms of messages, of their addresses, and of goods on their way |
 //! | 4 | `service` | world-wide services, and what their handlers can do |
 //! | | `delivery` | the way of a message, and its fate if it fails |
 //! | | [`goods`] | currencies, stacks and unique items, and their ledger |
+//! | | `home`, `outside` | the services that keep a character's letters, and the calls of the website |
 //! | | `map` | maps, their objects, trigger areas and doors |
 //! | | `work` | timers and hooks that wait for their turn |
 //! | | [`instances`] | dungeons, rooms and matches |
-//! | 5 | `ctx` | what a handler can do, and the transaction around it |
+//! | 5 | `ctx`, `time_zone` | what a handler can do, and the transaction around it |
 //! | | `route`, [`filters`] | the calls of players and operators, and their rate limits |
 //! | | [`patch`] | how a live world follows a change of its content |
-//! | | [`drill`] | a game's own bots and invariants |
-//! | 6 | `rules` | dispatches the engine's calls to handlers |
+//! | | `audit`, [`drill`] | counts of all messages and goods, and a game's own bots and invariants |
+//! | 6 | `rules` | dispatches the engine's calls to handlers and features |
 //! | | `migrate` | reads what earlier releases stored |
 //! | | `app` | registration |
 //! | 7 | `dynamic` | what scripts use instead of Rust types |
 //! | | [`testing`], `examples` | a world for tests of rules, and the types in these pages' examples |
 //!
-//! A module imports only from those that are declared above it. [`App`], [`Rules`] and [`Ctx`] are exempt: an app holds
-//! handlers that take a `Ctx`, which refers to the rules that hold the app, and each feature adds its methods to them.
-//! `tests/all/layers.rs` checks the order, and explains the few other exceptions.
-//!
-//! The public methods of [`Ctx`] are in `ctx/`, one file for each topic. Those of a feature are with it, in
-//! `goods/ctx.rs`, `instances/ctx.rs` and `patch/objects.rs`.
+//! A module imports only from those that are declared above it, which `tests/all/layers.rs` checks. [`App`], [`Rules`]
+//! and [`Ctx`] are exempt: an app holds handlers that take a `Ctx`, which refers to the rules that hold the app, and
+//! each feature adds its methods to them. `ctx/mod.rs` lists those of `Ctx` by topic.
 
 // The derives refer to `::marchland`.
 extern crate self as marchland;
@@ -53,6 +54,8 @@ pub mod limits;
 
 mod time;
 
+mod code;
+
 mod content;
 
 mod spelling;
@@ -61,16 +64,18 @@ mod effort;
 
 mod ground;
 
+mod protobuf;
+
+mod error;
+
 // Layer 2: types and their encoding.
+
+pub mod schema;
 
 #[doc(hidden)]
 pub mod wire;
 
-mod error;
-
 mod data;
-
-pub mod schema;
 
 mod stored;
 
@@ -98,6 +103,10 @@ mod saved_character;
 
 pub mod references;
 
+mod mail;
+
+mod shipment;
+
 // Layer 4: the features.
 
 mod service;
@@ -105,6 +114,10 @@ mod service;
 mod delivery;
 
 pub mod goods;
+
+mod home;
+
+mod outside;
 
 mod map;
 
@@ -123,6 +136,8 @@ pub mod filters;
 mod time_zone;
 
 pub mod patch;
+
+mod audit;
 
 pub mod drill;
 
@@ -168,18 +183,23 @@ pub use tracing;
 
 pub use crate::app::{App, Publishable, Setting};
 pub use crate::bundle::Bundle;
+pub use crate::code::code_of;
 pub use crate::content::Content;
 #[doc(hidden)]
 pub use crate::content::{keep, keep_bytes};
 pub use crate::ctx::Ctx;
 pub use crate::ctx::mail::Postponed;
-pub use crate::data::{Component, Message, Resource, SeenBy, code_of};
+#[doc(hidden)]
+pub use crate::data::codec::decode_version;
+pub use crate::data::{Component, Message, Outgoing, Resource, Sendable};
 pub use crate::delivery::kept::{KeptMessage, KeptState};
-pub use crate::delivery::target::{InstanceTarget, Outgoing, Recipients, Sendable, Target};
 pub use crate::error::{Error, OrRefuse, Result, refuse};
+pub use crate::goods::retired::PluginRetired;
 #[doc(hidden)]
 pub use crate::ground::AnyGround;
 pub use crate::instances::journey::Arrival;
+pub use crate::mail::home::Presence;
+pub use crate::mail::{Answer, Character, Forward, InstanceTarget, Recipients, Target, To, forward_event};
 pub use crate::map::MapObject;
 pub use crate::map::wall::{Wall, WallHeight};
 pub use crate::migrate::Reindex;
@@ -190,9 +210,10 @@ pub use crate::route::Call;
 pub use crate::rules::Rules;
 pub use crate::saved_character::SavedCharacter;
 pub use crate::schedule::Schedule;
+pub use crate::schema::seen_by::SeenBy;
 pub use crate::service::{
-    Answer, Character, CharacterChanged, CharacterEvent, Fate, Forward, Handler, LoggedEvent, PluginRetired, Presence,
-    RowKey, ServiceCtx, Staff, Standing, Task, TaskError, To, forward, forward_event,
+    CharacterChanged, CharacterEvent, Fate, Handler, LoggedEvent, RowKey, ServiceCtx, Staff, Standing, Task, TaskError,
+    forward,
 };
 pub use crate::setup_error::{SetupError, SetupErrors};
 pub use crate::table::{Table, TableError};

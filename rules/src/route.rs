@@ -1,9 +1,10 @@
 //! What callers outside the world can reach: routes with their filters, and admin commands.
 
+use crate::data::codec;
+use crate::mail::Outcome;
 use crate::schema::{Types, calls};
-use crate::service::mail::Outcome;
 use crate::type_info::TypeInfo;
-use crate::wire::{self, Source};
+use crate::wire::Source;
 use crate::{Answer, Bytes, Ctx, Entity, Error, Forward, Message, Result};
 
 /// Decodes a request, runs a handler and encodes its reply.
@@ -89,7 +90,7 @@ impl Call<'_> {
     /// The request, if it is a valid `M`.
     #[must_use]
     pub fn request<M: Message>(&self) -> Option<M> {
-        self.route.request.stands_for::<M>().then(|| wire::decode(self.request, Source::Client).ok())?
+        self.route.request.stands_for::<M>().then(|| codec::decode(self.request, Source::Client).ok())?
     }
 
     /// The reply, if the route has run, has not been forwarded, and its reply is an `M`.
@@ -106,7 +107,7 @@ pub(crate) fn typed<Request: Message, Reply: Answer>(
     handler: impl Fn(&mut Ctx<'_>, Entity, Request) -> Result<Reply> + Send + Sync + 'static,
 ) -> Handler {
     encoded(move |ctx, who, bytes| {
-        let request = wire::decode(bytes, Source::Client).map_err(|error| Error::Malformed(error.to_string()))?;
+        let request = codec::decode(bytes, Source::Client).map_err(|error| Error::Malformed(error.to_string()))?;
         handler(ctx, who, request).map(Answer::into_forward)
     })
 }

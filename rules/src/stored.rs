@@ -2,19 +2,20 @@
 
 use serde_json::Value as Json;
 
+use crate::data::codec;
 use crate::schema::Types;
-use crate::{Error, Message, Result, wire};
+use crate::{Error, Message, Result};
 
 #[inline(never)]
 pub(crate) fn encode<M: Message>(message: &M) -> Vec<u8> {
     let mut bytes = Vec::new();
-    wire::write_stored(message, &mut bytes);
+    codec::write_stored(message, &mut bytes);
     bytes
 }
 
 #[inline(never)]
 pub(crate) fn decode<M: Message>(bytes: &[u8]) -> Result<M> {
-    wire::decode_stored(bytes).map_err(|error| Error::Unreadable { name: M::NAME, error })
+    codec::decode_stored(bytes).map_err(|error| Error::Unreadable { name: M::NAME, error })
 }
 
 pub(crate) fn to_json<M: Message>(bytes: &[u8]) -> Result<Json> {

@@ -9,10 +9,11 @@ use std::sync::Arc;
 use marchland_region_core::Loader;
 use serde_json::Value as Json;
 
+use crate::data::Encoded;
 use crate::schema::{Origin, Shape, Type, Types};
 use crate::stored::decode;
 use crate::wire::{self, DecodeError};
-use crate::{Error, Message, Result, code_of};
+use crate::{Bytes, Error, Message, Result, code_of};
 
 /// A type that is known only at run time.
 pub trait Description: Send + Sync {
@@ -160,5 +161,12 @@ impl TypeInfo {
     pub(crate) fn has_shape_of(&self, other: &Self) -> bool {
         let definitions = |ty: &Self| ty.types().without_hints().definitions;
         self.version == other.version && definitions(self) == definitions(other)
+    }
+}
+
+impl Encoded {
+    /// `stored` must be a valid value of the type's current version.
+    pub fn new(ty: &TypeInfo, stored: impl Into<Bytes>) -> Self {
+        Self { name: ty.name, code: ty.code, body: stored.into(), id: ty.id() }
     }
 }

@@ -29,7 +29,7 @@ pub(crate) fn expand(input: &DeriveInput, options: &Options, role: Role) -> syn:
         quote_spanned! {old.span()=>
             const VERSION: u8 = <#old as ::marchland::Message>::VERSION + 1;
             fn migrate(version: u8, bytes: &[u8]) -> ::core::result::Result<Self, wire::DecodeError> {
-                wire::decode_version::<#old>(version, bytes).map(<Self as ::core::convert::From<#old>>::from)
+                ::marchland::decode_version::<#old>(version, bytes).map(<Self as ::core::convert::From<#old>>::from)
             }
             fn earlier_versions() -> ::std::vec::Vec<schema::Shape> {
                 schema::Shape::versions_of::<#old>()

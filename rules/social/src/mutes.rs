@@ -27,7 +27,7 @@ pub(crate) struct Muted {
 
 /// The newest `chat.mute` of any character of the account. It is a row and a message.
 ///
-/// A restore reads it from backups, in `rules/src/service/chat_mutes.rs`.
+/// A restore reads it from backups, in `rules/src/home/chat_mutes.rs`.
 #[derive(Message, Clone, Copy)]
 #[message(name = "SocialAccountMute")]
 pub(crate) struct Mute {

@@ -3,10 +3,11 @@
 use serde_json::Value as Json;
 
 use super::App;
+use crate::data::codec;
 use crate::schema::Origin;
 use crate::stored::{encode, to_json};
 use crate::type_info::TypeInfo;
-use crate::wire::{self, Source};
+use crate::wire::Source;
 use crate::{Ctx, Entity, Error, Message, Result, SavedCharacter, SetupError};
 
 type Check = Box<dyn Fn(&str, &str) -> Result + Send + Sync>;
@@ -26,7 +27,7 @@ fn parse<O: Message + Default>(options: &str, origin: Origin) -> Result<O> {
     if matches!(options, "" | "{}") {
         return Ok(O::default());
     }
-    wire::decode(&encode_options(&TypeInfo::of::<O>(), options, origin)?, Source::Client)
+    codec::decode(&encode_options(&TypeInfo::of::<O>(), options, origin)?, Source::Client)
         .map_err(|error| invalid(&error))
 }
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::App;
 use crate::limits::Headroom;
-use crate::service::mail::Address;
+use crate::mail::Address;
 use crate::stored::decode;
 use crate::{Bytes, Change, Component, Ctx, Entity, Message, Result, Rules, code_of};
 

@@ -8,8 +8,9 @@ use std::collections::BTreeSet;
 use super::App;
 use super::extension::Extension;
 use super::plugin::name_of;
+use crate::mail::Selector;
 use crate::patch::changes::RETIRED_PLUGIN;
-use crate::service::{Registered, Selector};
+use crate::service::Registered;
 use crate::{Handler, Message, Plugin, PluginRetired, code_of};
 
 #[derive(Default)]

@@ -8,20 +8,27 @@ use marchland_region_core::{hash, mix};
 use marchland_types::limits::SERVICE_GROUPS_MAX;
 
 use super::App;
+use crate::data::codec;
+use crate::mail::{HandlerId, Selector};
 use crate::schema::Role;
-use crate::service::{CharacterQuery, Endpoint, HandlerId, Registered, Selector};
+use crate::service::{CharacterQuery, Endpoint, Registered};
 use crate::stored::encode;
 use crate::type_info::TypeInfo;
-use crate::wire::{self, Source};
+use crate::wire::Source;
 use crate::{
     Answer, CharacterChanged, CharacterEvent, CharacterId, Ctx, Entity, Error, Handler, Message, Presence, Result,
-    ServiceCtx, SetupError, Staff, Task,
+    ServiceCtx, SetupError, Staff, Task, home, outside,
 };
 
 impl App {
     /// Turns on messages to any character, topics and the event log. Every other method that needs services calls it.
     pub fn services(&mut self) -> &mut Self {
-        self.services.enable();
+        if self.services.groups == 0 {
+            self.services.enable();
+            home::register(&mut self.services);
+            outside::register(&mut self.services);
+            self.services.add_reindexing();
+        }
         self
     }
 
@@ -224,7 +231,7 @@ impl App {
 
     fn add_endpoint<S: Message, M: Message, A: Answer>(&mut self, name: &'static str, handler: HandlerId) -> &mut Self {
         self.check_outside_name(name);
-        let store = |_: &TypeInfo, bytes: &[u8]| match wire::decode::<M>(bytes, Source::Client) {
+        let store = |_: &TypeInfo, bytes: &[u8]| match codec::decode::<M>(bytes, Source::Client) {
             Ok(request) => Ok(encode(&request)),
             Err(error) => Err(Error::Malformed(error.to_string())),
         };

@@ -3,12 +3,12 @@
 use marchland_region_core::AREA_EVENTS_MAX;
 
 use super::Ctx;
-use crate::delivery::envelope::Kind;
-use crate::delivery::target::{Encoded, Players, Terms};
+use crate::data::{Encoded, Terms};
 use crate::limits::{ANNOUNCEMENT_MAX_BYTES, MESSAGE_MAX_BYTES};
-use crate::service::mail::Draft;
+use crate::mail::envelope::Kind;
+use crate::mail::{Draft, Listeners, Players, Prepared};
 use crate::service::standing::account_number;
-use crate::service::topics::{Listeners, muting, muting_account};
+use crate::service::topics::{muting, muting_account};
 use crate::{Entity, Error, Message, Recipients, Result, Rules};
 
 impl Ctx<'_> {
@@ -61,7 +61,7 @@ impl Ctx<'_> {
     fn tell_session(&mut self, character: Entity, event: &Encoded) -> Result {
         let body = self.rules.checked_event(event, MESSAGE_MAX_BYTES)?;
         if self.is_ghost(character) && self.character_id(character).is_some() {
-            return self.post(character, Kind::Event, event.code, body, Terms::default());
+            return self.post(character, Kind::Event, event.code, body, Prepared::default());
         }
         self.tell_bytes(character, event.code, body)
     }

@@ -11,7 +11,7 @@ use marchland_types::limits::TICK_MS;
 use super::Ctx;
 use crate::data::Stored;
 use crate::limits::{DASH_MAX, SPEED_FACTORS_MAX, SPEED_MAX};
-use crate::service::mail::check_key;
+use crate::mail::check_key;
 use crate::time::millis;
 use crate::{Entity, Error, Message, Result, Time};
 

@@ -3,8 +3,9 @@
 use bytes::Bytes;
 
 use super::Ctx;
-use crate::delivery::envelope::Kind;
-use crate::delivery::target::{Destination, Encoded, Terms};
+use crate::data::Encoded;
+use crate::mail::envelope::Kind;
+use crate::mail::{Destination, Prepared};
 use crate::{Entity, Error, Message, Outgoing, Result, Sendable, Target};
 
 /// A message of any type, which a plugin stores until it is due. See [`Ctx::postpone`].
@@ -55,7 +56,7 @@ impl Ctx<'_> {
         if self.route.is_none() {
             return Err(Error::Misused("`ctx.or_undo` is for routes and filters; use `message.or_undo` elsewhere"));
         }
-        let fallback = self.fallback(self.subject, None, ().or_undo(refund).terms)?;
+        let fallback = self.fallback(self.subject, None, Prepared::new(().or_undo(refund).terms, []))?;
         self.refunds.extend(fallback.refunds);
         Ok(())
     }
@@ -71,6 +72,6 @@ impl Ctx<'_> {
 
     /// Like [`Ctx::send`], for such a message.
     pub fn send_postponed(&mut self, to: Entity, Postponed { code, body }: Postponed) -> Result {
-        self.post(to, Kind::Message, code, body, Terms::default())
+        self.post(to, Kind::Message, code, body, Prepared::default())
     }
 }

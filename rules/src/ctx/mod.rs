@@ -1,6 +1,25 @@
 //! [`Ctx`]: what a handler can read and do.
+//!
+//! | File | Topic of its methods |
+//! |---|---|
+//! | `mod.rs` | the time, random numbers, tables and settings |
+//! | `components.rs` | entities, their components, and resources |
+//! | `characters.rs` | a character's name, id and account |
+//! | `space.rs`, `space_3d.rs`, `gait.rs` | places, movement and speed |
+//! | `search.rs` | nearby entities, and rays |
+//! | `visibility.rs` | which players see an entity |
+//! | `mail.rs`, `events.rs`, `services.rs` | messages, events for players, and calls to services |
+//! | `timers.rs` | an entity's timers |
+//! | `transaction.rs` | how a handler is undone |
+//! | `replicate.rs`, `backlog.rs` | what clients are sent when it has succeeded |
+//! | `restore.rs`, `items.rs` | the restore of one character, and the items of the classic demo |
+//!
+//! A feature with its own manual page has its methods in its own `ctx.rs`: `goods/`, `instances/` and `patch/`. The
+//! forms for scripts are in `dynamic/`. Any other `impl Ctx` is a region's part of that module's job, and games do not
+//! call it.
 
 pub(crate) mod backlog;
+pub(crate) mod characters;
 mod components;
 mod events;
 pub(crate) mod gait;
@@ -9,12 +28,12 @@ pub(crate) mod mail;
 pub(crate) mod replicate;
 pub(crate) mod restore;
 mod search;
-pub(crate) mod services;
+mod services;
 pub(crate) mod space;
 mod space_3d;
 mod timers;
 pub(crate) mod transaction;
-mod visibility;
+pub(crate) mod visibility;
 
 use std::any::Any;
 use std::cell::Cell;
@@ -24,12 +43,12 @@ use std::time::Duration;
 use marchland_region_core::{Context, Lane, Writer};
 
 use self::transaction::Touch;
-use crate::data::{FRAMEWORK_CODE, Stored};
-use crate::delivery::Refund;
-use crate::delivery::envelope::Envelope;
+use crate::data::FRAMEWORK_CODE;
 use crate::delivery::kept::Kept;
 use crate::effort::Effort;
 use crate::goods::region::Moves;
+use crate::mail::Refund;
+use crate::mail::envelope::Envelope;
 use crate::{Change, CharacterId, Entity, Error, Message, Pcg, Result, Rules, Table, Time};
 
 /// One region of the world, as a handler sees it.
@@ -83,13 +102,6 @@ pub struct Ctx<'a> {
     pub(crate) is_arriving: bool,
     pub(crate) moves: Moves,
     scratch: Writer,
-}
-
-/// The account with which a character has signed in.
-#[derive(Message)]
-#[message(name = "MarchlandAccount")]
-pub(crate) struct Account {
-    pub(crate) id: String,
 }
 
 impl<'a> Ctx<'a> {
@@ -199,48 +211,6 @@ impl<'a> Ctx<'a> {
     /// All settings of this type that were added, newest first. Plugins keep their hooks that way.
     pub fn settings<T: Any>(&self) -> impl DoubleEndedIterator<Item = &'a T> + use<'a, T> {
         self.rules.settings()
-    }
-
-    /// A character's name. Other entities have an empty one.
-    ///
-    /// ```
-    /// # use marchland_rules::examples::*;
-    /// # with_ctx(|ctx, who, _| {
-    /// assert_eq!(ctx.name(who)?, "Ada");
-    /// # Ok(()) });
-    /// ```
-    pub fn name(&self, entity: Entity) -> Result<&str> {
-        Ok(&self.raw.entity(entity).ok_or(Error::NoEntity(entity))?.identity.name)
-    }
-
-    /// The id of the character that an entity is, if it is one.
-    ///
-    /// ```
-    /// # use marchland_rules::examples::*;
-    /// # with_ctx(|ctx, who, wolf| {
-    /// assert!(ctx.character_id(who).is_some());
-    /// assert!(ctx.character_id(wolf).is_none());
-    /// # Ok(()) });
-    /// ```
-    #[must_use]
-    pub fn character_id(&self, entity: Entity) -> Option<CharacterId> {
-        self.raw.character_of(entity)
-    }
-
-    /// The account with which a character's player signed in: the subject of the sign-in token.
-    pub fn account(&self, character: Entity) -> Result<&str> {
-        self.local(character)?;
-        let account = self.raw.get::<Stored<Account>>(character).ok_or(Error::NotACharacter(character))?;
-        Ok(&account.0.id)
-    }
-
-    /// Refuses with the reason if a character's account is muted, by `player mute` or `chat.mute`. A route that shows a
-    /// player's text to others should call it.
-    pub fn check_unmuted(&self, character: Entity) -> Result {
-        if let Some(notice) = self.raw.muted(character) {
-            return crate::refuse(notice.to_owned());
-        }
-        self.rules.app.mute_checks.iter().try_for_each(|check| check(self, character))
     }
 
     /// Whether an entity is in this region or near it.

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use super::Ctx;
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::{Entity, Message, Result, Schedule, Time};
 
 impl Ctx<'_> {

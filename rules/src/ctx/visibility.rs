@@ -1,12 +1,20 @@
 //! Which players see an entity.
 
+use bytes::Bytes;
 use marchland_region_core::{AUDIENCE_MAX, GROUPS_MAX};
 use marchland_types::limits::PRIORITY_ALWAYS;
 
 use super::Ctx;
-use crate::data::Stored;
+use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::limits::PINNED_MAX;
 use crate::map::wall::HIDDEN_WALL;
-use crate::{Audience, Entity, Error, Result, Wall};
+use crate::{Audience, Entity, Error, Message, Result, Wall};
+
+#[derive(Message)]
+#[message(name = "MarchlandPinned")]
+pub(crate) struct Pinned {
+    pub(crate) entities: Vec<Entity>,
+}
 
 impl Ctx<'_> {
     /// Limits which players see an entity, and get the events [near](crate::To::near) it. Rules still find it, so
@@ -47,6 +55,18 @@ impl Ctx<'_> {
     pub fn keep_in_view(&mut self, entity: Entity, is_kept: bool) -> Result {
         self.local(entity)?;
         self.raw.set_priority(entity, if is_kept { PRIORITY_ALWAYS } else { 0 });
+        Ok(())
+    }
+
+    /// Keeps these entities in a player's view whenever they are in range, however crowded it is. It replaces the
+    /// earlier list.
+    pub fn pin(&mut self, character: Entity, entities: Vec<Entity>) -> Result {
+        self.rules.require_services("pinning")?;
+        Error::check_limit(entities.len(), PINNED_MAX, || "the entities that are pinned for a character".into())?;
+        let id = self.character(character)?.id;
+        self.raw.set(character, Stored(Pinned { entities }));
+        // The list travels with any event. A client that is far behind gets it with a later one.
+        let _ = self.raw.tell(id, FRAMEWORK_CODE, Bytes::new());
         Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! Messages that were neither handled nor returned, and the commands with which operators list, retry and discard them.
+//! Messages that were neither handled nor returned, and the commands with which operators list and retry them.
 //!
 //! A message leaves the store in the transaction that sends it again, so two retries cannot deliver it twice.
 
@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use marchland_region_core::service::KeptCounts;
 
-use super::{Carrier, Parcel};
+use super::Carrier;
 use crate::limits::{MESSAGE_MAX_BYTES, RETRY_EVERY_MAX};
-use crate::service::home::{Home, LatePresence};
-use crate::service::mail::{Content, Letter, Mail, ReplyTo};
+use crate::mail::home::{Home, LatePresence};
+use crate::mail::{Content, History, Letter, Mail, Parcel, ReplyTo, outside};
 use crate::{Change, Error, Message, OrRefuse, Presence, Result, Rules, Time};
 
 /// The commands are not the game's, so lists of commands leave out the names that start with this.
@@ -68,29 +68,17 @@ pub struct KeptMessage {
     pub content: String,
 }
 
-#[derive(Message, Clone, Copy, Default)]
-pub(crate) struct History {
-    /// The region that numbered the message, or 0 for the service.
-    store: u32,
-    /// 0 until it is stored.
-    number: u64,
-    since: Time,
-    pub(super) attempts: u32,
-    /// The [identity](Rules::identity) of the rules that have failed on it, if other rules should try it again.
-    failed_under: Option<u64>,
-}
-
 #[derive(Message, Clone)]
 #[message(name = "MarchlandKept")]
 pub(crate) struct Kept {
     pub(crate) parcel: Parcel,
     pub(super) state: KeptState,
-    reason: String,
+    pub(crate) reason: String,
     history: History,
     /// When it is retried, in the state `Retrying`.
     pub(super) due: Time,
     /// Of its payload.
-    code: u32,
+    pub(crate) code: u32,
 }
 
 fn cut(mut text: String) -> String {
@@ -125,11 +113,11 @@ impl Kept {
         if store == 0 { number.to_string() } else { format!("{store}-{number}") }
     }
 
-    fn describe(&self, rules: &Rules) -> KeptMessage {
+    pub(crate) fn describe(&self, rules: &Rules) -> KeptMessage {
         let Self { mut parcel, state, reason, history: History { since, attempts, .. }, .. } = self.clone();
         let (to, (message, content)) = (parcel.describe_receiver(rules), parcel.describe(rules));
         let from = match (parcel.caller(), parcel.fallback_mut(rules)) {
-            (ReplyTo::Outside { key }, _) => crate::service::outside::describe(&key),
+            (ReplyTo::Outside { key }, _) => outside::describe(&key),
             (_, fallback) if fallback.is_refund => "a refund".into(),
             (_, fallback) => fallback.from.as_ref().map_or_else(|| "the rules".into(), |from| from.describe(rules)),
         };
@@ -154,15 +142,6 @@ impl Kept {
         carrier.pass(self.parcel);
         described
     }
-
-    pub(super) fn discard(self, carrier: &mut impl Carrier) -> Result<KeptMessage> {
-        (self.code != crate::instances::parking::Notice::CODE)
-            .or_refuse("a parked instance's message can only be retried")?;
-        (!crate::goods::ledger::is_needed(self.code)).or_refuse("lines of the ledger can only be retried")?;
-        self.parcel.write_off(carrier, "discarded");
-        carrier.reply(&self.parcel.caller(), crate::refuse(format!("an operator discarded it: {}", self.reason)));
-        Ok(self.describe(carrier.rules_and_time().0))
-    }
 }
 
 #[derive(Message)]
@@ -179,12 +158,6 @@ pub(super) struct Retry {
 }
 
 #[derive(Message)]
-#[message(name = "MarchlandKeptDiscard")]
-pub(super) struct Discard {
-    pub(super) id: String,
-}
-
-#[derive(Message)]
 #[message(name = "MarchlandKeptPage")]
 pub(crate) struct Page {
     pub(crate) messages: Vec<KeptMessage>,
@@ -196,7 +169,7 @@ pub(crate) struct Page {
 }
 
 /// Storage for kept messages, by slot.
-pub(super) trait Slots {
+pub(crate) trait Slots {
     /// How many `Refused` messages it holds, and how many bytes of them.
     const REFUSED_MAX: (u64, u64);
 
@@ -259,7 +232,7 @@ impl Index {
         slots.remove(kept)
     }
 
-    pub(super) fn take(&mut self, slots: &mut impl Slots, id: &str) -> Result<Kept> {
+    pub(crate) fn take(&mut self, slots: &mut impl Slots, id: &str) -> Result<Kept> {
         let number = id.rsplit('-').next().and_then(|number| number.parse().ok()).unwrap_or_default();
         for state in [KeptState::Retrying, KeptState::Failed, KeptState::Refused] {
             if let Some(kept) = slots.read(state.slot(number), 1)?.pop().filter(|kept| kept.id() == id) {

@@ -1,4 +1,4 @@
-//! A character's end of its connection to services: its calls, and its reports to its home (`service/home.rs`).
+//! A character's end of its connection to services: its calls, and its reports to its home (`home/mod.rs`).
 //!
 //! Each region has its own channels, so a call could overtake one that the character made before it crossed a border.
 //! Calls therefore wait in the mailbox until all that were sent from another region are answered.
@@ -6,19 +6,16 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use marchland_region_core::service::MESSAGE_CODE;
 use marchland_region_core::{REPLY_MAX_BYTES, Session};
 use marchland_types::planted;
 
-use super::target::Terms;
 use super::to_service::Room;
-use crate::data::Stored;
-use crate::goods::fee::wrap_refunds;
-use crate::goods::line::Party;
+use crate::data::{Stored, Terms};
 use crate::limits::{MESSAGE_MAX_BYTES, OPEN_CALLS_MAX};
-use crate::service::home::{Home, Report, Snapshot, WINDOW};
-use crate::service::mail::{Address, Draft, Mail, ReplyTo};
-use crate::{Change, CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
+use crate::mail::home::{Home, Report, Snapshot, WINDOW};
+use crate::mail::{Address, Draft, Mail, Prepared, ReplyTo};
+use crate::shipment::Party;
+use crate::{CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandMailbox")]
@@ -26,25 +23,25 @@ pub(crate) struct Mailbox {
     /// The number of the last report.
     report: u64,
     /// The region that made it, or 0 if the home must send its letters again.
-    pub(super) reported_in: u32,
+    pub(crate) reported_in: u32,
     /// The last letter that this session has taken.
-    pub(super) received: u64,
+    pub(crate) received: u64,
     /// The last letter that has had its effect. Only events are repeated for a new session.
     pub(crate) applied: u64,
     /// The last letter that the home may delete.
     confirmed: u64,
     /// For each event that the client has not acknowledged, its letter and its number in the session.
-    pub(super) unseen: BTreeMap<u64, u64>,
+    pub(crate) unseen: BTreeMap<u64, u64>,
     /// Calls of this session that were sent and are not answered, all from the region `called_in`.
     open_calls: u32,
     called_in: u32,
     pub(crate) waiting: Vec<Mail>,
     /// The first letter for which the client had no room. It has been shown no later one.
-    pub(super) skipped: Option<u64>,
+    pub(crate) skipped: Option<u64>,
     /// `received` at the last report.
     reported: u64,
     /// Since when the next letter has failed for a reason that may pass.
-    pub(super) blocked_since: Option<Time>,
+    pub(crate) blocked_since: Option<Time>,
 }
 
 /// The last reports of characters that left while the channel to their home was full.
@@ -81,11 +78,11 @@ impl Mailbox {
 }
 
 impl Ctx<'_> {
-    pub(super) fn mailbox(&self, who: Entity) -> Option<(&Mailbox, &Session)> {
+    pub(crate) fn mailbox(&self, who: Entity) -> Option<(&Mailbox, &Session)> {
         Some((&self.raw.get::<Stored<Mailbox>>(who)?.0, self.raw.session(self.character_id(who)?)?))
     }
 
-    pub(super) fn mailbox_mut(&mut self, who: Entity) -> &mut Mailbox {
+    pub(crate) fn mailbox_mut(&mut self, who: Entity) -> &mut Mailbox {
         if self.raw.get::<Stored<Mailbox>>(who).is_none() {
             self.raw.set(who, Stored(Mailbox::default()));
         }
@@ -99,39 +96,13 @@ impl Ctx<'_> {
         self.enclosing(Party::of_draft(&draft), terms, |ctx, terms| ctx.call_service(who, draft, terms, seq))
     }
 
-    /// Adds those refunds to the route's call, and one for what the route has burned since the ledger's `first_line`.
-    /// The call is posted before the last filters run, to keep the order of messages.
-    pub(crate) fn attach_refunds(&mut self, who: Entity, first_line: usize) -> Result {
-        let mut refunds = std::mem::take(&mut self.refunds);
-        if self.is_forwarded && self.in_force(Change::RefundedFees) {
-            refunds.extend(self.fees(first_line)?);
-        }
-        if refunds.is_empty() || !self.is_forwarded {
-            return Ok(());
-        }
-        let attach = |mail: &mut Mail| {
-            let fallback = mail.fallback.get_or_insert_default();
-            fallback.add(refunds).map(|()| wrap_refunds(&mut fallback.refunds))
-        };
-        // Other calls of this handler have the number 0.
-        let is_call = |mail: &Mail| matches!(mail.reply_to, ReplyTo::Session { seq: 1.., .. });
-        for posted in self.raw.posted_mut().filter(|posted| posted.code == MESSAGE_CODE) {
-            if let Some(mut mail) = Mail::decode(&posted.body).ok().filter(is_call) {
-                return attach(&mut mail).map(|()| posted.body = mail.encode().into());
-            }
-        }
-        let mail = self.mailbox_mut(who).waiting.iter_mut().rfind(|mail| is_call(mail));
-        attach(mail.expect("a call is posted or waits"))?;
-        self.settle_component::<Mailbox>(who)
-    }
-
-    pub(super) fn end_call(&mut self, who: Entity) {
+    pub(crate) fn end_call(&mut self, who: Entity) {
         let mailbox = self.mailbox_mut(who);
         mailbox.open_calls = mailbox.open_calls.saturating_sub(1);
         self.send_waiting_calls(who);
     }
 
-    pub(crate) fn call_service(&mut self, who: Entity, draft: Draft, terms: Terms, seq: u64) -> Result {
+    pub(crate) fn call_service(&mut self, who: Entity, draft: Draft, terms: Prepared, seq: u64) -> Result {
         let (character, mail) = (self.character(who)?.id, self.seal(Some(who), draft, terms)?);
         let epoch = self.raw.session(character).ok_or(Error::NotACharacter(who))?.epoch.0;
         let (mail, here) = (Mail { reply_to: ReplyTo::Session { character, epoch, seq }, ..mail }, self.raw.region().0);
@@ -210,7 +181,7 @@ impl Ctx<'_> {
 
     /// Whether the home sent a letter before it had the character's newest report. It will send it again, unless
     /// a game master has changed it meanwhile.
-    pub(super) fn is_outdated(&mut self, who: Entity, known_report: u64, is_next: bool) -> bool {
+    pub(crate) fn is_outdated(&mut self, who: Entity, known_report: u64, is_next: bool) -> bool {
         let Some((mailbox, &Session { character, .. })) = self.mailbox(who) else { return false };
         let is_outdated = (1..mailbox.report).contains(&known_report);
         let here = self.raw.region().0;

@@ -5,183 +5,39 @@
 //!
 //! | File | Job |
 //! |---|---|
-//! | `target.rs` | the receivers of `send` and `tell`, and what a sender can ask for |
-//! | `envelope.rs` | the way of a message to an entity |
-//! | `to_service.rs` | the way of a message to a service |
-//! | `mailbox.rs`, `letters.rs` | a character's calls to services, and the letters from its home |
-//! | `parcel.rs` | one view of the messages to entities, characters, keys and instances |
-//! | `overdue.rs` | messages that wait for the steps of a later tick |
-//! | `queues.rs` | every place in which a message can wait |
-//! | `kept.rs` | kept messages, and what operators do with them |
-//! | `region.rs`, `service.rs` | the two carriers, and where each stores kept messages |
+//! | `to_entity.rs` | the way of a message to an entity |
+//! | `to_service.rs`, `from_service.rs` | the way of a message to a service, and from one |
 //! | `to_region.rs` | messages to every region, and the resources of one that was merged away |
+//! | `mailbox.rs` | a character's calls to services, and its reports to its home |
+//! | `overdue.rs` | messages that wait for the steps of a later tick |
+//! | `queued.rs` | lists and cancels the commands that wait for an offline character |
+//! | `kept.rs` | kept messages, and their retries |
+//! | `region.rs`, `service.rs` | the two carriers, and where each stores kept messages |
 
-pub(crate) mod envelope;
+mod from_service;
 pub(crate) mod kept;
-mod letters;
 pub(crate) mod mailbox;
 pub(crate) mod overdue;
-mod parcel;
-pub(crate) mod queues;
+pub(crate) mod queued;
 pub(crate) mod region;
 pub(crate) mod service;
-pub(crate) mod target;
+pub(crate) mod to_entity;
 pub(crate) mod to_region;
 pub(crate) mod to_service;
 
 use bytes::Bytes;
+use marchland_region_core::{Code, Refusal};
 use marchland_types::planted;
 
-use self::envelope::{Envelope, Kind, Search};
-use self::kept::{History, Kept, KeptState};
-pub(crate) use self::parcel::Parcel;
-use self::target::{Encoded, Terms};
-use crate::limits::{MESSAGE_MAX_BYTES, REFUND_ATTEMPTS_MAX, REFUNDS_MAX_BYTES};
-use crate::service::mail::{Address, Mail, ReplyTo, returned};
-use crate::service::run::refusal;
-use crate::service::{Selector, outside};
-use crate::{Change, Error, Message, Result, Rules, Time, code_of};
+use self::kept::{Kept, KeptState};
+use crate::limits::REFUND_ATTEMPTS_MAX;
+use crate::mail::{Fallback, Parcel, ReplyTo, Sender, outside};
+use crate::{Change, Error, Result, Rules, Time, code_of};
 
 /// A message that meets a full queue or an unfinished upgrade is retried for about three minutes.
 const TEMPORARY_ATTEMPTS_MAX: u32 = 10;
 
-/// The entity or key that sent a message.
-#[derive(Message, Clone)]
-pub(crate) enum Sender {
-    Key {
-        address: Address,
-    },
-    Entity {
-        address: envelope::Address,
-        /// Where the search for it starts. `None` if it is close to the receiver.
-        region: Option<u32>,
-    },
-}
-
-/// A message for a sender whose own message has failed.
-#[derive(Message, Clone)]
-pub(crate) struct Refund {
-    pub(crate) to: Sender,
-    pub(crate) code: u32,
-    pub(crate) body: Bytes,
-    /// It is the sender's own message, for its `on_returned` or `serve_returned` handler.
-    pub(crate) is_by_type: bool,
-}
-
-/// What happens to a message if it fails. The framework's own messages have none, nor do those that a
-/// world stored at behaviour 1.
-#[derive(Message, Clone, Default)]
-pub(crate) struct Fallback {
-    pub(crate) from: Option<Sender>,
-    /// Those of all hops so far.
-    pub(crate) refunds: Vec<Refund>,
-    pub(crate) is_refund: bool,
-    /// See [`Message::or_drop`].
-    pub(crate) may_drop: bool,
-    /// It is an order whose caller was told that it is queued, and may never ask again.
-    pub(crate) is_unattended: bool,
-    /// Set once it has been kept.
-    pub(crate) history: Option<History>,
-}
-
-impl Refund {
-    pub(crate) fn parcel(self, hops: u32) -> Parcel {
-        let Self { to, code, body, is_by_type } = self;
-        let fallback = Some(Fallback::of_refund());
-        match to {
-            Sender::Key { address } => {
-                let mail = if is_by_type { returned(address, code, body) } else { Mail::encoded(address, code, body) };
-                Mail { hops, fallback, ..mail }.into()
-            }
-            Sender::Entity { address, region } => {
-                let envelope =
-                    Envelope::new(address, if is_by_type { Kind::Returned } else { Kind::Message }, code, body);
-                Envelope { fallback, search: region.map(Search::from), ..envelope }.into()
-            }
-        }
-    }
-}
-
-impl Fallback {
-    pub(crate) fn of_refund() -> Self {
-        Self { is_refund: true, ..Self::default() }
-    }
-
-    pub(crate) fn unattended() -> Self {
-        Self { is_unattended: true, ..Self::default() }
-    }
-
-    /// Whether a sender has used `or_undo`.
-    pub(crate) fn is_paid(&self) -> bool {
-        self.refunds.iter().any(|refund| !refund.is_by_type)
-    }
-
-    /// Adds the refunds of a further hop. A hop that takes its message back by type is from then on responsible for
-    /// earlier ones that did, because returning the same goods to both would double them.
-    pub(crate) fn add(&mut self, refunds: Vec<Refund>) -> Result {
-        if refunds.iter().any(|refund| refund.is_by_type) {
-            self.refunds.retain(|refund| !refund.is_by_type);
-        }
-        self.refunds.extend(refunds);
-        let size = self.refunds.iter().map(|refund| refund.encode().len()).sum();
-        Error::check_limit(size, REFUNDS_MAX_BYTES, || "the bytes of the refunds of one message".into())
-    }
-
-    /// Senders with `on_returned` are often projectiles that are gone, and searching for each would wake many regions.
-    pub(crate) fn for_neighbour(mut self) -> Self {
-        for refund in self.refunds.iter_mut().filter(|refund| refund.is_by_type) {
-            if let Sender::Entity { address: envelope::Address { is_character: false, .. }, region } = &mut refund.to {
-                *region = None;
-            }
-        }
-        self
-    }
-}
-
 impl Rules {
-    fn handles(&self, sender: &Sender, message: u32, is_returned: bool) -> bool {
-        match sender {
-            Sender::Key { address } => {
-                self.app.services.handlers.contains_key(&Selector { service: address.service, message, is_returned })
-            }
-            Sender::Entity { .. } => self.app.receiver(message, is_returned).is_some(),
-        }
-    }
-
-    /// Checks now that a refund can be handled later.
-    pub(crate) fn refund(&self, to: Option<&Sender>, Encoded { name, code, body, .. }: Encoded) -> Result<Refund> {
-        let to = to.ok_or(Error::Misused("a refund needs a sender, but this handler runs for no entity or key"))?;
-        if !self.handles(to, code, false) {
-            return Err(Error::NotRegistered {
-                name,
-                method: if matches!(to, Sender::Key { .. }) { "serve" } else { "on" },
-            });
-        }
-        Error::check_limit(body.len(), MESSAGE_MAX_BYTES, || format!("the bytes of message {name}"))?;
-        Ok(Refund { to: to.clone(), code, body, is_by_type: false })
-    }
-
-    /// The fallback of a new message, whose code and body are `payload`.
-    pub(crate) fn fallback(
-        &self,
-        from: Option<Sender>,
-        payload: Option<(u32, Bytes)>,
-        terms: Terms,
-    ) -> Result<Fallback> {
-        let mut refunds =
-            terms.refunds.into_iter().map(|it| self.refund(from.as_ref(), it)).collect::<Result<Vec<_>>>()?;
-        if let (Some(sender), Some((code, body))) = (&from, payload)
-            && refunds.is_empty()
-            && !terms.may_drop
-            && self.handles(sender, code, true)
-        {
-            refunds.push(Refund { to: sender.clone(), code, body, is_by_type: true });
-        }
-        refunds.extend(terms.enclosed.refunds());
-        let mut fallback = Fallback { from, may_drop: terms.may_drop, ..Fallback::default() };
-        fallback.add(refunds).map(|()| fallback)
-    }
-
     /// Why a message has no handler. Unless its type is retired, the sender's group may just be upgraded first.
     pub(crate) fn unhandled(&self, code: u32) -> Error {
         match self.app.retired.iter().any(|name| code_of(name) == code) {
@@ -282,3 +138,18 @@ pub(crate) trait Carrier: Sized {
         caller.mail(result.map_err(refusal)).into_iter().for_each(|mail| self.pass(mail));
     }
 }
+
+/// What the caller of a failed handler receives.
+fn refusal(error: Error) -> Refusal {
+    let code = match error {
+        Error::Panicked | Error::Hung | Error::Unreadable { .. } => Some(Code::Internal),
+        Error::NoHandler => Some(Code::UnknownAction),
+        Error::Congested => Some(Code::Unavailable),
+        _ => None,
+    };
+    let refusal = Refusal::from(error);
+    Refusal { code: code.unwrap_or(refusal.code), ..refusal }
+}
+
+// SHIM
+pub(crate) use crate::data as target;

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use marchland_region_core::{Lane, World};
 
 use super::Carrier;
-use super::envelope::Envelope;
 use crate::data::Stored;
 use crate::effort::has_steps;
+use crate::mail::envelope::Envelope;
 use crate::{Ctx, Error, Message};
 
 /// Beyond either, a message is returned or retried as if a channel were full.

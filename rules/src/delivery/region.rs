@@ -8,16 +8,15 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_region_core::{Timer, World};
 
-use super::envelope::Search;
-use super::kept::{self, Discard, Index, Kept, KeptState, Retry, Slots};
+use super::Carrier;
+use super::kept::{self, Index, Kept, KeptState, Retry, Slots};
 use super::service::Patched;
 use super::to_service::Room;
-use super::{Carrier, Parcel};
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::effort::STEPS_PER_KEPT;
-use crate::goods::journal::Journal;
 use crate::limits::{REGION_KEPT_MAX, RESOURCE_MAX_BYTES};
-use crate::service::mail::Mail;
+use crate::mail::envelope::Search;
+use crate::mail::{Mail, Parcel};
 use crate::stored::decode;
 use crate::{App, Change, Ctx, Entity, Error, Message, Result, Rules, Time};
 
@@ -75,7 +74,6 @@ pub(crate) fn register(app: &mut App) {
         store.index.list(&store.slots, ctx.rules, list)
     });
     app.command(kept::RETRY, |ctx, Retry { id }| Ok(ctx.take_kept(&id)?.retry(ctx)));
-    app.command(kept::DISCARD, |ctx, Discard { id }| ctx.take_kept(&id)?.discard(ctx));
 }
 
 impl Carrier for Ctx<'_> {
@@ -117,7 +115,7 @@ impl Ctx<'_> {
         &mut self.raw.resource_mut(|| Stored(Store::default())).expect("the framework registers it").0
     }
 
-    fn take_kept(&mut self, id: &str) -> Result<Kept> {
+    pub(crate) fn take_kept(&mut self, id: &str) -> Result<Kept> {
         let store = self.store_mut();
         store.index.take(&mut store.slots, id)
     }
@@ -125,7 +123,7 @@ impl Ctx<'_> {
     /// Returns whether the service's store gets it.
     fn hand_over(&mut self, kept: &Kept) -> bool {
         // They share a channel, and messages that fail for lack of room in the ledger would keep it from draining.
-        let yields_to_ledger = self.in_force(Change::OwedWork) && Journal::check_room(&self.raw).is_err();
+        let yields_to_ledger = self.in_force(Change::OwedWork) && self.check_ledger().is_err();
         self.rules.has_services() && !yields_to_ledger && self.post_mail(&kept.mail(), Room::Kept).is_ok()
     }
 

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use super::kept::{self, Discard, Index, Kept, KeptMessage, KeptState, List, Page, Retry, Slots};
-use super::{Carrier, Parcel};
+use super::Carrier;
+use super::kept::{self, Index, Kept, KeptMessage, KeptState, List, Page, Retry, Slots};
 use crate::limits::{KEPT_REFUSED_MAX, KEPT_REFUSED_MAX_BYTES};
-use crate::service::mail::{Content, Draft, Mail};
+use crate::mail::{Content, Draft, Mail, Parcel};
 use crate::{App, CharacterEvent, CharacterId, Fate, Forward, Message, Result, Rules, Schedule, ServiceCtx, Time};
 
 /// The commands take any key, and pass themselves on to the store's.
 #[derive(Message, Default)]
 #[message(name = "MarchlandKeptDesk")]
-struct Desk;
+pub(crate) struct Desk;
 
 /// Finds the kept messages from or to a character.
 #[derive(Message)]
@@ -41,13 +41,12 @@ const PATCH_TAKES: Duration = Duration::from_mins(10);
 
 pub(crate) fn register(app: &mut App) {
     app.services.built_in(purge).built_in(retry_failed).rows.insert(Party::CODE);
-    app.services.built_in(add).built_in(list).built_in(retry).built_in(discard).rows.insert(Kept::CODE);
+    app.services.built_in(add).built_in(list).built_in(retry).rows.insert(Kept::CODE);
     app.built_in_command(kept::LIST, true, pass_on::<List, Page>);
     app.built_in_command(kept::RETRY, false, pass_on::<Retry, KeptMessage>);
-    app.built_in_command(kept::DISCARD, false, pass_on::<Discard, KeptMessage>);
 }
 
-fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command: M) -> Result<Forward<R>> {
+pub(crate) fn pass_on<M: Message, R: Message>(_: &mut ServiceCtx<'_>, _: &mut Desk, command: M) -> Result<Forward<R>> {
     Ok(Forward::to(Draft::to_key::<Index, M>("", &command)))
 }
 
@@ -110,10 +109,6 @@ fn list(cx: &mut ServiceCtx<'_>, index: &mut Index, list: List) -> Result<Page> 
 
 fn retry(cx: &mut ServiceCtx<'_>, index: &mut Index, Retry { id }: Retry) -> Result<KeptMessage> {
     Ok(index.take(cx, &id)?.retry(cx))
-}
-
-fn discard(cx: &mut ServiceCtx<'_>, index: &mut Index, Discard { id }: Discard) -> Result<KeptMessage> {
-    index.take(cx, &id)?.discard(cx)
 }
 
 impl Slots for ServiceCtx<'_> {

@@ -14,34 +14,19 @@ use bytes::Bytes;
 use marchland_region_core::GroupId;
 use marchland_types::RegionId;
 
-use super::envelope::{Address, Envelope, Kind};
-use super::target::{Encoded, Terms};
+use super::Carrier;
 use super::to_service::Room;
-use super::{Carrier, Fallback};
-use crate::data::Stored;
-use crate::instances::registry::{Name, Relay};
+use crate::data::{Encoded, Stored, Terms};
 use crate::limits::{MESSAGE_MAX_BYTES, MESSAGES_MAX};
-use crate::service::mail::Mail;
+use crate::mail::envelope::{Address, Envelope, Kind, Step, ToRegion};
+use crate::mail::instance::{Name, Relay};
+use crate::mail::{Fallback, Mail};
 use crate::{Change, Ctx, Entity, Error, Message, Result, Rules};
 
 /// The region that numbers the messages. Every world has it.
 const FIRST: u32 = 1;
 /// A gap stays for good only if the region had no area at the time. Beyond this many, the oldest counts as seen.
 const GAPS_MAX: usize = 16 * 1024;
-
-#[derive(Message, Clone, Copy)]
-pub(crate) struct ToRegion {
-    pub(super) region: u32,
-    step: Step,
-}
-
-#[derive(Message, Clone, Copy)]
-enum Step {
-    Number,
-    Spread { number: u64 },
-    Handle,
-    Merge,
-}
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandRegionPost")]

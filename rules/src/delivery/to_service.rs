@@ -3,11 +3,13 @@
 use marchland_proto::storage::GameMessage;
 use marchland_region_core::service::MESSAGE_CODE;
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
+use marchland_types::{GroupId, ServiceLayout};
 
-use super::target::Terms;
-use crate::goods::line::Party;
-use crate::service::home::Home;
-use crate::service::mail::{Address, Draft, Mail};
+use crate::data::Terms;
+use crate::mail::home::Home;
+use crate::mail::{Address, Draft, Mail, Prepared};
+use crate::service::behaviour::announcement;
+use crate::shipment::Party;
 use crate::{Ctx, Entity, Error, Message, Result};
 
 /// How full a channel to a service group may be for each kind of message. What ends a piece of work has more room than
@@ -29,7 +31,7 @@ impl Ctx<'_> {
     }
 
     /// Checks a message, and names `sender` as its caller if that is a character.
-    pub(super) fn seal(&self, sender: Option<Entity>, draft: Draft, terms: Terms) -> Result<Mail> {
+    pub(super) fn seal(&self, sender: Option<Entity>, draft: Draft, terms: Prepared) -> Result<Mail> {
         let sender = sender.filter(|entity| self.raw.slot_of(*entity).is_some());
         let caller = sender.and_then(|entity| self.character(entity).ok());
         let home = caller.as_ref().map(|caller| Address::of::<Home>(caller.id));
@@ -54,5 +56,22 @@ impl Ctx<'_> {
         }
         let message = GameMessage { code: MESSAGE_CODE, body: mail.encode().into(), ..GameMessage::default() };
         self.raw.post(self.service_group_of(hash), message).map_err(|_| Error::Congested)
+    }
+
+    pub(crate) fn layout(&self) -> ServiceLayout {
+        self.raw.service_layout(self.rules.app.services.groups)
+    }
+
+    pub(crate) fn service_group_of(&self, hash: u64) -> GroupId {
+        GroupId::service(self.raw.world(), self.layout().group_of(hash))
+    }
+
+    pub(crate) fn announce_behaviour(&mut self) {
+        let body = announcement(self.behaviour());
+        for number in 1..=self.layout().count() {
+            let message = GameMessage { code: MESSAGE_CODE, body: body.clone(), ..GameMessage::default() };
+            // All other messages leave an eighth of the channel free.
+            let _ = self.raw.post(GroupId::service(self.raw.world(), number), message);
+        }
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use marchland_region_core::{Packed, Record, WholeWorld};
 
+use crate::audit::queues::{Found, Visitor};
 use crate::data::Stored;
-use crate::delivery::Parcel;
-use crate::delivery::queues::{Found, Visitor};
+use crate::mail::Parcel;
 use crate::work::timers::Pending;
 use crate::{Bytes, CharacterId, Rules};
 

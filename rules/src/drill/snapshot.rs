@@ -9,7 +9,7 @@ use marchland_region_core::service::Space;
 use super::queues::Queues;
 use crate::data::Stored;
 use crate::instances::archive::Archive;
-use crate::service::mail::Address;
+use crate::mail::Address;
 use crate::stored::decode;
 use crate::{Bytes, Component, Entity, Item, Message, Resource, Rules};
 

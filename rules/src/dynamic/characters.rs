@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use crate::app::{Creation, encode_options};
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::schema::Origin;
 use crate::type_info::TypeInfo;
 use crate::{App, Ctx, Entity, Result, Rules, SavedCharacter};

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use glam::{Vec2, Vec3};
 
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::rules::registered::ComponentInfo;
 use crate::type_info::TypeInfo;
 use crate::{Ctx, Entity, Error, Result, SeenBy};
@@ -69,6 +69,18 @@ impl<'a> Ctx<'a> {
 
     pub fn is_on_ghosts(&self, ty: &TypeInfo) -> Result<bool> {
         Ok(self.component_info(ty.code, ty.name)?.on_ghosts)
+    }
+
+    /// This region's entities that have one of these components, each once, in the order of their slots.
+    #[must_use]
+    pub fn all_with_any(&self, components: &[u32]) -> Vec<Entity> {
+        if let [only] = components {
+            return self.raw.with_tag(*only);
+        }
+        let mut entities = Vec::from_iter(components.iter().flat_map(|code| self.raw.with_tag(*code)));
+        entities.sort_by_cached_key(|entity| self.raw.slot_of(*entity));
+        entities.dedup();
+        entities
     }
 
     /// `None` while the region has the default.

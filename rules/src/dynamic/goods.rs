@@ -1,6 +1,6 @@
 //! The data of unique items.
 
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::goods::{Asset, Assets, Lot};
 use crate::type_info::TypeInfo;
 use crate::{App, Bytes, Ctx, Entity, ItemId, Result};

@@ -1,9 +1,9 @@
 //! Registers systems, hooks and handlers of messages.
 
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::hook::{EntityHook, Named, Receiver};
 use crate::type_info::TypeInfo;
-use crate::{App, Change, Ctx, Entity, Result};
+use crate::{App, Ctx, Entity, Result};
 
 #[doc(hidden)]
 impl App {
@@ -69,17 +69,5 @@ impl App {
         self.handler_name = Some(name);
         add(self).handler_name = None;
         self
-    }
-}
-
-impl Ctx<'_> {
-    /// Whether a character has a component of [`App::every_character`], or a subclass in its place. A subclass that
-    /// every character gets too is a component in its own right.
-    pub(crate) fn has_common(&self, who: Entity, code: u32) -> bool {
-        let app = &self.rules.app;
-        let mut subclasses = app.hooks.substitutes.get(&code).into_iter().flatten();
-        self.raw.has_component(who, code)
-            || self.in_force(Change::Subclasses)
-                && subclasses.any(|it| !app.common.contains_key(it) && self.raw.has_component(who, *it))
     }
 }

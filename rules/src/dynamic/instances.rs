@@ -1,6 +1,6 @@
 //! Templates, and the parameters of an instance. The calls are in [`instances::encoded`](crate::instances::encoded).
 
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::hook::RegionReceiver;
 use crate::instances::Template;
 use crate::map::blueprint::encoded_spawner;

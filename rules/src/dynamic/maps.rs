@@ -1,6 +1,6 @@
 //! The entities of map objects.
 
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::map::blueprint::encoded_spawner;
 use crate::{App, MapObject, Result};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::{Ctx, Entity, Error, Outgoing, Postponed, Recipients, Result, Schedule, Target, Time};
 
 #[doc(hidden)]

@@ -1,6 +1,6 @@
 //! Routes and commands whose requests and replies stay encoded.
 
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::route::encoded;
 use crate::type_info::TypeInfo;
 use crate::{App, Call, Ctx, Entity, Forward, Result, Rules, code_of};

@@ -1,7 +1,8 @@
 //! Registers the handlers, rows, queries and exports of services.
 
-use crate::delivery::target::Encoded;
-use crate::service::{Endpoint, HandlerId, Registered, Selector};
+use crate::data::Encoded;
+use crate::mail::{HandlerId, Selector};
+use crate::service::{Endpoint, Registered};
 use crate::type_info::TypeInfo;
 use crate::{App, CharacterId, Ctx, Entity, Forward, Result, ServiceCtx};
 

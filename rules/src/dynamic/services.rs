@@ -1,8 +1,7 @@
 //! What the handler of a service can do, and how it passes a call on.
 
-use crate::delivery::target::{Encoded, Terms};
-use crate::service::mail::{Draft, Outcome};
-use crate::service::personal::Key;
+use crate::data::{Encoded, Terms};
+use crate::mail::{Draft, Key, Outcome};
 use crate::type_info::TypeInfo;
 use crate::{Bytes, Forward, Outgoing, Recipients, Result, Rules, Schedule, ServiceCtx, Target, To};
 

@@ -285,7 +285,7 @@ impl Assets {
     }
 
     /// The ledger keeps the totals of an asset under each id or kind that it has had.
-    pub(super) fn accounts(&self, id: &str) -> BTreeSet<String> {
+    pub(crate) fn accounts(&self, id: &str) -> BTreeSet<String> {
         let Ok(asset) = self.get(id) else { return [id.to_owned()].into() };
         let account = |former: &str| match asset.form {
             AssetForm::Unique => format!("#{}", kind_in(former).unwrap_or(code_of(former))),

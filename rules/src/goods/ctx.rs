@@ -2,11 +2,11 @@
 
 use super::enclosure::letter;
 use super::holdings::NO_SLOTS;
-use super::line::Party;
 use super::{AssetForm, Assets, BoundTo, Goods, LineClass, Place};
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::delivery::to_service::Room;
 use crate::effort::STEPS_PER_LOT;
+use crate::shipment::Party;
 use crate::{CharacterId, Ctx, Entity, ItemId, Message, OrRefuse, Result};
 
 impl<'a> Ctx<'a> {

@@ -12,12 +12,11 @@
 //! The character's side is in `waiting.rs`.
 
 use super::enclosure::{insistent, letter};
-use super::line::{Party, Shipment};
-use super::slots::Slot;
 use super::waiting::{CLAIMED, Claim, Further, Look, SHOWN_MAX, Waiting};
 use super::{Custody, Goods, Lot};
 use crate::limits::AMOUNT_MAX;
-use crate::service::mail::{Address, Mail};
+use crate::mail::{Address, Mail};
+use crate::shipment::{Party, Shipment, Slot};
 use crate::{App, CharacterEvent, CharacterId, Error, Fate, Message, Result, ServiceCtx};
 
 /// It has a slot for each lot.

@@ -1,26 +1,13 @@
-//! Goods in messages.
-//!
-//! Enclosed goods are a refund: a [`Shipment`] to their sender. The rule for delivery therefore carries them through
-//! every hop, and returns them after any failure. A handler takes goods by reducing that refund. Unlike other refunds,
-//! the rest is also sent after a success.
+//! Finds the [goods in a message](Enclosures), and returns or burns those that no handler keeps.
 
-use super::line::{Append, Line, Party, Shipment};
+use super::line::Append;
 use super::waiting::{Further, Waiting};
 use super::{Assets, Goods};
-use crate::delivery::{Carrier, Fallback, Parcel, Refund, Sender};
+use crate::delivery::Carrier;
 use crate::limits::ENCLOSED_LOTS_MAX;
-use crate::service::mail::{Content, Letter, Mail};
-use crate::{CharacterId, Error, Message, OrRefuse, Result, Rules};
-
-/// Goods, and where they go if no handler keeps them.
-#[derive(Clone)]
-pub(crate) struct Enclosure {
-    pub(super) back_to: Sender,
-    pub(super) shipment: Shipment,
-}
-
-#[derive(Clone, Default)]
-pub(crate) struct Enclosures(pub(super) Vec<Enclosure>);
+use crate::mail::{Content, Fallback, Letter, Mail, Parcel, Refund};
+use crate::shipment::{Enclosure, Enclosures, Line, Party, Shipment};
+use crate::{CharacterId, Error, Message, Rules};
 
 impl Enclosures {
     pub(crate) fn of(fallback: Option<&Fallback>, assets: &Assets) -> Self {
@@ -29,36 +16,6 @@ impl Enclosures {
             Some(Enclosure { back_to: it.to.clone(), shipment: Shipment::decode(&it.body).ok()?.renamed(assets) })
         };
         Self(refunds.filter_map(open).collect())
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub(super) fn goods(&self) -> Result<Goods> {
-        let mut all = Goods::default();
-        self.0.iter().try_for_each(|it| all.add(it.shipment.goods.clone())).map(|()| all)
-    }
-
-    pub(super) fn check_size(&self) -> Result {
-        (self.goods()?.lots.len() <= ENCLOSED_LOTS_MAX)
-            .or_refuse(format!("at most {ENCLOSED_LOTS_MAX} different things can be sent at once"))
-    }
-
-    pub(super) fn take(&mut self, mut wanted: Goods) -> Result<Vec<Enclosure>> {
-        let mut taken = self.0.clone();
-        for (own, part) in self.0.iter_mut().zip(&mut taken) {
-            part.shipment.goods = own.shipment.goods.take_available(&mut wanted)?;
-        }
-        [&mut self.0, &mut taken].into_iter().for_each(|all| all.retain(|it| !it.shipment.goods.is_empty()));
-        wanted.check_none_missing().map(|()| taken)
-    }
-
-    pub(crate) fn refunds(self) -> impl Iterator<Item = Refund> {
-        self.0.into_iter().map(|Enclosure { back_to, shipment }| {
-            let body = Shipment { cause: "returned".into(), ..shipment }.encode().into();
-            Refund { to: back_to, code: Shipment::CODE, body, is_by_type: false }
-        })
     }
 
     pub(crate) fn send_back(self, carrier: &mut impl Carrier) {
@@ -95,7 +52,7 @@ impl Shipment {
 
 impl Parcel {
     /// All goods that it carries.
-    pub(super) fn shipments(&self, rules: &Rules) -> Vec<Shipment> {
+    pub(crate) fn shipments(&self, rules: &Rules) -> Vec<Shipment> {
         let own = self.payload(rules).filter(|(code, _)| *code == Shipment::CODE);
         let enclosed = Enclosures::of(self.fallback(), &rules.app.goods.assets).0.into_iter().map(|it| it.shipment);
         enclosed.chain(own.and_then(|(_, body)| Shipment::decode(&body).ok())).collect()

@@ -4,9 +4,9 @@
 //! That takes back what the route has minted, or a refusal would be a free purchase. It also contains the game's own
 //! refunds, so that goods which they return are not returned twice.
 
-use super::line::{Line, Party, Shipment};
 use super::{Goods, Lot};
-use crate::delivery::{Refund, Sender};
+use crate::mail::{Refund, Sender};
+use crate::shipment::{Line, Party, Shipment};
 use crate::{App, Bytes, Ctx, Entity, Message, Result};
 
 const CAUSE: &str = "refund";

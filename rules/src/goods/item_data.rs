@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_region_core::hash;
 
-use super::line::Shipment;
 use super::{Asset, AssetForm, Assets, Goods, Lot};
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::limits::{HELD_DATA_MAX_BYTES, ITEM_DATA_MAX_BYTES};
-use crate::schema::Origin;
-use crate::schema::Role;
+use crate::schema::{Origin, Role};
+use crate::shipment::Shipment;
 use crate::stored::{decode, encode};
 use crate::type_info::TypeInfo;
 use crate::{App, Bytes, Content, Ctx, Entity, Error, ItemId, Message, OrRefuse, Result, Rules, refuse};

@@ -8,13 +8,13 @@ use marchland_region_core::{Destruction, GoodsChange, Record, World};
 
 use super::holdings::Holdings;
 use super::ledger::filing;
-use super::line::{Append, Line, Packed, Party, Shipment};
+use super::line::{Append, Packed};
 use super::{AssetForm, LineClass};
 use crate::data::Stored;
-use crate::delivery::Parcel;
 use crate::delivery::mailbox::Mailbox;
 use crate::delivery::to_service::Room;
-use crate::service::mail::Mail;
+use crate::mail::{Mail, Parcel};
+use crate::shipment::{Line, Party, Shipment};
 use crate::{Ctx, Entity, Error, ItemId, Message, Result};
 
 /// With so many unsent messages, about 16,000 lines, the region refuses new movements.
@@ -50,7 +50,7 @@ impl Journal {
 }
 
 impl Ctx<'_> {
-    pub(super) fn check_ledger(&self) -> Result {
+    pub(crate) fn check_ledger(&self) -> Result {
         Journal::check_room(&self.raw)
     }
 

@@ -6,8 +6,8 @@ use super::depot::{Depot, Seize};
 use super::{Goods, Lot};
 use crate::delivery::to_service::Room;
 use crate::limits::AMOUNT_MAX;
+use crate::mail::Mail;
 use crate::schema::Origin;
-use crate::service::mail::Mail;
 use crate::stored::decode;
 use crate::{App, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, refuse};
 

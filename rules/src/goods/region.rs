@@ -2,12 +2,11 @@
 
 use marchland_region_core::INVENTORY_MAX_ITEMS;
 
-use super::enclosure::{Enclosure, Enclosures};
 use super::holdings::{MOVED_IN_HOOK, NO_SLOTS};
-use super::line::{Line, Party, Shipment};
 use super::{AssetForm, Goods, Lot, Place};
-use crate::delivery::target::{Encoded, Terms};
-use crate::delivery::{Fallback, Sender};
+use crate::data::{Encoded, Terms};
+use crate::mail::{Fallback, Prepared, Sender};
+use crate::shipment::{Enclosure, Enclosures, Line, Party, Shipment};
 use crate::{Bytes, Ctx, Entity, Error, ItemId, OrRefuse, Result};
 
 /// What one call from the engine has done with goods. The lists only grow, so a rollback truncates them.
@@ -179,19 +178,20 @@ impl Ctx<'_> {
         &mut self,
         (to, cause): (Party, &str),
         mut terms: Terms,
-        send: impl FnOnce(&mut Self, Terms) -> Result,
+        send: impl FnOnce(&mut Self, Prepared) -> Result,
     ) -> Result {
         if terms.goods.is_empty() {
-            return send(self, terms);
+            return send(self, Prepared::new(terms, []));
         }
         self.check_ledger()?;
         self.moving(|ctx| {
+            let mut enclosed = Enclosures::default();
             for (from, goods) in std::mem::take(&mut terms.goods) {
-                terms.enclosed.0.extend(ctx.withdraw(from, goods)?);
+                enclosed.0.extend(ctx.withdraw(from, goods)?);
             }
-            terms.enclosed.check_size()?;
-            terms.enclosed.0.iter_mut().for_each(|it| ctx.depart(&mut it.shipment, &to, ctx.route.unwrap_or(cause)));
-            send(ctx, terms)
+            enclosed.check_size()?;
+            enclosed.0.iter_mut().for_each(|it| ctx.depart(&mut it.shipment, &to, ctx.route.unwrap_or(cause)));
+            send(ctx, Prepared::new(terms, enclosed.refunds()))
         })
     }
 

@@ -7,8 +7,8 @@ use marchland_region_core::{hash, mix};
 
 use super::assets::AssetRow;
 use super::{Assets, Goods, Lot, Wallet, custody, depot, fee, item_data, ledger, orders, trail, unclaimed, waiting};
+use crate::delivery::queued;
 use crate::hook::EntityHook;
-use crate::service::queued;
 use crate::table::TableSource;
 use crate::{
     App, Bytes, Change, Component, Content, Ctx, Entity, Error, Message, OrRefuse, Result, Rules, SetupError, Table,

@@ -1,47 +1,18 @@
-//! How a service's handlers keep and move goods. A slot is a row of a type that rules cannot write.
-
-use std::collections::BTreeMap;
+//! How a service's handlers keep and move goods.
 
 use marchland_types::planted;
 
-use super::enclosure::{Enclosure, Enclosures, letter};
+use super::enclosure::letter;
 use super::ledger::Ledger;
-use super::line::{Line, Party, Shipment};
 use super::{Assets, Goods, Lot, Place};
-use crate::delivery::Sender;
-use crate::delivery::target::Terms;
+use crate::data::Terms;
 use crate::effort::STEPS_PER_LOT;
 use crate::limits::{SLOT_LOTS_MAX, STATE_MAX_BYTES};
-use crate::service::mail::{Address, Draft, Mail, check_key};
+use crate::mail::{Address, Draft, Mail, Prepared, Sender, check_key};
+use crate::shipment::{Enclosure, Enclosures, Party, Shipment, Slot};
 use crate::{CharacterId, Error, Message, OrRefuse, Result, ServiceCtx};
 
 const NO_ENTITIES: Error = Error::Misused("a service keeps goods in slots; use `give` to reach a character");
-
-#[derive(Message, Clone, Default)]
-#[message(name = "MarchlandSlot")]
-pub(crate) struct Slot {
-    pub(crate) name: String,
-    pub(crate) goods: Goods,
-    /// That of its last line.
-    order: u64,
-    /// The character that all its goods came from, if there is one. Statements name it as their sender.
-    pub(crate) source: Option<CharacterId>,
-}
-
-/// What one handler has done with goods.
-#[derive(Default)]
-pub(crate) struct Moves {
-    pub(crate) enclosed: Enclosures,
-    pub(super) lines: Vec<Line>,
-    /// The slots that the current movement has changed. They are written if it succeeds.
-    slots: BTreeMap<String, Slot>,
-}
-
-impl Moves {
-    pub(crate) fn of(mail: &Mail, assets: &Assets) -> Self {
-        Self { enclosed: Enclosures::of(mail.fallback.as_ref(), assets), ..Self::default() }
-    }
-}
 
 /// Planted: what one of the plugins gives is sent twice, or not at all. A plugin's own code cannot do either.
 fn planted_copies(cause: &str) -> usize {
@@ -206,15 +177,16 @@ impl<'a> ServiceCtx<'a> {
         post: impl FnOnce(&mut Self, Mail) -> Result,
     ) -> Result {
         self.moving(|cx| {
+            let mut enclosed = Enclosures::default();
             for (from, goods) in std::mem::take(&mut terms.goods) {
                 let (to, cause) = Party::of_draft(&draft);
                 for mut enclosure in cx.withdraw(from, goods)? {
                     cx.moves.lines.extend(enclosure.shipment.depart(&to, cause, cx.now()));
-                    terms.enclosed.0.push(enclosure);
+                    enclosed.0.push(enclosure);
                 }
-                terms.enclosed.check_size()?;
+                enclosed.check_size()?;
             }
-            let mail = cx.seal(draft, terms)?;
+            let mail = cx.seal(draft, Prepared::new(terms, enclosed.refunds()))?;
             post(cx, mail)
         })
     }

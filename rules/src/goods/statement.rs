@@ -1,10 +1,10 @@
 //! The commands that read the lines of a holder or an item.
 
 use super::ledger::{self, Desk, Holder, Inquiry, pass_on};
-use super::line::{Line, Party, Stage};
 use super::orders::parse_item;
 use super::{Lot, custody};
 use crate::limits::MESSAGE_MAX_BYTES;
+use crate::shipment::{Line, Party, Stage};
 use crate::{App, CharacterId, Forward, ItemId, Message, OrRefuse, Result, ServiceCtx, Staff, Time};
 
 const PAGE_MAX: usize = 50;

@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::ledger::{Desk, Ledger, pass_on};
-use super::line::{LINES_PER_MESSAGE, Line};
+use super::line::LINES_PER_MESSAGE;
 use crate::limits::MESSAGE_MAX_BYTES;
-use crate::service::mail::Mail;
+use crate::mail::Mail;
+use crate::shipment::Line;
 use crate::{App, Message, Result, ServiceCtx, Staff, Time};
 
 /// Further causes of an asset are added up under one name, so that its totals fit a reply.
@@ -17,13 +18,13 @@ const CHART_CAUSES: usize = 7;
 const PAGE_MAX: usize = 64;
 
 #[derive(Message, Clone, Copy, Default)]
-pub(super) struct Sum {
+pub(crate) struct Sum {
     low: u64,
     high: u64,
 }
 
 impl Sum {
-    pub(super) fn get(self) -> u128 {
+    pub(crate) fn get(self) -> u128 {
         u128::from(self.high) << 64 | u128::from(self.low)
     }
 
@@ -34,16 +35,16 @@ impl Sum {
 }
 
 #[derive(Message, Clone, Copy, Default)]
-pub(super) struct Flow {
-    pub(super) minted: Sum,
-    pub(super) burned: Sum,
+pub(crate) struct Flow {
+    pub(crate) minted: Sum,
+    pub(crate) burned: Sum,
 }
 
 #[derive(Message, Clone, Default)]
 #[message(name = "MarchlandSupply")]
-pub(super) struct Supply {
-    pub(super) account: String,
-    pub(super) causes: BTreeMap<String, Flow>,
+pub(crate) struct Supply {
+    pub(crate) account: String,
+    pub(crate) causes: BTreeMap<String, Flow>,
     changed: Time,
     /// For each [`Period`], the number of samples so far.
     samples: BTreeMap<u32, u64>,
@@ -157,21 +158,21 @@ pub(super) fn register(app: &mut App) {
 /// The mints and burns of some lines.
 #[derive(Message)]
 #[message(name = "MarchlandLedgerTotals")]
-pub(super) struct Totals {
-    pub(super) totals: Vec<Total>,
+pub(crate) struct Totals {
+    pub(crate) totals: Vec<Total>,
 }
 
 #[derive(Message, Clone, Default)]
-pub(super) struct Total {
-    pub(super) account: String,
-    pub(super) cause: String,
-    pub(super) flow: Flow,
+pub(crate) struct Total {
+    pub(crate) account: String,
+    pub(crate) cause: String,
+    pub(crate) flow: Flow,
     /// See [`Line::is_burn_outside`].
-    pub(super) burned_outside: u64,
+    pub(crate) burned_outside: u64,
 }
 
 impl Totals {
-    pub(super) fn of(lines: &[Line]) -> Self {
+    pub(crate) fn of(lines: &[Line]) -> Self {
         let mut sums = BTreeMap::<_, Total>::new();
         for line in lines.iter().filter(|line| line.is_mint() || line.is_burn()) {
             let total = sums.entry((line.lot.account(), &line.cause)).or_default();

@@ -2,10 +2,10 @@
 
 use super::depot::Depot;
 use super::ledger::{self, Desk, Inquiry, pass_on};
-use super::line::{Line, Party, Shipment, Stage};
 use super::waiting::CLAIMED;
 use super::{custody, statement};
 use crate::limits::{MESSAGE_MAX_BYTES, ROWS_READ_MAX};
+use crate::shipment::{Line, Party, Shipment, Stage};
 use crate::{App, CharacterId, Forward, Message, Result, Rules, ServiceCtx, Staff, Time};
 
 /// The lines behind one reply. They are read in steps, between which the ledger takes new ones.

@@ -6,11 +6,11 @@ use bytes::Bytes;
 
 use super::enclosure::insistent;
 use super::ledger::Desk;
-use super::line::{Party, Shipment};
 use crate::delivery::to_service::Room;
 use crate::limits::MESSAGE_MAX_BYTES;
-use crate::service::mail::{Address, Draft, Mail};
+use crate::mail::{Address, Draft, Mail};
 use crate::service::rows::row_keys;
+use crate::shipment::{Party, Shipment};
 use crate::{App, Ctx, Entity, Forward, Message, OrRefuse, Result, ServiceCtx, Staff, Time};
 
 const CAUSE: &str = "unclaimed";

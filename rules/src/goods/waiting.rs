@@ -1,11 +1,11 @@
 //! A character's side of its depot: it sends away what does not fit, and claims it as soon as it does.
 
 use super::depot::Depot;
-use super::line::{Party, Shipment};
 use super::{Goods, Lot};
 use crate::delivery::to_service::Room;
 use crate::limits::{HELD_DATA_MAX_BYTES, ITEM_DATA_MAX_BYTES};
-use crate::service::mail::Mail;
+use crate::mail::Mail;
+use crate::shipment::{Party, Shipment};
 use crate::{App, CharacterId, Ctx, Entity, Error, Message, Result};
 
 /// The lots that a character knows of. They must fit its wallet.

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::registry::{Despawn, Members, Name, Relay, Request};
+use super::registry::Despawn;
 use super::{InstanceInfo, call, queries};
-use crate::delivery::target::Encoded;
-use crate::service::mail::{Draft, Mail};
-use crate::service::personal::Key;
+use crate::data::Encoded;
+use crate::mail::instance::{Members, Name, Relay, Request};
+use crate::mail::{Draft, Key, Mail};
 use crate::{CharacterId, Forward, Message};
 
 pub fn lead_with(who: Vec<CharacterId>, followers: Vec<CharacterId>, id: Key, parameters: &Encoded) -> Forward<()> {

@@ -10,17 +10,19 @@ use marchland_types::planted;
 
 use super::packing::ParkedTemplates;
 use super::parking::Luggage;
-use super::registry::{Name, News, Relay, Request};
+use super::registry::News;
 use super::template::Plan;
 use super::{InstanceChange, InstanceEvent, InstanceInfo, InstanceState};
 use crate::data::{FRAMEWORK_CODE, Stored};
-use crate::delivery::envelope::{Envelope, Held};
+use crate::delivery::Carrier;
 use crate::delivery::mailbox::Departures;
 use crate::delivery::overdue::Overdue;
+use crate::delivery::to_entity::Held;
 use crate::delivery::to_service::Room;
-use crate::delivery::{Carrier, Fallback};
 use crate::hook::{RegionReceiver, run_systems};
-use crate::service::mail::{Address, Mail, ReplyTo};
+use crate::mail::envelope::Envelope;
+use crate::mail::instance::{Name, Relay, Request};
+use crate::mail::{Address, Fallback, Mail, ReplyTo};
 use crate::stored::{decode, encode};
 use crate::{CharacterId, Ctx, Error, Message, OrRefuse, Result, Time};
 

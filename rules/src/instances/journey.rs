@@ -9,11 +9,13 @@ use std::time::Duration;
 
 use glam::Vec3;
 
-use super::travel::{Destination, Passage, WORLD_CODE};
+use super::travel::WORLD_CODE;
 use super::visit::Lead;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::hook::Named;
 use crate::limits::SEAT_KEPT;
+use crate::mail::instance::Passage;
+use crate::map::portals::Destination;
 use crate::{App, Bytes, Ctx, Entity, MapObject, Message, OrRefuse, Result, Time};
 
 /// A client that acknowledges nothing can move again after this long.

@@ -3,8 +3,9 @@
 use super::InstanceState;
 use super::host::Order;
 use super::queries::pass_on;
-use super::registry::{self, Name, Registry};
+use super::registry::{self, Registry};
 use super::travel::{Atlas, WORLD, WORLD_CODE};
+use crate::mail::instance::Name;
 use crate::map::{Land, name_of};
 use crate::spelling::suggest;
 use crate::{App, Error, Message, OrRefuse, Result, ServiceCtx, SetupError, refuse};

@@ -17,6 +17,7 @@
 //! | `export.rs` | a character's own instances in its export |
 //! | `visit.rs` | a character's way in and out |
 //! | `travel.rs` | further maps, which are persistent instances |
+//! | `lands.rs` | loads the maps of the world and of all templates, and checks their portals |
 //! | `journey.rs` | why a character is changing maps, and its arrival |
 //! | `map_changes.rs` | renames, removes and closes further maps |
 
@@ -27,6 +28,7 @@ pub mod encoded;
 mod export;
 pub(crate) mod host;
 pub(crate) mod journey;
+mod lands;
 pub(crate) mod map_changes;
 pub(crate) mod packing;
 pub(crate) mod parking;
@@ -41,11 +43,12 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use self::registry::Registry;
-pub use self::template::Template;
-use crate::delivery::target::Encoded;
-use crate::service::mail::Draft;
-use crate::service::personal::Key;
+use crate::data::Encoded;
+use crate::mail::{Draft, Key};
+pub use crate::map::portals::EntryRefused;
 use crate::{Character, CharacterId, Forward, Message};
+
+pub use self::template::Template;
 
 /// How far an instance is.
 #[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
@@ -131,13 +134,6 @@ pub struct InstanceEvent {
     pub instance: InstanceInfo,
     /// What has happened.
     pub change: InstanceChange,
-}
-
-/// The event that tells a player who was to be led into an instance why that has failed.
-#[derive(Message, Clone, Debug, PartialEq, Eq)]
-pub struct EntryRefused {
-    /// One line of English.
-    pub reason: String,
 }
 
 /// The request of the route `instance.ready`, with which a client says that it has loaded the map.

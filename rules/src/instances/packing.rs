@@ -11,11 +11,11 @@ use super::parking::{Luggage, Notice};
 use super::registry::News;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::Carrier;
-use crate::delivery::envelope::{Envelope, Kind};
 use crate::delivery::region::Store;
 use crate::delivery::to_service::Room;
 use crate::goods::journal::Journal;
 use crate::limits::PARKED_MAX_BYTES;
+use crate::mail::envelope::{Envelope, Kind};
 use crate::record::{Record, StoredManifest, record};
 use crate::work::tasks::Owed;
 use crate::{Change, Ctx, Error, Message, Result, Time};
@@ -81,7 +81,7 @@ impl Ctx<'_> {
         self.plan().is_some_and(|plan| plan.empty_for.is_none() && !plan.is_map)
     }
 
-    /// See [`Address::instance`](crate::delivery::envelope::Address::instance).
+    /// See [`Address::instance`](crate::mail::envelope::Address::instance).
     pub(crate) fn parking_address(&self) -> Option<u64> {
         let instance = self.raw.instance()?;
         Some(if self.can_park() { instance.serial } else { 0 })
@@ -91,6 +91,11 @@ impl Ctx<'_> {
     pub(crate) fn may_be_parked(&self, Envelope { to, kind, .. }: &Envelope) -> bool {
         let is_known = to.instance.is_some_and(|serial| serial == 0 || self.hosts(serial));
         self.raw.is_pooled() && !is_known && *kind != Kind::Event
+    }
+
+    /// The registry knows where the instance is.
+    pub(crate) fn send_stray(&mut self, envelope: Envelope) {
+        self.pass(Notice::Stray { envelope, region: self.raw.region().0 }.mail());
     }
 
     /// If its instance is not here either, that has closed.

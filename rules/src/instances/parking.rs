@@ -14,11 +14,11 @@ use super::InstanceInfo;
 use super::host::Order;
 use super::packing::ParkedTemplates;
 use super::registry::{self, Registry};
-use crate::delivery::envelope::Envelope;
 use crate::limits::{INSTANCE_WAIT, INSTANCES_UNPARKED, ROWS_READ_MAX};
+use crate::mail::Mail;
+use crate::mail::envelope::Envelope;
 use crate::record::KEEPER;
 use crate::service::Catalogue;
-use crate::service::mail::Mail;
 use crate::stored::encode;
 use crate::{Bytes, Change, Error, Message, OrRefuse, Result, Schedule, ServiceCtx, Time};
 

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::registry::{self, Despawn, Entry, Name, Registry, Request};
+use super::registry::{self, Despawn, Entry, Registry};
 use super::{InstanceInfo, InstancePage, InstanceQuery};
 use crate::limits::{MESSAGE_MAX_BYTES, ROWS_READ_MAX};
-use crate::service::mail::{Draft, check_key};
+use crate::mail::instance::{Name, Request};
+use crate::mail::{Draft, check_key};
 use crate::{
     App, CharacterEvent, CharacterId, Error, Fate, Forward, Message, OrRefuse, Result, ServiceCtx, Staff, refuse,
 };

@@ -11,16 +11,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use bytes::Bytes;
 use marchland_types::planted;
 
 use super::host::Order;
 use super::parking::{self, Parking};
 use super::{EntryRefused, InstanceInfo, InstanceState};
-use crate::delivery::{Carrier, Fallback};
+use crate::delivery::Carrier;
 use crate::limits::{INSTANCE_WAIT, PARAMETERS_MAX_BYTES};
+use crate::mail::instance::{Name, REGISTRY, Relay, Request};
+use crate::mail::{Content, Letter, Mail, ReplyTo, check_key};
 use crate::service::Catalogue;
-use crate::service::mail::{Content, Letter, Mail, ReplyTo, check_key};
 use crate::stored::encode;
 use crate::{Change, CharacterId, Error, Message, OrRefuse, Result, Schedule, ServiceCtx, Time, To};
 
@@ -32,6 +32,8 @@ const EXPIRED_AT_ONCE: usize = 32;
 const WAKING_AT_ONCE: u32 = 16;
 /// Each takes a read.
 const SEARCHED_AT_ONCE: usize = 64;
+
+const _: () = assert!(Registry::CODE == REGISTRY);
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandInstances")]
@@ -64,39 +66,6 @@ impl Registry {
         let number = info.id.strip_prefix("character ").or(is_marked.then_some(info.id.as_str()));
         cx.in_force(Change::PersonalKeys) && number.is_some_and(|number| number.parse::<u64>().is_ok())
     }
-}
-
-#[derive(Message, Clone)]
-#[message(name = "MarchlandInstanceName")]
-pub(crate) struct Name {
-    pub(crate) template: u32,
-    pub(crate) id: String,
-}
-
-impl Name {
-    pub(crate) fn of<P: Message>(id: impl std::fmt::Display) -> Self {
-        Self { template: P::CODE, id: id.to_string() }
-    }
-}
-
-#[derive(Message, Clone, Default)]
-#[message(name = "MarchlandMembers")]
-pub(crate) struct Members {
-    pub(crate) ids: BTreeSet<CharacterId>,
-    /// Those of them that did not ask to come.
-    pub(crate) followers: BTreeSet<CharacterId>,
-    pub(crate) passage: Option<super::travel::Passage>,
-}
-
-#[derive(Message, Clone)]
-#[message(name = "MarchlandInstanceRequest")]
-pub(crate) struct Request {
-    pub(crate) name: Name,
-    parameters: Bytes,
-    /// `None` if it only spawns the instance.
-    pub(crate) members: Option<Members>,
-    pub(crate) reply_to: ReplyTo,
-    pub(crate) fallback: Option<Fallback>,
 }
 
 /// The row of an instance, under its template's name and its id.
@@ -146,33 +115,6 @@ impl DespawnErased {
     }
 }
 
-#[derive(Message)]
-#[message(name = "MarchlandRelay")]
-pub(crate) struct Relay {
-    pub(crate) name: Name,
-    pub(crate) code: u32,
-    pub(crate) body: Bytes,
-}
-
-impl Relay {
-    pub(crate) fn mail(&self) -> Mail {
-        Mail::new::<Registry, _>("", self)
-    }
-}
-
-/// The instance that a message is for, and the game's part of it: a handler's message, or the template's parameters.
-pub(crate) fn unwrap(mail: &Mail) -> Option<Relay> {
-    match mail.code {
-        Relay::CODE => Relay::decode(&mail.body).ok(),
-        Request::CODE => Request::decode(&mail.body).ok().map(|it| Relay {
-            code: it.name.template,
-            name: it.name,
-            body: it.parameters,
-        }),
-        _ => None,
-    }
-}
-
 /// What regions and the registry's own timer send.
 #[derive(Message)]
 #[message(name = "MarchlandInstanceNews")]
@@ -198,19 +140,6 @@ impl News {
 }
 
 impl Request {
-    pub(super) fn new(name: Name, parameters: Vec<u8>, members: Option<Members>) -> Self {
-        Self { name, parameters: parameters.into(), members, reply_to: ReplyTo::Nobody, fallback: None }
-    }
-
-    pub(crate) fn mail(&self) -> Mail {
-        let mail = Mail::new::<Registry, _>("", &Self { fallback: None, ..self.clone() });
-        Mail { reply_to: self.reply_to.clone(), fallback: self.fallback.clone(), ..mail }
-    }
-
-    pub(super) fn ids(&self) -> impl Iterator<Item = CharacterId> {
-        self.members.iter().flat_map(|members| &members.ids).copied()
-    }
-
     /// Fails the request, and tells its other members why.
     pub(super) fn refuse(&self, carrier: &mut impl Carrier, error: &Error) {
         let reason = carrier.rules_and_time().0.for_player(error.clone(), carrier.world_behaviour()).to_string();

@@ -6,11 +6,11 @@
 use bytes::Bytes;
 use marchland_types::planted;
 
-use super::registry::{Members, Request};
 use super::visit::Lead;
 use crate::delivery::Carrier;
 use crate::limits::SEAT_KEPT;
-use crate::service::mail::{Content, Letter, ReplyTo};
+use crate::mail::instance::{Members, Request};
+use crate::mail::{Content, Letter, ReplyTo};
 use crate::{CharacterId, Ctx, Error, Message, To};
 
 /// One for each player of the largest instance.

@@ -55,7 +55,7 @@ pub(crate) struct Plan {
     /// See [`App::rename_map`].
     pub(crate) former_names: Vec<&'static str>,
     /// See [`App::remove_map`].
-    pub(crate) exit: Option<super::travel::Destination>,
+    pub(crate) exit: Option<crate::map::portals::Destination>,
 }
 
 /// A game's templates, by the code of their parameters, and its limits.

@@ -6,40 +6,22 @@
 use glam::Vec3;
 use marchland_region_core::Record;
 
-use super::registry::{Members, Name, Registry, Request};
+use super::registry::Registry;
 use super::template::Templates;
 use super::visit::Visit;
-use crate::data::Stored;
-use crate::delivery::target::Terms;
+use crate::data::{Stored, Terms};
+use crate::mail::Draft;
+use crate::mail::instance::{Members, Name, Passage, Request};
+use crate::map::portals::Destination;
 use crate::map::{Land, name_of};
-use crate::service::mail::Draft;
 use crate::spelling::suggest;
 use crate::stored::encode;
-use crate::{Ctx, Entity, Error, MapObject, Message, Result, Rules, refuse};
+use crate::{Ctx, Entity, Error, MapObject, Result, Rules, refuse};
 
 /// The name of the main map.
 pub(crate) const WORLD: &str = "world";
 /// Its code. The others have the codes of their templates.
 pub(crate) const WORLD_CODE: u32 = 0;
-
-#[derive(Message, Clone, Copy)]
-#[message(name = "MarchlandDestination")]
-pub(crate) struct Destination {
-    pub(crate) map: u32,
-    pub(super) at: Option<Vec3>,
-}
-
-/// The part of a request to enter that only maps have.
-#[derive(Message, Clone, Copy)]
-#[message(name = "MarchlandPassage")]
-pub(crate) struct Passage {
-    pub(super) map: u32,
-    pub(super) at: Option<Vec3>,
-    /// The serial of the instance in which the character asked. If it has left that meanwhile, it stays where it is.
-    pub(super) origin: u64,
-    /// The last position before the portal. The character keeps walking until the map sends for it.
-    pub(super) from: Option<Vec3>,
-}
 
 /// Finds maps and their points by name.
 pub(crate) struct Atlas<'a> {

@@ -6,10 +6,12 @@
 use glam::Vec3;
 use marchland_types::{RegionId, planted};
 
-use super::travel::{Destination, Passage, WORLD_CODE};
+use super::travel::WORLD_CODE;
 use super::{EntryRefused, InstanceChange};
 use crate::data::Stored;
 use crate::hook::{EntityHook, run_hooks};
+use crate::mail::instance::Passage;
+use crate::map::portals::Destination;
 use crate::{Change, CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
 
 /// The letter that sends for a character.

@@ -12,10 +12,10 @@ use marchland_region_core::boxes::{Boxes, around};
 use marchland_region_core::level::Level;
 use marchland_types::exact::Exact;
 
+use super::portals::Destination;
 use super::saved::SavedObject;
 use crate::data::Stored;
 use crate::hook::Named;
-use crate::instances::travel::Destination;
 use crate::{App, Ctx, Entity, MapObject, Message, Result, Time};
 
 /// A character counts as this much larger, so that it also touches a door that is drawn on a wall.

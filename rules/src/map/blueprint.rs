@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use glam::{Vec3, Vec3Swizzles};
 
 use super::at_zero;
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::{App, Bundle, Bytes, Ctx, Entity, MapObject, Message, OrRefuse, Result, Wall, WallHeight};
 
 pub(crate) type Spawner = Box<dyn Fn(&MapObject) -> Result<Blueprint> + Send + Sync>;

@@ -1,11 +1,10 @@
-//! A game's maps and their objects.
+//! A map and its objects. `instances/lands.rs` loads all of a game's maps.
 
 pub(crate) mod areas;
 pub(crate) mod blueprint;
 mod file;
 pub(crate) mod portals;
 pub(crate) mod saved;
-mod setup;
 pub(crate) mod wall;
 mod way_out;
 
@@ -34,7 +33,7 @@ pub struct MapObject {
     /// Its centre.
     pub position: Vec2,
     /// Shared, because each entity and each area of the object has a copy.
-    drawn: Arc<marchland_maps::MapObject>,
+    pub(crate) drawn: Arc<marchland_maps::MapObject>,
     shape: Shape,
     /// Its underside and top in a 3D level.
     pub(crate) heights: Option<[f32; 2]>,
@@ -62,7 +61,7 @@ impl MapObject {
         at_zero(self.position).with_y(self.heights.unwrap_or_default()[0])
     }
 
-    fn outline(&self) -> Vec<Vec2> {
+    pub(crate) fn outline(&self) -> Vec<Vec2> {
         self.shape.outline().into_iter().map(|corner| self.position + Vec2::from(corner)).collect()
     }
 
@@ -248,7 +247,7 @@ pub(crate) fn name_of(path: &str) -> &str {
 }
 
 /// The same for "North Gate", "NorthGate" and "north_gate".
-fn plain(name: &str) -> String {
+pub(crate) fn plain(name: &str) -> String {
     name.to_lowercase().replace([' ', '_', '-'], "")
 }
 

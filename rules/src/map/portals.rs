@@ -5,8 +5,7 @@ use glam::{Vec2, Vec3, Vec3Swizzles};
 use super::areas::{Hook, nearest_share};
 use super::at_zero;
 use crate::hook::Named;
-use crate::instances::travel::Destination;
-use crate::{App, Ctx, Entity, MapObject, Result, Wall};
+use crate::{App, Ctx, Entity, MapObject, Message, Result, Wall};
 
 /// A closed wall locks a portal if it is this near to the character, on the way into the portal.
 const DOOR_WITHIN_M: f32 = 2.0;
@@ -14,6 +13,21 @@ const DOOR_WITHIN_M: f32 = 2.0;
 const LEAF_M: f32 = 0.05;
 
 type Check = Box<dyn Fn(&Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync>;
+
+/// A map by its code, and a place on it. Without a place, a character arrives where that map decides.
+#[derive(Message, Clone, Copy)]
+#[message(name = "MarchlandDestination")]
+pub(crate) struct Destination {
+    pub(crate) map: u32,
+    pub(crate) at: Option<Vec3>,
+}
+
+/// The event that tells a player who was to be led into an instance why that has failed.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+pub struct EntryRefused {
+    /// One line of English.
+    pub reason: String,
+}
 
 #[derive(Default)]
 pub(crate) struct PortalHooks {
@@ -23,24 +37,24 @@ pub(crate) struct PortalHooks {
 
 impl App {
     /// Decides whether a character may use a portal. Its player gets a refusal as the event
-    /// [`EntryRefused`](crate::instances::EntryRefused).
+    /// [`EntryRefused`].
     pub fn check_portal(
         &mut self,
         check: impl Fn(&Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
     ) -> &mut Self {
         self.portals.checks.push(Box::new(check));
-        self.event::<crate::instances::EntryRefused>()
+        self.event::<EntryRefused>()
     }
 
     /// Runs in the tick in which a character leaves through a portal, once the other map has room for it. It can take
     /// a toll or a key. If it refuses, it has no effect, the character stays, and its player gets
-    /// [`EntryRefused`](crate::instances::EntryRefused).
+    /// [`EntryRefused`].
     pub fn on_portal<F>(&mut self, hook: F) -> &mut Self
     where
         F: Fn(&mut Ctx<'_>, Entity, &MapObject) -> Result + Send + Sync + 'static,
     {
         self.portals.passing.push(Named { name: self.name_of::<F>(), run: Box::new(hook) });
-        self.event::<crate::instances::EntryRefused>()
+        self.event::<EntryRefused>()
     }
 }
 

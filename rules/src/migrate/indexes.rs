@@ -5,12 +5,12 @@
 use marchland_region_core::service::{Query, Space};
 
 use crate::goods::ledger::{Ledger, Part};
-use crate::goods::slots::Slot;
+use crate::mail::home::Home;
+use crate::mail::{Address, Mail};
 use crate::service::Catalogue;
 use crate::service::behaviour::Behaviour;
 use crate::service::events::Log;
-use crate::service::home::Home;
-use crate::service::mail::{Address, Mail};
+use crate::shipment::Slot;
 use crate::stored::{decode, encode};
 use crate::{Bytes, CharacterId, Message, Result, Schedule, ServiceCtx};
 

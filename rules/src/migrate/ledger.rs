@@ -6,9 +6,9 @@ use marchland_region_core::hash;
 use crate::goods::LineClass;
 use crate::goods::ledger::filing::{Filed, Filings, Subject};
 use crate::goods::ledger::{Holder, Ledger, Position};
-use crate::goods::line::Line;
 use crate::limits::ROWS_READ_MAX;
-use crate::service::mail::Mail;
+use crate::mail::Mail;
+use crate::shipment::Line;
 use crate::{App, ItemId, Message, Result, Schedule, ServiceCtx};
 
 #[derive(Message)]

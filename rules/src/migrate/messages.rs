@@ -4,9 +4,8 @@
 //! Messages and letters from that time keep this promise.
 
 use crate::Rules;
-use crate::delivery::envelope::Kind;
-use crate::delivery::{Fallback, Parcel, Refund, Sender};
-use crate::service::mail::Content;
+use crate::mail::envelope::Kind;
+use crate::mail::{Content, Fallback, Parcel, Refund, Sender};
 
 impl Parcel {
     pub(crate) fn implied_fallback(&self, rules: &Rules) -> Fallback {

@@ -12,6 +12,8 @@
 //! Assets are in `goods/history.rs`, maps in `instances/map_changes.rs`, and plugins in `app/retired.rs`.
 
 pub(crate) mod changes;
+mod ctx;
+pub(crate) mod lineage;
 pub(crate) mod manifest;
 mod merge;
 pub(crate) mod objects;
@@ -22,10 +24,11 @@ pub(crate) mod trial;
 pub(crate) mod values;
 
 use glam::{Vec3, Vec3Swizzles};
-pub use marchland_proto::patch::{Patch, PatchChange, PatchItem, PatchSubject};
 use marchland_region_core::Lane;
 
 use crate::{Ctx, Entity, Result};
+
+pub use marchland_proto::patch::{Patch, PatchChange, PatchItem, PatchSubject};
 
 impl Ctx<'_> {
     /// The first step of an upgrade, while the region's record still describes the old rules.

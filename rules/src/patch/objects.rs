@@ -36,7 +36,7 @@ impl MapEntity {
 #[derive(Message, Clone)]
 #[message(name = "MarchlandLink")]
 pub(crate) struct Link {
-    key: u64,
+    pub(super) key: u64,
     pub(super) object: SavedObject,
     place: Vec3,
     /// The stored forms of its initial components, by code.
@@ -87,22 +87,11 @@ impl App {
 }
 
 impl<'a> Ctx<'a> {
-    /// The map object that an entity of this region was spawned for.
-    #[must_use]
-    pub fn object_of(&self, entity: Entity) -> Option<&'a MapObject> {
-        Some(&self.map_entity(self.raw.get::<Stored<Link>>(entity)?.0.key)?.object)
-    }
-
-    /// Lets an entity outlive its map object, for example a horse that a player has tamed.
-    pub fn unlink_object(&mut self, entity: Entity) -> Result {
-        self.local(entity).map(|_| _ = self.raw.remove::<Stored<Link>>(entity))
-    }
-
     pub(crate) fn map_entities(&self) -> &'a [MapEntity] {
         self.plan().map_or(&self.rules.map_entities, |plan| &plan.map_entities)
     }
 
-    fn map_entity(&self, key: u64) -> Option<&'a MapEntity> {
+    pub(super) fn map_entity(&self, key: u64) -> Option<&'a MapEntity> {
         let all = self.map_entities();
         let keys = || all.iter().zip(0..).flat_map(|(it, at)| [(it.key, at), (it.key_by_kind(), at)]).collect();
         Some(&all[*self.land().entity_index.get_or_init(keys).get(&key)?])

@@ -1,7 +1,7 @@
 //! Applies the edit of a map object to a component of its entity.
 
 use super::merge::fields;
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::stored::{decode, encode};
 use crate::type_info::TypeInfo;
 use crate::wire::{self, DecodeError};

@@ -9,12 +9,12 @@ use marchland_region_core::{
 
 use super::calls::{Moves, outdated};
 use super::{CHARACTER_KIND, Rules};
-use crate::ctx::Account;
 use crate::ctx::backlog::Backlog;
+use crate::ctx::characters::Account;
 use crate::ctx::gait::Speed;
 use crate::ctx::replicate::Stale;
-use crate::ctx::services::Pinned;
 use crate::ctx::space::yaw_of;
+use crate::ctx::visibility::Pinned;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::delivery::region::ALARM;
 use crate::goods::holdings::Holdings;

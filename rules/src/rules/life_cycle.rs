@@ -4,7 +4,7 @@ use glam::{Vec2, Vec3Swizzles};
 use marchland_region_core::Entrance;
 
 use super::Rules;
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::hook::{run_hooks, run_systems};
 use crate::log::with_details;
 use crate::record::record;

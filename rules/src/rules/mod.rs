@@ -1,12 +1,16 @@
 //! [`Rules`]: a built [`App`], as the engine runs it.
 
 mod calls;
+mod discard;
 mod dispatch;
 mod game;
+mod letters;
 mod life_cycle;
 mod merge;
+mod refunds;
 pub(crate) mod registered;
 mod registry;
+mod services;
 mod stored_types;
 
 use std::any::{Any, type_name};
@@ -66,6 +70,7 @@ impl Rules {
             crate::delivery::service::register(&mut app);
             crate::ctx::restore::register(&mut app);
         }
+        discard::register(&mut app);
         let inherited = app.past.inherit(&app);
         let content_hash = inherited.mix_into(content_hash, &app.goods.shelved);
         let is_more_visible =

@@ -13,10 +13,10 @@
 use marchland_region_core::{hash, mix};
 
 use super::{Type, Types};
-use crate::wire::{self, Input, Source, WireType};
+use crate::protobuf::{self, Input, Source, WireType};
 
 /// Protobuf reserves it.
-pub(super) const SHAPE_FIELD: u32 = 19_000;
+pub(crate) const SHAPE_FIELD: u32 = 19_000;
 const HASH_BYTES: usize = 4;
 
 /// A request or a reply: the name of its type, among these types.
@@ -73,10 +73,10 @@ fn walk((types, root): Root<'_>, order: Order, count: impl FnMut(usize) -> Optio
     Walk { types, order, seen: Vec::new(), count }.of_definition(root).map(|sum| (sum as u32).to_le_bytes())
 }
 
-pub(super) fn part_of(root: Root<'_>) -> Vec<u8> {
+pub(crate) fn part_of(root: Root<'_>) -> Vec<u8> {
     let mut part = Vec::new();
     let sum = walk(root, Order::Ascending, |fields| {
-        wire::write_varint(fields as u64, &mut part);
+        protobuf::write_varint(fields as u64, &mut part);
         Some(fields)
     });
     part.extend(sum.unwrap_or_default());
@@ -86,9 +86,9 @@ pub(super) fn part_of(root: Root<'_>) -> Vec<u8> {
 /// The bytes that a client puts before each request.
 pub(crate) fn shape_of(call: [Root<'_>; 2]) -> Vec<u8> {
     let mut shape = Vec::new();
-    wire::write_nested(SHAPE_FIELD, &mut shape, |out| {
+    protobuf::write_nested(SHAPE_FIELD, &mut shape, |out| {
         for part in call.map(part_of) {
-            wire::write_varint(part.len() as u64, out);
+            protobuf::write_varint(part.len() as u64, out);
             out.extend(part);
         }
     });
@@ -104,14 +104,14 @@ pub(crate) fn split_shape(body: &[u8]) -> (&[u8], &[u8]) {
 }
 
 #[derive(PartialEq)]
-pub(super) enum Part {
+pub(crate) enum Part {
     Known,
     /// The client has more fields, so the hash cannot be compared.
     Longer,
     Other,
 }
 
-pub(super) fn compare(root: Root<'_>, part: &[u8]) -> Part {
+pub(crate) fn compare(root: Root<'_>, part: &[u8]) -> Part {
     match compare_in(Order::Ascending, root, part) {
         Part::Other => compare_in(Order::NegativeLast, root, part),
         found @ (Part::Known | Part::Longer) => found,

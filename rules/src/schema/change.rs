@@ -8,9 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::Inherited;
-use super::{Definition, Field, Kind, Notes, Queue, Scalar, Type, Types, flag_mask};
-use crate::Message;
+use super::{Definition, Field, Inherited, Kind, Notes, Queue, Scalar, Type, Types, flag_mask};
 
 /// One version of a stored type.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -22,13 +20,6 @@ pub struct Shape {
 }
 
 impl Shape {
-    /// Every version that `M` can read, from version 1 to its own.
-    pub fn versions_of<M: Message>() -> Vec<Self> {
-        let mut versions = M::earlier_versions();
-        versions.push(Self { root: M::NAME.to_owned(), types: Types::of::<M>().without_hints() });
-        versions
-    }
-
     /// Checks that every value of this shape reads as the same value of `new`.
     pub fn check_change(&self, new: &Self) -> Result<(), Incompatible> {
         // A shape that was read from JSON has no notes.

@@ -12,7 +12,9 @@ use serde_json::{Map, Value as Json};
 
 use super::{Definition, Field, Kind, Scalar, Type, Types, flag_mask};
 use crate::Change;
-use crate::wire::{self, DecodeError, Input, Key, Source, Value, WireType, write_key, write_nested, write_varint};
+use crate::protobuf::{
+    self, DecodeError, Input, Key, Primitive, Source, WireType, write_key, write_nested, write_varint,
+};
 
 /// JSON that does not fit its type.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -178,14 +180,14 @@ impl Encoder<'_> {
     ) -> Result<(), JsonError> {
         let mut keys = BTreeSet::new();
         for (key, value) in entries {
-            let start = wire::begin_nested(number, out);
+            let start = protobuf::begin_nested(number, out);
             self.write_field(key_type, 1, &key.as_str().into(), out).map_err(|error| error.within(key))?;
             // A member or a vector can be written in several ways.
             if matches!(key_type, Type::Named(_)) && !keys.insert(out[start..].to_vec()) {
                 return Err(JsonError::new("another key has the same value").within(key));
             }
             self.write_field(value_type, 2, value, out).map_err(|error| error.within(key))?;
-            wire::end_nested(start, out);
+            protobuf::end_nested(start, out);
         }
         Ok(())
     }
@@ -232,7 +234,7 @@ impl Encoder<'_> {
             };
             written.map_err(|error| error.within(&field.name))?;
             if out.len() == start && self.types.notes.marked.contains(&(name.to_owned(), field.name.clone())) {
-                crate::wire::write_empty_mark(field.tag(), out);
+                protobuf::write_empty_mark(field.tag(), out);
             }
         }
         Ok(())
@@ -338,10 +340,6 @@ impl Types {
     }
 
     fn read_value(&self, ty: &Type, input: &mut Input<'_>) -> Result<Json, DecodeError> {
-        fn read<T: Value>(input: &mut Input<'_>) -> Result<T, DecodeError> {
-            let mut value = T::zero();
-            value.read(input).map(|()| value)
-        }
         Ok(match ty {
             Type::Named(name) => match &self.definitions[name] {
                 definition if definition.kind == Kind::Enum => {
@@ -351,12 +349,12 @@ impl Types {
                 }
                 Definition { kind, fields, .. } => self.read_message(fields, *kind, input.delimited()?)?,
             },
-            Type::Scalar(Scalar::Bool) => read::<bool>(input)?.into(),
-            Type::Scalar(Scalar::F32) => read::<f32>(input)?.into(),
-            Type::Scalar(Scalar::F64) => read::<f64>(input)?.into(),
-            Type::Scalar(Scalar::String) => read::<String>(input)?.into(),
+            Type::Scalar(Scalar::Bool) => bool::take(input)?.into(),
+            Type::Scalar(Scalar::F32) => f32::take(input)?.into(),
+            Type::Scalar(Scalar::F64) => f64::take(input)?.into(),
+            Type::Scalar(Scalar::String) => String::take(input)?.into(),
             Type::Scalar(Scalar::Bytes) => input.delimited()?.rest().into(),
-            Type::Scalar(Scalar::I8 | Scalar::I16 | Scalar::I32 | Scalar::I64) => read::<i64>(input)?.into(),
+            Type::Scalar(Scalar::I8 | Scalar::I16 | Scalar::I32 | Scalar::I64) => i64::take(input)?.into(),
             Type::Scalar(_) => input.varint()?.into(),
             Type::Optional(_) | Type::List(_) | Type::Map(..) => return Err(DecodeError::Invalid),
         })
@@ -377,12 +375,17 @@ fn one_of(definition: &Definition) -> String {
     format!("one of {}", definition.names())
 }
 
+fn write_field<T: Primitive>(number: u32, value: &T, out: &mut Vec<u8>) {
+    write_key(number, T::WIRE, out);
+    value.put(out);
+}
+
 fn write_scalar(scalar: Scalar, number: u32, json: &Json, out: &mut Vec<u8>) -> Result<(), JsonError> {
     let text = json.as_str().map_or_else(|| json.to_string(), |text| text.trim().to_owned());
     macro_rules! put {
         ($value:expr, $($expected:tt)+) => {{
             let value = $value.ok_or_else(|| JsonError::expected(format!($($expected)+), json))?;
-            wire::Field::write_field(&value, number, true, out);
+            write_field(number, &value, out);
         }};
     }
     match (scalar, scalar.range()) {

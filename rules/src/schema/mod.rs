@@ -13,6 +13,7 @@ mod members;
 mod names;
 mod queued;
 mod sample;
+pub(crate) mod seen_by;
 pub(crate) mod sent;
 pub mod values;
 
@@ -31,8 +32,9 @@ pub(crate) use self::json::{Origin, plain_name};
 pub use self::members::flag_mask;
 pub use self::names::Names;
 pub(crate) use self::queued::{Queue, QueuedType};
-use crate::wire::DecodeError;
-use crate::{Bytes, Pcg, SeenBy};
+use self::seen_by::SeenBy;
+use crate::protobuf::DecodeError;
+use crate::{Bytes, Pcg};
 
 /// What a client can know about a game. It has no server-only types.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -209,12 +211,9 @@ impl Types {
         self.owners.get(type_name).filter(|(id, _)| id.is_none()).map(|(_, path)| *path)
     }
 
-    #[doc(hidden)]
-    pub fn note_version<M: crate::Message>(&mut self) {
-        if M::VERSION > 1 {
-            self.notes.versions.insert(M::NAME.to_owned(), M::VERSION);
-            self.earlier.insert(M::NAME.to_owned(), EarlierVersions(M::earlier_versions));
-        }
+    pub(crate) fn note_earlier_versions(&mut self, type_name: &str, version: u8, earlier: fn() -> Vec<Shape>) {
+        self.notes.versions.insert(type_name.to_owned(), version);
+        self.earlier.insert(type_name.to_owned(), EarlierVersions(earlier));
     }
 
     #[doc(hidden)]
@@ -272,13 +271,6 @@ impl Types {
             Some(known) if shape(known) == shape(&definition) => {}
             Some(_) => _ = self.conflicts.insert(name.to_owned(), [self.owners[name].1, path]),
         }
-    }
-
-    /// The types of one message.
-    pub fn of<M: crate::Message>() -> Self {
-        let mut types = Self::default();
-        M::describe(&mut types);
-        types
     }
 
     /// Keeps only what decides the encoding.

@@ -3,15 +3,13 @@
 //! Regions get it from their logs, and announce it to every group. Each group stores it in a record of its own,
 //! and passes it on. Channels keep their order, so no message reaches a group before its sender's behaviour.
 
-use marchland_proto::storage::GameMessage;
-use marchland_region_core::service::MESSAGE_CODE;
 use marchland_region_core::{Game, GroupId};
 use marchland_types::behaviour::OLDEST;
 
-use super::mail::{Address, Mail};
 use super::{Catalogue, ServiceCtx};
+use crate::mail::{Address, Mail};
 use crate::stored::decode;
-use crate::{Bytes, Ctx, Message, Result, Schedule};
+use crate::{Bytes, Message, Result, Schedule};
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandBehaviour")]
@@ -43,7 +41,7 @@ pub(crate) fn record_key() -> Bytes {
     Address::of::<Behaviour>("").state_key()
 }
 
-fn announcement(version: u32) -> Bytes {
+pub(crate) fn announcement(version: u32) -> Bytes {
     Mail::new::<Behaviour, _>("", &Behaviour { version }).encode().into()
 }
 
@@ -99,16 +97,5 @@ impl ServiceCtx<'_> {
     pub(crate) fn announcements(&self, version: u32) -> Vec<(GroupId, Bytes)> {
         let groups = (1..=self.layout().count()).map(|number| GroupId::service(self.conditions.world, number));
         groups.map(|group| (group, announcement(version))).collect()
-    }
-}
-
-impl Ctx<'_> {
-    pub(crate) fn announce_behaviour(&mut self) {
-        let body = announcement(self.behaviour());
-        for number in 1..=self.layout().count() {
-            let message = GameMessage { code: MESSAGE_CODE, body: body.clone(), ..GameMessage::default() };
-            // All other messages leave an eighth of the channel free.
-            let _ = self.raw.post(GroupId::service(self.raw.world(), number), message);
-        }
     }
 }

@@ -6,9 +6,9 @@ use marchland_proto::storage::CharacterNews;
 use marchland_region_core::GroupId;
 use marchland_region_core::service::{Query, Space, subscriptions_key};
 
-use super::mail::{Address, Mail};
 use super::{Catalogue, ServiceCtx};
 use crate::limits::ROWS_READ_MAX;
+use crate::mail::{Address, Mail};
 use crate::stored::encode;
 use crate::{Bytes, Change, CharacterId, Message, Result};
 
@@ -160,7 +160,7 @@ impl ServiceCtx<'_> {
     }
 
     /// Every group gets the news, and tells its own keys.
-    pub(super) fn pass_on(&mut self, own: GroupId, news: &CharacterNews) -> Result {
+    pub(crate) fn pass_on(&mut self, own: GroupId, news: &CharacterNews) -> Result {
         let (id, name) = (CharacterId(news.character), Some(news.name.clone()).filter(|name| !name.is_empty()));
         let fate = match name.clone() {
             None => Fate::Erased { with_account: !news.account_remains },

@@ -8,22 +8,17 @@ use marchland_region_core::service::{Conditions, Output, Pairs, Query, Reads};
 use marchland_types::behaviour::OLDEST;
 use marchland_types::{GroupId, RegionId};
 
-use super::home::Numbered;
-use super::mail::{Content, Draft, Letter, Mail, ReplyTo};
-use super::topics::Listeners;
-use super::{Character, Forward, To};
-use crate::delivery::target::{Destination, Encoded, Players, Terms};
-use crate::delivery::{Carrier, Fallback, Parcel, Sender};
+use crate::data::Encoded;
 use crate::effort::Effort;
-use crate::goods::line::Shipment;
-use crate::goods::slots::Moves;
 use crate::limits::{
     HOPS_MAX, SERVICE_READS_MAX, SERVICE_SENDS_MAX, SERVICE_WRITES_MAX, SERVICE_WRITES_MAX_BYTES, STATE_MAX_BYTES,
 };
+use crate::mail::home::Numbered;
+use crate::mail::{Content, Draft, Fallback, Letter, Listeners, Mail, Parcel, Players, Prepared, ReplyTo, Sender};
+use crate::shipment::{LEDGER_PART, Moves, Shipment};
 use crate::stored::{decode, encode};
 use crate::{
-    Change, CharacterId, Entity, Error, Message, OrRefuse, Outgoing, Pcg, Recipients, Result, Rules, Sendable, Table,
-    Target, Time,
+    Change, Character, CharacterId, Entity, Error, Message, OrRefuse, Pcg, Recipients, Result, Rules, Table, Time, To,
 };
 
 /// One key of a service, as its handler sees it.
@@ -41,7 +36,7 @@ pub struct ServiceCtx<'a> {
     /// See [`ServiceCtx::speak_for`].
     pub(super) speaker: Option<CharacterId>,
     /// The handler has passed the duty to reply on.
-    pub(super) is_deferred: bool,
+    pub(crate) is_deferred: bool,
     /// The sender or the handler has treated the key as a character's id.
     pub(super) is_personal: Cell<bool>,
     behaviour: u32,
@@ -52,7 +47,7 @@ pub struct ServiceCtx<'a> {
 }
 
 impl<'a> ServiceCtx<'a> {
-    pub(super) fn new(rules: &'a Rules, conditions: &'a Conditions, reads: &'a Reads, mail: &'a Mail) -> Self {
+    pub(crate) fn new(rules: &'a Rules, conditions: &'a Conditions, reads: &'a Reads, mail: &'a Mail) -> Self {
         let cx = Self {
             behaviour: 0,
             hops: mail.hops,
@@ -60,7 +55,7 @@ impl<'a> ServiceCtx<'a> {
             rules,
             conditions,
             mail,
-            moves: Moves::of(mail, &rules.app.goods.assets),
+            moves: Moves::default(),
             out: Output::default(),
             effort: Effort::default(),
             speaker: None,
@@ -163,33 +158,6 @@ impl<'a> ServiceCtx<'a> {
         }))
     }
 
-    /// Sends a message to a character, a key of any service, an instance or every region. See
-    /// [`Ctx::send`](crate::Ctx::send). One to the caller arrives before the reply. The only entity that a service can
-    /// reach is its caller's.
-    pub fn send<M: Message>(&mut self, to: impl Into<Target<M>>, message: impl Sendable<M>) -> Result {
-        self.send_untyped(to.into().untyped(), message.into_outgoing().untyped())
-    }
-
-    pub(crate) fn send_untyped(
-        &mut self,
-        to: Target<Encoded>,
-        Outgoing { message, terms }: Outgoing<Encoded>,
-    ) -> Result {
-        let draft = match to.draft(&message) {
-            Destination::Group(draft) => *draft,
-            Destination::Entity(entity) => Draft::message(self.character_of(entity)?.into(), &message),
-            Destination::Regions => {
-                let envelope = self.rules.for_all_regions(message, terms, self.behaviour())?;
-                Error::check_limit(self.out.posts.len() + 1, SERVICE_SENDS_MAX, || {
-                    "the messages of one handler".into()
-                })?;
-                self.pass(envelope);
-                return Ok(());
-            }
-        };
-        self.enclosing(draft, terms, Self::post)
-    }
-
     /// Sends an event to players. See [`Ctx::tell`](crate::Ctx::tell).
     pub fn tell<E: Message>(&mut self, to: impl Into<Recipients>, event: E) -> Result {
         self.tell_untyped(to.into(), &Encoded::of(&event))
@@ -203,10 +171,10 @@ impl<'a> ServiceCtx<'a> {
             Players::Topic(topic) => self.rules.publication(Listeners::Subscribers, event)?.via(topic, self.speaker),
             Players::Listeners(to) => return self.notify_edges(self.rules.publication(to, event)?),
         };
-        self.post(self.seal(draft, Terms::default())?)
+        self.post(self.seal(draft, Prepared::default())?)
     }
 
-    fn character_of(&self, entity: Entity) -> Result<CharacterId> {
+    pub(crate) fn character_of(&self, entity: Entity) -> Result<CharacterId> {
         match &self.mail.caller {
             Some(caller) if self.mail.caller_entity == Some(entity) => Ok(caller.id),
             _ => Err(Error::Misused("a service reaches no entity but its caller; use a character's id")),
@@ -219,12 +187,7 @@ impl<'a> ServiceCtx<'a> {
     }
 
     pub(crate) fn emit_untyped(&mut self, event: Encoded) -> Result {
-        self.post(self.seal(self.rules.export(event, self.now())?, Terms::default())?)
-    }
-
-    /// Starts a call without waiting for its reply. See [`Ctx::dispatch`](crate::Ctx::dispatch).
-    pub fn dispatch<R>(&mut self, call: Forward<R>) -> Result {
-        call.into_draft().map_or(Ok(()), |(draft, terms)| self.enclosing(draft, terms, Self::post))
+        self.post(self.seal(self.rules.export(event, self.now())?, Prepared::default())?)
     }
 
     /// Takes over the duty to reply to the current message, or to fail it.
@@ -234,7 +197,7 @@ impl<'a> ServiceCtx<'a> {
     }
 
     /// That of the current message, with the goods that are still enclosed. The caller must pass it on.
-    pub(super) fn take_fallback(&mut self) -> Fallback {
+    pub(crate) fn take_fallback(&mut self) -> Fallback {
         let mut fallback = self.fallback();
         fallback.refunds.retain(|refund| refund.code != Shipment::CODE);
         fallback.refunds.extend(std::mem::take(&mut self.moves.enclosed).refunds());
@@ -242,11 +205,11 @@ impl<'a> ServiceCtx<'a> {
     }
 
     /// That of the current message, as it arrived.
-    pub(super) fn fallback(&self) -> Fallback {
+    pub(crate) fn fallback(&self) -> Fallback {
         self.mail.fallback.clone().unwrap_or_else(|| Parcel::from(self.mail.clone()).implied_fallback(self.rules))
     }
 
-    pub(crate) fn seal(&self, draft: Draft, terms: Terms) -> Result<Mail> {
+    pub(crate) fn seal(&self, draft: Draft, terms: Prepared) -> Result<Mail> {
         let mut mail = self.rules.seal(draft, Some(self.mail.to.clone()), self.behaviour)?;
         let from = Sender::Key { address: self.mail.to.clone() };
         mail.fallback = Some(self.rules.fallback(Some(from), mail.payload(), terms)?);
@@ -298,6 +261,11 @@ impl<'a> ServiceCtx<'a> {
         result
     }
 
+    /// A part of the ledger bounds its own work, and is exempt from the limits on reads and writes.
+    pub(crate) fn is_ledger_part(&self) -> bool {
+        self.mail.to.service == LEDGER_PART
+    }
+
     pub(crate) fn is_missing_reads(&self) -> bool {
         !self.missing.borrow().is_empty()
     }
@@ -346,7 +314,7 @@ impl<'a> ServiceCtx<'a> {
         Ok(())
     }
 
-    pub(super) fn check_totals(&self) -> Result {
+    pub(crate) fn check_totals(&self) -> Result {
         if self.is_ledger_part() {
             return Ok(());
         }
@@ -356,7 +324,7 @@ impl<'a> ServiceCtx<'a> {
         Error::check_limit(bytes, SERVICE_WRITES_MAX_BYTES, || "the bytes that one handler writes".into())
     }
 
-    pub(super) fn finish(self) -> Result<Output, Vec<Query>> {
+    pub(crate) fn finish(self) -> Result<Output, Vec<Query>> {
         let missing = self.missing.into_inner();
         if missing.is_empty() { Ok(self.out) } else { Err(missing) }
     }

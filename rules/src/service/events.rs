@@ -7,11 +7,11 @@ use marchland_proto::cluster::{EventCursor, EventQuery, ServiceOutcome, ServiceR
 use marchland_region_core::service::EVENTS;
 use serde_json::json;
 
-use super::mail::{Draft, Mail};
 use super::webhooks::Webhook;
-use super::{Catalogue, ServiceCtx, outside};
-use crate::delivery::target::Encoded;
+use super::{Catalogue, ServiceCtx, reply};
+use crate::data::Encoded;
 use crate::limits::{EVENTS_KEPT_DEFAULT, EXPORT_MAX_BYTES, ROWS_READ_MAX};
+use crate::mail::{Draft, Mail};
 use crate::{Error, Message, Result, Rules, Time};
 
 /// Old events that one append deletes at most. More than one, so that a lowered retention takes effect.
@@ -121,7 +121,7 @@ fn append(cx: &mut ServiceCtx<'_>, log: &mut Log, emit: Emit) -> Result {
     Ok(())
 }
 
-pub(super) fn read(cx: &mut ServiceCtx<'_>, log: &mut Log, query: &EventQuery) -> Result<ServiceReply> {
+pub(crate) fn read(cx: &mut ServiceCtx<'_>, log: &mut Log, query: &EventQuery) -> Result<ServiceReply> {
     let after = if query.reader.is_empty() { query.after } else { log.position(cx, &query.reader)? };
     let (start, events) = (after.max(log.deleted), log.events(cx, after, (query.limit as usize).min(ROWS_READ_MAX))?);
     let next = events.iter().fold(start, |id, _| log.id_after(id));
@@ -130,7 +130,7 @@ pub(super) fn read(cx: &mut ServiceCtx<'_>, log: &mut Log, query: &EventQuery) -
     let gaps = if gaps.is_empty() { String::new() } else { format!(r#","gaps":{}"#, json!(gaps)) };
     let events = events.join(",");
     let page = format!(r#"{{"events":[{events}],"next":{next},"missed":{missed},"last":{last}{gaps}}}"#);
-    Ok(outside::reply(ServiceOutcome::Done, page))
+    Ok(reply(ServiceOutcome::Done, page))
 }
 
 /// One event as JSON, if it is still kept.
@@ -139,11 +139,11 @@ pub(super) fn find(cx: &ServiceCtx<'_>, id: u64) -> Result<Option<String>> {
 }
 
 /// A cursor never goes back, because a task on a former leader may still be saving.
-pub(super) fn save(cx: &mut ServiceCtx<'_>, cursor: &EventCursor) -> Result<ServiceReply> {
+pub(crate) fn save(cx: &mut ServiceCtx<'_>, cursor: &EventCursor) -> Result<ServiceReply> {
     if cx.row::<Cursor>(&cursor.reader)?.is_none_or(|stored| stored.after < cursor.after) {
         cx.put_row(&cursor.reader, &Cursor { after: cursor.after })?;
     }
-    Ok(outside::reply(ServiceOutcome::Done, "null"))
+    Ok(reply(ServiceOutcome::Done, "null"))
 }
 
 #[cfg(test)]

@@ -4,9 +4,9 @@ use marchland_proto::cluster::{CharacterExport, ServiceOutcome, ServiceReply};
 use marchland_region_core::GroupId;
 use serde_json::{Value as Json, json};
 
-use super::mail::{Address, Mail};
 use super::personal::Position;
-use super::{Catalogue, ServiceCtx, outside};
+use super::{Catalogue, ServiceCtx, reply};
+use crate::mail::{Address, Mail};
 use crate::stored::{encode, to_json};
 use crate::{Bytes, Change, CharacterId, Message, Result, Rules};
 
@@ -62,13 +62,13 @@ fn hex_digit(value: u8) -> char {
 }
 
 /// The pages of the hooks come first, and then those of the [personal keys](super::personal).
-pub(super) fn page(cx: &ServiceCtx<'_>, request: &CharacterExport) -> Result<ServiceReply> {
+pub(crate) fn page(cx: &ServiceCtx<'_>, request: &CharacterExport) -> Result<ServiceReply> {
     let id = CharacterId(request.character);
     let (parts, next) = match request.after.strip_prefix(PERSONAL) {
         Some(from) => cx.export_personal(id, &Position::parse(from)?).map(|(parts, next)| (parts, next.map(cursor)))?,
         None => of_hooks(cx, id, request)?,
     };
-    Ok(outside::reply(ServiceOutcome::Done, json!({ "parts": parts, "next": next, "groups": cx.layout().count() })))
+    Ok(reply(ServiceOutcome::Done, json!({ "parts": parts, "next": next, "groups": cx.layout().count() })))
 }
 
 fn cursor(position: Position) -> String {

@@ -1,62 +1,50 @@
 //! Services: world-wide state, divided into keys. `docs/design/services.md` explains the design.
 //!
+//! This is the framework. The built-in services that need other features are in [`crate::home`], [`crate::outside`],
+//! [`crate::delivery`], [`crate::goods`] and [`crate::instances`]. `rules/services.rs` runs a group's jobs.
+//!
 //! | File | Job |
 //! |---|---|
-//! | `mail.rs` | the messages between regions and keys |
-//! | `run.rs` | runs one job: the handler, then its reply or its failure |
 //! | `ctx.rs`, `rows.rs`, `timers.rs`, `topics.rs` | what a handler can do |
-//! | `home.rs`, `erasure.rs`, `authors.rs` | the built-in service that reaches characters |
+//! | `seal.rs` | checks a new message |
+//! | `sharing.rs` | which group has a message or a record |
 //! | `changes.rs`, `export.rs`, `standing.rs` | what keys know about a character, and how they hear of changes |
 //! | `personal.rs` | exports and erases the keys that are a character's id |
-//! | `outside.rs`, `events.rs`, `webhooks.rs` | the built-in services for the studio's website |
-//! | `queued.rs` | lists and cancels the commands that wait for a character |
-//! | `chat_mutes.rs` | carries `chat.mute` over a restore |
+//! | `events.rs`, `webhooks.rs` | the event log for the studio's website |
 //! | `behaviour.rs` | the version of the framework's behaviour |
-//! | `retired.rs` | returns the goods of retired plugins |
 //! | `task.rs` | background tasks |
 
-mod authors;
 pub(crate) mod behaviour;
 mod changes;
-pub(crate) mod chat_mutes;
 mod ctx;
-mod erasure;
 pub(crate) mod events;
-mod export;
-pub(crate) mod home;
-pub(crate) mod mail;
-pub(crate) mod outside;
+pub(crate) mod export;
 pub(crate) mod personal;
-pub(crate) mod queued;
-mod retired;
 pub(crate) mod rows;
-pub(crate) mod run;
-mod sharing;
+mod seal;
+pub(crate) mod sharing;
 pub(crate) mod standing;
 mod task;
 pub(crate) mod timers;
 pub(crate) mod topics;
-mod webhooks;
+pub(crate) mod webhooks;
 
-use std::any::{TypeId, type_name};
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 
+use marchland_proto::cluster::{ServiceOutcome, ServiceReply};
 use marchland_region_core::service::TaskBody;
 
 pub use self::changes::{CharacterChanged, CharacterEvent, Fate};
 pub use self::ctx::ServiceCtx;
-pub use self::home::Presence;
-use self::mail::Outcome;
-pub use self::mail::{Answer, Character, Forward, To, forward, forward_event};
-pub use self::outside::Staff;
-pub use self::retired::PluginRetired;
 pub use self::rows::RowKey;
 pub use self::standing::Standing;
 pub use self::task::{LoggedEvent, Task, TaskError};
-use crate::delivery::target::Encoded;
-use crate::stored::decode;
+use crate::data::Encoded;
+use crate::mail::{Answer, Draft, Forward, HandlerId, Key, Outcome, Selector, To};
+use crate::stored::{decode, encode};
 use crate::type_info::TypeInfo;
-use crate::{Ctx, Entity, Error, Message, Result};
+use crate::{Ctx, Entity, Error, Message, Result, Target};
 
 /// A function that handles the message `M` for one key of the service whose state is `S`.
 ///
@@ -69,38 +57,22 @@ pub trait Handler<S, M, A>: Fn(&mut ServiceCtx<'_>, &mut S, M) -> Result<A> + Se
 
 impl<S, M, A, F: Fn(&mut ServiceCtx<'_>, &mut S, M) -> Result<A> + Send + Sync + 'static> Handler<S, M, A> for F {}
 
-/// Selects a handler.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Selector {
-    pub(crate) service: u32,
-    pub(crate) message: u32,
-    pub(crate) is_returned: bool,
+/// Passes the current call on to a key of a service: `Ok(forward(deposit, "main", request))`.
+///
+/// What the current handler has done stays, even if the next one refuses. Undo it with [`Forward::or_undo`].
+pub fn forward<S: Message, M: Message, A: Answer>(
+    handler: impl Handler<S, M, A>,
+    key: impl Display,
+    message: M,
+) -> Forward<A::Reply> {
+    let mail = Key::of(key).mail(S::CODE, M::CODE, encode(&message).into());
+    Forward::to(Draft::ToKey(mail, M::NAME, Some(HandlerId::of(&handler))))
 }
 
-impl Selector {
-    pub(crate) fn of<S: Message, M: Message>() -> Self {
-        Self { service: S::CODE, message: M::CODE, is_returned: false }
-    }
-}
-
-/// The function that a sender named. A [`Selector`] alone would select any function with the same types.
-#[derive(Clone, Copy)]
-pub(crate) struct HandlerId {
-    name: &'static str,
-    /// `None` for a pointer, a reference or a box, whose type does not tell which function it is.
-    ty: Option<TypeId>,
-}
-
-impl HandlerId {
-    /// One that matches any function.
-    pub(crate) fn named(name: &'static str) -> Self {
-        Self { name, ty: None }
-    }
-
-    pub(crate) fn of<F: 'static>(_: &F) -> Self {
-        let name = type_name::<F>();
-        let is_indirect = size_of::<F>() > 0 && (name.starts_with('&') || !name.ends_with("{{closure}}"));
-        Self { name, ty: (!is_indirect).then(TypeId::of::<F>) }
+impl To {
+    /// One key of the service to which a handler belongs.
+    pub fn key<S: Message, M: Message, A: Answer>(handler: impl Handler<S, M, A>, key: impl Display) -> Target<M> {
+        Target::handled_by(HandlerId::of(&handler), S::CODE, Key::of(key))
     }
 }
 
@@ -110,7 +82,7 @@ pub(crate) struct Registered {
     pub(crate) name: &'static str,
     /// `None` for the framework's own handlers.
     pub(crate) plugin: Option<&'static str>,
-    run: Erased,
+    pub(crate) run: Erased,
     id: HandlerId,
 }
 
@@ -181,14 +153,12 @@ pub(crate) struct Catalogue {
 }
 
 impl Catalogue {
-    /// Turns services on, and adds the built-in ones.
+    /// Turns services on, and adds those of the framework.
     pub(crate) fn enable(&mut self) {
-        if self.groups == 0 {
-            self.groups = crate::limits::SERVICE_GROUPS_DEFAULT;
-            let all = [behaviour::register, home::register, topics::register, outside::register, events::register];
-            let more = [changes::register, authors::register, personal::register, chat_mutes::register];
-            all.into_iter().chain(more).for_each(|add| add(self));
-            self.add_reindexing();
+        self.groups = crate::limits::SERVICE_GROUPS_DEFAULT;
+        for register in [behaviour::register, topics::register, events::register, changes::register, personal::register]
+        {
+            register(self);
         }
     }
 
@@ -208,3 +178,19 @@ impl Catalogue {
         self
     }
 }
+
+/// A role below operator. See [`App::open_to`](crate::App::open_to).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Staff {
+    /// Anyone who may look at the cluster.
+    Viewer,
+    /// Game masters, but not viewers.
+    GameMaster,
+}
+
+pub(crate) fn reply(outcome: ServiceOutcome, body: impl ToString) -> ServiceReply {
+    ServiceReply { outcome: outcome.into(), body: body.to_string() }
+}
+
+// SHIM
+pub(crate) use crate::{home::chat_mutes, mail};

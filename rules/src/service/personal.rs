@@ -6,9 +6,7 @@
 //! first give it a [`CharacterId`] as a key. The mark is for the whole service, which also covers the keys that were
 //! written earlier or through a command. Erasures from before the mark are then repeated.
 
-use std::any::{type_name, type_name_of_val};
 use std::collections::BTreeSet;
-use std::fmt::Display;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -16,10 +14,10 @@ use marchland_region_core::GroupId;
 use marchland_region_core::service::{Query, Space};
 use serde_json::{Value as Json, json};
 
-use super::mail::{Address, Mail};
 use super::{Catalogue, ServiceCtx};
-use crate::goods::slots::Slot;
 use crate::limits::{ROWS_READ_MAX, SERVICE_SENDS_MAX};
+use crate::mail::{Address, Mail};
+use crate::shipment::Slot;
 use crate::stored::{decode, encode, to_json};
 use crate::{Bytes, Change, CharacterId, Error, Message, Result, Rules, Schedule};
 
@@ -33,27 +31,6 @@ const SLOTS_AT_ONCE: usize = 16;
 const PAGE_BYTES: usize = 96 * 1024;
 const CAUSE: &str = "erased";
 const MARKED: Bytes = Bytes::from_static(&[1]);
-
-/// The key of a service, or the id of an instance.
-#[derive(Clone)]
-pub struct Key {
-    /// As it is stored.
-    pub text: String,
-    /// Whether it was given as a [`CharacterId`].
-    pub is_personal: bool,
-}
-
-impl Key {
-    /// Keys may borrow, so they have no `TypeId`.
-    pub fn of(key: impl Display) -> Self {
-        let is_personal = type_name_of_val(&key).trim_start_matches('&') == type_name::<CharacterId>();
-        Self { text: key.to_string(), is_personal }
-    }
-
-    pub(crate) fn mail(self, service: u32, code: u32, body: Bytes) -> Mail {
-        Mail { is_personal: self.is_personal, ..Mail::encoded(Address { service, key: self.text }, code, body) }
-    }
-}
 
 /// Has keys in every group. A record under the code of a service is that service's mark.
 #[derive(Message, Default)]
@@ -83,7 +60,7 @@ struct ForgetErased {
 /// For a key of any service.
 #[derive(Message)]
 #[message(name = "MarchlandForget")]
-pub(super) struct Forget;
+pub(crate) struct Forget;
 
 pub(super) fn register(catalogue: &mut Catalogue) {
     catalogue.built_in(|cx: &mut ServiceCtx<'_>, _: &mut Personal, Sweep { id }| cx.sweep(id).map(drop));
@@ -115,7 +92,7 @@ fn forget_erased(cx: &mut ServiceCtx<'_>, _: &mut Personal, ForgetErased { servi
     Ok(())
 }
 
-pub(super) fn mark_of(service: u32) -> Bytes {
+pub(crate) fn mark_of(service: u32) -> Bytes {
     Space::Row.key(&[&Address::of::<Personal>("").bytes(), &service.to_be_bytes()])
 }
 
@@ -126,7 +103,7 @@ fn records_of(space: Space, key: &Address) -> Range<Bytes> {
 
 impl Rules {
     /// Whether a service's keys can be personal. Marchland's own services look after their data themselves.
-    pub(super) fn takes_personal_keys(&self, service: u32, behaviour: u32) -> bool {
+    pub(crate) fn takes_personal_keys(&self, service: u32, behaviour: u32) -> bool {
         Change::PersonalKeys.is_in(behaviour) && self.app.codes.get(&service).is_some_and(|ty| !ty.is_built_in())
     }
 }
@@ -134,7 +111,7 @@ impl Rules {
 impl ServiceCtx<'_> {
     /// Ends a handler that has succeeded. One that has only read counts too, because the data may be from an earlier
     /// release.
-    pub(super) fn mark_if_personal(&mut self) {
+    pub(crate) fn mark_if_personal(&mut self) {
         let service = self.mail.to.service;
         if !self.is_personal.get() || !self.rules.takes_personal_keys(service, self.behaviour()) {
             return;
@@ -190,7 +167,7 @@ impl ServiceCtx<'_> {
     }
 
     /// Removes the key's state, and a page of its timers and rows. Goods that others have put in go back to them.
-    pub(super) fn forget(&mut self) -> Result {
+    pub(crate) fn forget(&mut self) -> Result {
         let (key, id) = (&self.mail.to, self.key_character()?);
         let [timers, rows] = [Space::Due, Space::Row].map(|space| {
             let Range { start, end } = records_of(space, key);
@@ -272,3 +249,6 @@ impl Position {
         Ok(Self { service, row })
     }
 }
+
+// SHIM
+pub use crate::mail::Key;

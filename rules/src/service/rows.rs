@@ -7,8 +7,8 @@ use bytes::Bytes;
 use marchland_region_core::service::{Pairs, Query, Space};
 
 use super::ServiceCtx;
-use super::mail::Address;
 use crate::limits::{ROW_KEY_MAX_BYTES, ROWS_READ_MAX, STATE_MAX_BYTES};
+use crate::mail::Address;
 use crate::stored::{decode, encode};
 use crate::{CharacterId, Error, Message, Result, Time};
 

@@ -2,16 +2,16 @@
 
 use marchland_proto::storage::Subscriptions;
 use marchland_region_core::service::{Placement, Share, Space, hash_of};
-use marchland_types::{GroupId, ServiceLayout, WorldId};
+use marchland_types::{GroupId, ServiceLayout};
 
 use super::ServiceCtx;
 use super::behaviour::Behaviour;
 use super::changes::News;
-use super::mail::{Address, Mail};
 use super::personal::{Mark, Personal};
 use super::topics::Muted;
-use crate::goods::ledger::{self, Part};
-use crate::{Bytes, Ctx, Message};
+use crate::mail::{Address, Mail};
+use crate::shipment::LEDGER_PART;
+use crate::{Bytes, Message};
 
 /// A time or a character's id, by which some spaces are ordered.
 const ORDER_BYTES: usize = 8;
@@ -19,14 +19,14 @@ const ORDER_BYTES: usize = 8;
 impl Address {
     pub(crate) fn hash(&self) -> u64 {
         match self.service {
-            Part::CODE => ServiceLayout::hash_in(self.key.parse().unwrap_or(1)),
+            LEDGER_PART => ServiceLayout::hash_in(self.key.parse().unwrap_or(1)),
             service => hash_of(service, &self.key),
         }
     }
 
     /// Whether several groups have a key with this address.
     fn is_shared(&self) -> bool {
-        [Behaviour::CODE, News::CODE, Personal::CODE, Part::CODE].contains(&self.service)
+        [Behaviour::CODE, News::CODE, Personal::CODE, LEDGER_PART].contains(&self.service)
     }
 }
 
@@ -44,7 +44,7 @@ impl Mail {
         self.placed_by(ServiceLayout::hash_in(group))
     }
 
-    pub(super) fn placement(&self) -> Placement {
+    pub(crate) fn placement(&self) -> Placement {
         match (self.to.service, self.code) {
             (Behaviour::CODE, Behaviour::CODE) | (Personal::CODE, Mark::CODE) => Placement::Everywhere,
             _ if self.to.is_shared() && self.placed_by.is_none() => Placement::Local,
@@ -67,7 +67,7 @@ fn is_subscriptions(record: &[u8]) -> bool {
     record.first() == Some(&(Space::Subscriptions as u8))
 }
 
-pub(super) fn placement_of(record: &[u8]) -> Placement {
+pub(crate) fn placement_of(record: &[u8]) -> Placement {
     match owner_of(record) {
         Some(address) if address.is_shared() => Placement::Everywhere,
         Some(address) => Placement::Hashed(address.hash()),
@@ -77,10 +77,7 @@ pub(super) fn placement_of(record: &[u8]) -> Placement {
 }
 
 /// A record that cannot be decoded goes whole to both groups.
-pub(super) fn divide(record: &[u8], value: &Bytes, share: Share) -> Option<Bytes> {
-    if let Some((Address { service: Part::CODE, .. }, code, _)) = Address::split_row(record) {
-        return ledger::divide(code, value, share).unwrap_or_else(|_| Some(value.clone()));
-    }
+pub(crate) fn divide(record: &[u8], value: &Bytes, share: Share) -> Option<Bytes> {
     let decoded = is_subscriptions(record).then(|| <Subscriptions as prost::Message>::decode(value.clone()));
     let Some(Ok(mut all)) = decoded else { return Some(value.clone()) };
     all.topics.retain(|topic| match Address::split(topic) {
@@ -91,26 +88,12 @@ pub(super) fn divide(record: &[u8], value: &Bytes, share: Share) -> Option<Bytes
     (!all.topics.is_empty()).then(|| prost::Message::encode_to_vec(&all).into())
 }
 
-fn group_of(world: WorldId, layout: ServiceLayout, hash: u64) -> GroupId {
-    GroupId::service(world, layout.group_of(hash))
-}
-
 impl ServiceCtx<'_> {
     pub(crate) fn layout(&self) -> ServiceLayout {
         ServiceLayout::new(self.rules.app.services.groups, self.conditions.groups)
     }
 
     pub(crate) fn group_of(&self, hash: u64) -> GroupId {
-        group_of(self.conditions.world, self.layout(), hash)
-    }
-}
-
-impl Ctx<'_> {
-    pub(crate) fn layout(&self) -> ServiceLayout {
-        self.raw.service_layout(self.rules.app.services.groups)
-    }
-
-    pub(crate) fn service_group_of(&self, hash: u64) -> GroupId {
-        group_of(self.raw.world(), self.layout(), hash)
+        GroupId::service(self.conditions.world, self.layout().group_of(hash))
     }
 }

@@ -8,12 +8,12 @@ use std::fmt::Display;
 use bytes::Bytes;
 use marchland_region_core::service::Space;
 
-use super::mail::{Address, Draft, Mail, check_key};
-use super::{Answer, Handler, HandlerId, ServiceCtx};
-use crate::delivery::target::Encoded;
+use super::{Handler, ServiceCtx};
+use crate::data::Encoded;
 use crate::limits::SERVICE_TIMER_MIN;
+use crate::mail::{Address, Draft, HandlerId, Mail, check_key};
 use crate::stored::decode;
-use crate::{Message, OrRefuse, Result, Schedule, Time};
+use crate::{Answer, Message, OrRefuse, Result, Schedule, Time};
 
 const TIME_BYTES: usize = 8;
 
@@ -93,14 +93,14 @@ impl ServiceCtx<'_> {
         mail.map(|mail| Ok(decode::<Mail>(&mail)?.body)).transpose()
     }
 
-    pub(super) fn put_timer(&mut self, time: Time, mail: &Mail) {
+    pub(crate) fn put_timer(&mut self, time: Time, mail: &Mail) {
         for (key, value) in timer_records(time, mail) {
             self.write(key, Some(value));
         }
     }
 
     /// Removes the timer that is running, or schedules its next run. Returns whether it repeats.
-    pub(super) fn consume_timer(&mut self, record: &Bytes) -> bool {
+    pub(crate) fn consume_timer(&mut self, record: &Bytes) -> bool {
         self.write(record.clone(), None);
         self.write(Space::Due.key(&[&name_of_timer(self.mail)]), None);
         if !self.rules.app.services.handlers.contains_key(&self.mail.selector()) {
@@ -121,7 +121,7 @@ impl ServiceCtx<'_> {
     }
 
     /// Ends a run that has failed. Returns the message to keep, unless an earlier one still stands for the timer.
-    pub(super) fn owe_timer(&mut self, record: &Bytes) -> Option<Mail> {
+    pub(crate) fn owe_timer(&mut self, record: &Bytes) -> Option<Mail> {
         let (_, earlier) = self.times();
         self.consume_timer(record);
         let ((due, _), now) = (self.times(), self.now().unix_ms().to_be_bytes());
@@ -131,7 +131,7 @@ impl ServiceCtx<'_> {
     }
 
     /// For a retry of a failed run: whether that is still owed. Afterwards it is not.
-    pub(super) fn claim_timer(&mut self, since: Time) -> bool {
+    pub(crate) fn claim_timer(&mut self, since: Time) -> bool {
         let (due, failed) = self.times();
         let is_owed = failed[..] == since.unix_ms().to_be_bytes();
         if is_owed {

@@ -8,10 +8,10 @@ use marchland_proto::cluster::{Notice, Publication, notice};
 use marchland_proto::storage::Subscriptions;
 use marchland_region_core::service::subscriptions_key;
 
-use super::mail::{Address, Draft, Mail};
 use super::{Catalogue, ServiceCtx};
-use crate::delivery::target::Encoded;
+use crate::data::Encoded;
 use crate::limits::{PUSH_MAX_BYTES, PUSH_RECIPIENTS_MAX, SERVICE_SENDS_MAX, SUBSCRIPTIONS_MAX};
+use crate::mail::{Address, Draft, Listeners, Mail};
 use crate::wire::DecodeError;
 use crate::{CharacterId, Error, Message, Result, Rules};
 
@@ -45,13 +45,6 @@ pub(crate) struct Subscribe {
 struct Unmute {
     listener: CharacterId,
     topic: Address,
-}
-
-#[derive(Message)]
-pub(crate) enum Listeners {
-    Subscribers,
-    Everyone,
-    Characters { ids: Vec<CharacterId> },
 }
 
 #[derive(Message)]

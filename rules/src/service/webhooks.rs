@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use super::events::{self, Log};
-use super::{ServiceCtx, outside};
+use super::{ServiceCtx, reply};
 use crate::limits::STATE_MAX_BYTES;
 use crate::{Error, Message, Result, refuse};
 
@@ -135,14 +135,14 @@ fn describe(cx: &ServiceCtx<'_>, log: &Log, name: &str) -> Result<Json> {
     }))
 }
 
-pub(super) fn answer(cx: &mut ServiceCtx<'_>, log: &mut Log, request: &WebhookRequest) -> Result<ServiceReply> {
+pub(crate) fn answer(cx: &mut ServiceCtx<'_>, log: &mut Log, request: &WebhookRequest) -> Result<ServiceReply> {
     let WebhookRequest { name, configured, what } = request;
     let (stored, after) = Webhook::load(cx, log, name)?;
     let (mut webhook, mut body) = (stored.clone(), Json::Null);
     match what {
         Some(What::List(_)) => body = configured.iter().map(|name| describe(cx, log, name)).collect::<Result<_>>()?,
         Some(_) if !configured.contains(name) => {
-            return Ok(outside::reply(ServiceOutcome::NotFound, format!("there is no webhook {name:?}")));
+            return Ok(reply(ServiceOutcome::NotFound, format!("there is no webhook {name:?}")));
         }
         Some(What::Skip(id)) => webhook.skip(cx, name, *id)?,
         Some(What::Resend(id)) => webhook.resend(cx, after, *id)?,
@@ -155,7 +155,7 @@ pub(super) fn answer(cx: &mut ServiceCtx<'_>, log: &mut Log, request: &WebhookRe
         // Without a stored position, a new webhook would not notice that the log has dropped its next event.
         events::save(cx, &EventCursor { reader: reader(name), after })?;
     }
-    Ok(outside::reply(ServiceOutcome::Done, body))
+    Ok(reply(ServiceOutcome::Done, body))
 }
 
 #[cfg(test)]

@@ -7,9 +7,9 @@ use marchland_proto::storage::{Admit, channel_message};
 use marchland_region_core::{GoodsCounter, GroupId, World};
 
 use super::{Refused, TestWorld};
-use crate::delivery::queues::Visitor;
+use crate::audit::goods::Counter;
+use crate::audit::queues::Visitor;
 use crate::goods::Goods;
-use crate::goods::count::Counter;
 use crate::{CharacterId, Entity};
 
 impl TestWorld {

@@ -13,10 +13,9 @@ use serde_json::Value as Json;
 use super::client::Client;
 use super::{PATIENCE_TICKS, Refused, TestWorld};
 use crate::ctx::replicate::apply_components;
-use crate::data::code_of;
 use crate::limits::REQUEST_MAX_BYTES;
 use crate::schema::sent::{plain_code, unmarked};
-use crate::{CharacterId, Component, Entity, Error, Message};
+use crate::{CharacterId, Component, Entity, Error, Message, code_of};
 
 /// A call that has no reply yet. See [`TestWorld::begin`].
 #[derive(Debug)]

@@ -23,8 +23,8 @@ use serde_json::Value as Json;
 
 use super::client::Client;
 use super::{PATIENCE_TICKS, Refused, TestWorld};
+use crate::mail::Address;
 use crate::service::behaviour;
-use crate::service::mail::Address;
 use crate::{CharacterId, Entity, LoggedEvent, Message};
 
 pub(super) type Records = BTreeMap<Bytes, Bytes>;

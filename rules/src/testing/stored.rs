@@ -6,8 +6,8 @@ use marchland_region_core::service::{Services, Space, group_of};
 use marchland_types::GroupId;
 
 use super::TestWorld;
+use crate::mail::Address;
 use crate::service::behaviour::{Behaviour, record_key};
-use crate::service::mail::Address;
 use crate::stored::encode;
 use crate::{Bytes, Message, RowKey, code_of};
 
@@ -68,7 +68,7 @@ impl TestWorld {
 
     /// Adds a message to the channel of its group.
     #[cfg(test)]
-    pub(crate) fn queue_mail(&mut self, mail: &crate::service::mail::Mail) {
+    pub(crate) fn queue_mail(&mut self, mail: &crate::mail::Mail) {
         let group = self.group_of(&mail.to);
         self.services.queue.push_back((group, mail.encode().into()));
     }

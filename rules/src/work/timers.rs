@@ -13,13 +13,12 @@ use marchland_region_core::{TIMERS_MAX, Timer, TimerId, World};
 use marchland_types::planted;
 
 use super::tasks::Task;
-use crate::data::Stored;
+use crate::data::{Encoded, Stored};
 use crate::delivery::Carrier;
-use crate::delivery::envelope::{Envelope, Kind};
-use crate::delivery::target::Encoded;
 use crate::limits::ENTITY_TIMERS_MAX;
+use crate::mail::check_key;
+use crate::mail::envelope::{Envelope, Kind};
 use crate::schedule::{Running, SHELVED_TIMER_EVERY};
-use crate::service::mail::check_key;
 use crate::time::millis;
 use crate::{Change, Ctx, Entity, Error, Message, Result, Schedule, Time};
 

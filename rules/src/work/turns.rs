@@ -44,19 +44,6 @@ impl Ctx<'_> {
         }
     }
 
-    /// This region's entities that have one of these components, each once, in the order of their slots.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn all_with_any(&self, components: &[u32]) -> Vec<Entity> {
-        if let [only] = components {
-            return self.raw.with_tag(*only);
-        }
-        let mut entities = Vec::from_iter(components.iter().flat_map(|code| self.raw.with_tag(*code)));
-        entities.sort_by_cached_key(|entity| self.raw.slot_of(*entity));
-        entities.dedup();
-        entities
-    }
-
     pub(crate) fn has_any(&self, entity: Entity, components: &[u32]) -> bool {
         components.iter().any(|code| self.raw.has_component(entity, *code))
     }

@@ -12,10 +12,10 @@ use super::search::{CARRIED, CAUSE, Holding, Search, total};
 use crate::data::Stored;
 use crate::delivery::to_service::Room;
 use crate::goods::holdings::Holdings;
-use crate::goods::line::{Party, Shipment};
 use crate::goods::{Goods, Wallet};
-use crate::service::home::{Home, Numbered};
-use crate::service::mail::{Content, Letter, Mail};
+use crate::mail::home::{Home, Numbered};
+use crate::mail::{Content, Letter, Mail};
+use crate::shipment::{Party, Shipment};
 use crate::{App, Bytes, Ctx, Message, Result, Schedule, ServiceCtx};
 
 const REPEAT_EVERY: Duration = Duration::from_secs(1);

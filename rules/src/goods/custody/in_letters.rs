@@ -1,9 +1,9 @@
 //! Visits the goods that wait in an offline character's home, such as the proceeds of its sales.
 
 use super::search::{ARRIVING, CAUSE, Holding, Search, total};
-use crate::goods::line::{Line, Party, Shipment};
-use crate::service::home::{Home, WINDOW};
-use crate::service::mail::Letter;
+use crate::mail::Letter;
+use crate::mail::home::{Home, WINDOW};
+use crate::shipment::{Line, Party, Shipment};
 use crate::stored::decode;
 use crate::{Message, Result, ServiceCtx};
 

@@ -8,9 +8,8 @@ use super::search::{CAUSE, Holding, Search, Step, total};
 use crate::goods::Goods;
 use crate::goods::depot::Depot;
 use crate::goods::ledger::Desk;
-use crate::goods::line::Party;
-use crate::goods::slots::Slot;
-use crate::service::mail::{Address, Mail};
+use crate::mail::{Address, Mail};
+use crate::shipment::{Party, Slot};
 use crate::stored::decode;
 use crate::{Bytes, Error, Message, Result, ServiceCtx};
 

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use marchland_region_core::service::{Query, Space};
 
 use crate::goods::depot::Depot;
-use crate::goods::slots::Slot;
-use crate::service::mail::Address;
+use crate::mail::Address;
+use crate::shipment::Slot;
 use crate::{Bytes, CharacterId, Message, Result, ServiceCtx};
 
 /// Orders the slots of a character.

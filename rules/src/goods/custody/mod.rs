@@ -17,8 +17,8 @@ use std::collections::BTreeMap;
 pub(crate) use self::in_slots::Take;
 pub(crate) use self::search::{Seized, confiscation, register};
 use super::Goods;
-use super::line::Party;
-use crate::service::mail::Address;
+use crate::mail::Address;
+use crate::shipment::Party;
 use crate::{App, CharacterId, Message, OrRefuse, Result, Rules, ServiceCtx, code_of};
 
 /// Explains a service's slots to game masters. Implement it for the service's state, and call [`App::custody`].
@@ -106,6 +106,6 @@ fn parse_place(text: &str) -> Result<(Address, String)> {
     let parts = <[_; 3]>::try_from(Vec::from_iter(text.splitn(3, '/')));
     let [service, key, slot] = parts.or_refuse(format!("{text:.80} is not a place; `ledger owned` lists them"))?;
     let key = key.replace("%2F", "/").replace("%25", "%");
-    [&key, slot].into_iter().try_for_each(crate::service::mail::check_key)?;
+    [&key, slot].into_iter().try_for_each(crate::mail::check_key)?;
     Ok((Address { service: service.parse().unwrap_or(code_of(service)), key }, slot.to_owned()))
 }

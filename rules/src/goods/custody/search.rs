@@ -11,12 +11,12 @@ use super::{carried, in_letters, parse_place};
 use crate::delivery::Carrier;
 use crate::goods::depot::Depot;
 use crate::goods::ledger::Desk;
-use crate::goods::line::Party;
 use crate::goods::orders::GoodsConfiscate;
 use crate::goods::{Assets, Binding, Goods, Lot};
 use crate::limits::MESSAGE_MAX_BYTES;
-use crate::service::home::Home;
-use crate::service::mail::{Address, Draft, Mail, ReplyTo};
+use crate::mail::home::Home;
+use crate::mail::{Address, Draft, Mail, ReplyTo};
+use crate::shipment::Party;
 use crate::stored::decode;
 use crate::{App, Bytes, CharacterId, Forward, Message, OrRefuse, Result, ServiceCtx, Staff, refuse};
 

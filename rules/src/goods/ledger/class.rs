@@ -4,27 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::goods::depot::Depot;
-use crate::goods::line::{Line, Party};
 use crate::limits::{LEDGER_GRANTS_KEPT, LEDGER_KEPT, LEDGER_ROUTINE_KEPT, LEDGER_ROUTINE_LINES_KEPT};
+use crate::shipment::{Line, LineClass, Party};
 use crate::{App, Message};
-
-/// Decides how long the ledger keeps a line. See [`App::keep_ledger_for`].
-#[derive(Message, Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[message(name = "MarchlandLineClass")]
-pub enum LineClass {
-    /// Loot, crafting, and all that fits no other class.
-    Routine,
-    /// A character's payment that burns currency, and the lines with the same cause that are written with it.
-    Purchase,
-    /// Goods that go to another character, or to or from a service, such as mail, the market or a guild bank.
-    Trade,
-    /// The effect of a command from the website or from staff, or of a letter from the game.
-    Grant,
-    /// It was written before behaviour 6, when lines had no class.
-    Migrated,
-    /// Goods that had waited for room have arrived, whatever they came from.
-    Delivery,
-}
 
 #[derive(Default)]
 pub(in crate::goods) struct Retention {

@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use marchland_region_core::{hash, mix};
 use marchland_types::ServiceLayout;
 
-use super::class::LineClass;
 use super::holders::{self, Holder};
 use super::part::Part;
-use crate::goods::line::{Append, Line};
+use crate::goods::line::Append;
 use crate::goods::supply::Totals;
-use crate::service::mail::Mail;
+use crate::mail::Mail;
+use crate::shipment::{Line, LineClass};
 use crate::{Bytes, ItemId, Message, Rules, ServiceCtx};
 
 /// A holder's hash, or an item's id. Items that were minted together are thus stored together.

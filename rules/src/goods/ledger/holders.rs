@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::goods::line::{Line, Party, Stage};
+use crate::shipment::{Line, Party, Stage};
 use crate::{ItemId, Message, Result, ServiceCtx};
 
 /// A region mints consecutive ids, so a row that has several saves most reads and writes.

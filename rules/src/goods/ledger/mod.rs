@@ -18,13 +18,15 @@ mod run;
 mod upkeep;
 
 use self::filing::{Filing, Subject};
-pub(crate) use self::holders::Holder;
 pub(crate) use self::part::{Part, divide};
 pub(crate) use self::run::Position;
-use super::line::{Append, Line};
+use super::line::Append;
 use super::{statement, supply};
-use crate::service::mail::Draft;
+use crate::mail::Draft;
+use crate::shipment::Line;
 use crate::{App, Forward, ItemId, Message, OrRefuse, Result, ServiceCtx};
+
+pub(crate) use self::holders::Holder;
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandLedger")]
@@ -35,7 +37,7 @@ pub(crate) struct Ledger {
     /// Unused. It keeps the numbers of the later fields.
     trims: u64,
     /// See [`Line::is_burn_outside`].
-    pub(super) burned_outside: u64,
+    pub(crate) burned_outside: u64,
 }
 
 /// The commands take their subject as the key, and pass themselves on.
@@ -97,11 +99,6 @@ impl ServiceCtx<'_> {
     pub(crate) fn review_ledger(&mut self) {
         self.start_ledger_migration();
         upkeep::request_step(self);
-    }
-
-    /// A part bounds its own work, and is exempt from the limits on reads and writes.
-    pub(crate) fn is_ledger_part(&self) -> bool {
-        self.mail.to.service == Part::CODE
     }
 
     /// This part's lines of a holder or an item, newest first, each with the cursor at which it comes first.

@@ -7,12 +7,11 @@ use std::collections::BTreeMap;
 use marchland_region_core::service::Share;
 use marchland_types::ServiceLayout;
 
-use super::class::LineClass;
 use super::filing::{Filed, Filing, Subject};
 use super::run::{self, Block, Entry, Position, Run, Runs, SortKey};
 use super::{holders, upkeep};
-use crate::goods::line::Line;
-use crate::service::mail::Mail;
+use crate::mail::Mail;
+use crate::shipment::{LEDGER_PART, Line, LineClass};
 use crate::stored::decode;
 use crate::{App, Bytes, Message, Result, ServiceCtx, Time};
 
@@ -20,6 +19,8 @@ use crate::{App, Bytes, Message, Result, ServiceCtx, Time};
 const INBOX_LINES_MAX: u64 = 1024;
 /// Every read of a statement scans them.
 const INBOX_ROWS_MAX: u32 = 128;
+
+const _: () = assert!(Part::CODE == LEDGER_PART);
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandLedgerPart")]

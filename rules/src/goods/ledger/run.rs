@@ -7,7 +7,7 @@ use flate2::Compression;
 use flate2::bufread::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 
-use super::class::LineClass;
+use crate::shipment::LineClass;
 use crate::stored::{decode, encode};
 use crate::{Bytes, Message, OrRefuse, Result, ServiceCtx, Time};
 

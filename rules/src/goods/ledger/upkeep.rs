@@ -4,12 +4,13 @@
 
 use marchland_types::ServiceLayout;
 
-use super::class::{LineClass, Retention};
+use super::class::Retention;
 use super::filing::Subject;
 use super::holders;
 use super::part::Part;
 use super::run::{self, Run, Runs};
 use crate::limits::SERVICE_TIMER_MIN;
+use crate::shipment::LineClass;
 use crate::{Message, Result, Schedule, ServiceCtx, Time};
 
 /// Runs of one level that become one of the next.

@@ -4,9 +4,9 @@ use marchland_region_core::service::Space;
 
 use super::{SECOND, assets, put_timer};
 use crate::goods::Goods;
+use crate::mail::Mail;
 use crate::prelude::*;
 use crate::service::behaviour::{Behaviour, record_key};
-use crate::service::mail::Mail;
 use crate::service::timers::timer_records;
 use crate::stored::decode;
 use crate::{Bytes, Reindex, json};

@@ -6,10 +6,10 @@ use serde_json::Value as Json;
 use super::{SECOND, assets, put_timer};
 use crate::goods::Lot;
 use crate::goods::ledger::Position;
-use crate::goods::line::{Line, Party};
 use crate::json;
+use crate::mail::Mail;
 use crate::prelude::*;
-use crate::service::mail::Mail;
+use crate::shipment::{Line, Party};
 
 const GOLD_LINES: u64 = 600;
 const SWORDS: u64 = 3000;

@@ -1,8 +1,8 @@
 //! Messages and letters of behaviour 1 are handled, returned or kept.
 
 use super::SECOND;
+use crate::mail::{Address, Content, Mail};
 use crate::prelude::*;
-use crate::service::mail::{Address, Content, Mail};
 use crate::stored::encode;
 use crate::{Bytes, KeptState};
 

@@ -7,7 +7,7 @@ mod messages;
 
 use std::time::Duration;
 
-use crate::service::mail::Mail;
+use crate::mail::Mail;
 use crate::service::timers::timer_records;
 use crate::testing::TestWorld;
 use crate::{App, Content};

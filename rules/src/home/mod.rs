@@ -7,122 +7,40 @@
 //! ```
 //!
 //! A letter that misses its character is simply dropped, because the next region reports. This one rule gives order
-//! across borders, delivery after a sign-out, and presence. The region's half is in `ctx/mailbox.rs` and
-//! `ctx/letters.rs`.
+//! across borders, delivery after a sign-out, and presence. The messages are in `mail/home.rs`, and the region's half
+//! is in `delivery/mailbox.rs` and `rules/letters.rs`.
+//!
+//! | File | Job |
+//! |---|---|
+//! | `erasure.rs`, `authors.rs` | follow the erasure or rename of the character, or of a letter's author |
+//! | `chat_mutes.rs` | carries `chat.mute` over a restore |
 
-use std::collections::{BTreeMap, BTreeSet};
+mod authors;
+pub(crate) mod chat_mutes;
+mod erasure;
+
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use marchland_region_core::{Code, GroupId, mix};
 use marchland_types::{RegionId, planted};
 
-use super::erasure::erase;
-use super::mail::{Address, Content, Draft, Letter, Mail};
-use super::{Catalogue, CharacterChanged, Forward, ServiceCtx, outside};
-use crate::delivery::{Fallback, Sender};
-use crate::goods::line::Shipment;
+use self::erasure::erase;
 use crate::limits::{LETTERS_MAX, ROWS_READ_MAX};
-use crate::{CharacterId, Error, Message, Result, code_of};
+use crate::mail::home::{Home, LatePresence, Names, Numbered, OFFLINE, Presence, Report, Snapshot, WINDOW};
+use crate::mail::{Address, Content, Draft, Fallback, Letter, Mail, Sender, outside};
+use crate::service::Catalogue;
+use crate::shipment::Shipment;
+use crate::{CharacterChanged, CharacterId, Error, Forward, Message, Result, ServiceCtx, code_of};
 
-pub(crate) const OFFLINE: Error = Error::Undeliverable("the character is offline");
 const UNKNOWN: Error = Error::Undeliverable("there is no such character");
-/// Letters that are sent before the region reports the first of them.
-pub(crate) const WINDOW: u64 = 64;
 
-#[derive(Message, Default)]
-#[message(name = "MarchlandHome")]
-pub(crate) struct Home {
-    /// The number of the newest report.
-    pub(crate) report: u64,
-    /// `None` while the character is offline.
-    pub(crate) region: Option<u32>,
-    /// Letters up to this number are deleted.
-    pub(super) confirmed: u64,
-    pub(super) sent: u64,
-    last: u64,
-    /// Transient letters up to this number are from before the last sign-out.
-    pub(super) expired: u64,
-    /// Messages that were on their way must not leave anything behind.
-    pub(super) is_erased: bool,
-    /// The window starts after this letter, even if the client has not acknowledged earlier ones.
-    received: u64,
-    /// Up to this number, only events and replies are left. `None` until the first report since behaviour 1.
-    pub(super) applied: Option<u64>,
-    /// The stored letters by their quota.
-    pub(super) quotas: BTreeMap<u32, u64>,
-    /// Its names since it last signed in, oldest first, if it was renamed. Its snapshots contain an earlier one.
-    pub(super) names: Vec<String>,
-    /// Authors of letters, who are no longer tracked once the home is empty. Any beyond a window's worth stay tracked.
-    authors: BTreeSet<CharacterId>,
-    /// The number of the last errand of a game master.
-    pub(crate) last_errand: u64,
-}
-
-impl Home {
-    /// A page of the letters that wait for an offline character. They may be changed, because no region will take an
-    /// earlier copy.
-    pub(crate) fn unread(&self, cx: &ServiceCtx<'_>, from: u64) -> Result<Vec<(u64, Letter)>> {
-        let handled = self.confirmed.max(self.applied.unwrap_or(self.expired));
-        if self.region.is_some() { Ok(Vec::new()) } else { cx.numbered_rows(from.max(handled + 1), WINDOW as usize) }
-    }
-}
-
-/// Has one stateless key for each name as it was typed.
-#[derive(Message, Default)]
-#[message(name = "MarchlandNames")]
-pub(crate) struct Names;
-
-/// From a character's region.
-#[derive(Message, Clone)]
-#[message(name = "MarchlandReport")]
-pub(crate) struct Report {
-    /// Counted by the character, because reports of different regions can overtake each other.
-    pub(crate) number: u64,
-    pub(crate) region: Option<u32>,
-    pub(crate) received: u64,
-    pub(crate) confirmed: u64,
-    /// `None` if it was sent at behaviour 1.
-    pub(crate) applied: Option<u64>,
-}
-
-/// The result of a query when the character last left the world.
-#[derive(Message)]
-#[message(name = "MarchlandSnapshot")]
-pub(crate) struct Snapshot {
-    pub(crate) query: String,
-    pub(crate) report: u64,
-    pub(crate) body: Bytes,
-}
-
-/// A letter on its way to a region.
-#[derive(Message)]
-pub(crate) struct Numbered {
-    pub(crate) character: CharacterId,
-    pub(crate) number: u64,
-    pub(crate) letter: Letter,
-    /// The newest report that the home had, or 0 if it was sent before behaviour 6.
-    pub(crate) report: u64,
-}
-
-/// A character has entered the world, changed its region or left. See [`App::on_presence`](crate::App::on_presence).
-#[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
-#[message(name = "MarchlandPresence")]
-pub struct Presence {
-    /// The number of its region, or `None` if it is offline.
-    pub region: Option<u32>,
-}
-
-/// The retry of a kept [`Presence`].
-#[derive(Message)]
-#[message(name = "MarchlandLatePresence")]
-pub(crate) struct LatePresence {
-    pub(crate) mail: Mail,
-}
-
-pub(super) fn register(catalogue: &mut Catalogue) {
+pub(crate) fn register(catalogue: &mut Catalogue) {
     catalogue.built_in(announce_late);
     catalogue.built_in(store).built_in(take_report).built_in(keep_snapshot).built_in(resolve).built_in(erase);
     catalogue.rows.extend([Letter::CODE, Snapshot::CODE]);
+    authors::register(catalogue);
+    chat_mutes::register(catalogue);
 }
 
 fn resolve(cx: &mut ServiceCtx<'_>, _: &mut Names, letter: Letter) -> Result<Forward<()>> {

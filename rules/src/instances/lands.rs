@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_region_core::{Files, hash, mix};
 
-use super::areas::{Area, Areas};
-use super::blueprint::{MapEntity, Spawner};
-use super::{Land, Map, MapObject, name_of, plain};
-use crate::instances::travel::{Atlas, Destination, WORLD};
+use super::travel::{Atlas, WORLD};
+use crate::map::areas::{Area, Areas};
+use crate::map::blueprint::{MapEntity, Spawner};
+use crate::map::portals::Destination;
+use crate::map::{Land, Map, MapObject, name_of, plain};
 use crate::{App, Content, Result, SetupError, code_of, refuse};
 
 const OPEN_SIDE_M: f32 = 200.0;
@@ -111,10 +112,10 @@ impl App {
             self.errors.push(SetupError::NoMainMap);
         }
         let used = self.templates.plans.values().filter_map(|plan| plan.map).chain(self.map);
-        let mut paths = BTreeSet::from_iter(used.map(|file| super::normalised(file.path.as_ref())));
+        let mut paths = BTreeSet::from_iter(used.map(|file| crate::map::normalised(file.path.as_ref())));
         let published = self.files.clone();
         let maps = further.iter().filter(|file| is_map(file, &published));
-        for file in maps.filter(|file| paths.insert(super::normalised(file.path.as_ref()))) {
+        for file in maps.filter(|file| paths.insert(crate::map::normalised(file.path.as_ref()))) {
             self.add_map(*file);
         }
         self.add_map_changes();
@@ -158,7 +159,7 @@ impl App {
         let main = self.map.map(|map| (name_of(map.path), map.path));
         let same =
             plans.chain(main).chain([(WORLD, "the main map")]).find(|it| it.0.to_lowercase() == name.to_lowercase());
-        match (same, crate::service::mail::check_key(name)) {
+        match (same, crate::mail::check_key(name)) {
             (Some((_, first)), _) => self.errors.push(SetupError::SameMap { name, first, second: file.path }),
             (None, Err(error)) => self.errors.push(SetupError::Check { plugin: file.path, error }),
             (None, Ok(())) => self.add_map_template(name, Some(file)),

@@ -1,13 +1,29 @@
 //! The traits of a game's data: messages, components and resources.
+//!
+//! [`Outgoing`] and [`Goods`] are here too, because they and [`Message`] are defined by each other: every message can
+//! [enclose](Message::enclose) goods, and a description of goods is a message.
+//!
+//! | File | Job |
+//! |---|---|
+//! | `codec.rs` | encodes, decodes and describes a whole message |
+//! | `built_in.rs` | `()` and the vectors as messages |
+//! | `outgoing.rs` | a message with the terms on which it is sent |
+//! | `lot.rs` | descriptions of goods |
+
+mod built_in;
+pub(crate) mod codec;
+mod lot;
+mod outgoing;
 
 use marchland_region_core::{self as engine, CodecError, Reader, Writer};
-use serde::{Deserialize, Serialize};
 
-use crate::delivery::target::{Encoded, Terms};
-use crate::goods::{Goods, Place};
+pub use self::lot::{Goods, Lot, Place};
+pub(crate) use self::outgoing::Terms;
+pub use self::outgoing::{Encoded, Outgoing, Sendable};
+use crate::Result;
+use crate::schema::seen_by::SeenBy;
 use crate::schema::{Shape, Type, Types};
-use crate::wire::{self, DecodeError, Input, Key, Source};
-use crate::{Outgoing, Result};
+use crate::wire::{DecodeError, Input, Key, Source};
 
 /// Data with a protobuf encoding: a request, a reply, an event, a message to an entity, a row of a table, or a part of
 /// another message. Derive it for a struct or an enum.
@@ -45,7 +61,7 @@ pub trait Message: Sized + Send + Sync + 'static {
 
     /// Decodes protobuf, and skips unknown fields.
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        wire::decode(bytes, Source::Other)
+        codec::decode(bytes, Source::Other)
     }
 
     /// Attaches a refund: `ctx.send(to, gift.or_undo(Refund { gold }))`. If the message cannot be handled, the sending
@@ -88,18 +104,6 @@ pub trait Message: Sized + Send + Sync + 'static {
     }
 }
 
-/// The clients that receive a component and its changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum SeenBy {
-    /// No client.
-    Server,
-    /// The player whose character has it.
-    Owner,
-    /// Every player who sees the entity.
-    Everyone,
-}
-
 /// Data on an entity. It crosses borders with the entity, and a character keeps it while offline.
 ///
 /// The derive takes the attributes of [`Message`], written as `#[component(…)]`, and these:
@@ -133,18 +137,6 @@ pub trait Resource: Message + Default {}
 /// wrapped `Game` must be below it.
 pub(crate) const FRAMEWORK_CODE: u32 = 1_000_000;
 
-/// The code of a name: its FNV-1a hash, within the range of protobuf field numbers. It is stored, so it cannot change.
-#[must_use]
-pub const fn code_of(name: &str) -> u32 {
-    const RANGE: std::ops::Range<u32> = 1 << 20..1 << 28;
-    let (mut hash, mut at) = (0x811c_9dc5_u32, 0);
-    while at < name.len() {
-        hash = (hash ^ name.as_bytes()[at] as u32).wrapping_mul(0x0100_0193);
-        at += 1;
-    }
-    RANGE.start + hash % (RANGE.end - RANGE.start)
-}
-
 /// A message as the engine stores it.
 pub(crate) struct Stored<M>(pub(crate) M);
 
@@ -159,11 +151,14 @@ impl<M: Message> engine::Component for Stored<M> {
     const NAME: &'static str = M::NAME;
 
     fn put(&self, out: &mut Writer) {
-        wire::write_stored(&self.0, out.as_mut_vec());
+        codec::write_stored(&self.0, out.as_mut_vec());
     }
 
     fn take(input: &mut Reader<'_>) -> Result<Self, CodecError> {
-        let decoded = wire::decode_stored(input.raw(input.left())?);
+        let decoded = codec::decode_stored(input.raw(input.left())?);
         decoded.map(Self).map_err(|_| CodecError::Invalid("they were written for another definition of the type"))
     }
 }
+
+// SHIM
+pub(crate) use crate::code_of;

@@ -13,16 +13,17 @@ use marchland_region_core::service::OUTSIDE;
 use marchland_region_core::{Code, RESTORE_COMMAND, hash};
 use serde_json::{Value as Json, json};
 
-use super::mail::{Address, Content, Letter, Mail, ReplyTo, check_key};
-use super::{Catalogue, CharacterEvent, Fate, ServiceCtx, To};
 use crate::delivery::kept;
 use crate::goods::custody;
 use crate::goods::orders::CONFISCATE;
 use crate::limits::{IDEMPOTENCY_KEPT, IDEMPOTENCY_KEY_MAX_BYTES, MESSAGE_MAX_BYTES};
+use crate::mail::outside::{Finished, Queued};
+use crate::mail::{Address, Content, Letter, Mail, ReplyTo, check_key};
 use crate::schema::Origin;
 use crate::schema::json::{make_integers, rename};
+use crate::service::{Catalogue, reply};
 use crate::type_info::TypeInfo;
-use crate::{CharacterId, Error, Message, Result, Rules, Schedule};
+use crate::{CharacterEvent, CharacterId, Error, Fate, Message, Result, Rules, Schedule, ServiceCtx, Staff, To};
 
 /// A command has no refunds, so its letter has their room too.
 const RESTORE_ARGUMENTS_MAX_BYTES: usize = MESSAGE_MAX_BYTES + crate::limits::REFUNDS_MAX_BYTES;
@@ -48,56 +49,16 @@ pub(crate) struct Outside {
     is_erased: bool,
 }
 
-/// A role below operator. See [`App::open_to`](crate::App::open_to).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Staff {
-    /// Anyone who may look at the cluster.
-    Viewer,
-    /// Game masters, but not viewers.
-    GameMaster,
-}
-
-#[derive(Message)]
-#[message(name = "MarchlandFinished")]
-struct Finished {
-    code: u32,
-    body: Bytes,
-    /// The last of these names replaces the others in the result.
-    names: Vec<String>,
-}
-
-#[derive(Message)]
-#[message(name = "MarchlandQueued")]
-struct Queued;
-
 #[derive(Message)]
 #[message(name = "MarchlandForget")]
 struct Forget;
 
-pub(super) fn register(catalogue: &mut Catalogue) {
+pub(crate) fn register(catalogue: &mut Catalogue) {
     catalogue.built_in(erase);
     catalogue.built_in(finish).built_in(forget).built_in(|_: &mut ServiceCtx<'_>, call: &mut Outside, _: Queued| {
         call.is_queued = !call.name.is_empty();
         Ok(())
     });
-}
-
-pub(super) fn finished(key: &str, code: Code, body: Bytes, names: Vec<String>) -> Mail {
-    Mail::new::<Outside, _>(key, &Finished { code: code as u32, body, names })
-}
-
-pub(crate) fn queued(key: &str) -> Mail {
-    Mail::new::<Outside, _>(key, &Queued)
-}
-
-/// Names the call that a key remembers, for operators.
-pub(crate) fn describe(key: &str) -> String {
-    let parts = key.split_once(' ').and_then(|(length, rest)| rest.split_at_checked(length.parse().ok()?));
-    parts.map_or_else(|| key.to_owned(), |(actor, key)| format!("{actor}, with the idempotency key {key:?}"))
-}
-
-pub(super) fn reply(outcome: ServiceOutcome, body: impl ToString) -> ServiceReply {
-    ServiceReply { outcome: outcome.into(), body: body.to_string() }
 }
 
 fn finish(cx: &mut ServiceCtx<'_>, call: &mut Outside, result: Finished) -> Result {
@@ -133,7 +94,7 @@ fn forget(cx: &mut ServiceCtx<'_>, call: &mut Outside, _: Forget) -> Result {
 }
 
 /// Starts a call unless it has started, and returns its progress.
-pub(super) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideCall) -> Result<ServiceReply> {
+pub(crate) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideCall) -> Result<ServiceReply> {
     let key_bytes = call.idempotency_key.len();
     Error::check_limit(key_bytes, IDEMPOTENCY_KEY_MAX_BYTES, || "the bytes of the idempotency key".into())?;
     Error::check_limit(call.actor.len(), IDEMPOTENCY_KEY_MAX_BYTES, || "the bytes of the caller's name".into())?;
@@ -283,7 +244,7 @@ fn result_json(rules: &Rules, call: &Outside, body: &[u8]) -> Result<Json> {
     Ok(ty.and_then(|ty| ty.types().to_json(ty.name, body).ok()).unwrap_or_default())
 }
 
-pub(super) fn list(cx: &ServiceCtx<'_>) -> ServiceReply {
+pub(crate) fn list(cx: &ServiceCtx<'_>) -> ServiceReply {
     let (app, mut calls) = (&cx.rules.app, BTreeMap::new());
     let mut add = |name: &'static str, kind: &str, request: Option<&TypeInfo>| {
         let arguments = request.map(TypeInfo::field_types).unwrap_or_default();

@@ -5,18 +5,19 @@ use marchland_region_core::service::{MESSAGE_CODE, Space};
 use marchland_region_core::{GroupId, Packed, Record, World};
 use marchland_types::GroupKind;
 
-use super::Parcel;
-use super::envelope::{Envelope, Held};
-use super::kept::Kept;
-use super::mailbox::{Departures, Mailbox};
-use super::region::Store;
 use crate::data::{FRAMEWORK_CODE, Stored};
+use crate::delivery::kept::Kept;
+use crate::delivery::mailbox::{Departures, Mailbox};
+use crate::delivery::region::Store;
+use crate::delivery::to_entity::Held;
 use crate::goods::journal::Journal;
 use crate::instances::host::{Hosted, Order};
 use crate::instances::parking::{Berth, Luggage, Notice};
-use crate::instances::registry::{Entry, Relay, Request};
-use crate::service::home::{Numbered, Report};
-use crate::service::mail::{Address, Content, Letter, Mail};
+use crate::instances::registry::Entry;
+use crate::mail::envelope::Envelope;
+use crate::mail::home::{Numbered, Report};
+use crate::mail::instance::{Relay, Request};
+use crate::mail::{Address, Content, Letter, Mail, Parcel};
 use crate::{CharacterId, KeptState, Message};
 
 /// Where a message is.

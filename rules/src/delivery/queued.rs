@@ -2,11 +2,10 @@
 
 use marchland_region_core::Code;
 
-use super::home::{Home, WINDOW};
-use super::mail::{Content, Draft, Letter, Mail};
-use super::{Forward, ServiceCtx, outside};
 use crate::limits::MESSAGE_MAX_BYTES;
-use crate::{App, Message, OrRefuse, Result, Staff};
+use crate::mail::home::{Home, WINDOW};
+use crate::mail::{Content, Draft, Letter, Mail, outside};
+use crate::{App, Forward, Message, OrRefuse, Result, ServiceCtx, Staff};
 
 const ARGUMENTS_SHOWN_MAX_BYTES: usize = 1024;
 
@@ -74,7 +73,7 @@ fn cancel(cx: &mut ServiceCtx<'_>, home: &mut Home, QueuedCancel { id }: QueuedC
 }
 
 /// Refuses a command to its caller. Returns whether it was still waiting.
-pub(super) fn withdraw(cx: &mut ServiceCtx<'_>, home: &mut Home, id: u64, why: &'static str) -> Result<bool> {
+pub(crate) fn withdraw(cx: &mut ServiceCtx<'_>, home: &mut Home, id: u64, why: &'static str) -> Result<bool> {
     let found = home.unread(cx, id)?.into_iter().find_map(|(number, letter)| {
         let Content::Command { caller, .. } = letter.content else { return None };
         (number == id).then_some((caller, letter.quota))
@@ -83,4 +82,13 @@ pub(super) fn withdraw(cx: &mut ServiceCtx<'_>, home: &mut Home, id: u64, why: &
     home.quotas.entry(quota).and_modify(|count| *count = count.saturating_sub(1));
     cx.post_always(&outside::finished(&caller, Code::Refused, why.into(), Vec::new()));
     cx.remove_row::<Letter>(id).map(|()| true)
+}
+
+impl Home {
+    /// A page of the letters that wait for an offline character. They may be changed, because no region will take an
+    /// earlier copy.
+    pub(crate) fn unread(&self, cx: &ServiceCtx<'_>, from: u64) -> Result<Vec<(u64, Letter)>> {
+        let handled = self.confirmed.max(self.applied.unwrap_or(self.expired));
+        if self.region.is_some() { Ok(Vec::new()) } else { cx.numbered_rows(from.max(handled + 1), WINDOW as usize) }
+    }
 }

@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use marchland_types::{CommandSeq, planted};
 
-use super::Carrier;
-use super::mailbox::Mailbox;
-use crate::service::home::{Numbered, OFFLINE};
-use crate::service::mail::{Content, Letter, ReplyTo};
+use crate::delivery::Carrier;
+use crate::delivery::mailbox::Mailbox;
+use crate::instances::EntryRefused;
+use crate::mail::home::{Numbered, OFFLINE};
+use crate::mail::{Content, Letter, ReplyTo};
 use crate::{CharacterId, Ctx, Entity, Error, Message, Result};
 
 /// How long a mailbox waits for a full channel or for its region's upgrade, to keep its letters in order.
@@ -79,7 +80,7 @@ impl Ctx<'_> {
             let (code, body) = self.rules.inherited.marks.apply(letter.code, body);
             self.raw.tell(character, code, body).map_err(|_| Error::Congested)?;
             self.mailbox_mut(who).unseen.insert(number, seq);
-            if letter.code == <crate::instances::EntryRefused as crate::Message>::CODE {
+            if letter.code == EntryRefused::CODE {
                 self.hear_refusal(who);
             }
         } else if let Content::Reply { epoch, seq: seq @ 1.. } = letter.content

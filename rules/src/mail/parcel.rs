@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
+use super::address::Address;
 use super::envelope::{Envelope, Kind};
-use super::{Fallback, Sender};
-use crate::instances::registry;
-use crate::service::home::{Home, Names};
-use crate::service::mail::{Address, Content, Letter, Mail, ReplyTo};
+use super::fallback::{Fallback, Sender};
+use super::home::{Home, Names};
+use super::instance;
+use super::letter::{Content, Letter};
+use super::to_key::{Mail, ReplyTo};
 use crate::{CharacterId, Error, Message, Rules};
 
 /// A message in the form in which it can be sent again.
@@ -42,7 +44,7 @@ impl Mail {
             Some(Letter { content: Content::Message | Content::Returned, code, body, .. }) => Some((code, body)),
             Some(_) => None,
             None => {
-                Some(registry::unwrap(self).map_or_else(|| (self.code, self.body.clone()), |it| (it.code, it.body)))
+                Some(instance::unwrap(self).map_or_else(|| (self.code, self.body.clone()), |it| (it.code, it.body)))
             }
         }
     }
@@ -76,7 +78,7 @@ impl Parcel {
         fallback.get_or_insert(implied.unwrap_or_default())
     }
 
-    pub(super) fn caller(&self) -> ReplyTo {
+    pub(crate) fn caller(&self) -> ReplyTo {
         match (self, self.letter().map(|letter| letter.content)) {
             (_, Some(Content::Command { caller, .. } | Content::Query { caller, .. })) => {
                 ReplyTo::Outside { key: caller }
@@ -87,7 +89,7 @@ impl Parcel {
     }
 
     /// The characters that sent it or were to receive it.
-    pub(super) fn characters(&self) -> BTreeSet<CharacterId> {
+    pub(crate) fn characters(&self) -> BTreeSet<CharacterId> {
         let (fallback, ends) = match self {
             Self::Envelope(envelope) => (&envelope.fallback, [envelope.to.character, None]),
             Self::Mail(mail) => {
@@ -103,16 +105,16 @@ impl Parcel {
         ends.into_iter().flatten().chain(sender).collect()
     }
 
-    pub(super) fn hops(&self) -> u32 {
+    pub(crate) fn hops(&self) -> u32 {
         if let Self::Mail(mail) = self { mail.hops } else { 0 }
     }
 
-    pub(super) fn is_event(&self) -> bool {
+    pub(crate) fn is_event(&self) -> bool {
         self.letter().is_some_and(|letter| matches!(letter.content, Content::Event))
     }
 
     /// Whether it was only of use at the time, so that this error loses nothing.
-    pub(super) fn is_transient(&self, error: &Error) -> bool {
+    pub(crate) fn is_transient(&self, error: &Error) -> bool {
         let is_absent = matches!(error, Error::Undeliverable(_));
         match self.letter() {
             Some(Letter { content: Content::Message, is_transient, .. }) => is_transient && is_absent,
@@ -122,7 +124,7 @@ impl Parcel {
         }
     }
 
-    pub(super) fn is_returned_to_object(&self) -> bool {
+    pub(crate) fn is_returned_to_object(&self) -> bool {
         matches!(self, Self::Envelope(Envelope { kind: Kind::Returned, to, .. }) if !to.is_character)
     }
 
@@ -142,11 +144,11 @@ impl Parcel {
         (rules.name_of(code), json.unwrap_or_default().to_string())
     }
 
-    pub(super) fn describe_receiver(&self, rules: &Rules) -> String {
+    pub(crate) fn describe_receiver(&self, rules: &Rules) -> String {
         match self {
             Self::Envelope(Envelope { to_region: Some(to), .. }) => format!("region {}", to.region),
             Self::Envelope(envelope) => Sender::Entity { address: envelope.to, region: None }.describe(rules),
-            Self::Mail(mail) => match registry::unwrap(mail) {
+            Self::Mail(mail) => match instance::unwrap(mail) {
                 Some(relay) => format!("instance {:?} of {}", relay.name.id, rules.name_of(relay.name.template)),
                 None => Sender::Key { address: mail.to.clone() }.describe(rules),
             },

@@ -7,14 +7,13 @@ use marchland_proto::storage::GameMessage;
 use marchland_region_core::service::Space;
 use marchland_region_core::{GoodsCounter, GroupId, Record, World};
 
-use super::ledger::Ledger;
-use super::line::Append;
-use super::slots::Slot;
-use super::supply::{Supply, Total, Totals};
-use super::{Asset, Goods};
-use crate::delivery::Parcel;
-use crate::delivery::queues::{Found, Visitor};
-use crate::service::mail::{Address, Mail};
+use super::queues::{Found, Visitor};
+use crate::goods::ledger::Ledger;
+use crate::goods::line::Append;
+use crate::goods::supply::{Supply, Total, Totals};
+use crate::goods::{Asset, Goods};
+use crate::mail::{Address, Mail, Parcel};
+use crate::shipment::Slot;
 use crate::{CharacterId, Message, Rules};
 
 /// The fields of a [`GoodsEntry`] by which counts are added up.

@@ -1,9 +1,9 @@
-//! Descriptions of goods, and their arithmetic.
+//! Descriptions of goods and of their places, and their arithmetic.
 
 use std::fmt;
 
 use crate::limits::AMOUNT_MAX;
-use crate::{Bytes, ItemId, Message, OrRefuse, Result, refuse};
+use crate::{Bytes, Entity, ItemId, Message, OrRefuse, Result, refuse};
 
 /// An amount of one asset, or one unique item.
 #[derive(Message, Clone, Debug, Default, PartialEq, Eq)]
@@ -45,7 +45,7 @@ impl Lot {
     }
 
     /// The ledger counts unique items by kind, because a kind can get its name in the table later.
-    pub(super) fn account(&self) -> String {
+    pub(crate) fn account(&self) -> String {
         if self.item.is_some() { format!("#{}", self.kind) } else { self.asset.clone() }
     }
 
@@ -98,7 +98,7 @@ impl Goods {
         self.take(part.into()).map(|_| self)
     }
 
-    pub(super) fn add(&mut self, more: Self) -> Result {
+    pub(crate) fn add(&mut self, more: Self) -> Result {
         for lot in more.lots {
             if lot.item.is_some() {
                 self.lots.push(lot);
@@ -113,13 +113,13 @@ impl Goods {
     }
 
     /// After an error, `self` must be discarded.
-    pub(super) fn take(&mut self, mut wanted: Self) -> Result<Self> {
+    pub(crate) fn take(&mut self, mut wanted: Self) -> Result<Self> {
         let taken = self.take_available(&mut wanted)?;
         wanted.check_none_missing().map(|()| taken)
     }
 
     /// Leaves in `wanted` what is missing.
-    pub(super) fn take_available(&mut self, wanted: &mut Self) -> Result<Self> {
+    pub(crate) fn take_available(&mut self, wanted: &mut Self) -> Result<Self> {
         let mut taken = Self::default();
         // A count must not take an item that is also named.
         wanted.lots.sort_by_key(|lot| lot.item.is_none());
@@ -142,7 +142,7 @@ impl Goods {
         Ok(taken)
     }
 
-    pub(super) fn check_none_missing(&self) -> Result {
+    pub(crate) fn check_none_missing(&self) -> Result {
         match self.lots.first() {
             None => Ok(()),
             Some(Lot { item: Some(item), .. }) => refuse(format!("item {item} is not there")),
@@ -185,5 +185,34 @@ impl From<ItemId> for Goods {
 impl From<&Self> for Goods {
     fn from(goods: &Self) -> Self {
         goods.clone()
+    }
+}
+
+/// Where goods are. An [`Entity`] and the name of a slot convert to it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Place {
+    /// In the message that is being handled.
+    Enclosed,
+    /// On an entity of this region.
+    Entity(Entity),
+    /// In a slot of the service's key whose handler is running. A slot exists while it has goods.
+    Slot(String),
+}
+
+impl From<Entity> for Place {
+    fn from(entity: Entity) -> Self {
+        Self::Entity(entity)
+    }
+}
+
+impl From<&str> for Place {
+    fn from(slot: &str) -> Self {
+        Self::Slot(slot.to_owned())
+    }
+}
+
+impl From<String> for Place {
+    fn from(slot: String) -> Self {
+        Self::Slot(slot)
     }
 }

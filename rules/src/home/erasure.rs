@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use marchland_types::planted;
 
-use super::home::{Home, Snapshot, WINDOW};
-use super::mail::{Content, Letter, Mail};
-use super::{CharacterChanged, ServiceCtx};
 use crate::delivery::Carrier;
 use crate::delivery::kept::{Kept, KeptState};
 use crate::limits::ROWS_READ_MAX;
-use crate::{Error, Result, Schedule};
+use crate::mail::home::{Home, Snapshot, WINDOW};
+use crate::mail::{Content, Letter, Mail};
+use crate::{CharacterChanged, Error, Result, Schedule, ServiceCtx};
 
 /// How long a home waits for the last report of a character that was online. Only that tells which letters it took.
 const LAST_REPORT_WITHIN: Duration = Duration::from_secs(600);

@@ -1,12 +1,11 @@
 //! Keeps the names in a home current, drops the waiting events of an erased author, and exports what waits.
 
-use super::home::{Home, WINDOW};
-use super::mail::{Content, Letter, Mail};
-use super::{Catalogue, CharacterEvent, Fate, ServiceCtx};
-use crate::delivery::Parcel;
 use crate::limits::{MESSAGE_MAX_BYTES, ROWS_READ_MAX};
+use crate::mail::home::{Home, WINDOW};
+use crate::mail::{Content, Letter, Mail, Parcel};
 use crate::schema::json::rename;
-use crate::{CharacterId, Error, Message, Result};
+use crate::service::Catalogue;
+use crate::{CharacterEvent, CharacterId, Error, Fate, Message, Result, ServiceCtx};
 
 #[derive(Message)]
 #[message(name = "MarchlandRevise")]

@@ -5,11 +5,10 @@
 
 use marchland_region_core::service::{Query, Space};
 
-use super::mail::{Address, Mail};
-use super::{Selector, ServiceCtx};
-use crate::goods::slots::Slot;
+use crate::mail::{Address, Mail, Selector};
+use crate::shipment::Slot;
 use crate::stored::{decode, encode};
-use crate::{Bytes, Message, Result};
+use crate::{Bytes, Message, Result, ServiceCtx};
 
 /// A row can have 32 KiB.
 const ROWS_AT_ONCE: usize = 64;
@@ -24,13 +23,13 @@ pub struct PluginRetired;
 /// For a key without such a handler.
 #[derive(Message)]
 #[message(name = "MarchlandReturnSlots")]
-pub(super) struct ReturnSlots {
+pub(crate) struct ReturnSlots {
     from: String,
 }
 
 impl ServiceCtx<'_> {
     /// Notifies the keys in one page of rows. Returns the start of the next page.
-    pub(super) fn notify_retired_keys(&mut self, from: &Bytes) -> Result<Option<Bytes>> {
+    pub(crate) fn notify_retired_keys(&mut self, from: &Bytes) -> Result<Option<Bytes>> {
         let rows_of = |service: &u32| [*service, service + 1].map(|it| Space::Row.key(&[&it.to_be_bytes()]));
         let Some([start, end]) = self.rules.app.services.retired.iter().map(rows_of).find(|[_, end]| from < end) else {
             return Ok(None);
@@ -53,7 +52,7 @@ impl ServiceCtx<'_> {
     }
 
     /// Handles either message for any service. A later upgrade may have brought the plugin back.
-    pub(super) fn return_slots(&mut self) -> Result {
+    pub(crate) fn return_slots(&mut self) -> Result {
         if !self.rules.app.services.retired.contains(&self.mail.to.service) {
             return Ok(());
         }

@@ -7,26 +7,27 @@ use std::time::Duration;
 use bytes::Bytes;
 use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{ServiceOutcome, ServiceReply, ServiceRequest};
+use marchland_region_core::GoodsCounter;
 use marchland_region_core::service::{
     Conditions, Job, KeptCounts, Output, Placement, Plan, Query, Reads, Services, Share, TaskBody, call_key,
 };
-use marchland_region_core::{Code, GoodsCounter, Refusal};
 use marchland_types::planted;
 
-use super::events::Log;
-use super::mail::{Address, Mail, Outcome, ReplyTo};
-use super::outside::Outside;
-use super::personal::{Forget, mark_of};
-use super::retired::{PluginRetired, ReturnSlots};
-use super::{ServiceCtx, behaviour, events, export, outside, sharing, webhooks};
+use crate::audit::goods::Counter;
 use crate::delivery::Carrier;
 use crate::delivery::kept::{Index, Kept};
-use crate::goods::count::Counter;
 use crate::goods::custody::Take;
-use crate::goods::line::Shipment;
+use crate::goods::ledger::{self, Part};
+use crate::goods::retired::{PluginRetired, ReturnSlots};
 use crate::limits::MESSAGE_MAX_BYTES;
+use crate::mail::{Address, Mail, Outcome, ReplyTo};
+use crate::outside::{self, Outside};
 use crate::schedule::SHELVED_TIMER_EVERY;
-use crate::{Change, Error, Message, Result, Rules};
+use crate::service::events::{self, Log};
+use crate::service::personal::{Forget, mark_of};
+use crate::service::{behaviour, export, reply, sharing, webhooks};
+use crate::shipment::{Enclosures, Shipment};
+use crate::{Change, Error, Message, Result, Rules, ServiceCtx};
 
 /// A timer whose handler met a congested receiver runs again after this long.
 const TIMER_RETRY: Duration = Duration::from_secs(1);
@@ -58,8 +59,7 @@ impl Services for Rules {
             reads.push(Query::Get(mark_of(mail.to.service)));
         }
         let is_export = matches!(job, Job::Request(ServiceRequest { what: Some(What::Export(_)) }));
-        let is_search =
-            mail.to.service == crate::goods::ledger::Part::CODE && !matches!(mail.reply_to, ReplyTo::Nobody);
+        let is_search = mail.to.service == Part::CODE && !matches!(mail.reply_to, ReplyTo::Nobody);
         // These take too long for the thread that runs raft.
         let slow = is_export.then_some("a character's export").or(is_search.then_some("a search of the ledger"));
         let placement = if matches!(job, Job::News(..)) { Placement::Everywhere } else { mail.placement() };
@@ -71,6 +71,9 @@ impl Services for Rules {
     }
 
     fn divide(&self, key: &[u8], value: &Bytes, share: Share) -> Option<Bytes> {
+        if let Some((Address { service: Part::CODE, .. }, code, _)) = Address::split_row(key) {
+            return ledger::divide(code, value, share).unwrap_or_else(|_| Some(value.clone()));
+        }
         sharing::divide(key, value, share)
     }
 
@@ -78,6 +81,7 @@ impl Services for Rules {
         let mail = mail_of(job);
         let blank = Mail::encoded(Address::of::<()>(""), 0, Bytes::new());
         let mut cx = ServiceCtx::new(self, conditions, reads, mail.as_ref().unwrap_or(&blank));
+        cx.moves.enclosed = Enclosures::of(cx.mail.fallback.as_ref(), &self.app.goods.assets);
         match job {
             Job::Request(request) => cx.out.reply = Some(cx.answer_request(request)),
             // An earlier job of the batch has cancelled or replaced it.
@@ -239,19 +243,7 @@ impl ServiceCtx<'_> {
                 }
                 _ => ServiceOutcome::Failed,
             };
-            outside::reply(outcome, error)
+            reply(outcome, error)
         })
     }
-}
-
-/// What the caller of a failed handler receives.
-pub(crate) fn refusal(error: Error) -> Refusal {
-    let code = match error {
-        Error::Panicked | Error::Hung | Error::Unreadable { .. } => Some(Code::Internal),
-        Error::NoHandler => Some(Code::UnknownAction),
-        Error::Congested => Some(Code::Unavailable),
-        _ => None,
-    };
-    let refusal = Refusal::from(error);
-    Refusal { code: code.unwrap_or(refusal.code), ..refusal }
 }

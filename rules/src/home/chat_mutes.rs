@@ -8,12 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_region_core::GroupId;
 use marchland_region_core::service::Space;
 
-use super::home::Home;
-use super::mail::{Address, Content, Letter, Mail};
-use super::timers::timer_records;
-use super::{Catalogue, ServiceCtx, queued};
+use crate::delivery::queued;
+use crate::mail::home::Home;
+use crate::mail::{Address, Content, Letter, Mail};
+use crate::service::Catalogue;
+use crate::service::timers::timer_records;
 use crate::stored::{decode, encode};
-use crate::{Bytes, CharacterId, Message, Result, Time};
+use crate::{Bytes, CharacterId, Message, Result, ServiceCtx, Time};
 
 const COMMAND: &str = "chat.mute";
 

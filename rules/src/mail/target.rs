@@ -1,21 +1,13 @@
-//! The receivers of `send` and `tell`, and what a sender can ask for in case its message fails.
+//! The receivers of `send` and `tell`.
 
-use std::any::TypeId;
 use std::fmt::Display;
 use std::marker::PhantomData;
 
-use bytes::Bytes;
-
-use crate::goods::enclosure::Enclosures;
-use crate::goods::{self, Goods};
-use crate::instances::registry::{Name, Relay};
-use crate::service::HandlerId;
-use crate::service::mail::Draft;
-use crate::service::personal::Key;
-use crate::service::topics::Listeners;
-use crate::stored::encode;
-use crate::type_info::TypeInfo;
-use crate::{Answer, CharacterId, Entity, Handler, Message, To};
+use super::address::{HandlerId, Key};
+use super::forward::Draft;
+use super::instance::{Name, Relay};
+use crate::data::Encoded;
+use crate::{CharacterId, Entity, Message, To};
 
 /// The receiver of a message `M`. These convert to it: an [`Entity`], a character's id or name, [`To::if_online`],
 /// [`To::key`], [`To::instance`] and [`To::regions`].
@@ -53,11 +45,6 @@ pub(crate) enum Players {
 }
 
 impl To {
-    /// One key of the service to which a handler belongs.
-    pub fn key<S: Message, M: Message, A: Answer>(handler: impl Handler<S, M, A>, key: impl Display) -> Target<M> {
-        Target(Place::Key(S::CODE, Key::of(key), Some(HandlerId::of(&handler))), PhantomData)
-    }
-
     /// The open instance with this id, of the template whose parameters are `P`.
     pub fn instance<P: Message>(id: impl Display) -> InstanceTarget {
         InstanceTarget(Name::of::<P>(id))
@@ -156,107 +143,18 @@ impl Target<Encoded> {
 }
 
 impl<M> Target<M> {
+    pub(crate) fn handled_by(handler: HandlerId, service: u32, key: Key) -> Self {
+        Self(Place::Key(service, key, Some(handler)), PhantomData)
+    }
+
     pub(crate) fn untyped(self) -> Target<Encoded> {
         Target(self.0, PhantomData)
     }
 }
 
-/// A value in its stored form, without its Rust type.
-#[derive(Clone)]
-pub struct Encoded {
-    pub(crate) name: &'static str,
-    pub(crate) code: u32,
-    pub(crate) body: Bytes,
-    pub(crate) id: Option<TypeId>,
-}
-
-impl Encoded {
-    /// `stored` must be a valid value of the type's current version.
-    pub fn new(ty: &TypeInfo, stored: impl Into<Bytes>) -> Self {
-        Self { name: ty.name, code: ty.code, body: stored.into(), id: ty.id() }
-    }
-
-    /// A value of a Rust type.
-    pub fn of<M: Message>(message: &M) -> Self {
-        Self { name: M::NAME, code: M::CODE, body: encode(message).into(), id: Some(TypeId::of::<M>()) }
-    }
-
-    /// The name of its type.
-    pub fn name(&self) -> &'static str {
-        self.name
-    }
-
-    /// The code of its type.
-    pub fn code(&self) -> u32 {
-        self.code
-    }
-
-    /// Its stored form.
-    pub fn stored(&self) -> &Bytes {
-        &self.body
-    }
-
-    /// Without its version, as clients get it.
-    pub fn plain(&self) -> Bytes {
-        self.body.slice_ref(crate::wire::split_stored(&self.body).1)
-    }
-}
-
-/// What a sender has asked for.
-#[derive(Default)]
-pub(crate) struct Terms {
-    pub(crate) refunds: Vec<Encoded>,
-    pub(crate) may_drop: bool,
-    pub(crate) goods: Vec<(goods::Place, Goods)>,
-    /// Those goods, once they have left their places.
-    pub(crate) enclosed: Enclosures,
-}
-
-/// A message with what should happen if it fails. See [`Message::or_undo`].
-#[must_use = "pass it to `send`"]
-pub struct Outgoing<M> {
-    pub(crate) message: M,
-    pub(crate) terms: Terms,
-}
-
-impl<M: Message> Outgoing<M> {
-    pub(crate) fn untyped(self) -> Outgoing<Encoded> {
-        Outgoing { message: Encoded::of(&self.message), terms: self.terms }
-    }
-}
-
-impl<M> Outgoing<M> {
-    /// See [`Message::enclose`].
-    pub fn enclose(mut self, from: impl Into<goods::Place>, goods: impl Into<Goods>) -> Self {
-        self.terms.goods.push((from.into(), goods.into()));
-        self
-    }
-
-    /// See [`Message::or_undo`].
-    pub fn or_undo(mut self, refund: impl Message) -> Self {
-        self.terms.refunds.push(Encoded::of(&refund));
-        self
-    }
-}
-
-/// A message `M`, alone or as an [`Outgoing`].
-#[diagnostic::on_unimplemented(
-    message = "`{Self}` is not a message that this receiver takes",
-    label = "expected a struct with `#[derive(Message)]`"
-)]
-pub trait Sendable<M> {
-    #[doc(hidden)]
-    fn into_outgoing(self) -> Outgoing<M>;
-}
-
-impl<M: Message> Sendable<M> for M {
-    fn into_outgoing(self) -> Outgoing<M> {
-        Outgoing { message: self, terms: Terms::default() }
-    }
-}
-
-impl<M: Message> Sendable<M> for Outgoing<M> {
-    fn into_outgoing(self) -> Self {
-        self
-    }
+#[derive(Message)]
+pub(crate) enum Listeners {
+    Subscribers,
+    Everyone,
+    Characters { ids: Vec<CharacterId> },
 }

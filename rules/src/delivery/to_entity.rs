@@ -16,14 +16,12 @@ use marchland_proto::storage::GameMessage;
 use marchland_region_core::GroupId;
 use marchland_types::{RegionId, planted};
 
-use super::target::{Encoded, Terms};
-use super::to_region::ToRegion;
-use super::{Carrier, Fallback, Sender};
-use crate::data::{FRAMEWORK_CODE, Stored};
-use crate::instances::parking::Notice;
+use super::Carrier;
+use crate::data::{Encoded, FRAMEWORK_CODE, Stored};
 use crate::limits::{MESSAGE_MAX_BYTES, MESSAGES_MAX};
-use crate::service::mail::{Content, Letter, Mail};
-use crate::{CharacterId, Ctx, Entity, Error, Message, Result, Time};
+use crate::mail::envelope::{Address, Envelope, Kind};
+use crate::mail::{Fallback, Prepared, Sender};
+use crate::{Ctx, Entity, Error, Message, Result};
 
 /// How long a message waits for an offline character.
 const CHARACTER_WAIT: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -34,77 +32,6 @@ const HELD_MAX: usize = 1024;
 const HELD_MAX_BYTES: usize = 1024 * 1024;
 /// A search wakes each region that it visits.
 const SEARCHED_MAX: usize = 64;
-
-#[derive(Message, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
-    Message,
-    Returned,
-    /// See [`Ctx::tell`].
-    Event,
-}
-
-#[derive(Message, Clone, Copy)]
-pub(crate) struct Address {
-    pub(crate) entity: Entity,
-    pub(crate) is_character: bool,
-    /// `None` for any other entity, and in a message that a world stored in behaviour 1.
-    pub(crate) character: Option<CharacterId>,
-    /// For any other entity of an instance: the serial if it can be parked, and otherwise 0.
-    pub(crate) instance: Option<u64>,
-}
-
-#[derive(Message, Clone)]
-pub(crate) struct Envelope {
-    pub(crate) to: Address,
-    /// Where it returns to if it has no fallback, as in a message that a world stored in behaviour 1.
-    pub(crate) from: Option<Address>,
-    pub(crate) kind: Kind,
-    pub(crate) code: u32,
-    pub(crate) body: Bytes,
-    /// Set when it is first held.
-    pub(crate) expires: Option<Time>,
-    pub(crate) fallback: Option<Fallback>,
-    pub(crate) search: Option<Search>,
-    /// If this is set, `to` means nothing.
-    pub(crate) to_region: Option<ToRegion>,
-}
-
-/// A breadth-first search of regions, from the one in which an entity was last seen.
-#[derive(Message, Clone)]
-pub(crate) struct Search {
-    regions: Vec<u32>,
-    /// How many of them have been visited.
-    visited: u32,
-}
-
-impl From<u32> for Search {
-    fn from(region: u32) -> Self {
-        Self { regions: vec![region], visited: 0 }
-    }
-}
-
-impl Search {
-    pub(crate) fn start(&self) -> u32 {
-        self.regions.first().copied().unwrap_or(1)
-    }
-}
-
-impl Envelope {
-    pub(crate) fn new(to: Address, kind: Kind, code: u32, body: Bytes) -> Self {
-        Self { to, from: None, kind, code, body, expires: None, fallback: None, search: None, to_region: None }
-    }
-
-    /// The same message as a letter, if it is for a character.
-    pub(crate) fn via_home(&self) -> Option<Mail> {
-        let content = match self.kind {
-            Kind::Message => Content::Message,
-            Kind::Returned => Content::Returned,
-            Kind::Event => return None,
-        };
-        let mail = Letter::new(content, self.code, self.body.clone()).mail(self.to.character?.into());
-        Some(Mail { fallback: self.fallback.clone(), ..mail })
-    }
-}
 
 /// Messages whose receivers are neither in this region nor near it, oldest first.
 #[derive(Message, Default)]
@@ -141,7 +68,7 @@ impl Ctx<'_> {
         &self,
         from: Option<Entity>,
         payload: Option<(u32, Bytes)>,
-        terms: Terms,
+        terms: Prepared,
     ) -> Result<Fallback> {
         terms.refunds.iter().try_for_each(|refund| self.check_room_to_keep(refund.code, refund.name))?;
         let address = from.and_then(|entity| self.address(entity));
@@ -149,7 +76,7 @@ impl Ctx<'_> {
         self.rules.fallback(from, payload, terms)
     }
 
-    pub(crate) fn post(&mut self, to: Entity, kind: Kind, code: u32, body: Bytes, terms: Terms) -> Result {
+    pub(crate) fn post(&mut self, to: Entity, kind: Kind, code: u32, body: Bytes, terms: Prepared) -> Result {
         self.sent += 1;
         Error::check_limit(self.sent, MESSAGES_MAX, || "the messages that one route or tick causes".into())?;
         let to = self.address(to).ok_or(Error::NoEntity(to))?;
@@ -239,7 +166,7 @@ impl Ctx<'_> {
             }
         }
         if self.may_be_parked(&envelope) {
-            return self.pass(Notice::Stray { envelope, region: self.raw.region().0 }.mail());
+            return self.send_stray(envelope);
         }
         // An instance has no borders from which the entity could return.
         if self.raw.is_pooled() { self.expire(envelope) } else { self.hold(envelope) }
