@@ -1,6 +1,7 @@
 //! Validates a tree and links it to the library. No valid tree can make the evaluator panic or overflow its stack.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use rustc_hash::FxHashMap;
 
@@ -44,6 +45,8 @@ pub struct Program {
     builtins: Vec<&'static Overloads>,
     /// The native methods of engine classes, by symbol.
     engine_methods: Vec<Option<Body>>,
+    /// By path, from the first lookup on. By then, the checker has declared the class of each file.
+    files: OnceLock<FxHashMap<Symbol, ClassId>>,
     /// By node, once the program is validated.
     pub(crate) code: Vec<Code>,
     /// By function.
@@ -98,8 +101,16 @@ impl Program {
     /// The class of a file, as `preload` gives it.
     #[must_use]
     pub fn script(&self, path: &str) -> Option<Value> {
-        let at = self.tree.classes.iter().position(|class| self.tree[class.path] == path)?;
-        Some(Value::Class(ClassId(at as u32)))
+        self.file(self.symbol(path)?).map(Value::Class)
+    }
+
+    /// The first class with this path. The others are its inner classes.
+    pub(crate) fn file(&self, path: Symbol) -> Option<ClassId> {
+        let files = self.files.get_or_init(|| {
+            let classes = self.tree.classes.iter().enumerate().rev();
+            classes.map(|(at, class)| (class.path, ClassId(at as u32))).collect()
+        });
+        files.get(&path).copied()
     }
 
     pub(crate) fn symbol(&self, name: &str) -> Option<Symbol> {

@@ -90,8 +90,8 @@ impl Program {
     /// The engine class with this name. A program has only those that it names, so this can be a base of it.
     #[must_use]
     pub fn engine_class(&self, name: &str) -> Option<ClassId> {
-        let mut symbols = catalogue::lineage(name).filter_map(|name| self.symbol(&format!("{ENGINE_FOLDER}{name}.gd")));
-        symbols.find_map(|path| self.tree.classes.iter().position(|it| it.path == path)).map(|at| ClassId(at as u32))
+        let mut paths = catalogue::lineage(name).filter_map(|name| self.symbol(&format!("{ENGINE_FOLDER}{name}.gd")));
+        paths.find_map(|path| self.file(path))
     }
 
     /// Describes one of this program's classes.
@@ -110,7 +110,7 @@ impl Program {
     /// Whether a class is the script of a file, rather than an inner class.
     #[must_use]
     pub fn is_file(&self, class: ClassId) -> bool {
-        self.script(&self.tree[self.tree[class].path]) == Some(crate::Value::Class(class))
+        self.file(self.tree[class].path) == Some(class)
     }
 
     /// A class, and then its bases.

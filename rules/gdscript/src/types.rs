@@ -29,6 +29,8 @@ pub enum Kind {
 /// A type whose values have more than three components of 32 bits. They are immutable, and live on the heap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "Godot defines them")]
+// See the layout of `Value`.
+#[repr(u32)]
 pub enum Compound {
     Rect2,
     Rect2i,
@@ -98,6 +100,8 @@ impl Compound {
 /// The element of a packed array.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "Godot defines them")]
+// See the layout of `Value`.
+#[repr(u32)]
 pub enum Packed {
     Byte,
     Int32,

@@ -9,6 +9,8 @@ use crate::types::{Compound, Kind, Packed, Plain, Type};
 
 /// The native stack of reading and building the deepest literal, in levels of a tree.
 pub(super) const READING_HEIGHT: u32 = 160;
+/// Of `str_to_var`. It also bounds the memory of the literal, which is up to 64 times that of its text.
+const READING_STEPS_PER_BYTE: usize = 4;
 
 /// Why a literal gives no value.
 pub(super) enum Unbuilt {
@@ -179,7 +181,7 @@ impl References for NoReferences {
 impl Evaluator<'_> {
     /// `str_to_var`. As in Godot, it ignores what follows the value, and malformed text gives null.
     pub(crate) fn read_value(&mut self, text: &str) -> Result<Value, Box<Fault>> {
-        self.spend(text.len())?;
+        self.spend(text.len().saturating_mul(READING_STEPS_PER_BYTE))?;
         self.descend(READING_HEIGHT, |e| {
             let Ok(literal) = super::literal::Reader::new(text).value() else { return Ok(Value::Null) };
             match (Builder { e, references: &NoReferences }).value(&literal) {

@@ -156,7 +156,7 @@ impl Evaluator<'_> {
         }
     }
 
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn element(&self, array: Value, index: Value) -> Outcome {
         let items = &self.array(array)?.items;
         Ok(items[position(index, items.len())?])

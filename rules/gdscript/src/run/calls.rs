@@ -84,7 +84,7 @@ impl Evaluator<'_> {
         let count = routine.parameters.len();
         let outcome = match stub.callee {
             Callee::Engine(body) if arguments.len() == count && need_no_conversion(&routine.parameters, arguments) => {
-                self.run_stub(stub, |evaluator| evaluator.call_engine(body, this, arguments))
+                self.run_stub(stub, move |evaluator| evaluator.call_engine(body, this, arguments))
             }
             callee => {
                 let mut values = [this; Stub::ARGUMENTS_MAX];
@@ -93,19 +93,24 @@ impl Evaluator<'_> {
                 }
                 self.run_stub(stub, |evaluator| match callee {
                     Callee::Host(name) => evaluator.call_host(name, &values[..=count]),
-                    Callee::Engine(body) => evaluator.call_engine(body, this, &values[1..=count]),
+                    Callee::Engine(body) => evaluator.call_engine(body, values[0], &values[1..=count]),
                 })
             }
         };
         outcome.map_err(|fault| self.located(fault, stub.call))
     }
 
-    #[inline]
+    /// The result stays in place, unless it must be converted.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn run_stub(&mut self, stub: &Stub, call: impl FnOnce(&mut Self) -> Outcome) -> Outcome {
         self.spend(stub.steps)?;
-        let result = call(self)?;
-        let Some(target) = &stub.returns else { return Ok(Value::Null) };
-        self.convert_to(target, result)
+        let mut outcome = call(self);
+        match (&outcome, &stub.returns) {
+            (Ok(result), Some(target)) if !target.takes(*result) => outcome = self.convert_to(target, *result),
+            (Ok(_), None) => outcome = Ok(Value::Null),
+            (Ok(_), Some(_)) | (Err(_), _) => {}
+        }
+        outcome
     }
 
     /// The value of one parameter.
@@ -227,37 +232,37 @@ impl Evaluator<'_> {
 
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn call_builtin(&mut self, overload: &Overload, this: Value, arguments: &[Value]) -> Outcome {
-        let Overload { builtin, parameters } = overload;
-        check_arity(builtin.name, arguments.len(), builtin.arity.clone())?;
+        let Overload { name, arity, run, parameters } = overload;
+        check_arity(name, arguments.len(), arity.clone())?;
         self.spend(1 + arguments.len() / SLOTS_PER_STEP)?;
         if need_no_conversion(parameters, arguments) {
-            self.run_builtin(builtin.run, this, arguments)
+            self.run_builtin(*run, Arguments { this, values: arguments })
         } else {
-            self.run_converted(overload, this, arguments)
+            self.run_converted(overload, Arguments { this, values: arguments })
         }
     }
 
     #[cfg_attr(not(debug_assertions), inline(always))]
-    fn run_builtin(&mut self, body: Body, this: Value, values: &[Value]) -> Outcome {
-        self.descend(BUILTIN_HEIGHT, |evaluator| body(evaluator, Arguments { this, values }))
+    fn run_builtin(&mut self, body: Body, arguments: Arguments<'_>) -> Outcome {
+        self.descend(BUILTIN_HEIGHT, move |evaluator| body(evaluator, arguments))
     }
 
     #[inline(never)]
-    fn run_converted(&mut self, overload: &Overload, this: Value, arguments: &[Value]) -> Outcome {
-        let mut values = Values::from(arguments);
+    fn run_converted(&mut self, overload: &Overload, arguments: Arguments<'_>) -> Outcome {
+        let mut values = Values::from(arguments.values);
         for (value, target) in values.iter_mut().zip(&overload.parameters) {
             *value = self.convert_to(target, *value)?;
         }
-        self.run_builtin(overload.builtin.run, this, &values)
+        self.run_builtin(overload.run, Arguments { values: &values, ..arguments })
     }
 
     pub(super) fn call_host(&mut self, name: Symbol, arguments: &[Value]) -> Outcome {
         self.descend(HOST_HEIGHT, |this| this.host.call(this.machine, &this.program.tree[name], arguments))
     }
 
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn call_engine(&mut self, body: Body, this: Value, values: &[Value]) -> Outcome {
-        self.descend(ENGINE_HEIGHT, |evaluator| body(evaluator, Arguments { this, values }))
+        self.descend(ENGINE_HEIGHT, move |evaluator| body(evaluator, Arguments { this, values }))
     }
 
     pub(crate) fn call(&mut self, callable: Value, arguments: &[Value]) -> Outcome {

@@ -16,12 +16,12 @@ impl Evaluator<'_> {
         &self.machine.heap.words[first.at()..][..compound.components()]
     }
 
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn make_words(&mut self, compound: Compound, words: &[u32]) -> Outcome {
         debug_assert_eq!(words.len(), compound.components());
         self.reserve(words.len(), WORD_BYTES)?;
         let all = &mut self.machine.heap.words;
-        let first = Handle(all.len() as u32);
+        let first = Handle(all.len());
         all.extend_from_slice(words);
         Ok(Value::Compound(compound, first))
     }
@@ -34,19 +34,27 @@ impl Evaluator<'_> {
         let new = all.len();
         all.extend_from_within(old.at()..old.at() + compound.components());
         all[new + first..].iter_mut().step_by(stride).zip(words).for_each(|(word, changed)| *word = *changed);
-        Ok(Value::Compound(compound, Handle(new as u32)))
+        Ok(Value::Compound(compound, Handle(new)))
     }
 
-    /// The first components of a compound of floats. Any other value gives zeros.
-    #[inline]
+    /// A compound must have at least `N` components. Any other value gives zeros.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn first_words<const N: usize>(&self, value: Value) -> [u32; N] {
+        let Value::Compound(compound, first) = value else { return [0; N] };
+        debug_assert!(N <= compound.components());
+        self.machine.heap.words[first.at()..].first_chunk().copied().unwrap_or([0; N])
+    }
+
+    /// The first components of a compound of floats.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn floats<const N: usize>(&self, value: Value) -> [f32; N] {
-        self.words(value).first_chunk().map_or([0.0; N], |words| words.map(f32::from_bits))
+        self.first_words(value).map(f32::from_bits)
     }
 
     /// The components of a `Rect2i` or a `Vector4i`.
     #[inline]
     pub(crate) fn ints(&self, value: Value) -> [i32; 4] {
-        self.words(value).first_chunk().map_or([0; 4], |words| words.map(u32::cast_signed))
+        self.first_words(value).map(u32::cast_signed)
     }
 
     /// It charges memory, but no steps.

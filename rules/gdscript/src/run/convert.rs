@@ -16,16 +16,24 @@ pub(crate) fn to_i32(float: f64) -> Outcome<i32> {
 }
 
 /// `part` gives a number for each axis.
-#[inline]
+#[cfg_attr(not(debug_assertions), inline(always))]
 pub(crate) fn make_vector(kind: Kind, part: &mut impl FnMut(usize) -> Outcome) -> Outcome {
-    let mut number = |axis| part(axis).and_then(|it| it.number().map_or_else(|| mismatch("a number", it.kind()), Ok));
-    let [x, y] = [number(0)?, number(1)?];
+    let x = component(part(0)?)?;
+    let y = component(part(1)?)?;
     Ok(match kind {
         Kind::Vector2 => Value::Vector2([x as f32, y as f32]),
         Kind::Vector2i => Value::Vector2i([to_i32(x)?, to_i32(y)?]),
-        Kind::Vector3i => Value::Vector3i([to_i32(x)?, to_i32(y)?, to_i32(number(2)?)?]),
-        _ => Value::Vector3([x as f32, y as f32, number(2)? as f32]),
+        Kind::Vector3i => Value::Vector3i([to_i32(x)?, to_i32(y)?, to_i32(component(part(2)?)?)?]),
+        _ => Value::Vector3([x as f32, y as f32, component(part(2)?)? as f32]),
     })
+}
+
+#[cfg_attr(not(debug_assertions), inline(always))]
+fn component(value: Value) -> Outcome<f64> {
+    match value.number() {
+        Some(number) => Ok(number),
+        None => mismatch("a number", value.kind()),
+    }
 }
 
 /// A type that many values are converted to, with a quick test for those that already have it.
@@ -81,7 +89,6 @@ impl Evaluator<'_> {
         }
     }
 
-    #[inline]
     pub(crate) fn is_true(&self, value: Value) -> bool {
         match value {
             Value::Bool(it) => it,
@@ -99,20 +106,23 @@ impl Evaluator<'_> {
     /// What an assignment to a variable of this type stores.
     #[inline]
     pub(crate) fn convert(&mut self, ty: Type, value: Value) -> Outcome {
-        self.convert_to(&Target::new(ty), value)
+        match ty.base {
+            Plain::Any => Ok(value),
+            Plain::Of(kind) if kind == value.kind() && !kind.is_shared() => Ok(value),
+            Plain::Of(_) | Plain::Class(_) | Plain::Enum(_) | Plain::Script => self.convert_any(ty, value),
+        }
     }
 
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn convert_to(&mut self, target: &Target, value: Value) -> Outcome {
-        match value {
-            _ if target.takes(value) => Ok(value),
-            Value::Int(int) if target.ty.base == Plain::Of(Kind::Float) => Ok(Value::Float(int as f64)),
-            _ => self.convert_any(target.ty, value),
-        }
+        if target.takes(value) { Ok(value) } else { self.convert_any(target.ty, value) }
     }
 
     #[inline(never)]
     fn convert_any(&mut self, ty: Type, value: Value) -> Outcome {
+        if let (Plain::Of(Kind::Float), Value::Int(int)) = (ty.base, value) {
+            return Ok(Value::Float(int as f64));
+        }
         match ty.kind() {
             _ if self.is(ty, value) => Ok(value),
             Some(Kind::Object) if value == Value::Null => Ok(value),
@@ -200,7 +210,15 @@ impl Evaluator<'_> {
         self.list(kind.into(), items)
     }
 
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn construct(&mut self, kind: Kind, arguments: &[Value]) -> Outcome {
+        if kind.axes() > 0 && arguments.len() == kind.axes() && arguments.iter().all(|it| it.number().is_some()) {
+            return make_vector(kind, &mut |axis| Ok(arguments[axis]));
+        }
+        self.construct_any(kind, arguments)
+    }
+
+    fn construct_any(&mut self, kind: Kind, arguments: &[Value]) -> Outcome {
         match *arguments {
             [] => self.zero(kind.into()),
             _ if let Kind::Compound(compound) = kind => self.construct_compound(compound, arguments),
@@ -215,10 +233,7 @@ impl Evaluator<'_> {
             }
             _ => {
                 ensure(arguments.len() == kind.axes(), "no supported constructor has this number of arguments")?;
-                make_vector(kind, &mut |axis| match arguments[axis] {
-                    number @ (Value::Int(_) | Value::Float(_)) => Ok(number),
-                    other => self.convert_any(Kind::Float.into(), other),
-                })
+                make_vector(kind, &mut |axis| self.convert(Kind::Float.into(), arguments[axis]))
             }
         }
     }

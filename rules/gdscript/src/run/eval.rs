@@ -49,22 +49,30 @@ impl Evaluator<'_> {
 
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn eval(&mut self, operand: &Operand) -> Outcome {
-        match operand {
-            Operand::Local(slot) => Ok(*self.local(*slot)),
-            Operand::Literal(value) => Ok(*value),
-            Operand::Node(id) => {
-                let outcome = match self.code.get(id.at()) {
-                    Some(code) => code(self),
-                    None => self.eval_unlinked(*id),
-                };
-                outcome.map_err(|fault| self.located(fault, *id))
-            }
+        // With one `Ok` for all arms, the value stays in registers. Copying a value in memory right after its parts
+        // were stored stalls the processor.
+        let value = match operand {
+            Operand::Local(slot) => *self.local(*slot),
+            Operand::Literal(value) => *value,
+            Operand::Node(id) => match self.run_node(*id) {
+                Ok(value) => value,
+                Err(fault) => return Err(self.located(fault, *id)),
+            },
+        };
+        Ok(value)
+    }
+
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn run_node(&mut self, id: NodeId) -> Outcome {
+        match self.code.get(id.at()) {
+            Some(code) => code(self),
+            None => self.run_unlinked(id),
         }
     }
 
     /// The checker evaluates constants before their program is linked.
     #[cold]
-    fn eval_unlinked(&mut self, id: NodeId) -> Outcome {
+    fn run_unlinked(&mut self, id: NodeId) -> Outcome {
         link(self.program, id)(self)
     }
 
@@ -99,9 +107,12 @@ impl Evaluator<'_> {
 
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn test(&mut self, condition: &Operand) -> Outcome<bool> {
-        match self.eval(condition)? {
-            Value::Bool(holds) => Ok(holds),
-            other => Ok(self.is_true(other)),
+        let Operand::Node(id) = *condition else { return self.eval(condition).map(|leaf| self.is_true(leaf)) };
+        // Unlike `eval`, this reads only the byte of a `bool`, and so does not wait for its store.
+        match self.run_node(id) {
+            Ok(Value::Bool(holds)) => Ok(holds),
+            Ok(other) => Ok(self.is_true(other)),
+            Err(fault) => Err(self.located(fault, id)),
         }
     }
 

@@ -105,7 +105,7 @@ struct Counts {
 
 fn add<T>(list: &mut Vec<T>, item: T) -> Handle {
     list.push(item);
-    Handle(list.len() as u32 - 1)
+    Handle(list.len() - 1)
 }
 
 #[inline]
@@ -284,7 +284,7 @@ impl Evaluator<'_> {
         })
     }
 
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn array(&self, value: Value) -> Outcome<&Array> {
         let (Value::Array(handle) | Value::Packed(_, handle)) = value else {
             return mismatch(Kind::Array, value.kind());
@@ -292,7 +292,7 @@ impl Evaluator<'_> {
         Ok(&self.machine.heap.arrays[handle.at()])
     }
 
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn array_mut(&mut self, value: Value) -> Outcome<&mut Array> {
         let (Value::Array(handle) | Value::Packed(_, handle)) = value else {
             return mismatch(Kind::Array, value.kind());
@@ -407,7 +407,7 @@ impl Evaluator<'_> {
         self.reserve(count, VALUE_BYTES)?;
         let fields = &mut self.machine.heap.fields;
         fields.resize(fields.len() + count, Value::Null);
-        Ok(Value::Object(class, Handle((fields.len() - count) as u32)))
+        Ok(Value::Object(class, Handle(fields.len() - count)))
     }
 
     #[inline]

@@ -15,6 +15,8 @@ pub(crate) type Code = Box<dyn Fn(&mut Evaluator<'_>) -> Outcome + Send + Sync>;
 
 /// A child as its parent sees it. The most common leaves need no call, and cost no step.
 #[derive(Clone, Copy)]
+// A tag of its own is quicker to test than a niche of `Value`.
+#[repr(u8)]
 pub(super) enum Operand {
     Local(Slot),
     Literal(Value),

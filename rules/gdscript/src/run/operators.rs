@@ -59,7 +59,7 @@ fn of_floats(operator: Binary, a: f64, b: f64) -> Option<Value> {
 }
 
 /// `None` for an operator other than `+`, `-`, `*` and `/`.
-#[inline]
+#[cfg_attr(not(debug_assertions), inline(always))]
 pub(crate) fn of_components<const N: usize>(operator: Binary, a: [f32; N], b: [f32; N]) -> Option<[f32; N]> {
     match operator {
         Binary::Add => Some(from_fn(|axis| a[axis] + b[axis])),
@@ -71,7 +71,7 @@ pub(crate) fn of_components<const N: usize>(operator: Binary, a: [f32; N], b: [f
 }
 
 /// The operations that give a `Vector2` or a `Vector3`.
-#[inline]
+#[cfg_attr(not(debug_assertions), inline(always))]
 fn of_float_vectors(operator: Binary, a: Value, b: Value) -> Option<Value> {
     let scales = matches!(operator, Binary::Multiply | Binary::Divide);
     match (a, b) {
@@ -90,11 +90,7 @@ fn of_float_vectors(operator: Binary, a: Value, b: Value) -> Option<Value> {
     }
 }
 
-fn of_vectors(operator: Binary, a: Value, b: Value) -> Outcome<Option<Value>> {
-    let [a, b] = if operator == Binary::Multiply && a.number().is_some() { [b, a] } else { [a, b] };
-    if !matches!(a, Value::Vector2i(_) | Value::Vector3i(_)) || matches!(b, Value::Float(_)) {
-        return Ok(of_float_vectors(operator, a, b));
-    }
+fn of_int_vectors(operator: Binary, a: Value, b: Value) -> Outcome<Option<Value>> {
     let applies = match operator {
         Binary::Add | Binary::Subtract => a.kind() == b.kind(),
         Binary::Multiply | Binary::Divide | Binary::Remainder => a.kind() == b.kind() || b.kind() == Kind::Int,
@@ -111,9 +107,12 @@ fn of_vectors(operator: Binary, a: Value, b: Value) -> Outcome<Option<Value>> {
     vector.map(Some)
 }
 
-#[cold]
-fn refusal(operator: Binary, a: Value, b: Value) -> Box<Fault> {
-    Error::Operands(operator.sign(), a.kind(), b.kind()).into()
+impl Binary {
+    /// The error for operands to which it does not apply.
+    #[inline]
+    pub(crate) fn refusal(self, a: Value, b: Value) -> Box<Fault> {
+        Error::Operands(self.sign(), a.kind(), b.kind()).into()
+    }
 }
 
 impl Evaluator<'_> {
@@ -131,41 +130,48 @@ impl Evaluator<'_> {
 
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn binary(&mut self, operator: Binary, a: Value, b: Value) -> Outcome {
-        let of_numbers = match (a, b) {
+        let plain = match (a, b) {
             (Value::Int(a), Value::Int(b)) => of_ints(operator, a, b)?,
             _ if let (Some(a), Some(b)) = (a.number(), b.number()) => of_floats(operator, a, b),
-            _ => None,
+            _ => of_float_vectors(operator, a, b),
         };
-        match of_numbers {
-            Some(result) => Ok(result),
-            None if operator <= Binary::Remainder => self.arithmetic(operator, a, b),
-            None => self.relation(operator, a, b),
+        if let Some(result) = plain {
+            return Ok(result);
+        }
+        match (a, b) {
+            _ if operator > Binary::Remainder => self.relation(operator, [a, b]),
+            (Value::String(_) | Value::StringName(_), _) => self.arithmetic(operator, [a, b]),
+            (Value::Compound(..), _) | (_, Value::Compound(..)) => self.compound_binary(operator, &[a, b]),
+            _ => self.arithmetic(operator, [a, b]),
         }
     }
 
-    /// For `+`, `-`, `*`, `/` and `%`, unless they apply to two numbers.
+    /// The remaining cases of `+`, `-`, `*`, `/` and `%`.
     #[inline(never)]
-    fn arithmetic(&mut self, operator: Binary, a: Value, b: Value) -> Outcome {
-        let result = match (a, b) {
-            (Value::String(_) | Value::StringName(_), _) if operator == Binary::Remainder => return self.format(a, b),
-            (Value::Compound(..), _) | (_, Value::Compound(..)) => self.compound_binary(operator, a, b)?,
-            (Value::String(_) | Value::StringName(_), _) if operator == Binary::Add && b.kind().is_text() => {
+    fn arithmetic(&mut self, operator: Binary, [a, b]: [Value; 2]) -> Outcome {
+        let result = match (operator, a) {
+            (_, Value::Vector2i(_) | Value::Vector3i(_)) => of_int_vectors(operator, a, b)?,
+            (Binary::Multiply, Value::Int(_) | Value::Float(_)) if b.kind().axes() > 0 => {
+                return self.binary(Binary::Multiply, b, a);
+            }
+            (Binary::Remainder, _) if a.kind().is_text() => return self.format(a, b),
+            (Binary::Add, _) if a.kind().is_text() && b.kind().is_text() => {
                 let joined = [self.text(a)?, self.text(b)?].concat();
                 return self.string(&joined);
             }
-            (Value::Array(_) | Value::Packed(..), _) if operator == Binary::Add && a.kind() == b.kind() => {
+            (Binary::Add, _) if a.kind().is_list() && a.kind() == b.kind() => {
                 let ty = if self.type_of(a) == self.type_of(b) { self.type_of(a) } else { Kind::Array.into() };
                 let joined = [self.items(a)?, self.items(b)?].concat();
                 return self.list(ty, joined);
             }
-            _ => of_vectors(operator, a, b)?,
+            _ => None,
         };
-        result.ok_or_else(|| refusal(operator, a, b))
+        result.ok_or_else(|| operator.refusal(a, b))
     }
 
-    /// For all other operators, unless they apply to two numbers.
+    /// The remaining cases of all other operators.
     #[inline(never)]
-    fn relation(&mut self, operator: Binary, a: Value, b: Value) -> Outcome {
+    fn relation(&mut self, operator: Binary, [a, b]: [Value; 2]) -> Outcome {
         let are_texts = a.kind().is_text() && b.kind().is_text();
         let result = match operator {
             Binary::Matches if a.kind() != b.kind() && !are_texts => Some(Value::Bool(false)),
@@ -178,7 +184,7 @@ impl Evaluator<'_> {
             Binary::In => self.contains(b, a)?.map(Value::Bool),
             _ => None,
         };
-        result.ok_or_else(|| refusal(operator, a, b))
+        result.ok_or_else(|| operator.refusal(a, b))
     }
 
     fn contains(&mut self, whole: Value, part: Value) -> Outcome<Option<bool>> {

@@ -1,15 +1,18 @@
 //! The library's functions and methods by name and receiver, so that a call finds its own without a search.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
 use super::convert::Target;
-use crate::library::{self, Builtin};
+use crate::library::{self, Body, Builtin};
 use crate::types::{KINDS, Kind};
 
-/// A built-in function or method with what a call needs to convert its arguments.
+/// What a call needs of a built-in function or method.
 pub(crate) struct Overload {
-    pub(super) builtin: &'static Builtin,
+    pub(super) name: &'static str,
+    pub(super) arity: RangeInclusive<usize>,
+    pub(super) run: Body,
     pub(super) parameters: Box<[Target]>,
 }
 
@@ -21,17 +24,21 @@ pub(crate) struct Overloads {
     methods: [Option<&'static Overload>; KINDS.len()],
 }
 
-static ALL: LazyLock<Vec<Overload>> = LazyLock::new(|| {
-    let targets = |builtin: &Builtin| builtin.parameters.iter().copied().map(Target::new).collect();
-    library::ALL.iter().map(|builtin| Overload { builtin, parameters: targets(builtin) }).collect()
-});
+impl Overload {
+    fn new(builtin: &Builtin) -> Self {
+        let parameters = builtin.parameters.iter().copied().map(Target::new).collect();
+        Self { name: builtin.name, arity: builtin.arity.clone(), run: builtin.run, parameters }
+    }
+}
+
+static ALL: LazyLock<Vec<Overload>> = LazyLock::new(|| library::ALL.iter().map(Overload::new).collect());
 
 static BY_NAME: LazyLock<BTreeMap<&str, Box<Overloads>>> = LazyLock::new(|| {
     let mut by_name = BTreeMap::new();
-    for overload in ALL.iter() {
-        let overloads = by_name.entry(overload.builtin.name).or_insert_with(|| Box::new(Overloads::NONE));
+    for (builtin, overload) in library::ALL.iter().zip(ALL.iter()) {
+        let overloads = by_name.entry(builtin.name).or_insert_with(|| Box::new(Overloads::NONE));
         // As in `library::find`, the first of two with the same receiver counts.
-        match overload.builtin.receiver {
+        match builtin.receiver {
             Some(kind) => overloads.methods[kind.ordinal()].get_or_insert(overload),
             None => overloads.function.get_or_insert(overload),
         };

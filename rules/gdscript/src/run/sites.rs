@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 use super::convert::Target;
 use super::{Evaluator, Outcome, Overloads, Value, axis_named};
 use crate::Program;
+use crate::library::Arguments;
 use crate::library::compounds::Part;
 use crate::tree::{ClassId, FunctionId, Member, Symbol, Tree};
 use crate::types::{Compound, KINDS, Kind};
@@ -36,15 +37,25 @@ impl MethodSite {
 
     #[inline]
     pub(super) fn call(&self, e: &mut Evaluator<'_>, receiver: Value, arguments: &[Value]) -> Outcome {
-        if let Value::Object(class, _) | Value::Class(class) = receiver {
-            let key = (class, matches!(receiver, Value::Object(..)));
-            if let Some(Some(id)) = self.function.get(key, || e.method(receiver, self.name)) {
-                return e.call_function(*id, &[receiver], arguments);
+        let key = match receiver {
+            Value::Object(class, _) => (class, true),
+            Value::Class(class) => (class, false),
+            _ if let Some(builtin) = self.builtins.method_of(receiver.kind()) => {
+                return e.call_builtin(builtin, receiver, arguments);
             }
-        } else if let Some(builtin) = self.builtins.method_of(receiver.kind()) {
-            return e.call_builtin(builtin, receiver, arguments);
+            _ => return self.look_up(e, Arguments { this: receiver, values: arguments }),
+        };
+        let this = [receiver];
+        match self.function.get(key, || e.method(this[0], self.name)) {
+            Some(Some(id)) => e.call_function(*id, &this, arguments),
+            Some(None) | None => self.look_up(e, Arguments { this: receiver, values: arguments }),
         }
-        e.call_method(receiver, self.name, arguments)
+    }
+
+    /// It takes its own copy of the receiver, so that the caller's can stay in registers.
+    #[inline(never)]
+    fn look_up(&self, e: &mut Evaluator<'_>, arguments: Arguments<'_>) -> Outcome {
+        e.call_method(arguments.this, self.name, arguments.values)
     }
 }
 

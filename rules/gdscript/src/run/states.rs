@@ -45,7 +45,7 @@ impl Evaluator<'_> {
         }
     }
 
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn state_mut<T: State>(&mut self, object: Value) -> Outcome<&mut T> {
         let at = place(object)?;
         if self.is_frozen(object) {

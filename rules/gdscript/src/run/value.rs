@@ -5,18 +5,19 @@ use crate::types::{Compound, Kind, Packed};
 
 /// An index into a heap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Handle(pub(super) u32);
+pub struct Handle(pub(super) usize);
 
 impl Handle {
     pub(super) fn at(self) -> usize {
-        self.0 as usize
+        self.0
     }
 }
 
 /// Godot's `Variant`. One with a handle is valid until its machine is reset, and `==` compares only the handle.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 #[expect(missing_docs, reason = "Godot defines them")]
-// With a tag of one byte, values are copied in overlapping pieces, which stalls the processor after each store.
+// Values are copied in pieces of 4, 4 and 8 bytes. Reading a piece that was just stored in smaller parts stalls the
+// processor, so the tag, the kinds and the handles each fill one.
 #[repr(u32)]
 pub enum Value {
     #[default]

@@ -102,3 +102,27 @@ fn mathematics_sorting_and_text_are_the_same_everywhere() {
         prints(sum, list.slice(8, 12), '%f %f' % [nan, -nan], {nan: 1}.has(-nan), Link.new())";
     assert_eq!(run(compiled(source)), ("554021073 [16, 18, 1, 3] nan nan true <Link>\n".into(), None));
 }
+
+#[test]
+fn one_call_or_member_serves_receivers_of_any_class_in_any_order() {
+    let source = "
+class Plain:
+\tvar x: float = 1
+\tfunc size(): return 'plain'
+class Heir extends Plain:
+\tfunc size(): return 'heir'
+class Guarded:
+\tvar first
+\tvar x: int:
+\t\tset(value): x = 10 * value
+\tstatic func size(): return 'guarded'
+func test():
+\tfor it in [Plain.new(), Guarded.new(), Heir.new(), Vector2i.ONE, Vector4.ONE, {}, Plain.new()]:
+\t\tit.x = 2
+\t\tprint(it.x)
+\tfor it in [Plain.new(), Heir.new(), Guarded.new(), Guarded, [0], Plain]: print(it.size())
+";
+    let (output, fault) = super::run(super::compiled(source));
+    assert_eq!(output.replace('\n', " "), "2.0 20 2.0 2 2.0 2 2.0 plain heir guarded guarded 1 ");
+    assert_eq!(fault.unwrap().error.to_string(), "GDScript has no `size`");
+}

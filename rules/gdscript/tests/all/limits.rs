@@ -1,7 +1,7 @@
 //! No script or stored program can crash, hang or exhaust its process.
 
 use marchland_gdscript::limits::{NESTING_MAX, SOURCE_MAX_BYTES, STACK_BYTES};
-use marchland_gdscript::{Error, Problem, Program, Source, compile};
+use marchland_gdscript::{Error, Machine, Printed, Problem, Program, Source, compile};
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_pcg::Pcg64Mcg;
@@ -76,6 +76,30 @@ fn work_and_memory_are_bounded() {
     );
     assert_fail(Error::Steps, &["var s := 'x'.repeat(99999)\n\ts.replace('x', s)"]);
     assert_fail(Error::Memory, &["[].resize(4500000)", "while true: var a = {}"]);
+}
+
+#[test]
+fn expensive_arguments_cost_steps_for_their_work() {
+    let chain = "var it := AStar2D.new(); it.add_point(0, Vector2.ZERO)\n\t\
+        for i in 100: it.add_point(i + 1, Vector2.ONE); it.connect_points(i, i + 1)\n\t\
+        for i in 100: it.get_closest_position_in_segment(Vector2.ONE)";
+    let cases = [
+        ("RegEx.create_from_string('a').sub('a'.repeat(10), '$' + '0'.repeat(1000), true)", 10_000),
+        ("str_to_var('[' + '[[1]],'.repeat(100))", 2400),
+        ("JSON.stringify([1.5e308, 1.5e308, 1.5e308])", 900),
+        (chain, 20_000),
+    ];
+    for (body, steps) in cases {
+        let program = compiled(&format!("static func test():\n\t{body}"));
+        let script = program.script("a.gd").unwrap();
+        let mut machine = Machine::new(program.into()).unwrap();
+        let mut run_with = |steps| {
+            machine.reset(steps);
+            machine.run(&mut Printed::default()).call_named(script, "test", &[]).err().map(|fault| fault.error)
+        };
+        assert_eq!(run_with(steps), Some(Error::Steps), "{body}");
+        assert_eq!(run_with(2 * steps), None, "{body}");
+    }
 }
 
 #[test]

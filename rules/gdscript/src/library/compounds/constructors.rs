@@ -13,7 +13,7 @@ use super::transform_3d::Transform3D;
 use super::vector::{Vec2, Vec3, Vector};
 use crate::library::{Arguments, Builtin, Table};
 use crate::run::{Evaluator, Outcome, Value, mismatch};
-use crate::types::{Compound, Kind, Type};
+use crate::types::{Compound, Kind, Plain, Type};
 
 const ARGUMENTS_MAX: usize = 4;
 
@@ -104,6 +104,9 @@ impl Evaluator<'_> {
             let kinds = Vec::from_iter(arguments.iter().map(|it| it.kind().to_string()));
             return mismatch(format!("the arguments of a constructor of {}", Kind::from(compound)), kinds.join(", "));
         };
+        if arguments.iter().zip(&constructor.parameters).all(|(it, ty)| ty.base == Plain::Of(it.kind())) {
+            return (constructor.run)(self, Arguments { this: Value::Null, values: arguments });
+        }
         let mut values = [Value::Null; ARGUMENTS_MAX];
         for ((value, argument), ty) in values.iter_mut().zip(arguments).zip(&constructor.parameters) {
             *value = self.convert(*ty, *argument)?;

@@ -3,12 +3,11 @@
 use std::ops::Mul;
 
 use super::basis::{AXES_STEPS, Basis};
-use super::native::{FromValue, IntoValue, MATRIX_STEPS, Native};
+use super::native::{FromValue, IntoValue, MATRIX_STEPS};
 use super::quaternion::Quaternion;
 use super::transform_2d::Transform2D;
 use super::transform_3d::Transform3D;
 use super::vector::{Ints, Vec3};
-use crate::library::Arguments;
 use crate::run::{Error, Evaluator, Outcome, Value, mismatch, of_components};
 use crate::tree::{Binary, Unary};
 use crate::types::{Compound, Kind, Packed};
@@ -42,50 +41,11 @@ impl Evaluator<'_> {
         }
     }
 
-    /// `None` if the operator does not apply to them.
-    pub(crate) fn compound_binary(&mut self, operator: Binary, a: Value, b: Value) -> Outcome<Option<Value>> {
-        if operator == Binary::Multiply
-            && let Some(product) = self.transformed(a, b)
-        {
-            return product.map(Some);
-        }
-        let is_swapped = operator == Binary::Multiply && a.number().is_some();
-        let [a, b] = if is_swapped { [b, a] } else { [a, b] };
-        let Value::Compound(compound, _) = a else { return Ok(None) };
-        let scales = matches!(operator, Binary::Multiply | Binary::Divide) && b.number().is_some();
-        let adds = matches!(operator, Binary::Add | Binary::Subtract) && a.kind() == b.kind();
-        let is_pairwise = adds || matches!(operator, Binary::Multiply | Binary::Divide) && a.kind() == b.kind();
-        let result = match compound {
-            Compound::Vector4i if scales && b.kind() == Kind::Float => {
-                let floats = self.construct_compound(Compound::Vector4, &[a])?;
-                return self.compound_binary(operator, floats, b);
-            }
-            Compound::Vector4i if a.kind() == b.kind() || b.kind() == Kind::Int => {
-                if !(scales || is_pairwise || operator == Binary::Remainder) {
-                    return Ok(None);
-                }
-                self.of_int_vectors(operator, a, b)
-            }
-            Compound::Quaternion if scales && operator == Binary::Divide => self.native(0, Quaternion::divided, a, b),
-            Compound::Quaternion if scales || adds => self.by_component::<4>(compound, operator, a, b),
-            Compound::Vector4 | Compound::Color if scales || is_pairwise => {
-                self.by_component::<4>(compound, operator, a, b)
-            }
-            Compound::Transform2D if scales && !is_swapped => self.by_component::<6>(compound, operator, a, b),
-            Compound::Basis if scales && !is_swapped => self.by_component::<9>(compound, operator, a, b),
-            Compound::Transform3D if scales && !is_swapped => self.by_component::<12>(compound, operator, a, b),
-            Compound::Vector4 | Compound::Vector4i | Compound::Quaternion | Compound::Color | Compound::Plane => {
-                return Ok(None);
-            }
-            Compound::Rect2 | Compound::Rect2i | Compound::Aabb => return Ok(None),
-            Compound::Transform2D | Compound::Basis | Compound::Transform3D => return Ok(None),
-        };
-        result.map(Some)
-    }
-
-    /// A product with a rotation or a transform. One on the right applies its inverse.
-    fn transformed(&mut self, a: Value, b: Value) -> Option<Outcome> {
-        Some(match (a.kind(), b.kind()) {
+    /// In a product, a rotation or a transform on the right applies its inverse.
+    #[inline(never)]
+    pub(crate) fn compound_binary(&mut self, operator: Binary, operands @ [a, b]: &[Value; 2]) -> Outcome {
+        match (a.kind(), b.kind()) {
+            _ if operator != Binary::Multiply => self.each_component(operator, operands),
             (QUATERNION, QUATERNION) => self.native(0, Quaternion::mul, a, b),
             (QUATERNION, Kind::Vector3) => self.native(0, Quaternion::apply, a, b),
             (Kind::Vector3, QUATERNION) => self.native(0, |it: Quaternion, to: Vec3| it.inverse()?.apply(to), b, a),
@@ -108,23 +68,65 @@ impl Evaluator<'_> {
             (PLANE, TRANSFORM_3D) => self.native(AXES_STEPS, Transform3D::undo_on_plane, b, a),
             (TRANSFORM_3D, POINTS_3D) => self.each_point(Transform3D::apply, a, b),
             (POINTS_3D, TRANSFORM_3D) => self.each_point(Transform3D::undo, b, a),
-            _ => return None,
-        })
+            _ => self.each_component(operator, operands),
+        }
     }
 
-    #[inline]
-    fn native<P>(&mut self, steps: usize, function: impl Native<P>, this: Value, other: Value) -> Outcome {
+    fn each_component(&mut self, operator: Binary, [left, right]: &[Value; 2]) -> Outcome {
+        let refuse = || Err(operator.refusal(*left, *right));
+        let is_swapped = operator == Binary::Multiply && left.number().is_some();
+        let a = if is_swapped { *right } else { *left };
+        let b = if is_swapped { *left } else { *right };
+        let Value::Compound(compound, _) = a else { return refuse() };
+        let scales = matches!(operator, Binary::Multiply | Binary::Divide) && b.number().is_some();
+        let adds = matches!(operator, Binary::Add | Binary::Subtract) && a.kind() == b.kind();
+        let is_pairwise = adds || matches!(operator, Binary::Multiply | Binary::Divide) && a.kind() == b.kind();
+        match compound {
+            Compound::Vector4i if scales && b.kind() == Kind::Float => {
+                let floats = self.construct_compound(Compound::Vector4, &[a])?;
+                self.each_component(operator, &[floats, b])
+            }
+            Compound::Vector4i if a.kind() == b.kind() || b.kind() == Kind::Int => {
+                if !(scales || is_pairwise || operator == Binary::Remainder) {
+                    return refuse();
+                }
+                self.of_int_vectors(operator, a, b)
+            }
+            Compound::Quaternion if scales && operator == Binary::Divide => self.native(0, Quaternion::divided, &a, &b),
+            Compound::Quaternion if scales || adds => self.by_component::<4>(compound, operator, a, b),
+            Compound::Vector4 | Compound::Color if scales || is_pairwise => {
+                self.by_component::<4>(compound, operator, a, b)
+            }
+            Compound::Transform2D if scales && !is_swapped => self.by_component::<6>(compound, operator, a, b),
+            Compound::Basis if scales && !is_swapped => self.by_component::<9>(compound, operator, a, b),
+            Compound::Transform3D if scales && !is_swapped => self.by_component::<12>(compound, operator, a, b),
+            Compound::Vector4 | Compound::Vector4i | Compound::Quaternion | Compound::Color | Compound::Plane => {
+                refuse()
+            }
+            Compound::Rect2 | Compound::Rect2i | Compound::Aabb => refuse(),
+            Compound::Transform2D | Compound::Basis | Compound::Transform3D => refuse(),
+        }
+    }
+
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    fn native<A: FromValue, B: FromValue, R: IntoValue>(
+        &mut self,
+        steps: usize,
+        function: impl FnOnce(A, B) -> R,
+        first: &Value,
+        second: &Value,
+    ) -> Outcome {
         self.spend(steps)?;
-        function.call(self, Arguments { this, values: &[other] })
+        function(A::from_value(self, *first)?, B::from_value(self, *second)?).into_value(self)
     }
 
-    fn each_point<T, P>(&mut self, change: fn(T, P) -> P, transform: Value, points: Value) -> Outcome
+    fn each_point<T, P>(&mut self, change: fn(T, P) -> P, transform: &Value, points: &Value) -> Outcome
     where
         T: FromValue + Copy,
         P: FromValue + IntoValue,
     {
-        let transform = T::from_value(self, transform)?;
-        let mut items = self.items(points)?;
+        let transform = T::from_value(self, *transform)?;
+        let mut items = self.items(*points)?;
         for item in &mut items {
             *item = change(transform, P::from_value(self, *item)?).into_value(self)?;
         }
@@ -132,6 +134,7 @@ impl Evaluator<'_> {
     }
 
     /// `b` is a number, or has the type of `a`.
+    #[inline]
     fn by_component<const N: usize>(&mut self, compound: Compound, operator: Binary, a: Value, b: Value) -> Outcome {
         let b = b.number().map_or_else(|| self.floats(b), |number| [number as f32; N]);
         let result = of_components(operator, self.floats(a), b).expect("the operator adds or scales");

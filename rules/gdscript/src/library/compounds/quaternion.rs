@@ -170,9 +170,10 @@ impl Quaternion {
             return Ok(Self(self.0 * (1.0 - weight) + to.0 * weight));
         }
         let angle = acos(cosine.abs());
+        let sine = sin(angle);
         // Godot computes only this share in 64 bits.
-        let own_share = libm::sin((1.0 - f64::from(weight)) * f64::from(angle)) / f64::from(sin(angle));
-        Ok(Self(self.0 * own_share as f32 + to.0 * (sin(weight * angle) / sin(angle))))
+        let own_share = libm::sin((1.0 - f64::from(weight)) * f64::from(angle)) / f64::from(sine);
+        Ok(Self(self.0 * own_share as f32 + to.0 * (sin(weight * angle) / sine)))
     }
 
     fn slerp_without_flip(self, to: Self, weight: f32) -> Outcome<Self> {

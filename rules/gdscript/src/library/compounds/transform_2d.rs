@@ -150,9 +150,8 @@ impl Mul for Transform2D {
 impl FromValue for Transform2D {
     #[inline]
     fn from_value(e: &mut Evaluator<'_>, value: Value) -> Outcome<Self> {
-        let parts: [f32; 6] = e.floats(value);
-        let [x, y, origin] = [0, 2, 4].map(|at| Vector([parts[at], parts[at + 1]]));
-        Ok(Self { x, y, origin })
+        let [xx, xy, yx, yy, origin_x, origin_y] = e.floats(value);
+        Ok(Self { x: Vector([xx, xy]), y: Vector([yx, yy]), origin: Vector([origin_x, origin_y]) })
     }
 }
 

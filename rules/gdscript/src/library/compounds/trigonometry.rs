@@ -1,7 +1,7 @@
 //! Functions of 32-bit floats that round like those of glibc, which Godot calls on Linux. `libm`'s own 32-bit versions
 //! often differ from them in the last bit, which a chain of rotations would magnify.
 
-use std::f64::consts::{FRAC_2_PI, FRAC_PI_2};
+use std::f64::consts::{FRAC_2_PI, FRAC_PI_2, FRAC_PI_4};
 
 /// The bits of the coefficients of x³, x⁵ and x⁷. The polynomials are those of Arm's Optimized Routines.
 const SINE: [u64; 3] = [0xbfc5_5554_5995_a603, 0x3f81_1076_0523_0bc4, 0xbf29_94eb_3774_cf24];
@@ -17,22 +17,28 @@ pub(super) fn sin_cos(angle: f32) -> (f32, f32) {
         return (angle, 1.0);
     }
     let mut wide = f64::from(angle);
+    if wide.abs() < FRAC_PI_4 {
+        return near_zero(wide);
+    }
     if angle.abs() >= LARGE_ANGLE {
         let (sin, cos) = libm::sincos(wide);
         wide = libm::atan2(sin, cos);
     }
     let quarters = libm::floor(wide * FRAC_2_PI + 0.5);
-    let rest = wide - quarters * FRAC_PI_2;
-    let square = rest * rest;
-    let series = |terms: &[u64]| terms.iter().rev().fold(0.0, |sum, term| (sum + f64::from_bits(*term)) * square);
-    let sin = (rest + rest * series(&SINE)) as f32;
-    let cos = (1.0 + series(&COSINE)) as f32;
+    let (sin, cos) = near_zero(wide - quarters * FRAC_PI_2);
     match (quarters as i32).rem_euclid(4) {
         0 => (sin, cos),
         1 => (cos, -sin),
         2 => (-sin, -cos),
         _ => (-cos, sin),
     }
+}
+
+/// The sine and the cosine within an eighth of a turn.
+fn near_zero(angle: f64) -> (f32, f32) {
+    let square = angle * angle;
+    let series = |terms: &[u64]| terms.iter().rev().fold(0.0, |sum, term| (sum + f64::from_bits(*term)) * square);
+    ((angle + angle * series(&SINE)) as f32, (1.0 + series(&COSINE)) as f32)
 }
 
 pub(super) fn sin(angle: f32) -> f32 {

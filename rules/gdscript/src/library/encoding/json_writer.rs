@@ -54,7 +54,12 @@ impl Writer<'_> {
             Value::Null => e.append(out, "null"),
             Value::Bool(it) => e.append(out, if it { "true" } else { "false" }),
             Value::Int(it) => e.spend(INT_STEPS).and_then(|()| e.append(out, &it.to_string())),
-            Value::Float(it) => e.spend(FLOAT_STEPS).and_then(|()| e.append(out, &self.number(it))),
+            Value::Float(it) => {
+                // A large number is written with up to 309 exact digits.
+                let digits = self.number(it);
+                e.spend(FLOAT_STEPS.max(digits.len()))?;
+                e.append(out, &digits)
+            }
             Value::Array(_)
             | Value::Packed(Packed::Int32 | Packed::Int64 | Packed::Float32 | Packed::Float64 | Packed::String, _) => {
                 e.descend(NESTING_HEIGHT, |e| self.array(e, out, value, depth))

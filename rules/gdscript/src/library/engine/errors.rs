@@ -1,5 +1,8 @@
 //! The global enum `Error`. It is declared in a class of the same name, for which the checker substitutes it.
 
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
 use super::{EngineClass, enum_values};
 
 pub(super) const CLASS: EngineClass = EngineClass {
@@ -22,5 +25,7 @@ pub(super) const CLASS: EngineClass = EngineClass {
 
 /// The value of a global constant such as `ERR_BUSY`.
 pub(crate) fn error_constant(name: &str) -> Option<i64> {
-    enum_values(CLASS.declarations).position(|(_, value)| value == name).map(|at| at as i64)
+    static BY_NAME: LazyLock<BTreeMap<&str, i64>> =
+        LazyLock::new(|| enum_values(CLASS.declarations).map(|(_, name)| name).zip(0..).collect());
+    BY_NAME.get(name).copied()
 }

@@ -15,8 +15,9 @@ const SEGMENT_BYTES: usize = 96;
 const STEPS_PER_LOOKUP: usize = 2;
 const STEPS_PER_NEW_POINT: usize = 16;
 const STEPS_PER_LINK: usize = 28;
-const POINTS_PER_STEP: usize = 4;
-const SEGMENTS_PER_STEP: usize = 2;
+/// In a large graph, each point and each end of a segment misses the cache.
+const POINTS_PER_STEP: usize = 2;
+const STEPS_PER_SEGMENT: usize = 2;
 
 macro_rules! class {
     ($name:literal, $vector:literal, $packed:expr) => {
@@ -74,7 +75,7 @@ macro_rules! class {
                 ),
                 (concat!("get_closest_position_in_segment(to_position: ", $vector, ") -> ", $vector), |e, a| {
                     let graph = graph(e, a)?;
-                    e.spend(graph.segments.len() / SEGMENTS_PER_STEP)?;
+                    e.spend(graph.segments.len() * STEPS_PER_SEGMENT)?;
                     Ok(vector($packed, graph.closest_position(vector3(a.get(0)))))
                 }),
                 (

@@ -18,6 +18,8 @@ const COMPILE_BYTES: usize = 128;
 /// The matcher keeps the places of all groups in each of its states.
 const GROUP_BYTES: usize = 64;
 const GROUPS_PER_STEP: usize = 8;
+/// For finding the class of its matches, and starting the matcher.
+const SEARCH_STEPS: usize = 16;
 const FAILED: i64 = 1;
 
 pub(super) const CLASS: EngineClass = EngineClass {
@@ -221,6 +223,7 @@ fn match_class(e: &Evaluator<'_>) -> Outcome<crate::ClassId> {
 }
 
 fn search(e: &mut Evaluator<'_>, a: Arguments<'_>, count_max: usize) -> Outcome<Vec<Value>> {
+    e.spend(SEARCH_STEPS)?;
     let class = match_class(e)?;
     let compiled = compiled(e, a.this)?;
     let subject = e.text(a.get(0))?;
@@ -281,6 +284,7 @@ fn expand(
             Some('0'..='9') => after.split_at(end_of(|c| c.is_ascii_digit())),
             _ => after.split_at(end_of(|c| c.is_ascii_alphanumeric() || c == '_')),
         };
+        e.spend(name.len())?;
         let group = if name == "&" { Some(0) } else { name.parse().ok().or_else(|| group_named(names, name)) };
         let text = match group {
             _ if name == "$" => name,
