@@ -106,6 +106,14 @@ impl TypeInfo {
         Types::describing(|types| _ = self.describe(types))
     }
 
+    /// Like [`Self::types`], but the first of two parts with one name stands for both. Release 0.2.0 accepted such a
+    /// type unless it was stored or sent to clients, and its hashes have this form.
+    pub(crate) fn unqualified_types(&self) -> Types {
+        let mut types = Types::default();
+        self.describe(&mut types);
+        types
+    }
+
     /// See [`Shape::versions_of`].
     #[must_use]
     pub fn versions(&self) -> Vec<Shape> {

@@ -3,6 +3,8 @@
 //! A rebuild keeps a game's rules but may correct the layer below them. Old logs must still replay, so a region keeps
 //! its version until a logged upgrade raises it. See [`Game::behaviour`](crate::Game::behaviour).
 
+use std::cell::Cell;
+
 use marchland_types::behaviour::{BARE, is_bare};
 
 use crate::checkpoint::StoredState;
@@ -36,6 +38,26 @@ impl NewerBehaviour {
     pub(crate) fn check(game: &impl Game, found: u32) -> Result<(), Self> {
         let supported = game.behaviour();
         if found > supported { Err(Self { found, supported }) } else { Ok(()) }
+    }
+}
+
+thread_local! {
+    /// See [`World::running_behaviour`].
+    static RUNNING: Cell<Option<u32>> = const { Cell::new(None) };
+}
+
+/// Marks this thread as working for a region with some behaviour, until it is dropped.
+pub(crate) struct Running(Option<u32>);
+
+impl Running {
+    pub(crate) fn enter(behaviour: u32) -> Self {
+        Self(RUNNING.replace(Some(behaviour)))
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        RUNNING.set(self.0);
     }
 }
 
@@ -89,8 +111,17 @@ impl World {
         self.state.behaviour()
     }
 
+    /// The behaviour of the region that this thread is decoding, or applying an entry to. It is for code that gets no
+    /// world, such as a migration.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn running_behaviour() -> Option<u32> {
+        RUNNING.get()
+    }
+
     /// Returns whether the version has changed.
     pub(crate) fn raise_behaviour(&mut self, to: u32) -> bool {
+        RUNNING.set(RUNNING.get().map(|running| running.max(to)));
         to > self.behaviour() && self.resource_mut(|| Behaviour(to)).map(|version| version.0 = to).is_some()
     }
 }

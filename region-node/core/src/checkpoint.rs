@@ -15,7 +15,7 @@ use marchland_proto::storage::{EntityHandoff, Genesis, LocationUpdate, Neighbour
 use marchland_types::CharacterId;
 use prost::Message;
 
-use crate::behaviour::NewerBehaviour;
+use crate::behaviour::{NewerBehaviour, Running};
 use crate::channel::Channels;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
 use crate::component::{Component, RESOURCE_SLOT, Registry};
@@ -295,6 +295,7 @@ impl<G: Game> Region<G> {
 
     #[inline(never)]
     fn decode_as(game: Arc<G>, bytes: &[u8], any_rules: bool) -> Result<Self, DecodeError> {
+        let _running = Running::enter(StoredState(bytes).behaviour());
         let state = State::decode(
             Registry { unchanged: game.unchanged_types(StoredState(bytes)), ..Registry::of(&*game) },
             bytes,

@@ -15,7 +15,7 @@ use marchland_types::{
 };
 use prost::Message as _;
 
-use crate::behaviour::{NewerBehaviour, VERSIONED_ENTRY_FORMAT};
+use crate::behaviour::{NewerBehaviour, Running, VERSIONED_ENTRY_FORMAT};
 use crate::checkpoint::DecodeError;
 use crate::component::Registry;
 use crate::context::Outputs;
@@ -250,6 +250,7 @@ impl<G: Game> Region<G> {
         if self.ground.is_none() && matches!(body, region_entry::Body::Era(_)) {
             return Ok(());
         }
+        let _running = Running::enter(self.world.behaviour());
         self.doing.begin(index, self.tick());
         match body {
             region_entry::Body::Genesis(genesis) => self.genesis(index, genesis, effects)?,

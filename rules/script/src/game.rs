@@ -15,6 +15,7 @@ use rustc_hash::FxHashMap;
 use crate::api::Setup;
 use crate::built_in::{BUILT_IN, Register};
 use crate::families::Base;
+use crate::kept_results::KeptResults;
 use crate::layout::{Layout, Layouts, component_options};
 use crate::limits::SETUP_STEPS_MAX;
 use crate::mistake::{Mistake, NO_NODES};
@@ -152,6 +153,7 @@ pub(crate) struct Game {
     pub(crate) registered: OnceLock<Registered>,
     /// Set if stored values may have variables of later rules.
     pub(crate) keeps_unknown: OnceLock<()>,
+    pub(crate) kept_results: KeptResults,
 }
 
 struct Described {
@@ -223,6 +225,7 @@ impl Game {
             layouts: OnceLock::new(),
             registered: OnceLock::new(),
             keeps_unknown: OnceLock::new(),
+            kept_results: KeptResults::default(),
         });
         let mut mistakes = game.check_declarations();
         game.plain

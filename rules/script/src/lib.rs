@@ -39,6 +39,7 @@ mod families;
 mod game;
 mod handler;
 mod json_rows;
+mod kept_results;
 mod layout;
 pub mod limits;
 mod live;

@@ -100,6 +100,16 @@ impl Pack {
         Ok(marchland_gdscript::check_hiding(&self.sources)?)
     }
 
+    /// Refuses a set-up that has met one of the few cases in which release 0.2.0 silently differed from Godot. `rules`
+    /// are those of [`Pack::rules`], which keep that release's result, so that its worlds still open.
+    ///
+    /// # Errors
+    /// The first such case.
+    pub fn check_set_up(&self, rules: &Rules) -> Result<(), Mistakes> {
+        let first = rules.settings::<Arc<Game>>().find_map(|game| game.kept_results.first());
+        first.map_or(Ok(()), |mistake| Err(Mistakes(vec![mistake.render(&self.sources)])))
+    }
+
     /// The files that resources name, but that a pack does not have. It cannot tell whether they exist.
     #[must_use]
     pub fn art(&self) -> Vec<ArtReference> {
@@ -184,7 +194,12 @@ impl Pack {
         // Descriptions of types refer to the game weakly, so the rules must keep it.
         app.track_setting("scripts", format_args!("{:016x}", self.digest)).untracked_setting(game.clone());
         let heir = game.clone();
-        app.when_built(move |rules| heir.inherit(rules));
+        app.when_built(move |rules| {
+            heir.inherit(rules);
+            heir.kept_results.finish();
+        });
+        let checked = game.clone();
+        app.warn(move |_| checked.kept_results.first().map_or(Ok(()), |it| marchland::refuse(it.to_string())));
         app.entities_max(ARRIVED_ENTITIES_MAX);
         Ok(game)
     }

@@ -9,6 +9,7 @@ use std::fmt;
 use std::sync::{Mutex, PoisonError};
 
 use marchland::drill::{Bot, Snapshot};
+use marchland::engine::World;
 use marchland::wire::DecodeError;
 use marchland::{App, Change, Ctx, Entity, Error, Pcg, SavedCharacter, ServiceCtx};
 use marchland_gdscript::{self as gd, Budget, Call, ClassId, Fault, Host, Machine, Value, Values};
@@ -172,6 +173,15 @@ impl<'w> Scope<'_, 'w> {
         }
     }
 
+    /// A region's log also depends on the scripts that run without its `Ctx`, such as migrations.
+    #[inline]
+    fn has_corrections(&self) -> bool {
+        if let Self::None | Self::Saved(_) = self {
+            return World::running_behaviour().is_none_or(|behaviour| Change::GodotResults.is_in(behaviour));
+        }
+        self.in_force(Change::GodotResults)
+    }
+
     /// The stream of the running handler or bot.
     pub(crate) fn random(&mut self) -> Option<&mut Pcg> {
         match self {
@@ -298,10 +308,19 @@ impl Worker {
         budget: Budget,
         work: impl FnOnce(&mut Env<'_, '_, '_>) -> T,
     ) -> T {
-        self.machine.set_corrections(scope.in_force(Change::GodotResults));
+        let is_set_up = game.kept_results.covers(&scope);
+        if is_set_up {
+            self.machine.keep_released_results();
+        } else {
+            self.machine.set_corrections(scope.has_corrections());
+        }
         self.machine.set_budget(budget);
         let host = &mut Bridge { game, scope, session: &mut self.session };
-        work(&mut Env { values: Values::new(&game.program, &mut self.machine), host, this: Value::Null })
+        let result = work(&mut Env { values: Values::new(&game.program, &mut self.machine), host, this: Value::Null });
+        if is_set_up {
+            game.kept_results.note(&mut self.machine);
+        }
+        result
     }
 
     pub(crate) fn run<T>(

@@ -154,7 +154,8 @@ impl App {
     /// colours. Stored worlds contain it, so its definition cannot change.
     fn content_hash(&self, land: &Land, map_entities: &[MapEntity]) -> u64 {
         let json = |value: serde_json::Result<Vec<u8>>| hash(0, &value.expect("a schema is plain data"));
-        let of = |ty: &TypeInfo| json(serde_json::to_vec(&ty.types().without_hints()));
+        let of_types = |types: Types| json(serde_json::to_vec(&types.without_hints()));
+        let of = |ty: &TypeInfo| of_types(ty.types());
         let call = |name: &str, request, reply| hash(mix(of(request), of(reply)), name.as_bytes());
         let parts = (self.routes.values().map(|route| call(route.name, &route.request, &route.reply)))
             .chain(self.commands.iter().map(|(name, command)| call(name, &command.request, &command.reply)))
@@ -171,7 +172,7 @@ impl App {
             .chain(self.linger.map(crate::time::millis))
             .chain(self.wrapped.iter().flat_map(|rules| <[u64; 2]>::from(<(u64, u64)>::from(*rules))))
             .chain(self.services_hash())
-            .chain(self.creation.iter().map(|creation| of(&creation.options)))
+            .chain(self.creation.iter().map(|creation| of_types(creation.options.unqualified_types())))
             .chain(self.templates.hash())
             .chain(self.shapes_hash(land));
         let stored: Vec<_> = self.stored.iter().filter(|ty| self.is_hashed(&ty.name)).collect();

@@ -10,7 +10,7 @@ use crate::instances::EntryRefused;
 use crate::record::{Record, key, record};
 use crate::schema::{Queue, QueuedType, Refused, Role, StoredType};
 use crate::type_info::TypeInfo;
-use crate::{App, Ctx, Message, Vec2};
+use crate::{App, Change, Ctx, Message, Vec2};
 
 impl Rules {
     pub(super) fn check_stored(&self, state: StoredState<'_>) -> Result<(), String> {
@@ -52,7 +52,13 @@ impl Rules {
         let notes = |old| detail.notes.get(&key(old)).map_or(&[][..], Vec::as_slice);
         let stored =
             types.iter().filter_map(|old| old.check(notes(old), (&self.app.stored, &self.inherited), is_retired));
-        let new = self.app.queued_types();
+        let new = self.app.queued_types_by(|queue, name, ty| {
+            let unqualified = QueuedType::new(queue, name, ty.name, ty.unqualified_types());
+            let recorded = detail.queued.iter().find(|old| old.is(&unqualified));
+            let is_recorded =
+                recorded.is_some_and(|old| old.shape.types.definitions == unqualified.shape.types.definitions);
+            if is_recorded { unqualified } else { QueuedType::new(queue, name, ty.name, ty.types()) }
+        });
         // A game loses this event with its last map, which has a refusal of its own.
         let queued = detail.queued.iter().filter(|old| old.name != EntryRefused::NAME);
         let queued = queued.filter_map(|old| old.check((&new, &self.inherited), is_retired));
@@ -76,6 +82,7 @@ impl Rules {
     pub(super) fn record_schema(&self, ctx: &mut Ctx<'_>) {
         ctx.stamp_region(false);
         ctx.record_manifest();
+        let types_of = if ctx.in_force(Change::ScriptValues) { TypeInfo::types } else { TypeInfo::unqualified_types };
         let record = record(ctx);
         if record.level_bounds.is_empty()
             && let Some(level) = self.land.level_3d()
@@ -93,7 +100,7 @@ impl Rules {
         record.schema = serde_json::to_string(&types).expect("a schema is plain data");
         let notes = |ty: &StoredType| ty.versions.iter().map(|shape| shape.types.notes.clone()).collect();
         detail.notes.extend(stored().map(|ty| (key(ty), notes(ty))));
-        let queued = self.app.queued_types();
+        let queued = self.app.queued_types_by(|queue, name, ty| QueuedType::new(queue, name, ty.name, types_of(ty)));
         detail.queued.retain(|old| !queued.iter().any(|new| new.is(old)));
         detail.queued.extend(queued);
         record.detail = serde_json::to_string(&detail).expect("a schema is plain data");
@@ -107,8 +114,12 @@ fn by_key(types: &[StoredType]) -> BTreeMap<(Role, &str), &StoredType> {
 
 impl App {
     pub(crate) fn queued_types(&self) -> Vec<QueuedType> {
+        self.queued_types_by(|queue, name, ty| QueuedType::new(queue, name, ty.name, ty.types()))
+    }
+
+    fn queued_types_by(&self, describe: impl Fn(Queue, &str, &TypeInfo) -> QueuedType) -> Vec<QueuedType> {
         let mut all = Vec::new();
-        let mut add = |queue, name: &str, ty: &TypeInfo| all.push(QueuedType::new(queue, name, ty.name, ty.types()));
+        let mut add = |queue, name: &str, ty: &TypeInfo| all.push(describe(queue, name, ty));
         self.creation.iter().for_each(|creation| add(Queue::Options, "character_options", &creation.options));
         if self.services.groups > 0 {
             let is_own = |name| !self.extensions.codes.contains_key(&crate::code_of(name));

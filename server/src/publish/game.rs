@@ -23,6 +23,7 @@ pub(crate) fn files_of(game: &Path, shows_warnings: bool) -> anyhow::Result<File
     if scripts::is_game(game) {
         let (pack, rules) = scripts::load(game)?;
         pack.check_names()?;
+        pack.check_set_up(&rules)?;
         if shows_warnings {
             scripts::print_warnings(&rules);
         }

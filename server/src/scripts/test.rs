@@ -21,6 +21,7 @@ pub(crate) struct TestArgs {
 pub(crate) fn run(args: &TestArgs) -> anyhow::Result<ExitCode> {
     let (pack, rules) = super::load(Path::new("."))?;
     pack.check_names()?;
+    pack.check_set_up(&rules)?;
     super::print_warnings(&rules);
     let mut tests = Tests::new(&pack)?;
     let mut chosen = tests.list();
