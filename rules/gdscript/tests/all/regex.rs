@@ -20,6 +20,9 @@ fn searches_and_replacements_give_godots_results() {
         (r"^[\w-]{2,}$", r"['a-b', 'a', 'é1', 'ab\n', 'ab\nc'].filter(it.search)", r#"["a-b", "ab\n"]"#),
         ("a*", "it.search_all('baa').map(func(found): return found.get_end())", "[0, 3, 3]"),
         ("(?i)(?<x>a)(b)?", "it.sub('xAba a', '[$2${x}$$]', true, 0, 4)", "x[bA$][a$] a"),
+        ("[a-z]+", "it.search_all('word '.repeat(5000)).size()", "5000"),
+        (r"\[.*?\]$|\bé", "it.sub('é [b]\\n'.repeat(200) + '[b]', '', true).length()", "1200"),
+        (r"\[.*?\]", "it.sub('[b]é[/b] '.repeat(2000), '', true).length()", "4000"),
         ("a", "[it.compile('(', false), it.is_valid()]", "[1, false]"),
     ] {
         assert_eq!(outcome(pattern, expression).trim_end(), expected);
@@ -31,6 +34,8 @@ fn what_would_differ_from_godot_or_take_long_is_an_error() {
     for (pattern, expression, expected) in [
         ("(?=a)", "1", "lookaround"),
         (r"(a)\1", "1", "backreference"),
+        (r"\p{L}", "1", "list the ranges"),
+        ("a.*z|b", "it.search_all('ab'.repeat(5000))", "too many steps"),
         ("a++", "1", "possessive"),
         ("(a{200}){200}", "1", "larger than 10,000"),
         ("(a", "1", "not a valid regular expression"),

@@ -12,6 +12,10 @@ const UNSUPPORTED: &str = "the pattern has syntax that is not supported, such as
 const SIZE_MAX: usize = 10_000;
 const TOO_LARGE: &str =
     "the pattern is larger than 10,000 with its repetitions written out; use `+` and check the length";
+const NO_PROPERTIES: &str =
+    "Unicode properties such as `\\p{L}` are not supported; list the ranges of characters, as in `[A-Za-zÀ-ž]`";
+/// In a translation, these never stand for themselves.
+const OPERATORS: [char; 7] = ['(', ')', '|', '*', '+', '?', '{'];
 const POSIX_CLASSES: &str = "alnum alpha ascii blank cntrl digit graph lower print punct space upper word xdigit";
 
 pub(super) struct Translation {
@@ -19,6 +23,8 @@ pub(super) struct Translation {
     pub(super) plain: String,
     /// For a subject with a single line feed at its end, before which `$` matches too.
     pub(super) before_line_feed: String,
+    /// Also matches where a match could continue beyond the end of the subject.
+    pub(super) partial: String,
     /// It bounds the work for each byte of a subject.
     pub(super) size: usize,
     /// Whether it can match nothing at a place where it could also match something.
@@ -48,14 +54,25 @@ pub(super) fn translate(pattern: &str) -> Outcome<Translation> {
         last_size: 0,
         can_prefer_empty: false,
     };
+    let mut partial = String::new();
     while let Some(c) = it.next() {
+        let start = it.out.len();
+        let anchors = it.parts.len();
         it.element(c)?;
+        if it.parts.len() > anchors {
+            partial.push_str(r"\z");
+        } else if it.out[start..].starts_with(OPERATORS) {
+            partial.push_str(&it.out[start..]);
+        } else {
+            _ = write!(partial, r"(?:{}|\z)", &it.out[start..]);
+        }
         ensure(it.size <= SIZE_MAX, TOO_LARGE)?;
     }
     it.parts.push(it.out);
     Ok(Translation {
         plain: it.parts.join(r"\z"),
         before_line_feed: it.parts.join("(?m:$)"),
+        partial,
         size: it.size,
         can_prefer_empty: it.can_prefer_empty,
     })
@@ -176,6 +193,7 @@ impl<'a> Translator<'a> {
                 self.literal(code.ok_or(Error::Invalid(UNSUPPORTED))?);
             }
             Some(c) => {
+                ensure(!matches!(c, 'p' | 'P'), NO_PROPERTIES)?;
                 ensure("dDsSwWafnrt".contains(c) || assertions.contains(c), UNSUPPORTED)?;
                 self.out.extend(['\\', c]);
             }

@@ -1,7 +1,8 @@
 //! `RegEx` and `RegExMatch`. A search is charged for its worst case, which is linear in the length of the subject.
+//! Each further match is charged only for the part that it can read.
 
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use regex_lite::{Captures, Regex};
 
@@ -20,6 +21,10 @@ const GROUP_BYTES: usize = 64;
 const GROUPS_PER_STEP: usize = 8;
 /// For finding the class of its matches, and starting the matcher.
 const SEARCH_STEPS: usize = 16;
+/// The first guess of how much of the subject the next match reads.
+const WINDOW_BYTES: usize = 16;
+/// A guess is tested only if the rest of the subject is so many times longer.
+const WINDOWS_MIN: usize = 8;
 const FAILED: i64 = 1;
 
 pub(super) const CLASS: EngineClass = EngineClass {
@@ -97,7 +102,12 @@ struct Compiled {
     plain: Regex,
     /// Only for a pattern with `$`.
     before_line_feed: Option<Regex>,
+    /// See [`Translation::partial`](super::patterns::Translation::partial).
+    partial_pattern: String,
+    /// Few searches need it.
+    partial: OnceLock<Option<Regex>>,
     names: Names,
+    size: usize,
     steps_per_byte: usize,
     can_prefer_empty: bool,
 }
@@ -160,7 +170,10 @@ fn compile(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome {
     let compiled = Compiled {
         before_line_feed: if has_end { Regex::new(&translation.before_line_feed).ok() } else { None },
         plain,
+        partial_pattern: translation.partial,
+        partial: OnceLock::new(),
         names: names.into(),
+        size: translation.size,
         steps_per_byte: translation.size * (1 + groups / GROUPS_PER_STEP),
         can_prefer_empty: translation.can_prefer_empty,
     };
@@ -183,6 +196,9 @@ struct Search<'t> {
     text: &'t str,
     /// `None` past the end.
     next: Option<usize>,
+    has_matched: bool,
+    /// Each search that uses the partial pattern pays for compiling it, so that no price depends on an earlier call.
+    has_paid_for_partial: bool,
 }
 
 fn byte_of(text: &str, chars: i64) -> Option<usize> {
@@ -201,13 +217,40 @@ impl<'t> Search<'t> {
             }
             _ => &compiled.plain,
         };
-        Ok(Self { compiled, regex, text, next: byte_of(text, offset) })
+        Ok(Self { compiled, regex, text, next: byte_of(text, offset), has_matched: false, has_paid_for_partial: false })
+    }
+
+    /// The most bytes that the matcher reads from `start` on.
+    ///
+    /// It can read far beyond a match, as `a.*z|b` does. In a window of the subject, the partial pattern matches up to
+    /// the end if the matcher would still be undecided there.
+    fn reach(&mut self, e: &mut Evaluator<'_>, start: usize) -> Outcome<usize> {
+        let compiled = self.compiled;
+        let rest = self.text.len() - start;
+        let mut window = WINDOW_BYTES;
+        while self.has_matched && window * WINDOWS_MIN <= rest {
+            if !std::mem::replace(&mut self.has_paid_for_partial, true) {
+                e.spend(compiled.size * COMPILE_STEPS)?;
+            }
+            let Some(partial) = compiled.partial.get_or_init(|| Regex::new(&compiled.partial_pattern).ok()) else {
+                break;
+            };
+            e.spend(window.saturating_mul(compiled.steps_per_byte))?;
+            let end = self.text.ceil_char_boundary(start + window);
+            if partial.find_at(&self.text[..end], start).is_some_and(|found| found.end() < end) {
+                return Ok(window);
+            }
+            window *= 2;
+        }
+        Ok(rest)
     }
 
     fn find(&mut self, e: &mut Evaluator<'_>) -> Outcome<Option<(Range<usize>, Captures<'t>)>> {
         let Some(start) = self.next else { return Ok(None) };
-        e.spend((self.text.len() - start + 1).saturating_mul(self.compiled.steps_per_byte))?;
+        let reach = self.reach(e, start)?;
+        e.spend((reach + 1).saturating_mul(self.compiled.steps_per_byte))?;
         let Some(captures) = self.regex.captures_at(self.text, start) else { return Ok(None) };
+        self.has_matched = true;
         let whole = captures.get(0).map(|it| it.range()).unwrap_or_default();
         self.next = if whole.is_empty() {
             self.text[whole.end..].chars().next().map(|c| whole.end + c.len_utf8())
