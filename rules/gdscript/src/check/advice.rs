@@ -16,6 +16,11 @@ pub(super) const NO_LISTENERS: &str =
 
 /// The parts of Godot that people reach for first, and what to do instead.
 const BY_NAME: &[(&str, &str)] = &[
+    ("Expression", "text cannot be run as code; write the formula as a function, and choose it by name with `call`"),
+    ("ResourceUID", "pass the `uid://` to `load` or `preload`, and read the `resource_path` of the result"),
+    ("error_string", "print the code, or the `get_error_message()` of a `JSON`"),
+    ("get_image get_image_3d get_seamless_image get_seamless_image_3d", "there are no images; call `get_noise_2d`"),
+    ("compress decompress decompress_dynamic", "the result depends on a library's version; keep the bytes as they are"),
     (
         "Timer SceneTreeTimer Tween create_timer create_tween",
         "nothing runs later by itself; let the host call a function",
@@ -26,12 +31,12 @@ const BY_NAME: &[(&str, &str)] = &[
         instantiate",
         NO_NODES,
     ),
-    ("FileAccess DirAccess ConfigFile ResourceSaver ResourceUID XMLParser ZIPReader take_over_path", NO_FILES),
+    ("FileAccess DirAccess ConfigFile ResourceSaver XMLParser ZIPReader take_over_path", NO_FILES),
     ("HTTPRequest HTTPClient IP TCPServer UDPServer ENetConnection multiplayer", NO_NETWORK),
     ("Input InputMap DisplayServer AudioServer RenderingServer TranslationServer tr tr_n", NO_DEVICES),
     ("Thread Mutex Semaphore WorkerThreadPool", NO_THREADS),
     (
-        "ClassDB Expression get_method_list get_script_method_list get_script_constant_map set_script get_indexed \
+        "ClassDB get_method_list get_script_method_list get_script_constant_map set_script get_indexed \
         set_indexed inst_to_dict dict_to_inst type_exists",
         NO_REFLECTION,
     ),

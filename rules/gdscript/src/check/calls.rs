@@ -233,7 +233,7 @@ impl<'a> Checker<'a> {
 
     fn constructor(&mut self, class: ClassId) -> Checked<Signature> {
         self.span.ensure(!self.program.tree[class].is_abstract, "an abstract class has no instances")?;
-        self.check_not_opaque(class, "save it to a file, and `preload` that")?;
+        self.check_not_opaque(class, "create it in the client, and keep what the rules need in variables of your own")?;
         let returns = Plain::Class(class).into();
         if let Some(Resolved::Function(init)) = self.find_member(class, "_init")? {
             return Ok(Signature { returns, ..self.signature_of(init) });

@@ -1,12 +1,13 @@
 //! The methods of plain, typed and packed arrays.
 
 use std::cmp::Ordering;
+use std::iter::Rev;
 use std::ops::Range;
 
 use super::general::stride;
 use super::objects::reflection::typed_script;
 use super::{Arguments, Table, boolean, index, int};
-use crate::run::{Evaluator, Outcome, VALUE_BYTES, Value, deeper, ensure, position};
+use crate::run::{Error, Evaluator, Outcome, VALUE_BYTES, Value, deeper, ensure, position};
 use crate::types::{Kind, Packed, Plain, Type};
 
 const MOVES_PER_STEP: usize = 32;
@@ -36,6 +37,10 @@ pub(super) const OF_ALL: Table = &[
         boolean(find(e, a)?.is_some())
     }),
     ("find(Item, int?) -> int", |e, a| index(find(e, a)?)),
+    ("rfind(Item, int?) -> int", |e, a| {
+        let mut places = backwards(e, a)?;
+        index(e.search(a.this, a.get(0), &mut places)?)
+    }),
     ("count(Item) -> int", |e, a| {
         e.as_item(e.type_of(a.this), a.get(0))?;
         let mut places = 0..e.size(a.this)?;
@@ -45,20 +50,11 @@ pub(super) const OF_ALL: Table = &[
         }
         int(count)
     }),
-    ("bsearch(Item, bool?) -> int", |e, a| {
-        let wanted = e.as_item(e.type_of(a.this), a.get(0))?;
-        let mut left = 0..e.size(a.this)?;
-        while !left.is_empty() {
-            let middle = left.start.midpoint(left.end);
-            let item = e.array(a.this)?.items[middle];
-            let is_later = if a.flag(1, true) {
-                is_before(e, a.this, item, wanted)?
-            } else {
-                !is_before(e, a.this, wanted, item)?
-            };
-            left = if is_later { middle + 1..left.end } else { left.start..middle };
-        }
-        index(Some(left.start))
+    ("bsearch(Item, bool?) -> int", |e, a| bisect(e, a, a.flag(1, true), &|e, x, y| is_before(e, a.this, x, y))),
+    ("get(int) -> Item", |e, a| ensure(a.int(0) >= 0, NEGATIVE).and_then(|()| e.index(a.this, a.get(0)))),
+    ("set(int, Item)", |e, a| {
+        ensure(a.int(0) >= 0, NEGATIVE)?;
+        e.set_index(a.this, a.get(0), a.get(1)).map(|_| Value::Null)
     }),
 ];
 
@@ -77,16 +73,23 @@ pub(super) const OF_PLAIN: Table = &[
     ("push_front(Item)", |e, a| splice(e, a.this, 0..0, a.values)),
     ("assign(Self)", |e, a| e.items(a.get(0)).and_then(|items| refill(e, a.this, &items))),
     ("erase(Item)", |e, a| erase(e, a).map(|_| Value::Null)),
-    ("get(int) -> Item", |e, a| ensure(a.int(0) >= 0, NEGATIVE).and_then(|()| e.index(a.this, a.get(0)))),
     ("front() -> Item", |e, a| e.index(a.this, Value::Int(0))),
     ("back() -> Item", |e, a| e.index(a.this, Value::Int(-1))),
     ("pop_front() -> Item", |e, a| pop(e, a.this, 0)),
     ("pop_back() -> Item", |e, a| pop(e, a.this, -1)),
     ("pop_at(int) -> Item", |e, a| pop(e, a.this, a.int(0))),
-    ("rfind(Item, int?) -> int", |e, a| {
-        let size = e.size(a.this)?;
-        let end = position(Value::Int(a.int_or(1, -1)), size).map_or(size, |at| at + 1);
-        index(e.search(a.this, a.get(0), &mut (0..end).rev())?)
+    ("rfind_custom(Callable, int?) -> int", |e, a| {
+        for at in backwards(e, a)? {
+            if let Some(item) = e.item(a.this, at)?
+                && passes(e, a, &[item])?
+            {
+                return index(Some(at));
+            }
+        }
+        index(None)
+    }),
+    ("bsearch_custom(Item, Callable, bool?) -> int", |e, a| {
+        bisect(e, a, a.flag(2, true), &|e, x, y| e.call(a.get(1), &[x, y]).map(|result| e.is_true(result)))
     }),
     ("duplicate(bool?) -> Self", |e, a| duplicate(e, a.this, a.flag(0, false), 0)),
     ("duplicate_deep() -> Self", |e, a| duplicate(e, a.this, true, 0)),
@@ -135,6 +138,7 @@ pub(super) const OF_PLAIN: Table = &[
     ("get_typed_script() -> Variant", |e, a| typed_script(e, e.type_of(a.this).item)),
 ];
 
+const CHANGED: &str = "the array has changed during the call";
 const NEGATIVE: &str = "the argument cannot be negative";
 
 pub(super) fn type_number(ty: Plain) -> Outcome {
@@ -152,7 +156,7 @@ fn splice(e: &mut Evaluator<'_>, array: Value, replaced: Range<usize>, items: &[
     // A conversion can run `_to_string`, which could change the array.
     let items = items.iter().map(|item| e.as_item(ty, *item)).collect::<Outcome<smallvec::SmallVec<Value, 1>>>()?;
     let size = e.size(array)?;
-    ensure(replaced.end <= size, "the array has changed during the call")?;
+    ensure(replaced.end <= size, CHANGED)?;
     e.spend((size - replaced.end) / MOVES_PER_STEP)?;
     e.reserve(items.len().saturating_sub(replaced.len()), VALUE_BYTES)?;
     e.array_mut(array)?.items.splice(replaced, items);
@@ -197,6 +201,32 @@ fn find(e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome<Option<usize>> {
     let size = e.size(a.this)?;
     let from = if a.int(1) < 0 && a.this.kind() != Kind::Array { a.int(1) + size as i64 } else { a.int(1) };
     e.search(a.this, a.get(0), &mut (usize::try_from(from).unwrap_or(size)..size))
+}
+
+/// The places from the second argument down to the first item.
+fn backwards(e: &Evaluator<'_>, a: Arguments<'_>) -> Outcome<Rev<Range<usize>>> {
+    let size = e.size(a.this)?;
+    let end_if_outside = if a.this.kind() == Kind::Array { size } else { 0 };
+    let end = position(Value::Int(a.int_or(1, -1)), size).map_or(end_if_outside, |at| at + 1);
+    Ok((0..end).rev())
+}
+
+/// Where the first argument belongs in a sorted array: before the items that equal it, or after them.
+fn bisect(
+    e: &mut Evaluator<'_>,
+    a: Arguments<'_>,
+    goes_first: bool,
+    is_less: &dyn Fn(&mut Evaluator<'_>, Value, Value) -> Outcome<bool>,
+) -> Outcome {
+    let wanted = e.as_item(e.type_of(a.this), a.get(0))?;
+    let mut left = 0..e.size(a.this)?;
+    while !left.is_empty() {
+        let middle = left.start.midpoint(left.end);
+        let item = *e.array(a.this)?.items.get(middle).ok_or(Error::Invalid(CHANGED))?;
+        let is_later = if goes_first { is_less(e, item, wanted)? } else { !is_less(e, wanted, item)? };
+        left = if is_later { middle + 1..left.end } else { left.start..middle };
+    }
+    index(Some(left.start))
 }
 
 /// Unlike `find`, it tells a `StringName` from a `String`.

@@ -4,11 +4,13 @@
 
 mod arrays;
 mod case;
+mod comparisons;
 pub(crate) mod compounds;
 mod curves;
 mod dictionaries;
 pub(crate) mod encoding;
 pub(crate) mod engine;
+mod file_paths;
 mod format;
 mod general;
 mod math;
@@ -16,6 +18,7 @@ pub(crate) mod numerals;
 mod objects;
 mod random;
 mod strings;
+mod texts;
 mod vectors;
 
 use std::ops::RangeInclusive;
@@ -115,6 +118,7 @@ fn tables(receiver: Option<Kind>) -> &'static [Table] {
     match receiver {
         None => &[
             general::FUNCTIONS,
+            texts::FUNCTIONS,
             math::FUNCTIONS,
             curves::FUNCTIONS,
             compounds::COLOR_FUNCTIONS,
@@ -124,7 +128,9 @@ fn tables(receiver: Option<Kind>) -> &'static [Table] {
             encoding::FUNCTIONS,
         ],
         Some(Kind::Nil | Kind::Bool | Kind::Int | Kind::Float) => &[],
-        Some(Kind::String | Kind::StringName) => &[strings::METHODS, encoding::text::OF_STRINGS],
+        Some(Kind::String | Kind::StringName) => {
+            &[strings::METHODS, texts::METHODS, comparisons::METHODS, file_paths::METHODS, encoding::text::OF_STRINGS]
+        }
         Some(Kind::Vector2) => &[
             vectors::OF_ALL,
             vectors::OF_FLOATS,

@@ -74,9 +74,6 @@ pub(super) const METHODS: Table = &[
             at => at.and_then(|at| text.split(separator).nth(at)).unwrap_or_default(),
         })
     }),
-    ("get_file() -> String", |e, a| cut(e, a, &|text, _| text.rsplit(['/', '\\']).next().unwrap_or(text))),
-    ("get_basename() -> String", |e, a| cut(e, a, &|text, _| split_extension(text).0)),
-    ("get_extension() -> String", |e, a| cut(e, a, &|text, _| split_extension(text).1)),
     ("insert(int, String) -> String", |e, a| {
         let [text, part] = [e.text(a.this)?, e.text(a.get(1))?];
         let (before, after) = split_at(&text, a.int(0));
@@ -87,12 +84,6 @@ pub(super) const METHODS: Table = &[
         let text = e.text(a.this)?;
         let (before, rest) = split_at(&text, a.int(0));
         e.string(&[before, split_at(rest, a.int_or(1, 1)).1].concat())
-    }),
-    ("path_join(String) -> String", |e, a| {
-        let folder = e.text(a.this)?;
-        let file = e.text(a.get(0))?;
-        let has_separator = folder.is_empty() || folder.ends_with('/') || file.starts_with('/');
-        e.string(&[&*folder, if has_separator { "" } else { "/" }, &file].concat())
     }),
     ("replace(String, String) -> String", |e, a| {
         let [text, old, new] = [e.text(a.this)?, e.text(a.get(0))?, e.text(a.get(1))?];
@@ -163,7 +154,7 @@ fn read_as(
     work(&String::from_iter(changed(e, a.this, change)?), &String::from_iter(changed(e, a.get(0), change)?))
 }
 
-fn changed(e: &mut Evaluator<'_>, text: Value, change: fn(char) -> char) -> Outcome<Vec<char>> {
+pub(super) fn changed(e: &mut Evaluator<'_>, text: Value, change: fn(char) -> char) -> Outcome<Vec<char>> {
     e.spend(e.size(text)?)?;
     Ok(e.text(text)?.chars().map(change).collect())
 }
@@ -191,12 +182,12 @@ fn matches(e: &mut Evaluator<'_>, a: Arguments<'_>, change: fn(char) -> char) ->
     boolean(!text.is_empty() && fits[text.len()])
 }
 
-fn cut(e: &mut Evaluator<'_>, a: Arguments<'_>, part: &dyn for<'t> Fn(&'t str, &str) -> &'t str) -> Outcome {
+pub(super) fn cut(e: &mut Evaluator<'_>, a: Arguments<'_>, part: &dyn for<'t> Fn(&'t str, &str) -> &'t str) -> Outcome {
     let [text, argument] = [e.text(a.this)?, e.text_or(a.get(0), "")?];
     e.string(part(&text, &argument))
 }
 
-fn recase(e: &mut Evaluator<'_>, a: Arguments<'_>, change: fn(&str) -> String) -> Outcome {
+pub(super) fn recase(e: &mut Evaluator<'_>, a: Arguments<'_>, change: fn(&str) -> String) -> Outcome {
     e.spend(e.size(a.this)?)?;
     e.text(a.this).and_then(|text| e.string(&change(&text)))
 }
@@ -207,7 +198,7 @@ fn pad(e: &mut Evaluator<'_>, a: Arguments<'_>, join: fn(&str, &str) -> String) 
     e.string(&join(&text, &padding))
 }
 
-fn one_of(set: &str) -> impl Fn(char) -> bool + use<> {
+pub(super) fn one_of(set: &str) -> impl Fn(char) -> bool + use<> {
     let mut chars = std::collections::BTreeSet::new();
     chars.extend(set.chars());
     move |c| chars.contains(&c)
@@ -221,10 +212,6 @@ fn split_at(text: &str, at: i64) -> (&str, &str) {
     } else {
         starts.nth(at as usize).unwrap_or(text.len())
     })
-}
-
-fn split_extension(path: &str) -> (&str, &str) {
-    path.rsplit_once('.').filter(|(_, extension)| !extension.contains(['/', '\\'])).unwrap_or((path, ""))
 }
 
 fn find(text: &str, part: &str, from: i64) -> Option<usize> {

@@ -35,8 +35,10 @@ const FORMATS: &str = "s|d|5s|-5s|05d|+d|x|X|o|f|.2f|8.3f|-8.1f|+08.0f|v|6.1v|%|
 /// The last digit of their results depends on the C library that Godot uses.
 const INEXACT: &str = "sin cos tan sinh cosh tanh asin acos atan atan2 exp log pow ease angle angle_to angle_to_point \
     signed_angle_to rotated randfn Vector2.from_angle asinh acosh atanh linear_to_db db_to_linear";
-/// It only knows the supported types, and these write to Godot's error log.
-const SKIPPED: &str = "type_string push_error push_warning has_encoded_var";
+/// It only knows the supported types, these write to Godot's error log, few integers are characters, and
+/// Godot prints a missing script as a null object.
+const SKIPPED: &str = "type_string push_error push_warning has_encoded_var replace_char replace_chars \
+    get_typed_script get_typed_key_script get_typed_value_script";
 const RANDOM: &str = "randi randf randi_range randf_range randfn shuffle pick_random";
 
 pub fn one_of(random: &mut Pcg64Mcg, options: &'static str) -> &'static str {

@@ -1,6 +1,7 @@
 //! Tests of the language. Those in `godot.rs` need Godot.
 
 mod calls;
+mod curves;
 mod godot;
 mod hosting;
 mod language;
@@ -11,6 +12,7 @@ mod regex;
 mod released;
 mod resources;
 mod spatial;
+mod texts;
 mod toolbox;
 mod values;
 

@@ -26,7 +26,7 @@ fn habits_from_godot_and_mistakes_are_explained() {
     for (source, expected) in [
         ("extends Node", "no nodes"),
         ("func f(icon: Texture2D): return icon.get_width()", "send its `resource_path` to the client"),
-        ("func f(): return Gradient.new()", "`preload` that"),
+        ("func f(): return Gradient.new()", "create it in the client"),
         ("extends Gradient", "extend `Resource`"),
         ("class A:\n\tstatic var cache := {}\nfunc f(): A.cache[1] = 2", "keep state"),
         ("signal died", "only a class that extends `Resource`"),
