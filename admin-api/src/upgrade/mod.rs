@@ -321,8 +321,11 @@ impl Look {
         }
         let in_force: BTreeSet<Rules> = regions.values().flatten().copied().collect();
         let newest = *in_force.last().ok_or(UpgradeError::NoRegions)?;
-        let is_old = |node: &StatusReply| node.groups.iter().any(|replica| replica.outgrown);
-        let builds = self.said().filter(|node| !is_old(node)).filter_map(|node| node.rules.as_ref().map(Rules::from));
+        // A node that has restarted no longer knows that its rules are old, but another with the same build may.
+        let old_nodes = self.said().filter(|node| node.groups.iter().any(|replica| replica.outgrown));
+        let old = Vec::from_iter(old_nodes.filter_map(|node| node.rules));
+        let builds =
+            self.said().filter_map(|node| node.rules).filter(|it| !old.contains(it)).map(|it| Rules::from(&it));
         // What some regions have and others lack is new as well: an earlier order came that far.
         let is_new =
             |rules: &Rules| rules.version >= newest.version && regions.values().flatten().any(|had| had != rules);

@@ -125,6 +125,18 @@ fn an_upgrade_that_has_stopped_halfway_is_resumed_unless_a_third_build_has_come(
 }
 
 #[test]
+fn an_old_build_with_the_same_version_is_not_new_after_one_of_its_nodes_has_restarted() {
+    let old = |number, outgrown| {
+        let mut node = node(number, 1, &[1])?;
+        node.rules = Some(cluster::RulesId { rules_version: 1, content_hash: 6 });
+        node.groups[0].outgrown = outgrown;
+        Some(node)
+    };
+    let nodes = vec![node(1, 1, &[1]), old(2, true), old(3, false)];
+    assert_eq!(wanted(nodes, None), Err(UpgradeError::NothingNew(rules(1))));
+}
+
+#[test]
 fn rules_under_their_former_id_are_not_new() {
     let current = cluster::RulesId { rules_version: 1, content_hash: 8 };
     let updated = node(2, 1, &[1]).map(|it| StatusReply { rules: Some(current), former_rules: told(1), ..it });

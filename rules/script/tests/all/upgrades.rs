@@ -108,12 +108,18 @@ fn an_entity_that_a_migration_has_taken_over_its_limit_can_shrink_but_not_grow()
         length: i64,
     }
     let mut world = TestWorld::new(source(JOB_AS_TEXT));
-    let ada = world.join("Ada");
+    world.join("Ada");
     let larger = || source(&migrated("old.job.repeat(10_000)"));
     assert!(world.upgrade(larger()).unwrap_err().0.contains("40011 bytes, but the limit is 32768"));
-    // Only a publish looks at offline characters.
-    world.leave(ada);
-    world.upgrade(larger()).unwrap();
+    // Only a character that is created after the trial can exceed the limit.
+    let mut world = TestWorld::new(source(JOB_AS_TEXT));
+    let mut ada = None;
+    let visit = |world: &mut TestWorld| {
+        let player = *ada.insert(world.join("Ada"));
+        world.leave(player);
+    };
+    world.upgrade_in_steps(larger(), &[1], visit).unwrap();
+    let ada = ada.unwrap();
     world.join("Ada");
     let resize = |length| world.call_code(ada, marchland::code_of("resize"), Length { length }.encode()).is_ok();
     assert_eq!([40_001, 40_000, 39_000, 39_001, 30_000, 33_000].map(resize), [false, true, true, false, true, false]);
