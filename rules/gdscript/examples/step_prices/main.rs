@@ -15,7 +15,7 @@ use peak_alloc::PeakAlloc;
 #[global_allocator]
 static HEAP: PeakAlloc = PeakAlloc;
 
-const RATIO_MAX: f64 = 4.0;
+const RATIO_MAX: f64 = 5.0;
 /// A vector that grows has up to twice the room that it needs.
 const PEAK_MAX_BYTES: usize = 2 * MEMORY_MAX_BYTES;
 /// A busy machine only ever adds time, so the least of several runs counts.

@@ -257,7 +257,7 @@ impl From<Quaternion> for Basis {
 
 /// It also reads the basis of a `Transform3D`.
 impl FromValue for Basis {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn from_value(e: &mut Evaluator<'_>, value: Value) -> Outcome<Self> {
         let parts: [f32; 9] = e.floats(value);
         Ok(Self { rows: from_fn(|row| Vector(from_fn(|column| parts[3 * row + column]))) })
@@ -265,7 +265,7 @@ impl FromValue for Basis {
 }
 
 impl IntoValue for Basis {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn into_value(self, e: &mut Evaluator<'_>) -> Outcome {
         e.make_floats::<9>(Compound::Basis, from_fn(|at| self.rows[at / 3][at % 3]))
     }

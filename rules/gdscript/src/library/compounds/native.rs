@@ -41,7 +41,7 @@ macro_rules! implement_native {
             Function: FnOnce($($parameter),+) -> Returned,
             Returned: IntoValue,
         {
-            #[inline]
+            #[cfg_attr(not(debug_assertions), inline(always))]
             fn call(self, e: &mut Evaluator<'_>, a: Arguments<'_>) -> Outcome {
                 let receiver = if let Value::Null = a.this { None } else { Some(a.this) };
                 let mut values = receiver.into_iter().chain(a.values.iter().copied());

@@ -199,14 +199,14 @@ impl Mul for Quaternion {
 }
 
 impl FromValue for Quaternion {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn from_value(e: &mut Evaluator<'_>, value: Value) -> Outcome<Self> {
         Ok(Self(Vector(e.floats(value))))
     }
 }
 
 impl IntoValue for Quaternion {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn into_value(self, e: &mut Evaluator<'_>) -> Outcome {
         e.make_floats(Compound::Quaternion, self.0.0)
     }

@@ -148,7 +148,7 @@ impl Mul for Transform2D {
 }
 
 impl FromValue for Transform2D {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn from_value(e: &mut Evaluator<'_>, value: Value) -> Outcome<Self> {
         let [xx, xy, yx, yy, origin_x, origin_y] = e.floats(value);
         Ok(Self { x: Vector([xx, xy]), y: Vector([yx, yy]), origin: Vector([origin_x, origin_y]) })
@@ -156,7 +156,7 @@ impl FromValue for Transform2D {
 }
 
 impl IntoValue for Transform2D {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn into_value(self, e: &mut Evaluator<'_>) -> Outcome {
         let Self { x, y, origin } = self;
         e.make_floats(Compound::Transform2D, [x[0], x[1], y[0], y[1], origin[0], origin[1]])

@@ -219,7 +219,7 @@ impl<const N: usize> Neg for Vector<f32, N> {
 
 /// It also reads all components of a compound.
 impl<const N: usize> FromValue for Vector<f32, N> {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn from_value(e: &mut Evaluator<'_>, value: Value) -> Outcome<Self> {
         let first = |parts: &[f32]| parts.first_chunk().copied().unwrap_or([0.0; N]);
         Ok(Self(match value {
@@ -231,7 +231,7 @@ impl<const N: usize> FromValue for Vector<f32, N> {
 }
 
 impl<const N: usize> FromValue for Ints<N> {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn from_value(e: &mut Evaluator<'_>, value: Value) -> Outcome<Self> {
         let parts = match value {
             Value::Vector2i([x, y]) => [x, y, 0, 0],
@@ -243,7 +243,7 @@ impl<const N: usize> FromValue for Ints<N> {
 }
 
 impl<const N: usize> IntoValue for Vector<f32, N> {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn into_value(self, e: &mut Evaluator<'_>) -> Outcome {
         match self.0[..] {
             [x, y] => Ok(Value::Vector2([x, y])),
@@ -254,7 +254,7 @@ impl<const N: usize> IntoValue for Vector<f32, N> {
 }
 
 impl<const N: usize> IntoValue for Ints<N> {
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn into_value(self, e: &mut Evaluator<'_>) -> Outcome {
         let mut parts = [0; 4];
         for (part, wide) in parts.iter_mut().zip(self.0) {
