@@ -18,6 +18,17 @@ impl Program {
         out
     }
 
+    /// Whether a function can load or preload a file, whose values its fingerprint does not have.
+    #[must_use]
+    pub fn reaches_files(&self, function: &FunctionInfo<'_>) -> bool {
+        let names_loader = |class: ClassId| self.is_engine(class) && self.class(class).name == "ResourceLoader";
+        let reached = self.reach(vec![function.body], |_, _| {});
+        reached.into_iter().any(|id| {
+            let node = &self.tree[id];
+            matches!(node, Node::Load(_) | Node::Preload(..)) || matches!(node, Node::Class(it) if names_loader(*it))
+        })
+    }
+
     /// All nodes that the given ones can run. Each is visited once, with its description.
     pub(crate) fn reach(&self, mut left: Vec<NodeId>, mut visit: impl FnMut(&Node, &str)) -> BTreeSet<NodeId> {
         let mut seen = BTreeSet::new();

@@ -77,11 +77,16 @@ impl<'a> Checker<'a> {
     }
 
     pub(super) fn constant(&mut self, ty: Type, expression: &'a Expression<'a>) -> Checked<Typed> {
+        const NOT_CONSTANT: &str = "this is not a constant expression";
         let outer = std::mem::replace(&mut self.scope.is_constant, true);
         let result = self.converted(ty, expression);
         self.scope.is_constant = outer;
-        result
-            .and_then(|it| expression.span.ensure(it.value.is_some(), "this is not a constant expression").map(|()| it))
+        let result = result?;
+        if result.value.is_none() && self.constants.resources.has_reserved() {
+            let remedy = "if it reads a `.tres` file, whose values are loaded later, use a `static var`";
+            return expression.span.advise(Problem::Invalid(NOT_CONSTANT), remedy);
+        }
+        expression.span.ensure(result.value.is_some(), NOT_CONSTANT).map(|()| result)
     }
 
     pub(super) fn constant_declaration(&mut self, constant: &'a Variable<'a>) -> Checked<Typed> {

@@ -233,6 +233,9 @@ impl<'a> Checker<'a> {
             (None, kind) if library::find(kind, name.text).is_some() => Kind::Callable.into(),
             (None, Some(_)) => self.check_possible(owner, name).map(|()| Type::ANY)?,
         };
+        if let Some(data) = self.preloaded_member(owner, name)? {
+            return Ok(data);
+        }
         let name = self.program.intern(name.text);
         self.pure(&[owner], ty, &|nodes| Node::Member(nodes[0], name))
     }

@@ -1,13 +1,13 @@
 //! Checks `load`, and `preload` of a file that is not a script.
 //!
-//! The compiler reads only the class of a resource. Its values belong to the content, so no constant is folded from
-//! them.
+//! The compiler reads only the class of a resource. Its values need its script, so no constant is folded from them.
+//! The `data` of a JSON file needs none.
 
 use super::{Checker, Typed};
 use crate::diagnostic::{Checked, Problem};
 use crate::resource::{Declared, declared_class, is_script};
 use crate::run::Value;
-use crate::syntax::ast::{Expression, Form};
+use crate::syntax::ast::{Expression, Form, Name};
 use crate::tree::{ClassId, Node};
 use crate::types::{Kind, Plain, Type};
 
@@ -40,6 +40,21 @@ impl<'a> Checker<'a> {
         let path = self.converted(Kind::String.into(), path)?;
         let ty = self.program.engine_class("Resource").map_or(Type::ANY, |class| Plain::Class(class).into());
         self.operation(&[path], ty, &|nodes| Node::Load(nodes[0]))
+    }
+
+    /// The constant for `data` of a preloaded JSON file, if a constant is needed.
+    pub(super) fn preloaded_member(&mut self, owner: Typed, name: Name<'a>) -> Checked<Option<Typed>> {
+        let Some(resource) = owner.value else { return Ok(None) };
+        if !self.scope.is_constant || name.text != "data" {
+            return Ok(None);
+        }
+        let project = self.project.clone();
+        let Some(data) = self.evaluate(|e| e.preloaded_data(&project, resource))? else { return Ok(None) };
+        let ty = self.evaluate(|e| Ok(e.type_of(data)))?;
+        let name = self.program.intern(name.text);
+        let member = self.push(Node::Member(owner.node, name));
+        let constant = Node::Constant(self.keep(member, data));
+        Ok(Some(Typed { value: Some(data), ..self.typed(constant, if data == Value::Null { Type::ANY } else { ty }) }))
     }
 
     /// Whether an operation on constants could read the fields of a resource.

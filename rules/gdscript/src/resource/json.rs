@@ -2,9 +2,10 @@
 //!
 //! Godot's parser reads both, so an untyped variable holds what a client finds in the same file.
 
-use super::ResourceError;
 use super::document::normalise;
 use super::objects::in_file;
+use super::{ResourceError, is_json};
+use crate::Project;
 use crate::library::encoding::json_reader::{self, Mistake};
 use crate::library::engine::JSON;
 use crate::library::numerals::{is_valid_float, read_float};
@@ -23,12 +24,26 @@ fn letters(name: &str) -> impl Iterator<Item = char> {
 }
 
 impl Evaluator<'_> {
+    fn parse_file(&mut self, path: &str, text: &str) -> Outcome {
+        let text = normalise(text).map_err(|error| error.in_file(path))?;
+        let parsed = json_reader::parse(self, &text)?;
+        Ok(parsed.map_err(|Mistake { line, message }| ResourceError::new(path, line as u32 + 1, message))?)
+    }
+
+    /// For the compiler, whose machine loads no files: the `data` of a constant, if that is a preloaded JSON file.
+    pub(crate) fn preloaded_data(&mut self, project: &Project, constant: Value) -> Outcome<Option<Value>> {
+        let Value::Object(_, handle) = constant else { return Ok(None) };
+        let file = self.machine.resources.paths.get(&handle).and_then(|path| project.resources.get_key_value(path));
+        match file {
+            Some((path, text)) if is_json(path) => self.parse_file(path, text).map(Some),
+            Some(_) | None => Ok(None),
+        }
+    }
+
     /// The `JSON` of a file. `reserved` is the object that constants already refer to.
     pub(super) fn load_json(&mut self, path: &str, text: &str, reserved: Option<Value>) -> Outcome {
-        let text = normalise(text).map_err(|error| error.in_file(path))?;
         let load = |e: &mut Self| {
-            let data = json_reader::parse(e, &text)?
-                .map_err(|Mistake { line, message }| ResourceError::new(path, line as u32 + 1, message))?;
+            let data = e.parse_file(path, text)?;
             let class = e.program.loadable_class(JSON).ok_or(Error::Invalid("the program has no class `JSON`"))?;
             let object = e.new_resource(class, reserved)?;
             e.assign_from_json(object, "data", data)?;

@@ -25,7 +25,7 @@ fn unavailable<T>(path: &str, problem: &'static str) -> Outcome<T> {
 pub(super) fn class_of_reference<'a>(path: &str, declared: Option<&'a str>) -> Outcome<&'a str> {
     match (declared, imported_class(path)) {
         _ if path.starts_with("uid://") => unavailable(path, "no file has this uid"),
-        _ if has_extension(path, "tres") => unavailable(path, "there is no such file"),
+        _ if has_extension(path, "tres") => unavailable(path, "there is no such file; paths are case-sensitive"),
         _ if is_json(path) => unavailable(path, "the project has no such file, or no script names it or its folder"),
         (None | Some("Resource"), _) if has_extension(path, "res") => unavailable(path, SAVE_AS_TEXT),
         (None | Some("Texture" | "Texture2D" | "AudioStream"), Some(imported)) => Ok(imported),
@@ -84,7 +84,8 @@ impl Evaluator<'_> {
         Ok(found)
     }
 
-    /// A script that runs for one file must see the values of another that it has preloaded.
+    /// A script that runs for one file must see the values of another that it has preloaded. JSON needs no script, so
+    /// even another constant can read it.
     #[cold]
     pub(crate) fn load_reserved_in(&mut self, constant: Value) -> Outcome<()> {
         if self.machine.resources.is_open {
@@ -93,6 +94,11 @@ impl Evaluator<'_> {
                     self.load(&path, None)?;
                 }
             }
+        } else if let Value::Object(_, handle) = constant
+            && let Some(path) = self.machine.resources.paths.get(&handle).cloned()
+            && is_json(&path)
+        {
+            self.load_with_references(&path)?;
         }
         Ok(())
     }
@@ -139,7 +145,7 @@ impl Evaluator<'_> {
     }
 
     pub(super) fn resolve_path(&mut self, from: &str, reference: &str) -> Outcome<String> {
-        self.spend(LOOKUP_STEPS + reference.len() / BYTES_PER_STEP)?;
+        self.spend(LOOKUP_STEPS + reference.len())?;
         if reference.starts_with("user://") {
             return unavailable(reference, "a server has only the files of the project");
         }

@@ -224,3 +224,14 @@ fn an_initialiser_that_exceeds_the_budget_names_its_file() {
     let fault = start(&[("thing.gd", &greedy)], project([("a.tres", START.to_owned())])).err().unwrap();
     assert!(fault.to_string().starts_with("res://a.tres:3: Thing.new(): the resources exceed the limit"), "{fault}");
 }
+
+#[test]
+fn the_data_of_a_json_file_is_a_constant() {
+    let main = "const FILE = preload('a.json')
+const DATA: Dictionary = FILE.data
+const FIRST = DATA['list'][0]
+func test(): print(DATA, FIRST, is_same(DATA, load('a.json').data), FILE.data.list.is_read_only())";
+    let files = [("a.json", r#"{"list": [2], "b": null}"#.to_owned())];
+    let expected = "{ \"list\": [2.0], \"b\": <null> }2.0truetrue\n";
+    assert_eq!(printed(&[("main.gd", main)], project(files)).unwrap(), expected);
+}

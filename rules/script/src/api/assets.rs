@@ -13,6 +13,7 @@ use crate::run::{Env, Outcome, misuse};
 const FORM: &str = "form";
 /// The columns of the table, except `id`.
 const COLUMNS: [&str; 10] = [FORM, "name", "limit", "stack", "kind", "equip", "binds", "was", "retired", "category"];
+const NUMBER_COLUMNS: [&str; 3] = ["limit", "stack", "kind"];
 /// The member with which an enum leaves a column empty.
 const NONE: &str = "NONE";
 
@@ -56,6 +57,16 @@ impl Env<'_, '_, '_> {
                 "category" => pascal_case(member).into(),
                 _ => member.to_lowercase().into(),
             });
+        }
+        match value {
+            _ if NUMBER_COLUMNS.contains(&property.name) && !matches!(property.ty.base, Plain::Enum(_)) => {}
+            // An enum is the game's own kind, whatever its value.
+            Value::Int(_) if property.name == "kind" => return Ok(Json::Null),
+            Value::Int(0) if property.name != FORM => return Ok(Json::Null),
+            Value::Int(number) => {
+                return misuse(format!("{number} is not a name; give the variable the type of an enum, or `String`"));
+            }
+            _ => {}
         }
         <Json as Argument>::take(self, value)
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use marchland::engine::hash;
 use marchland::schema::Scalar;
 use marchland_gdscript::{ClassId, Compound, EnumId, Kind, Packed, Plain, Program, Type, Variable};
 
@@ -162,7 +163,12 @@ impl Layouts {
                 if usize::from(previous.version) >= CLASS_NESTING_MAX {
                     return Err(mistake(&format!("a class can have at most {CLASS_NESTING_MAX} versions")));
                 }
-                let code_hash = marchland::engine::hash(0, program.fingerprint(&function).as_bytes());
+                let mut code_hash = hash(0, program.fingerprint(&function).as_bytes());
+                // An edit of a file that it reads must be tried like one of its code.
+                if program.reaches_files(&function) {
+                    let texts = e.host.game.project.resources.iter().flat_map(|(path, text)| [&**path, text]);
+                    code_hash = texts.map(str::as_bytes).fold(code_hash, hash);
+                }
                 Ok(Some(Migration { previous, class, code_hash }))
             }
             _ => {

@@ -206,7 +206,7 @@ fn a_json_file_is_a_resource_for_scripts_and_other_resources() {
 #[test]
 fn assets_come_from_the_properties_of_resources() {
     let class = "class_name Item\nextends Resource\nenum Form { STACK, UNIQUE, CURRENCY }\n\
-        enum Slot { NONE, MAIN_HAND }\nenum Kind { FOOD, WEAPON }\n@export var id: StringName\n\
+        enum Slot { MAIN_HAND = 1 }\nenum Kind { FOOD, WEAPON }\n@export var id: StringName\n\
         @export var form: Form\n@export var name := ''\n@export var stack := 0\n@export var equip: Slot\n\
         @export var kind: Kind\n@export var was: Array[String]\n@export var damage := 0";
     let fields = "a.id, a.form, a.name, a.stack, a.equip, a.kind";
@@ -226,6 +226,9 @@ fn assets_come_from_the_properties_of_resources() {
     let negative = ale.replace("20", "-1");
     files[2].1 = &negative;
     assert_refused(&files, &["rules/items/ale.tres: `stack`: expected an integer"]);
+    let numbered = class.replace("@export var form: Form", "@export_enum('stack', 'unique') var form := 1");
+    files[1].1 = &numbered;
+    assert_refused(&files, &["rules/items/ale.tres: `form`: 1 is not a name"]);
     files[1].1 = ITEM;
     assert_refused(&files, &["no `.tres` file at `res://items` has a property `form`"]);
 }

@@ -112,6 +112,27 @@ fn a_patch_cannot_rename_a_variable_without_its_property() {
 }
 
 #[test]
+fn a_patch_of_a_file_tries_the_migration_that_loads_it() {
+    let rules = |classes: &str, tax: &str| {
+        let code = format!("{classes}\nfunc plugin(app: App) -> void:\n\tapp.every_character(Hero)");
+        game(&[with_plugin(&code), ("rules/items/tuning.tres", file("tuning", tax))])
+    };
+    let mut world = TestWorld::new(rules("class Hero extends Component:\n\tvar gold := 9", ""));
+    let ada = world.join("Ada");
+    world.leave(ada);
+    for loading in ["load", "preload", "ResourceLoader.load"] {
+        let migrated = format!(
+            "class Old extends Message:\n\tvar gold := 9\nclass Hero extends Component:\n\tvar coins: int\n\
+             \tstatic func migrate(old: Old) -> Hero:\n\t\tvar hero := Hero.new()\n\
+             \t\thero.coins = old.gold - {loading}('res://items/tuning.tres').tax\n\t\treturn hero"
+        );
+        world.publish(rules(&migrated, "tax = 1")).unwrap();
+        let refusal = world.publish(rules(&migrated, "tax = 2")).unwrap_err().0;
+        assert!(refusal.starts_with("the offline character \"Ada\": the edited `migrate`"), "{refusal}");
+    }
+}
+
+#[test]
 fn only_the_values_count_in_the_content_hash() {
     let hash = |text: String| game(&[("rules/items/iron.tres", text)]).rules().unwrap().content_hash();
     let first = hash(file("item", "id = &\"ore\""));
