@@ -1,6 +1,7 @@
 //! Files that are compiled into a game.
 
 use std::collections::BTreeSet;
+use std::path::{Component, Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 /// A map or a table. [`content!`](crate::content) makes one.
@@ -35,4 +36,18 @@ pub fn keep_bytes(bytes: &[u8]) -> &'static [u8] {
 #[must_use]
 pub fn keep(name: &str) -> &'static str {
     str::from_utf8(keep_bytes(name.as_bytes())).expect("it has the bytes of a string")
+}
+
+/// Resolves `..` without the file system.
+pub(crate) fn normalised(path: &Path) -> PathBuf {
+    path.components().filter(|part| *part != Component::CurDir).fold(PathBuf::new(), |mut path, part| {
+        if part != Component::ParentDir || !path.pop() {
+            path.push(part);
+        }
+        path
+    })
+}
+
+pub(crate) fn is_same_path(first: &str, second: &str) -> bool {
+    normalised(first.as_ref()) == normalised(second.as_ref())
 }

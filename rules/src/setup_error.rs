@@ -4,6 +4,7 @@ use std::fmt;
 
 use marchland_maps::MapError;
 
+use crate::type_info::TypeInfo;
 use crate::{Error, TableError};
 
 /// One mistake that [`App::build`](crate::App::build) found.
@@ -35,8 +36,8 @@ pub enum SetupError {
         "`{field}` in the request of route `{route}` has a `default`, but clients do not send zeros; use an Option"
     )]
     DefaultInRequest { route: &'static str, field: String },
-    #[error("{file} is a second table of {row}; give each table a row type of its own")]
-    SecondTable { row: &'static str, file: &'static str },
+    #[error("{first} and {file} are both tables of {row}; {remedy}")]
+    SecondTable { row: &'static str, first: &'static str, file: &'static str, remedy: &'static str },
     #[error(transparent)]
     Table(TableError),
     #[error(transparent)]
@@ -79,6 +80,17 @@ pub enum SetupError {
     Warning(String),
     #[error("{plugin}: {error}")]
     Check { plugin: &'static str, error: Error },
+}
+
+impl SetupError {
+    pub(crate) fn second_table(row: &TypeInfo, first: &'static str, file: &'static str) -> Self {
+        let remedy = if row.is_built_in() {
+            "a game has only one, so put all rows into one of them, and load only that"
+        } else {
+            "put all rows into one of them, or give each a row type of its own"
+        };
+        Self::SecondTable { row: row.name, first, file, remedy }
+    }
 }
 
 /// All mistakes in a game's setup, one per line.

@@ -149,6 +149,12 @@ pub(crate) fn locate(SetupErrors(errors): SetupErrors, sources: &[Source]) -> Mi
             | SetupError::NoCommand(name)
             | SetupError::NoMap(name)
             | SetupError::UnusedSelector { selector: name, .. } => vec![format!("\"{name}\""), format!("'{name}'")],
+            SetupError::SecondTable { file, .. } => {
+                // A script may have written the path from `res://`.
+                let is_written = sources.iter().any(|source| source.text().contains(file));
+                let end = if is_written { file } else { file.rsplit('/').next().unwrap_or(file) };
+                vec![format!("{end}\""), format!("{end}'")]
+            }
             SetupError::SameName { name, first, second } => {
                 problem = format!(
                     "{first} and {second} are both named `{name}`; rename one, or give its class another `const NAME`"

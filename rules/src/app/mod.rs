@@ -11,6 +11,7 @@ mod retired;
 mod routes;
 mod services;
 mod setting;
+mod tables;
 mod types;
 
 use std::any::{Any, type_name};
@@ -19,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use marchland_region_core::{Files, RulesId, mix};
+use marchland_region_core::{Files, RulesId};
 
 pub(crate) use self::characters::{Creation, encode_options};
 use self::hooks::{Hooks, MessageHandler};
@@ -34,7 +35,7 @@ use crate::rules::Dispatch;
 use crate::rules::registered::{ComponentInfo, ResourceInfo};
 use crate::schema::{Role, StoredType};
 use crate::service::Catalogue;
-use crate::table::{AnyTable, Table, TableSource};
+use crate::table::AnyTable;
 use crate::type_info::TypeInfo;
 use crate::{Bundle, Component, Content, Ctx, MapObject, Message, Resource, Result, SetupError};
 
@@ -211,66 +212,6 @@ impl App {
         B::register(self);
         self.spawners.push((selector, spawner(components)));
         self
-    }
-
-    /// Loads a table from a CSV, TOML or JSON file, with one `R` per row. Rules read it with
-    /// [`Ctx::table`](crate::Ctx::table).
-    pub fn table<R: Message>(&mut self, file: Content) -> &mut Self {
-        if let Some(table) = self.load_table::<R>(file) {
-            self.add_table(table);
-        }
-        self
-    }
-
-    pub(crate) fn load_table<R: Message>(&mut self, file: Content) -> Option<Table<R>> {
-        self.load_table_from(TableSource::File(file), |_| {})
-    }
-
-    pub(crate) fn load_table_from<R: Message>(
-        &mut self,
-        source: TableSource,
-        adapt: fn(&mut serde_json::Value),
-    ) -> Option<Table<R>> {
-        Table::read(source.path(), &source.parts(&self.files), adapt)
-            .map_err(|errors| self.errors.extend(errors.into_iter().map(SetupError::Table)))
-            .ok()
-    }
-
-    pub(crate) fn add_table<R: Message>(&mut self, mut table: Table<R>) {
-        let hash = mix(R::CODE.into(), table.hash);
-        self.note_doubts(&mut table);
-        self.add_any_table(Box::new(table), hash);
-    }
-
-    pub(crate) fn note_doubts<R>(&mut self, table: &mut Table<R>) {
-        self.table_warnings.extend_from_slice(table.warnings());
-        self.misspelt.extend_from_slice(&table.misspelt);
-        self.table_keys.push((table.file, std::mem::take(&mut table.keys)));
-    }
-
-    /// Reports the keys of JSON for which no table of the same file has a field.
-    fn note_unused_keys(&mut self) {
-        let tables = std::mem::take(&mut self.table_keys);
-        for (path, keys) in &tables {
-            let same_file = Vec::from_iter(tables.iter().filter(|(other, _)| other == path).map(|(_, keys)| keys));
-            let (warning, misspelt) = keys.doubts(&same_file);
-            if let Some(warning) = warning
-                && !self.table_warnings.contains(&warning)
-            {
-                self.table_warnings.push(warning);
-            }
-            self.misspelt.extend(misspelt);
-        }
-    }
-
-    pub(crate) fn add_any_table(&mut self, table: Box<dyn AnyTable>, hash: u64) {
-        let row = table.row_type();
-        let same_code = self.tables_by_code.entry(row.code).or_default();
-        if same_code.iter().any(|at| self.tables[*at].0.row_type().can_be(&row)) {
-            return self.errors.push(SetupError::SecondTable { row: row.name, file: table.file() });
-        }
-        same_code.push(self.tables.len());
-        self.tables.push((table, hash));
     }
 
     /// Keeps a plugin's settings for its handlers, which read them by type with

@@ -7,7 +7,7 @@ use marchland_region_core::{BACK_FILE, Files, GAME_FILE, PAST_FILE, Rebuild, Til
 
 use super::{App, archive};
 use crate::content::keep;
-use crate::map::normalised;
+use crate::content::normalised;
 use crate::migrate::encodings::to_utf8;
 use crate::patch::past::Past;
 use crate::schema::plain_name;

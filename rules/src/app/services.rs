@@ -10,6 +10,7 @@ use marchland_types::limits::SERVICE_GROUPS_MAX;
 use super::App;
 use crate::data::codec;
 use crate::mail::{HandlerId, Selector};
+use crate::rules::announcement;
 use crate::schema::Role;
 use crate::service::{CharacterQuery, Endpoint, Registered};
 use crate::stored::encode;
@@ -25,6 +26,7 @@ impl App {
     pub fn services(&mut self) -> &mut Self {
         if self.services.groups == 0 {
             self.services.enable();
+            announcement::register(&mut self.services);
             home::register(&mut self.services);
             outside::register(&mut self.services);
             self.services.add_reindexing();

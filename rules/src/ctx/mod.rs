@@ -14,9 +14,9 @@
 //! | `replicate.rs`, `backlog.rs` | what clients are sent when it has succeeded |
 //! | `restore.rs`, `items.rs` | the restore of one character, and the items of the classic demo |
 //!
-//! A feature with its own manual page has its methods in its own `ctx.rs`: `goods/`, `instances/` and `patch/`. The
-//! forms for scripts are in `dynamic/`. Any other `impl Ctx` is a region's part of that module's job, and games do not
-//! call it.
+//! The features `goods/`, `instances/` and `patch/` each have their methods in a `ctx.rs`, and `time_zone.rs` has one.
+//! The forms for scripts are in `dynamic/`. Any other `impl Ctx` is a region's part of its module's job, and games do
+//! not call it.
 
 pub(crate) mod backlog;
 pub(crate) mod characters;

@@ -20,10 +20,10 @@ use marchland_region_core::{self as engine, CodecError, Reader, Writer};
 pub use self::lot::{Goods, Lot, Place};
 pub(crate) use self::outgoing::Terms;
 pub use self::outgoing::{Encoded, Outgoing, Sendable};
-use crate::Result;
 use crate::schema::seen_by::SeenBy;
 use crate::schema::{Shape, Type, Types};
 use crate::wire::{DecodeError, Input, Key, Source};
+use crate::{Result, code_of};
 
 /// Data with a protobuf encoding: a request, a reply, an event, a message to an entity, a row of a table, or a part of
 /// another message. Derive it for a struct or an enum.
@@ -159,6 +159,3 @@ impl<M: Message> engine::Component for Stored<M> {
         decoded.map(Self).map_err(|_| CodecError::Invalid("they were written for another definition of the type"))
     }
 }
-
-// SHIM
-pub(crate) use crate::code_of;

@@ -150,6 +150,3 @@ fn refusal(error: Error) -> Refusal {
     let refusal = Refusal::from(error);
     Refusal { code: code.unwrap_or(refusal.code), ..refusal }
 }
-
-// SHIM
-pub(crate) use crate::data as target;

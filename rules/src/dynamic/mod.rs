@@ -21,10 +21,10 @@ mod types;
 pub use self::routes::CallKind;
 pub use self::types::ComponentOptions;
 pub use crate::app::archive::to_archives;
-pub use crate::delivery::target::Encoded;
+pub use crate::data::Encoded;
+pub use crate::home::chat_mutes::{ChatMutes, MuteChange, MuteChanges};
 pub use crate::log::{add_details, set_load_failure, take_details, with_details};
-pub use crate::service::chat_mutes::{ChatMutes, MuteChange, MuteChanges};
-pub use crate::service::personal::Key;
+pub use crate::mail::Key;
 pub use crate::table::{ShownClasses, ShownRow, StaleProperty, TableSource, TextCell, TextField, TextRow};
 pub use crate::type_info::{Description, TypeInfo};
 

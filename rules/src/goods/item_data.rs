@@ -102,7 +102,12 @@ impl App {
             let sum = &mut self.goods.assets.data_types_hash;
             *sum = hash(*sum ^ u64::from(ty.version), &shape);
         }
+        let mut rows = BTreeSet::new();
         for Declared { asset, ty, initial, source } in std::mem::take(&mut self.goods.items.declared) {
+            // Several plugins may each load the same table.
+            if initial.is_some() && !rows.insert((asset.clone(), ty.name, initial.clone())) {
+                continue;
+            }
             let id = self.goods.assets.current_id(&asset).to_owned();
             let other = self.goods.assets.data.insert(id.clone(), ty.clone());
             let is_first = named.insert(asset.clone()) && other.is_none_or(|other| other.name == ty.name);
@@ -112,8 +117,10 @@ impl App {
             }
             self.check(move |rules| {
                 let found = rules.assets()?.need(&asset).or_else(|error| refuse(format!("{source}: {error}")))?;
-                (is_first && found.form == AssetForm::Unique)
-                    .or_refuse(format!("`{source}` takes each unique asset once, so it cannot take `{asset}`"))?;
+                (found.form == AssetForm::Unique).or_refuse(format!(
+                    "`{source}` has `{asset}`, which is not a unique asset, so its goods have no data"
+                ))?;
+                is_first.or_refuse(format!("`{source}` takes each unique asset once, so it cannot take `{asset}`"))?;
                 Error::check_limit(size, ITEM_DATA_MAX_BYTES, || format!("the bytes of the data of `{asset}`"))
             });
         }

@@ -6,10 +6,14 @@ use std::collections::BTreeMap;
 use marchland_region_core::{hash, mix};
 
 use super::assets::AssetRow;
-use super::{Assets, Goods, Lot, Wallet, custody, depot, fee, item_data, ledger, orders, trail, unclaimed, waiting};
+use super::{
+    Asset, Assets, Goods, Lot, Wallet, custody, depot, fee, item_data, ledger, orders, trail, unclaimed, waiting,
+};
+use crate::content::is_same_path;
 use crate::delivery::queued;
 use crate::hook::EntityHook;
 use crate::table::TableSource;
+use crate::type_info::TypeInfo;
 use crate::{
     App, Bytes, Change, Component, Content, Ctx, Entity, Error, Message, OrRefuse, Result, Rules, SetupError, Table,
 };
@@ -20,6 +24,8 @@ type RoomCheck = Box<dyn Fn(&Ctx<'_>, Entity, &Goods) -> Result + Send + Sync>;
 pub(crate) struct Setup {
     pub(crate) is_on: bool,
     pub(crate) assets: Assets,
+    /// The path of their table.
+    file: &'static str,
     /// The encoded rows of the table, and those that it lacks after going back, by id.
     pub(crate) rows: BTreeMap<String, Bytes>,
     pub(crate) shelved: BTreeMap<String, Bytes>,
@@ -33,9 +39,13 @@ pub(crate) struct Setup {
     pub(super) retention: ledger::class::Retention,
 }
 
+fn encoded_rows(table: &Table<AssetRow>) -> BTreeMap<String, Bytes> {
+    table.iter().map(|row| (row.id.clone(), row.encode().into())).collect()
+}
+
 impl App {
-    /// Declares the game's currencies, stacks and unique items, with one [`Asset`](super::Asset) per row of a table. It
-    /// turns on services and the ledger, and gives every character a [`Wallet`].
+    /// Declares the game's currencies, stacks and unique items, with one [`Asset`] per row of a table. It turns on
+    /// services and the ledger, and gives every character a [`Wallet`]. Loading the same file again changes nothing.
     ///
     /// ```
     /// # use marchland_rules::examples::*;
@@ -51,16 +61,24 @@ impl App {
     /// Like [`App::assets`], for scripts.
     #[doc(hidden)]
     pub fn assets_from(&mut self, source: TableSource) -> &mut Self {
-        let is_second = std::mem::replace(&mut self.goods.is_on, true);
-        if let Some(mut table) = self.load_table_from::<AssetRow>(source, AssetRow::adapt) {
-            if !is_second {
-                for add in [Assets::add, Assets::add_former_ids] {
-                    let errors = table.errors(|row| add(&mut self.goods.assets, row));
-                    self.errors.extend(errors.into_iter().map(SetupError::Table));
-                }
-                self.goods.rows = table.iter().map(|row| (row.id.clone(), row.encode().into())).collect();
-                self.keep_shelved_assets(&mut table);
+        let file = source.path();
+        let table = self.load_table_from::<AssetRow>(source, AssetRow::adapt);
+        if self.goods.is_on {
+            let first = self.goods.file;
+            if table.is_some_and(|table| !is_same_path(first, file) || encoded_rows(&table) != self.goods.rows) {
+                self.errors.push(SetupError::second_table(&TypeInfo::of::<Asset>(), first, file));
             }
+            return self;
+        }
+        self.goods.is_on = true;
+        self.goods.file = file;
+        if let Some(mut table) = table {
+            for add in [Assets::add, Assets::add_former_ids] {
+                let errors = table.errors(|row| add(&mut self.goods.assets, row));
+                self.errors.extend(errors.into_iter().map(SetupError::Table));
+            }
+            self.goods.rows = encoded_rows(&table);
+            self.keep_shelved_assets(&mut table);
             // A released game may have had this column for its own use, and must keep its hash.
             table.hash = table.iter().fold(0, |sum, row| hash(sum, &row.encode_without_category()));
             let categories = self.goods.assets.categories.iter().flat_map(|(id, category)| [id, category]);
@@ -68,9 +86,6 @@ impl App {
                 self.track_setting("categories of assets", format_args!("{sum:016x}"));
             }
             self.add_table(table.convert(AssetRow::asset));
-        }
-        if is_second {
-            return self;
         }
         self.extend(unclaimed::register).plugin(waiting::register).extend(|app| {
             app.plugin(custody::register).plugin(queued::register).plugin(trail::register);

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_region_core::{Files, hash, mix};
 
 use super::travel::{Atlas, WORLD};
+use crate::content::normalised;
 use crate::map::areas::{Area, Areas};
 use crate::map::blueprint::{MapEntity, Spawner};
 use crate::map::portals::Destination;
@@ -112,10 +113,10 @@ impl App {
             self.errors.push(SetupError::NoMainMap);
         }
         let used = self.templates.plans.values().filter_map(|plan| plan.map).chain(self.map);
-        let mut paths = BTreeSet::from_iter(used.map(|file| crate::map::normalised(file.path.as_ref())));
+        let mut paths = BTreeSet::from_iter(used.map(|file| normalised(file.path.as_ref())));
         let published = self.files.clone();
         let maps = further.iter().filter(|file| is_map(file, &published));
-        for file in maps.filter(|file| paths.insert(crate::map::normalised(file.path.as_ref()))) {
+        for file in maps.filter(|file| paths.insert(normalised(file.path.as_ref()))) {
             self.add_map(*file);
         }
         self.add_map_changes();

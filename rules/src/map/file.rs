@@ -7,7 +7,8 @@ use glam::Vec3;
 use marchland_maps::{LevelError, LevelFile, LevelObject, Loaded, MapError, Places, Reader, Report, Shape, TiledMap};
 use marchland_region_core::{Files, hash, mix};
 
-use super::{MapObject, SPAWN_LAYER, normalised};
+use super::{MapObject, SPAWN_LAYER};
+use crate::content::normalised;
 use crate::{Bytes, Content};
 
 /// A side view has both tiles and a level.

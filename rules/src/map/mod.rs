@@ -10,7 +10,6 @@ mod way_out;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::path::Path;
 use std::str::FromStr;
 use std::sync::{Arc, OnceLock};
 
@@ -249,17 +248,4 @@ pub(crate) fn name_of(path: &str) -> &str {
 /// The same for "North Gate", "NorthGate" and "north_gate".
 pub(crate) fn plain(name: &str) -> String {
     name.to_lowercase().replace([' ', '_', '-'], "")
-}
-
-/// Resolves `..` without the file system.
-pub(crate) fn normalised(path: &Path) -> std::path::PathBuf {
-    path.components().filter(|part| *part != std::path::Component::CurDir).fold(
-        std::path::PathBuf::new(),
-        |mut path, part| {
-            if part != std::path::Component::ParentDir || !path.pop() {
-                path.push(part);
-            }
-            path
-        },
-    )
 }

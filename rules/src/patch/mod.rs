@@ -13,7 +13,7 @@
 
 pub(crate) mod changes;
 mod ctx;
-pub(crate) mod lineage;
+mod lineage;
 pub(crate) mod manifest;
 mod merge;
 pub(crate) mod objects;

@@ -10,8 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_region_core::{BACK_FILE, Files, Game, PAST_FILE, hash};
 
+use super::lineage::Lineage;
 use crate::goods::AssetRow;
-use crate::schema::sent::{Lineage, Marks};
+use crate::schema::sent::Marks;
 use crate::schema::{Field, Inherited, Kind, QueuedType, Shape, StoredType, is_zero};
 use crate::type_info::TypeInfo;
 use crate::{App, Bytes, Message, Rules, SeenBy};

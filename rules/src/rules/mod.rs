@@ -1,8 +1,10 @@
 //! [`Rules`]: a built [`App`], as the engine runs it.
 
+pub(crate) mod announcement;
 mod calls;
 mod discard;
 mod dispatch;
+mod forget;
 mod game;
 mod letters;
 mod life_cycle;

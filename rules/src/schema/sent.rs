@@ -61,6 +61,3 @@ impl Marks {
         }
     }
 }
-
-// SHIM
-pub(crate) use crate::patch::lineage::Lineage;

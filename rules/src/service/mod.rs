@@ -156,8 +156,7 @@ impl Catalogue {
     /// Turns services on, and adds those of the framework.
     pub(crate) fn enable(&mut self) {
         self.groups = crate::limits::SERVICE_GROUPS_DEFAULT;
-        for register in [behaviour::register, topics::register, events::register, changes::register, personal::register]
-        {
+        for register in [topics::register, events::register, changes::register, personal::register] {
             register(self);
         }
     }
@@ -191,6 +190,3 @@ pub enum Staff {
 pub(crate) fn reply(outcome: ServiceOutcome, body: impl ToString) -> ServiceReply {
     ServiceReply { outcome: outcome.into(), body: body.to_string() }
 }
-
-// SHIM
-pub(crate) use crate::{home::chat_mutes, mail};

@@ -18,18 +18,15 @@ use super::{Catalogue, ServiceCtx};
 use crate::limits::{ROWS_READ_MAX, SERVICE_SENDS_MAX};
 use crate::mail::{Address, Mail};
 use crate::shipment::Slot;
-use crate::stored::{decode, encode, to_json};
+use crate::stored::{encode, to_json};
 use crate::{Bytes, Change, CharacterId, Error, Message, Result, Rules, Schedule};
 
 /// A message that the character sent before its erasure may still be on its way, and would store its text again.
 const SWEEP_AGAIN_AFTER: Duration = Duration::from_secs(600);
 /// A row can have 32 KiB.
-const RECORDS_AT_ONCE: usize = 64;
-/// Each takes a read and up to four messages.
-const SLOTS_AT_ONCE: usize = 16;
+pub(crate) const RECORDS_AT_ONCE: usize = 64;
 /// As JSON, a page must fit a reply between nodes.
 const PAGE_BYTES: usize = 96 * 1024;
-const CAUSE: &str = "erased";
 const MARKED: Bytes = Bytes::from_static(&[1]);
 
 /// Has keys in every group. A record under the code of a service is that service's mark.
@@ -97,7 +94,7 @@ pub(crate) fn mark_of(service: u32) -> Bytes {
 }
 
 /// A key's rows or timers, of all types.
-fn records_of(space: Space, key: &Address) -> Range<Bytes> {
+pub(crate) fn records_of(space: Space, key: &Address) -> Range<Bytes> {
     space.key(&[&key.bytes()])..space.key(&[&key.bytes(), &[u8::MAX; 5]])
 }
 
@@ -162,37 +159,8 @@ impl ServiceCtx<'_> {
         Ok(!keys.is_empty())
     }
 
-    fn post_forget(&mut self, key: &Address) {
+    pub(crate) fn post_forget(&mut self, key: &Address) {
         self.post_always(&Mail::encoded(key.clone(), Forget::CODE, encode(&Forget).into()));
-    }
-
-    /// Removes the key's state, and a page of its timers and rows. Goods that others have put in go back to them.
-    pub(crate) fn forget(&mut self) -> Result {
-        let (key, id) = (&self.mail.to, self.key_character()?);
-        let [timers, rows] = [Space::Due, Space::Row].map(|space| {
-            let Range { start, end } = records_of(space, key);
-            self.read(Query::Range(start, end, RECORDS_AT_ONCE))
-        });
-        let (timers, rows) = (timers?, rows?);
-        self.write(key.state_key(), None);
-        for (record, due) in timers {
-            self.remove_timer(&record[1..], due);
-        }
-        let is_slot = |row: &[u8]| Address::split_row(row).is_some_and(|(_, code, _)| code == Slot::CODE);
-        let (slots, others): (Vec<_>, Vec<_>) = rows.iter().partition(|(row, _)| is_slot(row));
-        others.into_iter().for_each(|(row, _)| self.write(row.clone(), None));
-        for (_, slot) in slots.into_iter().take(SLOTS_AT_ONCE) {
-            let Slot { name, goods, source, .. } = decode(slot)?;
-            match source {
-                Some(source) if source == id => self.burn(name, goods, CAUSE)?,
-                Some(source) => self.give(name, source, goods, CAUSE)?,
-                None => self.salvage(&name, "an erased character")?,
-            }
-        }
-        if !timers.is_empty() || !rows.is_empty() {
-            self.post_forget(key);
-        }
-        Ok(())
     }
 
     /// One page of an export, and the start of the next. A page has a key's state, or some of its rows.
@@ -249,6 +217,3 @@ impl Position {
         Ok(Self { service, row })
     }
 }
-
-// SHIM
-pub use crate::mail::Key;

@@ -76,7 +76,7 @@ impl ServiceCtx<'_> {
         Ok(())
     }
 
-    pub(super) fn remove_timer(&mut self, name: &[u8], due: &[u8]) {
+    pub(crate) fn remove_timer(&mut self, name: &[u8], due: &[u8]) {
         self.write(Space::Timer.key(&[&due[..TIME_BYTES], name]), None);
         self.write(Space::Due.key(&[name]), None);
     }

@@ -1,32 +1,12 @@
 //! A module of this crate imports only from those that `lib.rs` declares above it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 const LIB: &str = include_str!("../../src/lib.rs");
 
 /// Any module may name these types, and add methods to them.
 const HUBS: [&str; 3] = ["App", "Ctx", "Rules"];
-
-/// The imports that run upwards. No move of an item removes one of them.
-const EXCEPTIONS: [(&str, &str); 11] = [
-    // The trait `Message` is written with the codec and the schema, and a message is itself a field of other messages.
-    ("wire", "data"),
-    ("wire", "schema"),
-    ("data", "schema"),
-    // `or_undo` and `enclose` are methods of every message.
-    ("data", "delivery"),
-    ("data", "goods"),
-    // A service sends messages, and a message can go to a service or an instance. Both can hold goods. The ledger, the
-    // registry of instances and the store of kept messages are services themselves.
-    ("service", "delivery"),
-    ("service", "goods"),
-    ("service", "instances"),
-    ("delivery", "goods"),
-    ("delivery", "instances"),
-    // An instance has a map, whose portals lead to instances.
-    ("map", "instances"),
-];
 
 /// The source files below a path, without unit tests.
 fn files(path: &Path) -> Vec<PathBuf> {
@@ -80,19 +60,17 @@ fn a_module_imports_only_from_those_above_it() {
     let exports = exports(&lib);
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
 
-    let mut upwards = BTreeSet::new();
+    let mut upwards = Vec::new();
     for file in files(&source) {
         let inside = file.strip_prefix(&source).unwrap().with_extension("");
         let Some(own) = modules.iter().position(|module| inside.starts_with(module)) else { continue };
         let code = code(&std::fs::read_to_string(&file).unwrap());
         for name in names_at_root(&code).into_iter().filter(|name| !HUBS.contains(name)) {
             let module = if modules.contains(&name) { name } else { exports.get(name).copied().unwrap_or_default() };
-            if let Some(later) = modules[own + 1..].iter().find(|later| **later == module) {
-                let import = (modules[own], *later);
-                assert!(EXCEPTIONS.contains(&import), "{} imports `{name}` from `{later}`", file.display());
-                upwards.insert(import);
+            if modules[own + 1..].contains(&module) {
+                upwards.push(format!("{} imports `{name}` from `{module}`", inside.display()));
             }
         }
     }
-    assert_eq!(upwards, EXCEPTIONS.into(), "remove the exceptions that are no longer needed");
+    assert!(upwards.is_empty(), "{}", upwards.join("\n"));
 }

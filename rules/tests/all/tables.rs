@@ -76,6 +76,45 @@ fn every_way_of_saving_gives_the_same_rows_and_content_hash() {
 }
 
 #[test]
+fn a_file_can_be_loaded_twice_but_a_second_file_is_refused() {
+    #[derive(Message)]
+    struct Blade {
+        id: String,
+    }
+    const ASSETS: Content = Content { path: "assets.csv", bytes: b"id,form\nsword,unique\n" };
+    const BLADES: Content = Content { path: "blades.csv", bytes: b"id,colour\nsword,red\n" };
+    fn smith(app: &mut App) {
+        app.assets(ASSETS).item_table(BLADES, |_: &Blade| ());
+    }
+    let once = App::new("game").plugin(smith).build().unwrap();
+    let respelt = Content { path: "./blades.csv", ..BLADES };
+    let twice = App::new("game").plugin(smith).plugin(smith).table::<Blade>(BLADES).build().unwrap();
+    assert_eq!((twice.content_hash(), twice.warnings()), (once.content_hash(), once.warnings()));
+    assert!(App::new("game").plugin(smith).table::<Blade>(respelt).build().is_ok());
+
+    let refusal =
+        |add: fn(&mut App) -> &mut App| add(App::new("game").plugin(smith)).build().err().unwrap().to_string();
+    assert_eq!(
+        refusal(|app| app.table::<Blade>(Content { path: "axes.csv", ..BLADES })),
+        "blades.csv and axes.csv are both tables of Blade; put all rows into one of them, or give each a row type of \
+         its own"
+    );
+    assert_eq!(
+        refusal(|app| app.assets(Content { path: "ores.csv", bytes: b"id,form\niron,stack\n" })),
+        "assets.csv and ores.csv are both tables of Asset; a game has only one, so put all rows into one of them, and \
+         load only that"
+    );
+    assert_contains(refusal(|app| app.assets(Content { bytes: b"id,form\naxe,unique\n", ..ASSETS })), "both tables");
+}
+
+#[test]
+fn item_data_for_a_stack_is_refused_by_its_form() {
+    let assets = Content { path: "assets.csv", bytes: b"id,form\nwood,stack\n" };
+    let refusal = App::new("game").assets(assets).item_data::<()>(&["wood"]).build().err().unwrap();
+    assert_contains(refusal.to_string(), "`item_data` has `wood`, which is not a unique asset");
+}
+
+#[test]
 fn a_table_in_latin_1_is_refused_unless_the_previous_release_has_published_it() {
     let latin = Vec::from_iter(PLAIN.chars().map(|letter| letter as u8));
     assert_contains(load("wares.csv", &latin).unwrap_err(), "line 2 is not UTF-8");

@@ -92,3 +92,22 @@ fn a_name_that_hides_one_of_godots_is_refused_but_its_world_still_opens() {
     let told = game.check_names().unwrap_err().to_string();
     assert!(told.contains("`Timer` hides a global class") && told.contains("rules/main.gd:2"), "{told}");
 }
+
+#[test]
+fn two_scripts_can_load_one_table_but_a_second_file_is_refused_at_its_line() {
+    let build = |second: &str| {
+        let script = |file: &str| format!("{START}func plugin(app: App) -> void:\n\tapp.assets('content/{file}')");
+        let scripts = [script("assets.csv"), script(second)];
+        let files = [
+            ("rules/purse.gd", scripts[0].as_bytes()),
+            ("rules/shop.gd", scripts[1].as_bytes()),
+            ("content/assets.csv", b"id,form\ngold,currency\n"),
+            ("content/ores.csv", b"id,form\niron,stack\n"),
+        ];
+        Pack::compile("test", files).unwrap().rules().map(drop).map_err(|mistakes| mistakes.to_string())
+    };
+    assert_eq!(build("assets.csv"), Ok(()));
+    let told = build("ores.csv").unwrap_err();
+    assert!(told.contains("content/assets.csv and content/ores.csv are both tables of Asset"), "{told}");
+    assert!(told.contains("rules/shop.gd:3"), "{told}");
+}
