@@ -52,7 +52,9 @@ pub use crate::program::{LoadError, Program};
 pub use crate::project::Project;
 pub use crate::reflect::{ClassInfo, FunctionInfo, Variable};
 pub use crate::resource::ResourceError;
-pub use crate::run::{Budget, Call, Error, Fault, Handle, Host, Machine, Printed, Run, Value, Values, WATCHER_ALL};
+pub use crate::run::{
+    Budget, Call, Error, Fault, Handle, Host, Machine, Printed, Progress, Run, Value, Values, WATCHER_ALL,
+};
 pub use crate::source::Source;
 pub use crate::syntax::Mentions;
 pub use crate::tree::{ClassId, EnumId};

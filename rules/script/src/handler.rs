@@ -160,6 +160,9 @@ impl Handler {
                     tracing::warn!(target: "marchland_service", "{} has failed: {stop}", self.name);
                 }
             }
+            if self.is_logged && !is_in_region && matches!(stop.error, marchland::Error::Script(_)) {
+                self.game.output.show_in_test(format!("{} has failed: {stop}", self.name));
+            }
             // A hook's own trace is more useful than that of the handler that caused it.
             let inner = marchland::dynamic::take_details(&stop.error);
             if !matches!(stop.error, marchland::Error::Refused(_)) {

@@ -24,6 +24,13 @@ impl Output {
         Self::Log(Arc::default())
     }
 
+    /// A test shows no log, so it gets the line with what scripts print.
+    pub(crate) fn show_in_test(&self, line: String) {
+        if let Self::Test(output) = self {
+            output.lock().unwrap_or_else(PoisonError::into_inner).add(None, vec![line]);
+        }
+    }
+
     pub(crate) fn print(&self, scope: &Scope<'_, '_>, mut lines: Vec<String>) {
         match (self, scope) {
             (Self::Test(_), Scope::Setup(..)) => {}

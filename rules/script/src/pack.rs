@@ -2,6 +2,7 @@
 //!
 //! Nodes run the compiled form, so they start quickly, and a mistake is found before anything is deployed.
 
+use std::any::type_name;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -181,11 +182,17 @@ impl Pack {
     /// # Errors
     /// The mistakes in its set-up, with their sources.
     pub fn rules(&self) -> Result<Rules, Mistakes> {
-        App::new(&self.name).sandboxed().plugin(self.clone()).build().map_err(|errors| locate(errors, &self.sources))
+        self.rules_with(Output::log())
+    }
+
+    pub(crate) fn rules_with(&self, output: Output) -> Result<Rules, Mistakes> {
+        let mut app = App::new(&self.name);
+        app.sandboxed().plugin_named(type_name::<Self>(), |app: &mut App| self.add_or_reject(app, output));
+        app.build().map_err(|errors| locate(errors, &self.sources))
     }
 
     /// Runs the function `plugin` of each script.
-    pub(crate) fn add_to(&self, app: &mut App, output: Output) -> Result<Arc<Game>, Mistakes> {
+    fn add_to(&self, app: &mut App, output: Output) -> Result<(), Mistakes> {
         let loaded = Game::load(self, output).and_then(|game| {
             game.mark_containers(app);
             game.set_up(app).map(|()| game)
@@ -201,10 +208,10 @@ impl Pack {
         let checked = game.clone();
         app.warn(move |_| checked.kept_results.first().map_or(Ok(()), |it| marchland::refuse(it.to_string())));
         app.entities_max(ARRIVED_ENTITIES_MAX);
-        Ok(game)
+        Ok(())
     }
 
-    pub(crate) fn add_or_reject(&self, app: &mut App, output: Output) {
+    fn add_or_reject(&self, app: &mut App, output: Output) {
         if let Err(mistakes) = self.add_to(app, output) {
             app.reject(mistakes.into());
         }

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use marchland::dynamic::TypeInfo;
 use marchland::testing::{Pending, Refused, TestWorld};
-use marchland::{App, BEHAVIOUR, Bytes, Entity, Error, Rules};
+use marchland::{BEHAVIOUR, Bytes, Entity, Error, Rules};
 use marchland_gdscript::{Budget, ClassId, Value};
 
 use crate::game::Game;
@@ -14,7 +14,7 @@ use crate::limits::TEST_STEPS_MAX;
 use crate::mistake::Mistakes;
 use crate::output::{Output, TestOutput};
 use crate::pack::{Pack, RULES_FOLDER};
-use crate::run::{Env, Outcome, Scope, Worker, misuse};
+use crate::run::{Env, Outcome, Scope, misuse};
 
 /// The tests of a game.
 pub struct Tests {
@@ -43,9 +43,8 @@ pub struct TestOutcome {
 /// Makes the tests' worlds. Building the rules and creating a world take time in proportion to the whole game, so both
 /// are done once, and each test gets a copy.
 struct Worlds {
-    pack: Pack,
     output: Arc<Mutex<TestOutput>>,
-    rules: Option<Arc<Rules>>,
+    rules: Arc<Rules>,
     /// By their grids, each with the lines that its creation has printed.
     new: BTreeMap<[u32; 2], (TestWorld, Vec<String>)>,
 }
@@ -54,10 +53,8 @@ impl Worlds {
     fn create(&mut self, columns: u32, rows: u32) -> Box<TestWorld> {
         let output = || self.output.lock().unwrap_or_else(PoisonError::into_inner);
         let (world, printed) = self.new.entry([columns, rows]).or_insert_with(|| {
-            let game = |app: &mut App| self.pack.add_or_reject(app, Output::Test(self.output.clone()));
-            let rules = self.rules.get_or_insert_with(|| TestWorld::build_rules(game));
             let earlier_lines = output().lines.len();
-            let world = TestWorld::with_rules(rules.clone(), columns, rows, BEHAVIOUR);
+            let world = TestWorld::with_rules(self.rules.clone(), columns, rows, BEHAVIOUR);
             (world, output().lines.split_off(earlier_lines))
         });
         output().lines.extend_from_slice(printed);
@@ -116,12 +113,19 @@ impl Tests {
     /// Loads a game.
     ///
     /// # Errors
-    /// The mistakes in its functions `plugin`.
+    /// Those of [`Pack::rules`].
     pub fn new(pack: &Pack) -> Result<Self, Mistakes> {
         let output = Arc::<Mutex<TestOutput>>::default();
-        let game = pack.add_to(&mut App::new(pack.name()), Output::Test(output.clone()))?;
-        let worlds = Worlds { pack: pack.clone(), output, rules: None, new: BTreeMap::new() };
+        let rules = TestWorld::adopt_rules(pack.rules_with(Output::Test(output.clone()))?);
+        let game = rules.settings::<Arc<Game>>().next().expect("the rules of a pack have its game").clone();
+        let worlds = Worlds { output, rules, new: BTreeMap::new() };
         Ok(Self { game, trial: Trial { worlds, world: None, calls: Vec::new() } })
+    }
+
+    /// The game's rules.
+    #[must_use]
+    pub fn rules(&self) -> &Rules {
+        &self.trial.worlds.rules
     }
 
     /// In the order of their files and lines.
@@ -171,18 +175,22 @@ impl Env<'_, '_, '_> {
     /// Each replica runs the callable in a copy of the test's machine, and the test continues with one of the copies.
     pub(crate) fn run_in_world(&mut self, near: Entity, callable: Value) -> Outcome<Value> {
         let game = self.host.game.this.upgrade().expect("the game is running");
-        let machine = self.values.machine.clone();
+        let progress = self.values.machine.progress();
         let ids = self.host.session.ids.clone();
-        let budget = machine.budget();
-        let (worker, value) = self.world()?.run(near, move |ctx| {
-            let mut worker = Worker::new(machine.clone());
-            worker.session.ids.clone_from(&ids);
-            let result = worker.run(&game, Scope::Region(ctx), Budget { steps: Budget::FULL.steps, ..budget }, |e| {
-                let ctx = e.handle("Ctx")?;
-                e.call(callable, &[ctx])
+        let budget = self.values.machine.budget();
+        let (progress, ids, value) = self.world()?.run(near, move |ctx| {
+            let result = game.machines().with(|worker| {
+                worker.machine.resume(progress.clone());
+                worker.session.ids.clone_from(&ids);
+                let result =
+                    worker.run(&game, Scope::Region(ctx), Budget { steps: Budget::FULL.steps, ..budget }, |e| {
+                        let ctx = e.handle("Ctx")?;
+                        e.call(callable, &[ctx])
+                    });
+                result.map(|value| (worker.machine.progress(), worker.session.ids.clone(), value))
             });
             match result {
-                Ok(value) => Ok((worker, value)),
+                Ok(ending) => Ok(ending),
                 Err(stop)
                     if !matches!(
                         stop.error,
@@ -194,9 +202,9 @@ impl Env<'_, '_, '_> {
                 Err(stop) => Err(stop.error),
             }
         })?;
-        *self.values.machine = worker.machine;
+        self.values.machine.resume(progress);
         self.values.machine.set_budget(budget);
-        self.host.session.ids = worker.session.ids;
+        self.host.session.ids = ids;
         Ok(value)
     }
 }

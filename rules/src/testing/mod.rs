@@ -101,9 +101,7 @@ pub struct TestWorld {
 fn build(game: impl Plugin, past: Past) -> Arc<Rules> {
     let mut app = App::new("test");
     app.past = past;
-    let mut rules = app.plugin(game).build().unwrap_or_else(|errors| panic!("{errors}"));
-    rules.is_under_test = true;
-    Arc::new(rules)
+    TestWorld::adopt_rules(app.plugin(game).build().unwrap_or_else(|errors| panic!("{errors}")))
 }
 
 fn forget_earlier_world(rules: &Rules) {
@@ -142,6 +140,13 @@ impl TestWorld {
     #[doc(hidden)]
     pub fn build_rules(game: impl Plugin) -> Arc<Rules> {
         build(game, Past::default())
+    }
+
+    /// The same for rules that are already built.
+    #[doc(hidden)]
+    pub fn adopt_rules(mut rules: Rules) -> Arc<Rules> {
+        rules.is_under_test = true;
+        Arc::new(rules)
     }
 
     /// The rules collect the failures of a world, so only one world at a time can use them.

@@ -92,7 +92,7 @@ pub(super) struct Savepoint {
     states: BTreeMap<usize, Option<Shared>>,
 }
 
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq)]
 struct Counts {
     texts: usize,
     arrays: usize,
@@ -151,6 +151,42 @@ impl Heap {
         self.savepoints.clear();
         self.used_bytes = 0;
         self.extra_bytes = 0;
+    }
+
+    /// A copy without the frozen values. It is only of use to [`Heap::resume`].
+    pub(super) fn unfrozen(&self) -> Self {
+        Self {
+            texts: self.texts[self.frozen.texts..].to_vec(),
+            arrays: self.arrays[self.frozen.arrays..].to_vec(),
+            dictionaries: self.dictionaries[self.frozen.dictionaries..].to_vec(),
+            callables: self.callables[self.frozen.callables..].to_vec(),
+            fields: self.fields[self.frozen.fields..].to_vec(),
+            words: self.words[self.frozen.words..].to_vec(),
+            states: self.states[self.frozen.states..].iter().map(|(at, state)| (*at, state.clone())).collect(),
+            seeded: self.seeded.clone(),
+            watchers: self.watchers.clone(),
+            notified: self.notified.clone(),
+            savepoints: self.savepoints.clone(),
+            ..*self
+        }
+    }
+
+    pub(super) fn resume(&mut self, unfrozen: Self) {
+        assert!(self.frozen == unfrozen.frozen, "the machines have different frozen values");
+        self.reset();
+        self.texts.extend(unfrozen.texts);
+        self.arrays.extend(unfrozen.arrays);
+        self.dictionaries.extend(unfrozen.dictionaries);
+        self.callables.extend(unfrozen.callables);
+        self.fields.extend(unfrozen.fields);
+        self.words.extend(unfrozen.words);
+        self.states.extend(unfrozen.states);
+        self.seeded = unfrozen.seeded;
+        self.watchers = unfrozen.watchers;
+        self.notified = unfrozen.notified;
+        self.savepoints = unfrozen.savepoints;
+        self.used_bytes = unfrozen.used_bytes;
+        self.extra_bytes = unfrozen.extra_bytes;
     }
 
     pub(super) fn release_savepoint(&mut self) {

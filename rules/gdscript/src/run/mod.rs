@@ -125,6 +125,15 @@ pub struct Machine {
     depth: u32,
 }
 
+/// The values that a [`Machine`] has made since it was frozen, and its place in a call.
+#[derive(Clone)]
+pub struct Progress {
+    heap: Heap,
+    stack: Vec<Value>,
+    steps_left: u64,
+    depth: u32,
+}
+
 impl Machine {
     /// Evaluates the program's constants and static variables.
     pub fn new(program: Arc<Program>) -> Outcome<Self> {
@@ -181,6 +190,24 @@ impl Machine {
         self.stack.clear();
         self.steps_left = steps;
         self.depth = 0;
+    }
+
+    /// Unlike a clone, it takes no time for the frozen values.
+    #[must_use]
+    pub fn progress(&self) -> Progress {
+        let Self { heap, stack, steps_left, depth, .. } = self;
+        Progress { heap: heap.unfrozen(), stack: stack.clone(), steps_left: *steps_left, depth: *depth }
+    }
+
+    /// Replaces its own progress with that of another copy of the same frozen machine.
+    ///
+    /// # Panics
+    /// If that one has other frozen values.
+    pub fn resume(&mut self, progress: Progress) {
+        self.heap.resume(progress.heap);
+        self.stack = progress.stack;
+        self.steps_left = progress.steps_left;
+        self.depth = progress.depth;
     }
 
     /// What is left, also during a call.

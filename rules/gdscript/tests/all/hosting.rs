@@ -45,6 +45,29 @@ fn a_host_calls_back_and_keeps_a_frozen_callable() {
 }
 
 #[test]
+fn a_copy_of_a_frozen_machine_resumes_the_progress_of_another() {
+    let program = compiled(
+        "const NAMES := ['a']\nvar seen := {'at': Rect2(1, 2, 3, 4)}\nvar graph := AStar2D.new()\n\
+        func add():\n\tgraph.add_point(seen.size(), Vector2.ONE)\n\tseen[seen.size()] = NAMES + [seen.at.end]\n\
+        func show(): prints(seen.values().slice(1), graph.get_point_ids())",
+    );
+    let script = program.script("a.gd").unwrap();
+    let mut first = Machine::new(program.into()).unwrap();
+    let mut second = first.clone();
+    let output = &mut Printed::default();
+    second.run(output).call_named(script, "new", &[]).unwrap();
+    let object = first.run(output).call_named(script, "new", &[]).unwrap();
+    first.run(output).call_named(object, "add", &[]).unwrap();
+    second.resume(first.progress());
+    assert_eq!(second.budget(), first.budget());
+    second.run(output).call_named(object, "add", &[]).unwrap();
+    for machine in [&mut first, &mut second] {
+        machine.run(output).call_named(object, "show", &[]).unwrap();
+    }
+    assert_eq!(output.0, "[[\"a\", (4.0, 6.0)]] [1]\n[[\"a\", (4.0, 6.0)], [\"a\", (4.0, 6.0)]] [1, 2]\n");
+}
+
+#[test]
 fn only_a_host_file_reaches_the_host_and_only_a_plain_class_has_fields() {
     let problem = |source| {
         Some(compile(&[Source::of_entry("api.gd", API), Source::new("a.gd", source)]).err()?.0.remove(0).problem)

@@ -192,3 +192,15 @@ func test_erasure(world: TestWorld) -> void:
     assert_eq!(outcome.failure, None);
     assert!(outcome.printed.iter().any(|line| line == "erased true renamed false"), "{:?}", outcome.printed);
 }
+
+#[test]
+fn a_test_shows_why_a_check_of_names_has_failed() {
+    let script = "func plugin(app: App) -> void:
+	app.check_names(func(_name: String) -> void: randi())
+func test_it(world: TestWorld) -> void:
+	world.create('Ada', {})";
+    let mut tests = Tests::new(&pack(script)).unwrap();
+    let outcome = tests.run(&tests.list()[0]);
+    assert!(outcome.failure.is_some());
+    assert!(outcome.printed.concat().contains("have random numbers"), "{:?}", outcome.printed);
+}
