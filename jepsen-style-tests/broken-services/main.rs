@@ -6,6 +6,7 @@ mod ageing;
 mod gifts;
 mod meadow;
 mod patched;
+mod purses;
 mod seasons;
 
 use marchland::prelude::*;
@@ -76,6 +77,8 @@ fn main() -> ExitCode {
         Ok("gifts") => App::new("gifts").plugin(gifts::by_mail).run(),
         Ok("gifts-without-services") => App::new("gifts").plugin(gifts::by_hand).run(),
         Ok("patched") => patched::app().run(),
+        Ok("purses") => App::new("purses").plugin(purses::first).run(),
+        Ok("shares") => App::new("purses").plugin(purses::second).run(),
         Ok("first-season") => App::new("seasons").plugin(seasons::first).run(),
         Ok("second-season") => App::new("seasons").plugin(seasons::second).run(),
         Ok("skills") => App::new("skills").plugin(skills).run(),

@@ -32,7 +32,8 @@ pub async fn running(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(upgraded["changed"] == upgraded["regions"] && upgraded["operation"].is_u64(), "{upgraded}");
     has_behaviour(&RELEASE_0_2, &cluster, LATEST).await?;
     ensure!(!is_due().await?, "health still reports that an upgrade is due");
-    desk.refuses("world upgrade", "no reachable node has newer rules").await?;
+    let repeated = desk.admin("world upgrade").await?;
+    ensure!(repeated["changed"] == 0 && repeated["operation"] == upgraded["operation"], "{repeated}");
     let has_no_name = async || {
         let records = desk.admin("operation list").await?.to_string();
         Ok(records.contains("player mute --id ") && !records.contains("talker-0"))

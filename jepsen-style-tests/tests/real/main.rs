@@ -36,6 +36,7 @@ mod lost_folder;
 mod lost_mounts;
 mod lost_parts;
 mod maps;
+mod migrations;
 mod mistakes;
 mod moving_borders;
 mod nodes;
@@ -398,6 +399,24 @@ const TESTS: &[Test] = &[
         Box::pin(upgrade::stopped(scene))
     }),
     shared(Gate, "upgrade_restored: a backup gets other rules", |scene| Box::pin(upgrade::restored(scene))),
+    shared(Soak, "upgrade_scripts: a GDScript server is upgraded node by node", |scene| {
+        Box::pin(migrations::rolling_scripts(scene))
+    }),
+    shared(Soak, "upgrade_halfway: an unfinished upgrade is undone, or finished", |scene| {
+        Box::pin(migrations::rolling_rust(scene))
+    }),
+    shared(Soak, "upgrade_leader: an upgrade survives the directory's leader", |scene| {
+        Box::pin(migrations::leader_killed(scene))
+    }),
+    shared(Soak, "upgrade_offline: a stopped world and a backup try offline characters", |scene| {
+        Box::pin(migrations::stopped_scripts(scene))
+    }),
+    shared(Soak, "upgrade_panics: a migration in Rust that panics is refused", |scene| {
+        Box::pin(migrations::stopped_rust(scene))
+    }),
+    shared(Soak, "upgrade_kept_scripts: new scripts bring the new behaviour", |scene| {
+        Box::pin(migrations::behaviour_after_publish(scene))
+    }),
     shared(Soak, "upgrade_slow_stop: `up` waits for a node that is slow to stop", |scene| {
         Box::pin(upgrade::slow_stop(scene))
     }),

@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use marchland_admin::files::read_bundle;
+use marchland_admin::upgrade::publish::{Source, plan};
 use marchland_edge::client::ClientError;
 use marchland_jepsen::cluster::Cluster;
 use marchland_proto::codes::Code;
@@ -77,17 +79,21 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
         std::fs::write(game.join("rules/main.gd"), PATCH.replace("JOB", job))?;
         publish(demo, cluster, &game).await
     };
+    // Bo is created after the trial of this patch.
+    std::fs::write(game.join("rules/main.gd"), PATCH.replace("JOB", "smith"))?;
+    let mut export = demo.binary.command();
+    let exported = export.args(["publish", "--export", "../bundle"]).current_dir(&game).output().await?;
+    ensure!(exported.status.success(), "{exported:?}");
+    let files = read_bundle(&std::fs::read(demo.folder.join("bundle"))?.into())?;
+    let admin = cluster.admin()?;
+    let tried = plan(&admin, Source::Files(files)).await?;
     drop(sign_in(node, "Bo", WITHIN).await??);
     let is_offline = async || Ok(desk.run("admin --ready-file READY player find Bo").await?.contains("offline"));
     cluster.until("Bo has left", is_offline).await?;
     let refusal = patch(&cluster, "smith").await.err().context("the trial has missed Bo")?.to_string();
     ensure!(refusal.contains("\"Bo\": cannot migrate a Hero") && refusal.contains("rules/main.gd:9"), "{refusal}");
-    // An upgrade does not try offline characters.
-    cluster.stop().await?;
-    let scene = &with_server_of(demo, &game).await?;
-    let mut cluster = scene.cluster(&["--upgrade"])?;
-    cluster.start().await?;
-    let (desk, node) = (Desk::of(scene, &cluster), &cluster.ready()?.nodes[0]);
+    let published = tried.carry_out(&admin, false, "", &|_| ()).await?;
+    ensure!(published.failure.is_none(), "{published:?}");
 
     let refusal = sign_in(node, "Bo", WITHIN).await?.err();
     ensure!(refusal.as_ref().and_then(ClientError::code) == Some(Code::Unloadable), "{refusal:?}");

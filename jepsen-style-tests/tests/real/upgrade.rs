@@ -97,7 +97,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let at_kill = timeout(UPGRADE_WITHIN, kill_upgrade(&binary, &cluster)).await??;
     // A second command follows that operation, unless it has ended. Either way it must not order another one.
     let (code, text) = upgrade(&binary, &cluster).await?;
-    ensure!(code == Some(0) || text.contains("no reachable node has newer rules"), "{code:?} {text}");
+    ensure!(code == Some(0), "{code:?} {text}");
     let ended = operations::watch(&cluster.admin()?, at_kill.id, UPGRADE_WITHIN, |_| ()).await?;
     ensure!(ended.state == State::Done && ended.what.starts_with("upgrade to rules 2"), "{ended:?}");
     let records = operations::list(&cluster.admin()?, None, 9).await?;
@@ -157,8 +157,7 @@ pub async fn refused(scene: &Scene) -> anyhow::Result<Outcome> {
     cluster.until("the region goes on", settled).await?;
     load.until_acknowledged(20).await?;
     let (code, text) = upgrade(&binary, &cluster).await?;
-    let has_them = text.contains("no reachable node has newer rules");
-    ensure!(code == Some(0) || has_them, "exit code {code:?}: {text}\n{}", cluster.last_words());
+    ensure!(code == Some(0), "exit code {code:?}: {text}\n{}", cluster.last_words());
     for node in 1..=2 {
         replace(&mut cluster, node, NEW).await?;
         waits(&cluster, node, false).await?;
