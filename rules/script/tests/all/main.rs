@@ -9,6 +9,7 @@ mod local_time;
 mod manual;
 mod mistakes;
 mod played_state;
+mod previous_release;
 mod project;
 mod publishes;
 mod random_patches;
