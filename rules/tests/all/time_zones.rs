@@ -90,15 +90,33 @@ fn other_rules_of_a_zone_apply_after_the_pending_run_and_repeat_no_day() {
         Content { bytes: text.leak().as_bytes(), ..ZONES }
     };
     world.advance(HOUR);
-    world.publish(game(renamed("Europe/London", BERLIN), schedule)).unwrap();
+    let as_london = game(renamed("Europe/London", BERLIN), schedule);
+    world.publish(move |app: &mut App| _ = app.retire("Europe/London").plugin(as_london)).unwrap();
     world.advance(DAY + 12 * HOUR);
-    // Without its zone, a timer keeps the last offset.
-    world.publish(game(renamed("Gone", "Gone"), schedule)).unwrap();
+    let without = || game(renamed("Gone", "Gone"), schedule);
+    for refusal in [world.publish(without()), world.upgrade(without())] {
+        crate::assert_contains(refusal.unwrap_err(), "the time zone Europe/Berlin is gone");
+    }
+    // A retired zone's timers keep their last offset.
+    let without = without();
+    world.publish(move |app: &mut App| _ = app.retire(BERLIN).plugin(without)).unwrap();
     world.advance(2 * DAY);
-    world.publish(game(ZONES, schedule)).unwrap();
+    world.publish(|app: &mut App| _ = app.retire("Gone").plugin(game(ZONES, schedule))).unwrap();
     world.advance(2 * DAY);
     let hours = Vec::from_iter(minutes(&world, bell, AUTUMN + 5 * DAY).iter().map(|minutes| minutes / 60));
     assert_eq!(hours, [3, 24 + 4, 48 + 4, 72 + 4, 96 + 4, 120 + 3]);
+}
+
+#[test]
+fn timers_follow_their_zone_while_the_world_is_back_before_it() {
+    let schedule = Schedule::daily(2, 30, BERLIN);
+    let (mut world, bell) = start(AUTUMN, schedule);
+    let without = || game(Content { bytes: b"id,tzif", ..ZONES }, schedule);
+    world.go_back(without()).unwrap();
+    world.advance(DAY);
+    world.publish(|app: &mut App| _ = app.setting(1_u32).plugin(without())).unwrap();
+    world.advance(3 * DAY);
+    assert_eq!(minutes(&world, bell, AUTUMN), [-2850, -1410, 30, 1530]);
 }
 
 #[test]

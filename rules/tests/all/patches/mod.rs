@@ -3,6 +3,7 @@
 mod maps;
 mod objects;
 mod portals;
+mod rows;
 
 use marchland::{Content, Wall, json};
 
