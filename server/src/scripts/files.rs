@@ -12,8 +12,8 @@ use marchland_types::text;
 const CONTENT_FOLDER: &str = "content";
 /// Links to folders can form a cycle.
 const FOLDER_DEPTH_MAX: usize = 24;
-/// A build needs only the uid of a scene, which is in its first line.
-const SCENE_HEADER_BYTES: u64 = 1024;
+/// A build needs only the uid of a scene, which is in its first line, and nothing of a binary resource.
+const HEADER_BYTES: u64 = 1024;
 pub(super) const FILE_MAX_MIB: u64 = PACK_MAX_BYTES as u64 >> 20;
 
 /// The folders and the files of a game that a build reads, by their paths within `game`.
@@ -49,6 +49,7 @@ pub(super) fn list_in(game: &Path, folders: &[&str], is_wanted: &dyn Fn(&str) ->
             if !entry.file_type().is_ok_and(|it| it.is_file()) && game.join(&path).is_dir() {
                 left.push(path);
             } else if is_wanted(&path) {
+                ensure!(name.to_str().is_some(), "the name of {path} is not UTF-8; rename the file");
                 found.push(path);
             }
         }
@@ -62,14 +63,17 @@ pub(super) fn read(game: &Path) -> anyhow::Result<Vec<(String, Vec<u8>)>> {
     let mut files = Vec::new();
     let mut content_bytes = 0;
     for path in list(game)?.into_iter().filter(|path| !path.ends_with('/')) {
-        let bytes = if path.ends_with(".tscn") {
+        let bytes = if path.ends_with(".tscn") || path.ends_with(".res") {
             let mut start = Vec::new();
             let file = File::open(game.join(&path));
-            file.and_then(|file| file.take(SCENE_HEADER_BYTES).read_to_end(&mut start)).map(|_| start)
+            file.and_then(|file| file.take(HEADER_BYTES).read_to_end(&mut start)).map(|_| start)
         } else {
             text::read_at_most(&game.join(&path), FILE_MAX_MIB)
         };
-        let bytes = bytes.with_context(|| format!("cannot read {path}"))?;
+        let bytes = bytes.with_context(|| match game.join(&path).read_link() {
+            Ok(target) => format!("cannot read {path}, which is a link to {}", target.display()),
+            Err(_) => format!("cannot read {path}"),
+        })?;
         // The others may be art or unused, so the compiler counts them.
         if path.starts_with(CONTENT_FOLDER) && !path.ends_with(".tres") {
             content_bytes += bytes.len();

@@ -86,10 +86,14 @@ pub(crate) fn print_warnings(rules: &Rules) {
 pub(crate) fn load(game: &Path) -> anyhow::Result<(Pack, Rules)> {
     let pack = compile(game)?;
     let rules = pack.rules()?;
+    warn_of_missing_art(game, &pack);
+    Ok((pack, rules))
+}
+
+fn warn_of_missing_art(game: &Path, pack: &Pack) {
     if let Some(warning) = art::warning(game, &pack.art()) {
         eprintln!("warning: {}", text::printable(&warning));
     }
-    Ok((pack, rules))
 }
 
 /// Writes the server of the game in the current folder, and returns its path.

@@ -19,11 +19,13 @@ pub(crate) struct TestArgs {
 }
 
 pub(crate) fn run(args: &TestArgs) -> anyhow::Result<ExitCode> {
-    let (pack, rules) = super::load(Path::new("."))?;
-    pack.check_names()?;
-    pack.check_set_up(&rules)?;
-    super::print_warnings(&rules);
+    let folder = Path::new(".");
+    let pack = super::compile(folder)?;
     let mut tests = Tests::new(&pack)?;
+    super::warn_of_missing_art(folder, &pack);
+    pack.check_names()?;
+    pack.check_set_up(tests.rules())?;
+    super::print_warnings(tests.rules());
     let mut chosen = tests.list();
     ensure!(!chosen.is_empty(), "there are no tests: add a `func test_something(world: TestWorld)` to a script");
     let filter = args.filter.as_deref().unwrap_or_default();
