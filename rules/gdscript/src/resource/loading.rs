@@ -179,7 +179,10 @@ impl Evaluator<'_> {
         let prefix = if folder.is_empty() { folder } else { folder + "/" };
         let resources = self.machine.resources.clone();
         let mut names = BTreeSet::new();
-        for path in resources.project.resources.keys().chain(resources.scripts.keys()) {
+        let files = resources.project.resources.range(prefix.clone()..).map(|(path, _)| path);
+        let scripts = resources.scripts.range(prefix.clone()..).map(|(path, _)| path);
+        let is_within = |path: &&String| path.starts_with(&prefix);
+        for path in files.take_while(is_within).chain(scripts.take_while(is_within)) {
             self.spend(1)?;
             if let Some(name) = path.strip_prefix(&prefix).and_then(|inner| inner.split_inclusive('/').next()) {
                 self.spend(name.len())?;

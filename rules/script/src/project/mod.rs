@@ -50,6 +50,7 @@ struct Tree<'a> {
     tables: BTreeMap<&'a str, &'a [u8]>,
     /// Of each of the above.
     game_paths: BTreeMap<&'a str, &'a str>,
+    binaries: BTreeSet<&'a str>,
     /// The maps and tables in `content/`.
     content: BTreeMap<&'a str, &'a [u8]>,
     /// The script of each `class_name`. The game's own scripts hide those of addons.
@@ -85,6 +86,7 @@ pub(crate) fn compile<'a>(files: impl IntoIterator<Item = (&'a str, &'a [u8])>) 
             usage = wider;
         }
     }
+    tree.check_binaries(&usage)?;
     tree.check_shared(&usage, &chosen)?;
     Ok(chosen)
 }
@@ -94,7 +96,7 @@ pub(crate) fn resources_of<'a>(files: impl Iterator<Item = (&'a str, &'a [u8])>)
     let resources = files.filter(|(path, _)| match Kind::of(path) {
         Some(Kind::Resource) => true,
         Some(Kind::Table) => has_extension(path, &["json"]),
-        Some(Kind::Script | Kind::Content | Kind::Sidecar | Kind::Scene | Kind::Ignore) | None => false,
+        Some(Kind::Script | Kind::Content | Kind::Sidecar | Kind::Scene | Kind::Binary | Kind::Ignore) | None => false,
     });
     resources.map(|(path, bytes)| (inner_path(path).to_owned(), String::from_utf8_lossy(bytes).into())).collect()
 }
@@ -135,6 +137,7 @@ impl<'a> Tree<'a> {
                 Kind::Resource => _ = tree.resources.insert(inner, Outline::of(bytes)),
                 Kind::Table => _ = tree.tables.insert(inner, bytes),
                 Kind::Content => _ = tree.content.insert(path, bytes),
+                Kind::Binary => _ = tree.binaries.insert(inner),
                 Kind::Sidecar | Kind::Scene | Kind::Ignore => {}
             }
             if matches!(kind, Kind::Script | Kind::Resource | Kind::Table)
@@ -148,7 +151,7 @@ impl<'a> Tree<'a> {
                 // A script that was moved outside the editor leaves its sidecar behind.
                 Kind::Sidecar if is_game_file(owner) && !files.contains_key(owner) => None,
                 Kind::Sidecar => uids_in(&String::from_utf8_lossy(bytes)).next().map(str::to_owned),
-                Kind::Script | Kind::Table | Kind::Content | Kind::Ignore => None,
+                Kind::Script | Kind::Table | Kind::Content | Kind::Binary | Kind::Ignore => None,
             };
             if let Some(uid) = uid {
                 tree.owners.entry(uid).or_default().insert(owner);
@@ -231,6 +234,32 @@ impl<'a> Tree<'a> {
             }
         }
         Ok(uids)
+    }
+
+    /// A `.res` file cannot be read, so a folder of resources would silently lack it. It is taken for art if anything
+    /// names it, or if its own folder has no resource with a script.
+    fn check_binaries(&self, usage: &Usage<'a>) -> Result<(), Mistakes> {
+        if self.binaries.is_empty() {
+            return Ok(());
+        }
+        let strings = usage.scripts.iter().flat_map(|path| &self.scripts[path].mentions.strings);
+        let mut named = BTreeSet::from_iter(strings.map(|text| inner_path(text).to_owned()));
+        let mut scripted_folders = BTreeSet::new();
+        for (path, resource) in &self.resources {
+            named.extend(resource.references.iter().filter_map(|reference| reference.resolve(&self.project, path)));
+            if self.targets(path).iter().any(|target| usage.scripts.contains(target)) {
+                scripted_folders.extend(path.rsplit_once('/').map(|(folder, _)| folder));
+            }
+        }
+        for path in self.binaries.iter().filter(|path| !named.contains(**path)) {
+            let is_among_rows = path.rsplit_once('/').is_some_and(|(folder, _)| scripted_folders.contains(folder));
+            if is_among_rows && path.match_indices('/').any(|(at, _)| named.contains(&path[..at])) {
+                let mistake = Mistake::new(path, 1, "this is a binary resource, which the rules cannot read");
+                let remedy = "save it as `.tres` in Godot; if it is art, move it to a folder of its own";
+                return Err(refusal(mistake.remedy(remedy).to_string()));
+            }
+        }
+        Ok(())
     }
 
     /// A client has neither the API nor the other files, but it can have the same addons.

@@ -32,6 +32,8 @@ pub(crate) enum Kind {
     Sidecar,
     /// Only its uid is read.
     Scene,
+    /// A `.res` file. Only its path counts.
+    Binary,
     /// See [`IGNORE_FILE`].
     Ignore,
 }
@@ -93,6 +95,7 @@ impl Kind {
             (is(&TABLE_EXTENSIONS), Self::Table),
             (is(&["uid", "import"]), Self::Sidecar),
             (is(&["tscn"]), Self::Scene),
+            (is(&["res"]), Self::Binary),
             // At the top, it hides the rules from a Godot project around them.
             (name == IGNORE_FILE && inner != IGNORE_FILE, Self::Ignore),
         ];

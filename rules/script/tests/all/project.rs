@@ -248,3 +248,13 @@ fn a_stray_copy_of_a_script_is_named() {
         assert_refused(&[("rules/a.gd", script), ("rules/a copy.gd", script)], &["rules/a.gd", "rules/a copy.gd"]);
     }
 }
+
+#[test]
+fn a_binary_resource_among_the_rows_of_a_table_is_refused() {
+    let main = main("\n\tapp.table(Item, 'res://items')", "ctx.table(Item).size()");
+    let row = resource("a1", "item.gd", "");
+    let with =
+        |binary| [("rules/main.gd", &*main), ("rules/item.gd", ITEM), ("rules/items/a.tres", &row), (binary, "")];
+    assert_refused(&with("rules/items/b.res"), &["rules/items/b.res:1", "save it as `.tres`"]);
+    assert_eq!(shown(&with("rules/items/meshes/b.res")), "1");
+}
