@@ -47,16 +47,23 @@ replay_stored_logs() {
   rmdir "$folder"
 }
 
-# replay_stored_scripts EMULATOR... PROGRAM: compiles the stored game in GDScript, and replays its logs.
+# replay_stored_scripts EMULATOR... PROGRAM: compiles the stored games in GDScript, and replays their logs.
 replay_stored_scripts() (
   need zstd
   folder=$(mktemp -d)
   trap 'rm -rf "$folder"' EXIT
-  tar --extract --file jepsen-style-tests/fixtures/cluster-scripts.tar.zst --directory "$folder"
-  cd "$folder/data/game" || return
-  "$@" build --out server.exe
-  for region in 1 2; do
-    "${@:1:$#-1}" ./server.exe replay --data ../node-1 --region $region --summary >summary
-    grep -E 'hashes: [1-9][0-9]* of' summary
+  fixtures=$PWD/jepsen-style-tests/fixtures
+  # Each with its number of regions.
+  for each in cluster-{scripts:2,toolbox:1}; do
+    name=${each%:*}
+    mkdir "$folder/$name"
+    tar --extract --file "$fixtures/$name.tar.zst" --directory "$folder/$name"
+    cd "$folder/$name/data/game" || return
+    "$@" build --out server.exe
+    for region in $(seq "${each#*:}"); do
+      "${@:1:$#-1}" ./server.exe replay --data ../node-1 --region "$region" --summary >summary
+      echo -n "$name, region $region: "
+      grep -E 'hashes: [1-9][0-9]* of' summary
+    done
   done
 )

@@ -14,7 +14,7 @@ use crate::desk::Desk;
 use crate::failover::{all_here, end_bots};
 use crate::fixtures::{
     ACCOUNTS, AGED, ANCESTRY, ECONOMY, GROUPS, GROWN, INSTANCES, MAINTENANCE, MAPS, MUTES, PLACED, PUBLISHED,
-    RELEASE_0_2, REPORTS, RESTORED, SCRIPTS, SERVICES, SWEPT, Stored, V1, nodes_in, unpack,
+    RELEASE_0_2, REPORTS, RESTORED, SCRIPTS, SERVICES, SWEPT, Stored, TOOLBOX, V1, nodes_in, unpack,
 };
 use crate::moving_borders::judge;
 use crate::patron::{PASSWORD, Patron, credentials};
@@ -307,8 +307,15 @@ async fn replay_open_and_restore(
 
 /// The same scripts must give the same hashes, whichever release has compiled them.
 pub async fn scripts(demo: &Scene) -> anyhow::Result<Outcome> {
+    replay_scripts(demo, &SCRIPTS, 497).await?;
+    std::fs::remove_dir_all(demo.folder.join("cluster"))?;
+    replay_scripts(demo, &TOOLBOX, 66).await?;
+    Ok(Outcome::Shown("a new compilation and the stored pack replay each log".into()))
+}
+
+async fn replay_scripts(demo: &Scene, stored: &Stored, hashes: u32) -> anyhow::Result<()> {
     let data = demo.folder.join("cluster");
-    SCRIPTS.unpack(&demo.binary, &data).await?;
+    stored.unpack(&demo.binary, &data).await?;
     let scene = &with_server_of(demo, &data.join("game")).await?;
     let mut cluster = scene.cluster(&[])?;
     let desk = Desk::of(scene, &cluster);
@@ -318,12 +325,12 @@ pub async fn scripts(demo: &Scene) -> anyhow::Result<Outcome> {
     let mut append = tokio::process::Command::new("sh");
     ensure!(append.args(["-c", "cat cluster/pack >>server"]).current_dir(&demo.folder).status().await?.success());
     for summary in [fresh, desk.run(replay).await?] {
-        ensure!(summary.contains("hashes: 497 of 497 match"), "{summary}");
+        ensure!(summary.contains(&format!("hashes: {hashes} of {hashes} match")), "{summary}");
     }
     cluster.start().await?;
-    SCRIPTS.is_in(scene, &cluster).await?;
+    stored.is_in(scene, &cluster).await?;
     cluster.stop().await?;
-    Ok(Outcome::Shown("a new compilation and the stored pack replay the log".into()))
+    Ok(())
 }
 
 /// The server is built with other rules, so the published ones can come only from the data folder or the backup.
