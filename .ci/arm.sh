@@ -1,4 +1,4 @@
-# Builds for 64-bit ARM on Debian, without rustup, and replays the stored logs under qemu-user.
+# Builds for 64-bit ARM on Debian, and replays the stored logs under qemu-user.
 # shellcheck shell=bash
 
 # Exported, because each step runs in a new shell.
@@ -6,23 +6,14 @@ export ARM=aarch64-unknown-linux-gnu
 
 # arm_cargo COMMAND ARGUMENT...: runs cargo for ARM. Everything is kept in target/arm.
 arm_cargo() {
-  local command=$1 tools sysroot version
+  local command=$1
   shift
   need gcc-aarch64-linux-gnu libc6-dev-arm64-cross
-  sysroot=$(rustc --print sysroot)
-  version=$(rustc --version | cut -d ' ' -f 2)
-  tools=$PWD/target/arm/tools-$version
-  if [ ! -e "$tools/complete" ]; then
-    rm -rf "$tools"
-    # conda-forge lacks this version's standard library for ARM, so that is built from its sources.
-    micromamba create -y -q -p "$tools" -c conda-forge --no-deps "rust-src=$version"
-    cp -a "$sysroot/bin" "$sysroot/lib" "$tools"
-    touch "$tools/complete"
-  fi
+  rustup target add "$ARM"
   # Optimising would take longer than the replays.
-  PATH=$tools/bin:$PATH RUSTC_BOOTSTRAP=1 CARGO_TARGET_DIR=$PWD/target/arm CARGO_INCREMENTAL=0 \
+  CARGO_TARGET_DIR=$PWD/target/arm CARGO_INCREMENTAL=0 \
     CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc \
-    cargo "$command" --locked -Zbuild-std --target "$ARM" --config profile.dev.debug=false \
+    cargo "$command" --locked --target "$ARM" --config profile.dev.debug=false \
     --config 'profile.dev.package."*".opt-level=0' --config 'profile.dev.package."*".debug-assertions=false' \
     --config profile.dev.package.marchland-raft.opt-level=0 --config profile.dev.package.marchland-maps.opt-level=0 "$@"
 }

@@ -92,8 +92,10 @@ pub(crate) fn run(args: &TimeZonesArgs) -> anyhow::Result<()> {
         println!("{path} already has the rules of {source}.");
         return Ok(());
     }
-    std::fs::write(&args.out, &new)
-        .with_context(|| format!("cannot write {path}; run this in the game's folder, or create the file's folder"))?;
+    if let Some(folder) = args.out.parent() {
+        std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+    }
+    std::fs::write(&args.out, &new).with_context(|| format!("cannot write {path}"))?;
     println!("Wrote {} to {path}, from {source}.", changed.join(", "));
     if !exists {
         println!("Pass this file to `app.time_zones`.");
