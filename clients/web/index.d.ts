@@ -507,6 +507,8 @@ export interface Schema {
   routes: RouteSchema[];
   /** After a patch has moved an event's fields, the client reads only the values that list its `shape`. */
   events: { name: string; code: number; type: string; shape?: number }[];
+  /** Where the scripts of a Godot client declare enums. */
+  shared_enums?: { [name: string]: { script: string; path: string[] } };
 }
 
 export interface TypeSchema {
@@ -523,6 +525,8 @@ export interface FieldSchema {
   number: number | string;
   doc?: string;
   type: FieldType;
+  /** Whether the rules give it an initial value, and so always send it. */
+  default?: boolean;
   /** Show the field as a bar that is full at this value. */
   bar?: number;
 }
@@ -533,6 +537,8 @@ export interface ComponentSchema {
   seen_by: 'everyone' | 'owner' | 'server';
   type?: string;
   colour?: string;
+  /** The nearest of a script's base classes that clients see too. */
+  base?: string;
   /** As for an event. */
   shape?: number;
 }

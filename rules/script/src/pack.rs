@@ -111,10 +111,11 @@ impl Pack {
         first.map_or(Ok(()), |mistake| Err(Mistakes(vec![mistake.render(&self.sources)])))
     }
 
-    /// The files that resources name, but that a pack does not have. It cannot tell whether they exist.
+    /// The art that resources name, and the files of addons that shared ones use. It cannot tell whether clients have
+    /// them.
     #[must_use]
     pub fn art(&self) -> Vec<ArtReference> {
-        project::art_of(&self.project, &self.content)
+        project::art_of(&self.project, &self.content, &self.sources)
     }
 
     /// The game's name, which generated clients get.

@@ -113,6 +113,11 @@ impl App {
                 ty.describe(types);
             }
         });
+        let bases = types.notes.bases.clone();
+        let shared_enums = types.notes.shared_enums.clone();
+        let is_visible =
+            |name: &str| self.components.get(&code_of(name)).is_some_and(|it| it.seen_by != SeenBy::Server);
+        let base = |name: &str| bases.get(name)?.iter().copied().find(|base| is_visible(base));
         let mut name = |ty: &TypeInfo| ty.describe(&mut types).to_string();
         let shape = |ty: &TypeInfo| shape_hash((&ty.types(), ty.name));
         let components = self.components.iter().map(|(&code, component)| ComponentSchema {
@@ -121,6 +126,7 @@ impl App {
             seen_by: component.seen_by,
             ty: (component.seen_by != SeenBy::Server).then(|| name(&component.ty)),
             colour: component.colour.map(str::to_owned),
+            base: base(component.ty.name).map(str::to_owned),
             shape: (component.seen_by != SeenBy::Server).then(|| shape(&component.ty)),
         });
         let mut components: Vec<_> = components.collect();
@@ -143,7 +149,7 @@ impl App {
         components.sort_by(|a, b| a.name.cmp(&b.name));
         routes.sort_by(|a, b| a.name.cmp(&b.name));
         events.sort_by(|a, b| a.name.cmp(&b.name));
-        Schema { format: Schema::FORMAT, name: self.name.clone(), types, components, routes, events }
+        Schema { format: Schema::FORMAT, name: self.name.clone(), types, components, routes, events, shared_enums }
     }
 
     fn is_hashed(&self, type_name: &str) -> bool {

@@ -9,15 +9,21 @@
 //!
 //! The hash covers the names, numbers and types of those fields. A server whose types have since gained fields leaves
 //! them out and gets the same hash, so it needs no list of earlier clients.
+//!
+//! An enum with gaps can gain a member between two others. In place of its number of fields, it has 0, that number,
+//! and the distance of each value from the one before.
 
 use marchland_region_core::{hash, mix};
 
-use super::{Type, Types};
+use super::{Field, Kind, Type, Types};
 use crate::protobuf::{self, Input, Source, WireType};
 
 /// Protobuf reserves it.
 pub(crate) const SHAPE_FIELD: u32 = 19_000;
 const HASH_BYTES: usize = 4;
+/// A shape takes from the size of a request. A part that would be longer lists no values, and then its enums can gain
+/// members only at the end.
+const LISTING_PART_MAX_BYTES: usize = 96;
 
 /// A request or a reply: the name of its type, among these types.
 pub(crate) type Root<'a> = (&'a Types, &'a str);
@@ -34,11 +40,15 @@ struct Walk<'a, F> {
     types: &'a Types,
     order: Order,
     seen: Vec<&'a str>,
-    /// Gets a type's number of fields, and returns how many of them count. `None` ends the walk.
-    count: F,
+    select: F,
 }
 
-impl<'a, F: FnMut(usize) -> Option<usize>> Walk<'a, F> {
+/// Gets the fields of a type, and keeps those that count. `None` ends the walk.
+trait Select: FnMut(Kind, &mut Vec<&Field>) -> Option<()> {}
+
+impl<F: FnMut(Kind, &mut Vec<&Field>) -> Option<()>> Select for F {}
+
+impl<'a, F: Select> Walk<'a, F> {
     fn of_type(&mut self, ty: &'a Type) -> Option<u64> {
         Some(match ty {
             // An integer may get wider.
@@ -63,21 +73,39 @@ impl<'a, F: FnMut(usize) -> Option<usize>> Walk<'a, F> {
         }
         // A further name for a member changes nothing that is sent.
         fields.dedup_by_key(|field| field.number);
-        fields[..(self.count)(fields.len())?].iter().try_fold(definition.kind as u64, |sum, field| {
+        (self.select)(definition.kind, &mut fields)?;
+        fields.iter().try_fold(definition.kind as u64, |sum, field| {
             Some(mix(hash(mix(sum, field.number.cast_unsigned()), field.name.as_bytes()), self.of_type(&field.ty)?))
         })
     }
 }
 
-fn walk((types, root): Root<'_>, order: Order, count: impl FnMut(usize) -> Option<usize>) -> Option<[u8; HASH_BYTES]> {
-    Walk { types, order, seen: Vec::new(), count }.of_definition(root).map(|sum| (sum as u32).to_le_bytes())
+fn walk((types, root): Root<'_>, order: Order, select: impl Select) -> Option<[u8; HASH_BYTES]> {
+    Walk { types, order, seen: Vec::new(), select }.of_definition(root).map(|sum| (sum as u32).to_le_bytes())
 }
 
 pub(crate) fn part_of(root: Root<'_>) -> Vec<u8> {
+    let part = write_part(root, true);
+    if part.len() <= LISTING_PART_MAX_BYTES { part } else { write_part(root, false) }
+}
+
+fn write_part(root: Root<'_>, lists_values: bool) -> Vec<u8> {
     let mut part = Vec::new();
-    let sum = walk(root, Order::Ascending, |fields| {
-        protobuf::write_varint(fields as u64, &mut part);
-        Some(fields)
+    let sum = walk(root, Order::Ascending, |kind: Kind, fields: &mut Vec<&Field>| {
+        let has_gaps = kind == Kind::Enum && (0..).zip(fields.iter()).any(|(at, member)| member.number != at);
+        let is_listed = lists_values && has_gaps;
+        if is_listed {
+            part.push(0);
+        }
+        protobuf::write_varint(fields.len() as u64, &mut part);
+        if is_listed {
+            let mut last = 0;
+            for member in fields.iter() {
+                protobuf::write_varint(member.number.wrapping_sub(last).cast_unsigned(), &mut part);
+                last = member.number;
+            }
+        }
+        Some(())
     });
     part.extend(sum.unwrap_or_default());
     part
@@ -103,7 +131,7 @@ pub(crate) fn split_shape(body: &[u8]) -> (&[u8], &[u8]) {
     body.split_at(if has_shape { body.len() - input.rest().len() } else { 0 })
 }
 
-#[derive(PartialEq)]
+#[derive(Debug, PartialEq)]
 pub(crate) enum Part {
     Known,
     /// The client has more fields, so the hash cannot be compared.
@@ -121,16 +149,35 @@ pub(crate) fn compare(root: Root<'_>, part: &[u8]) -> Part {
 fn compare_in(order: Order, root: Root<'_>, part: &[u8]) -> Part {
     let Some((counts, sum)) = part.split_last_chunk() else { return Part::Other };
     let (mut counts, mut is_longer) = (Input::new(counts, Source::Other), false);
-    let own = walk(root, order, |fields| {
-        let count = usize::try_from(counts.varint().ok()?).ok()?;
-        is_longer = count > fields;
-        (!is_longer).then_some(count)
+    let own = walk(root, order, |kind: Kind, fields: &mut Vec<&Field>| {
+        let first = counts.varint().ok()?;
+        let is_listed = kind == Kind::Enum && first == 0;
+        let count = usize::try_from(if is_listed { counts.varint().ok()? } else { first }).ok()?;
+        is_longer = count > fields.len();
+        if is_longer {
+            return None;
+        }
+        if is_listed {
+            *fields = listed(&mut counts, count, fields)?;
+        }
+        fields.truncate(count);
+        Some(())
     });
     match own {
         Some(own) if own == *sum => Part::Known,
         None if is_longer => Part::Longer,
         Some(_) | None => Part::Other,
     }
+}
+
+/// The members whose values a part lists. `None` if the enum lacks one of them.
+fn listed<'a>(part: &mut Input<'_>, count: usize, members: &[&'a Field]) -> Option<Vec<&'a Field>> {
+    let mut value = 0_i64;
+    let mut next = || {
+        value = value.wrapping_add(part.varint().ok()?.cast_signed());
+        members.iter().copied().find(|member| member.number == value)
+    };
+    (0..count).map(|_| next()).collect()
 }
 
 /// Whether a client with this shape means the same call. Its reply may have more fields, as it does after a world has
@@ -150,6 +197,7 @@ mod tests {
 
     use super::*;
     use crate::Message;
+    use crate::schema::{Definition, Scalar};
 
     macro_rules! messages {
         ($($name:ident { $($field:ident: $ty:ty),* })*) => {$(
@@ -191,6 +239,34 @@ mod tests {
     fn a_client_may_know_more_of_a_reply_but_not_of_a_request() {
         assert!(server::<Bid, Bid>(&shape::<Bid, Longer>()));
         assert!(!server::<Bid, Bid>(&shape::<Longer, Bid>()));
+    }
+
+    fn with_members(members: &[(&str, i64)]) -> Types {
+        let mut types = Types::default();
+        let unit = Type::Scalar(Scalar::Unit);
+        let fields = members.iter().map(|(name, value)| Field::new(name, *value, unit.clone())).collect();
+        types.definitions.insert("E".into(), Definition { doc: String::new(), kind: Kind::Enum, fields });
+        types
+    }
+
+    #[test]
+    fn an_enum_can_gain_a_member_anywhere_but_keeps_its_values() {
+        let old = [("None", -1), ("Fire", 10), ("Ice", 20)];
+        let part = part_of((&with_members(&old), "E"));
+        let judge = |members: &[(&str, i64)]| compare((&with_members(members), "E"), &part);
+        for value in [i64::MIN, -2, 0, 15, 21] {
+            assert_eq!(judge(&[&old[..], &[("New", value)]].concat()), Part::Known, "{value}");
+        }
+        assert_eq!(judge(&[("None", -1), ("Fire", 10), ("Ice", 21)]), Part::Other);
+        assert_eq!(judge(&[("None", -1), ("Fire", 20), ("Ice", 10), ("New", 15)]), Part::Other);
+        assert_eq!(judge(&old[..2]), Part::Longer);
+    }
+
+    #[test]
+    fn a_large_enum_lists_no_values() {
+        let members = Vec::from_iter((1..=100).map(|at| ("Ware", at * 10)));
+        let part = part_of((&with_members(&members[..99]), "E"));
+        assert_eq!((part.len(), compare((&with_members(&members), "E"), &part)), (1 + HASH_BYTES, Part::Known));
     }
 
     /// Released clients have them.

@@ -192,6 +192,11 @@ impl Change<'_> {
                     (Some(path), Kind::Enum) => {
                         format!(", or write `{} = {}`", member(path, definition, new), old.number)
                     }
+                    (Some(_), _) if self.new.notes.bases.get(new_type).is_some_and(|it| !it.is_empty()) => format!(
+                        ", or give it the `number` {} in `FIELDS`; in a base class, declare a new variable before the \
+                         last one, and give it an unused `number` such as 100, and the last one its present `number`",
+                        old.number
+                    ),
                     (Some(_), _) => format!(", or give it the `number` {} in `FIELDS`", old.number),
                 };
                 Err(Incompatible::Moved { field, from: old.number, to: new.number, remedy })

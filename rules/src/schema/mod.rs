@@ -47,6 +47,18 @@ pub struct Schema {
     pub components: Vec<ComponentSchema>,
     pub routes: Vec<RouteSchema>,
     pub events: Vec<EventSchema>,
+    /// The enums among `types` that a script in `rules/shared/` declares, by their names there.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub shared_enums: BTreeMap<String, SharedEnum>,
+}
+
+/// Where a client's copy of the shared scripts has an enum.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SharedEnum {
+    /// The part after `res://`.
+    pub script: String,
+    /// The classes around it and its own name, such as `Door` and `State`.
+    pub path: Vec<String>,
 }
 
 impl Schema {
@@ -76,6 +88,9 @@ pub struct ComponentSchema {
     pub ty: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub colour: Option<String>,
+    /// The nearest of a script's base classes that clients see too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub base: Option<String>,
     /// See [`EventSchema::shape`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shape: Option<u32>,
@@ -153,6 +168,11 @@ pub(crate) struct Notes {
     /// Of each of a script's types.
     #[serde(skip)]
     names: BTreeMap<String, Names>,
+    /// For each of a script's classes: the stored names of the game's classes that it extends, the nearest first.
+    #[serde(skip)]
+    pub(crate) bases: BTreeMap<String, Vec<&'static str>>,
+    #[serde(skip)]
+    pub(crate) shared_enums: BTreeMap<String, SharedEnum>,
 }
 
 /// Whether an encoded value is that of a field which was left out.
@@ -195,6 +215,16 @@ impl Types {
     #[doc(hidden)]
     pub fn note_migration(&mut self, type_name: &str, code_hash: u64) {
         self.notes.migrations.insert(type_name.to_owned(), code_hash);
+    }
+
+    #[doc(hidden)]
+    pub fn note_bases(&mut self, type_name: &str, bases: &[&'static str]) {
+        self.notes.bases.insert(type_name.to_owned(), bases.to_vec());
+    }
+
+    #[doc(hidden)]
+    pub fn note_shared_enum(&mut self, type_name: &str, place: SharedEnum) {
+        self.notes.shared_enums.insert(type_name.to_owned(), place);
     }
 
     /// The type of a field, without the names and parts of other types. Empty for a container or an optional value.

@@ -40,6 +40,13 @@ impl Bindings {
         &self.0.name
     }
 
+    /// The same for a Godot project without a copy of `rules/shared/`. Its script declares all enums itself.
+    #[must_use]
+    pub fn without_shared_scripts(mut self) -> Self {
+        self.0.shared_enums.clear();
+        self
+    }
+
     /// A script with the `class_name` `class`.
     ///
     /// # Errors
@@ -81,6 +88,9 @@ fn check(schema: &Schema) -> Result<()> {
     for component in &schema.components {
         identifier(&component.name)?;
         component.ty.as_ref().map_or(Ok(()), message)?;
+    }
+    for place in schema.shared_enums.values() {
+        place.path.iter().try_for_each(|name| identifier(name))?;
     }
     for event in &schema.events {
         identifier(&event.name)?;

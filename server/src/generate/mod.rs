@@ -150,6 +150,8 @@ fn files(args: &GenerateArgs, folder: &Path, schema: &str) -> anyhow::Result<Vec
     let class = class_name(bindings.name());
     let [gdscript, typescript] = args.paths(folder, bindings.name());
     ensure!(gdscript.is_none() || gdscript != typescript, "--gdscript and --typescript name the same file");
+    let has_shared = gdscript.as_ref().is_some_and(|path| scripts::shared::reach(folder, path));
+    let bindings = if has_shared { bindings } else { bindings.without_shared_scripts() };
     let gdscript = gdscript.map(|path| bindings.gdscript(&class).map(|text| (text, path))).transpose()?;
     let typescript = typescript.map(|path| bindings.typescript(&class).map(|text| (text, path))).transpose()?;
     Ok(gdscript.into_iter().chain(typescript).chain(scripts::generated_files(folder)?).collect())
@@ -283,6 +285,24 @@ mod tests {
         fs::write(path("godot/shared/items/sword.tres"), "edited here").unwrap();
         assert!(update(false).unwrap_err().contains("move it there to keep its changes"));
         assert_eq!(copy("items/sword.tres").unwrap(), "edited here");
+    }
+
+    #[test]
+    fn only_a_client_with_the_shared_scripts_uses_their_enums() {
+        let folder = game(&[("godot/project.godot", ""), ("rules/project.godot", "")]);
+        let schema = r#"{"format": 1, "name": "mygame", "routes": [], "events": [], "components": [],
+            "types": {"Job": {"doc": "", "kind": "enum",
+                "fields": [{"name": "Bard", "number": 0, "doc": "", "type": "unit"}]}},
+            "shared_enums": {"Job": {"script": "shared/jobs.gd", "path": ["Job"]}}}"#;
+        for (file, expected) in [
+            ("godot/net/game.gd", "const Job := preload(\"res://shared/jobs.gd\").Job"),
+            ("other/game.gd", "enum Job {"),
+        ] {
+            let script = folder.path().join(file);
+            let args = GenerateArgs { gdscript: Some(script.clone()), ..GenerateArgs::default() };
+            update(&args, folder.path(), schema).unwrap();
+            assert!(fs::read_to_string(script).unwrap().contains(expected), "{file}");
+        }
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! Finds the textures, scenes and sounds that resources name, but that are missing. Godot cannot load such a resource.
+//! Finds the textures, scenes and sounds that resources name, and the addons that shared files use, if clients lack
+//! them. Godot cannot load such a file.
 //!
 //! The rules need only the paths, and a server's checkout may have no art, so this never stops a build.
 
@@ -27,7 +28,10 @@ pub(super) fn warning(game: &Path, art: &[ArtReference]) -> Option<String> {
         0 => String::new(),
         count => format!(" (and {count} more)"),
     };
-    Some(format!("{file}:{line}: Godot cannot load this resource, because clients have no `res://{target}`{others}"))
+    let remedy = if target.starts_with("addons/") { "; install that addon in the client's project too" } else { "" };
+    Some(format!(
+        "{file}:{line}: Godot cannot load this file, because clients have no `res://{target}`{others}{remedy}"
+    ))
 }
 
 #[cfg(test)]
@@ -49,7 +53,8 @@ mod tests {
         assert_eq!(warn("rules/axe.tres", &["shared/a.png", "shared/b.png", "c.png", "d.png"]), None);
         assert_eq!(
             warn("rules/shared/a.tres", &["shared/a.png", "c.png", "d.png", "shared/e.tscn"]).unwrap(),
-            "rules/shared/a.tres:3: Godot cannot load this resource, because clients have no `res://d.png` (and 1 more)"
+            "rules/shared/a.tres:3: Godot cannot load this file, because clients have no `res://d.png` (and 1 more)"
         );
+        assert!(warn("rules/shared/a.gd", &["addons/kit.gd"]).unwrap().ends_with("in the client's project too"));
     }
 }

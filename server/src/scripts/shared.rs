@@ -54,15 +54,23 @@ fn shared_files(game: &Path) -> anyhow::Result<Vec<String>> {
     Ok(files.filter_map(|path| path.strip_prefix(&prefix).map(str::to_owned)).collect())
 }
 
+fn has_projects(game: &Path) -> bool {
+    [RULES_FOLDER, CLIENT_FOLDER].iter().all(|name| game.join(name).join("project.godot").is_file())
+}
+
 impl Folders {
     /// `None` without a client, and if its folder is a link to the other one.
     fn of(game: &Path) -> Option<Self> {
-        let projects = [RULES_FOLDER, CLIENT_FOLDER].map(|name| game.join(name));
-        let has_projects = projects.iter().all(|project| project.join("project.godot").is_file());
-        let [source, client] = projects.map(|project| project.join(SHARED_FOLDER));
+        let [source, client] = [RULES_FOLDER, CLIENT_FOLDER].map(|name| game.join(name).join(SHARED_FOLDER));
         let is_link = source.canonicalize().is_ok_and(|source| client.canonicalize().is_ok_and(|it| it == source));
-        (has_projects && !is_link).then_some(Self { source, client })
+        (has_projects(game) && !is_link).then_some(Self { source, client })
     }
+}
+
+/// Whether a file is part of the client's project, and that gets the shared files.
+pub(crate) fn reach(game: &Path, file: &Path) -> bool {
+    let [client, file] = [&game.join(CLIENT_FOLDER), file].map(|path| std::path::absolute(path).unwrap_or_default());
+    has_projects(game) && file.starts_with(client)
 }
 
 /// The content and the path of each script's copy.

@@ -20,6 +20,8 @@ const STORABLE: &str = "use bool, int, float, String, a vector or a type like it
     ItemId, another class, or a typed container of these, such as `Array[int]` or `Dictionary[String, int]`";
 const BY_REFERENCE: &str = "store its id or its `resource_path` as a String, and look the resource up when you need it";
 const AS_RESOURCE: &str = "A class that is only a row of JSON can extend `Resource` instead, and then needs no types";
+const NESTED: &str = "put the inner container into a class of its own, and store objects of that class";
+const GENERATOR: &str = "store its `seed` and its `state` as ints, and give them to a new one in this order";
 const RESOURCE: &str = "Resource";
 const UNTYPED: &str = "give it a type, as in `health: int`, or write `:=` before its initial value";
 
@@ -136,7 +138,11 @@ impl Layouts {
         let version = migration.as_ref().map_or(1, |it| it.previous.version + 1);
         let path = keep(&format!("{} ({RULES_FOLDER}/{}:{})", info.name, info.path, info.line));
         let layout = Layout::new(stored_name(&mut e.values, class)?, path, fields);
+        let api = &e.host.game.api;
+        let bases = program.lineage(class).skip(1).filter(|base| !api.declares(*base) && !program.is_engine(*base));
+        let bases = bases.filter_map(|base| stored_name(&mut e.values, base).ok()).collect();
         Ok(Layout {
+            bases,
             names: self.declarations(e).of_class(program, class, layout.name),
             doc: info.doc.to_owned(),
             class: Some(class),
@@ -245,6 +251,8 @@ impl Layouts {
         let remedy = match ty.base {
             Plain::Any => UNTYPED,
             _ if has_resource => BY_REFERENCE,
+            _ if matches!(ty.item, Plain::Of(Kind::Array | Kind::Dictionary | Kind::Packed(_))) => NESTED,
+            _ if type_name == "RandomNumberGenerator" => GENERATOR,
             _ => STORABLE,
         };
         let is_untyped = ty.base == Plain::Any || type_name == "Array" || type_name == "Dictionary";
@@ -297,8 +305,8 @@ impl Layouts {
         }
         let program = e.values.program;
         let (name, members) = program.enumeration(id);
-        let (names, file) = self.declarations(e).of_enum(&mut e.values, id, keep(variable.path));
-        let new = Enum::of_script(name, members, names, file).ok_or_else(|| {
+        let (names, origin) = self.declarations(e).of_enum(&mut e.values, id, keep(variable.path));
+        let new = Enum::of_script(name, members, names, origin).ok_or_else(|| {
             at(variable, format!("the enum `{name}` cannot be stored or sent"))
                 .remedy("give it at least one member, and use ASCII letters in its names")
         })?;

@@ -2,8 +2,9 @@
 
 use std::sync::OnceLock;
 
-use marchland::schema::{self, Definition, Names, Scalar, Types, flag_mask};
+use marchland::schema::{self, Definition, Names, Scalar, SharedEnum, Types, flag_mask};
 
+use super::naming::Origin;
 use crate::names::{is_identifier, keep, pascal_case};
 use crate::pack::RULES_FOLDER;
 
@@ -14,6 +15,7 @@ pub(crate) struct Enum {
     path: &'static str,
     /// The same under its qualified name.
     qualified_path: &'static str,
+    shared: Option<SharedEnum>,
     definition: Definition,
     /// The values of members that later rules have added, and that stored values may have.
     pub(crate) kept: OnceLock<Vec<i64>>,
@@ -21,11 +23,20 @@ pub(crate) struct Enum {
 
 impl Enum {
     pub(crate) fn new(name: &'static str, path: &'static str, definition: Definition) -> Self {
-        Self { name, names: Names::plain(name), path, qualified_path: path, definition, kept: OnceLock::new() }
+        Self {
+            name,
+            names: Names::plain(name),
+            path,
+            qualified_path: path,
+            shared: None,
+            definition,
+            kept: OnceLock::new(),
+        }
     }
 
     /// `None` if it has no members, or a name that is not ASCII.
-    pub(super) fn of_script(name: &str, members: &[(String, i64)], names: Names, file: &str) -> Option<Self> {
+    pub(super) fn of_script(name: &str, members: &[(String, i64)], names: Names, origin: Origin<'_>) -> Option<Self> {
+        let Origin { file, shared } = origin;
         if members.is_empty() || !is_identifier(name) || !members.iter().all(|(name, _)| is_identifier(name)) {
             return None;
         }
@@ -39,7 +50,7 @@ impl Enum {
         let listed = Vec::from_iter(members.iter().map(|(name, value)| format!("{name}={value}")));
         let path = keep(&format!("enum {name} {{{}}}", listed.join(", ")));
         let qualified_path = keep(&format!("{path} ({RULES_FOLDER}/{file})"));
-        Some(Self { names, qualified_path, ..Self::new(keep(name), path, definition) })
+        Some(Self { names, qualified_path, shared, ..Self::new(keep(name), path, definition) })
     }
 
     /// Whether it is the value of a member. A request can have no other.
@@ -72,6 +83,9 @@ impl Enum {
         let path = if name == self.name { self.path } else { self.qualified_path };
         types.define_described(name, path, 1, |types| {
             types.note_names(name, self.names);
+            if let Some(place) = &self.shared {
+                types.note_shared_enum(name, place.clone());
+            }
             self.definition.clone()
         })
     }

@@ -20,6 +20,8 @@ pub(crate) use self::options::component_options;
 pub(crate) struct Layout {
     pub(crate) name: &'static str,
     pub(crate) names: Names,
+    /// The stored names of the game's classes that it extends, the nearest first.
+    pub(crate) bases: Vec<&'static str>,
     /// Where it is declared.
     pub(crate) path: &'static str,
     pub(crate) doc: String,
@@ -132,6 +134,7 @@ impl Layout {
         Self {
             name,
             names: Names::plain(name),
+            bases: Vec::new(),
             path,
             doc: String::new(),
             kind: Kind::Struct,
@@ -183,6 +186,7 @@ impl Layout {
     /// What a publish must know about a script's class, besides its fields.
     fn note_scripted(&self, name: &str, types: &mut Types) {
         types.note_names(name, self.names);
+        types.note_bases(name, &self.bases);
         for field in &self.fields {
             let initial =
                 if field.is_container() { &field.initial } else { field.default.as_deref().unwrap_or_default() };

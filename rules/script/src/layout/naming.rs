@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use marchland::schema::Names;
+use marchland::schema::{Names, SharedEnum};
 use marchland_gdscript::{ClassId, EnumId, Program, Value, Values};
 
 use crate::names::{is_identifier, keep, pascal_case};
+use crate::project::SHARED_FOLDER;
 
 /// Where a program declares its classes and enums. The compiled form only has them as constants.
 #[derive(Default)]
@@ -16,6 +17,13 @@ pub(super) struct Declarations {
     classes: BTreeMap<String, usize>,
     /// The constants that may be enums, with their classes, by name.
     dictionaries: BTreeMap<String, Vec<(ClassId, Value)>>,
+}
+
+/// Where an enum is declared.
+pub(super) struct Origin<'a> {
+    pub(super) file: &'a str,
+    /// `None` unless clients have its script.
+    pub(super) shared: Option<SharedEnum>,
 }
 
 impl Declarations {
@@ -50,16 +58,30 @@ impl Declarations {
         }
     }
 
-    /// Also returns the enum's file. Of several equal enums, this is taken to be the one in the file at `used_in`.
-    pub(super) fn of_enum<'a>(&self, values: &mut Values<'a>, id: EnumId, used_in: &'a str) -> (Names, &'a str) {
+    /// Of several equal enums, this is taken to be the one in the file at `used_in`.
+    pub(super) fn of_enum<'a>(&self, values: &mut Values<'a>, id: EnumId, used_in: &'a str) -> (Names, Origin<'a>) {
         let program = values.program;
         let (name, members) = program.enumeration(id);
         let all = self.dictionaries.get(name).map_or(&[][..], Vec::as_slice);
         let equal = all.iter().filter(|(_, dictionary)| all.len() == 1 || has_members(values, *dictionary, members));
         match equal.min_by_key(|(class, _)| program.class(*class).path != used_in) {
-            Some((class, _)) => (self.names(program, *class, keep(name), all.len() > 1), program.class(*class).path),
-            None => (Names::plain(keep(name)), used_in),
+            Some(&(class, _)) => {
+                let origin = Origin { file: program.class(class).path, shared: self.shared_enum(program, class, name) };
+                (self.names(program, class, keep(name), all.len() > 1), origin)
+            }
+            None => (Names::plain(keep(name)), Origin { file: used_in, shared: None }),
         }
+    }
+
+    fn shared_enum(&self, program: &Program, mut class: ClassId, name: &str) -> Option<SharedEnum> {
+        let script = program.class(class).path;
+        let mut path = vec![name.to_owned()];
+        while let Some(outer) = self.outer.get(&class) {
+            path.insert(0, program.class(class).name.to_owned());
+            class = *outer;
+        }
+        let is_shared = script.split_once('/').is_some_and(|(folder, _)| folder == SHARED_FOLDER);
+        is_shared.then(|| SharedEnum { script: script.to_owned(), path })
     }
 
     fn names(&self, program: &Program, outer: ClassId, name: &'static str, is_shared: bool) -> Names {

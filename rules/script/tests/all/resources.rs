@@ -180,6 +180,20 @@ fn a_pack_lists_the_art_that_its_resources_name() {
     assert_eq!(pack.art(), [ArtReference { file: "rules/items/iron.tres", line: 3, target: "icons/ore.png".into() }]);
 }
 
+#[test]
+fn a_pack_lists_the_addons_that_shared_scripts_use() {
+    let files = [
+        ("rules/addons/kit/loot.gd", "class_name KitLoot\nextends Resource"),
+        ("rules/shared/ogre.gd", "extends Resource\n@export var loot: KitLoot"),
+        ("rules/chest.gd", "extends Resource\n@export var loot: KitLoot"),
+    ];
+    let pack = Pack::compile("test", files.map(|(path, text)| (path, text.as_bytes()))).unwrap();
+    assert_eq!(
+        pack.art(),
+        [ArtReference { file: "rules/shared/ogre.gd", line: 2, target: "addons/kit/loot.gd".into() }]
+    );
+}
+
 const CARD: &str = "class_name Card
 extends Resource
 enum Kind { ATTACK, TWO_HANDED = 5 }

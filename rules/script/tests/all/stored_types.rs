@@ -317,3 +317,42 @@ fn a_resource_is_stored_as_a_copy_unless_that_would_lose_something() {
         assert!(refusal.contains(expected), "{refusal}");
     }
 }
+
+#[test]
+fn a_base_class_can_gain_a_variable_as_the_refusal_says() {
+    let game = |variables: &str| {
+        pack(&format!(
+            "class Tower extends Component:\n\t{variables}\nclass Frost extends Tower:\n\tvar chill: int\n\
+             func plugin(app: App) -> void:\n\tapp.every_character(Frost)"
+        ))
+    };
+    let mut world = TestWorld::new(game("var level: int"));
+    let refusal = world.publish(game("var level: int\n\tvar glow: int")).unwrap_err().to_string();
+    assert!(refusal.contains("in a base class, declare a new variable before the last one"), "{refusal}");
+    let fields = "const FIELDS := {glow = {number = 100}, level = {number = 1}}";
+    world.publish(game(&format!("{fields}\n\tvar glow: int\n\tvar level: int"))).unwrap();
+}
+
+#[test]
+fn a_member_between_two_others_outdates_no_client() {
+    let schema = |members: &str| {
+        let game =
+            hero(&format!("enum Job {{ {members} }}"), "const SEEN_BY := SeenBy.OWNER\n\tvar job: Job", "return ''");
+        game.rules().unwrap().client_schema().clone()
+    };
+    assert_eq!(schema("BARD = 10, MONK = 20").breaks_with(&schema("BARD = 10, COOK = 15, MONK = 20")), [""; 0]);
+}
+
+#[test]
+fn a_type_that_cannot_be_stored_gets_advice_that_fits_it() {
+    for (ty, advice) in [
+        ("Dictionary[int, PackedInt32Array]", "put the inner container into a class"),
+        ("Array[Array]", "put the inner container into a class"),
+        ("RandomNumberGenerator", "store its `seed` and its `state`"),
+    ] {
+        let script =
+            format!("{START}class Run extends Component:\n\tvar it: {ty}\nfunc plugin(_app: App) -> void: pass");
+        let refusal = refusal(script.as_bytes());
+        assert!(refusal.contains(advice), "{refusal}");
+    }
+}

@@ -9,6 +9,14 @@ pub(super) struct Class {
     pub(super) name: String,
     pub(super) doc: String,
     pub(super) fields: Vec<Field>,
+    pub(super) base: Option<Base>,
+}
+
+/// The generated class that another one extends.
+pub(super) struct Base {
+    pub(super) name: String,
+    /// How many of the first fields it declares.
+    pub(super) fields: usize,
 }
 
 pub(super) struct Field {
@@ -186,7 +194,8 @@ impl Class {
         let class = &self.name;
         out.push_str("\n\n");
         comment(out, "", &self.doc);
-        let _ = writeln!(out, "class {class}:\n\textends RefCounted");
+        let (base, inherited) = self.base.as_ref().map_or(("RefCounted", 0), |base| (&base.name, base.fields));
+        let _ = writeln!(out, "class {class}:\n\textends {base}");
         if let Some(first) = self.variants().next() {
             out.push_str("\tenum Which {\n");
             for constant in self.variants() {
@@ -198,7 +207,7 @@ impl Class {
                  \tvar which := Which.{first}"
             );
         }
-        for (at, field) in self.fields.iter().enumerate() {
+        for (at, field) in self.fields.iter().enumerate().skip(inherited) {
             field.declare(out, at == 0);
         }
         let [bytes, reader, read] = ["bytes", "reader", "read"].map(|name| self.local(name));
@@ -214,6 +223,12 @@ impl Class {
         self.emit_write(out);
         out.push('\n');
         self.emit_read(out);
+    }
+
+    /// Whether its first variables are those of another class.
+    pub(super) fn starts_with(&self, other: &Self) -> bool {
+        let declared = |field: &Field| (field.name.clone(), field.ty(), field.marker());
+        self.fields.iter().take(other.fields.len()).map(declared).eq(other.fields.iter().map(declared))
     }
 
     /// The constants of the enum `Which`.

@@ -6,9 +6,9 @@ use std::fmt::Write;
 
 use anyhow::Result;
 use marchland_rules::schema::values::ValueType;
-use marchland_rules::schema::{self, Definition, Kind, RouteSchema, Scalar, Schema, Type};
+use marchland_rules::schema::{self, Definition, Kind, RouteSchema, Scalar, Schema, SharedEnum, Type};
 
-use super::class::{Class, Field, Label, Value};
+use super::class::{Base, Class, Field, Label, Value};
 use super::names::{free_field, free_function, free_type, free_value, inner, public, snake};
 use super::{IGNORED_WARNINGS, aliases, comment, signature};
 use crate::bindings::{CHARACTER, HEADER, Scope, one_line};
@@ -30,6 +30,8 @@ struct Script<'a> {
     members: Scope,
     /// By their GDScript names.
     classes: BTreeMap<String, Class>,
+    /// For the code of a component: those of its subclasses, in the order of their names.
+    subclasses: BTreeMap<u32, Vec<u32>>,
 }
 
 pub(crate) fn script(schema: &Schema, class: &str) -> Result<String> {
@@ -46,11 +48,13 @@ pub(crate) fn script(schema: &Schema, class: &str) -> Result<String> {
         constants.insert(name.as_str(), constants_of(name, definition)?);
     }
     let members = Scope::with(MEMBERS.split(' '));
-    let mut script = Script { schema, names, constants, types, members, classes: BTreeMap::new() };
+    let mut script =
+        Script { schema, names, constants, types, members, classes: BTreeMap::new(), subclasses: BTreeMap::new() };
     for (name, definition) in schema.types.definitions.iter().filter(|(_, definition)| definition.kind != Kind::Enum) {
         script.add_class(name, definition)?;
     }
     script.add_components(&components)?;
+    script.add_bases();
 
     let mut out = format!(
         "# {HEADER}\n# gdlint: disable=max-file-lines,max-line-length,max-public-methods,function-arguments-number\n\
@@ -130,7 +134,7 @@ impl Script<'_> {
             fields.push(field);
         }
         let name = self.names[ty].clone();
-        self.classes.insert(name.clone(), Class { name, doc: one_line(&definition.doc), fields });
+        self.classes.insert(name.clone(), Class { name, doc: one_line(&definition.doc), fields, base: None });
         Ok(())
     }
 
@@ -149,7 +153,7 @@ impl Script<'_> {
             label: Label::Plain,
         };
         let fields = vec![field("key", 1, key), field("value", 2, value)];
-        self.classes.insert(name.clone(), Class { name: name.clone(), doc: String::new(), fields });
+        self.classes.insert(name.clone(), Class { name: name.clone(), doc: String::new(), fields, base: None });
         name
     }
 
@@ -167,9 +171,49 @@ impl Script<'_> {
             });
         }
         let doc = "The components of an entity. Those that it lacks or hides are [code]null[/code].".to_owned();
-        let class = Class { name: name.to_owned(), doc, fields };
+        let class = Class { name: name.to_owned(), doc, fields, base: None };
         self.classes.insert(name.to_owned(), class);
         Ok(())
+    }
+
+    /// Lets the class of a component extend that of its base, unless one of their variables differs.
+    fn add_bases(&mut self) {
+        let by_name = BTreeMap::from_iter(self.schema.components.iter().map(|it| (it.name.as_str(), it)));
+        let class_of = |component: &schema::ComponentSchema| Some(&self.classes[&self.names[component.ty.as_deref()?]]);
+        let base_of = |component: &schema::ComponentSchema| {
+            let base = *by_name.get(component.base.as_deref()?)?;
+            class_of(component)?.starts_with(class_of(base)?).then_some(base)
+        };
+        let mut bases = Vec::new();
+        for component in by_name.values().copied() {
+            // The limit ends a cycle in a schema that is not a game's.
+            for base in std::iter::successors(base_of(component), |it| base_of(it)).take(by_name.len()) {
+                self.subclasses.entry(base.code).or_default().push(component.code);
+            }
+            if let Some((class, base)) = class_of(component).zip(base_of(component).and_then(class_of)) {
+                bases.push((class.name.clone(), Base { name: base.name.clone(), fields: base.fields.len() }));
+            }
+        }
+        for (name, base) in bases {
+            self.classes.get_mut(&name).expect("it was just read").base = Some(base);
+        }
+    }
+
+    /// The lines that give a missing component the value of its first subclass, as `ctx.component` does.
+    fn stand_ins(&self, components: &str) -> String {
+        let names = BTreeMap::from_iter(self.classes[components].fields.iter().map(|it| (it.number, &it.name)));
+        let mut lines = String::new();
+        // A class with more ancestors is filled later, so that only components which the entity has stand in.
+        let ancestors = |code: &u32| self.subclasses.values().filter(|codes| codes.contains(code)).count();
+        let mut bases = Vec::from_iter(&self.subclasses);
+        bases.sort_by_key(|(code, _)| ancestors(code));
+        for (base, subclasses) in bases {
+            for subclass in subclasses {
+                let (base, subclass) = (names[base], names[subclass]);
+                let _ = writeln!(lines, "\t\tif message.{base} == null:\n\t\t\tmessage.{base} = message.{subclass}");
+            }
+        }
+        if lines.is_empty() { lines } else { format!("\tif message != null:\n{lines}") }
     }
 
     /// The components that clients can receive, with their types.
@@ -230,7 +274,11 @@ impl Script<'_> {
             let doc = "The player's component was added or changed. [code]null[/code] if it was removed.";
             comment(&mut declarations, "", doc);
             signature(&mut declarations, &format!("signal {name}"), &[format!("component: {}", field.ty())], "");
-            let _ = writeln!(handlers.own, "\tif {} in codes:\n\t\t{name}.emit(own.{})", field.number, field.name);
+            let subclasses = self.subclasses.get(&field.number).into_iter().flatten();
+            for (at, code) in [&field.number].into_iter().chain(subclasses).enumerate() {
+                let keyword = if at == 0 { "if" } else { "elif" };
+                let _ = writeln!(handlers.own, "\t{keyword} {code} in codes:\n\t\t{name}.emit(own.{})", field.name);
+            }
         }
         if !declarations.is_empty() {
             let _ = write!(out, "\n{declarations}");
@@ -250,9 +298,16 @@ impl Script<'_> {
             let _ = writeln!(out, "\t{kind} = {},", component.code);
         }
         out.push_str("}\n");
+        let mut shared = String::new();
         for (name, definition) in
             self.schema.types.definitions.iter().filter(|(_, definition)| definition.kind == Kind::Enum)
         {
+            // Godot does not let the values of one enum pass for those of an equal one.
+            if let Some(SharedEnum { script, path }) = self.schema.shared_enums.get(name) {
+                let script = serde_json::json!(format!("res://{script}"));
+                let _ = writeln!(shared, "const {} := preload({script}).{}", self.public_name(name), path.join("."));
+                continue;
+            }
             out.push('\n');
             comment(out, "", &one_line(&definition.doc));
             let _ = writeln!(out, "enum {} {{", self.public_name(name));
@@ -261,6 +316,9 @@ impl Script<'_> {
                 let _ = writeln!(out, "\t{constant} = {},", variant.number);
             }
             out.push_str("}\n");
+        }
+        if !shared.is_empty() {
+            let _ = write!(out, "\n{shared}");
         }
         Ok(())
     }
@@ -285,6 +343,7 @@ impl Script<'_> {
                  \tcode = MarchlandShapes.code_to_read(_SHAPES, code, body, _client.note_outdated)\n{events}"
             );
         }
+        let stand_ins = self.stand_ins(components);
         let codes = if own.is_empty() { "_codes" } else { "codes" };
         let _ = write!(
             out,
@@ -298,7 +357,7 @@ impl Script<'_> {
              \town = _decode(_client.own.encode(), _client.note_outdated)\n{own}\n\n\
              static func _decode(body: PackedByteArray, on_outdated: Callable) -> {components}:\n\
              \tvar message := {components}.decode(MarchlandShapes.readable(_SHAPES, body, on_outdated))\n\
-             \treturn message if message != null else {components}.new()\n\n\n\
+             {stand_ins}\treturn message if message != null else {components}.new()\n\n\n\
              ## The components of an entity in view that everyone sees.\n\
              static func components_of(entity: MarchlandEntity) -> {components}:\n\
              \tif entity.decoded_look == null:\n\t\tentity.decoded_look = _decode(entity.look, entity.on_outdated)\n\

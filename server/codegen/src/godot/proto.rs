@@ -169,7 +169,12 @@ fn class(message: &MessageDescriptor, types: &BTreeMap<String, String>, comments
         fields.push(converted);
     }
     fields.sort_by_key(|field| field.number);
-    Ok(Class { name: types[message.full_name()].clone(), doc: comments.of(message.path()).to_owned(), fields })
+    Ok(Class {
+        name: types[message.full_name()].clone(),
+        doc: comments.of(message.path()).to_owned(),
+        fields,
+        base: None,
+    })
 }
 
 fn value(kind: &Kind, types: &BTreeMap<String, String>) -> Result<Value> {

@@ -151,8 +151,6 @@ fn with_node_each_value_of_a_script_makes_a_round_trip() {
 #[ignore = "needs Godot"]
 fn with_godot_each_value_of_a_script_makes_a_round_trip() {
     round_trip(|schema, sent| {
-        let folder = folder_with(&["clients/godot/addons"]);
-        let folder = folder.path();
         let mut functions = functions().replace(".State", "State").replace(": All", ": Game.All");
         for name in [" All", "Mood", "ITEM_TIER", "Element", "Wide", "DoorState", "QuestState"] {
             let qualified = if name == " All" { " Game.All".to_owned() } else { format!("Game.{name}") };
@@ -167,20 +165,102 @@ fn with_godot_each_value_of_a_script_makes_a_round_trip() {
              \tquit(0 if wrong.is_empty() else 1)\n",
             hex::encode(sent)
         );
-        let strict = fs::read_to_string(workspace_root().join("clients/godot/test/strict.cfg")).unwrap();
-        for (name, text) in [
-            ("game.gd", Bindings::parse(schema).unwrap().gdscript("Game").unwrap()),
-            ("main.gd", script),
-            ("project.godot", format!("config_version=5\n{strict}")),
-        ] {
-            fs::write(folder.join(name), text).unwrap();
-        }
-        let godot = tool("MARCHLAND_GODOT");
-        for arguments in [&["--import"][..], &["--quit-after", "2", "-s", "main.gd"]] {
-            run(folder, Command::new("timeout").args(["120", &godot, "--headless", "--path", "."]).args(arguments));
-        }
-        fs::read(folder.join("request")).unwrap()
+        run_in_godot(schema, &script)
     });
+}
+
+/// Runs a script next to the generated one and [`SHARED`], and returns the file `request` that it has written.
+fn run_in_godot(schema: &str, script: &str) -> Vec<u8> {
+    let folder = folder_with(&["clients/godot/addons"]);
+    let folder = folder.path();
+    let strict = fs::read_to_string(workspace_root().join("clients/godot/test/strict.cfg")).unwrap();
+    fs::create_dir(folder.join("shared")).unwrap();
+    for (name, text) in [
+        ("game.gd", Bindings::parse(schema).unwrap().gdscript("Game").unwrap().as_str()),
+        ("main.gd", script),
+        ("shared/cards.gd", SHARED),
+        ("project.godot", &format!("config_version=5\n{strict}")),
+    ] {
+        fs::write(folder.join(name), text).unwrap();
+    }
+    let godot = tool("MARCHLAND_GODOT");
+    for arguments in [&["--import"][..], &["--quit-after", "2", "-s", "main.gd"]] {
+        run(folder, Command::new("timeout").args(["120", &godot, "--headless", "--path", "."]).args(arguments));
+    }
+    fs::read(folder.join("request")).unwrap()
+}
+
+const SHARED: &str = "class_name Cards
+enum School { NONE = -1, FIRE = 10 }
+class Deck:
+	enum Pile { DRAW, HAND }
+static func label(school: School, pile: Deck.Pile) -> String:
+	return str(school, ' ', pile)
+";
+
+/// Its components have two levels of subclasses, and the enums of [`SHARED`].
+fn towers() -> String {
+    let main = "extends MarchlandRules
+class Tower extends Component:
+	const SEEN_BY := SeenBy.EVERYONE
+	var school := Cards.School.FIRE
+	var piles: Dictionary[Cards.School, Cards.Deck.Pile]
+class FrostTower extends Tower:
+	var chill: int
+class Glacier extends FrostTower:
+	var size: int
+func plugin(_app: App) -> void:
+	pass
+";
+    let files = [("rules/main.gd", main.as_bytes()), ("rules/shared/cards.gd", SHARED.as_bytes())];
+    schema(Pack::compile("test", files).unwrap_or_else(|mistakes| panic!("{mistakes}")))
+}
+
+#[test]
+fn generated_code_has_the_shared_enums_and_the_subclasses_of_the_scripts() {
+    let gdscript = Bindings::parse(&towers()).unwrap().gdscript("Game").unwrap();
+    for part in [
+        "const Pile := preload(\"res://shared/cards.gd\").Deck.Pile\n",
+        "class _Glacier:\n\textends _FrostTower\n\tvar size := 0\n\n",
+        "message.tower = message.glacier\n",
+    ] {
+        assert!(gdscript.contains(part), "{part} is not in:\n{gdscript}");
+    }
+}
+
+#[test]
+#[ignore = "needs Godot"]
+fn with_godot_a_subclass_stands_for_its_base_and_shared_code_takes_its_enums() {
+    let script = "extends SceneTree
+func _initialize() -> void:
+	var sent := Game.Components.new()
+	sent.glacier = Game.Glacier.new()
+	sent.glacier.school = Cards.School.NONE
+	sent.glacier.piles[Game.School.NONE] = Cards.Deck.Pile.HAND
+	sent.glacier.chill = 3
+	var seen := Game._decode(sent.encode(), Callable())
+	var piles: Dictionary[Cards.School, Cards.Deck.Pile] = seen.tower.piles
+	var text := str(Cards.label(seen.tower.school, piles[seen.tower.school]), ' ', seen.frost_tower.chill)
+	var _is_stored := FileAccess.open('request', FileAccess.WRITE).store_string(text)
+	quit()
+";
+    assert_eq!(run_in_godot(&towers(), script), b"-1 1 3");
+}
+
+#[test]
+fn the_npm_package_declares_each_key_of_a_schema() {
+    let declarations = include_str!("../../../../clients/web/index.d.ts");
+    let schema: serde_json::Value = serde_json::from_str(&towers()).unwrap();
+    let component = schema["components"].as_array().unwrap().iter().find(|it| it["name"] == "Glacier").unwrap();
+    let field = &schema["types"]["Tower"]["fields"][0];
+    assert_eq!((&component["base"], &field["default"]), (&"FrostTower".into(), &true.into()));
+    for (interface, value) in [("Schema", &schema), ("ComponentSchema", component), ("FieldSchema", field)] {
+        let (_, rest) = declarations.split_once(&format!("export interface {interface} {{")).unwrap();
+        let body = rest.split_once("\n}").unwrap().0.replace("?:", ":");
+        for key in value.as_object().unwrap().keys() {
+            assert!(body.contains(&format!("\n  {key}:")), "{interface} lacks {key}");
+        }
+    }
 }
 
 #[test]
