@@ -15,6 +15,7 @@ mod coverage;
 mod operation;
 mod patch;
 pub mod publish;
+mod replaced;
 mod scripts;
 mod stored;
 mod succession;
@@ -75,6 +76,12 @@ impl From<&cluster::RulesId> for Rules {
 impl From<GameVersion> for Rules {
     fn from(version: GameVersion) -> Self {
         Self { version: version.rules_version, content: version.content_hash }
+    }
+}
+
+impl From<Rules> for GameVersion {
+    fn from(rules: Rules) -> Self {
+        Self { rules_version: rules.version, content_hash: rules.content, files: 0 }
     }
 }
 
@@ -310,8 +317,13 @@ impl Look {
         regions.into_iter().map(|(group, (_, _, rules))| (group, rules)).collect()
     }
 
-    /// The rules that are meant.
-    fn wanted(&self, regions: &BTreeMap<GroupId, Option<Rules>>, like: Option<NodeId>) -> Result<Rules, UpgradeError> {
+    /// The rules that are meant. Only `like` selects rules that an earlier upgrade has `replaced`.
+    fn wanted(
+        &self,
+        regions: &BTreeMap<GroupId, Option<Rules>>,
+        like: Option<NodeId>,
+        replaced: &BTreeSet<Rules>,
+    ) -> Result<Rules, UpgradeError> {
         if let Some((group, _)) = regions.iter().find(|(_, rules)| rules.is_none()) {
             return Err(UpgradeError::NotStarted(*group));
         }
@@ -321,11 +333,11 @@ impl Look {
         }
         let in_force: BTreeSet<Rules> = regions.values().flatten().copied().collect();
         let newest = *in_force.last().ok_or(UpgradeError::NoRegions)?;
-        // A node that has restarted no longer knows that its rules are old, but another with the same build may.
+        // The upgrades of release 0.2.0 recorded nothing, but a node knows until it restarts that its rules are old.
         let old_nodes = self.said().filter(|node| node.groups.iter().any(|replica| replica.outgrown));
-        let old = Vec::from_iter(old_nodes.filter_map(|node| node.rules));
-        let builds =
-            self.said().filter_map(|node| node.rules).filter(|it| !old.contains(it)).map(|it| Rules::from(&it));
+        let mut old = replaced.clone();
+        old.extend(old_nodes.filter_map(|node| node.rules.as_ref().map(Rules::from)));
+        let builds = self.said().filter_map(|node| node.rules.as_ref().map(Rules::from)).filter(|it| !old.contains(it));
         // What some regions have and others lack is new as well: an earlier order came that far.
         let is_new =
             |rules: &Rules| rules.version >= newest.version && regions.values().flatten().any(|had| had != rules);
@@ -410,6 +422,7 @@ pub(crate) async fn upgrade_regions(
     let mut look = Look::at(cluster).await;
     let world = look.regions().keys().next().ok_or(UpgradeError::NoRegions)?.world();
     let recent = operation::recent(cluster).await?;
+    let replaced = replaced::so_far(cluster, &recent).await?;
     if mode != Mode::DryRun
         && let Some((id, wanted)) = operation::running(&recent)
     {
@@ -417,14 +430,14 @@ pub(crate) async fn upgrade_regions(
         let (rules, outdated) = (Rules::from(wanted), look.outdated(wanted.into()));
         look = Look::at(cluster).await;
         let regions = look.regions();
-        let is_meant = like.is_none() || look.wanted(&regions, like) == Ok(rules);
+        let is_meant = like.is_none() || look.wanted(&regions, like, &replaced) == Ok(rules);
         if is_meant && look.outdated(rules).is_empty() && regions.values().all(|had| *had == Some(rules)) {
             return Upgraded::unchanged(rules, regions.len()).after(ended, world, &outdated);
         }
     }
     let regions = look.regions();
     let newest = operation::newest(&recent).map(|(id, wanted)| (id, Rules::from(wanted)));
-    let rules = match (look.wanted(&regions, like), newest) {
+    let rules = match (look.wanted(&regions, like, &replaced), newest) {
         (_, Some((_, rules))) if like.is_none() && look.is_halfway(&regions, rules) => rules,
         (Err(UpgradeError::NothingNew(_)), Some((id, rules))) if regions.values().all(|had| *had == Some(rules)) => {
             let finished = Upgraded::unchanged(rules, regions.len());
@@ -493,7 +506,9 @@ pub(crate) async fn upgrade_regions(
         return Ok(upgraded);
     }
     let wanted = Upgrade { rules_version: rules.version, content_hash: rules.content, behaviour };
-    let id = operation::order(cluster, wanted, &old, reason, &recent).await?;
+    let in_force = old.iter().filter_map(|group| regions[group]).filter(|had| *had != rules).collect();
+    let replaced = replaced::by_upgrade(cluster, in_force, rules).await;
+    let id = operation::order(cluster, wanted, &old, replaced, reason, &recent).await?;
     upgraded.after(operation::follow(cluster, id, &mut progress).await?, world, &outdated)
 }
 

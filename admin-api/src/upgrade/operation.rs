@@ -9,14 +9,18 @@ use marchland_proto::storage::{NodeState, Operation, OperationOrder, OperationSt
 use marchland_types::{GroupId, RegionId, WorldId};
 use tokio::time::sleep;
 
-use super::{Kept, LOOK_AGAIN, UpgradeError, Upgraded};
+use super::{Kept, LOOK_AGAIN, Rules, UpgradeError, Upgraded};
 use crate::client::AdminCluster;
 use crate::operations::{self, OperateError, PAGE_MAX};
 
 /// The version of orders that has brought upgrades.
 const UPGRADES_VERSION: u32 = 11;
 
-async fn list(cluster: &AdminCluster, up_to: Option<u64>, count: u32) -> Result<Vec<Operation>, OperateError> {
+pub(super) async fn list(
+    cluster: &AdminCluster,
+    up_to: Option<u64>,
+    count: u32,
+) -> Result<Vec<Operation>, OperateError> {
     Ok(operations::ask(cluster, What::List(OperationPage { up_to, count })).await?.operations)
 }
 
@@ -59,6 +63,7 @@ pub(super) async fn order(
     cluster: &AdminCluster,
     wanted: Upgrade,
     regions: &[GroupId],
+    replaced: BTreeSet<Rules>,
     reason: &str,
     recent: &[Operation],
 ) -> Result<u64, OperateError> {
@@ -68,6 +73,7 @@ pub(super) async fn order(
         reason: reason.to_owned(),
         change: Some(Change::Upgrade(wanted)),
         regions: regions.iter().map(|group| group.serial()).collect(),
+        replaced: replaced.into_iter().map(Into::into).collect(),
         ..OperationOrder::default()
     };
     Ok(operations::order(cluster, order, false).await?.id)

@@ -27,7 +27,7 @@ fn node(number: u32, build: u64, regions: &[u64]) -> Option<StatusReply> {
 
 fn wanted(nodes: Vec<Option<StatusReply>>, like: Option<u32>) -> Result<Rules, UpgradeError> {
     let look = Look(nodes);
-    look.wanted(&look.regions(), like.map(NodeId))
+    look.wanted(&look.regions(), like.map(NodeId), &BTreeSet::new())
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn a_behaviour_is_raised_only_if_no_replica_would_stop() {
             Some(status)
         };
         let look = Look((1..).zip(builds).map(status).collect());
-        let rules = look.wanted(&look.regions(), None)?;
+        let rules = look.wanted(&look.regions(), None, &BTreeSet::new())?;
         look.check_behaviour(rules).map(|()| look.outdated(rules).len())
     };
     let third_lacks_it = Err(UpgradeError::LacksBehaviour { behaviour: 2, nodes: [3].into() });
@@ -137,9 +137,28 @@ fn an_old_build_with_the_same_version_is_not_new_after_one_of_its_nodes_has_rest
 }
 
 #[test]
+fn replaced_rules_with_the_same_version_must_be_selected_even_if_all_their_nodes_have_restarted() {
+    let [old, next] = [6, 8].map(|content| Rules { version: 1, content });
+    let wanted = |contents: [u64; 3], like: Option<u32>| {
+        let restarted = |(number, content_hash)| {
+            let rules = Some(cluster::RulesId { rules_version: 1, content_hash });
+            Some(StatusReply { rules, ..node(number, 1, &[1])? })
+        };
+        let look = Look((1..).zip(contents).map(restarted).collect());
+        look.wanted(&look.regions(), like.map(NodeId), &[old].into())
+    };
+    assert_eq!(wanted([7, 6, 6], None), Err(UpgradeError::NothingNew(rules(1))));
+    assert_eq!(wanted([7, 6, 6], Some(2)), Ok(old));
+    assert_eq!(wanted([7, 6, 8], None), Ok(next));
+}
+
+#[test]
 fn rules_under_their_former_id_are_not_new() {
     let current = cluster::RulesId { rules_version: 1, content_hash: 8 };
     let updated = node(2, 1, &[1]).map(|it| StatusReply { rules: Some(current), former_rules: told(1), ..it });
     let look = Look::of(vec![node(1, 1, &[1]), updated]);
-    assert_eq!(look.wanted(&look.regions(), None), Err(UpgradeError::NothingNew(Rules::from(&current))));
+    assert_eq!(
+        look.wanted(&look.regions(), None, &BTreeSet::new()),
+        Err(UpgradeError::NothingNew(Rules::from(&current)))
+    );
 }

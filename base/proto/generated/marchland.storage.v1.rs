@@ -1321,6 +1321,9 @@ pub struct OperationOrder {
     /// of an upgrade: those on which the rules were tried
     #[prost(uint32, repeated, tag = "22")]
     pub regions: ::prost::alloc::vec::Vec<u32>,
+    /// of an upgrade: the rules that it leaves behind, without their files
+    #[prost(message, repeated, tag = "23")]
+    pub replaced: ::prost::alloc::vec::Vec<GameVersion>,
     #[prost(
         oneof = "operation_order::Change",
         tags = "5, 6, 7, 8, 9, 10, 12, 17, 18, 19, 20, 21"

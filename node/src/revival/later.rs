@@ -394,6 +394,8 @@ fn audited_between(shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyho
         {
             // The change may be lost, so its key must not suppress a repetition.
             order.key.clear();
+            // The rules that an undone upgrade has replaced may be in force again, or still to come.
+            order.replaced.clear();
             if matches!(operation.state(), OperationState::Preparing | OperationState::HandingOff) {
                 operation.set_state(OperationState::Cancelled);
             }

@@ -35,6 +35,8 @@ pub const AUDIT_KEPT_MS: u64 = 1096 * 24 * 3_600_000;
 pub const OPERATIONS_KEPT: u64 = 10_000;
 /// Regions of a world, including spare ones and those for instances.
 pub const REGIONS_MAX: u32 = 4096;
+/// Sets of rules that one upgrade replaces. There are several only after unfinished upgrades, or with published rules.
+const REPLACED_MAX: usize = 16;
 /// Longest pause of the balancer: a week.
 pub const PAUSE_MAX_S: u32 = 7 * 24 * 3600;
 
@@ -97,6 +99,8 @@ pub enum Objection {
     Upgrading(u64),
     #[error("an upgrade names 1 to {REGIONS_MAX} regions, and no other order names any")]
     Regions,
+    #[error("an upgrade replaces at most {REPLACED_MAX} sets of rules, and no other order replaces any")]
+    Replaced,
     #[error(
         "every node must run this release and respond before the world's first upgrade with it: finish updating the \
          nodes, as `cluster status` shows them"
@@ -240,9 +244,14 @@ pub fn check_size(order: &OperationOrder) -> Result<(), Objection> {
     if order.before.len().max(order.after.len()) > grounds_max {
         return Err(Objection::Grounds);
     }
-    let regions = if matches!(order.change, Some(Change::Upgrade(_))) { 1..=REGIONS_MAX as usize } else { 0..=0 };
+    let is_upgrade = matches!(order.change, Some(Change::Upgrade(_)));
+    let regions = if is_upgrade { 1..=REGIONS_MAX as usize } else { 0..=0 };
     if !regions.contains(&order.regions.len()) {
         return Err(Objection::Regions);
+    }
+    let replaced_max = if is_upgrade { REPLACED_MAX } else { 0 };
+    if order.replaced.len() > replaced_max {
+        return Err(Objection::Replaced);
     }
     let is_bad = |text: &str| text.len() > ORDER_TEXT_MAX_BYTES || text.contains(char::is_control);
     let texts = [

@@ -362,6 +362,21 @@ fn kept(region: u32, reason: String) -> Step {
 }
 
 #[test]
+fn an_upgrade_keeps_the_rules_that_it_has_replaced() {
+    let old = GameVersion { rules_version: 2, content_hash: 6, files: 0 };
+    let order = |count| {
+        let change = Some(Change::Upgrade(Upgrade { rules_version: 2, content_hash: 7, behaviour: 7 }));
+        let replaced = vec![old; count];
+        Entry::Operation(OperationOrder { change, regions: vec![1], replaced, ..OperationOrder::default() })
+    };
+    let mut directory = with_newest_orders();
+    assert!(directory.apply(order(17)).reason.contains("an upgrade replaces at most 16"));
+    directory.apply(order(1));
+    let ended = directory.steps(1, &[Step::Redraw(true), upgraded(1, 5), Step::Done(String::new())]);
+    assert_eq!(ended.order.unwrap().replaced, [old]);
+}
+
+#[test]
 fn an_upgrade_takes_the_services_first_and_then_each_region_once() {
     assert!(begun().order_upgrade([1, 2]).unwrap_err().contains("finish updating the nodes"));
     let mut directory = with_newest_orders();
