@@ -31,6 +31,7 @@ impl App {
             ty: ty.clone(),
             seen_by,
             on_ghosts,
+            is_fixed_size,
             colour,
             register: Box::new(move |registry| registry.add_encoded(code, name, shown(on_ghosts), loader.clone())),
             follow: follow_encoded,

@@ -245,8 +245,12 @@ impl Past {
         format!("{}{}{:08x}", stored.name, QueuedType::WAIVER_MARK, codes.fold(0, marchland_region_core::mix) as u32)
     }
 
-    /// Whether a limit of size applies to a component that did not before.
-    pub(crate) fn is_more_visible(&self, code: u32, seen_by: SeenBy) -> bool {
+    /// Whether a limit of size applies to a component that did not before. The rules of a build have no past, so they
+    /// assume that of every visible component that can grow.
+    pub(crate) fn may_be_more_visible(&self, code: u32, seen_by: SeenBy, is_fixed_size: bool) -> bool {
+        if self.definitions.is_empty() {
+            return seen_by != SeenBy::Server && !is_fixed_size;
+        }
         self.definitions.contains_key(&code) && visibility(seen_by) > self.visible.get(&code).copied()
     }
 

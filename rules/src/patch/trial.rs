@@ -1,6 +1,6 @@
 //! Tries new rules on stored data: that of a region, of offline characters, of parked instances and of services.
 //!
-//! Only values whose types have changed are loaded, so a patch that changes none takes no time.
+//! Only values whose types may have changed are loaded, so a publish that changes none takes no time.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +23,7 @@ use crate::wire::{self, split_stored};
 use crate::work::timers::Pending;
 use crate::{App, Bytes, Entity, Message, Rules, code_of};
 
-/// The codes of the stored types that have another definition than before.
+/// The codes of the stored types that have another definition than before, or may be seen by more clients.
 #[derive(Clone, Default)]
 pub(crate) struct Changed {
     components: BTreeSet<u32>,
@@ -160,16 +160,25 @@ impl Trial<'_> {
         let old = all.values().map(|stored| stored.len()).sum();
         all.extend(loaded.iter().map(|(code, stored)| (*code, stored)));
         check_size(cause, [old, all.values().map(|stored| stored.len()).sum()], ENTITY_MAX_BYTES)?;
-        if let Some(public) = self.rules.public.iter().find(|code| loaded.contains_key(*code)) {
-            let mut look = Vec::new();
-            for (code, stored) in all.iter().filter(|(code, _)| self.rules.public.contains(code)) {
-                let (code, prefix) = self.rules.inherited.marks.of(*code);
-                wire::write_nested(code, &mut look, |out| out.extend([prefix, split_stored(stored).1].concat()));
-            }
-            check_size(&self.rules.app.components[public].ty, [0, look.len()], PUBLIC_MAX_BYTES)
-                .map_err(|why| format!("in what everyone sees, {why}"))?;
-        }
+        self.check_public(|code| loaded.contains_key(&code), |code| all.get(&code))?;
         if is_character { loaded.iter().try_for_each(|(code, stored)| self.check_owned(*code, stored)) } else { Ok(()) }
+    }
+
+    /// Checks the components of an entity that everyone sees, if it has a changed one among them.
+    fn check_public<B: AsRef<[u8]>>(
+        &self,
+        has_changed: impl Fn(u32) -> bool,
+        stored: impl Fn(u32) -> Option<B>,
+    ) -> Result<(), String> {
+        let Some(cause) = self.rules.public.iter().find(|code| has_changed(**code)) else { return Ok(()) };
+        let mut look = Vec::new();
+        for code in &self.rules.public {
+            let Some(stored) = stored(*code) else { continue };
+            let (code, prefix) = self.rules.inherited.marks.of(*code);
+            wire::write_nested(code, &mut look, |out| out.extend([prefix, split_stored(stored.as_ref()).1].concat()));
+        }
+        check_size(&self.rules.app.components[cause].ty, [0, look.len()], PUBLIC_MAX_BYTES)
+            .map_err(|why| format!("in what everyone sees, {why}"))
     }
 
     /// Checks a character's component.
@@ -228,6 +237,7 @@ impl Trial<'_> {
         changed.messages.extend(&self.changed.messages);
         let messages = self.rules.app.stored.iter().filter(|ty| ty.role == Role::Message);
         changed.add(messages.filter(|ty| self.rules.may_have_edited_migration(ty)));
+        let to_check = &changed.components | &self.changed.components;
         for view in world.entities() {
             let entity = view.identity.entity;
             let named = |why| format!("entity {entity}: {why}");
@@ -236,9 +246,10 @@ impl Trial<'_> {
                 let size = world.components_len(view.slot) - backlog;
                 check_size(&self.rules.app.components[code].ty, [0, size], ENTITY_MAX_BYTES).map_err(named)?;
             }
+            let has_changed = |code| to_check.contains(&code) && world.has_component(entity, code);
+            self.check_public(has_changed, |code| world.encoded(entity, code)).map_err(named)?;
             if view.identity.character.is_some() {
-                let own = changed.components.union(&self.changed.components);
-                let mut own = own.filter_map(|code| Some((*code, world.encoded(entity, *code)?)));
+                let mut own = to_check.iter().filter_map(|code| Some((*code, world.encoded(entity, *code)?)));
                 own.try_for_each(|(code, stored)| self.check_owned(code, &stored)).map_err(named)?;
             }
             self.try_unread_of(&changed, world, entity).map_err(named)?;

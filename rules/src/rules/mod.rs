@@ -22,6 +22,7 @@ use marchland_maps::TiledMap;
 use marchland_region_core::{Context, hash};
 
 pub(crate) use self::dispatch::{Direct, Dispatch};
+use crate::goods::Wallet;
 use crate::log::Log;
 use crate::map::Land;
 use crate::map::blueprint::MapEntity;
@@ -75,8 +76,11 @@ impl Rules {
         discard::register(&mut app);
         let inherited = app.past.inherit(&app);
         let content_hash = inherited.mix_into(content_hash, &app.goods.shelved);
-        let is_more_visible =
-            |code| app.components.get(&code).is_some_and(|it| app.past.is_more_visible(code, it.seen_by));
+        let is_more_visible = |code| {
+            // A game cannot change who sees the wallet.
+            let component = app.components.get(&code).filter(|it| !it.ty.is::<Wallet>());
+            component.is_some_and(|it| app.past.may_be_more_visible(code, it.seen_by, it.is_fixed_size))
+        };
         let changed = app.stored.iter().filter(|ty| app.past.has_changed(ty) || is_more_visible(code_of(&ty.name)));
         let changed = Changed::of(changed).with_edits_of(&app);
         let seen = |by: &[SeenBy]| -> Vec<u32> {

@@ -73,6 +73,31 @@ fn an_upgrade_tries_offline_characters_only_if_a_type_could_fail() {
 }
 
 #[test]
+fn an_upgrade_and_a_publish_refuse_to_show_a_component_that_is_too_large_for_its_audience() {
+    for (audience, length, limit) in [("OWNER", 9_000, "its owner sees"), ("EVERYONE", 2_000, "everyone sees")] {
+        let seen_by = |audience: &str| {
+            pack(&format!(
+                "{JOB_AS_TEXT}\tconst SEEN_BY := SeenBy.{audience}\n\
+                 func grow(ctx: Ctx, who: Entity) -> void:\n\tctx.component(who, Hero).job = 'x'.repeat({length})\n\
+                 func plugin(app: App) -> void:\n\tapp.every_character(Hero).route('grow', grow)"
+            ))
+        };
+        let mut world = TestWorld::new(seen_by("SERVER"));
+        let bob = world.join("Bob");
+        world.call::<()>(bob, "grow", ()).unwrap();
+        let check = |world: &mut TestWorld, subject: &str| {
+            for outcome in [world.upgrade(seen_by(audience)), world.publish(seen_by(audience))] {
+                let refusal = outcome.unwrap_err().0;
+                assert!(refusal.contains(subject) && refusal.contains(limit), "{refusal}");
+            }
+        };
+        check(&mut world, "entity ");
+        world.leave(bob);
+        check(&mut world, "the offline character \"Bob\"");
+    }
+}
+
+#[test]
 fn a_character_whose_migration_fails_is_locked_out_until_a_fix() {
     let mut world = TestWorld::new(game(JOB_AS_TEXT, "hero.job"));
     // Only a character that is created after the trial can fail.
