@@ -26,11 +26,11 @@ pub struct BotsArgs {
     #[arg(long, conflicts_with = "url")]
     pub ready_file: Option<PathBuf>,
     /// World to join; required if the ready file lists more than one.
-    #[arg(long, value_name = "NAME", requires = "ready_file")]
+    #[arg(long, value_name = "NAME", requires = "ready_file", conflicts_with = "url")]
     pub world: Option<String>,
     /// HTTP URLs of the nodes that issue tokens, in the same order as --url. [default: the edge's port minus 100, as
     /// with `up`]
-    #[arg(long, value_delimiter = ',', requires = "url")]
+    #[arg(long, value_delimiter = ',', requires = "url", conflicts_with = "ready_file")]
     pub http: Vec<String>,
     /// Number of players.
     #[arg(long)]

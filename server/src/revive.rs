@@ -79,6 +79,9 @@ pub struct RecoverArgs {
 }
 
 pub(crate) fn restore(args: &RestoreArgs, serve: ServeAny<'_>) -> anyhow::Result<()> {
+    if args.data.is_some() {
+        args.choices.check_for_up()?;
+    }
     keep_files_private();
     let config = args.config.as_deref().map(NodeConfig::load_with_environment).transpose()?;
     let identity = args.source.identity.clone().or_else(|| key_from_init(args.config.as_deref()?));

@@ -31,13 +31,13 @@ pub(super) struct EndpointArgs {
     #[arg(long, value_name = "PATH", requires_all = ["endpoint", "certificate", "key", "token_file"])]
     authority: Option<PathBuf>,
     /// Client certificate with the `admin` role (PEM).
-    #[arg(long, value_name = "PATH", requires = "endpoint", conflicts_with = "profile")]
+    #[arg(long, value_name = "PATH", requires = "endpoint", conflicts_with_all = ["profile", "ready_file", "world"])]
     certificate: Option<PathBuf>,
     /// Private key of the client certificate (PEM).
-    #[arg(long, value_name = "PATH", requires = "endpoint", conflicts_with = "profile")]
+    #[arg(long, value_name = "PATH", requires = "endpoint", conflicts_with_all = ["profile", "ready_file", "world"])]
     key: Option<PathBuf>,
     /// File with the admin token.
-    #[arg(long, value_name = "PATH", requires = "endpoint", conflicts_with = "profile")]
+    #[arg(long, value_name = "PATH", requires = "endpoint", conflicts_with_all = ["profile", "ready_file", "world"])]
     token_file: Option<PathBuf>,
 }
 

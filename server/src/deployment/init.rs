@@ -43,13 +43,13 @@ pub struct InitArgs {
     #[arg(long, value_name = "NAME[:PORT]", conflicts_with_all = ["consul", "kubernetes"])]
     dns: Option<String>,
     /// Ask this name server instead of the system's.
-    #[arg(long, value_name = "IP:PORT", requires = "dns")]
+    #[arg(long, value_name = "IP:PORT", requires = "dns", conflicts_with_all = ["consul", "kubernetes"])]
     dns_server: Option<SocketAddr>,
     /// Register the nodes with the Consul agent at this URL, and discover their addresses there.
     #[arg(long, value_name = "URL", conflicts_with = "kubernetes")]
     consul: Option<String>,
     /// File with an ACL token for Consul.
-    #[arg(long, value_name = "PATH", requires = "consul")]
+    #[arg(long, value_name = "PATH", requires = "consul", conflicts_with_all = ["dns", "kubernetes"])]
     consul_token_file: Option<PathBuf>,
     #[command(flatten)]
     tls: TlsArgs,

@@ -23,13 +23,15 @@ const ACCOUNT_KEY: &str = "acme.key";
 #[derive(Args, Clone, Debug)]
 pub(super) struct TlsArgs {
     /// Get the certificate for --domain from another ACME authority, with this directory.
-    #[arg(long, value_name = "URL", requires = "domain", conflicts_with_all = ["certificate", "proxy"])]
+    #[arg(long, value_name = "URL", requires = "domain")]
+    #[arg(conflicts_with_all = ["certificate", "proxy", "kubernetes", "plain_text"])]
     acme_url: Option<String>,
     /// Your own certificate chain for players, in PEM. It must be valid for --domain or --public-url.
     #[arg(long, value_name = "PATH", requires = "certificate_key", conflicts_with = "kubernetes")]
     certificate: Option<PathBuf>,
     /// The key of that certificate.
     #[arg(long, value_name = "PATH", requires = "certificate")]
+    #[arg(conflicts_with_all = ["acme_url", "kubernetes", "plain_text"])]
     certificate_key: Option<PathBuf>,
     /// A proxy with these addresses or networks terminates TLS for --public-url.
     #[arg(long, value_name = "NETWORK,…", value_delimiter = ',', requires = "public_url")]

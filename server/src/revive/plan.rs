@@ -51,6 +51,16 @@ pub(super) struct Choices {
 }
 
 impl Choices {
+    /// The parser waives an option's need for `--config` beside `--data`, because those two conflict.
+    pub(super) fn check_for_up(&self) -> anyhow::Result<()> {
+        ensure!(
+            self.nodes.is_empty(),
+            "--nodes selects among the machines of --config, but --data creates a new cluster with one node for each \
+             replica, three by default: leave out --nodes"
+        );
+        Ok(())
+    }
+
     /// The plan for a new cluster of `up`. It replaces only a stopped cluster of `up`, under the same `name`.
     pub(super) fn plan_for_up(&self, name: Option<&str>, backup: &Manifest) -> RestorePlan {
         let is_stopped = |Member { grpc, .. }: &Member| {

@@ -8,6 +8,7 @@ mod init;
 mod links;
 mod lone_binary;
 mod maps;
+mod options;
 mod released_client;
 mod replay;
 mod resources;
