@@ -9,7 +9,7 @@ import { Entity, radians, sameBytes } from './entities.js';
 import { RefusedError, SessionError } from './errors.js';
 import { NO_WALLS, OpenGround, TileGround, groundFrom, groundFromWalls, widthOf } from './ground.js';
 import { Levels } from './levels.js';
-import { Codec, plainCode, splitComponents, wouldMisread } from './schema.js';
+import { Codec, findSubclasses, plainCode, splitComponents, wouldMisread } from './schema.js';
 import { Session } from './session.js';
 import { developmentToken, fetchPage, reachable } from './sign-in.js';
 import { ARRIVED_M } from './trip.js';
@@ -32,6 +32,8 @@ export class Client {
   #options;
   /** @type {Codec|undefined} */
   #codec;
+  /** @type {ReturnType<typeof findSubclasses>} */
+  #subclasses = new Map();
   /** @type {Map<string, Set<Function>>} */
   #listeners = new Map();
   /** @type {Session|undefined} */
@@ -92,6 +94,7 @@ export class Client {
 
   set schema(schema) {
     this.#codec = schema && new Codec(schema);
+    this.#subclasses = schema ? findSubclasses(schema) : new Map();
     for (const entity of this.#entities.values()) this.#decodeLook(entity);
     this.#own = this.#decodeComponents(this.#ownBytes ?? new Map());
   }
@@ -624,8 +627,11 @@ export class Client {
     for (const [code, bytes] of set) after.set(code, bytes);
     const own = this.#decodeComponents(after);
     [this.#ownBytes, this.#own] = [after, own];
-    for (const { name, code } of this.schema?.components ?? []) {
-      if (!sameBytes(before?.get(code), after.get(code))) this.#emit(`own ${name}`, own[name]);
+    for (const component of this.schema?.components ?? []) {
+      const { name } = component;
+      const family = [component, ...(this.#subclasses.get(name) ?? [])];
+      const hasChanged = family.some(({ code }) => !sameBytes(before?.get(code), after.get(code)));
+      if (hasChanged) this.#emit(`own ${name}`, own[name]);
     }
     this.#emit('own', own);
     this.#checkEntered();
@@ -633,11 +639,18 @@ export class Client {
 
   /** @param {Map<number, Uint8Array>} encoded */
   #decodeComponents(encoded) {
-    return Object.fromEntries((this.schema?.components ?? []).flatMap((component) => {
+    const found = new Map((this.schema?.components ?? []).flatMap((component) => {
       const bytes = encoded.get(component.code);
       const value = bytes && this.#decode(component, bytes);
       return value === undefined ? [] : [[component.name, value]];
     }));
+    const components = Object.fromEntries(found);
+    for (const [base, subclasses] of this.#subclasses) {
+      const standIn = subclasses.find(({ name }) => found.has(name));
+      // It is not enumerable, so that a loop meets each of the entity's components once.
+      if (standIn && !found.has(base)) Object.defineProperty(components, base, { value: found.get(standIn.name) });
+    }
+    return components;
   }
 
   /**

@@ -131,8 +131,9 @@ export class DescribedGame extends AnyGame {
 
   /** @param {Readonly<Record<string, unknown>>} components */
   #layOut(components) {
+    const names = Object.keys(components);
     return this.schema.components
-      .filter(({ name }) => Object.hasOwn(components, name))
+      .filter(({ name }) => names.includes(name))
       .map(({ name, type, colour }) => ({ name, colour, ...layOut(this.schema, String(type), components[name]) }));
   }
 

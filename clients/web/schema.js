@@ -7,7 +7,7 @@
 
 import { CodecError, Reader, Writer } from './codec.js';
 
-/** @import { FieldSchema, Schema, SingleType, TypeSchema } from './index.js' */
+/** @import { ComponentSchema, FieldSchema, Schema, SingleType, TypeSchema } from './index.js' */
 
 const FORMAT = 1;
 const [VARINT, FIXED64, DELIMITED, FIXED32] = [0, 1, 2, 5];
@@ -443,4 +443,31 @@ export function wouldMisread(shape, body) {
   const view = new DataView(listed.buffer, listed.byteOffset, listed.length);
   const shapes = Array.from({ length: listed.length >> 2 }, (_, at) => view.getUint32(4 * at, true));
   return shape === undefined || !shapes.includes(shape);
+}
+
+/**
+ * For each component, the subclasses that stand for it, in the order in which the rules choose one. A subclass that
+ * gives an inherited variable another type is left out, because its value would not have the type of its base.
+ * @param {Schema} schema
+ */
+export function findSubclasses({ components, types }) {
+  const byName = new Map(components.map((component) => [component.name, component]));
+  const fieldsOf = (/** @type {ComponentSchema} */ { type }) =>
+    (type ? types[type].fields : []).map((field) => JSON.stringify([field.name, field.type]));
+  const baseOf = (/** @type {ComponentSchema} */ component) => {
+    const base = byName.get(component.base ?? '');
+    if (!base) return undefined;
+    const own = fieldsOf(component);
+    return fieldsOf(base).every((field, at) => field === own[at]) ? base : undefined;
+  };
+  /** @type {Map<string, ComponentSchema[]>} */
+  const subclasses = new Map();
+  for (const component of components) {
+    const seen = new Set([component]);
+    for (let base = baseOf(component); base && !seen.has(base); base = baseOf(base)) {
+      seen.add(base);
+      subclasses.set(base.name, [...(subclasses.get(base.name) ?? []), component]);
+    }
+  }
+  return subclasses;
 }

@@ -51,6 +51,29 @@ test('it can also be entered with the schema of a later version that has some', 
   assert.deepEqual(client.own, {});
 });
 
+test('a subclass of a component stands for its bases, unless a variable has another type', async (t) => {
+  const added = (name, code, type, base) => ({ name, code, seen_by: 'everyone', type, base });
+  const [purse, health, ...others] = SCHEMA.components;
+  const components = [
+    added('Wallet', 105, 'Purse', 'Store'),
+    added('Store', 106, 'Empty'),
+    added('Life', 107, 'Health'),
+    { ...purse, base: 'Wallet' },
+    { ...health, base: 'Life' },
+    ...others.map((other) => ({ ...other, base: 'Life' })),
+  ];
+  const { client, world } = await setUp(t, { schema: { ...SCHEMA, components } });
+  const changes = [];
+  client.onOwn('Store', (store) => changes.push(store?.gold));
+  await client.enter();
+  const [wolf, board] = [world.wolf, world.board].map(({ id }) => client.entities.get(BigInt(id)).components);
+  assert.deepEqual([wolf.Life, Object.keys(wolf), board.Life], [{ left: 40 }, ['Health'], undefined]);
+  await client.call('purse.add', { gold: 3 });
+  assert.deepEqual(client.own.Wallet, { gold: 3n });
+  await client.call('purse.drop');
+  assert.deepEqual(changes, [0n, 3n, undefined]);
+});
+
 test('a route replies after its changes, with all 64 bits, and a refusal has its reason', async (t) => {
   const { client } = await setUp(t);
   const changes = [];
