@@ -98,6 +98,12 @@ impl Program {
         program.validate()
     }
 
+    /// Whether release 0.2.0 has compiled it. It then never has [corrections](crate::Machine::set_corrections).
+    #[must_use]
+    pub fn has_first_format(&self) -> bool {
+        self.has_first_format
+    }
+
     /// The class of a file, as `preload` gives it.
     #[must_use]
     pub fn script(&self, path: &str) -> Option<Value> {

@@ -230,6 +230,7 @@ impl Game {
         let mut mistakes = game.check_declarations();
         game.plain
             .with(|worker| worker.enter(&game, Scope::None, Budget::FULL, |e| game.derive_classes(e, &mut mistakes)));
+        mistakes.extend(game.check_size().err());
         if mistakes.is_empty() { Ok(game) } else { Err(mistakes) }
     }
 
@@ -412,6 +413,7 @@ impl Game {
             mistakes.push(Mistake::new(path, 1, "no script has a function `plugin`").remedy(remedy));
         }
         let registered = self.registered.get_or_init(|| setup.finish(app));
+        mistakes.extend(self.check_size().err());
         worker.machine.freeze();
         mistakes.extend(self.track_resources(app, &worker.machine, &registered.resources).err());
         self.handlers.get_or_init(|| Pool::new(worker.machine));

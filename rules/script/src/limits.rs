@@ -31,3 +31,6 @@ pub const PRINTED_BURST_BYTES: usize = 1024 * 1024;
 pub const PRINTED_LINE_MAX_BYTES: usize = 4096;
 /// A compiled game with its maps and tables.
 pub const PACK_MAX_BYTES: usize = 512 << 20;
+/// The variables and members of enums that all stored and sent types have. Each type is described and recorded with
+/// its parts, so those count once for each type that contains them.
+pub const DESCRIBED_FIELDS_MAX: usize = 200_000;

@@ -53,6 +53,10 @@ impl Enum {
         Some(Self { names, qualified_path, shared, ..Self::new(keep(name), path, definition) })
     }
 
+    pub(super) fn member_count(&self) -> usize {
+        self.definition.fields.len()
+    }
+
     /// Whether it is the value of a member. A request can have no other.
     pub(crate) fn has(&self, value: i64) -> bool {
         self.definition.values().any(|own| own == value)

@@ -5,6 +5,7 @@ mod enums;
 mod naming;
 mod options;
 mod resources;
+mod size;
 
 use std::sync::{Arc, LazyLock, OnceLock};
 

@@ -356,3 +356,18 @@ fn a_type_that_cannot_be_stored_gets_advice_that_fits_it() {
         assert!(refusal.contains(advice), "{refusal}");
     }
 }
+
+#[test]
+fn a_large_enum_counts_for_each_type_that_contains_it() {
+    let members = String::from_iter((0..4000).map(|at| format!("M{at},")));
+    let game = |types: String| refusal(format!("{START}enum Kind {{ {members} }}\n{types}").as_bytes());
+    let classes = (1..=60).map(|at| format!("class C{at} extends Component:\n\tvar a: Kind\n\tvar b: Array[Kind]\n"));
+    let routes = (1..=60).map(|at| format!("\tapp.route('r{at}', take)\n"));
+    let take = "func take(_ctx: Ctx, _who: Entity, _kind: Kind) -> void: pass\nfunc plugin(app: App) -> void:\n";
+    for (refusal, expected) in [
+        (game(classes.collect()), "with `C50`, the stored and sent types have more than 200000"),
+        (game(take.to_owned() + &String::from_iter(routes)), "Request`, the stored and sent types have more than"),
+    ] {
+        assert!(refusal.contains(expected), "{refusal}");
+    }
+}
