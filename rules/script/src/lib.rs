@@ -59,7 +59,7 @@ mod unknown;
 
 pub use crate::mistake::Mistakes;
 pub use crate::pack::{LoadError, Pack, Scripts};
-pub use crate::project::{ArtReference, IGNORE_FILE, RULES_FOLDER, SHARED_FOLDER, is_game_file};
+pub use crate::project::{ArtReference, IGNORE_FILE, RULES_FOLDER, SHARED_FOLDER, is_game_file, shared_addons};
 pub use crate::published::host;
 pub use crate::reference::reference;
 pub use crate::stubs::{STUBS_FOLDER, stubs};

@@ -111,11 +111,10 @@ impl Pack {
         first.map_or(Ok(()), |mistake| Err(Mistakes(vec![mistake.render(&self.sources)])))
     }
 
-    /// The art that resources name, and the files of addons that shared ones use. It cannot tell whether clients have
-    /// them.
+    /// The art that resources name. It cannot tell whether clients have it.
     #[must_use]
     pub fn art(&self) -> Vec<ArtReference> {
-        project::art_of(&self.project, &self.content, &self.sources)
+        project::art_of(&self.project, &self.content)
     }
 
     /// The game's name, which generated clients get.

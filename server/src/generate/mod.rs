@@ -288,6 +288,37 @@ mod tests {
     }
 
     #[test]
+    fn a_client_gets_the_addons_that_shared_files_use_unless_it_has_them() {
+        let folder = game(&[
+            ("godot/project.godot", ""),
+            ("godot/addons/own/own.gd", "# installed"),
+            ("rules/project.godot", ""),
+            ("rules/main.gd", "var drops: Drops"),
+            ("rules/shared/ogre.gd", "var loot: Loot\nvar own: Own"),
+            ("rules/shared/ogre.tscn", "[gd_scene]\n[ext_resource path=\"res://addons/art/ogre.png\" id=\"1\"]"),
+            ("rules/addons/art/ogre.png", "art"),
+            ("rules/addons/dice/dice.gd", "# dice"),
+            ("rules/addons/drops/drops.gd", "class_name Drops"),
+            ("rules/addons/kit/icon.svg", "icon"),
+            ("rules/addons/kit/loot.gd", "class_name Loot\nconst DICE := preload('../dice/dice.gd')"),
+            ("rules/addons/own/own.gd", "class_name Own"),
+        ]);
+        let path = |path: &str| folder.path().join(path);
+        let update = || update(&GenerateArgs::default(), folder.path(), &schema("Purse")).unwrap();
+        let names =
+            ["art/ogre.png", "dice/dice.gd", "kit/icon.svg", "own/own.gd", "drops/drops.gd", "marchland/ctx.gd"];
+        let copies = || names.map(|name| fs::read_to_string(path("godot/addons").join(name)).unwrap_or_default());
+        update();
+        assert_eq!(copies(), ["art", "# dice", "icon", "# installed", "", ""]);
+        assert_eq!(update(), 0);
+
+        fs::write(path("rules/addons/art/ogre.png"), "new art").unwrap();
+        fs::remove_file(path("rules/shared/ogre.gd")).unwrap();
+        update();
+        assert_eq!(copies(), ["new art", "", "", "# installed", "", ""]);
+    }
+
+    #[test]
     fn only_a_client_with_the_shared_scripts_uses_their_enums() {
         let folder = game(&[("godot/project.godot", ""), ("rules/project.godot", "")]);
         let schema = r#"{"format": 1, "name": "mygame", "routes": [], "events": [], "components": [],

@@ -1,5 +1,4 @@
-//! Finds the textures, scenes and sounds that resources name, and the addons that shared files use, if clients lack
-//! them. Godot cannot load such a file.
+//! Finds the textures, scenes and sounds that resources name, if clients lack them. Godot cannot load such a file.
 //!
 //! The rules need only the paths, and a server's checkout may have no art, so this never stops a build.
 
@@ -7,7 +6,7 @@ use std::path::Path;
 
 use marchland_script::{ArtReference, RULES_FOLDER};
 
-use super::shared::{CLIENT_FOLDER, is_shared};
+use super::shared::{ADDONS_FOLDER, CLIENT_FOLDER, is_shared};
 
 fn exists(game: &Path, project: &str, target: &str) -> bool {
     // A checkout without art can still have the files in which Godot keeps the settings of its import.
@@ -16,7 +15,8 @@ fn exists(game: &Path, project: &str, target: &str) -> bool {
 
 fn is_missing(game: &Path, ArtReference { file, target, .. }: &ArtReference) -> bool {
     let is_for_client = is_shared(file) && game.join(CLIENT_FOLDER).is_dir();
-    let counts_in_rules = !is_for_client || is_shared(&format!("{RULES_FOLDER}/{target}"));
+    let is_copied = is_shared(&format!("{RULES_FOLDER}/{target}")) || Path::new(target).starts_with(ADDONS_FOLDER);
+    let counts_in_rules = !is_for_client || is_copied;
     !(exists(game, CLIENT_FOLDER, target) || counts_in_rules && exists(game, RULES_FOLDER, target))
 }
 
@@ -28,10 +28,7 @@ pub(super) fn warning(game: &Path, art: &[ArtReference]) -> Option<String> {
         0 => String::new(),
         count => format!(" (and {count} more)"),
     };
-    let remedy = if target.starts_with("addons/") { "; install that addon in the client's project too" } else { "" };
-    Some(format!(
-        "{file}:{line}: Godot cannot load this file, because clients have no `res://{target}`{others}{remedy}"
-    ))
+    Some(format!("{file}:{line}: Godot cannot load this file, because clients have no `res://{target}`{others}"))
 }
 
 #[cfg(test)]
@@ -41,7 +38,9 @@ mod tests {
     #[test]
     fn art_is_missing_unless_a_client_gets_it_or_it_has_been_imported() {
         let game = tempfile::tempdir().unwrap();
-        for path in ["rules/shared/a.png", "rules/shared/b.png.import", "godot/c.png", "rules/d.png"] {
+        for path in
+            ["rules/shared/a.png", "rules/shared/b.png.import", "godot/c.png", "rules/d.png", "rules/addons/f.png"]
+        {
             let path = game.path().join(path);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, "").unwrap();
@@ -55,6 +54,6 @@ mod tests {
             warn("rules/shared/a.tres", &["shared/a.png", "c.png", "d.png", "shared/e.tscn"]).unwrap(),
             "rules/shared/a.tres:3: Godot cannot load this file, because clients have no `res://d.png` (and 1 more)"
         );
-        assert!(warn("rules/shared/a.gd", &["addons/kit.gd"]).unwrap().ends_with("in the client's project too"));
+        assert_eq!(warn("rules/shared/a.tres", &["addons/f.png"]), None);
     }
 }

@@ -60,10 +60,20 @@ pub(super) fn list_in(game: &Path, folders: &[&str], is_wanted: &dyn Fn(&str) ->
 
 /// The files that a build reads, with their paths.
 pub(super) fn read(game: &Path) -> anyhow::Result<Vec<(String, Vec<u8>)>> {
+    read_with(game, &[".tscn", ".res"])
+}
+
+/// The same with the whole text of scenes.
+pub(super) fn read_with_scenes(game: &Path) -> anyhow::Result<Vec<(String, Vec<u8>)>> {
+    read_with(game, &[".res"])
+}
+
+/// Reads only the start of the files whose paths have one of the endings `cut`.
+fn read_with(game: &Path, cut: &[&str]) -> anyhow::Result<Vec<(String, Vec<u8>)>> {
     let mut files = Vec::new();
     let mut content_bytes = 0;
     for path in list(game)?.into_iter().filter(|path| !path.ends_with('/')) {
-        let bytes = if path.ends_with(".tscn") || path.ends_with(".res") {
+        let bytes = if cut.iter().any(|end| path.ends_with(end)) {
             let mut start = Vec::new();
             let file = File::open(game.join(&path));
             file.and_then(|file| file.take(HEADER_BYTES).read_to_end(&mut start)).map(|_| start)

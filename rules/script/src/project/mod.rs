@@ -3,6 +3,7 @@
 //! Every script outside `addons/` is compiled. A script in there is compiled only if the rules use it, so the plugins
 //! of the editor and the code of clients never stop a build.
 
+mod addons;
 mod art;
 mod outline;
 mod paths;
@@ -14,6 +15,7 @@ use std::sync::Arc;
 
 use marchland_gdscript::{Mentions, Program, Project, Source, compile_project};
 
+pub use self::addons::shared_addons;
 pub use self::art::ArtReference;
 pub(crate) use self::art::art_of;
 use self::outline::{Outline, own_uid, uids_in};
@@ -262,7 +264,7 @@ impl<'a> Tree<'a> {
         Ok(())
     }
 
-    /// A client has neither the API nor the other files, but it can have the same addons.
+    /// A client has neither the API nor the other files, but it gets the addons that these use.
     fn check_shared(&self, usage: &Usage<'a>, chosen: &Chosen<'a>) -> Result<(), Mistakes> {
         let remedy =
             |files| format!("clients get a copy of `{SHARED_FOLDER}/`, so its {files} can only use each other");

@@ -13,7 +13,7 @@ pub const SHARED_FOLDER: &str = "shared";
 pub const IGNORE_FILE: &str = ".gdignore";
 
 const CONTENT: &str = "content/";
-const ADDONS: &str = "addons/";
+pub(super) const ADDONS: &str = "addons/";
 const TEMPLATES: &str = "script_templates/";
 
 const MAP_EXTENSIONS: [&str; 3] = ["level", "tmx", "tmj"];

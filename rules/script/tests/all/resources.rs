@@ -112,6 +112,40 @@ fn a_patch_cannot_rename_a_variable_without_its_property() {
 }
 
 #[test]
+fn a_publish_cannot_remove_a_resource_whose_id_or_path_is_stored() {
+    let rules = |name: &str, retired: &str| {
+        let code = format!(
+            "class Hero extends Component:\n\tvar owned: Dictionary[String, int]
+func plugin(app: App) -> void:
+\tapp.table(Item, 'res://items').every_character(Hero).route('own', own){retired}
+func own(ctx: Ctx, who: Entity, key: String) -> void:
+\tvar hero: Hero = ctx.component(who, Hero)
+\thero.owned[key] = 1"
+        );
+        game(&[with_plugin(&code), (&format!("rules/items/{name}.tres"), file("item", ""))])
+    };
+    #[derive(Message)]
+    struct Own {
+        key: String,
+    }
+    for key in ["axe", "res://items/axe.tres"] {
+        let mut world = TestWorld::new(rules("club", ""));
+        let ada = world.join("Ada");
+        world.publish(rules("axe", "")).unwrap();
+        world.call_code(ada, marchland::code_of("own"), Own { key: key.into() }.encode()).unwrap();
+        let expected = format!("has {key:?}, but that resource is gone");
+        let refusal = world.publish(rules("hatchet", "")).unwrap_err().0;
+        assert!(refusal.contains(&expected), "{refusal}");
+        world.leave(ada);
+        let refusal = world.publish(rules("hatchet", "")).unwrap_err().0;
+        assert!(refusal.starts_with("the offline character") && refusal.contains(&expected), "{refusal}");
+        world.go_back(rules("club", "")).unwrap();
+        world.publish(rules("axe", "")).unwrap();
+        world.publish(rules("hatchet", &format!(".retire('{key}')"))).unwrap();
+    }
+}
+
+#[test]
 fn a_patch_of_a_file_tries_the_migration_that_loads_it() {
     let rules = |classes: &str, tax: &str| {
         let code = format!("{classes}\nfunc plugin(app: App) -> void:\n\tapp.every_character(Hero)");
@@ -178,20 +212,6 @@ fn a_pack_lists_the_art_that_its_resources_name() {
     let icon = "[ext_resource type=\"Texture2D\" path=\"../icons/ore.png\" id=\"2\"]\n[resource]";
     let pack = game(&[("rules/items/iron.tres", file("item", "").replace("[resource]", icon))]);
     assert_eq!(pack.art(), [ArtReference { file: "rules/items/iron.tres", line: 3, target: "icons/ore.png".into() }]);
-}
-
-#[test]
-fn a_pack_lists_the_addons_that_shared_scripts_use() {
-    let files = [
-        ("rules/addons/kit/loot.gd", "class_name KitLoot\nextends Resource"),
-        ("rules/shared/ogre.gd", "extends Resource\n@export var loot: KitLoot"),
-        ("rules/chest.gd", "extends Resource\n@export var loot: KitLoot"),
-    ];
-    let pack = Pack::compile("test", files.map(|(path, text)| (path, text.as_bytes()))).unwrap();
-    assert_eq!(
-        pack.art(),
-        [ArtReference { file: "rules/shared/ogre.gd", line: 2, target: "addons/kit/loot.gd".into() }]
-    );
 }
 
 const CARD: &str = "class_name Card
