@@ -319,7 +319,7 @@ impl Library {
     async fn keep(&self, loaded: &Arc<Loaded>, digests: &BTreeSet<u64>) -> Result<(), NotLoaded> {
         let (mut index, own) = (self.shelf().index.clone(), self.built_in.version);
         // The logs so far name the build's rules, which a later server does not have.
-        if index.kept.is_empty() && own.files != 0 {
+        if (index.kept.is_empty() || index.current.is_none()) && own.files != 0 && !index.kept.contains(&own) {
             self.fetch_all(own.files).await?;
             index.kept.push(own);
         }
@@ -370,6 +370,14 @@ impl Library {
             )));
         }
         Ok(loaded)
+    }
+
+    /// Whether the build has these rules, but the world had them from other files. Release 0.2.0 may have compiled
+    /// those, and their scripts then give other results.
+    fn is_replaced_build(&self, rules: RulesId) -> bool {
+        let own = self.built_in.version;
+        let published = self.shelf().published.iter().copied().rfind(|version| id_of(*version) == rules);
+        id_of(own) == rules && published.is_some_and(|version| ![0, own.files].contains(&version.files))
     }
 
     async fn search(&self, rules: RulesId) -> Option<AnyRules> {
@@ -472,7 +480,9 @@ impl RulesLibrary for Library {
 
     fn find(&self, rules: RulesId) -> BoxFuture<'_, Option<AnyRules>> {
         Box::pin(async move {
-            if let Some(game) = self.loaded(rules) {
+            if !self.is_replaced_build(rules)
+                && let Some(game) = self.loaded(rules)
+            {
                 return Some(game);
             }
             if self.shelf().missing.get(&rules).is_some_and(|since| since.elapsed() < MISSING_FOR) {

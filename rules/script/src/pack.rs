@@ -200,6 +200,12 @@ impl Pack {
         let game = loaded.map_err(|all| Mistakes(all.iter().map(|mistake| mistake.render(&self.sources)).collect()))?;
         // Descriptions of types refer to the game weakly, so the rules must keep it.
         app.track_setting("scripts", format_args!("{:016x}", self.digest)).untracked_setting(game.clone());
+        // The same scripts can give other results in the other form, so replicas must switch at a logged entry.
+        let (format, results) =
+            if self.program.has_first_format() { (1, "of release 0.2.0") } else { (2, "corrected") };
+        if app.changes_script_format(format) {
+            app.track_setting("GDScript", results);
+        }
         let heir = game.clone();
         app.when_built(move |rules| {
             heir.inherit(rules);

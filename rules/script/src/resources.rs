@@ -149,14 +149,16 @@ impl Game {
         app.track_setting("resources", format_args!("{digest:016x}"));
         let others = described.into_iter().map(|(path, values)| ShownRow { id: path.to_owned(), values });
         app.show_table("no table", RULES_FOLDER, &Vec::from_iter(others));
-        self.show_variables(app, loaded);
+        let ids = tables.values().flat_map(|table| table.by_id.keys().cloned());
+        let paths = self.project.resources.keys().filter(|path| has_extension(path, &["tres"]));
+        self.show_classes(app, loaded, ids.chain(paths.map(|path| format!("res://{path}"))).collect());
         Ok(())
     }
 
-    /// Lets a patch notice that a variable was renamed, but not its property in the files.
-    fn show_variables(&self, app: &mut App, loaded: &Machine) {
+    /// Lets a patch notice that a variable was renamed, but not its property in the files, or that a key is gone.
+    fn show_classes(&self, app: &mut App, loaded: &Machine, keys: BTreeSet<String>) {
         let name_of = |class| self.program.class(class).name.to_owned();
-        let mut shown_classes = ShownClasses::default();
+        let mut shown_classes = ShownClasses { keys, ..ShownClasses::default() };
         for class in self.program.classes().filter(|class| self.program.is_resource(*class)) {
             let exported = self.program.fields(class).into_iter().filter(|variable| variable.is_exported);
             shown_classes.variables.extend(exported.map(|variable| format!("{}.{}", name_of(class), variable.name)));

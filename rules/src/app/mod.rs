@@ -100,6 +100,8 @@ pub struct App {
     pub(crate) limits: Vec<crate::filters::Limit>,
     pub(crate) time_zones: crate::time_zone::Zones,
     pub(crate) past: Past,
+    /// The compiled form of its scripts, or 0.
+    pub(crate) script_format: u32,
     /// They run once the rules are built.
     pub(crate) finishers: Vec<Finisher>,
     /// Replaces the app's own answers to the engine's calls.

@@ -7,6 +7,7 @@
 //! | `objects.rs`, `values.rs`, `merge.rs` | keep entities in step with their map objects |
 //! | `past.rs` | what published rules know about those before them |
 //! | `trial.rs` | loads the stored data that a patch could break |
+//! | `lost_rows.rs` | finds the stored ids of resources that a patch removes |
 //! | `stamp.rs` | entities that cross a border while regions have different rules |
 //!
 //! Assets are in `goods/history.rs`, maps in `instances/map_changes.rs`, and plugins in `app/retired.rs`.
@@ -14,6 +15,7 @@
 pub(crate) mod changes;
 mod ctx;
 mod lineage;
+mod lost_rows;
 pub(crate) mod manifest;
 mod merge;
 pub(crate) mod objects;

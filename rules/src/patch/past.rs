@@ -63,6 +63,10 @@ pub(crate) struct Past {
     /// The files of the previous rules' time zones, and of those that they kept, by name.
     time_zones: BTreeMap<String, Bytes>,
     shelved_time_zones: BTreeMap<String, Bytes>,
+    /// The compiled form of the earliest scripts, or 0.
+    script_format: u32,
+    /// A hash of each id and path by which the previous rules found a resource.
+    pub(super) resource_keys: BTreeSet<u64>,
 }
 
 #[derive(Message, Clone, Default)]
@@ -162,6 +166,7 @@ impl Past {
         self.shelved.append(&mut self.declared);
         self.shelved_assets.append(&mut self.assets);
         self.shelved_time_zones.append(&mut self.time_zones);
+        self.resource_keys.clear();
         let waivers = self.retired.iter().filter_map(|name| name.split_once(QueuedType::WAIVER_MARK));
         self.waived = waivers.map(|(name, _)| name.to_owned()).collect();
         self
@@ -275,6 +280,13 @@ impl App {
         }
     }
 
+    /// For scripts: notes their compiled form, and returns whether the world's earliest ones had another.
+    #[doc(hidden)]
+    pub fn changes_script_format(&mut self, format: u32) -> bool {
+        self.script_format = format;
+        ![0, format].contains(&self.past.script_format)
+    }
+
     /// For scripts: whether a container with this name must [mark](crate::wire::EMPTY_MARK) that it is empty. The
     /// set-up already encodes values, so this comes before the stored types are known, and includes more than it must.
     #[doc(hidden)]
@@ -320,8 +332,12 @@ impl Rules {
                 past.first_values.entry(*code).or_insert_with(|| value.clone());
             }
         }
+        if past.script_format == 0 {
+            past.script_format = app.script_format;
+        }
         let [time_zones, shelved_time_zones] = app.time_zones.files();
         Past {
+            resource_keys: super::lost_rows::keys_of(app),
             time_zones,
             shelved_time_zones,
             visible: app.components.iter().filter_map(|(code, it)| Some((*code, visibility(it.seen_by)?))).collect(),

@@ -9,6 +9,7 @@ use std::ops::Range;
 use marchland_region_core::service::Space;
 use marchland_region_core::{Item, Packed, Record, RulesTrial, StoredState, Succession, Timer, World};
 
+use super::lost_rows::LostRows;
 use crate::ctx::backlog::Backlog;
 use crate::data::Stored;
 use crate::instances::parking::Luggage;
@@ -33,6 +34,7 @@ pub(crate) struct Changed {
     edited: BTreeMap<u32, String>,
     /// False for the rules of a build, which follow no publication.
     has_past: bool,
+    lost_rows: LostRows,
 }
 
 /// Rules on trial, and the running ones if those are known.
@@ -62,6 +64,8 @@ impl Changed {
 
     pub(crate) fn with_edits_of(mut self, app: &App) -> Self {
         self.has_past = !app.past.encode().is_empty();
+        self.lost_rows = LostRows::of(app);
+        self.add(self.lost_rows.holders(app).into_iter());
         for stored in app.stored.iter().filter(|stored| app.past.has_edited_migration(stored)) {
             let waiver = app.past.migration_waiver(stored);
             if !app.retired.contains(&waiver.as_str()) && !app.past.waives(&waiver) {
@@ -124,6 +128,7 @@ impl Trial<'_> {
     /// Returns the value in its new form. That must not depend on whether the running rules have loaded it before.
     fn load(&self, ty: &TypeInfo, stored: &[u8]) -> Result<Vec<u8>, String> {
         let loaded = load(ty, stored)?;
+        self.changed.lost_rows.check(ty, &loaded)?;
         let Some((waiver, running)) = self.changed.edited.get(&ty.code).zip(self.running) else {
             return Ok(loaded);
         };
@@ -229,8 +234,28 @@ impl Trial<'_> {
         Ok(())
     }
 
+    fn check_lost_rows(&self, world: &World) -> Result<(), String> {
+        let lost = &self.changed.lost_rows;
+        for holder in lost.holders(&self.rules.app) {
+            let ty = &self.rules.app.codes[&code_of(&holder.name)];
+            match holder.role {
+                Role::Component => {
+                    for entity in world.entities().map(|view| view.identity.entity) {
+                        let Some(stored) = world.encoded(entity, ty.code) else { continue };
+                        lost.check(ty, &stored).map_err(|why| format!("entity {entity}: {why}"))?;
+                    }
+                }
+                Role::Resource => world.encoded_resource(ty.code).map_or(Ok(()), |stored| lost.check(ty, &stored))?,
+                // Those of items and timers are checked as they are loaded.
+                Role::Message => {}
+            }
+        }
+        Ok(())
+    }
+
     /// A region has loaded its components and resources already, so only their sizes are left to check.
     fn try_region(&self, world: &World, record: &RegionRecord) -> Result<(), String> {
+        self.check_lost_rows(world)?;
         let recorded = record.types();
         let has_changed = |new: &&StoredType| recorded.iter().any(|old| old.is(new) && !old.reads_like(new));
         let mut changed = Changed::of(self.rules.app.stored.iter().filter(has_changed));

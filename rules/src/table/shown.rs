@@ -26,6 +26,8 @@ pub struct ShownClasses {
     pub variables: BTreeSet<String>,
     /// What files still set, although it is no variable.
     pub stale: Vec<StaleProperty>,
+    /// The ids of rows and the paths of files, which stored data may have.
+    pub keys: BTreeSet<String>,
 }
 
 /// A property that its class ignores.

@@ -170,10 +170,12 @@ impl Source {
         Ok(())
     }
 
-    /// The game with these rules: that of the build, or one that was published. Otherwise it is the build's too.
+    /// The game with these rules, or else the build's. As on a node, published files come before those of the build.
     pub fn game_with<G: Game>(&self, rules: RulesId, own: &Arc<G>) -> Arc<G> {
-        let published = || marchland_node::published_game(ReadOnlyDisk, &self.folder, &**own, rules);
-        if rules.fits(&**own) { own.clone() } else { published().unwrap_or_else(|| own.clone()) }
+        if rules.fits(&**own) && !marchland_node::has_published(ReadOnlyDisk, &self.folder) {
+            return own.clone();
+        }
+        marchland_node::published_game(ReadOnlyDisk, &self.folder, &**own, rules).unwrap_or_else(|| own.clone())
     }
 
     fn decode<G: Game>(&self, stored: &Stored, game: &Arc<G>) -> anyhow::Result<Region<G>> {

@@ -1,7 +1,8 @@
-//! Games of release 0.2.0 that meet a correction outside their handlers.
+//! Games of release 0.2.0 that meet a correction.
 
 use marchland::engine::Game;
 use marchland::prelude::*;
+use marchland_script::Pack;
 
 use crate::pack;
 
@@ -42,6 +43,39 @@ fn the_set_up_keeps_its_former_result_and_new_rules_must_not_depend_on_that() {
     let plain = game("Alpha.base() + Alpha.health() + Wolf.new().health()");
     let rules = plain.rules().unwrap();
     assert!(plain.check_set_up(&rules).is_ok() && rules.warnings().is_empty());
+}
+
+/// As release 0.2.0 would have marked it.
+fn in_first_format(pack: &Pack) -> Pack {
+    const TREE: &[u8] = b"gdscript tree 2";
+    let mut bytes = pack.encode();
+    let (sum, body) = bytes["marchland pack 1\n".len()..].split_at_mut(4);
+    let at = body.windows(TREE.len()).position(|part| part == TREE).unwrap();
+    body[at + TREE.len() - 1] = b'1';
+    sum.copy_from_slice(&crc32fast::hash(body).to_le_bytes());
+    Pack::decode(&bytes).unwrap()
+}
+
+#[test]
+fn the_same_scripts_in_the_other_compiled_form_are_published_as_other_rules() {
+    let new = pack(&format!(
+        "{WOLVES}func plugin(app: App):\n\
+        \tapp.route('read', func(ctx: Ctx, who: Entity) -> int: return Alpha.new().health())"
+    ));
+    let forms = [(in_first_format(&new), 1), (new, 5)];
+    for [(first, result), (other, other_result)] in [[&forms[0], &forms[1]], [&forms[1], &forms[0]]] {
+        let mut world = TestWorld::new(first.clone());
+        let ada = world.join("Ada");
+        let first_hash = world.rules().content_hash();
+        assert_eq!(read(&mut world, ada), *result);
+        for _ in 0..2 {
+            world.publish(other.clone()).unwrap();
+            assert_ne!(world.rules().content_hash(), first_hash);
+            assert_eq!(read(&mut world, ada), *other_result);
+        }
+        world.go_back(first.clone()).unwrap();
+        assert_eq!((world.rules().content_hash(), read(&mut world, ada)), (first_hash, *result));
+    }
 }
 
 #[test]
