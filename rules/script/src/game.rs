@@ -402,6 +402,7 @@ impl Game {
                             e.call(plugin, &[app])
                         });
                         mistakes.extend(outcome.err().map(|failure| e.mistake(failure, script)));
+                        self.kept_results.note(e.values.machine, &self.program, Some(script));
                         e.print_all();
                     },
                 );

@@ -6,7 +6,7 @@
 
 use std::sync::OnceLock;
 
-use marchland_gdscript::Machine;
+use marchland_gdscript::{ClassId, Machine, Program};
 
 use crate::mistake::Mistake;
 use crate::run::Scope;
@@ -14,7 +14,8 @@ use crate::run::Scope;
 const PROBLEM: &str =
     "while the game is set up, this keeps its result of Marchland 0.2.0, which can differ from Godot's";
 const REMEDY: &str = "call an overridden static function or `new` on its class, give a type to the parameters of \
-    setters and overrides, and set the variables of a subclass in `_init`";
+    setters and overrides, set the variables of a subclass in `_init`, ask a callable `is_valid` instead of `is_null`, \
+    and put no `StringName` into a container that is a key";
 
 #[derive(Default)]
 pub(crate) struct KeptResults {
@@ -30,11 +31,14 @@ impl KeptResults {
             || matches!(scope, Scope::None) && self.is_built.get().is_none()
     }
 
-    /// Call it after each run of the set-up.
-    pub(crate) fn note(&self, machine: &mut Machine) {
-        if let Some((path, line)) = machine.take_kept_result() {
-            self.first.get_or_init(|| Mistake::new(&path, line, PROBLEM).remedy(REMEDY));
-        }
+    /// Call it after each run of the set-up. A result without a line is reported at the declaration of `script`.
+    pub(crate) fn note(&self, machine: &mut Machine, program: &Program, script: Option<ClassId>) {
+        let Some((path, line)) = machine.take_kept_result() else { return };
+        let (path, line) = match script.map(|script| program.class(script)) {
+            Some(info) if path.is_empty() => (info.path, info.line),
+            Some(_) | None => (path.as_str(), line),
+        };
+        self.first.get_or_init(|| Mistake::new(path, line, PROBLEM).remedy(REMEDY));
     }
 
     pub(crate) fn finish(&self) {

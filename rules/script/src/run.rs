@@ -318,7 +318,7 @@ impl Worker {
         let host = &mut Bridge { game, scope, session: &mut self.session };
         let result = work(&mut Env { values: Values::new(&game.program, &mut self.machine), host, this: Value::Null });
         if is_set_up {
-            game.kept_results.note(&mut self.machine);
+            game.kept_results.note(&mut self.machine, &game.program, game.own_classes().next());
         }
         result
     }

@@ -60,7 +60,12 @@ pub(super) const OF_CALLABLES: Table = &[
         ensure((1..=i32::MAX.into()).contains(&a.int(0)), "`unbind` needs a positive count")?;
         bind(e, a.this, a.int(0) as usize, &[])
     }),
-    ("is_null() -> bool", |e, a| boolean(!e.is_true(a.this))),
+    ("is_null() -> bool", |e, a| {
+        if matches!(e.callable(a.this)?, Callable::Named(..)) {
+            e.note_kept_value();
+        }
+        boolean(!e.is_true(a.this))
+    }),
     ("is_valid() -> bool", |e, a| match unbound(e, a.this)?.0 {
         Callable::Method(receiver, name) => boolean(has_method(e, receiver, &e.program.tree[name])),
         Callable::Named(receiver, name) => e.text(name).and_then(|name| boolean(has_method(e, receiver, &name))),

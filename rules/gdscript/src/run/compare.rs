@@ -92,9 +92,12 @@ impl Evaluator<'_> {
             let is_element = kind == Kind::Array || kind == Kind::Dictionary && at % 2 == 1;
             if let Key::Text(_, spelling) = &mut key
                 && is_element
-                && self.is_corrected()
             {
-                *spelling = Spelling(Some(part.kind()));
+                if self.corrects_values() {
+                    *spelling = Spelling(Some(part.kind()));
+                } else if part.kind() == Kind::StringName {
+                    self.note_kept_value();
+                }
             }
             keys.push(key);
         }

@@ -98,7 +98,10 @@ impl Evaluator<'_> {
             Value::Compound(compound, _) => {
                 !self.parts_of(value).eq(compound.default_components().iter().map(|it| f64::from(*it)))
             }
-            Value::Callable(_) => !matches!(self.callable(value), Ok(Callable::Null)),
+            Value::Callable(_) => match self.callable(value) {
+                Ok(Callable::Named(..)) => self.corrects_values(),
+                other => !matches!(other, Ok(Callable::Null)),
+            },
             _ => value.parts().map_or_else(|| self.size(value).is_ok_and(|size| size > 0), |parts| parts != [0.0; 3]),
         }
     }

@@ -167,14 +167,15 @@ impl Machine {
         self.keeps_released_results = false;
     }
 
-    /// Until the next [`Machine::set_corrections`], calls and initial values give the results of release 0.2.0, unless
-    /// that failed. It is for code that must do the same for that release's worlds and for new ones.
+    /// Until the next [`Machine::set_corrections`], the program gives the results of release 0.2.0, unless that failed.
+    /// It is for code that must do the same for that release's worlds and for new ones.
     pub fn keep_released_results(&mut self) {
         self.set_corrections(true);
         self.keeps_released_results = true;
     }
 
-    /// The path and the line at which [`Machine::keep_released_results`] has first left out a correction.
+    /// The path and the line at which [`Machine::keep_released_results`] has first left out a correction. The path is
+    /// empty if that concerned a key or a callable, because values have no lines.
     pub fn take_kept_result(&mut self) -> Option<(String, u32)> {
         self.kept_result.take()
     }
@@ -317,6 +318,19 @@ impl<'a> Evaluator<'a> {
             return false;
         }
         self.is_corrected()
+    }
+
+    /// Whether a correction applies that can change the meaning of a key or of a callable.
+    #[inline]
+    pub(crate) fn corrects_values(&self) -> bool {
+        self.is_corrected() && !self.machine.keeps_released_results
+    }
+
+    /// For a value whose meaning such a correction can change.
+    pub(crate) fn note_kept_value(&mut self) {
+        if self.is_corrected() && self.machine.keeps_released_results {
+            self.note_kept_result("", 0);
+        }
     }
 
     #[cold]

@@ -12,7 +12,7 @@ const SAMPLE: &str = include_str!("language.gd");
 const REFLECTION: &str = include_str!("reflection.gd");
 
 /// A script, what it prints in Godot, and what it printed in release 0.2.0. `None` stands for an error.
-const CORRECTED: [(&str, &str, Option<&str>); 15] = [
+const CORRECTED: [(&str, &str, Option<&str>); 17] = [
     (
         "class A:\n\tfunc f(n: int, v: Array[float]): return v\nfunc test():\n\tvar a = A.new()\n\tprint(a.f(1, [2]))",
         "[2.0]",
@@ -70,6 +70,8 @@ const CORRECTED: [(&str, &str, Option<&str>); 15] = [
         "false false f1",
         Some("true false "),
     ),
+    ("func test(): print(Callable(self, str('f', 1)).is_null())", "false", Some("true")),
+    ("func test():\n\tvar d := {[&'a']: 1}\n\td[['a']] = 2\n\tprint(d.size())", "2", Some("1")),
 ];
 
 fn printed(program: Program, has_corrections: bool) -> Option<String> {
@@ -97,8 +99,8 @@ fn corrections_give_godots_results_and_can_be_turned_off_for_a_replay() {
 
 #[test]
 fn a_machine_can_keep_the_results_that_the_release_had_and_report_them() {
-    // Keys and callables are always corrected.
-    let is_kept = |source: &str| !source.contains("&'a'") && !source.contains("Callable(");
+    // Constants are always corrected, and so is the name of a callable.
+    let is_kept = |source: &str| !source.starts_with("const D") && !source.contains("get_method");
     for (source, in_godot, released) in CORRECTED.into_iter().filter(|case| is_kept(case.0)) {
         let program = compiled(source);
         let script = program.script("a.gd").unwrap();

@@ -40,6 +40,10 @@ fn the_set_up_keeps_its_former_result_and_new_rules_must_not_depend_on_that() {
     assert!(refusal.contains("rules/main.gd:4") && refusal.contains("on its class"), "{refusal}");
     assert!(rules.warnings()[0].contains("rules/main.gd:4"));
 
+    let doubtful = game("int(Callable(self, str('on_', 1)).is_null())");
+    let refusal = doubtful.check_set_up(&doubtful.rules().unwrap()).unwrap_err().to_string();
+    assert!(refusal.contains("rules/main.gd:1") && refusal.contains("`is_valid`"), "{refusal}");
+
     let plain = game("Alpha.base() + Alpha.health() + Wolf.new().health()");
     let rules = plain.rules().unwrap();
     assert!(plain.check_set_up(&rules).is_ok() && rules.warnings().is_empty());
