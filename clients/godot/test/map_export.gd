@@ -23,6 +23,7 @@ func _initialize() -> void:
 		_players_start_inside,
 		_areas_keep_their_shapes,
 		_doors_are_not_walls,
+		_tile_layers_keep_their_tiles_and_walls,
 		_omissions_are_reported,
 		_a_side_view_has_air_and_platforms,
 		_players_start_on_a_floor_of_a_side_view,
@@ -355,6 +356,43 @@ func _doors_are_not_walls() -> void:
 	for name: String in ["CellarDoor", "Gate"]:
 		var object := _objects()[name]
 		_check(object.type == "door" and float(object.width) == 32, str(object))
+
+
+## The server's tests read the same scene from region-node/maps/tests/levels/quarry.tmx.
+func _tile_layers_keep_their_tiles_and_walls() -> void:
+	var field := _add_field()
+	field.name = "Field"
+	var tiles := field.tile_set
+	tiles.add_terrain_set()
+	tiles.add_terrain(0)
+	tiles.set_terrain_name(0, 0, "Granite")
+	tiles.add_custom_data_layer()
+	tiles.set_custom_data_layer_name(1, "ore")
+	tiles.set_custom_data_layer_type(1, TYPE_INT)
+	var stone := (tiles.get_source(0) as TileSetAtlasSource).get_tile_data(TestTown.STONE, 0)
+	stone.terrain_set = 0
+	stone.terrain = 0
+	stone.set_custom_data("ore", 7)
+	var rocks := TestTown.add_layer(_scene, tiles, 2.0)
+	rocks.name = "Rocks"
+	rocks.position = Vector2(64, 0)
+	TestTown.fill(rocks, Rect2i(0, 1, 2, 1), TestTown.STONE)
+	rocks.set_cell(Vector2i(1, 2), 0, TestTown.GRASS)
+	TestTown.add_layer(_scene, tiles, 2.0).name = "Empty"
+	_add_at(StaticBody2D.new(), "Pillar", 3, 1)
+	TestTown.add_marker(_scene, "Spawn", Vector2(200, 200))
+	_check(MarchlandMapExport.save(_scene, MAP).error == OK, "the quarry is exported")
+	var text := FileAccess.get_file_as_string(MAP)
+	DirAccess.remove_absolute(MAP)
+	for part: String in [
+		'<tilemaplayer name="Rocks" x="2" y="1" width="2" height="2">',
+		'<tile tileset="0" id="1" type="Granite">',
+		'<property name="ore" type="int" value="7"/>',
+		MarchlandTmx.data([3, 3, 0, 4]),
+		'<tilemaplayer name="Empty" x="0" y="0" width="0" height="0">',
+		'<tilemaplayer x="3" y="1" width="1" height="1">',
+	]:
+		_check(part in text, "%s is in %s" % [part, text])
 
 
 func _omissions_are_reported() -> void:
