@@ -10,6 +10,7 @@ import { LevelPicture } from '/play/level-picture.js';
  * @typedef {object} Scene
  * @property {Region[]} regions
  * @property {unknown} ground - undefined while it loads
+ * @property {import('./map-layer.js').LayerImage} [layer]
  * @property {Region | undefined} chosen
  * @property {boolean} byLoad
  */
@@ -61,7 +62,7 @@ function paintGround(context, { left, top, scale, width, height }, ground) {
  * Returns whether the picture is complete. A large level takes several calls.
  * @type {(context: CanvasRenderingContext2D, camera: Camera, scene: Scene, line?: Line) => boolean}
  */
-export function paint(context, camera, { regions, ground, chosen, byLoad }, line) {
+export function paint(context, camera, { regions, ground, layer, chosen, byLoad }, line) {
   const { left, top, scale, width, height } = camera;
   /** @type {(it: Ground) => [number, number, number, number]} */
   const box = (it) => [(it.min_x - left) * scale, (it.min_z - top) * scale, (it.max_x - it.min_x) * scale,
@@ -77,11 +78,12 @@ export function paint(context, camera, { regions, ground, chosen, byLoad }, line
   if (ground instanceof LevelPicture) isComplete = ground.draw(context, camera);
   else if (ground instanceof TileGround) paintGround(context, camera, ground);
   else visible.forEach((it) => context.fillRect(...box(it)));
+  layer?.draw(context, camera);
   for (const region of visible) {
     const [x, y, w, d] = box(region);
     const isSmall = Math.min(w, d) < LABEL_PX.short;
     const rim = context.lineWidth = isSmall ? 0.5 : 3;
-    const strength = byLoad ? 0.08 + Math.min(region.load_percent, 100) / 250 : isSmall ? 0.45 : 0.06;
+    const strength = byLoad ? 0.08 + Math.min(region.load_percent, 100) / 250 : isSmall && !layer ? 0.45 : 0.06;
     [context.fillStyle, context.strokeStyle] = [colour(region, 50, strength), colour(region, 42)];
     context.fillRect(x, y, w, d);
     context.strokeRect(x + rim / 2, y + rim / 2, w - rim, d - rim);

@@ -42,7 +42,10 @@ export class MapView {
       this.#pointers.set(event.pointerId, this.#start = [event.offsetX, event.offsetY]);
       this.#hasMoved = this.#pointers.size > 1;
     };
-    canvas.onpointermove = (event) => this.#drag(event);
+    canvas.onpointermove = (event) => {
+      canvas.title = this.scene.layer?.describe(this.#metres([event.offsetX, event.offsetY])) ?? '';
+      this.#drag(event);
+    };
     canvas.onpointerup = canvas.onpointercancel = (event) => this.#release(event);
     canvas.onwheel = (event) => {
       event.preventDefault();
@@ -86,6 +89,16 @@ export class MapView {
     this.#timer = setTimeout(() => {
       if (this.canvas.isConnected) replace({ at: this.#saved = at?.map(Math.round).join() ?? '' });
     }, SAVE_AFTER_MS);
+  }
+
+  /** What was in view when the camera last came to rest, in whole metres. Undefined if that was everything. */
+  get restingArea() {
+    const [x, z, span] = this.#saved.split(',').map(Number);
+    const depth = span * this.#centre[1] / this.#centre[0];
+    if (!(depth > 0 && Number.isFinite(x + z + depth))) return undefined;
+    const [min_x, min_z] = [x - span / 2 - 1, z - depth / 2 - 1].map(Math.floor);
+    const [max_x, max_z] = [x + span / 2 + 1, z + depth / 2 + 1].map(Math.ceil);
+    return { min_x, min_z, max_x, max_z };
   }
 
   get #centre() {

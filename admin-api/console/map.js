@@ -12,6 +12,7 @@ import { count, extent, micros, number } from './format.js';
 import { instances } from './game.js';
 import { watch } from './live.js';
 import { changed, go, replace } from './location.js';
+import { gameSchema, watchLayer } from './map-layer.js';
 import { loadHue, ownerHue } from './map-paint.js';
 import { MapView } from './map-view.js';
 import {
@@ -82,6 +83,10 @@ function legend(regions, byLoad) {
     : owners.map((node) => key(ownerHue(node), `Node ${node}`));
 }
 
+/** @type {(names: string[], current?: string) => Child} no layer is named `-` */
+const layerTabs = (names, current = '-') => h('nav.tabs', { 'aria-label': 'Layers' }, [...names, '-'].map((layer) =>
+  h('a', { href: changed({ layer }), 'aria-current': layer === current && 'true' }, layer === '-' ? 'None' : layer)));
+
 async function loadGround() {
   /** @type {{ level_id?: string }} */
   const map = await call('/play/map.json');
@@ -97,9 +102,13 @@ function content({ regions, map_epoch: epoch }, { query, operator }) {
   const [wanted, byLoad] = [query.get('region') ?? '', query.get('by') === 'load'];
   const chosen = regions.find((it) => it.region === Number(wanted));
   const splitting = operator.gives_orders && query.get('tool') === 'split' ? chosen : undefined;
+  const schema = operator.name ? gameSchema() : undefined;
+  const layers = schema?.layers ?? [];
+  const layer = query.has('layer') ? layers.find(({ name }) => name === query.get('layer')) : layers[0];
+  const cells = schema && layer && watchLayer(schema, layer, mapView?.restingArea, regions);
   /** @type {import('./map-view.js').Controls} */
   const scene = {
-    regions, chosen, byLoad, ground: ground.data,
+    regions, chosen, byLoad, ground: ground.data, layer: cells?.image,
     choose: (region) => go({ region: region?.region, tool: '' }),
     split: splitting && ((line) => split(splitting, line)),
   };
@@ -117,6 +126,8 @@ function content({ regions, map_epoch: epoch }, { query, operator }) {
         row(button('+', () => mapView?.zoom(1.5), '', 'Zoom in'),
           button('−', () => mapView?.zoom(1 / 1.5), '', 'Zoom out'), button('Fit', () => mapView?.look()))),
       ground.error && banner('warn', `The ground cannot be drawn: ${ground.error.message}`),
+      layers.length > 0 && layerTabs(layers.map(({ name }) => name), layer?.name),
+      cells?.notes,
       h('div.head', {}, row(legend(regions, byLoad)),
         hint(`${count(regions.length, 'region')} · ${count(players, 'player')} · map epoch ${epoch}`))),
     h('div.stack', {},

@@ -13,6 +13,10 @@ interface World {
   map_epoch: number; regions: Region[];
   balancer: { mode: string; advice: string; players_max: number; paused_s: number };
 }
+interface LayerPicture {
+  cell_m: number; x: number; z: number; step: number; width: number; height: number;
+  palette: string[]; squares: number[]; values: number[]; regions: number[];
+}
 interface ListedWorld {
   id: number; name: string; online: boolean; players: number; maintenance: string | null; console: string;
   here: boolean;

@@ -50,7 +50,7 @@ export class MapLayers {
 
   /** @param {Vec2} cell */
   isBlocked({ x, y }) {
-    return (this.#chunks.blocksAt(x, y) & WALKERS) !== 0;
+    return this.cellM > 0 && (this.#chunks.blocksAt(x, y) & WALKERS) !== 0;
   }
 
   /** @param {string} layer */
