@@ -37,6 +37,12 @@ pub struct Hello {
     /// how many entities the client can have in view, up to 256; 0 means 64
     #[prost(uint32, tag = "7")]
     pub visible_max: u32,
+    /// the client wants the chunks around it, and accepts messages of 384 KiB
+    #[prost(bool, tag = "8")]
+    pub wants_layers: bool,
+    /// How many still entities it can have in view besides, up to 65,536, in messages of 384 KiB. 0: they count as others.
+    #[prost(uint32, tag = "9")]
+    pub still_max: u32,
     #[prost(oneof = "hello::How", tags = "2, 3")]
     pub how: ::core::option::Option<hello::How>,
 }
@@ -305,6 +311,131 @@ pub struct Frame {
     /// replaces the earlier ones; absent if they are unchanged, or in a full frame if none
     #[prost(message, optional, tag = "18")]
     pub obstacles: ::core::option::Option<Obstacles>,
+    /// still entities that come into view or have changed; they have no alias
+    #[prost(message, repeated, tag = "19")]
+    pub still: ::prost::alloc::vec::Vec<Enter>,
+    /// still entities that go out of view
+    #[prost(uint64, repeated, tag = "20")]
+    pub still_leaves: ::prost::alloc::vec::Vec<u64>,
+    /// the still entities since the last full frame are incomplete: keep the earlier ones
+    #[prost(bool, tag = "21")]
+    pub still_pending: bool,
+    /// absent if nothing changed; in a full frame, if the map has no layers
+    #[prost(message, optional, tag = "22")]
+    pub layers: ::core::option::Option<Layers>,
+}
+/// The cells around the character. Apply the fields in the order of their numbers.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Layers {
+    /// in a full frame, and when it changes
+    #[prost(message, optional, tag = "1")]
+    pub layout: ::core::option::Option<LayerLayout>,
+    /// when it changes: discard the chunks outside it
+    #[prost(message, optional, tag = "2")]
+    pub window: ::core::option::Option<PlotWindow>,
+    /// each replaces the client's, unless that has a higher version
+    #[prost(message, repeated, tag = "3")]
+    pub chunks: ::prost::alloc::vec::Vec<Chunk>,
+    /// each applies only to a chunk whose version is lower by one
+    #[prost(message, repeated, tag = "4")]
+    pub changes: ::prost::alloc::vec::Vec<ChunkChange>,
+}
+/// The grid of a map, and its layers.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct LayerLayout {
+    /// discard all chunks if it differs from the previous one
+    #[prost(fixed32, tag = "1")]
+    pub id: u32,
+    /// if it differs, keep the chunks but set their versions to 0: all are sent again
+    #[prost(fixed32, tag = "2")]
+    pub revision: u32,
+    /// the side of a cell; cell (0, 0) begins at the origin
+    #[prost(float, tag = "3")]
+    pub cell_m: f32,
+    /// cells along a plot's side: a power of two, up to 32
+    #[prost(uint32, tag = "4")]
+    pub side: u32,
+    /// empty if the map has no layers any more
+    #[prost(message, repeated, tag = "5")]
+    pub layers: ::prost::alloc::vec::Vec<LayerName>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct LayerName {
+    /// 0 is the built-in layer of occupied cells, which has only `blocks`
+    #[prost(uint32, tag = "1")]
+    pub code: u32,
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+}
+/// A rectangle of plots. A plot is a square of `side` by `side` cells, and plot (0, 0) begins at the origin.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PlotWindow {
+    /// its north-west plot
+    #[prost(sint32, tag = "1")]
+    pub x: i32,
+    #[prost(sint32, tag = "2")]
+    pub z: i32,
+    /// eastward, at most 65
+    #[prost(uint32, tag = "3")]
+    pub width: u32,
+    /// southward
+    #[prost(uint32, tag = "4")]
+    pub height: u32,
+}
+/// One layer's cells in one plot.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Chunk {
+    /// the plot
+    #[prost(sint32, tag = "1")]
+    pub x: i32,
+    #[prost(sint32, tag = "2")]
+    pub z: i32,
+    #[prost(uint32, tag = "3")]
+    pub layer: u32,
+    #[prost(uint64, tag = "4")]
+    pub version: u64,
+    /// at least one
+    #[prost(message, repeated, tag = "5")]
+    pub palette: ::prost::alloc::vec::Vec<CellValue>,
+    /// A palette index for each cell, row by row, from the lowest bits of each byte. An index has the fewest of 0, 1, 2,
+    /// 4, 8 or 16 bits that can number the palette.
+    #[prost(bytes = "bytes", tag = "6")]
+    pub indexes: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CellValue {
+    /// the game's
+    #[prost(bytes = "bytes", tag = "1")]
+    pub shown: ::prost::bytes::Bytes,
+    /// bit 0: sight; bit 1: walkers; bits 2 to 15: the game's other kinds of mover
+    #[prost(uint32, tag = "2")]
+    pub blocks: u32,
+}
+/// The cells in which a chunk differs from its previous version.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ChunkChange {
+    /// the plot
+    #[prost(sint32, tag = "1")]
+    pub x: i32,
+    #[prost(sint32, tag = "2")]
+    pub z: i32,
+    #[prost(uint32, tag = "3")]
+    pub layer: u32,
+    /// after the change
+    #[prost(uint64, tag = "4")]
+    pub version: u64,
+    #[prost(message, repeated, tag = "5")]
+    pub cells: ::prost::alloc::vec::Vec<CellChange>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CellChange {
+    /// row * side + column, within the plot
+    #[prost(uint32, tag = "1")]
+    pub index: u32,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub shown: ::prost::bytes::Bytes,
+    #[prost(uint32, tag = "3")]
+    pub blocks: u32,
 }
 /// The closed doors and other walls that rules have placed near the character.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -408,6 +539,9 @@ pub struct Gait {
     /// bits 0-9: milliseconds left for a late jump; 10: a release counts; 11-14: air jumps used
     #[prost(uint32, tag = "8")]
     pub jump_state: u32,
+    /// the mask in `CellValue.blocks` that stops the character; 0 means 2, a walker
+    #[prost(uint32, tag = "9")]
+    pub mover: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Enter {

@@ -660,6 +660,9 @@ pub struct EdgeToRegion {
     /// Of watched sessions that come from another region and are not attached to here: that their clients are this edge's.
     #[prost(message, repeated, tag = "10")]
     pub proofs: ::prost::alloc::vec::Vec<super::super::storage::v1::AttachOrder>,
+    /// with `reset`: how far this edge's clients see; 0 is the default
+    #[prost(uint32, tag = "11")]
+    pub view_radius_m: u32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct NodeToEdge {
@@ -708,6 +711,44 @@ pub struct RegionBatch {
     /// that the region hosts
     #[prost(message, optional, tag = "16")]
     pub instance: ::core::option::Option<super::super::storage::v1::Instance>,
+    /// absent if there is no news of the chunks around this edge's players
+    #[prost(message, optional, tag = "17")]
+    pub chunks: ::core::option::Option<ChunkBatch>,
+}
+/// Each builds on the previous one, back to one with a layout. The bytes are messages of client.proto.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ChunkBatch {
+    /// LayerLayout: forget all windows and chunks first
+    #[prost(bytes = "bytes", optional, tag = "1")]
+    pub layout: ::core::option::Option<::prost::bytes::Bytes>,
+    #[prost(message, repeated, tag = "2")]
+    pub windows: ::prost::alloc::vec::Vec<SessionWindow>,
+    /// x and z of each plot that is in no window any more
+    #[prost(sint32, repeated, tag = "3")]
+    pub dropped: ::prost::alloc::vec::Vec<i32>,
+    /// Chunk
+    #[prost(bytes = "bytes", repeated, tag = "4")]
+    pub chunks: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// ChunkChange
+    #[prost(bytes = "bytes", repeated, tag = "5")]
+    pub changes: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// the owner has more chunks in the windows than fit in this batch
+    #[prost(bool, tag = "6")]
+    pub more: bool,
+}
+/// The plots that a character's client is to have, like a PlotWindow. It has none if the width is 0.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SessionWindow {
+    #[prost(uint64, tag = "1")]
+    pub character: u64,
+    #[prost(sint32, tag = "2")]
+    pub x: i32,
+    #[prost(sint32, tag = "3")]
+    pub z: i32,
+    #[prost(uint32, tag = "4")]
+    pub width: u32,
+    #[prost(uint32, tag = "5")]
+    pub height: u32,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CellPart {
@@ -781,6 +822,9 @@ pub struct EntityRecord {
     /// only in a 3D level
     #[prost(uint32, tag = "15")]
     pub wall_height: u32,
+    /// which is never still
+    #[prost(bool, tag = "16")]
+    pub is_character: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Audience {
@@ -1500,7 +1544,7 @@ pub struct RulesReply {
 pub struct OperateRequest {
     #[prost(
         oneof = "operate_request::What",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22"
     )]
     pub what: ::core::option::Option<operate_request::What>,
 }
@@ -1566,7 +1610,52 @@ pub mod operate_request {
         /// between nodes: an upgrade replaces the published rules
         #[prost(message, tag = "21")]
         Upgraded(super::super::super::storage::v1::GameVersion),
+        /// answered by the node that is asked
+        #[prost(message, tag = "22")]
+        Cells(super::CellQuery),
     }
+}
+/// Samples of one layer of the main map, for the console.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct CellQuery {
+    #[prost(string, tag = "1")]
+    pub layer: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "2")]
+    pub area: ::core::option::Option<super::super::storage::v1::Area>,
+    /// between nodes: only from the regions that this node leads
+    #[prost(bool, tag = "3")]
+    pub own: bool,
+}
+/// A grid of squares of `step` by `step` cells, with one value for each square that has explored land.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct CellPicture {
+    /// 0: no region in the area has this layer
+    #[prost(float, tag = "1")]
+    pub cell_m: f32,
+    /// the north-west cell
+    #[prost(sint32, tag = "2")]
+    pub x: i32,
+    #[prost(sint32, tag = "3")]
+    pub z: i32,
+    #[prost(uint32, tag = "4")]
+    pub step: u32,
+    /// in squares
+    #[prost(uint32, tag = "5")]
+    pub width: u32,
+    #[prost(uint32, tag = "6")]
+    pub height: u32,
+    /// values as clients see them
+    #[prost(bytes = "bytes", repeated, tag = "7")]
+    pub palette: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+    /// row * width + column
+    #[prost(uint32, repeated, tag = "8")]
+    pub squares: ::prost::alloc::vec::Vec<u32>,
+    /// for each, an index into the palette; beyond its end if the palette was full
+    #[prost(uint32, repeated, tag = "9")]
+    pub values: ::prost::alloc::vec::Vec<u32>,
+    /// those that have answered
+    #[prost(uint32, repeated, tag = "10")]
+    pub regions: ::prost::alloc::vec::Vec<u32>,
 }
 /// Without a change, it lists the worlds.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1696,6 +1785,12 @@ pub struct RegionCensus {
     /// why a merge would lose some of its state; empty if it would not
     #[prost(string, tag = "7")]
     pub unmergeable: ::prost::alloc::string::String,
+    /// of its stored chunks
+    #[prost(uint64, tag = "8")]
+    pub land_bytes: u64,
+    /// a new map has given plots to another region, which has not got them all
+    #[prost(bool, tag = "9")]
+    pub sends_land: bool,
 }
 /// Runs an admin command of the game in one region. A caller may repeat the request: the command runs at most once.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1794,6 +1889,8 @@ pub struct OperateReply {
     /// oldest first
     #[prost(message, repeated, tag = "18")]
     pub publications: ::prost::alloc::vec::Vec<super::super::storage::v1::Publication>,
+    #[prost(message, optional, tag = "19")]
+    pub cells: ::core::option::Option<CellPicture>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PlayerQuery {
@@ -2660,6 +2757,9 @@ pub struct InspectReply {
     /// with `hash_only`: the characters that a vault has now
     #[prost(uint64, tag = "17")]
     pub held: u64,
+    /// what verify checks of layers, packed by the region core; empty without layers
+    #[prost(bytes = "bytes", tag = "18")]
+    pub plots: ::prost::bytes::Bytes,
 }
 /// A message in an outbox. It is on its way if its receiver has taken less in the same cut.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -3428,6 +3528,8 @@ pub enum TroubleKind {
     NotRenewed = 19,
     /// it cannot remove deleted data from its files
     ErasedDataRemains = 20,
+    /// a limit keeps entities or walls from players
+    ViewCut = 21,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3457,6 +3559,7 @@ impl TroubleKind {
             Self::NoCertificate => "TROUBLE_KIND_NO_CERTIFICATE",
             Self::NotRenewed => "TROUBLE_KIND_NOT_RENEWED",
             Self::ErasedDataRemains => "TROUBLE_KIND_ERASED_DATA_REMAINS",
+            Self::ViewCut => "TROUBLE_KIND_VIEW_CUT",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3483,6 +3586,7 @@ impl TroubleKind {
             "TROUBLE_KIND_NO_CERTIFICATE" => Some(Self::NoCertificate),
             "TROUBLE_KIND_NOT_RENEWED" => Some(Self::NotRenewed),
             "TROUBLE_KIND_ERASED_DATA_REMAINS" => Some(Self::ErasedDataRemains),
+            "TROUBLE_KIND_VIEW_CUT" => Some(Self::ViewCut),
             _ => None,
         }
     }

@@ -168,6 +168,9 @@ pub struct TickEntry {
     /// how long the world has been down in all; absent: unchanged or unknown
     #[prost(uint64, optional, tag = "14")]
     pub downtime_ms: ::core::option::Option<u64>,
+    /// with layers: how far players see, if that is farther than the default
+    #[prost(uint32, tag = "15")]
+    pub view_radius_m: u32,
 }
 /// What a neighbour has within 40 m of the common border. Outside the channels: the newest counts, and none is promised.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -342,7 +345,7 @@ pub struct ChannelMessage {
     pub map_epoch: u64,
     #[prost(
         oneof = "channel_message::Body",
-        tags = "5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16"
+        tags = "5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17"
     )]
     pub body: ::core::option::Option<channel_message::Body>,
 }
@@ -374,6 +377,9 @@ pub mod channel_message {
         Withdraw(super::Withdraw),
         #[prost(message, tag = "16")]
         Directive(super::Directive),
+        /// between regions: chunks, deeds and requests for plots, packed by the region core
+        #[prost(bytes, tag = "17")]
+        Plots(::prost::bytes::Bytes),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
