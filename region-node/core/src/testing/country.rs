@@ -20,6 +20,7 @@ use marchland_types::{CharacterId, EntityId, GroupId, LogIndex, RegionId};
 use prost::Message as _;
 
 use super::script::{BEGIN_MS, WORLD};
+use crate::component::Registry;
 use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::Game;
@@ -39,15 +40,18 @@ struct Part<G: Game> {
     next: TickEntry,
     /// No owner: it stands still.
     stopped: bool,
+    /// Whether an operator skips its next tick.
+    skips: bool,
 }
 
 impl<G: Game> Part<G> {
     fn apply(&mut self, entry: &[u8]) -> Effects<G> {
         self.index += 1;
         let index = LogIndex(self.index);
-        let effects = self.region.apply(index, entry).unwrap_or_else(|fault| panic!("{fault}"));
+        let run = if std::mem::take(&mut self.skips) { Region::skip } else { Region::apply };
+        let effects = run(&mut self.region, index, entry).unwrap_or_else(|fault| panic!("{fault}"));
         if let Some(replica) = &mut self.replica {
-            let theirs = replica.apply(index, entry).unwrap_or_else(|fault| panic!("on a second replica: {fault}"));
+            let theirs = run(replica, index, entry).unwrap_or_else(|fault| panic!("on a second replica: {fault}"));
             let same = super::compare(index, &self.region, replica).and_then(|()| {
                 super::same_effects(&effects, &theirs).then_some(()).ok_or(super::Difference::Effects { index })
             });
@@ -105,6 +109,8 @@ pub struct Country<G: Game> {
     map: Vec<Neighbour>,
     parts: BTreeMap<RegionId, Part<G>>,
     clients: BTreeMap<u64, Client>,
+    /// Senders and receivers whose messages wait. See [`Country::delay`].
+    delayed: BTreeSet<(GroupId, RegionId)>,
     now_ms: u64,
     downtime_ms: u64,
     /// Whether each tick checks the engine's invariants, which hashes the whole state. A restore always checks them.
@@ -146,6 +152,7 @@ impl<G: Game> Country<G> {
         let mut country = Self {
             parts: BTreeMap::new(),
             clients: BTreeMap::new(),
+            delayed: BTreeSet::new(),
             now_ms: BEGIN_MS,
             downtime_ms: 0,
             checks_each_tick: true,
@@ -153,12 +160,14 @@ impl<G: Game> Country<G> {
             map,
             game,
         };
+        // Generators must give the same land in every region.
+        let has_layers = !Registry::of(&*country.game).layers.is_empty();
         for number in 1..=columns * rows {
             let own = country.map[number as usize - 1];
             let genesis = Genesis {
                 world: WORLD.0,
                 region: number,
-                seed: u64::from(number),
+                seed: if has_layers { 1 } else { number.into() },
                 rules_version: country.game.rules_version(),
                 content_hash: country.game.content_hash(),
                 parameters: Bytes::copy_from_slice(parameters),
@@ -186,6 +195,7 @@ impl<G: Game> Country<G> {
             map: self.map.clone(),
             parts: self.parts.iter().map(|(number, part)| (*number, copy(part))).collect(),
             clients: self.clients.clone(),
+            delayed: self.delayed.clone(),
             effects: BTreeMap::new(),
             ..*self
         }
@@ -193,7 +203,8 @@ impl<G: Game> Country<G> {
 
     fn add(&mut self, genesis: Genesis) {
         let (number, region) = (RegionId(genesis.region), Region::new(self.game.clone()));
-        let mut part = Part { region, replica: None, index: 0, told: 0, next: TickEntry::default(), stopped: false };
+        let next = TickEntry::default();
+        let mut part = Part { region, replica: None, index: 0, told: 0, next, stopped: false, skips: false };
         part.apply(&entry(region_entry::Body::Genesis(genesis)));
         part.replica = self.parts.values().any(|other| other.replica.is_some()).then(|| restored(&part.region));
         self.parts.insert(number, part);
@@ -203,6 +214,12 @@ impl<G: Game> Country<G> {
     pub fn add_pooled(&mut self) {
         let model = self.region(1).census().map(|census| census.model).unwrap_or_default();
         self.add(Genesis { region: self.parts.len() as u32 + 1, pooled: true, map_epoch: 0, ..model });
+    }
+
+    /// Adds a spare region, with the next number, as a split does.
+    pub fn add_spare(&mut self) {
+        let model = self.region(1).census().map(|census| census.model).unwrap_or_default();
+        self.add(Genesis { region: self.parts.len() as u32 + 1, map: self.map[..1].to_vec(), map_epoch: 0, ..model });
     }
 
     /// A region, to be read.
@@ -223,6 +240,40 @@ impl<G: Game> Country<G> {
         if let Some(part) = self.parts.get_mut(&RegionId(number)) {
             part.stopped = stopped;
         }
+    }
+
+    /// Holds back a group's messages to a region, or lets them arrive again.
+    pub fn delay(&mut self, from: GroupId, to: u32, is_delayed: bool) {
+        if is_delayed {
+            self.delayed.insert((from, RegionId(to)));
+        } else {
+            self.delayed.remove(&(from, RegionId(to)));
+        }
+    }
+
+    /// Skips a region's next entry, as an operator would.
+    pub fn skip_next(&mut self, number: u32) {
+        if let Some(part) = self.parts.get_mut(&RegionId(number)) {
+            part.skips = true;
+        }
+    }
+
+    /// Begins an era, as `recover` does. The regions in `behind` go back to their state in an `earlier` copy.
+    pub fn recover(&mut self, earlier: Self, behind: &[u32]) {
+        self.parts.extend(earlier.parts.into_iter().filter(|(number, _)| behind.contains(&number.0)));
+        let era = entry(region_entry::Body::Era(self.now_ms - BEGIN_MS));
+        for part in self.parts.values_mut() {
+            part.next = TickEntry::default();
+            part.apply(&era);
+        }
+    }
+
+    /// What `verify` would report about layers now.
+    pub fn layer_faults(&self) -> Vec<String> {
+        let reports =
+            Vec::from_iter(self.regions().map(|region| (region.world().group(), region.view().report_plots())));
+        let reports = reports.iter().map(|(group, report)| (*group, &report[..]));
+        crate::layer_faults(reports, |to, from| self.region(to.serial()).taken_from(from))
     }
 
     /// A replica is restored from a checkpoint.
@@ -415,6 +466,9 @@ impl<G: Game> Country<G> {
         self.answer_neighbours();
         for (number, part) in self.parts.iter_mut().filter(|(_, part)| !part.stopped) {
             let mut tick = std::mem::take(&mut part.next);
+            let is_delayed =
+                |message: &mut ChannelMessage| self.delayed.contains(&(GroupId(message.from_group), *number));
+            part.next.messages = tick.messages.extract_if(.., is_delayed).collect();
             tick.now_ms = self.now_ms;
             tick.downtime_ms = Some(self.downtime_ms);
             crate::LoggedGhosts::default().shrink(part.region.world(), &mut tick);

@@ -1,0 +1,193 @@
+//! Runs a region's side of the exchange of plots: its messages as they arrive, and its own work at the end of a tick.
+//!
+//! Nothing is queued for sending. Each step looks at the state, and posts what its channel has room for. So a neighbour
+//! can be down for any time, and plots never take the room that handoffs need.
+
+use std::collections::BTreeSet;
+
+use marchland_types::limits::{CHANNEL_MESSAGES_MAX, PLOT_MAX_M};
+use marchland_types::{Grid, GroupId, Plot};
+
+use super::area::Area;
+use super::batch::BATCH_BYTES;
+use super::coded::Coded as _;
+use super::message::Message;
+use super::routes::Routes;
+use super::{Holdings, PlotNeeds};
+use crate::channel::Body;
+use crate::codec::CodecError;
+use crate::component::{Cell, RESOURCE_SLOT};
+use crate::world::World;
+
+/// The messages about plots that may wait in one channel.
+const WAITING_MAX: usize = CHANNEL_MESSAGES_MAX / 8;
+/// The places in a channel that stay free. All parts of the largest plot fit into them.
+const FREE_MIN: usize = CHANNEL_MESSAGES_MAX / 16;
+
+/// How long a message can wait for room.
+#[derive(Clone, Copy)]
+pub(super) enum Urgency {
+    /// A player or a handler waits for it.
+    Prompt,
+    /// It leaves room for the others.
+    Bulk,
+}
+
+impl Urgency {
+    /// The bytes about plots that may be ahead of it. An acknowledgement takes about four ticks.
+    const fn window_bytes(self) -> usize {
+        match self {
+            Self::Prompt => 8 * BATCH_BYTES,
+            Self::Bulk => 4 * BATCH_BYTES,
+        }
+    }
+}
+
+/// A world with a working copy of its holdings. [`World::holds`] answers from the stored ones meanwhile.
+pub(super) struct Exchange<'a> {
+    pub(super) world: &'a mut World,
+    pub(super) holdings: Holdings,
+    pub(super) grid: Grid,
+    /// The groups that would have got a message if their channel had been proven.
+    doubted: BTreeSet<GroupId>,
+}
+
+impl Exchange<'_> {
+    /// Must not be called within a handler, because its writes are not journaled.
+    pub(super) fn run<T>(world: &mut World, work: impl FnOnce(&mut Exchange<'_>) -> T) -> T {
+        let stored = world.resource::<Holdings>().cloned();
+        let is_new = stored.is_none();
+        // A level has no chunks, so any grid will do.
+        let grid = world.state.land.grid.unwrap_or(Grid::new(PLOT_MAX_M));
+        let mut exchange = Exchange { world, holdings: stored.unwrap_or_default(), grid, doubted: BTreeSet::new() };
+        if is_new {
+            exchange.follow_map();
+        }
+        let result = work(&mut exchange);
+        for group in std::mem::take(&mut exchange.doubted) {
+            exchange.post(group, &Message::Probe(exchange.holdings.era));
+        }
+        if let Some(table) = exchange.world.state.components.resource_mut::<Holdings>() {
+            table.replace(RESOURCE_SLOT, Some(Cell(exchange.holdings)));
+        }
+        result
+    }
+
+    pub(super) fn follow_map(&mut self) {
+        self.holdings.routes = Routes::of(self.world);
+        self.holdings.transfers.follow_map(&self.holdings.routes.home);
+        self.watch_new_map();
+        self.find_all_strays();
+    }
+
+    fn take(&mut self, from: GroupId, message: Message) -> Result<(), CodecError> {
+        match message {
+            Message::Watch { area, fresh } => self.holdings.copies.take_watch(from, area, &fresh),
+            Message::Copies(chunks) => self.take_copies(chunks)?,
+            Message::Part(chunks) => self.take_part(from, chunks)?,
+            Message::Deed { area, is_move, chunks } => self.take_deed(from, &area, is_move, chunks)?,
+            Message::Coming(area) => self.note_away(from, &area),
+            Message::Request(request) => self.take_request(&request),
+            Message::Releases(releases) => self.take_releases(releases),
+            Message::Probe(era) => {
+                // Without room, a later probe gets the answer.
+                if self.fits(from, Urgency::Prompt) {
+                    self.post(from, &Message::Echo(era));
+                }
+            }
+            Message::Echo(era) => {
+                if era == self.holdings.era {
+                    self.holdings.proven.insert(from);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn end_entry(&mut self, PlotNeeds { unknown, borrowed }: PlotNeeds, is_tick: bool) {
+        self.note_wants(borrowed);
+        self.note_footprints();
+        if !is_tick {
+            return self.note_changed_chunks();
+        }
+        self.free_released_cells();
+        self.send_releases();
+        self.note_changed_chunks();
+        self.update_watches();
+        let pinned = self.pinned_plots();
+        self.lend(&pinned);
+        self.send_home(&pinned);
+        self.ask_for_loans();
+        self.ask_to_explore(unknown);
+        self.serve_watchers();
+    }
+
+    pub(super) fn holds(&self, plot: Plot) -> bool {
+        self.holdings.held.contains(self.grid.plot_center(plot))
+    }
+
+    pub(super) fn is_home(&self, plot: Plot) -> bool {
+        self.holdings.routes.home.contains(self.grid.plot_center(plot))
+    }
+
+    /// The ground under some plots.
+    pub(super) fn area_of<'p>(&self, plots: impl IntoIterator<Item = &'p Plot>) -> Area {
+        plots.into_iter().map(|plot| self.grid.plot_bounds(*plot)).collect()
+    }
+
+    /// Whether a message may be posted to a group now.
+    pub(super) fn has_room(&mut self, to: GroupId, urgency: Urgency) -> bool {
+        if !self.fits(to, urgency) {
+            return false;
+        }
+        if self.holdings.era != 0 && !self.holdings.proven.contains(&to) {
+            self.doubted.insert(to);
+            return false;
+        }
+        true
+    }
+
+    fn fits(&self, to: GroupId, urgency: Urgency) -> bool {
+        let channels = &self.world.state.channels;
+        let waiting = channels.outboxes().filter(|(group, _)| *group == to).flat_map(|(_, messages)| messages);
+        let (mut count, mut size_bytes) = (0, 0);
+        for message in waiting {
+            if let Some(Body::Plots(bytes)) = &message.body {
+                count += 1;
+                size_bytes += bytes.len();
+            }
+        }
+        count < WAITING_MAX
+            && size_bytes < urgency.window_bytes()
+            && channels.waiting(to) + FREE_MIN < CHANNEL_MESSAGES_MAX
+    }
+
+    /// Returns false if the message is too large, or the channel is full.
+    pub(super) fn post(&mut self, to: GroupId, message: &Message) -> bool {
+        self.world.post_message(to, Body::Plots(message.encode()))
+    }
+}
+
+impl World {
+    /// Takes another region's message about plots. It works under any rules, also under those without layers.
+    pub(crate) fn take_plots_message(&mut self, from: GroupId, bytes: &[u8]) -> Result<(), CodecError> {
+        if self.is_pooled() {
+            return Err(CodecError::Invalid("a pooled region has no neighbours"));
+        }
+        let message = Message::decode(bytes)?;
+        Exchange::run(self, |exchange| exchange.take(from, message))
+    }
+
+    /// Ends an entry. Only a tick sends anything.
+    pub(crate) fn exchange_plots(&mut self, is_tick: bool) {
+        let needs = std::mem::take(&mut self.plot_needs);
+        let Some(holdings) = self.resource::<Holdings>() else { return };
+        let has_news = !needs.unknown.is_empty()
+            || !needs.borrowed.is_empty()
+            || !self.cells.changes.writes.is_empty()
+            || !self.changed_footprints().is_empty();
+        if (has_news && !holdings.is_alone()) || (is_tick && self.has_plot_work()) {
+            Exchange::run(self, |exchange| exchange.end_entry(needs, is_tick));
+        }
+    }
+}
