@@ -35,6 +35,7 @@ pub fn all() -> impl Iterator<Item = &'static Workload> {
     [
         &register::IN_REGION,
         &register::IN_SERVICE,
+        &register::IN_CELLS,
         &append::WORKLOAD,
         &bank::WORKLOAD,
         &items::WORKLOAD,

@@ -1,4 +1,5 @@
-//! Registers that are read, written and compared-and-set, in a region and in a service. They must be linearizable.
+//! Registers that are read, written and compared-and-set, in a region, in a service and in the cells of a layer.
+//! They must be linearizable.
 //!
 //! Keys rotate, because the search for a linearization grows exponentially with the operations on one key.
 
@@ -8,7 +9,7 @@ use porcupine_rs::{CheckResult, Model, Operation, check_operations_timeout};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
-use super::client::each;
+use super::client::{each, sites};
 use super::final_reads::{self, Kept};
 use super::{Checked, Client, Ops, Workload, at_every_site, at_site};
 
@@ -20,6 +21,10 @@ const CHECK_WITHIN: Duration = Duration::from_secs(20);
 const MISMATCH: &str = "it has another value";
 const REGION_ROUTES: &[&str] = &["register.read", "register.write", "register.cas"];
 const SERVICE_ROUTES: &[&str] = &["service_register.read", "service_register.write", "service_register.cas"];
+const CELL_ROUTES: &[&str] = &["cell_register.read", "cell_register.write", "cell_register.cas"];
+const LAYER: &str = "registers";
+/// The cells around a site that keys use in turn. It exceeds the keys that all sites keep.
+const CELLS_PER_SITE: u64 = 512;
 
 pub const IN_REGION: Workload = Workload {
     name: "register",
@@ -47,6 +52,18 @@ pub const IN_SERVICE: Workload = Workload {
     required: SERVICE_ROUTES,
 };
 
+pub const IN_CELLS: Workload = Workload {
+    name: "cell-register",
+    purpose: "registers in cells near borders are linearizable, also those that span two regions",
+    rules: |app| {
+        app.layer::<CellRegister>(LAYER);
+        CELL_ROUTES.iter().for_each(|route| _ = app.route(route, in_cells));
+    },
+    play: |clients| Box::pin(play(clients, CELL_ROUTES, Kept::AtSites(KEYS_KEPT))),
+    check,
+    required: CELL_ROUTES,
+};
+
 #[derive(Message, Clone, Debug, Serialize, Deserialize)]
 struct Access {
     key: u64,
@@ -66,6 +83,13 @@ struct Registers {
     values: BTreeMap<u64, u64>,
 }
 
+/// A later key takes the cell over.
+#[derive(Message, Clone, Copy, Default, PartialEq)]
+struct CellRegister {
+    key: u64,
+    value: u64,
+}
+
 fn apply(register: &mut u64, access: &Access) -> Result<Register> {
     access.expected.is_none_or(|expected| expected == *register).or_refuse(MISMATCH)?;
     Ok(Register { value: std::mem::replace(register, access.value.unwrap_or(*register)) })
@@ -79,6 +103,32 @@ fn in_region(ctx: &mut Ctx, who: Entity, access: Access) -> Result<Register> {
     }
     // A forgotten key must not be compared, because the checker treats a mismatch as a read.
     apply(values.get_mut(&access.key).or_refuse("the key is too old")?, &access)
+}
+
+/// The cells of a key, within 48 m of its site. Some keys have a second one across the corner.
+fn cells_of(site: IVec2, key: u64) -> Vec<IVec2> {
+    let number = (key % CELLS_PER_SITE) as i32;
+    let offset = IVec2::new(3 * (number % 32) - 47, -3 * (number / 32) - 1);
+    if number % 3 == 0 { vec![site + offset, site - offset] } else { vec![site + offset] }
+}
+
+fn in_cells(ctx: &mut Ctx, who: Entity, access: Access) -> Result<Register> {
+    let position = ctx.position(who)?;
+    let site = [2, 3].into_iter().flat_map(sites).find(|site| site.distance(position) < 48.0);
+    let cells = cells_of(ctx.cell_at(site.or_refuse("there is no site here")?)?, access.key);
+    let mut copies = Vec::new();
+    for cell in &cells {
+        // A cell that is only read can be a neighbour's old copy.
+        let stored: CellRegister = ctx.cell(LAYER, *cell)?;
+        ctx.set_cell(LAYER, *cell, stored)?;
+        copies.push(stored);
+    }
+    assert!(copies.iter().all(|stored| *stored == copies[0]), "the cells of key {} differ", access.key);
+    (copies[0].key <= access.key).or_refuse("the key is too old")?;
+    let mut value = if copies[0].key == access.key { copies[0].value } else { 0 };
+    let before = apply(&mut value, &access)?;
+    cells.iter().try_for_each(|cell| ctx.set_cell(LAYER, *cell, CellRegister { key: access.key, value }))?;
+    Ok(before)
 }
 
 fn in_service(_: &mut ServiceCtx<'_>, register: &mut Register, access: Access) -> Result<Register> {
@@ -150,7 +200,7 @@ impl Model for Specification {
 
 fn check(ops: &Ops<'_>) -> Checked {
     let mut keys = BTreeMap::<u64, Vec<Operation<Specification>>>::new();
-    for it in ops.typed::<Access, Register>(&[REGION_ROUTES, SERVICE_ROUTES].concat())? {
+    for it in ops.typed::<Access, Register>(&[REGION_ROUTES, SERVICE_ROUTES, CELL_ROUTES].concat())? {
         let (observed, return_time) = match it.output {
             Some(Register { value }) => (Observed::Value(value), it.op.end_ns as i64),
             None if it.op.outcome == Outcome::Info => (Observed::Nothing, i64::MAX),
@@ -193,7 +243,7 @@ mod tests {
 
     #[test]
     fn a_refused_compare_and_set_saw_another_value() {
-        for routes in [REGION_ROUTES, SERVICE_ROUTES] {
+        for routes in [REGION_ROUTES, SERVICE_ROUTES, CELL_ROUTES] {
             let history = |start, expected: u64, reason| {
                 let write = op("a", routes[1], 0, json!({ "key": 1, "value": 7 }), json!({ "value": 0 }));
                 let mut cas = op("b", routes[2], start, json!({ "key": 1, "expected": expected, "value": 8 }), reason);
@@ -205,6 +255,13 @@ mod tests {
             assert_eq!(history(0, 7, json!(MISMATCH)), [], "it may have come before the write");
             assert_eq!(history(5, 7, json!("there is no site here")), []);
         }
+    }
+
+    #[test]
+    fn keys_that_are_in_use_together_share_no_cell() {
+        let cells = Vec::from_iter((0..CELLS_PER_SITE).flat_map(|key| cells_of(IVec2::ZERO, key)));
+        assert_eq!(BTreeSet::from_iter(cells.iter().map(|cell| cell.to_array())).len(), cells.len());
+        assert!(CELLS_PER_SITE as usize > KEYS_KEPT * sites(3).len());
     }
 
     #[test]

@@ -130,6 +130,7 @@ pub const ALL: &[Bug] = &[
     bug("migration-skipped", "upgrade", 50, "new rules take over a region without running their migration"),
     bug("rules-switched-late", "publish", 30, "a follower applies one more entry with the rules before a publish"),
     bug("spare-keeps-entities", "rebalance", 50, "a merged region does not hand off its entities"),
+    bug("chunk-generated-again", "layers", 20, "a split leaves a region's chunks behind, so they are generated again"),
     bug("order-obeyed-twice", "rebalance", 50, "a repeated admin command is treated as a new one"),
     bug(
         "leaving-leader-stays",

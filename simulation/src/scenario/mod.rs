@@ -16,6 +16,8 @@ mod economy;
 #[cfg(feature = "demo")]
 mod instances;
 #[cfg(feature = "demo")]
+mod layers;
+#[cfg(feature = "demo")]
 mod level;
 #[cfg(feature = "demo")]
 mod lost_folder;
@@ -147,6 +149,8 @@ pub static ALL: &[Scenario] = &[
     maps::SCENARIO,
     #[cfg(feature = "demo")]
     level::SCENARIO,
+    #[cfg(feature = "demo")]
+    layers::SCENARIO,
     #[cfg(feature = "demo")]
     strangers::SCENARIO,
     #[cfg(feature = "demo")]

@@ -93,6 +93,9 @@ pub trait Player: 'static {
     /// The server answered what it never may; that is a violation.
     fn told(&mut self, code: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String>;
 
+    /// A frame has arrived. Unlike [`Player::act`], this is also called after the player has stopped playing.
+    fn saw(&mut self, _view: &PlayerView) {}
+
     /// An event that players can miss: a push from a service, or one that happened nearby.
     fn heard(&mut self, _code: u32, _body: &[u8]) {}
 

@@ -426,6 +426,7 @@ impl<P: Mind> Player<P> {
         }
         view.take_area_events().iter().for_each(|event| self.mind.borrow_mut().heard(event.kind, &event.body));
         view.take_pushes().iter().for_each(|push| self.mind.borrow_mut().heard(push.code, &push.body));
+        self.mind.borrow_mut().saw(view);
         if let Some(fault) = view.faults().first() {
             oracle::report(Violation::new("frames-forward", format!("{client}: {fault:?}")));
         }
