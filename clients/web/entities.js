@@ -18,7 +18,7 @@ export class Entity {
 
   /**
    * @param {World} world
-   * @param {any} record - a value of `World.byAlias`
+   * @param {any} record - a value of `World.byId`
    * @param {InLevel} inLevel
    */
   constructor(world, record, inLevel) {
@@ -77,23 +77,22 @@ export class Entity {
    * @param {InLevel} inLevel
    */
   static update(entities, world, inLevel) {
-    const left = new Set(entities.values());
-    const [entered, changed] = [/** @type {Entity[]} */ ([]), /** @type {Entity[]} */ ([])];
-    for (const record of world.byAlias.values()) {
-      let entity = entities.get(BigInt(record.entity));
-      if (entity) {
-        left.delete(entity);
-        if (!sameBytes(entity.look, record.look)) changed.push(entity);
-        // A full frame replaces every record.
-        entity.#record = record;
-        entity.look = record.look;
-      } else {
-        entity = new Entity(world, record, inLevel);
+    const [left, entered, changed] = /** @type {Entity[][]} */ ([[], [], []]);
+    for (const id of world.takeTouched()) {
+      const [record, known] = [world.byId.get(id), entities.get(BigInt(id))];
+      if (record && known) {
+        if (!sameBytes(known.look, record.look)) changed.push(known);
+        known.#record = record;
+        known.look = record.look;
+      } else if (record) {
+        const entity = new Entity(world, record, inLevel);
         entities.set(entity.id, entity);
         entered.push(entity);
+      } else if (known) {
+        entities.delete(known.id);
+        left.push(known);
       }
     }
-    for (const entity of left) entities.delete(entity.id);
     return { left, entered, changed };
   }
 }

@@ -1,9 +1,11 @@
 // What the client knows of others: applies frames, and says where everyone is at a moment a little in the past.
 //
 // Positions are kept in quanta of 1/64 m, as they travel: deltas are exact. A frame is applied in the order that the
-// protocol names (full, leaves, enters, motion, looks). Motion that cannot be read throws: the caller closes the socket
-// and resumes. Regions count their ticks for themselves: all that is drawn goes by `server_ms`, which does not go back
-// from one to the next.
+// protocol names (full, leaves, enters, motion, looks), and costs nothing for entities that it does not name. Motion
+// that cannot be read throws: the caller closes the socket and resumes.
+//
+// Regions count their ticks for themselves: all that is drawn goes by `server_ms`, which does not go back from one to
+// the next.
 
 import { Clock } from './clock.js';
 
@@ -21,7 +23,14 @@ const RECORD_BYTES = [4, 5, 8, 10];
 export const metres = (quanta) => quanta / QUANTA_PER_M;
 
 export class World {
+  // The ids of the entities that have entered, left or changed their look since `takeTouched`.
+  #touched = new Set();
+  // Entities from before the last full frame that the server may yet send again.
+  #unconfirmed = new Set();
+
   constructor(onEvent = () => {}) {
+    // All entities in view. Still ones have no alias.
+    this.byId = new Map();
     this.byAlias = new Map();
     this.clock = new Clock();
     this.onEvent = onEvent;
@@ -46,39 +55,78 @@ export class World {
     // Nobody who moves now did so before the frame before this one: that is where the way from there begins.
     const from = this.serverMs - before > GAP_MS ? this.serverMs - 50 : before;
 
-    if (frame.full) this.byAlias.clear();
-    for (const alias of frame.leaves) this.byAlias.delete(alias);
-    for (const enter of frame.enters) {
-      this.byAlias.set(enter.alias, {
-        entity: enter.entity,
-        kind: enter.kind,
-        name: enter.name,
-        look: enter.look,
-        x: enter.x,
-        y: enter.y,
-        z: enter.z,
-        yaw: enter.yaw & 255,
-        enteredAt: now,
-        history: [{ t: this.serverMs, x: enter.x, y: enter.y, z: enter.z, yaw: enter.yaw & 255 }],
-      });
-    }
+    this.#enterAndLeave(frame, from, now);
     motions(frame.motion, (alias, update) => {
       const entity = this.byAlias.get(alias);
-      if (entity === undefined) return;
-      const last = entity.history[entity.history.length - 1];
-      if (last.t < from) entity.history.push({ ...last, t: from });
-      update(entity);
-      entity.history.push({ t: this.serverMs, x: entity.x, y: entity.y, z: entity.z, yaw: entity.yaw });
-      while (entity.history.length > 2 && entity.history[1].t < this.serverMs - HISTORY_MS) entity.history.shift();
+      if (entity !== undefined) this.#move(entity, from, update);
     });
     for (const look of frame.looks) {
       const entity = this.byAlias.get(look.alias);
-      if (entity !== undefined) entity.look = look.look;
+      if (entity === undefined) continue;
+      entity.look = look.look;
+      this.#touched.add(entity.entity);
     }
     for (const event of frame.area_events) this.onEvent(event);
   }
 
-  // Where one value of `byAlias` is drawn at `now`, in metres.
+  clear() {
+    for (const id of this.byId.keys()) this.#touched.add(id);
+    for (const collection of [this.byId, this.byAlias, this.#unconfirmed]) collection.clear();
+  }
+
+  takeTouched() {
+    const touched = [...this.#touched];
+    this.#touched.clear();
+    return touched;
+  }
+
+  // An entity that leaves and enters in one frame has only started or stopped moving, and keeps its history.
+  #enterAndLeave(frame, from, now) {
+    const gone = new Set(frame.still_leaves);
+    if (frame.full) this.#unconfirmed = new Set(this.byId.keys());
+    for (const alias of frame.full ? [...this.byAlias.keys()] : frame.leaves) {
+      if (this.byAlias.has(alias)) gone.add(this.byAlias.get(alias).entity);
+      this.byAlias.delete(alias);
+    }
+    const take = (enter) => {
+      gone.delete(enter.entity);
+      this.#unconfirmed.delete(enter.entity);
+      return this.#enter(enter, from, now);
+    };
+    for (const enter of frame.enters) this.byAlias.set(enter.alias, take(enter));
+    for (const enter of frame.still) take(enter);
+    if (!frame.still_pending) {
+      for (const id of this.#unconfirmed) gone.add(id);
+      this.#unconfirmed.clear();
+    }
+    for (const id of gone) {
+      this.byId.delete(id);
+      this.#touched.add(id);
+    }
+  }
+
+  #enter({ entity: id, kind, name, look, x, y, z, yaw }, from, now) {
+    const told = { entity: id, kind, name, look, x, y, z, yaw: yaw & 255 };
+    const known = this.byId.get(id);
+    this.#touched.add(id);
+    if (known) {
+      this.#move(known, from, (entity) => Object.assign(entity, told));
+      return known;
+    }
+    const entity = { ...told, enteredAt: now, history: [{ t: this.serverMs, x, y, z, yaw: told.yaw }] };
+    this.byId.set(id, entity);
+    return entity;
+  }
+
+  #move(entity, from, update) {
+    const last = entity.history[entity.history.length - 1];
+    if (last.t < from) entity.history.push({ ...last, t: from });
+    update(entity);
+    entity.history.push({ t: this.serverMs, x: entity.x, y: entity.y, z: entity.z, yaw: entity.yaw });
+    while (entity.history.length > 2 && entity.history[1].t < this.serverMs - HISTORY_MS) entity.history.shift();
+  }
+
+  // Where one value of `byId` is drawn at `now`, in metres.
   place(entity, now) {
     return between(entity.history, this.clock.drawn(now));
   }
@@ -90,7 +138,7 @@ export class World {
     return { ends, velocity: ends[1].map((part, axis) => (1000 * (part - ends[0][axis])) / (b.t - a.t || 1)) };
   }
 
-  // Everyone in view at the moment that is drawn at `now`, with positions in metres.
+  // Everyone with an alias at the moment that is drawn at `now`, with positions in metres.
   at(now) {
     const t = this.clock.drawn(now);
     const out = [];

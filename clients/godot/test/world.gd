@@ -11,6 +11,8 @@ func _initialize() -> void:
 		_motion_that_cannot_be_read_is_refused,
 		_a_complete_frame_keeps_who_is_still_there,
 		_an_alias_is_given_anew_in_one_frame,
+		_an_entity_that_starts_and_stops_stays_in_view,
+		_still_entities_outlast_a_resume,
 		_others_move_evenly_though_frames_are_late,
 		_the_delay_follows_the_jitter,
 		_dashes_and_mounts_glide,
@@ -52,6 +54,23 @@ func _enter(frame: MarchlandMessages.FrameMessage, alias: int, entity: int, x :=
 	frame.enters.append(enter)
 
 
+func _still(frame: MarchlandMessages.FrameMessage, entity: int, x := 0) -> void:
+	_enter(frame, 0, entity, x)
+	frame.still.append(frame.enters.pop_back())
+
+
+## Returns a list that grows with each entity that enters or leaves.
+func _listen() -> Array[String]:
+	var told: Array[String] = []
+	_world.entity_entered.connect(
+		func(entity: MarchlandEntity) -> void: told.append("+%d" % entity.id)
+	)
+	_world.entity_left.connect(
+		func(entity: MarchlandEntity) -> void: told.append("-%d" % entity.id)
+	)
+	return told
+
+
 ## Shows the world until everyone has arrived.
 func _arrive(server_ms: int) -> void:
 	for passed in range(0, 3000, 16):
@@ -85,14 +104,54 @@ func _motion_that_cannot_be_read_is_refused() -> void:
 	_check(_world.apply(_frame(1000, "000163010101".hex_decode()), 0.0), "as is an unknown alias")
 
 
+func _an_entity_that_starts_and_stops_stays_in_view() -> void:
+	var told := _listen()
+	var stopped_at: Array[float] = []
+	_world.entity_stopped.connect(
+		func(entity: MarchlandEntity) -> void: stopped_at.append(entity.position.x)
+	)
+	var first := _frame(1000)
+	_still(first, 11, 64)
+	_world.apply(first, 1000.0)
+	_check(_world.entities[11].position.x == 1.0 and _world.moving.is_empty(), "it is still")
+	var starts := _frame(1050)
+	starts.still_leaves = [11]
+	_enter(starts, 3, 11, 80)
+	_world.apply(starts, 1050.0)
+	_world.apply(_frame(1100, "000103100000".hex_decode()), 1100.0)
+	_check(_world.moving.keys() == [11], "it moves")
+	var stops := _frame(1150)
+	stops.leaves = [3]
+	_still(stops, 11, 128)
+	_world.apply(stops, 1150.0)
+	_arrive(1150)
+	_check(stopped_at == [2.0] and _world.moving.is_empty(), "it stopped at %s" % [stopped_at])
+	var leaves := _frame(1200)
+	leaves.still_leaves = [11]
+	_world.apply(leaves, 1200.0)
+	_check(told == ["+11", "-11"], "%s" % [told])
+
+
+func _still_entities_outlast_a_resume() -> void:
+	var first := _frame(1000)
+	_still(first, 11)
+	_still(first, 12)
+	_enter(first, 0, 13)
+	_world.apply(first, 0.0)
+	var told := _listen()
+	var resumed := _frame(2000)
+	resumed.full = true
+	resumed.still_pending = true
+	_world.apply(resumed, 0.0)
+	_check(told == ["-13"], "%s" % [told])
+	var complete := _frame(2050)
+	_still(complete, 12)
+	_world.apply(complete, 0.0)
+	_check(told == ["-13", "-11"] and _world.entities.keys() == [12], "%s" % [told])
+
+
 func _a_complete_frame_keeps_who_is_still_there() -> void:
-	var told: Array[String] = []
-	_world.entity_entered.connect(
-		func(entity: MarchlandEntity) -> void: told.append("+%d" % entity.id)
-	)
-	_world.entity_left.connect(
-		func(entity: MarchlandEntity) -> void: told.append("-%d" % entity.id)
-	)
+	var told := _listen()
 	var first := _frame(1000)
 	_enter(first, 1, 11)
 	_enter(first, 2, 12)

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { client } from '../codec.js';
+import { Entity } from '../entities.js';
 import { World, motions } from '../world.js';
 
 const hex = (text) => new Uint8Array(Buffer.from(text.replace(/\s/g, ''), 'hex'));
@@ -51,6 +52,44 @@ test('leaves come before enters, full before both, unknown aliases are skipped',
   assert.equal(world.byAlias.size, 2);
   apply(world, { tick: 3, full: true, enters: [enter(4)] });
   assert.deepEqual([...world.byAlias.keys()], [4]);
+});
+
+// Applies frames, and returns what a client reports for each: `+` enters, `-` leaves and `~` changes.
+function reports(frames) {
+  const [world, entities] = [new World(), new Map()];
+  return frames.map((fields, tick) => {
+    apply(world, { tick, ...fields });
+    const { left, entered, changed } = Entity.update(entities, world, () => undefined);
+    const marked = (mark, list) => list.map(({ id }) => mark + id);
+    return [...marked('-', left), ...marked('+', entered), ...marked('~', changed)].join(' ');
+  });
+}
+
+test('an entity that starts and stops moving neither leaves nor enters', () => {
+  const entity = 2n ** 60n;
+  assert.deepEqual(reports([
+    { full: true, still: [{ entity }] },
+    { still_leaves: [entity], enters: [{ alias: 3, entity, x: 16 }] },
+    { leaves: hex('03'), still: [{ entity, x: 16 }] },
+    { still: [{ entity, x: 16, look: hex('07') }] },
+    { still_leaves: [entity] },
+  ]), [`+${entity}`, '', '', `~${entity}`, `-${entity}`]);
+});
+
+test('an entity that starts moving glides from where it stood', () => {
+  const world = new World();
+  apply(world, { tick: 1, full: true, still: [{ entity: 7 }] });
+  apply(world, { tick: 2, still_leaves: [7], enters: [{ entity: 7, x: 16 }] });
+  assert.equal(world.at(50 * 1.5 + 100)[0].x * 64, 8);
+});
+
+test('still entities outlast a resume until the server has sent all of them', () => {
+  assert.deepEqual(reports([
+    { full: true, enters: [enter(1)], still: [{ entity: 7 }, { entity: 8 }] },
+    { full: true, still_pending: true },
+    { still: [{ entity: 8 }], still_pending: true },
+    {},
+  ]), ['+101 +7 +8', '-101', '', '-7']);
 });
 
 test('motion that cannot be read throws', () => {

@@ -1,0 +1,107 @@
+//! Still entities at borders.
+
+use marchland_types::limits::STILL_MAX;
+
+use super::*;
+
+/// A client near the corner, and a row of still entities that runs through the two northern regions.
+fn farm() -> (Corner, Vec<u64>) {
+    let mut corner = Corner::new([-640, 0, -640]);
+    corner.viewer.accept_still(STILL_MAX as u32);
+    let crops = (-20..20).map(|x| corner.spawn([x * 64, 0, -700])).collect();
+    corner.ticks(8);
+    assert_eq!(corner.client.still.len(), 40);
+    (corner, crops)
+}
+
+fn stays_quiet(corner: &mut Corner, ticks: usize) {
+    for _ in 0..ticks {
+        let frame = corner.ticks(1).unwrap();
+        assert!(is_quiet(&frame) && frame.still.is_empty() && frame.still_leaves.is_empty(), "{frame:?}");
+    }
+}
+
+#[test]
+fn a_split_and_the_clients_own_crossing_cause_no_bytes() {
+    let (mut corner, crops) = farm();
+    crops[..20].iter().for_each(|crop| corner.hand_over(*crop, 1, 5));
+    stays_quiet(&mut corner, 50);
+    corner.hand_over(corner.me, 1, 2);
+    stays_quiet(&mut corner, 8);
+    let (region, slot) = corner.place(crops[0]).unwrap();
+    corner.owners[region].despawn(slot);
+    assert_eq!((region, corner.ticks(1).unwrap().still_leaves), (1, vec![crops[0]]));
+}
+
+#[test]
+fn an_entity_that_never_arrives_leaves_after_two_seconds() {
+    let (mut corner, crops) = farm();
+    corner.hand_over(crops[0], 1, 1_000);
+    stays_quiet(&mut corner, 40);
+    assert_eq!(corner.ticks(1).unwrap().still_leaves, [crops[0]]);
+}
+
+#[test]
+fn an_entity_that_starts_to_move_as_it_crosses_stays_in_view() {
+    let (mut corner, crops) = farm();
+    corner.hand_over(crops[19], 1, 2);
+    for _ in 0..8 {
+        if corner.place(crops[19]).is_some() {
+            corner.ent(crops[19]).at[0] += 16;
+        }
+        corner.ticks(1);
+        assert!(corner.client.sees(crops[19]));
+    }
+    assert!(corner.alias(crops[19]).is_some());
+}
+
+#[test]
+fn a_handoff_that_was_lost_with_its_owner_is_awaited_briefly() {
+    let (mut corner, crops) = farm();
+    corner.hand_over(crops[0], 1, 3);
+    let (_, slot) = corner.place(crops[1]).unwrap();
+    corner.owners[0].despawn(slot);
+    drop(corner.owners[0].tick(false));
+    let view = corner.views.find(group(0)).unwrap();
+    corner.owners[0].fail_over(&mut corner.views[view], 0);
+    stays_quiet(&mut corner, 10);
+    assert_eq!(corner.ticks(1).unwrap().still_leaves, [crops[1]]);
+}
+
+#[test]
+fn a_merged_region_is_shown_until_it_has_handed_everything_over() {
+    let (mut corner, crops) = farm();
+    let all = MapRegion { group: group(0), region: RegionId(1), min: [-1000.0; 2], max: [1000.0; 2] };
+    corner.map.learn(2, vec![all], 52.0);
+    for crop in &crops[20..] {
+        corner.ent(corner.me).at[0] += 64;
+        corner.hand_over(*crop, 0, 1);
+        stays_quiet(&mut corner, 1);
+    }
+    stays_quiet(&mut corner, 3);
+    corner.ent(corner.me).at[0] += 64;
+    stays_quiet(&mut corner, 2);
+    assert_eq!(corner.viewer.parts.len(), 1);
+}
+
+#[test]
+fn a_teleport_leaves_nothing_behind_although_a_neighbour_has_unread_changes() {
+    let (mut corner, crops) = farm();
+    let (region, slot) = corner.place(crops[39]).unwrap();
+    corner.owners[region].despawn(slot);
+    corner.ent(corner.me).at = [-500 * 64, 0, -500 * 64];
+    assert_eq!(corner.ticks(1).unwrap().still_leaves.len(), 40);
+}
+
+#[test]
+fn a_stale_neighbour_is_shown_only_once_it_has_caught_up() {
+    let (mut corner, beacon) = reconnected_to_a_stale_neighbour(30);
+    corner.viewer.accept_still(STILL_MAX as u32);
+    for _ in 0..20 {
+        assert!(corner.tick(0, true).unwrap().still_pending);
+        assert!(!corner.client.sees(beacon));
+    }
+    corner.ent(beacon).looked = true;
+    corner.ticks(1);
+    assert_eq!(corner.client.still[&beacon].look, 219);
+}
