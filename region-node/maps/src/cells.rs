@@ -41,12 +41,22 @@ pub(crate) struct Cells {
     pub(crate) cells: Vec<Cell>,
 }
 
+/// The index of a cell in a rectangle, row by row; `None` outside.
+pub(crate) fn position(cell: [i64; 2], first: [i64; 2], size: [usize; 2]) -> Option<usize> {
+    let column = usize::try_from(cell[0].checked_sub(first[0])?).ok()?;
+    let row = usize::try_from(cell[1].checked_sub(first[1])?).ok()?;
+    (column < size[0] && row < size[1]).then(|| row * size[0] + column)
+}
+
 impl Cells {
+    pub(crate) fn index(&self, at: [i64; 2]) -> Option<usize> {
+        position(at, self.at, self.size)
+    }
+
     /// The cell at a column and row; `None` outside.
     pub(crate) fn cell(&mut self, at: [i64; 2]) -> Option<&mut Cell> {
-        let [column, row] = [0, 1].map(|axis: usize| usize::try_from(at[axis].checked_sub(self.at[axis])?).ok());
-        let (column, row) = (column?, row?);
-        if column < self.size[0] && row < self.size[1] { self.cells.get_mut(row * self.size[0] + column) } else { None }
+        let index = self.index(at)?;
+        self.cells.get_mut(index)
     }
 
     pub(crate) fn mark(&mut self, at: [i64; 2], mark: Mark) {

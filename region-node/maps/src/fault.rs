@@ -212,6 +212,12 @@ pub enum Lack {
     /// A 3D level or a side view cannot be used.
     #[error(transparent)]
     Level(crate::LevelError),
+    /// A layer that the game reads has too many kinds of tiles.
+    #[error("the layer has more than {0} different tiles, which is too many for a layer of cells")]
+    DistinctTiles(u16),
+    /// The game asks the first reader for a tile layer.
+    #[error("version 1 of the map reader does not give tiles to layers of cells; use the latest version")]
+    TilesInFirstReader,
     /// No tile layer has a tile.
     #[error(
         "no tile layer has a tile; objects and images do not count as terrain: draw at least one tile on a tile layer"

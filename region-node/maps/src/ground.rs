@@ -25,7 +25,7 @@ use crate::values::{needed, number, shortened};
 /// Tiles along a side of a [`TileGround`](marchland_region_core::TileGround).
 pub(crate) const SIDE_MAX: u64 = 4096;
 /// Tiles of all layers together, in millions: four layers of the largest size.
-const TILES_MAX_MILLIONS: u64 = 68;
+pub(crate) const TILES_MAX_MILLIONS: u64 = 68;
 /// Unknown tiles that are reported for one layer.
 const UNKNOWN_MAX: usize = 100;
 /// How far from its cell the collision shapes of a large tile count, in cells.
@@ -33,7 +33,7 @@ const STAMP_REACH: i64 = 256;
 
 /// A rectangle of tiles.
 #[derive(Clone, Copy, Debug, PartialEq)]
-struct Area {
+pub(crate) struct Area {
     /// Least column and row.
     at: [i64; 2],
     size: [u64; 2],
@@ -41,14 +41,25 @@ struct Area {
 
 impl Area {
     /// That of a layer or chunk, as it is written.
-    fn of(node: Node<'_, '_>) -> Result<Self, Lack> {
+    pub(crate) fn of(node: Node<'_, '_>) -> Result<Self, Lack> {
         let [x, y] = [number::<i32>(node, "x")?, number::<i32>(node, "y")?].map(|at| i64::from(at.unwrap_or(0)));
         let size = [needed::<u32>(node, "width")?, needed::<u32>(node, "height")?];
         Ok(Self { at: [x, y], size: size.map(u64::from) })
     }
 
-    fn tiles(self) -> u64 {
+    pub(crate) fn tiles(self) -> u64 {
         self.size[0].saturating_mul(self.size[1])
+    }
+
+    /// The column and row of the tile with this index.
+    fn cell(self, index: u64) -> [i64; 2] {
+        let [column, row] = [index % self.size[0], index / self.size[0]];
+        [self.at[0].saturating_add_unsigned(column), self.at[1].saturating_add_unsigned(row)]
+    }
+
+    /// The column and row of each tile, in the order in which they are stored.
+    pub(crate) fn cells(self) -> impl Iterator<Item = [i64; 2]> {
+        (0..self.tiles()).map(move |index| self.cell(index))
     }
 
     /// The least one that holds both.
@@ -82,7 +93,7 @@ pub(crate) struct Drawing<'a, 'b, 'r> {
 impl<'a> Drawing<'a, '_, '_> {
     /// Draws the tile layers, the first one lowest. `None` after a fault.
     pub(crate) fn draw(&mut self, layers: &[Layer<'a>]) -> Option<Cells> {
-        let infinite = self.map.root.attribute("infinite") == Some("1");
+        let infinite = self.is_infinite();
         let mut pieces = Vec::new();
         for (index, layer) in layers.iter().enumerate() {
             if let Err(lack) = self.pieces(index, layer, infinite, &mut pieces) {
@@ -175,6 +186,26 @@ impl<'a> Drawing<'a, '_, '_> {
         None
     }
 
+    fn is_infinite(&self) -> bool {
+        self.map.root.attribute("infinite") == Some("1")
+    }
+
+    /// Calls `visit` with the column, row and number of each cell of a layer that [`Drawing::draw`] has accepted.
+    pub(crate) fn each_tile(
+        &self,
+        layer: &Layer<'a>,
+        mut visit: impl FnMut([i64; 2], u32) -> Result<(), Lack>,
+    ) -> Result<(), Lack> {
+        let mut pieces = Vec::new();
+        self.pieces(0, layer, self.is_infinite(), &mut pieces)?;
+        for Piece { data, tiles, area, .. } in pieces {
+            for (at, gid) in area.cells().zip(data::read(data, tiles, area.tiles() as usize)?) {
+                visit(at, gid)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Where a layer has its tiles.
     fn pieces(&self, index: usize, layer: &Layer<'a>, infinite: bool, pieces: &mut Vec<Piece<'a>>) -> Result<(), Lack> {
         let Some(data) = layer.node.children().find(|child| child.has_tag_name("data")) else { return Ok(()) };
@@ -225,8 +256,7 @@ impl<'a> Drawing<'a, '_, '_> {
                     });
                     mark = layer.mark_of(found.ok().flatten().and_then(|tile| tile.mark));
                 }
-                let [column, row] = [index as u64 % area.size[0], index as u64 / area.size[0]];
-                let at = [area.at[0].saturating_add_unsigned(column), area.at[1].saturating_add_unsigned(row)];
+                let at = area.cell(index as u64);
                 let tile = match found {
                     Ok(None) => continue,
                     Ok(Some(tile)) => tile,
@@ -251,7 +281,8 @@ impl<'a> Drawing<'a, '_, '_> {
                         is_outlined = true;
                     }
                 }
-                let (mark, shapes) = if is_outlined { (None, None) } else { (mark, shapes) };
+                let is_replaced = !layer.makes_walls && mark != Some(Mark::Floor);
+                let (mark, shapes) = if is_outlined || is_replaced { (None, None) } else { (mark, shapes) };
                 if let Some(cell) = ground.cell(at) {
                     (cell.drawn, cell.class) = (true, tile.class.or(cell.class));
                     mark.into_iter().for_each(|mark| cell.mark(mark));

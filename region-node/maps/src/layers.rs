@@ -13,6 +13,7 @@ use crate::values::{finite, properties};
 pub(crate) const NESTED_MAX: u32 = 50;
 
 /// A layer, with what it inherits from its groups.
+#[derive(Clone, Copy)]
 pub(crate) struct Layer<'a> {
     pub(crate) node: Node<'a, 'a>,
     pub(crate) name: &'a str,
@@ -22,6 +23,8 @@ pub(crate) struct Layer<'a> {
     pub(crate) mark: Option<Mark>,
     /// Only a side view sets it.
     pub(crate) is_one_way: bool,
+    /// False if the game's layer of cells replaces the walls of its tiles.
+    pub(crate) makes_walls: bool,
 }
 
 /// The tile and object layers, in the order in which they are drawn.
@@ -34,12 +37,9 @@ pub(crate) struct Layers<'a> {
 impl<'a> Layers<'a> {
     pub(crate) fn of(map: Source<'a>, reading: &mut Reading<'_>) -> Self {
         let mut layers = Self::default();
-        layers.gather(
-            map,
-            &Layer { node: map.root, name: "", shift_px: [0.0; 2], mark: None, is_one_way: false },
-            0,
-            reading,
-        );
+        let root =
+            Layer { node: map.root, name: "", shift_px: [0.0; 2], mark: None, is_one_way: false, makes_walls: true };
+        layers.gather(map, &root, 0, reading);
         layers
     }
 
@@ -60,7 +60,7 @@ impl<'a> Layers<'a> {
             let own = marks.of(node, || "the layer".to_owned()).map_err(&mut report).unwrap_or(None);
             let mark = Mark::first_certain([own, marks.of_layer_name(node), group.mark]);
             let is_one_way = group.is_one_way || side_view.is_some() && is_one_way(&properties(node));
-            let layer = Layer { node, name, shift_px, mark, is_one_way };
+            let layer = Layer { node, name, shift_px, mark, is_one_way, makes_walls: true };
             match kind {
                 "group" if depth == NESTED_MAX => report(Lack::Nested(NESTED_MAX)),
                 "group" => self.gather(map, &layer, depth + 1, reading),

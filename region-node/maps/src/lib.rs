@@ -11,6 +11,7 @@ mod cells;
 mod data;
 mod fault;
 mod files;
+mod godot;
 mod ground;
 mod json;
 mod layers;
@@ -22,7 +23,9 @@ mod report;
 pub mod samples;
 mod shapes;
 mod side_view;
+mod sources;
 mod spawn;
+mod tiles;
 mod tileset;
 mod values;
 
@@ -38,6 +41,7 @@ pub use self::level::{LevelError, LevelFile, LevelObject};
 pub use self::reader::{Loaded, Reader};
 pub use self::report::{Marking, Report, Warning};
 pub use self::shapes::Shape;
+pub use self::tiles::{Tile, TileLayer, Wanted};
 
 /// An object layer whose objects are places where a character stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

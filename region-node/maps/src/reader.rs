@@ -20,9 +20,10 @@ use crate::objects::{self, Placed};
 use crate::report::{Report, Warning};
 use crate::shapes::{Raster, Shape};
 use crate::side_view::{SideView, ignored_setting};
+use crate::sources::{self, Sources};
 use crate::tileset::{Classes, Tileset, Tilesets};
 use crate::values::{needed, properties, property};
-use crate::{MapObject, Places, TiledMap, spawn};
+use crate::{MapObject, Places, TileLayer, TiledMap, Wanted, spawn};
 
 /// The sides that a tile may have, in metres, as [`TileGround::new`] takes them.
 const TILE_M: std::ops::RangeInclusive<f32> = 0.7..=64.0;
@@ -58,6 +59,10 @@ pub struct Loaded {
     pub shapes: Vec<Shape>,
     /// The level of a side view. [`TiledMap::ground`] then has only the tiles that are solid as a whole.
     pub level: Option<crate::LevelFile>,
+    /// Those of the layers given to [`Reader::load_with_tiles`] that the map has.
+    pub tile_layers: Vec<TileLayer>,
+    /// The names of all tile layers.
+    pub tile_layer_names: Vec<String>,
     /// What to tell the designer.
     pub report: Report,
 }
@@ -136,9 +141,24 @@ impl Reader {
         places: &[Places<'_>],
         read: &mut dyn FnMut(&Path) -> io::Result<Vec<u8>>,
     ) -> Result<Loaded, MapError> {
+        self.load_with_tiles(path, places, &[], read)
+    }
+
+    /// Like [`Reader::load_with`], and also reads the tiles of some layers. `places` are checked against all walls,
+    /// including those that the game replaces.
+    ///
+    /// # Errors
+    /// Everything that is wrong with the map. A layer that the map does not have is no error.
+    pub fn load_with_tiles(
+        self,
+        path: impl AsRef<Path>,
+        places: &[Places<'_>],
+        wanted: &[Wanted<'_>],
+        read: &mut dyn FnMut(&Path) -> io::Result<Vec<u8>>,
+    ) -> Result<Loaded, MapError> {
         let path = path.as_ref();
         if self == Self::Unrecorded {
-            let [first, second] = [Self::V1, Self::V2].map(|reader| reader.load_with(path, places, read));
+            let [first, second] = [Self::V1, Self::V2].map(|reader| reader.load_with_tiles(path, places, wanted, read));
             let Ok(mut first) = first else { return second };
             match second {
                 Ok(Loaded { map, report, .. }) if map.ground != first.map.ground => {
@@ -158,12 +178,17 @@ impl Reader {
             side_view: None,
             tilesets: BTreeMap::new(),
         };
-        let loaded = reading.with_file(path, "map", |map, reading| Ok(read_map(map, places, reading))).flatten();
-        reading.faults.or(loaded)
+        let loaded = reading.with_file(path, "map", |map, reading| Ok(read_map(map, places, wanted, reading)));
+        reading.faults.or(loaded.flatten())
     }
 }
 
-fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -> Option<Loaded> {
+fn read_map(
+    map: Source<'_>,
+    places: &[Places<'_>],
+    wanted: &[Wanted<'_>],
+    reading: &mut Reading<'_>,
+) -> Option<Loaded> {
     let is_first = reading.marks.is_first_reader;
     let mut report = |lack| reading.faults.add(|| map.fault(map.root, None, lack));
     let orientation = map.root.attribute("orientation").unwrap_or("orthogonal");
@@ -198,7 +223,17 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
         .filter(|_| !is_side_view)
         .or(is_side_view.then_some(true));
     let shapes = placed.iter().filter(|object| !is_first && place_of(object).is_none());
-    let cells = cells.and_then(|cells| drawing.finish(cells, shapes, walks_on_empty));
+    let cells = cells.and_then(|cells| drawing.finish(cells, shapes.clone(), walks_on_empty));
+    let mut sources = Sources::default();
+    if let Some(cells) = &cells
+        && !wanted.is_empty()
+    {
+        let finish = |drawing: &mut Drawing<'_, '_, '_>, cells| drawing.finish(cells, shapes, walks_on_empty);
+        match Sources::read(&mut drawing, &layers.tiles, wanted, cells, first, finish) {
+            Ok(read) => sources = read,
+            Err(lack) => drawing.reading.faults.add(|| map.fault(map.root, None, lack)),
+        }
+    }
     let Reading { faults, marks, side_view, .. } = reading;
     let mut needs_spawn = false;
     for Places { layer, .. } in places.iter().filter(|places| places.needed) {
@@ -268,8 +303,13 @@ fn read_map(map: Source<'_>, places: &[Places<'_>], reading: &mut Reading<'_>) -
     shapes.resize(objects.len(), Shape::rectangle([0.0; 2]));
     let level = side_view.take().map(|view| view.finish(map.root, &cells, origin, scale)).transpose();
     let level = level.map_err(|lack| faults.add(|| map.fault(map.root, None, lack))).ok()?;
+    let tile_layer_names = sources::names(map.root, &layers.tiles);
+    let ground = match sources.permanent_walls {
+        Some(walls) => TileGround::new(cells.size[0] as u32, scale, walls)?.starting_at(first),
+        None => ground,
+    };
     let map = TiledMap { ground, classes, class_names, objects, properties: properties(map.root) };
-    Some(Loaded { map, ids, shapes, level, report })
+    Some(Loaded { map, ids, shapes, level, tile_layers: sources.layers, tile_layer_names, report })
 }
 
 /// The map's properties that count the columns and rows before its origin.

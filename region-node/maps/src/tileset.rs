@@ -82,7 +82,7 @@ enum Extent {
 }
 
 pub(crate) struct Tileset {
-    name: String,
+    pub(crate) name: String,
     extent: Extent,
     tiles: BTreeMap<u32, Rc<Tile>>,
     /// Any tile that is not described.
@@ -136,15 +136,30 @@ impl Tilesets {
         if gid == 0 {
             return Ok(None);
         }
-        let after = self.0.partition_point(|(first, _)| *first <= gid);
-        let (first, set) = after.checked_sub(1).map(|index| &self.0[index]).ok_or(Unknown { id: gid, set: None })?;
-        let id = gid - first;
+        let (set, id) = self.find(gid).ok_or(Unknown { id: gid, set: None })?;
         let exists = match set.extent {
             Extent::Count(count) => id < count,
             Extent::Described => false,
             Extent::Unknown => true,
         };
         set.tiles.get(&id).or(exists.then_some(&set.plain)).map(Some).ok_or(Unknown { id, set: Some(set) })
+    }
+
+    /// The tileset of a number without flips, and the tile's id in it.
+    fn find(&self, gid: u32) -> Option<(&Tileset, u32)> {
+        let after = self.0.partition_point(|(first, _)| *first <= gid);
+        let (first, set) = &self.0[after.checked_sub(1)?];
+        Some((set, gid - first))
+    }
+
+    /// The tile with this number, with its tileset and its id there; `None` for an empty cell.
+    pub(crate) fn named(&self, gid: u32) -> Option<(&Tileset, u32, &Tile)> {
+        let gid = gid & !FLIPS;
+        if gid == 0 {
+            return None;
+        }
+        let (set, id) = self.find(gid)?;
+        Some((set, id, set.tiles.get(&id).unwrap_or(&set.plain)))
     }
 
     /// The tile of a tile object. An unknown one still has the size of its tileset's tiles.

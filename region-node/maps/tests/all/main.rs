@@ -7,5 +7,6 @@ mod faults;
 mod json;
 mod levels;
 mod meaning;
+mod tiles;
 mod walls;
 mod writer;
