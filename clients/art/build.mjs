@@ -1,9 +1,10 @@
-// Packs the sprites into one sheet, and writes it and its index for both clients. `--check` only compares.
+// Packs the sprites into one sheet, and writes it and its index for both clients, and the art of the sandbox template.
+// `--check` only compares.
 
-import { readFileSync, writeFileSync } from 'node:fs';
-import { crc32, deflateSync, inflateSync } from 'node:zlib';
 import { figures } from './figures.mjs';
+import { save, sheet } from './files.mjs';
 import { grid } from './picture.mjs';
+import { sandbox } from './sandbox.mjs';
 import { MATERIALS, terrain } from './terrain.mjs';
 
 const WIDTH = 528;
@@ -26,30 +27,10 @@ for (const [name, frames] of sprites) {
   height = Math.max(height, top + first.height);
 }
 
-// Each row of a PNG starts with a filter byte, which stays 0.
-const stride = 1 + 4 * WIDTH;
-const pixels = Buffer.alloc(stride * height);
-for (const [name, frames] of sprites) {
+const png = sheet(WIDTH, height, sprites.flatMap(([name, frames]) => {
   const [west, north, width] = places[name];
-  frames.forEach((frame, at) => frame.rows.forEach((row, y) => row.forEach((_, x) => {
-    frame.rgba(x, y).copy(pixels, (north + y) * stride + 1 + 4 * (west + at * width + x));
-  })));
-}
-
-/** @param {number} value */
-const u32 = (value) => Buffer.from(value.toString(16).padStart(8, '0'), 'hex');
-
-/** @type {(type: string, ...parts: Buffer[]) => Buffer} */
-function chunk(type, ...parts) {
-  const body = Buffer.concat([Buffer.from(type), ...parts]);
-  return Buffer.concat([u32(body.length - 4), body, u32(crc32(body))]);
-}
-
-const head = Buffer.concat([
-  Buffer.from('89504e470d0a1a0a', 'hex'),
-  chunk('IHDR', u32(WIDTH), u32(height), Buffer.from([8, 6, 0, 0, 0])),
-]);
-const png = Buffer.concat([head, chunk('IDAT', deflateSync(pixels, { level: 9 })), chunk('IEND')]);
+  return frames.map((picture, at) => ({ picture, left: west + at * width, top: north }));
+}));
 
 const entries = Object.entries(places).map(([name, place]) => `"${name}": [${place.join(', ')}]`);
 const materials = Object.keys(MATERIALS).map((name) => `"${name}"`);
@@ -85,24 +66,10 @@ const MATERIALS: Array[String] = [${list(materials, '\t')}]
 const VILLAGE: Array[String] = [${list(village, '\t')}]
 `;
 
-/**
- * Versions of zlib compress differently, so images are compared by their pixels.
- * @param {Buffer} file
- */
-const content = (file) =>
-  file.subarray(0, head.length).equals(head) ? inflateSync(file.subarray(head.length + 8)) : file;
-
-for (const [path, wanted] of Object.entries({
-  'web/sprites.png': png,
-  'web/atlas.js': Buffer.from(javascript),
-  'godot/demo/sprites.png': png,
-  'godot/demo/atlas.gd': Buffer.from(gdscript),
-})) {
-  const file = new URL(`../${path}`, import.meta.url);
-  if (!process.argv.includes('--check')) {
-    writeFileSync(file, wanted);
-  } else if (!content(readFileSync(file)).equals(content(wanted))) {
-    console.error(`clients/${path} is out of date: run node clients/art/build.mjs`);
-    process.exitCode = 1;
-  }
-}
+save({
+  'clients/web/sprites.png': png,
+  'clients/web/atlas.js': Buffer.from(javascript),
+  'clients/godot/demo/sprites.png': png,
+  'clients/godot/demo/atlas.gd': Buffer.from(gdscript),
+  ...sandbox(),
+});

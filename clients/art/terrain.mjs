@@ -18,14 +18,14 @@ const CELL = 16;
  */
 
 /** @type {(x: number, y: number, seed: number) => number} from 0 to 1 */
-function noise(x, y, seed) {
+export function noise(x, y, seed) {
   let hash = Math.imul(x + 1, 0x9e3779b1) ^ Math.imul(y + 1, 0x85ebca6b) ^ Math.imul(seed + 1, 0xc2b2ae35);
   hash = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d);
   return ((hash ^ (hash >>> 13)) >>> 0) / 2 ** 32;
 }
 
 /** @type {(base: string, dark: string, light: string, length?: number) => Texture} */
-const speckled = (base, dark, light, length = 2) => (x, y, seed) => {
+export const speckled = (base, dark, light, length = 2) => (x, y, seed) => {
   const chance = noise(Math.floor((x + y) / length), y, seed);
   return chance < 0.035 ? dark : chance > 0.97 ? light : base;
 };
@@ -59,7 +59,8 @@ export const MATERIALS = {
 };
 
 /** @type {(material: Material, frame: number) => Picture} */
-function ground({ top, rim, isSquare, face, halo }, frame) {
+function ground(material, frame) {
+  const { isSquare } = material;
   const corners = Math.min(frame, 15);
   /** @type {(x: number, y: number) => boolean} */
   const covers = (x, y) => {
@@ -68,13 +69,23 @@ function ground({ top, rim, isSquare, face, halo }, frame) {
     const ragged = isSquare ? 0 : (noise((x & 15) >> 1, (y & 15) >> 1, 0) - 0.5) * 0.12;
     return weights.reduce((sum, weight, bit) => sum + weight * ((corners >> bit) & 1), ragged) > 0.46;
   };
+  return painted(material, covers, frame);
+}
+
+/**
+ * One cell of a material.
+ * @param {Material} material
+ * @param {(x: number, y: number) => boolean} covers - whether it is at a pixel, which can be just outside the cell
+ * @param {number} seed
+ */
+export function painted({ top, rim, face, halo }, covers, seed) {
   return new Picture(CELL, CELL, (x, y) => {
     const around = [covers(x - 1, y), covers(x + 1, y), covers(x, y - 1), covers(x, y + 1)];
     if (!covers(x, y)) return halo && (around.includes(true) || (face && covers(x, y - 2))) ? halo : '.';
     if (around.includes(false)) return rim;
     const up = [2, 3, 4, 5, 6, 7].findIndex((below) => !covers(x, y + below));
     if (face && up >= 0) return up === 5 ? 'i' : face(x, up);
-    return top(x, y, frame);
+    return top(x, y, seed);
   });
 }
 
