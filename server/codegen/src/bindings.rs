@@ -96,6 +96,10 @@ fn check(schema: &Schema) -> Result<()> {
         identifier(&event.name)?;
         message(&event.ty)?;
     }
+    for layer in &schema.layers {
+        identifier(&layer.name.replace('.', "_"))?;
+        message(&layer.ty)?;
+    }
     for route in &schema.routes {
         let is_word = |word: &str| {
             word.starts_with(|first: char| first.is_ascii_lowercase())

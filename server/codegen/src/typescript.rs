@@ -136,6 +136,12 @@ impl<'a> Module<'a> {
         for event in &self.schema.events {
             let _ = writeln!(out, "    {}: {};", event.name, name(&event.ty));
         }
+        if !self.schema.layers.is_empty() {
+            out.push_str("  };\n  layers: {\n");
+        }
+        for layer in &self.schema.layers {
+            let _ = writeln!(out, "    '{}': {};", layer.name, name(&layer.ty));
+        }
         out.push_str("  };\n}\n");
         Ok(())
     }

@@ -1,5 +1,5 @@
-//! A game's derived schema as one script: a function for each route, a signal for each event and own component, and a
-//! class for each type.
+//! A game's derived schema as one script: a function for each route, a signal for each event and own component, both
+//! for each layer, and a class for each type.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -9,6 +9,7 @@ use marchland_rules::schema::values::ValueType;
 use marchland_rules::schema::{self, Definition, Kind, RouteSchema, Scalar, Schema, SharedEnum, Type};
 
 use super::class::{Base, Class, Field, Label, Value};
+use super::layers::{self, Layer};
 use super::names::{free_field, free_function, free_type, free_value, inner, public, snake};
 use super::{IGNORED_WARNINGS, aliases, comment, signature};
 use crate::bindings::{CHARACTER, HEADER, Scope, one_line};
@@ -36,6 +37,11 @@ struct Script<'a> {
 
 pub(crate) fn script(schema: &Schema, class: &str) -> Result<String> {
     let mut types = Scope::with([class, "Which", "SHAPES"]);
+    let mut members = Scope::with(MEMBERS.split(' '));
+    if !schema.layers.is_empty() {
+        types.take("LAYERS".to_owned());
+        members = Scope::with(MEMBERS.split(' ').chain(layers::VARIABLES));
+    }
     let [kinds, components] = ["EntityKind", "Components"].map(|name| types.claim(name.to_owned(), "Type"));
     let components = inner(&components);
     let mut names = BTreeMap::new();
@@ -47,7 +53,6 @@ pub(crate) fn script(schema: &Schema, class: &str) -> Result<String> {
         names.insert(name.as_str(), claimed);
         constants.insert(name.as_str(), constants_of(name, definition)?);
     }
-    let members = Scope::with(MEMBERS.split(' '));
     let mut script =
         Script { schema, names, constants, types, members, classes: BTreeMap::new(), subclasses: BTreeMap::new() };
     for (name, definition) in schema.types.definitions.iter().filter(|(_, definition)| definition.kind != Kind::Enum) {
@@ -72,10 +77,12 @@ pub(crate) fn script(schema: &Schema, class: &str) -> Result<String> {
     }
     // A route and its event often have one name. Godot reports a signal that is mistaken for the function.
     script.members = script.members.reserved();
-    let handlers = script.signals(&mut out, &components)?;
+    let layers = script.name_layers()?;
+    let handlers = script.signals(&mut out, &components, &layers)?;
     script.enums(&mut out, &kinds)?;
     let mut body = String::new();
     script.instance(&mut body, &components, &handlers);
+    layers.iter().for_each(|layer| layer.getter(&mut body));
     let mut replies = BTreeMap::new();
     for (route, function) in schema.routes.iter().zip(functions) {
         let message = &script.names[route.reply.as_str()];
@@ -87,6 +94,7 @@ pub(crate) fn script(schema: &Schema, class: &str) -> Result<String> {
     }
     let messages = script.names.values().filter(|name| script.classes.contains_key(*name));
     aliases(&mut out, messages.chain([&components]).chain(replies.values()).map(String::as_str));
+    layers::table(&mut out, &layers);
     script.shapes(&mut out);
     out.push_str(&body);
     for (message, name) in &replies {
@@ -102,9 +110,10 @@ pub(crate) fn script(schema: &Schema, class: &str) -> Result<String> {
 struct Handlers {
     events: String,
     own: String,
+    cells: String,
 }
 
-impl Script<'_> {
+impl<'a> Script<'a> {
     /// The member of the script under which games find a type.
     fn public_name(&self, ty: &str) -> &str {
         let name = &self.names[ty];
@@ -251,8 +260,25 @@ impl Script<'_> {
         }
     }
 
-    fn signals(&mut self, out: &mut String, components: &str) -> Result<Handlers> {
-        let mut handlers = Handlers { events: String::new(), own: String::new() };
+    fn name_layers(&mut self) -> Result<Vec<Layer<'a>>> {
+        let mut layers = Vec::new();
+        for layer in &self.schema.layers {
+            let source = format!("the layer `{}`", layer.name);
+            let name = lower(&layer.name);
+            let class = self.names[layer.ty.as_str()].clone();
+            layers.push(Layer {
+                schema: layer,
+                enums: layers::enums_of(&self.classes[&class]),
+                class,
+                getter: self.members.claim_for(source.clone(), free_function(&format!("{name}_at")), "_cell")?,
+                signal: self.members.claim_for(source, format!("{name}_cell_changed"), "_event")?,
+            });
+        }
+        Ok(layers)
+    }
+
+    fn signals(&mut self, out: &mut String, components: &str, layers: &[Layer<'_>]) -> Result<Handlers> {
+        let mut handlers = Handlers { events: String::new(), own: String::new(), cells: String::new() };
         let mut declarations = String::new();
         for event in &self.schema.events {
             let source = format!("the event `{}`", event.name);
@@ -279,6 +305,10 @@ impl Script<'_> {
                 let keyword = if at == 0 { "if" } else { "elif" };
                 let _ = writeln!(handlers.own, "\t{keyword} {code} in codes:\n\t\t{name}.emit(own.{})", field.name);
             }
+        }
+        for layer in layers {
+            layer.declare_signal(&mut declarations);
+            layer.emit_signal(&mut handlers.cells);
         }
         if !declarations.is_empty() {
             let _ = write!(out, "\n{declarations}");
@@ -332,7 +362,7 @@ impl Script<'_> {
         let _ = writeln!(out, "\nconst _SHAPES: Dictionary[int, int] = {{{lines}{end}}}");
     }
 
-    fn instance(&self, out: &mut String, components: &str, Handlers { events, own }: &Handlers) {
+    fn instance(&self, out: &mut String, components: &str, Handlers { events, own, cells }: &Handlers) {
         let [mut connect, mut functions] = [String::new(), String::new()];
         if !events.is_empty() {
             connect.push_str("\tclient.event.connect(_on_event)\n\tclient.area_event.connect(_on_area_event)\n");
@@ -342,6 +372,10 @@ impl Script<'_> {
                  \t_on_event(code, body)\n\n\nfunc _on_event(code: int, body: PackedByteArray) -> void:\n\
                  \tcode = MarchlandShapes.code_to_read(_SHAPES, code, body, _client.note_outdated)\n{events}"
             );
+        }
+        if !cells.is_empty() {
+            connect.push_str("\tclient.layers.cell_changed.connect(_on_cell_changed)\n");
+            let _ = write!(functions, "\n\nfunc _on_cell_changed(layer: String, cell: Vector2i) -> void:\n{cells}");
         }
         let stand_ins = self.stand_ins(components);
         let codes = if own.is_empty() { "_codes" } else { "codes" };

@@ -12,6 +12,7 @@
 mod calls;
 mod class;
 pub(crate) mod game;
+mod layers;
 mod names;
 #[cfg(feature = "proto")]
 mod proto;

@@ -247,6 +247,48 @@ func _initialize() -> void:
     assert_eq!(run_in_godot(&towers(), script), b"-1 1 3");
 }
 
+fn quarry() -> String {
+    schema(pack(
+        "enum Kind { AIR, ROCK }
+class Block extends Message:
+	var kind: Kind
+	var ore: int
+func plugin(app: App) -> void:
+	app.layer('blocks', Block).server_only('ore')
+",
+    ))
+}
+
+#[test]
+fn generated_code_reads_cells_without_their_server_only_fields() {
+    let bindings = Bindings::parse(&quarry()).unwrap();
+    let [gdscript, typescript] = [bindings.gdscript("Game"), bindings.typescript("Game")].map(Result::unwrap);
+    for part in [
+        "signal blocks_cell_changed(cell: Vector2i, value: _Block)\n",
+        "static func blocks_at(client: MarchlandClient, cell: Vector2i) -> _Block:\n",
+        "\t\t\t\"kind\": Game.Kind,\n",
+    ] {
+        assert!(gdscript.contains(part), "{part} is not in:\n{gdscript}");
+    }
+    assert!(typescript.contains("  layers: {\n    'blocks': Block;\n  };"), "{typescript}");
+    assert!(!gdscript.contains("var ore") && !typescript.contains("\"ore\""));
+}
+
+#[test]
+#[ignore = "needs Godot"]
+fn with_godot_a_layer_has_its_class_and_its_enums() {
+    let script = "extends SceneTree
+func _initialize() -> void:
+	var client := MarchlandClient.new()
+	var game := Game.new(client)
+	var text := str(Game.LAYERS['blocks']['enums'], ' ', Game.blocks_at(client, Vector2i.ZERO), ' ', game != null)
+	var _is_stored := FileAccess.open('request', FileAccess.WRITE).store_string(text)
+	client.free()
+	quit()
+";
+    assert_eq!(run_in_godot(&quarry(), script), br#"{ "kind": { "AIR": 0, "ROCK": 1 } } <null> true"#);
+}
+
 #[test]
 fn the_npm_package_declares_each_key_of_a_schema() {
     let declarations = include_str!("../../../../clients/web/index.d.ts");
