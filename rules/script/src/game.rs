@@ -132,6 +132,8 @@ pub(crate) struct Registered {
     /// The reply of each handler of a service, by the codes of its state and its message.
     pub(crate) replies: BTreeMap<[u32; 2], TypeInfo>,
     pub(crate) resources: resources::Tables,
+    /// The class of each layer's cells, by the layer's name.
+    pub(crate) layers: BTreeMap<&'static str, Arc<Class>>,
 }
 
 pub(crate) struct Game {

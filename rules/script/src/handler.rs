@@ -16,7 +16,7 @@ use crate::limits::TEST_STEPS_MAX;
 use crate::mistake::Mistake;
 use crate::names::keep;
 use crate::pack::RULES_FOLDER;
-use crate::run::{Env, Outcome, Scope, charge_outer_budget, misuse, outer_budget};
+use crate::run::{Env, Outcome, Scope, charge_outer_budget, misuse, outer_budget, with_outer_budget};
 
 /// What the engine's own stack frames count as, when a handler causes a hook.
 const HOOK_DEPTH: u32 = DEPTH_MAX / 16;
@@ -174,6 +174,18 @@ impl Handler {
             }
             stop.error
         })
+    }
+
+    /// Like [`Handler::run`], for a function whose result must not depend on the handler that has caused it. Also
+    /// returns the steps that it has taken.
+    pub(crate) fn run_alone<T>(
+        &self,
+        scope: Scope<'_, '_>,
+        steps: u64,
+        work: impl FnOnce(&mut Env<'_, '_, '_>) -> Outcome<T>,
+    ) -> (Result<T>, u64) {
+        // That handler may have used most of the stack.
+        with_outer_budget(Budget { steps, depth: DEPTH_MAX / 4, ..Budget::FULL }, || self.run(scope, work))
     }
 
     /// Calls the function from within [`Handler::run`].

@@ -148,6 +148,7 @@ pub(crate) fn locate(SetupErrors(errors): SetupErrors, sources: &[Source]) -> Mi
             | SetupError::UnusedFilter(name)
             | SetupError::NoCommand(name)
             | SetupError::NoMap(name)
+            | SetupError::Layer { layer: name, .. }
             | SetupError::UnusedSelector { selector: name, .. } => vec![format!("\"{name}\""), format!("'{name}'")],
             SetupError::SecondTable { file, .. } => {
                 // A script may have written the path from `res://`.

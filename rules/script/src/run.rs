@@ -15,7 +15,7 @@ use marchland::{App, Change, Ctx, Entity, Error, Pcg, SavedCharacter, ServiceCtx
 use marchland_gdscript::{self as gd, Budget, Call, ClassId, Fault, Host, Machine, Value, Values};
 use rustc_hash::FxHashMap;
 
-use crate::api::{self, Argument, Setup};
+use crate::api::{self, Argument, Generation, Setup};
 use crate::game::{Game, Id};
 use crate::limits::{PRINTED_LINE_MAX_BYTES, PRINTED_LINES_MAX};
 use crate::live::Live;
@@ -44,6 +44,13 @@ pub(crate) fn outer_budget() -> Option<Budget> {
 
 pub(crate) fn charge_outer_budget(steps: u64) {
     OUTER_BUDGET.set(outer_budget().map(|budget| Budget { steps: budget.steps.saturating_sub(steps), ..budget }));
+}
+
+/// Runs `work` as if a handler with this budget had caused it, and returns the steps that it has taken.
+pub(crate) fn with_outer_budget<T>(budget: Budget, work: impl FnOnce() -> T) -> (T, u64) {
+    let _lent = Lent(OUTER_BUDGET.replace(Some(budget)));
+    let result = work();
+    (result, outer_budget().map_or(0, |left| budget.steps - left.steps))
 }
 
 /// Restores the previous budget, also after a panic.
@@ -147,13 +154,15 @@ pub(crate) enum Scope<'s, 'w> {
     Bot(&'s mut Bot<'w>),
     Snapshot(&'s Snapshot<'w>),
     Test(&'s mut Trial),
+    /// The generator of a layer.
+    Chunk(&'s mut Generation<'w>),
 }
 
 impl<'w> Scope<'_, 'w> {
     /// The class of a handler's first parameter.
     pub(crate) fn class_name(&self) -> Option<&'static str> {
         match self {
-            Self::None | Self::Setup(..) | Self::Test(_) => None,
+            Self::None | Self::Setup(..) | Self::Test(_) | Self::Chunk(_) => None,
             Self::Region(_) | Self::View(_) => Some("Ctx"),
             Self::Service(_) => Some("ServiceCtx"),
             Self::Saved(_) => Some("SavedCharacter"),
@@ -182,12 +191,13 @@ impl<'w> Scope<'_, 'w> {
         self.in_force(Change::GodotResults)
     }
 
-    /// The stream of the running handler or bot.
+    /// The stream of the running handler, bot or generator.
     pub(crate) fn random(&mut self) -> Option<&mut Pcg> {
         match self {
             Self::Region(ctx) => Some(ctx.random()),
             Self::Service(cx) => Some(cx.random()),
             Self::Bot(bot) => Some(bot.random()),
+            Self::Chunk(generation) => Some(&mut generation.random),
             Self::None | Self::Setup(..) | Self::View(_) | Self::Saved(_) | Self::Rules(_) => None,
             Self::Snapshot(_) | Self::Test(_) => None,
         }
@@ -436,7 +446,7 @@ impl Env<'_, '_, '_> {
         let result = result.and_then(|value| self.write_back().map(|()| value)).map_err(|failure| self.stop(failure));
         match result.as_ref().map_err(|stop| &stop.error) {
             // The handler runs again, and prints again.
-            Err(Error::NotLoaded) => {}
+            Err(Error::NotLoaded | Error::Elsewhere) => {}
             // A call usually runs again across the border. A test shows both runs, because the second may not come.
             Err(Error::Remote(_)) if matches!(self.host.game.output, Output::Log(_)) => {}
             Err(Error::Remote(_)) if !self.host.session.printed.is_empty() => {
@@ -474,6 +484,9 @@ impl Env<'_, '_, '_> {
             Some(Failure::Rules(Error::Remote(_) | Error::NotLoaded | Error::Script(_))) => Err(failure),
             // A script that went on would give another result near a border.
             Some(Failure::Rules(Error::TooFar { .. } | Error::Unseen | Error::Crossing)) => Err(failure),
+            Some(Failure::Rules(Error::Elsewhere)) => Err(failure),
+            // It is a mistake in the script, and a loop could otherwise repeat a failing test of a cell for free.
+            Some(Failure::Rules(Error::Layer(_))) => Err(failure),
             Some(Failure::Rules(error)) => Ok(error.clone()),
             _ => Err(failure),
         }

@@ -15,6 +15,8 @@ pub(crate) enum Place {
     Summary,
     Check,
     Plugin,
+    Generator,
+    Tile,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +33,7 @@ impl Place {
         match self {
             Self::Route | Self::Instance => &[Form::Plain, Form::Committed, Form::RolledBack],
             Self::Filter | Self::Service | Self::Summary | Self::Check | Self::Plugin => &[Form::Plain],
+            Self::Generator | Self::Tile => &[Form::Plain],
         }
     }
 }
@@ -57,7 +60,7 @@ pub(crate) fn all() -> Vec<Row> {
     let (mut rows, mut place) = (Vec::new(), Route);
     for line in read("rows.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let (name, statement) = line.split_once(": ").unwrap_or((line, "pass"));
-        let mut places = [Route, Instance, Filter, Service, Summary, Check, Plugin].into_iter();
+        let mut places = [Route, Instance, Filter, Service, Summary, Check, Plugin, Generator, Tile].into_iter();
         place = places.find(|it| name == format!("[{it:?}]")).unwrap_or(place);
         rows.push(Row { name: name.to_owned(), place, statement: statement.to_owned() });
     }

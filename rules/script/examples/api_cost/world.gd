@@ -65,6 +65,12 @@ class Store:
 	var text: String
 
 
+class Soil:
+	extends Message
+	var depth: int
+	var text := "x".repeat(50)
+
+
 class Fill:
 	extends Message
 	var part: int
@@ -75,6 +81,8 @@ class Kit:
 	var id: CharacterId
 	var at: Vector2
 	var at_3d: Vector3
+	var cell: Vector2i
+	var soil := Soil.new()
 	var mark: Entity
 	var other: Entity
 	var goods: Goods
@@ -90,6 +98,7 @@ class Kit:
 		id = ctx.character_id(who)
 		at = ctx.position(who)
 		at_3d = ctx.position_3d(who)
+		cell = ctx.cell_at(at)
 		mark = ctx.nearest_with(who, 30.0, Mark)
 		other = ctx.nearest_with(who, 30.0, Diary)
 		goods = ctx.goods(who)
@@ -121,6 +130,7 @@ func plugin(app: App) -> void:
 	app.leaderboard("best", Marchland.Keep.values()[0])
 	app.time_zones("content/time_zones.csv").leaderboard("today", Marchland.Keep.BEST, Marchland.Season.DAILY)
 	app.template("cave", Cave).open_ground(100).on(take_in_region)
+	app.layer("soil", Soil).blocks_mover("boat", is_deep)
 	app.serve(fill_key).serve(take_at_key)
 	app.route("echo", echo).route("fill_character", fill_character).route("enter_cave", enter_cave)
 	app.route("fill_region", fill_region).route("thin_out", thin_out)
@@ -129,6 +139,10 @@ func plugin(app: App) -> void:
 	for i in 5000:
 		app.add_map_object(i + 2, "trees", Vector2(5 + i % 100, 5 + i / 100.0), Vector2.ONE)
 	add_rows(app)
+
+
+func is_deep(soil: Soil) -> bool:
+	return soil.depth < 0
 
 
 func echo(_ctx: Ctx, _who: Entity, _value: int) -> String:

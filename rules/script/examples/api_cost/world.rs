@@ -8,6 +8,9 @@ use crate::rows::{Form, Place, Row, read};
 use crate::{Cost, RUNS, measure};
 
 const PLAYERS: usize = 32;
+const YARD: &str = r#"<map width="2" height="2" tilewidth="16" tileheight="16">
+    <tileset firstgid="1"><tile id="0"><properties><property name="ore" value="1"/></properties></tile></tileset>
+    <layer name="ground" width="2" height="2"><data encoding="csv">1,1,1,1</data></layer></map>"#;
 
 #[derive(Message)]
 struct Number {
@@ -35,6 +38,7 @@ fn compile(handlers: &str, added: &str) -> Pack {
         ("content/vendors.csv", lines("vendor,ware,currency,price\n", 1000, |it| format!("smith,ore{it},gold,5\n"))),
         ("content/time_zones.csv", include_bytes!("../../../tests/all/time_zones.csv").to_vec()),
         ("content/maps/cave.tmj", map.into_bytes()),
+        ("content/drawn/yard.tmx", YARD.into()),
     ];
     Pack::compile("bench", files.iter().map(|(path, bytes)| (*path, &bytes[..]))).unwrap_or_else(|it| panic!("{it}"))
 }
@@ -71,6 +75,14 @@ fn handler(name: &str, row: &Row, form: Form) -> [String; 2] {
         Place::Summary => ("(saved: SavedCharacter) -> Note", "null", format!("app.character_summary({name})")),
         Place::Check => ("(data: GameData) -> void", "null", format!("app.check({name})")),
         Place::Plugin => ("(app: App) -> void", "app.template('other', Note)", format!("{name}(app)")),
+        Place::Generator => {
+            ("(chunk: MarchlandChunk) -> void", "Soil.new()", format!("app.layer('slow', Soil).generate({name})"))
+        }
+        Place::Tile => (
+            "(tile: MarchlandTile) -> void",
+            "null",
+            format!("app.maps('content/drawn').layer('slow', Soil).from_tiles('ground', {name})"),
+        ),
     };
     let class = if *place == Place::Service { format!("class Call_{name} extends Message: pass\n") } else { "".into() };
     let end = if *place == Place::Summary { "\treturn null\n" } else { "" };
@@ -92,7 +104,7 @@ impl Bench {
     pub(crate) fn new(rows: &[&Row]) -> Self {
         let (mut handlers, mut added) = (String::new(), String::new());
         for (number, row) in rows.iter().enumerate() {
-            if !matches!(row.place, Place::Summary | Place::Check | Place::Plugin) {
+            if matches!(row.place, Place::Route | Place::Instance | Place::Filter | Place::Service) {
                 for form in row.place.forms() {
                     let [function, line] = handler(&handler_name(number, *form), row, *form);
                     handlers += &function;
@@ -134,7 +146,12 @@ impl Bench {
                 prepare(&mut world, who, "fill_character", 16);
                 measure(|| format!("{:?}", world.summary(who)))
             }
-            Place::Check | Place::Plugin => {
+            Place::Generator => {
+                let mut world = TestWorld::new(own_game());
+                world.allow_failures();
+                measure(|| world.encoded_cell("slow", IVec2::ZERO).err().map(|refused| refused.0).unwrap_or_default())
+            }
+            Place::Check | Place::Plugin | Place::Tile => {
                 let build = |pack: Pack| measure(|| pack.rules().err().map(|it| it.to_string()).unwrap_or_default());
                 let (idle, cost) = (build(compile("", "")), build(own_game()));
                 let end = cost.end.lines().last().unwrap_or_default().to_owned();

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use marchland::dynamic::Encoded;
+use marchland::dynamic::{Encoded, LayerSpec};
 use marchland::instances::Template;
 use marchland::{App, Change, Error, Rules};
 use marchland_gdscript::Value;
@@ -27,6 +27,7 @@ pub(crate) struct Setup {
     pub(super) layouts: Layouts,
     pub(crate) registered: Registered,
     pub(super) templates: BTreeMap<usize, Template<Encoded>>,
+    pub(super) layers: Vec<(LayerSpec, MessageClass)>,
     pub(super) plugins: Plugins,
     pub(super) has_tilesets: bool,
     /// How often each file, and each selector of the main maps, was named.
@@ -40,8 +41,12 @@ impl Setup {
         Self { layouts, ..Self::default() }
     }
 
-    pub(crate) fn finish(self, app: &mut App) -> Registered {
+    pub(crate) fn finish(mut self, app: &mut App) -> Registered {
         self.templates.into_values().for_each(|template| _ = app.template(template));
+        for (spec, class) in self.layers {
+            self.registered.layers.insert(spec.name, class);
+            app.add_layer(spec);
+        }
         self.plugins.add_to(app);
         self.registered
     }

@@ -20,11 +20,11 @@ signatures! {
 }
 
 impl<'s, 'w> Env<'_, 's, 'w> {
-    fn bot(&mut self) -> Outcome<&mut Bot<'w>> {
+    pub(super) fn bot(&mut self) -> Outcome<&mut Bot<'w>> {
         if let Scope::Bot(bot) = &mut self.host.scope { Ok(bot) } else { misuse("this is not the turn of a bot") }
     }
 
-    fn snapshot(&self) -> Outcome<&'s Snapshot<'w>> {
+    pub(super) fn snapshot(&self) -> Outcome<&'s Snapshot<'w>> {
         if let Scope::Snapshot(snapshot) = self.host.scope { Ok(snapshot) } else { misuse("this is not an invariant") }
     }
 

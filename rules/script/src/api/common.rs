@@ -24,7 +24,7 @@ impl Env<'_, '_, '_> {
             Scope::Bot(bot) => Ok(bot.rules()),
             Scope::Snapshot(snapshot) => Ok(snapshot.rules()),
             Scope::Test(trial) => Ok(trial.world().rules()),
-            Scope::None | Scope::Setup(..) => misuse("the game's tables cannot be read here"),
+            Scope::None | Scope::Setup(..) | Scope::Chunk(_) => misuse("the game's tables cannot be read here"),
         }
     }
 

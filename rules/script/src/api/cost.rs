@@ -34,7 +34,8 @@ pub(super) const OBJECT_STEPS: usize = 56;
 const OBJECT_SPARE_BYTES: usize = 160;
 /// Lots are matched by comparing each with every other.
 const LOT_PAIRS_PER_STEP: usize = 2;
-/// For a call of `App` or `Template`. It bounds the memory of what is registered, and the checks of the whole game.
+const DECLARING: [&str; 3] = ["App.", "Template.", "MarchlandLayer."];
+/// For a call of those classes. It bounds the memory of what is registered, and the checks of the whole game.
 const DECLARATION_STEPS: usize = SETUP_STEPS_MAX as usize / DECLARATIONS_MAX;
 const MAP_OBJECT_STEPS: usize = 460;
 const STEPS_PER_FILE_BYTE: usize = 24;
@@ -87,7 +88,7 @@ impl<'w> Env<'_, '_, 'w> {
             None if name == "App.add_map_object" => MAP_OBJECT_STEPS,
             // Each is compared with all others.
             None if name == "App.remove_map" => 5 * DECLARATION_STEPS,
-            None if name.starts_with("App.") || name.starts_with("Template.") => DECLARATION_STEPS,
+            None if DECLARING.iter().any(|class| name.starts_with(class)) => DECLARATION_STEPS,
             None => return Ok(()),
         };
         Ok(self.values.spend(steps)?)

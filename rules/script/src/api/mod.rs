@@ -49,6 +49,7 @@ macro_rules! either {
 mod app;
 mod assets;
 mod calls;
+mod cells;
 mod checks;
 mod common;
 mod convert;
@@ -59,6 +60,7 @@ mod files;
 mod goods;
 mod instances;
 mod json;
+mod layers;
 mod maps;
 mod messages;
 mod plugins;
@@ -75,6 +77,7 @@ use rustc_hash::FxHashMap;
 
 pub(crate) use self::app::Setup;
 pub(crate) use self::convert::{Answer, Argument, CHOICES};
+pub(crate) use self::layers::Generation;
 use crate::run::{Env, Outcome};
 use crate::stubs::ENTRY;
 
@@ -143,6 +146,7 @@ pub(crate) const CLASSES: &[ApiClass] = &[
             app::APP,
             calls::APP,
             maps::APP,
+            layers::APP,
             goods::APP,
             services::APP,
             instances::APP,
@@ -163,6 +167,7 @@ pub(crate) const CLASSES: &[ApiClass] = &[
             goods::MOVING,
             goods::ASSETS,
             maps::CTX,
+            cells::CTX,
             instances::CTX,
             plugins::CTX,
             common::CLOCK,
@@ -232,6 +237,21 @@ pub(crate) const CLASSES: &[ApiClass] = &[
         methods: &[maps::OBJECT],
         ..ApiClass::new("MapObject", "An object that was drawn on a map.")
     },
+    ApiClass {
+        methods: &[layers::LAYER],
+        chains: true,
+        ..ApiClass::held(layers::LAYER_CLASS, "A layer of cells that `app.layer` has added.")
+    },
+    ApiClass {
+        members: layers::CHUNK_MEMBERS,
+        methods: &[layers::CHUNK],
+        ..ApiClass::new(layers::CHUNK_CLASS, "A square of a layer that is about to be explored.")
+    },
+    ApiClass {
+        members: layers::TILE_MEMBERS,
+        methods: &[layers::TILE],
+        ..ApiClass::new(layers::TILE_CLASS, "A tile from which cells start.")
+    },
     ApiClass { methods: &[instances::TEMPLATE], chains: true, ..ApiClass::held("Template", "A kind of instance.") },
     ApiClass { statics: instances::INSTANCES, ..ApiClass::new("Instances", "Opens, finds and closes instances.") },
     ApiClass {
@@ -247,15 +267,15 @@ pub(crate) const CLASSES: &[ApiClass] = &[
         ..ApiClass::new("GameData", "The tables and assets, for a check at startup.")
     },
     ApiClass {
-        methods: &[checks::BOT, common::RANDOM, tables::ROWS],
+        methods: &[checks::BOT, cells::BOT, common::RANDOM, tables::ROWS],
         ..ApiClass::new("Bot", "A simulated player. It knows only what a client would.")
     },
     ApiClass {
-        methods: &[checks::SNAPSHOT, tables::ROWS],
+        methods: &[checks::SNAPSHOT, cells::SNAPSHOT, tables::ROWS],
         ..ApiClass::new("Snapshot", "The whole world at rest, for an invariant.")
     },
     ApiClass {
-        methods: &[test_world::WORLD, time_zones::CLOCK, tables::ROWS],
+        methods: &[test_world::WORLD, cells::WORLD, time_zones::CLOCK, tables::ROWS],
         ..ApiClass::new(
             "TestWorld",
             "A world in memory. `marchland test` gives a new one to each `func test_…(world)`.",

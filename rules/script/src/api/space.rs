@@ -26,6 +26,8 @@ pub(super) const CTX: &[Function] = functions! {
     fn spawn_point(e) -> Vec2 { e.region()?.spawn_point() }
     /// Whether an entity can stand at a position.
     fn is_free(e, at: Vec2) -> bool { e.sweep(BODY, 0.0)?.search()?.is_free(at) }
+    /// Like `is_free`, for an entity's kind of mover.
+    fn is_free_for(e, entity: Entity, at: Vec2) -> bool { e.sweep(BODY, 0.0)?.search()?.is_free_for(entity, at)? }
     /// Whether two positions are on the map, with no wall between them.
     fn line_of_sight(e, from: Vec2, to: Vec2) -> bool {
         e.sweep(RAY, from.distance(to))?.search()?.line_of_sight(from, to)

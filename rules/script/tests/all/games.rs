@@ -9,6 +9,7 @@ pub type Files = Vec<(String, Vec<u8>)>;
 pub fn read(game: &str) -> Files {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(game);
     let (mut files, mut left) = (Files::new(), vec!["rules".to_owned(), "content".to_owned()]);
+    left.retain(|folder| root.join(folder).exists());
     while let Some(path) = left.pop() {
         match root.join(&path).read_dir() {
             Ok(entries) => left.extend(entries.map(|it| format!("{path}/{}", it.unwrap().file_name().display()))),
@@ -48,6 +49,11 @@ fn the_first_template() {
 #[test]
 fn the_template_in_3d() {
     passes_its_tests("../../games/hills", 2);
+}
+
+#[test]
+fn the_sandbox_template() {
+    passes_its_tests("../../games/sandbox", 4);
 }
 
 #[test]

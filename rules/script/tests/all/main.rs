@@ -5,6 +5,7 @@ mod defaults;
 mod failures;
 mod games;
 mod generated_games;
+mod layers;
 mod local_time;
 mod manual;
 mod mistakes;
