@@ -11,7 +11,7 @@ use marchland_os::{canonicalize, is_valid_on_windows};
 use marchland_types::output::{eprintln, println};
 use marchland_vendor::{ADDON, Addon, FOLDER};
 
-use self::templates::{HILLS, Language, MEADOW};
+use self::templates::{HILLS, Language, MEADOW, SANDBOX, Template};
 pub use self::vendor::{Embedded, VendorArgs, vendor_with};
 use crate::names::{class_name, file_stem};
 
@@ -34,6 +34,21 @@ pub struct NewArgs {
     /// Write the rules in GDScript. Such a game needs no Rust.
     #[arg(long)]
     gdscript: bool,
+    /// Start from a game in which players dig, build and farm on generated land. It needs --gdscript.
+    #[arg(long, requires = "gdscript", conflicts_with = "is_3d")]
+    sandbox: bool,
+}
+
+impl NewArgs {
+    fn template(&self) -> Template {
+        if self.sandbox {
+            SANDBOX
+        } else if self.is_3d {
+            HILLS
+        } else {
+            MEADOW
+        }
+    }
 }
 
 /// Runs `marchland new`. Without `embedded` sources to copy, the game depends on those near this binary.
@@ -58,7 +73,7 @@ pub fn run_with(args: &NewArgs, embedded: Embedded<'_>) -> anyhow::Result<()> {
         Some(sources) => copy_addon(sources, &args.folder)?,
         None => vendor::plan(embedded, &args.folder, Addon::Install, language)?.apply()?,
     }
-    for ((path, bytes), template) in if args.is_3d { HILLS } else { MEADOW }.files(language) {
+    for ((path, bytes), template) in args.template().files(language) {
         let content = match str::from_utf8(bytes) {
             Ok(text) if !path.ends_with(".level") => {
                 let text = text_for(text, template, name, &written);
@@ -134,6 +149,7 @@ fn text_for(text: &str, template: &str, name: &str, sources: &str) -> String {
     let rename = |text: String, before| text.replace(&format!("{before}{template}"), &format!("{before}{name}"));
     let text = ["--bin ", "--tag ", "release/"].into_iter().fold(text.replace("\r\n", "\n"), rename);
     text.replace(&class_name(template), &class_name(name))
+        .replace(&format!("res://{template}.gd"), &format!("res://{}.gd", file_stem(name)))
         .replace(&package, &format!("name = \"{name}\""))
         .replace(&format!("App::publishable(\"{template}\""), &format!("App::publishable(\"{name}\""))
         .replace(&format!("{template}::"), &format!("{}::", name.replace('-', "_")))
@@ -189,11 +205,11 @@ mod tests {
         check_template(true, &HILLS);
     }
 
-    fn check_template(is_3d: bool, template: &templates::Template) {
+    fn check_template(is_3d: bool, template: &Template) {
         let folder = tempfile::tempdir().unwrap();
         let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let args =
-            NewArgs { folder: folder.path().join("my-game"), sources: Some(sources.clone()), is_3d, gdscript: false };
+        let folder = folder.path().join("my-game");
+        let args = NewArgs { folder, sources: Some(sources.clone()), is_3d, gdscript: false, sandbox: false };
         run_with(&args, &[]).unwrap();
         let read = |path: &str| {
             String::from_utf8_lossy(&std::fs::read(args.folder.join(path_for(path, template.name, "my-game"))).unwrap())
@@ -219,6 +235,26 @@ mod tests {
         }
         let again = run_with(&args, &[]).unwrap_err().to_string();
         assert!(again.contains("cannot create folder"), "{again}");
+    }
+
+    #[test]
+    fn the_sandbox_has_all_its_files_and_its_client_has_the_shared_ones() {
+        let parent = tempfile::tempdir().unwrap();
+        let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+        let folder = parent.path().join("mine");
+        let original = sources.join("games/sandbox");
+        let args = NewArgs { folder, sources: Some(sources), is_3d: false, gdscript: true, sandbox: true };
+        run_with(&args, &[]).unwrap();
+        let mut left = vec![PathBuf::from("godot"), PathBuf::from("rules")];
+        while let Some(path) = left.pop() {
+            assert!(args.folder.join(&path).exists(), "{} is not listed", path.display());
+            left.extend(
+                original.join(&path).read_dir().into_iter().flatten().map(|it| path.join(it.unwrap().file_name())),
+            );
+        }
+        let read = |path: &str| std::fs::read_to_string(args.folder.join(path)).unwrap();
+        assert!(read("godot/main.tscn").contains("\"res://mine.gd\"") && read("godot/mine.gd").contains("LAYERS"));
+        assert!(read("godot/shared/plans/wall.tres").contains("res://shared/icons/wall.png"));
     }
 
     #[test]

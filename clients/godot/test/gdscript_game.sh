@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
-# Part of `run`: follows docs/first-game-gdscript.md without Rust, up to two players in Godot.
+# Part of `run`: follows docs/first-game-gdscript.md without Rust, up to two players in Godot. Then it
+# plays the sandbox template.
 echo "--- a game in GDScript"
 game=$work/mygame
 without_rust=(env -u CARGO PATH=/nonexistent "$marchland")
@@ -44,10 +45,23 @@ dev_says 'a gift from Gail'
 [ "$(grep -c 'a gift from' "$work/up.log")" = 1 ]
 stop_cluster
 
+echo "--- the sandbox template"
+game=$work/sandbox
+(cd "$work" && "${without_rust[@]}" new sandbox --gdscript --sandbox)
+in_game generate --check
+(cd "$game" && exec "${without_rust[@]}" dev -- --base-port "$port") >"$work/up.log" 2>&1 &
+up=$!
+sed -i "s/:7201/:$((port + 201))/; s/:7301/:$((port + 301))/" "$game"/godot/main.{gd,tscn}
+cp "$top/games/sandbox/play.gd" "$game/godot"
+import "$game/godot"
+dev_says 'play at'
+errors=ERROR run 120 "sandbox: ok" --path "$game/godot" --max-fps 60 -s play.gd
+stop_cluster
+
 # Godot's editor must accept the stubs and the scripts.
 cp -r "$top/sdk/examples/rpg" "$work/rpg"
 cp -r "$game/rules/addons" "$work/rpg/rules"
-for rules in "$game/rules" "$work/my3d/rules" "$work/rpg/rules"; do
+for rules in "$work"/{mygame,my3d,sandbox,rpg}/rules; do
   import "$rules"
   cp "$here/test/load_all.gd" "$rules"
   errors='ERROR\|WARNING' run 60 "loaded: ok" --path "$rules" -s load_all.gd

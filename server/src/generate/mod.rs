@@ -93,7 +93,8 @@ pub(crate) async fn after_build(program: &Path) {
 /// Writes the generated files of a GDScript game, without building its server.
 pub(crate) fn for_new_game(folder: &Path) -> anyhow::Result<()> {
     let (args, schema) = (GenerateArgs::default(), serde_json::to_string(scripts::load(folder)?.1.client_schema())?);
-    write_stale(&args, files(&args, folder, &schema)?).map(drop)
+    write_stale(&args, files(&args, folder, &schema)?)?;
+    write(scripts::shared::changes(folder)?.written).map(drop)
 }
 
 async fn schema_of(program: &Path) -> anyhow::Result<String> {

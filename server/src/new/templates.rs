@@ -55,6 +55,28 @@ pub(super) const HILLS: Template = Template {
     },
 };
 
+/// It has no rules in Rust.
+pub(super) const SANDBOX: Template = Template {
+    name: "sandbox",
+    both: files! {
+        "sandbox": "godot/art/chest.png" "godot/art/crop.png" "godot/art/people.png" "godot/art/tile_set.tres"
+        "godot/art/tiles.png" "godot/art/water.png" "godot/main.gd" "godot/main.tscn" "godot/project.godot"
+        "godot/scenes/chest.tscn" "godot/scenes/crop.gd" "godot/scenes/crop.tscn" "godot/scenes/hud.gd"
+        "godot/scenes/hud.tscn" "godot/scenes/person.gd" "godot/scenes/person.tscn"
+    },
+    rust: &[],
+    gdscript: files! {
+        "sandbox", "script-readme.txt": "rules/chests.gd" "rules/crops.gd" "rules/drill.gd" "rules/land.gd"
+        "rules/main.gd" "rules/shared/icons/chest.png" "rules/shared/icons/floor.png" "rules/shared/icons/gem.png"
+        "rules/shared/icons/pickaxe.png" "rules/shared/icons/seeds.png" "rules/shared/icons/stone.png"
+        "rules/shared/icons/wall.png" "rules/shared/icons/wheat.png" "rules/shared/icons/wood.png"
+        "rules/shared/item.gd" "rules/shared/items/gem.tres" "rules/shared/items/seeds.tres"
+        "rules/shared/items/stone.tres" "rules/shared/items/wheat.tres" "rules/shared/items/wood.tres"
+        "rules/shared/limits.gd" "rules/shared/plan.gd" "rules/shared/plans/chest.tres" "rules/shared/plans/crop.tres"
+        "rules/shared/plans/floor.tres" "rules/shared/plans/wall.tres" "rules/tests/rules.gd" "rules/work.gd"
+    },
+};
+
 /// These call the game `meadow`.
 const COMMON: &[File] = &[
     (".dockerignore", b".git\n**/target\nmarchland-data\n**/.godot\n**/node_modules\n**/*.key\n**/*.token\n"),

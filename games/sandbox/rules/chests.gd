@@ -1,0 +1,59 @@
+class_name Chests
+extends MarchlandRules
+## Chests hold goods. Only the player who built one can use it.
+
+
+class Chest:
+	extends Component
+	const SEEN_BY := SeenBy.EVERYONE
+	const COLOUR := "#b07f4c"
+	var builder: CharacterId
+	## Amounts by item, for clients. The goods themselves are on the entity.
+	var contents: Dictionary[String, int]
+
+
+func plugin(app: App) -> void:
+	app.route("chest.put", put).route("chest.take", take).on_goods_changed(show)
+
+
+static func place(ctx: Ctx, who: Entity, cell: Vector2i) -> void:
+	var chest := Chest.new()
+	chest.builder = ctx.character_id(who)
+	ctx.occupy(ctx.spawn(ctx.cell_center(cell), chest), cell, true)
+
+
+static func take_down(ctx: Ctx, who: Entity, entity: Entity) -> void:
+	require(open(ctx, who, entity).contents.is_empty(), "empty the chest first")
+	ctx.despawn(entity)
+
+
+static func open(ctx: Ctx, who: Entity, entity: Entity) -> Chest:
+	require(ctx.has(entity, Chest), "there is no chest")
+	var chest: Chest = ctx.component(entity, Chest)
+	require(chest.builder == ctx.character_id(who), "this chest is another player's")
+	return chest
+
+
+func find(ctx: Ctx, who: Entity, cell: Vector2i) -> Entity:
+	Work.check_reach(ctx, who, cell)
+	var entity := ctx.occupant(cell)
+	open(ctx, who, entity)
+	return entity
+
+
+func put(ctx: Ctx, who: Entity, cell: Vector2i, item: String, count: int) -> void:
+	require(count > 0, "move at least one")
+	ctx.transfer(who, find(ctx, who, cell), {item: count}, "chest")
+
+
+func take(ctx: Ctx, who: Entity, cell: Vector2i, item: String, count: int) -> void:
+	require(count > 0, "move at least one")
+	ctx.transfer(find(ctx, who, cell), who, {item: count}, "chest")
+
+
+func show(ctx: Ctx, entity: Entity) -> void:
+	if ctx.has(entity, Chest):
+		var chest: Chest = ctx.component(entity, Chest)
+		chest.contents.clear()
+		for lot in ctx.goods(entity).lots:
+			chest.contents[lot.asset] = lot.count
