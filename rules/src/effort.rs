@@ -16,6 +16,8 @@ pub(crate) const CHECKED_BYTES_PER_STEP: usize = 16;
 pub(crate) const MAP_OBJECTS_PER_STEP: usize = 4;
 /// Keeping a message copies the region's store of them.
 pub(crate) const STEPS_PER_KEPT: usize = 8;
+/// For each cell of a footprint that is taken or freed.
+pub(crate) const STEPS_PER_OCCUPIED_CELL: usize = 16;
 
 #[derive(Default)]
 pub(crate) struct Effort(Cell<usize>);

@@ -80,6 +80,12 @@ pub enum Error {
     Unseen,
     #[error("the world is busy near this place; try again")]
     Crossing,
+    /// The handler fails even if it ignores this. It runs again once its region has borrowed the land.
+    #[error("another region holds this land; try again")]
+    Elsewhere,
+    /// A mistake with a layer, such as an unknown name, or land that cannot be generated.
+    #[error("{0}")]
+    Layer(String),
     #[error("scripts have used up their steps for this tick")]
     OutOfSteps,
     #[error("the rules no longer have {0}; give its replacement that name, or add an empty hook with it")]
@@ -102,9 +108,12 @@ impl Error {
         !self.is_refusal() || matches!(self, Self::Invalid(_))
     }
 
-    /// Whether it ends when a queue drains, an upgrade finishes, an entity has crossed or the next tick begins.
+    /// Whether it ends when a queue drains, an upgrade finishes, an entity or land arrives, or the next tick begins.
     pub(crate) fn is_temporary(&self) -> bool {
-        matches!(self, Self::Congested | Self::NoHandler | Self::Unseen | Self::Crossing | Self::OutOfSteps)
+        matches!(
+            self,
+            Self::Congested | Self::NoHandler | Self::Unseen | Self::Crossing | Self::Elsewhere | Self::OutOfSteps
+        )
     }
 
     /// The same outcome without the names of types, handlers and limits, which only developers should see.
@@ -117,6 +126,7 @@ impl Error {
             | Self::Misused(_)
             | Self::OtherHandler { .. }
             | Self::NoHook(_)
+            | Self::Layer(_)
             | Self::NoTimeZone(_)
             | Self::Unseen
             | Self::TooFar { .. } => Self::Misused("the server's rules have an error"),
@@ -139,6 +149,7 @@ impl Error {
             | Self::Undeliverable(_)
             | Self::MailboxFull
             | Self::Crossing
+            | Self::Elsewhere
             | Self::OutOfSteps => self,
         }
     }

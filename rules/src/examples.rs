@@ -50,6 +50,11 @@ pub struct Difficulty {
     pub damage: u32,
 }
 
+#[derive(Message, Default)]
+pub struct Soil {
+    pub is_rock: bool,
+}
+
 // Both functions are inline, so that a game's build generates no code for them.
 
 /// Runs an example of [`App`], and plays the result for a second.
@@ -69,6 +74,7 @@ pub fn with_ctx(example: fn(&mut Ctx<'_>, Entity, Entity) -> Result) {
         app.assets(Content { path: "assets.csv", bytes: b"id,form\ngold,currency\n" });
         app.every_character::<Health>().component::<Wolf>().event::<Howl>().setting(Difficulty { damage: 10 });
         app.on(|_, _, _: Bite| Ok(())).on(|_, _, _: Heal| Ok(()));
+        app.layer::<Soil>("soil");
     });
     let who = world.join("Ada");
     let wolf = world.spawn(world.position(who) + Vec2::X, (Wolf, Health { left: 30 }));

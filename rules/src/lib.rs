@@ -31,6 +31,7 @@
 //! | | `map` | maps, their objects, trigger areas and doors |
 //! | | `work` | timers and hooks that wait for their turn |
 //! | | [`instances`] | dungeons, rooms and matches |
+//! | | [`layers`] | land that players change, cell by cell |
 //! | 5 | `ctx`, `time_zone` | what a handler can do, and the transaction around it |
 //! | | `route`, [`filters`] | the calls of players and operators, and their rate limits |
 //! | | [`patch`] | how a live world follows a change of its content |
@@ -125,6 +126,8 @@ mod work;
 
 pub mod instances;
 
+pub mod layers;
+
 // Layer 5: what a handler can do, and what builds on it.
 
 mod ctx;
@@ -160,7 +163,7 @@ pub mod testing;
 pub mod examples;
 
 pub use bytes::Bytes;
-pub use glam::{self, Vec2, Vec3};
+pub use glam::{self, IVec2, Vec2, Vec3};
 pub use jiff::civil::Weekday;
 pub use libm;
 pub use marchland_derive::{Component, Message, Resource, content_folder, game_files};
@@ -233,10 +236,11 @@ pub mod prelude {
     pub use crate::drill::{Bot, Snapshot};
     pub use crate::filters::{cooldown, rate_limit};
     pub use crate::instances::{self, Template};
+    pub use crate::layers::{Chunk, IRect, Tile};
     pub use crate::testing::TestWorld;
     pub use crate::{
-        App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Exact, Forward, ItemId, MapObject, Message,
-        OrRefuse, Plugin, Resource, Result, SavedCharacter, Schedule, ServiceCtx, Time, To, Vec2, Walk, Weekday,
-        content, content_folder, forward, forward_event, refuse,
+        App, Call, Character, CharacterId, Component, Ctx, Entity, Error, Exact, Forward, IVec2, ItemId, MapObject,
+        Message, OrRefuse, Plugin, Resource, Result, SavedCharacter, Schedule, ServiceCtx, Time, To, Vec2, Walk,
+        Weekday, content, content_folder, forward, forward_event, refuse,
     };
 }

@@ -8,6 +8,7 @@ pub use marchland_region_core::{WALL_SIDE_MAX_M, WALLS_MAX};
 #[doc(hidden)]
 pub use marchland_types::headroom::{Headroom, Limited};
 use marchland_types::limits::{CARRIED_MAX_BYTES, CHANNEL_MESSAGE_MAX_BYTES, KEPT_REPLIES_MAX_BYTES};
+pub use marchland_types::limits::{CELL_VALUE_MAX_BYTES, CELL_WRITES_MAX, LAYERS_MAX};
 
 /// A route's request.
 pub const REQUEST_MAX_BYTES: usize = marchland_types::limits::ACTION_MAX_BYTES;
@@ -128,6 +129,11 @@ pub const PROPERTY_MAX_BYTES: usize = 96;
 pub const INSTANCE_WAIT: Duration = Duration::from_secs(10);
 /// How long an instance keeps the seat of a character that is on its way.
 pub const SEAT_KEPT: Duration = Duration::from_secs(15);
+
+/// The kinds of movers besides `walker`. Like that and sight, each has a bit in a cell's mask.
+pub const MOVERS_MAX: usize = u16::BITS as usize - 2;
+/// The calls of one character that wait for another region's land, or behind such a call.
+pub const WAITING_CALLS_MAX: usize = 256;
 
 /// No speed factor or dash makes an entity faster than this, in metres per second.
 pub const SPEED_MAX: f32 = 50.0;

@@ -45,7 +45,7 @@ pub(crate) fn take_load_failure() -> Option<String> {
 }
 
 fn is_normal(handler: &str, error: &Error) -> bool {
-    let is_normal = error.is_refusal() || *error == Error::Crossing;
+    let is_normal = error.is_refusal() || matches!(error, Error::Crossing | Error::Elsewhere);
     if is_normal {
         tracing::debug!(target: "marchland_rules", "{handler} refused: {error}");
     }
@@ -90,7 +90,7 @@ impl Log {
         match error {
             _ if is_normal(route, error) => {}
             Error::Malformed(_) => {}
-            Error::Panicked | Error::Script(_) | Error::TooFar { .. } | Error::NoTimeZone(_) => {
+            Error::Panicked | Error::Script(_) | Error::TooFar { .. } | Error::NoTimeZone(_) | Error::Layer(_) => {
                 self.failure(route, error, now);
             }
             Error::Congested => drop(self.write(route, error, false, now)),

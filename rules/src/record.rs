@@ -40,6 +40,9 @@ pub(crate) struct Detail {
     pub(crate) notes: BTreeMap<String, Vec<Notes>>,
     /// Including retired ones.
     pub(crate) queued: Vec<QueuedType>,
+    /// The type of each layer's cells, by the layer's stored name, including retired ones.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) layers: BTreeMap<String, String>,
 }
 
 pub(crate) fn key(ty: &StoredType) -> String {

@@ -60,6 +60,8 @@ pub enum SetupError {
     SameMap { name: &'static str, first: &'static str, second: &'static str },
     #[error("`maps` adds only further maps; choose the main one with `map` or `open_ground`")]
     NoMainMap,
+    #[error("layer `{layer}`: {problem}")]
+    Layer { layer: &'static str, problem: String },
     #[error("the maximum speed must be a positive number, not {0}")]
     Speed(f32),
     #[error("the number of service groups must be between 1 and 64, not {0}")]

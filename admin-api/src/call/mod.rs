@@ -10,10 +10,13 @@ mod report;
 #[cfg(test)]
 mod tests;
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use futures::StreamExt;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{CallAnswer, CallState, LookRequest, OperateReply, RegionCall, WorldLook};
+use marchland_proto::codes::Code;
 use marchland_proto::storage::AdminOrder;
 use serde_json::{Value, json};
 
@@ -28,6 +31,9 @@ const LIST: &[u8] = b"{}";
 pub const BODY_MAX_BYTES: usize = 16 * 1024;
 /// Regions that are called at the same time.
 const AT_ONCE: usize = 16;
+/// Together they take as long as a player's call waits for land.
+const ATTEMPTS_MAX: u64 = 25;
+const ATTEMPT_EVERY: Duration = Duration::from_millis(200);
 
 /// Why a call was not started.
 #[derive(Debug, thiserror::Error)]
@@ -172,7 +178,24 @@ impl Call {
         None
     }
 
+    /// A named command that needs another region's cells is refused as unavailable while its region borrows them. A
+    /// refusal has no effect, so it is safe to send the command again under another id.
     async fn in_region<F>(&self, ask: &impl Fn(What) -> F, region: u32, id: u64) -> RegionResult
+    where
+        F: Future<Output = Result<OperateReply, OperateError>>,
+    {
+        let mut result = self.attempt(ask, region, id).await;
+        for number in 1..ATTEMPTS_MAX {
+            if self.code != NAMED || result.code != Some(Code::Unavailable as u32) {
+                break;
+            }
+            tokio::time::sleep(ATTEMPT_EVERY).await;
+            result = self.attempt(ask, region, id.wrapping_add(number)).await;
+        }
+        result
+    }
+
+    async fn attempt<F>(&self, ask: &impl Fn(What) -> F, region: u32, id: u64) -> RegionResult
     where
         F: Future<Output = Result<OperateReply, OperateError>>,
     {

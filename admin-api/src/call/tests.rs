@@ -4,7 +4,6 @@ use std::cell::RefCell;
 use std::future::ready;
 
 use marchland_proto::cluster::{RegionLook, WorldLook};
-use marchland_proto::codes::Code;
 use marchland_proto::storage::Neighbour;
 
 use super::*;
@@ -13,6 +12,8 @@ use super::*;
 enum Region {
     Done,
     Elsewhere,
+    /// Borrows the cells that the command needs.
+    Borrows,
     /// Does not respond at all.
     Down,
     /// Stops responding once it has the command.
@@ -41,6 +42,7 @@ async fn run(character: Option<&str>, script: &[Region]) -> (Report, Vec<u32>) {
         ready(match script.remove(0) {
             Region::Done => answer(CallState::Done, Code::Ok),
             Region::Elsewhere => answer(CallState::Refused, Code::NotAdmitted),
+            Region::Borrows => answer(CallState::Refused, Code::Unavailable),
             Region::Down | Region::Dies => Err(OperateError::Unknown("silence".into())),
         })
     };
@@ -55,6 +57,14 @@ async fn every_region_reports_its_own_outcome() {
     assert_eq!(outcomes, [Outcome::Done, Outcome::Unknown, Outcome::NotRun]);
     assert_eq!((report.outcome, sent), (Outcome::Unknown, vec![1, 2]));
     assert_eq!(report.results[0].result, Some(json!(7)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_command_is_repeated_while_its_region_borrows_cells() {
+    let (report, sent) = run(Some("Ada"), &[Region::Elsewhere, Region::Borrows, Region::Borrows, Region::Done]).await;
+    assert_eq!((report.outcome, sent), (Outcome::Done, vec![1, 2, 2, 2]));
+    let (report, sent) = run(Some("Ada"), &[Region::Borrows; ATTEMPTS_MAX as usize]).await;
+    assert_eq!((report.outcome, sent.len() as u64), (Outcome::Refused, ATTEMPTS_MAX));
 }
 
 #[tokio::test]

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::f32::consts::TAU;
 
 use bytes::Bytes;
+use marchland_proto::chunks::ChunkStore;
 use marchland_proto::storage::GameMessage;
 use marchland_types::{EntityId, GroupId};
 
@@ -43,6 +44,8 @@ pub struct Turn {
     pub others: Vec<Sighted>,
     /// The names of those that have one.
     pub names: BTreeMap<EntityId, String>,
+    /// The cells in view.
+    pub chunks: ChunkStore,
     /// The code of each action that was answered since the last turn, with its reply or the text of its refusal.
     pub replies: Vec<(u32, Result<Bytes, String>)>,
     /// The codes and bodies of the events since the last turn.
@@ -72,6 +75,7 @@ impl Turn {
             position,
             instance,
             others,
+            chunks: ChunkStore::default(),
             events,
             random,
             heading,

@@ -10,7 +10,7 @@ use crate::map::blueprint::MapEntity;
 use crate::route::Route;
 use crate::rules::Rules;
 use crate::schema::sent::shape_hash;
-use crate::schema::{ComponentSchema, EventSchema, RouteSchema, Schema, Types};
+use crate::schema::{ComponentSchema, EventSchema, LayerSchema, RouteSchema, Schema, Types};
 use crate::type_info::TypeInfo;
 use crate::{SeenBy, SetupError, SetupErrors, code_of};
 
@@ -26,6 +26,8 @@ impl App {
         app.resolve_item_data();
         app.note_unused_keys();
         let (land, map_entities) = app.load_lands();
+        app.check_layers(&land);
+        app.read_layer_tiles(&land);
         app.stored.sort_by(|a, b| (a.role, &a.name).cmp(&(b.role, &b.name)));
 
         let content_hash = app.content_hash(&land, &map_entities);
@@ -47,6 +49,7 @@ impl App {
             .filter_map(|(plugin, check)| Some(SetupError::Check { plugin, error: check(&rules).err()? }));
         let misspelt = if rules.is_lenient() { &[] } else { &rules.app.misspelt[..] };
         let mut errors = Vec::from_iter(misspelt.iter().cloned().map(SetupError::Table).chain(failed));
+        errors.extend(rules.check_first_cells());
         if errors.is_empty() {
             return Ok(rules);
         }
@@ -109,7 +112,8 @@ impl App {
         let mut types = Types::describing(|types| {
             let visible = self.components.values().filter(|it| it.seen_by != SeenBy::Server).map(|it| &it.ty);
             let calls = self.routes.values().flat_map(|route| [&route.request, &route.reply]);
-            for ty in visible.chain(calls).chain(self.events.values()) {
+            let cells = self.layers.iter().map(|layer| &layer.spec.ty);
+            for ty in visible.chain(calls).chain(self.events.values()).chain(cells) {
                 ty.describe(types);
             }
         });
@@ -149,7 +153,32 @@ impl App {
         components.sort_by(|a, b| a.name.cmp(&b.name));
         routes.sort_by(|a, b| a.name.cmp(&b.name));
         events.sort_by(|a, b| a.name.cmp(&b.name));
-        Schema { format: Schema::FORMAT, name: self.name.clone(), types, components, routes, events, shared_enums }
+        let name = self.name.clone();
+        let layers = Vec::new();
+        let mut schema =
+            Schema { format: Schema::FORMAT, name, types, components, routes, events, layers, shared_enums };
+        if !self.layers.is_empty() {
+            self.describe_layers(&mut schema);
+        }
+        schema
+    }
+
+    /// The schema already has the whole types of their cells.
+    fn describe_layers(&self, schema: &mut Schema) {
+        let specs = || self.layers.iter().map(|layer| &layer.spec);
+        schema.layers.extend(specs().map(|spec| LayerSchema {
+            name: spec.name.to_owned(),
+            code: spec.code(),
+            ty: spec.ty.name.to_owned(),
+            shape: shape_hash((&spec.shown_types(), spec.ty.name)),
+        }));
+        schema.layers.sort_by(|a, b| a.name.cmp(&b.name));
+        let calls = schema.routes.iter().flat_map(|route| [&route.request, &route.reply]);
+        let visible = schema.components.iter().filter_map(|component| component.ty.as_ref());
+        let whole = calls.chain(visible).chain(schema.events.iter().map(|event| &event.ty));
+        let hidden = Vec::from_iter(specs().map(|spec| (spec.ty.name, &spec.server_only)));
+        schema.types.hide_fields_of_layers(&Vec::from_iter(whole.map(String::as_str)), &hidden);
+        schema.shared_enums.retain(|name, _| schema.types.definitions.contains_key(name));
     }
 
     fn is_hashed(&self, type_name: &str) -> bool {
@@ -180,7 +209,8 @@ impl App {
             .chain(self.services_hash())
             .chain(self.creation.iter().map(|creation| of_types(creation.options.unqualified_types())))
             .chain(self.templates.hash())
-            .chain(self.shapes_hash(land));
+            .chain(self.shapes_hash(land))
+            .chain(self.layers.hashes());
         let stored: Vec<_> = self.stored.iter().filter(|ty| self.is_hashed(&ty.name)).collect();
         parts.fold(mix(land.hash(), json(serde_json::to_vec(&stored))), mix)
     }

@@ -124,16 +124,34 @@ impl App {
         F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static,
     {
         let number = move |ms: u64| ms / crate::time::millis(period).max(1);
-        let run = move |ctx: &mut Ctx<'_>| {
+        let is_due = move |ctx: &Ctx<'_>| {
             let now_ms = ctx.now().unix_ms();
             let before_ms = if ctx.in_force(Change::MissedTurns) {
                 ctx.raw.previous_tick_ms()
             } else {
                 now_ms.saturating_sub(ctx.raw.passed_ms())
             };
-            if number(now_ms) == number(before_ms) { Ok(()) } else { system(ctx) }
+            Ok(number(now_ms) != number(before_ms))
         };
-        self.hooks.systems.push(System { name: self.name_of::<F>(), run: Box::new(run) });
+        self.add_periodic_system(is_due, system)
+    }
+
+    fn add_periodic_system<F>(
+        &mut self,
+        is_due: impl Fn(&Ctx<'_>) -> Result<bool> + Send + Sync + 'static,
+        system: F,
+    ) -> &mut Self
+    where
+        F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static,
+    {
+        let name = self.name_of::<F>();
+        let number = self.hooks.systems.len() as u32;
+        let run = move |ctx: &mut Ctx<'_>| {
+            let is_due = is_due(ctx)?;
+            ctx.run_periodic((name, number), is_due, &system);
+            Ok(())
+        };
+        self.hooks.systems.push(System { name, run: Box::new(run) });
         self
     }
 
@@ -146,12 +164,11 @@ impl App {
         F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static,
     {
         time_of_day_ms(hour, minute);
-        let run = move |ctx: &mut Ctx<'_>| {
+        let is_due = move |ctx: &Ctx<'_>| {
             let turn = ctx.time_zone(zone)?.next(Time::from_unix_ms(ctx.raw.previous_tick_ms()), hour, minute);
-            if turn <= ctx.now() { system(ctx) } else { Ok(()) }
+            Ok(turn <= ctx.now())
         };
-        self.hooks.systems.push(System { name: self.name_of::<F>(), run: Box::new(run) });
-        self.check(move |rules| rules.time_zone(zone).map(drop))
+        self.add_periodic_system(is_due, system).check(move |rules| rules.time_zone(zone).map(drop))
     }
 
     /// Runs a system on every tick for each entity that has the component, in a transaction of its own.
@@ -183,7 +200,7 @@ impl App {
         let family = Vec::from_iter(own.into_iter().chain(subclasses));
         let run = move |ctx: &mut Ctx<'_>| {
             let codes = if has_subclasses && ctx.in_force(Change::Subclasses) { &family } else { own.as_slice() };
-            ctx.take_turns((name, number), codes, &system);
+            ctx.with_separate_handlers(|ctx| ctx.take_turns((name, number), codes, &system));
             Ok(())
         };
         self.hooks.systems.push(System { name, run: Box::new(run) });

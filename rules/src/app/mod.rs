@@ -123,6 +123,7 @@ pub struct App {
     pub(crate) areas: crate::map::areas::AreaHooks,
     pub(crate) portals: crate::map::portals::PortalHooks,
     pub(crate) has_areas: bool,
+    pub(crate) layers: crate::layers::catalogue::Layers,
     pub(crate) plugins: plugin::Plugins,
     /// Replaces the name of the function in hooks that are added now. See [`App::naming`].
     pub(crate) handler_name: Option<&'static str>,

@@ -55,6 +55,7 @@ impl Ctx<'_> {
     pub fn despawn(&mut self, entity: Entity) -> Result {
         self.local(entity)?;
         self.removals += 1;
+        self.charge_footprint(entity);
         if self.raw.despawn(entity) { Ok(()) } else { Err(Error::IsACharacter(entity)) }
     }
 

@@ -14,9 +14,9 @@
 //! | `replicate.rs`, `backlog.rs` | what clients are sent when it has succeeded |
 //! | `restore.rs`, `items.rs` | the restore of one character, and the items of the classic demo |
 //!
-//! The features `goods/`, `instances/` and `patch/` each have their methods in a `ctx.rs`, and `time_zone.rs` has one.
-//! The forms for scripts are in `dynamic/`. Any other `impl Ctx` is a region's part of its module's job, and games do
-//! not call it.
+//! The features `goods/`, `instances/`, `layers/` and `patch/` each have their methods in a `ctx.rs`, and
+//! `time_zone.rs` has one. The forms for scripts are in `dynamic/`. Any other `impl Ctx` is a region's part of its
+//! module's job, and games do not call it.
 
 pub(crate) mod backlog;
 pub(crate) mod characters;
@@ -47,6 +47,7 @@ use crate::data::FRAMEWORK_CODE;
 use crate::delivery::kept::Kept;
 use crate::effort::Effort;
 use crate::goods::region::Moves;
+use crate::layers::edits::Edits;
 use crate::mail::Refund;
 use crate::mail::envelope::Envelope;
 use crate::{Change, CharacterId, Entity, Error, Message, Pcg, Result, Rules, Table, Time};
@@ -76,6 +77,8 @@ pub struct Ctx<'a> {
     pub(crate) refunds: Vec<Refund>,
     /// The name of the route that is running.
     pub(crate) route: Option<&'static str>,
+    /// The number of its call, if that has waited for land and so is not the engine's running command.
+    pub(crate) resumed_call: Option<u64>,
     /// An operator has skipped this entry, so the handlers of messages fail without running.
     pub(crate) is_skipping: bool,
     /// See [`MESSAGES_MAX`](crate::limits::MESSAGES_MAX).
@@ -93,7 +96,7 @@ pub struct Ctx<'a> {
     /// The engine's count of writes when the running transaction began.
     writes_before: usize,
     /// Where `subject` was before the running handler teleported it.
-    began_at: Option<crate::Vec2>,
+    pub(crate) began_at: Option<crate::Vec2>,
     /// The entity for whose sake the running call has moved its character to this region.
     pub(crate) moved_for: Option<Entity>,
     /// The running route has passed its call on to a service.
@@ -101,6 +104,7 @@ pub struct Ctx<'a> {
     /// The hooks for an arrival are running.
     pub(crate) is_arriving: bool,
     pub(crate) moves: Moves,
+    pub(crate) edits: Edits,
     scratch: Writer,
 }
 
@@ -118,6 +122,7 @@ impl<'a> Ctx<'a> {
             kept: Vec::new(),
             refunds: Vec::new(),
             route: None,
+            resumed_call: None,
             is_skipping: false,
             sent: 0,
             lane: None,
@@ -132,6 +137,7 @@ impl<'a> Ctx<'a> {
             is_forwarded: false,
             is_arriving: false,
             moves: Moves::default(),
+            edits: Edits::default(),
             scratch: Writer::new(),
         }
     }
@@ -223,6 +229,11 @@ impl<'a> Ctx<'a> {
     #[must_use]
     pub fn is_ghost(&self, entity: Entity) -> bool {
         self.raw.ghost_of(entity).is_some()
+    }
+
+    /// The number of the character's call that is running.
+    pub(crate) fn call_seq(&self, who: Entity) -> Option<u64> {
+        self.resumed_call.or_else(|| Some(self.raw.command_seq(who)?.0))
     }
 
     /// The slot of an entity that this region can change.

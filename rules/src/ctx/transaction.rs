@@ -100,9 +100,13 @@ impl Ctx<'_> {
         let (untold, refunds, moves) = (self.untold.len(), self.refunds.len(), self.moves.savepoint());
         let outer_search = self.failed_search.take();
         let outer_writes = std::mem::replace(&mut self.writes_before, self.raw.write_count());
+        let edits = self.begin_edits();
         let mut result = work(self);
         if let Some(error) = self.failed_search.replace(outer_search) {
             result = Err(*error);
+        }
+        if let Err(error) = self.end_edits(edits) {
+            result = Err(error);
         }
         if self.touched.len() > touched && result.is_ok() {
             result = self.commit(touched).and(result);
@@ -116,6 +120,7 @@ impl Ctx<'_> {
             self.untold.truncate(untold);
             self.refunds.truncate(refunds);
             self.moves.roll_back_to(moves);
+            self.discard_edits(edits);
             self.removals += 1;
         }
         result
@@ -201,6 +206,7 @@ impl Ctx<'_> {
             self.record_engine_changes();
             self.deliver_all();
         }
+        self.finish_edits();
         self.hand_over_resources();
         self.store_lines();
         self.store_kept();

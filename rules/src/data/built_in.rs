@@ -1,6 +1,6 @@
 //! The built-in messages: `()` and the vectors.
 
-use glam::{Vec2, Vec3};
+use glam::{IVec2, Vec2, Vec3};
 
 use super::Message;
 use crate::schema::{self, Kind, Scalar, Type, Types};
@@ -27,9 +27,9 @@ impl Message for () {
 }
 
 macro_rules! vector {
-    ($ty:ident, $doc:literal, $($axis:ident = $number:literal),*) => {
+    ($ty:ident as $name:literal of $scalar:ident, $doc:literal, $($axis:ident = $number:literal),*) => {
         impl Message for $ty {
-            const NAME: &'static str = stringify!($ty);
+            const NAME: &'static str = $name;
             const FIXED_SIZE: bool = true;
 
             fn zero() -> Self {
@@ -52,14 +52,17 @@ macro_rules! vector {
             }
 
             fn describe(types: &mut Types) -> Type {
-                let axis = |name, number| schema::Field::new(name, number, Type::Scalar(Scalar::F32));
+                let axis = |name, number| schema::Field::new(name, number, Type::Scalar(Scalar::$scalar));
                 types.define::<Self>(Self::NAME, $doc, Kind::Struct, |_| vec![$(axis(stringify!($axis), $number)),*])
             }
         }
     };
 }
 
-vector!(Vec2, "Metres east and south.", x = 1, y = 2);
+vector!(Vec2 as "Vec2" of F32, "Metres east and south.", x = 1, y = 2);
 
 // At height 0 it has the bytes of a `Vec2`, which stored visits to instances rely on.
-vector!(Vec3, "Metres east, up and south.", x = 1, y = 3, z = 2);
+vector!(Vec3 as "Vec3" of F32, "Metres east, up and south.", x = 1, y = 3, z = 2);
+
+// Scripts and generated clients know it as `Vector2i` by this name.
+vector!(IVec2 as "Vec2i" of I32, "", x = 1, y = 2);

@@ -92,7 +92,7 @@ impl Ctx<'_> {
     /// Lets a service reply to the running route.
     pub(crate) fn forward(&mut self, who: Entity, draft: Draft, terms: Terms) -> Result {
         self.is_forwarded = true;
-        let seq = self.raw.command_seq(who).map_or(0, |seq| seq.0);
+        let seq = self.call_seq(who).unwrap_or(0);
         self.enclosing(Party::of_draft(&draft), terms, |ctx, terms| ctx.call_service(who, draft, terms, seq))
     }
 

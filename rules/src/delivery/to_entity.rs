@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::storage::GameMessage;
-use marchland_region_core::GroupId;
+use marchland_region_core::{GroupId, LOAN_WAIT_MAX_MS};
 use marchland_types::{RegionId, planted};
 
 use super::Carrier;
@@ -33,7 +33,7 @@ const HELD_MAX_BYTES: usize = 1024 * 1024;
 /// A search wakes each region that it visits.
 const SEARCHED_MAX: usize = 64;
 
-/// Messages whose receivers are neither in this region nor near it, oldest first.
+/// Messages whose receivers are neither in this region nor near it, or whose handlers wait for land, oldest first.
 #[derive(Message, Default)]
 #[message(name = "MarchlandHeldMail")]
 pub(crate) struct Held {
@@ -44,6 +44,10 @@ impl Held {
     pub(crate) fn is_empty(&self) -> bool {
         self.envelopes.is_empty()
     }
+}
+
+fn size_of_bodies(envelopes: &[Envelope]) -> usize {
+    envelopes.iter().map(|envelope| envelope.body.len()).sum()
 }
 
 impl Ctx<'_> {
@@ -120,8 +124,28 @@ impl Ctx<'_> {
         if let Err(error) = self.opening(envelope.fallback.as_ref(), handle)
             && !planted!("envelope-not-returned")
         {
-            self.fail(envelope, &error);
+            self.wait_or_fail(envelope, &error);
         }
+    }
+
+    /// Holds a message whose handler has lacked land, for as long as a call would wait. Any other one has failed.
+    pub(super) fn wait_or_fail(&mut self, mut envelope: Envelope, error: &Error) {
+        let until = envelope.awaits_land_until.take();
+        let until = until.unwrap_or(self.now() + Duration::from_millis(LOAN_WAIT_MAX_MS));
+        if *error != Error::Elsewhere || until <= self.now() {
+            return self.fail(envelope, error);
+        }
+        if self.raw.is_spare() {
+            return self.hold(envelope);
+        }
+        // The rest of the room is for messages that wait for their receivers.
+        let held = self.raw.resource::<Stored<Held>>().map_or(&[][..], |held| &held.0.envelopes);
+        if held.len() >= HELD_MAX / 2 || size_of_bodies(held) >= HELD_MAX_BYTES / 2 {
+            return self.fail(envelope, error);
+        }
+        envelope.awaits_land_until = Some(until);
+        self.set_alarm(Some(self.now()));
+        self.held_mut().push(envelope);
     }
 
     /// Runs the handler of a message. This can happen in a tick, where a panic would halt the region every time.
@@ -173,6 +197,7 @@ impl Ctx<'_> {
     }
 
     fn hold(&mut self, mut envelope: Envelope) {
+        envelope.awaits_land_until = None;
         // A region that was merged away has no ticks in which to retry.
         if self.raw.is_spare()
             && let Some(heir) = self.raw.map().1.first().map(|heir| heir.region)
@@ -185,8 +210,9 @@ impl Ctx<'_> {
         self.set_alarm(envelope.expires);
         let held = self.held_mut();
         held.push(envelope);
-        if held.len() > HELD_MAX || held.iter().map(|envelope| envelope.body.len()).sum::<usize>() > HELD_MAX_BYTES {
-            let soonest = (0..held.len()).min_by_key(|at| held[*at].expires).unwrap_or_default();
+        if held.len() > HELD_MAX || size_of_bodies(held) > HELD_MAX_BYTES {
+            let absent = (0..held.len()).filter(|at| held[*at].awaits_land_until.is_none());
+            let soonest = absent.min_by_key(|at| held[*at].expires).unwrap_or_default();
             let envelope = held.remove(soonest);
             self.expire(envelope);
         }
@@ -207,16 +233,19 @@ impl Ctx<'_> {
         &mut self.raw.resource_mut(|| Stored(Held::default())).expect("the framework registers it").0.envelopes
     }
 
-    /// Delivers the held messages whose receivers are near again, and returns those that have expired.
+    /// Delivers the held messages that wait for land or whose receivers are near, and returns the expired ones.
     pub(crate) fn retry_held(&mut self) {
         let Some(Stored(held)) = self.raw.resource::<Stored<Held>>() else { return };
         let (now, is_spare) = (Some(self.now()), self.raw.is_spare());
-        if !held.envelopes.iter().any(|held| is_spare || self.exists(held.to.entity) || held.expires <= now) {
+        let is_due = |it: &Envelope| it.awaits_land_until.is_some() || self.exists(it.to.entity) || it.expires <= now;
+        if !held.envelopes.iter().any(|held| is_spare || is_due(held)) {
             return self.set_alarm(held.envelopes.iter().filter_map(|held| held.expires).min());
         }
         let mut waiting = Vec::new();
         for envelope in std::mem::take(self.held_mut()) {
-            if envelope.expires <= now && self.raw.slot_of(envelope.to.entity).is_none() {
+            if envelope.awaits_land_until.is_some() {
+                self.outbox.push_back(envelope);
+            } else if envelope.expires <= now && self.raw.slot_of(envelope.to.entity).is_none() {
                 self.expire(envelope);
             } else if is_spare || self.exists(envelope.to.entity) {
                 self.outbox.push_back(envelope);

@@ -170,7 +170,7 @@ impl Ctx<'_> {
             None => Err(self.rules.unhandled(envelope.code)),
         };
         if let Err(error) = result {
-            self.fail(envelope, &error);
+            self.wait_or_fail(envelope, &error);
         }
     }
 

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use glam::Vec2;
+use glam::{IVec2, Vec2};
 use marchland_region_core::{Game, Turn};
 
 use crate::ctx::replicate::apply_components;
 use crate::data::FRAMEWORK_CODE;
 use crate::limits::REQUEST_MAX_BYTES;
+use crate::schema::Surroundings;
+use crate::schema::calls::split_shape;
 use crate::{Component, Entity, Message, Pcg, Rules, code_of};
 
 /// A bot that has moved less than a centimetre for so many turns is at a wall.
@@ -101,6 +103,35 @@ impl<'a> Bot<'a> {
         passing.map(|it| (it.entity, it.position.into())).min_by(|a, b| distance(a).total_cmp(&distance(b)))
     }
 
+    /// The cell that contains a position. `None` in a game without layers.
+    #[must_use]
+    pub fn cell_at(&self, position: Vec2) -> Option<IVec2> {
+        Some(self.turn.chunks.grid()?.cell_at(position.into()).into())
+    }
+
+    /// The position of a cell's centre.
+    #[must_use]
+    pub fn cell_center(&self, cell: IVec2) -> Option<Vec2> {
+        Some(self.turn.chunks.grid()?.cell_center(cell.into()).into())
+    }
+
+    /// A cell without its server-only fields, if its chunk has arrived.
+    ///
+    /// # Panics
+    /// If the game has no such layer, or the layer has another type.
+    #[must_use]
+    pub fn cell<V: Message>(&self, layer: &str, cell: IVec2) -> Option<V> {
+        let shown = self.rules.app.layers.of_type::<V>(layer).and_then(|_| self.encoded_cell(layer, cell));
+        V::decode(&shown.unwrap_or_else(|error| panic!("a bot reads a cell, but {error}"))?).ok()
+    }
+
+    /// For scripts: the same as plain protobuf.
+    #[doc(hidden)]
+    pub fn encoded_cell(&self, layer: &str, cell: IVec2) -> crate::Result<Option<Bytes>> {
+        let value = self.turn.chunks.cell(self.rules.app.layers.named(layer)?.code, cell.into());
+        Ok(value.map(|value| Bytes::copy_from_slice(split_shape(&value.shown).1)))
+    }
+
     /// The events of this type since its last turn.
     pub fn events<E: Message>(&self) -> impl Iterator<Item = E> {
         self.encoded_events(E::CODE).into_iter().filter_map(|body| E::decode(&body).ok())
@@ -178,14 +209,16 @@ impl<'a> Bot<'a> {
         (self.turn.heading, self.memory.stuck_turns) = ([0.0; 2], 0);
     }
 
-    /// Calls any route with a random request, whose entities are mostly nearby.
+    /// Calls any route with a random request, whose entities and cells are mostly nearby.
     pub fn call_randomly(&mut self) {
         let (schema, position) = (self.rules.client_schema(), self.position());
         let near = self.turn.others.iter().filter(|other| position.distance(other.position.into()) < NEAR_M);
-        let (near, actions) = (Vec::from_iter(near.map(|other| other.entity)), self.rules.actions());
+        let entities = near.map(|other| other.entity).collect();
+        let near = Surroundings { entities, cell: self.cell_at(position).map(Into::into) };
+        let actions = self.rules.actions();
         let choice = self.turn.random.below((schema.routes.len() + actions.len()) as u32) as usize;
         let action = match schema.routes.get(choice) {
-            Some(route) => Some((route.code, schema.types.sample(&route.request, &mut self.turn.random, Some(&near)))),
+            Some(route) => Some((route.code, schema.types.sample_near(&route.request, &mut self.turn.random, &near))),
             // Those of a wrapped game.
             None => actions.get(choice - schema.routes.len()).map(|action| (action.code, Vec::new())),
         };

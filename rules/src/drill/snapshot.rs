@@ -1,17 +1,18 @@
 //! [`Snapshot`]: what an invariant can see.
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use marchland_region_core::WholeWorld;
 use marchland_region_core::service::Space;
+use marchland_region_core::{Chunk, WholeWorld};
 
 use super::queues::Queues;
 use crate::data::Stored;
 use crate::instances::archive::Archive;
 use crate::mail::Address;
 use crate::stored::decode;
-use crate::{Bytes, Component, Entity, Item, Message, Resource, Rules};
+use crate::{Bytes, Component, Entity, Item, Message, Resource, Result, Rules};
 
 /// All regions, services and messages at one moment. See [`App::invariant`](crate::App::invariant).
 pub struct Snapshot<'a> {
@@ -78,6 +79,13 @@ impl Snapshot<'_> {
         all.filter(|(_, goods)| !goods.is_empty())
     }
 
+    /// Each value of a layer, with the number of cells that have it in the explored land of all maps and instances.
+    /// A chunk at the edge of a map counts as a whole.
+    pub fn cell_counts<V: Message>(&self, layer: &str) -> Result<Vec<(V, u64)>> {
+        self.rules.app.layers.of_type::<V>(layer)?;
+        self.encoded_cell_counts(layer)?.into_iter().map(|(stored, count)| Ok((decode(&stored)?, count))).collect()
+    }
+
     /// Each key of a service whose state is not the default, with that state.
     pub fn states<S: Message>(&self) -> impl Iterator<Item = (String, S)> {
         self.encoded_states(S::CODE).into_iter().filter_map(|(key, state)| Some((key, decode(&state).ok()?)))
@@ -123,6 +131,35 @@ impl Snapshot<'_> {
             self.queues.parked.iter().flat_map(|instance| &instance.resources).map(|(code, body)| (code, body));
         let absent = closed.chain(parked).filter(|(own, _)| **own == code).map(|(_, body)| body.clone());
         self.world.regions.iter().filter_map(|region| region.encoded_resource(code)).chain(absent).collect()
+    }
+
+    pub fn encoded_cell_counts(&self, layer: &str) -> Result<Vec<(Bytes, u64)>> {
+        let layer = self.rules.app.layers.named(layer)?;
+        // Neighbours have copies of a chunk, and a chunk between two regions has only copies.
+        let mut latest = BTreeMap::<_, &Chunk>::new();
+        for region in &self.world.regions {
+            let instance = region.instance().map(|instance| instance.serial);
+            for (plot, chunk) in region.plots().filter_map(|(plot, all)| Some((plot, all.chunk(layer.code)?))) {
+                let known = latest.entry((instance, plot)).or_insert(chunk);
+                if known.version() < chunk.version() {
+                    *known = chunk;
+                }
+            }
+        }
+        let mut counts = BTreeMap::<Bytes, u64>::new();
+        for (values, indexes) in latest.into_values().map(Chunk::palette) {
+            let mut cells = vec![0; values.len()];
+            indexes.into_iter().for_each(|index| cells[usize::from(index)] += 1);
+            for (value, cells) in values.into_iter().zip(cells) {
+                *counts.entry(value.stored.clone()).or_default() += cells;
+            }
+        }
+        let ty = &layer.spec.ty;
+        let parked = self.queues.parked.iter().flat_map(|instance| instance.cell_counts().unwrap_or_default());
+        for (_, stored, cells) in parked.filter(|(code, ..)| *code == layer.code) {
+            *counts.entry(ty.to_stored(&ty.to_plain(&stored)?).into()).or_default() += cells;
+        }
+        Ok(counts.into_iter().collect())
     }
 
     pub fn encoded_states(&self, code: u32) -> Vec<(String, Bytes)> {

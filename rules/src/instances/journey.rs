@@ -87,7 +87,7 @@ impl App {
     }
 }
 
-impl Ctx<'_> {
+impl<'a> Ctx<'a> {
     fn journey_of(&self, who: Entity) -> Option<Journey> {
         self.raw.get::<Stored<Journey>>(who).map(|it| it.0)
     }
@@ -203,30 +203,38 @@ impl Ctx<'_> {
     pub(crate) fn arrive(&mut self, who: Entity) {
         let journey = self.journey_of(who).unwrap_or_default();
         self.set_journey(who, Journey::default());
+        if matches!(self.arrival_after(journey), Arrival::Portal { .. } | Arrival::Travel) {
+            self.hold_moves(who);
+        }
+        // A hook that sends the character to another point of this map must not run again.
+        if self.instance().is_some() || self.is_arriving {
+            return;
+        }
+        for (position, hook) in self.rules.app.hooks.arrived.iter().enumerate() {
+            if let Err(error) = self.run_or_postpone_arrival_hook(who, position, journey) {
+                self.list_failure(hook.name, Some(who), &error);
+            }
+        }
+    }
+
+    fn arrival_after(&self, journey: Journey) -> Arrival<'a> {
         let atlas = self.rules.atlas();
         let is_destination = atlas.map(journey.to_map).0 == self.map_name();
         let (map, origin) = atlas.map(journey.from_map);
-        let arrival = match (journey.stage, origin.areas.by_id.get(&journey.portal)) {
+        match (journey.stage, origin.areas.by_id.get(&journey.portal)) {
             (Stage::SigningIn, _) => Arrival::SignIn,
             (Stage::ThroughPortal, Some(area)) if is_destination => Arrival::Portal { map, portal: &area.object },
             (Stage::ThroughPortal | Stage::Sent, _) if is_destination => Arrival::Travel,
             (Stage::None | Stage::Sent | Stage::AtPortal | Stage::ThroughPortal, _) => Arrival::Return,
-        };
-        if matches!(arrival, Arrival::Portal { .. } | Arrival::Travel) {
-            self.hold_moves(who);
         }
-        // A hook that sends the character to another point of this map must not run again.
-        if self.instance().is_some() || std::mem::replace(&mut self.is_arriving, true) {
-            return;
-        }
-        for hook in &self.rules.app.hooks.arrived {
-            if let Err(error) =
-                self.timed(hook.name, |ctx| ctx.attempt_guarded(who, |ctx| (hook.run)(ctx, who, arrival)))
-            {
-                self.list_failure(hook.name, Some(who), &error);
-            }
-        }
+    }
+
+    pub(crate) fn run_arrival_hook(&mut self, hook: &ArrivalHook, who: Entity, journey: Journey) -> Result {
+        let arrival = self.arrival_after(journey);
+        self.is_arriving = true;
+        let result = self.timed(hook.name, |ctx| ctx.attempt_guarded(who, |ctx| (hook.run)(ctx, who, arrival)));
         self.is_arriving = false;
+        result
     }
 
     /// Clients acknowledge events with their next inputs. An empty event thus marks the moves that were meant for the

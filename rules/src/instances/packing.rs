@@ -148,6 +148,10 @@ impl Ctx<'_> {
             return None;
         }
         hosted.empty_since.filter(|since| hosted.idle_at(*since) <= self.now())?;
+        // Such an instance keeps its region. Its land can be far too large to encode in a tick.
+        if self.raw.land_bytes() > PARKED_MAX_BYTES as u64 {
+            return None;
+        }
         let mut packed = self.raw.pack_instance();
         // These are large, and the same in every instance.
         packed.resources.retain(|(tag, _)| ![Record::CODE, StoredManifest::CODE].contains(tag));

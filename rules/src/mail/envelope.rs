@@ -39,6 +39,8 @@ pub(crate) struct Envelope {
     pub(crate) search: Option<Search>,
     /// If this is set, `to` means nothing.
     pub(crate) to_region: Option<ToRegion>,
+    /// Set while its handler waits for another region's land: the time at which it gives up.
+    pub(crate) awaits_land_until: Option<Time>,
 }
 
 /// A breadth-first search of regions, from the one in which an entity was last seen.
@@ -63,7 +65,18 @@ impl Search {
 
 impl Envelope {
     pub(crate) fn new(to: Address, kind: Kind, code: u32, body: Bytes) -> Self {
-        Self { to, from: None, kind, code, body, expires: None, fallback: None, search: None, to_region: None }
+        Self {
+            to,
+            from: None,
+            kind,
+            code,
+            body,
+            expires: None,
+            fallback: None,
+            search: None,
+            to_region: None,
+            awaits_land_until: None,
+        }
     }
 
     /// The same message as a letter, if it is for a character.

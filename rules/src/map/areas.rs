@@ -32,7 +32,22 @@ pub(crate) struct AreaHooks {
     left: Vec<(&'static str, Hook)>,
 }
 
+/// Whether a character has entered an area or left it.
+#[derive(Message, Clone, Copy)]
+#[message(name = "MarchlandPassing")]
+pub(crate) enum Passing {
+    In,
+    Out,
+}
+
 impl AreaHooks {
+    pub(crate) fn of(&self, passing: Passing) -> &[(&'static str, Hook)] {
+        match passing {
+            Passing::In => &self.entered,
+            Passing::Out => &self.left,
+        }
+    }
+
     pub(crate) fn has_exits(&self) -> bool {
         !self.left.is_empty()
     }
@@ -171,12 +186,12 @@ impl Ctx<'_> {
     }
 
     fn cross(&mut self, who: Entity, [from, to]: [Vec3; 2], touched: &BTreeSet<u32>) {
-        let (areas, hooks, was) =
-            (&self.land().areas, &self.rules.app.areas, self.inside(who).cloned().unwrap_or_default());
+        let areas = &self.land().areas;
+        let was = self.inside(who).cloned().unwrap_or_default();
         let (entered, ids) = (touched - &was.ids, areas.touched([to; 2]));
-        self.run_area_hooks(&hooks.left, who, &(&was.ids - &ids));
-        self.run_area_hooks(&hooks.entered, who, &entered);
-        self.run_area_hooks(&hooks.left, who, &(&entered - &ids));
+        self.run_area_hooks(Passing::Out, who, &(&was.ids - &ids));
+        self.run_area_hooks(Passing::In, who, &entered);
+        self.run_area_hooks(Passing::Out, who, &(&entered - &ids));
         // A character that has arrived on a portal must first step off it.
         let is_new = |id: &&u32| {
             was.waits_at == Some(**id) || entered.contains(id) && !areas.touches(&areas.by_id[id], [from; 2])
@@ -218,7 +233,7 @@ impl Ctx<'_> {
             if areas.get(&old.id).is_none_or(|new| SavedObject::of(&new.object, true) != old)
                 && inside.ids.remove(&old.id)
             {
-                self.run_hooks_of(&self.rules.app.areas.left, who, &old.restore());
+                self.run_hooks_of(Passing::Out, who, &old.restore());
             }
         }
         inside.ids.retain(|id| areas.contains_key(id));
@@ -230,23 +245,26 @@ impl Ctx<'_> {
         let ids = self.inside(who).map(|inside| inside.ids.clone()).unwrap_or_default();
         self.raw.remove::<Stored<Inside>>(who);
         self.raw.remove::<Stored<Entered>>(who);
-        self.run_area_hooks(&self.rules.app.areas.left, who, &ids);
+        self.run_area_hooks(Passing::Out, who, &ids);
     }
 
-    fn run_area_hooks(&mut self, hooks: &[(&str, Hook)], who: Entity, ids: &BTreeSet<u32>) {
+    fn run_area_hooks(&mut self, passing: Passing, who: Entity, ids: &BTreeSet<u32>) {
         let areas = &self.land().areas;
         for Area { object, .. } in ids.iter().filter_map(|id| areas.by_id.get(id)) {
-            self.run_hooks_of(hooks, who, object);
+            self.run_hooks_of(passing, who, object);
         }
     }
 
-    fn run_hooks_of(&mut self, hooks: &[(&str, Hook)], who: Entity, object: &MapObject) {
-        for (_, hook) in hooks.iter().filter(|(selector, _)| object.is(selector)) {
-            if let Err(error) =
-                self.timed(hook.name, |ctx| ctx.attempt_guarded(who, |ctx| (hook.run)(ctx, who, object)))
-            {
+    fn run_hooks_of(&mut self, passing: Passing, who: Entity, object: &MapObject) {
+        let hooks = self.rules.app.areas.of(passing).iter().enumerate();
+        for (position, (_, hook)) in hooks.filter(|(_, (selector, _))| object.is(selector)) {
+            if let Err(error) = self.run_or_postpone_area_hook(who, passing, position, object) {
                 self.list_failure(hook.name, Some(who), &error);
             }
         }
+    }
+
+    pub(crate) fn run_area_hook(&mut self, hook: &Hook, who: Entity, object: &MapObject) -> Result {
+        self.timed(hook.name, |ctx| ctx.attempt_guarded(who, |ctx| (hook.run)(ctx, who, object)))
     }
 }

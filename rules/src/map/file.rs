@@ -4,7 +4,9 @@ use std::io;
 use std::path::Path;
 
 use glam::Vec3;
-use marchland_maps::{LevelError, LevelFile, LevelObject, Loaded, MapError, Places, Reader, Report, Shape, TiledMap};
+use marchland_maps::{
+    LevelError, LevelFile, LevelObject, Loaded, MapError, Places, Reader, Report, Shape, TileLayer, TiledMap, Wanted,
+};
 use marchland_region_core::{Files, hash, mix};
 
 use super::{MapObject, SPAWN_LAYER};
@@ -17,18 +19,27 @@ pub(crate) struct Map {
     pub(crate) tiled: Option<(TiledMap, Report)>,
     pub(crate) level: Option<LevelFile>,
     pub(crate) objects: Vec<MapObject>,
+    /// Those from which the game's layers start, and the names of all.
+    pub(crate) tile_layers: Vec<TileLayer>,
+    pub(crate) tile_layer_names: Vec<String>,
     pub(super) spawn_points: Vec<Vec3>,
 }
 
 impl Map {
     /// `files` are the tilesets and templates that the map names.
-    pub(crate) fn load(file: Content, files: &[Content], published: &Files, reader: Reader) -> Result<Self, MapError> {
+    pub(crate) fn load(
+        file: Content,
+        files: &[Content],
+        published: &Files,
+        reader: Reader,
+        wanted: &[Wanted<'_>],
+    ) -> Result<Self, MapError> {
         let refuse = |error| MapError::of_level(file.path, error);
         let bytes = file.read(published);
         let map = if LevelFile::is_one(file.path, &bytes) {
             Self::of_level(file, bytes).map_err(refuse)?
         } else {
-            Self::of_tiles(file, files, published, reader)?
+            Self::of_tiles(file, files, published, reader, wanted)?
         };
         let place = |spawn: &MapObject| match &map.level {
             Some(level) => level.spawn_point(spawn.name(), spawn.position_3d().into()).map(Vec3::from).map_err(refuse),
@@ -52,10 +63,24 @@ impl Map {
             }
         };
         let objects = std::mem::take(&mut level.objects).into_iter().map(object).collect();
-        Ok(Self { path: file.path, tiled: None, level: Some(level), objects, spawn_points: Vec::new() })
+        Ok(Self {
+            path: file.path,
+            tiled: None,
+            level: Some(level),
+            objects,
+            tile_layers: Vec::new(),
+            tile_layer_names: Vec::new(),
+            spawn_points: Vec::new(),
+        })
     }
 
-    fn of_tiles(map: Content, files: &[Content], published: &Files, reader: Reader) -> Result<Self, MapError> {
+    fn of_tiles(
+        map: Content,
+        files: &[Content],
+        published: &Files,
+        reader: Reader,
+        wanted: &[Wanted<'_>],
+    ) -> Result<Self, MapError> {
         let mut read = |path: &Path| {
             let wanted = normalised(path);
             let file = files.iter().chain([&map]).find(|file| normalised(file.path.as_ref()) == wanted);
@@ -63,8 +88,8 @@ impl Map {
                 || io::Error::other("the game does not include it; check its path, or add it with `app.map_file`");
             file.map(|file| file.read(published).to_vec()).ok_or_else(missing)
         };
-        let Loaded { map: drawn, ids, shapes, report, level, .. } =
-            reader.load_with(map.path, &[Places { layer: SPAWN_LAYER, needed: true }], &mut read)?;
+        let Loaded { map: drawn, ids, shapes, report, level, tile_layers, tile_layer_names, .. } =
+            reader.load_with_tiles(map.path, &[Places { layer: SPAWN_LAYER, needed: true }], wanted, &mut read)?;
         let object = |((drawn, id), shape): ((&marchland_maps::MapObject, u32), Shape)| MapObject {
             id,
             shape,
@@ -73,7 +98,15 @@ impl Map {
             heights: None,
         };
         let objects = drawn.objects.iter().zip(ids).zip(shapes).map(object).collect();
-        Ok(Self { path: map.path, tiled: Some((drawn, report)), level, objects, spawn_points: Vec::new() })
+        Ok(Self {
+            path: map.path,
+            tiled: Some((drawn, report)),
+            level,
+            objects,
+            tile_layers,
+            tile_layer_names,
+            spawn_points: Vec::new(),
+        })
     }
 
     /// A hash of what rules can read. It does not depend on how the file was saved, such as its line endings.

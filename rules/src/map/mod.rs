@@ -105,16 +105,28 @@ impl MapObject {
 
     /// A custom property that the object must have.
     pub fn property<T: FromStr<Err: Display>>(&self, name: &str) -> Result<T> {
-        match self.drawn.properties.get(name) {
-            Some(text) => text.parse().or_else(|error| refuse(format!("property `{name}` is {text:?}: {error}"))),
-            None => refuse(format!("property `{name}` is missing")),
-        }
+        property(&self.drawn.properties, name)
     }
 
     /// A custom property, or `default` if the object does not have it. A value that does not parse is an error.
     pub fn property_or<T: FromStr<Err: Display>>(&self, name: &str, default: T) -> Result<T> {
-        if self.drawn.properties.contains_key(name) { self.property(name) } else { Ok(default) }
+        property_or(&self.drawn.properties, name, default)
     }
+}
+
+pub(crate) fn property<T: FromStr<Err: Display>>(properties: &BTreeMap<String, String>, name: &str) -> Result<T> {
+    match properties.get(name) {
+        Some(text) => text.parse().or_else(|error| refuse(format!("property `{name}` is {text:?}: {error}"))),
+        None => refuse(format!("property `{name}` is missing")),
+    }
+}
+
+pub(crate) fn property_or<T: FromStr<Err: Display>>(
+    properties: &BTreeMap<String, String>,
+    name: &str,
+    default: T,
+) -> Result<T> {
+    if properties.contains_key(name) { property(properties, name) } else { Ok(default) }
 }
 
 /// A place at height 0.
@@ -205,6 +217,11 @@ impl Land {
 
     pub(crate) fn level_3d(&self) -> Option<&Level> {
         self.level().filter(|level| !level.is_side_view())
+    }
+
+    /// The side of the cells of its layers.
+    pub(crate) fn cell_m(&self) -> f32 {
+        self.tiled().map_or(1.0, |(map, _)| map.ground.tile_m())
     }
 
     pub(crate) fn tiled(&self) -> Option<&(TiledMap, Report)> {

@@ -123,6 +123,7 @@ impl Rules {
     pub(super) fn changes(&self, record: &Record, old: &Manifest, new: &Manifest) -> Vec<PatchItem> {
         let mut items = self.table_changes(old, new);
         items.extend(self.map_changes(old, new));
+        items.extend(super::layers::layer_changes(&old.layers, &new.layers));
         items.extend(self.type_changes(record, |name| old.types.contains(name)));
         for (name, old, new) in pairs(&old.settings, &new.settings).filter(|(_, old, new)| old != new) {
             items.push(match (name.strip_prefix(RETIRED_PLUGIN), new) {

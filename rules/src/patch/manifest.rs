@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_region_core::{Ground, World};
 
+use super::layers::SavedLayers;
 use super::objects::contains;
 use crate::data::Stored;
 use crate::map::saved::SavedObject;
@@ -32,6 +33,7 @@ pub(crate) struct Manifest {
     pub(super) time_zones: BTreeSet<String>,
     /// Of the classes of resources, as `Class.variable`.
     pub(super) variables: BTreeSet<String>,
+    pub(super) layers: SavedLayers,
 }
 
 #[derive(Message, Default)]
@@ -51,6 +53,8 @@ pub(super) struct SavedMap {
     pub(super) high: Vec2,
     pub(super) objects: Vec<SavedObject>,
     pub(super) is_too_large: bool,
+    /// The side of its cells, if the game has layers.
+    pub(super) cell_m: Option<f32>,
 }
 
 /// Empties a list that does not fit, and returns whether it did so.
@@ -116,6 +120,7 @@ impl Manifest {
             tables: tables(rules, DETAIL_MAX_BYTES),
             variables: app.shown_classes.variables.clone(),
             time_zones: app.time_zones.names().map(str::to_owned).collect(),
+            layers: app.layers.saved(),
             ..Self::default()
         };
         manifest.settings.insert("version".into(), app.version.to_string());
@@ -128,6 +133,7 @@ impl Manifest {
                 let entities = plan.map_or(&rules.map_entities, |plan| &plan.map_entities);
                 let mut map = SavedMap::of(land, &entities.iter().map(|it| it.object.id).collect(), app.sees_shapes());
                 map.is_too_large = fit(&mut room, &mut map.objects, |object| object.encode().len());
+                map.cell_m = (!app.layers.is_empty()).then(|| land.cell_m());
                 manifest.maps.insert(rules.atlas().map(code).0.into(), map);
             }
         }
@@ -149,7 +155,7 @@ impl SavedMap {
         };
         let objects = land.objects().filter(matters).map(|object| SavedObject::of(object, with_sizes)).collect();
         let ground_hash = land.map.as_ref().map_or(0, |map| map.ground_hash());
-        Self { hash: land.hash(), ground_hash, low, high, objects, is_too_large: false }
+        Self { hash: land.hash(), ground_hash, low, high, objects, is_too_large: false, cell_m: None }
     }
 }
 

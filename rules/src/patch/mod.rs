@@ -5,6 +5,7 @@
 //! | `manifest.rs` | what a world remembers of its content |
 //! | `changes.rs`, `plan.rs` | what an upgrade would change, and why it is refused |
 //! | `objects.rs`, `values.rs`, `merge.rs` | keep entities in step with their map objects |
+//! | `layers.rs` | layers that are added, changed, renamed or retired |
 //! | `past.rs` | what published rules know about those before them |
 //! | `trial.rs` | loads the stored data that a patch could break |
 //! | `lost_rows.rs` | finds the stored ids of resources that a patch removes |
@@ -14,6 +15,7 @@
 
 pub(crate) mod changes;
 mod ctx;
+mod layers;
 mod lineage;
 mod lost_rows;
 pub(crate) mod manifest;

@@ -236,7 +236,8 @@ impl<'a> Ctx<'a> {
             }
         }
         self.raw.set(entity, Stored(new));
-        app.hooks.object_changed.iter().try_for_each(|hook| (hook.run)(self, entity, &wanted.object))
+        (0..app.hooks.object_changed.len())
+            .try_for_each(|position| self.run_or_postpone_object_hook(entity, position, &wanted.object))
     }
 
     /// An entity in words, for game masters and designers.

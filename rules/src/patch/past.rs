@@ -13,8 +13,7 @@ use marchland_region_core::{BACK_FILE, Files, Game, PAST_FILE, hash};
 use super::lineage::Lineage;
 use crate::goods::AssetRow;
 use crate::schema::sent::Marks;
-use crate::schema::{Field, Inherited, Kind, QueuedType, Shape, StoredType, is_zero};
-use crate::type_info::TypeInfo;
+use crate::schema::{Field, Inherited, Kind, QueuedType, Shape, StoredType, Types, is_zero};
 use crate::{App, Bytes, Message, Rules, SeenBy};
 
 /// The content of [`PAST_FILE`].
@@ -24,7 +23,7 @@ pub(crate) struct Past {
     /// For each variable of a stored class, what a value reads that was stored without it: the initial value that the
     /// variable had first, as an encoded field. Otherwise it would depend on when the value is next loaded.
     blanks: BTreeMap<String, Bytes>,
-    /// The stored types and fields of the previous rules. A member of an enum is also there by its number.
+    /// The stored types, fields and layers of the previous rules. A member of an enum is also there by its number.
     declared: BTreeSet<String>,
     /// Those that the previous rules lacked, because they had come back.
     shelved: BTreeSet<String>,
@@ -56,7 +55,7 @@ pub(crate) struct Past {
     max_speeds: BTreeSet<u32>,
     /// While going back: the queued types whose change the previous rules have waived.
     waived: BTreeSet<String>,
-    /// Of each event and visible component, by its code.
+    /// Of each event, visible component and layer, by its code.
     sent: BTreeMap<u32, Lineage>,
     /// Of each route's reply, by the route's code.
     replies: BTreeMap<u32, Lineage>,
@@ -128,13 +127,15 @@ fn declared(app: &App) -> BTreeSet<String> {
         })
     });
     let names = app.stored.iter().map(|stored| &stored.name).chain(queued.iter().map(|it| &it.name));
-    fields.chain(names.cloned()).collect()
+    let layers = app.layers.iter().map(|layer| layer.spec.stored_name().to_owned());
+    fields.chain(names.cloned()).chain(layers).collect()
 }
 
-/// The events, and the components that clients see.
-fn sent_types(app: &App) -> impl Iterator<Item = &TypeInfo> {
+/// The events, the components that clients see, and the layers: each with its code, and the name of its type.
+fn sent_types(app: &App) -> impl Iterator<Item = (u32, &'static str, Types)> {
     let visible = app.components.values().filter(|it| it.seen_by != SeenBy::Server);
-    app.events.values().chain(visible.map(|it| &it.ty))
+    let whole = app.events.values().chain(visible.map(|it| &it.ty)).map(|ty| (ty.code, ty.name, ty.types()));
+    whole.chain(app.layers.iter().map(|layer| (layer.code, layer.spec.ty.name, layer.spec.shown_types())))
 }
 
 /// The keys and values of a type in [`Past::migrations`].
@@ -224,8 +225,10 @@ impl Past {
             let misreading = self.replies.get(code).into_iter().flat_map(|lineage| lineage.misreading(reply));
             inherited.misread_replies.extend(misreading.map(|part| (*code, part)));
         }
-        let mark = |ty: &TypeInfo| Some((ty.code, self.sent.get(&ty.code)?.mark(ty.code, (&ty.types(), ty.name))?));
-        inherited.marks = Marks(sent_types(app).filter_map(mark).collect());
+        if !self.sent.is_empty() {
+            let mark = |(code, name, types)| Some((code, self.sent.get(&code)?.mark(code, (&types, name))?));
+            inherited.marks = Marks(sent_types(app).filter_map(mark).collect());
+        }
         let gone = self.shapes.keys().map(|name| crate::code_of(name)).filter(|code| !app.routes.contains_key(code));
         inherited.changed_routes.extend(gone);
         inherited.first_values = self.first_values.clone();
@@ -321,8 +324,8 @@ impl Rules {
             let [_, reply] = route.roots();
             past.replies.entry(*code).or_default().add(reply);
         }
-        for ty in sent_types(app) {
-            past.sent.entry(ty.code).or_default().add((&ty.types(), ty.name));
+        for (code, name, types) in sent_types(app) {
+            past.sent.entry(code).or_default().add((&types, name));
         }
         past.definitions.extend(app.stored.iter().map(|it| (crate::code_of(&it.name), definition_hash(it))));
         past.migrations.extend(app.stored.iter().flat_map(migrations));

@@ -105,6 +105,7 @@ impl Planner<'_> {
             new.tables = all_tables(rules);
         }
         self.check_time_zones(&old, &new);
+        self.check_parked_cells(&old);
         self.refusals.extend(rules.app.shown_classes.lost_values(&old.variables));
         let mut heirs = BTreeMap::new();
         for (name, was) in &old.maps {
@@ -116,6 +117,22 @@ impl Planner<'_> {
             self.refusals.extend(self.check_origin(current, was, is));
         }
         self.list(rules.changes(record, &old, &new));
+    }
+
+    /// A region refuses another size for its own cells. A parked instance could only fail to wake.
+    fn check_parked_cells(&mut self, old: &Manifest) {
+        for name in self.world.resource::<Stored<ParkedTemplates>>().into_iter().flat_map(|it| &it.0.names) {
+            if let Some(was_m) = old.maps.get(name).and_then(|map| map.cell_m)
+                && let Ok((_, plan)) = self.rules.app.templates.named(name)
+                && plan.land.cell_m() != was_m
+            {
+                let is_m = plan.land.cell_m();
+                self.refusals.push(format!(
+                    "a parked instance of {name} has stored layers with cells of {was_m} m, so they cannot change to \
+                     {is_m} m"
+                ));
+            }
+        }
     }
 
     /// If there are too many changes, rows are left out first.

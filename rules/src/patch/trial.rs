@@ -14,6 +14,7 @@ use crate::ctx::backlog::Backlog;
 use crate::data::Stored;
 use crate::instances::parking::Luggage;
 use crate::instances::registry::Registry;
+use crate::layers::catalogue::LayerInfo;
 use crate::limits::{ENTITY_MAX_BYTES, OWNED_MAX_BYTES, PUBLIC_MAX_BYTES, RESOURCE_MAX_BYTES, STATE_MAX_BYTES};
 use crate::log::take_load_failure;
 use crate::mail::Address;
@@ -231,11 +232,25 @@ impl Trial<'_> {
             let ty = &self.rules.app.resources[code].ty;
             check_size(ty, [stored.len(), self.load(ty, stored)?.len()], RESOURCE_MAX_BYTES)?;
         }
+        // No rules could load damaged land, so it must not keep these from being published.
+        let cells = if self.changed_layers().next().is_some() { packed.cell_counts().ok() } else { None };
+        for layer in self.changed_layers() {
+            let loader = self.rules.cell_loader(layer);
+            for (_, stored, _) in cells.iter().flatten().filter(|(code, ..)| *code == layer.code) {
+                let loaded = self.load(&layer.spec.ty, stored).and_then(|loaded| loader.load(&loaded));
+                loaded.map_err(|why| format!("a cell of layer {}: {why}", layer.spec.name))?;
+            }
+        }
         Ok(())
+    }
+
+    fn changed_layers(&self) -> impl Iterator<Item = &LayerInfo> {
+        self.rules.app.layers.iter().filter(|layer| self.changed.messages.contains(&layer.spec.ty.code))
     }
 
     fn check_lost_rows(&self, world: &World) -> Result<(), String> {
         let lost = &self.changed.lost_rows;
+        let cells = LazyCell::new(|| world.cell_counts());
         for holder in lost.holders(&self.rules.app) {
             let ty = &self.rules.app.codes[&code_of(&holder.name)];
             match holder.role {
@@ -247,7 +262,14 @@ impl Trial<'_> {
                 }
                 Role::Resource => world.encoded_resource(ty.code).map_or(Ok(()), |stored| lost.check(ty, &stored))?,
                 // Those of items and timers are checked as they are loaded.
-                Role::Message => {}
+                Role::Message => {
+                    for layer in self.rules.app.layers.iter().filter(|layer| layer.spec.ty.code == ty.code) {
+                        for (_, stored, _) in cells.iter().filter(|(code, ..)| *code == layer.code) {
+                            lost.check(ty, stored)
+                                .map_err(|why| format!("a cell of layer {}: {why}", layer.spec.name))?;
+                        }
+                    }
+                }
             }
         }
         Ok(())
@@ -348,7 +370,9 @@ impl RulesTrial for Trial<'_> {
         if !app.services.rows.is_disjoint(messages) {
             ranges.extend(services.iter().map(|service| prefixed(Space::Row, *service)));
         }
-        if !app.templates.plans.is_empty() && (self.changes_entities() || !resources.is_empty()) {
+        let changes_instances =
+            self.changes_entities() || !resources.is_empty() || self.changed_layers().next().is_some();
+        if !app.templates.plans.is_empty() && changes_instances {
             ranges.push(prefixed(Space::Row, Registry::CODE));
         }
         ranges.sort_by(|a, b| a.start.cmp(&b.start));

@@ -4,7 +4,8 @@ use std::borrow::Cow;
 use std::sync::PoisonError;
 
 use bytes::Bytes;
-use marchland_region_core::{Action, Code, RESTORE_COMMAND, Refusal};
+use marchland_region_core::{Action, Code, GroupId, HYSTERESIS_M, Lane, RESTORE_COMMAND, Refusal};
+use marchland_types::grid::Plot;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
@@ -16,7 +17,7 @@ use crate::limits::MESSAGE_MAX_BYTES;
 use crate::route::{Call, Command, Route};
 use crate::schema::Origin;
 use crate::schema::calls::split_shape;
-use crate::{App, Change, CharacterId, Ctx, Entity, Error, Message, Result};
+use crate::{App, Change, CharacterId, Ctx, Entity, Error, Message, Result, Vec2};
 
 /// How often one call may move its character. A second move helps when the other entity crossed at the same time. A
 /// call that needs entities in two regions would otherwise move forever.
@@ -30,6 +31,20 @@ pub(super) struct Moves {
     count: u32,
     /// The ghost that the call needed.
     ghost: Option<Entity>,
+}
+
+/// What has become of a call that was not refused.
+pub(super) enum Outcome {
+    Replied(Bytes),
+    /// A service will reply.
+    Forwarded,
+    /// It must run in another region. If its character cannot be handed over, `refusal` is the reason.
+    Moves {
+        to: GroupId,
+        refusal: Bytes,
+    },
+    /// It must run again once this region holds these plots.
+    Waits(Vec<Plot>),
 }
 
 /// The body of an admin command.
@@ -47,7 +62,7 @@ fn refusal(code: Code, text: impl ToString) -> Refusal {
     Refusal { code, body: Bytes::copy_from_slice(&text.as_bytes()[..text.floor_char_boundary(MESSAGE_MAX_BYTES)]) }
 }
 
-pub(super) fn outdated() -> Refusal {
+fn outdated() -> Refusal {
     refusal(Code::Outdated, "this needs an update of the game")
 }
 
@@ -56,10 +71,12 @@ impl From<Error> for Refusal {
         match error {
             Error::Refused(Cow::Borrowed(reason)) if reason.len() <= MESSAGE_MAX_BYTES => Self::because(reason),
             Error::Malformed(_) => refusal(Code::Malformed, error),
+            Error::Elsewhere => refusal(Code::Unavailable, error),
             Error::NotRegistered { .. }
             | Error::OtherHandler { .. }
             | Error::Misused(_)
             | Error::Script(_)
+            | Error::Layer(_)
             | Error::TooFar { .. } => refusal(Code::Internal, error),
             _ => refusal(Code::Refused, error),
         }
@@ -70,13 +87,36 @@ fn checked_reply(reply: Vec<u8>) -> Result<Bytes> {
     Error::check_limit(reply.len(), MESSAGE_MAX_BYTES, || "the bytes of the reply".into()).map(|()| reply.into())
 }
 
-/// Asks the engine to run the current call again in a ghost's region. If that is possible, it returns the new count.
-fn request_move(ctx: &mut Ctx<'_>, who: Entity, ghost: Entity) -> Option<Moves> {
-    let seq = ctx.raw.command_seq(who)?.0;
-    let count = ctx.raw.get::<Stored<Moves>>(who).filter(|moves| moves.0.seq == seq).map_or(0, |moves| moves.0.count);
-    let group = ctx.raw.ghost_of(ghost)?;
+/// How often the running call has moved its character.
+fn move_count(ctx: &Ctx<'_>, who: Entity) -> u32 {
+    let moves = ctx.raw.get::<Stored<Moves>>(who).filter(|moves| ctx.call_seq(who) == Some(moves.0.seq));
+    moves.map_or(0, |moves| moves.0.count)
+}
+
+/// Asks the engine to run the current call again in another region. If that is possible, it returns the new count.
+fn request_move(ctx: &mut Ctx<'_>, who: Entity, to: GroupId, ghost: Option<Entity>) -> Option<(GroupId, Moves)> {
+    let moves = Moves { seq: ctx.call_seq(who)?, count: move_count(ctx, who) + 1, ghost };
+    (moves.count <= MOVES_MAX && ctx.raw.retry_in(who, to)).then_some((to, moves))
+}
+
+fn move_to_ghost(ctx: &mut Ctx<'_>, who: Entity, ghost: Entity) -> Option<(GroupId, Moves)> {
+    let to = ctx.raw.ghost_of(ghost)?;
     let ghost = ctx.in_force(Change::BoundedQueries).then_some(ghost);
-    (count < MOVES_MAX && ctx.raw.retry_in(who, group)).then_some(Moves { seq, count: count + 1, ghost })
+    request_move(ctx, who, to, ghost)
+}
+
+/// Moving is better than a loan when players on both sides build on the same land. It is done only if one region has
+/// all the plots, and if the character could stay there, so that its searches see as far as they do here.
+fn move_to_land(ctx: &mut Ctx<'_>, who: Entity, plots: &[Plot]) -> Option<(GroupId, Moves)> {
+    let home = ctx.raw.home_of(*plots.first()?)?;
+    let is_only_there = plots.iter().all(|plot| !ctx.raw.holds(*plot) && ctx.raw.home_of(*plot) == Some(home));
+    let area = ctx.raw.map().1.iter().find(|neighbour| neighbour.group == home.0)?;
+    let at = ctx.position(who).ok()?;
+    let outside_m = (Vec2::new(area.min_x, area.min_z) - at).max(at - Vec2::new(area.max_x, area.max_z)).max_element();
+    if !is_only_there || outside_m >= HYSTERESIS_M || move_count(ctx, who) > 0 || ctx.resumed_call.is_some() {
+        return None;
+    }
+    request_move(ctx, who, home, None)
 }
 
 impl Rules {
@@ -112,22 +152,54 @@ impl Rules {
         [self.app.routes.get(&code).map_or(&[][..], |route| &route.shape), request].concat().into()
     }
 
+    pub(super) fn route_of(&self, action: Action<'_>, behaviour: u32) -> Result<&Route, Refusal> {
+        self.find_route(action.code, behaviour).ok_or_else(|| {
+            let has_changed =
+                Change::CallShapes.is_in(behaviour) && self.inherited.changed_routes.contains(&action.code);
+            if has_changed { outdated() } else { Refusal::unknown_action() }
+        })
+    }
+
+    /// Answers the engine's running command, or arranges for a later answer.
+    pub(super) fn take_call(
+        &self,
+        ctx: &mut Ctx<'_>,
+        who: Entity,
+        route: &Route,
+        action: Action<'_>,
+    ) -> Result<Bytes, Refusal> {
+        let request = self.check_shape(ctx, route, action)?;
+        if ctx.has_waiting_calls(who) {
+            return ctx.queue_call(who, action).map(|()| Bytes::new());
+        }
+        ctx.admit_call(who)?;
+        match ctx.in_lane(Lane::Calls, |ctx| self.call_route(ctx, who, route, request))? {
+            Outcome::Replied(body) | Outcome::Moves { refusal: body, .. } => return Ok(body),
+            Outcome::Forwarded => ctx.raw.defer_reply(),
+            Outcome::Waits(plots) => {
+                ctx.queue_call(who, action)?;
+                ctx.await_plots(who, plots);
+            }
+        }
+        Ok(Bytes::new())
+    }
+
     pub(super) fn call_route(
         &self,
         ctx: &mut Ctx<'_>,
         who: Entity,
         route: &Route,
         request: &[u8],
-    ) -> Result<Bytes, Refusal> {
+    ) -> Result<Outcome, Refusal> {
         ctx.route = Some(route.name);
         if let Some(Stored(moves)) = ctx.raw.get::<Stored<Moves>>(who)
-            && ctx.raw.command_seq(who).is_some_and(|seq| seq.0 == moves.seq)
+            && ctx.call_seq(who) == Some(moves.seq)
         {
             ctx.moved_for = moves.ghost;
         }
         let timing = ctx.raw.begin_timing();
         let first_line = ctx.moves.line_count();
-        let result = ctx.attempt_as(Some(who), |ctx| {
+        let run = |ctx: &mut Ctx<'_>| {
             let old = route.variant_of.and_then(|code| self.app.routes.get(&code));
             let prepared = old.map(|_| (route.handler)(ctx, who, request)).transpose()?;
             let request = prepared.as_deref().unwrap_or(request);
@@ -143,28 +215,38 @@ impl Rules {
             filter(ctx, &call, false)?;
             ctx.attach_refunds(who, first_line)?;
             // A handler that ignored a ghost's error would otherwise give another result near a border.
-            if let Some(ghost) = ctx.needed.get().filter(|ghost| request_move(ctx, who, *ghost).is_some()) {
+            if let Some(ghost) = ctx.needed.get().filter(|ghost| move_to_ghost(ctx, who, *ghost).is_some()) {
                 return Err(Error::Remote(ghost));
             }
             checked_reply(call.reply.unwrap_or_default())
-        });
+        };
+        // A resumed call runs within the tick, where a panic would halt the region.
+        let is_resumed = ctx.resumed_call.is_some();
+        let result = if is_resumed { ctx.attempt_guarded(who, run) } else { ctx.attempt_as(Some(who), run) };
         ctx.raw.end_timing(route.name, timing);
         ctx.route = None;
         ctx.moved_for = None;
         let error = match result {
-            Ok(reply) => {
-                if ctx.is_forwarded {
-                    ctx.raw.defer_reply();
-                }
-                return Ok(reply);
-            }
+            Ok(_) if ctx.is_forwarded => return Ok(Outcome::Forwarded),
+            Ok(reply) => return Ok(Outcome::Replied(reply)),
             Err(error) => error,
         };
-        if let Some(moves) = ctx.needed.get().and_then(|ghost| request_move(ctx, who, ghost)) {
+        let plots = ctx.take_wanted_plots();
+        let moved = match ctx.needed.get() {
+            Some(ghost) => move_to_ghost(ctx, who, ghost),
+            None => move_to_land(ctx, who, &plots),
+        };
+        if let Some((to, moves)) = moved {
             ctx.raw.set(who, Stored(moves));
-            return Ok(Refusal::from(self.for_player(error, ctx.behaviour())).body);
+            return Ok(Outcome::Moves { to, refusal: Refusal::from(self.for_player(error, ctx.behaviour())).body });
+        }
+        if error == Error::Elsewhere {
+            return Ok(Outcome::Waits(plots));
         }
         self.log.route_failure(route.name, Some(who), &error, ctx.now());
+        if is_resumed && error == Error::Panicked {
+            return Err(refusal(Code::Internal, ""));
+        }
         Err(self.for_player(error, ctx.behaviour()).into())
     }
 
@@ -204,7 +286,10 @@ impl Rules {
             })?)?;
             let reply = command.reply.types().to_json(command.reply.name, &reply);
             reply.map_err(|error| Error::Malformed(error.to_string()))
-        })?;
+        });
+        // The operator's client repeats a command that is refused as unavailable.
+        ctx.borrow_for_slow_retry();
+        let reply = reply?;
         tracing::info!(target: "marchland_rules", operator, "ran admin command {name}");
         Ok(reply.to_string().into())
     }

@@ -7,7 +7,8 @@ use marchland_region_core::{
     Letter, Order, Record, Refusal, Registry, RulesId, Spawn, StoredState, Timer, World,
 };
 
-use super::calls::{Moves, outdated};
+use super::calls::Moves;
+use super::waiting_calls::WaitingCalls;
 use super::{CHARACTER_KIND, Rules};
 use crate::ctx::backlog::Backlog;
 use crate::ctx::characters::Account;
@@ -179,6 +180,7 @@ pub(crate) trait Dispatch: Send + Sync {
     fn signed_in(&self, rules: &Rules, raw: &mut Context<'_, Rules>, who: Entity, account: &str) {
         raw.set(who, Stored(Account { id: account.to_owned() }));
         raw.remove::<Stored<Moves>>(who);
+        raw.remove::<Stored<WaitingCalls>>(who);
         raw.remove::<Stored<Backlog>>(who);
         raw.remove::<Stored<MovesHeld>>(who);
         rules.with_ctx(raw, |ctx| {
@@ -192,6 +194,7 @@ pub(crate) trait Dispatch: Send + Sync {
     }
 
     fn leaving(&self, rules: &Rules, raw: &mut Context<'_, Rules>, who: Entity) {
+        raw.remove::<Stored<WaitingCalls>>(who);
         rules.with_ctx(raw, |ctx| ctx.leave_areas(who));
         rules.with_ctx(raw, |ctx| ctx.sign_out(who));
         rules.with_ctx(raw, |ctx| ctx.sign_out_of_instance(who));
@@ -215,16 +218,8 @@ pub(crate) trait Dispatch: Send + Sync {
         who: Entity,
         action: Action<'_>,
     ) -> Result<Bytes, Refusal> {
-        let Some(route) = rules.find_route(action.code, raw.behaviour()) else {
-            let has_changed =
-                Change::CallShapes.is_in(raw.behaviour()) && rules.inherited.changed_routes.contains(&action.code);
-            return Err(if has_changed { outdated() } else { Refusal::unknown_action() });
-        };
-        rules.with_ctx(raw, |ctx| {
-            let request = rules.check_shape(ctx, route, action)?;
-            ctx.admit_call(who)?;
-            ctx.in_lane(Lane::Calls, |ctx| rules.call_route(ctx, who, route, request))
-        })
+        let route = rules.route_of(action, raw.behaviour())?;
+        rules.with_ctx(raw, |ctx| rules.take_call(ctx, who, route, action))
     }
 
     fn order(&self, rules: &Rules, raw: &mut Context<'_, Rules>, order: Order<'_>) -> Result<Bytes, Refusal> {
@@ -265,6 +260,8 @@ pub(crate) trait Dispatch: Send + Sync {
         if Change::OwedWork.is_in(raw.behaviour()) {
             rules.with_ctx(raw, |ctx| ctx.deliver_overdue());
             rules.with_ctx(raw, |ctx| ctx.resume_tasks());
+            rules.with_ctx(raw, |ctx| ctx.resume_hooks());
+            rules.resume_calls(raw);
         }
         rules.with_ctx(raw, |ctx| {
             tend_region(ctx);
@@ -370,6 +367,9 @@ fn tend_region(ctx: &mut Ctx<'_>) {
             ctx.send_all_owned(who);
         }
         ctx.drain_backlogs();
+    } else if !ctx.rules.app.layers.is_empty() {
+        // A loan lapses unless the messages that wait for it keep asking.
+        ctx.retry_held();
     }
     ctx.expire_speed_factors();
 }

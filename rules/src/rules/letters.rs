@@ -14,7 +14,7 @@ use crate::mail::home::{Numbered, OFFLINE};
 use crate::mail::{Content, Letter, ReplyTo};
 use crate::{CharacterId, Ctx, Entity, Error, Message, Result};
 
-/// How long a mailbox waits for a full channel or for its region's upgrade, to keep its letters in order.
+/// How long a mailbox waits for a full channel, for land or for its region's upgrade, to keep its letters in order.
 const BLOCKED_MAX: Duration = Duration::from_secs(3);
 
 impl Ctx<'_> {
@@ -52,6 +52,7 @@ impl Ctx<'_> {
     /// Returns false, without an effect, if the letter must come again.
     fn open_letter(&mut self, who: Entity, character: CharacterId, letter: Letter) -> bool {
         let (result, now) = (self.apply_letter(who, &letter), self.now());
+        self.borrow_for_slow_retry();
         let blocked_since = &mut self.mailbox_mut(who).blocked_since;
         // It stays set while letters keep failing, so that a row of them shares one wait.
         if !result.as_ref().is_err_and(Error::is_temporary) {

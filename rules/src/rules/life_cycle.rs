@@ -70,8 +70,8 @@ impl Rules {
             ctx.leave_changed_areas(entity);
         }
         if has_new_rules && !is_standby {
-            for hook in &self.app.hooks.upgraded {
-                if let Err(error) = ctx.attempt(|ctx| (hook.run)(ctx)) {
+            for (position, hook) in self.app.hooks.upgraded.iter().enumerate() {
+                if let Err(error) = ctx.run_or_postpone_upgrade_hook(position) {
                     panic!("{} failed: {}", hook.name, with_details(&error));
                 }
             }

@@ -14,6 +14,7 @@ pub(crate) mod registered;
 mod registry;
 mod services;
 mod stored_types;
+mod waiting_calls;
 
 use std::any::{Any, type_name};
 use std::sync::Mutex;

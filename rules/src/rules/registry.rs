@@ -4,6 +4,7 @@ use marchland_region_core::{Game, Registry};
 
 use super::Rules;
 use super::calls::Moves;
+use super::waiting_calls::WaitingCalls;
 use crate::Message;
 use crate::ctx::backlog::Backlog;
 use crate::ctx::characters::Account;
@@ -24,6 +25,7 @@ use crate::instances::host::Hosted;
 use crate::instances::journey::{Journey, MovesHeld};
 use crate::instances::packing::ParkedTemplates;
 use crate::instances::visit::Visit;
+use crate::layers::postponed::AwaitingLand;
 use crate::map::areas::{Entered, Inside};
 use crate::patch::objects::Link;
 use crate::patch::stamp::Stamp;
@@ -79,6 +81,11 @@ impl Rules {
         registry.add_resource::<Stored<Turns>>();
         registry.omit_while_empty(&[Owed::NAME, Overdue::NAME, Turns::NAME]);
         registry.omit_while_empty(&[StoredManifest::NAME, Minted::NAME, ParkedTemplates::NAME, Post::NAME]);
+        self.register_layers(registry);
+        registry.add::<Stored<WaitingCalls>>();
+        registry.add::<Stored<AwaitingLand>>();
+        registry.add_resource::<Stored<AwaitingLand>>();
+        registry.omit_while_empty(&[WaitingCalls::NAME, AwaitingLand::NAME]);
         let added = self.app.extensions.codes.keys().filter_map(|code| self.app.components.get(code));
         for component in added {
             registry.omit_while_empty(&[component.ty.name]);

@@ -49,6 +49,14 @@ impl Rules {
         let (types, detail) =
             record.parse().map_err(|error| format!("a newer Marchland recorded the schema: {error}"))?;
         let is_retired = |name: &str| is_retired(name) || self.inherited.shelved.contains(name);
+        let refused_layers = self.app.layers.check_recorded(&detail.layers, is_retired);
+        // The type of such a layer is missing too, but its refusal would mislead.
+        if !refused_layers.is_empty() {
+            return Err(refused_layers.join("; "));
+        }
+        // The type of a layer is retired with it.
+        let is_retired =
+            |name: &str| is_retired(name) || detail.layers.iter().any(|(layer, ty)| ty == name && is_retired(layer));
         let notes = |old| detail.notes.get(&key(old)).map_or(&[][..], Vec::as_slice);
         let stored =
             types.iter().filter_map(|old| old.check(notes(old), (&self.app.stored, &self.inherited), is_retired));
@@ -103,6 +111,8 @@ impl Rules {
         let queued = self.app.queued_types_by(|queue, name, ty| QueuedType::new(queue, name, ty.name, types_of(ty)));
         detail.queued.retain(|old| !queued.iter().any(|new| new.is(old)));
         detail.queued.extend(queued);
+        let layers = self.app.layers.iter().map(|layer| &layer.spec);
+        detail.layers.extend(layers.map(|spec| (spec.stored_name().to_owned(), spec.ty.name.to_owned())));
         record.detail = serde_json::to_string(&detail).expect("a schema is plain data");
     }
 }

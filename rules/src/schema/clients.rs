@@ -6,7 +6,7 @@ use super::sent::extends;
 use super::{Schema, Shape};
 
 impl Schema {
-    /// Describes each route, event and component that a client of this schema can no longer use with `new`.
+    /// Describes each route, event, component and layer that a client of this schema can no longer use with `new`.
     #[must_use]
     pub fn breaks_with(&self, new: &Self) -> Vec<String> {
         let kept = new.seen_by_clients();
@@ -32,7 +32,8 @@ impl Schema {
         let events = self.events.iter().map(|it| (format!("event {}", it.name), &*it.ty));
         let components =
             self.components.iter().filter_map(|it| Some((format!("component {}", it.name), it.ty.as_deref()?)));
-        routes.chain(events).chain(components).collect()
+        let layers = self.layers.iter().map(|it| (format!("layer {}", it.name), &*it.ty));
+        routes.chain(events).chain(components).chain(layers).collect()
     }
 
     fn shape(&self, root: &str) -> Option<Shape> {

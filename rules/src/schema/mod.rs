@@ -9,6 +9,7 @@ mod clients;
 mod history;
 mod inherited;
 pub(crate) mod json;
+mod layers;
 mod members;
 mod names;
 mod queued;
@@ -29,9 +30,11 @@ pub(crate) use self::change::{Role, StoredType};
 pub(crate) use self::inherited::Inherited;
 pub use self::json::JsonError;
 pub(crate) use self::json::{Origin, plain_name};
+pub use self::layers::LayerSchema;
 pub use self::members::flag_mask;
 pub use self::names::Names;
 pub(crate) use self::queued::{Queue, QueuedType};
+pub(crate) use self::sample::Surroundings;
 use self::seen_by::SeenBy;
 use crate::protobuf::DecodeError;
 use crate::{Bytes, Pcg};
@@ -47,6 +50,8 @@ pub struct Schema {
     pub components: Vec<ComponentSchema>,
     pub routes: Vec<RouteSchema>,
     pub events: Vec<EventSchema>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub layers: Vec<LayerSchema>,
     /// The enums among `types` that a script in `rules/shared/` declares, by their names there.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub shared_enums: BTreeMap<String, SharedEnum>,

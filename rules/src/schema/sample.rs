@@ -1,17 +1,32 @@
 //! Random messages, for tests of codecs and of rules.
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
-use super::{Definition, Kind, Scalar, Type, Types};
+use super::{Kind, Scalar, Type, Types};
 use crate::{Entity, Pcg};
 
 const TEXTS: [&str; 6] = ["", "a", "hello there", "Grüße, 世界 🌍", "<b>\"quoted\"</b>", "line\nbreak"];
 
+/// How far from its caller a random request usually names a cell.
+const NEAR_CELLS: i32 = 3;
+
+/// What is near the caller of a random request, and so is likely to pass a route's checks.
+#[derive(Default)]
+pub(crate) struct Surroundings {
+    pub(crate) entities: Vec<Entity>,
+    /// The caller's cell, in a game with layers.
+    pub(crate) cell: Option<[i32; 2]>,
+}
+
 impl Types {
     /// A random, valid message of the named type. If `entities` is given, fields of that type mostly name one of them.
     pub fn sample(&self, type_name: &str, random: &mut Pcg, entities: Option<&[Entity]>) -> Vec<u8> {
-        let mut sampler = Sampler { types: self, random, entities: entities.unwrap_or_default() };
-        let json = sampler.named(&self.definitions[type_name]);
+        self.sample_near(type_name, random, &Surroundings { entities: entities.unwrap_or_default().into(), cell: None })
+    }
+
+    pub(crate) fn sample_near(&self, type_name: &str, random: &mut Pcg, near: &Surroundings) -> Vec<u8> {
+        let mut sampler = Sampler { types: self, random, entities: &near.entities, cell: near.cell };
+        let json = sampler.named(type_name);
         self.encode_json(type_name, &json).expect("a sample fits its type")
     }
 }
@@ -20,6 +35,7 @@ struct Sampler<'a> {
     types: &'a Types,
     random: &'a mut Pcg,
     entities: &'a [Entity],
+    cell: Option<[i32; 2]>,
 }
 
 impl Sampler<'_> {
@@ -27,7 +43,15 @@ impl Sampler<'_> {
         &all[self.random.below(all.len() as u32) as usize]
     }
 
-    fn named(&mut self, definition: &Definition) -> Json {
+    fn named(&mut self, name: &str) -> Json {
+        if let Some(cell) = self.cell
+            && self.types.value_type(name).is_some_and(|it| it.godot == "Vector2i")
+            && self.random.below(8) > 0
+        {
+            let [x, y] = cell.map(|at| at - NEAR_CELLS + self.random.below(2 * NEAR_CELLS as u32 + 1) as i32);
+            return json!({ "x": x, "y": y });
+        }
+        let definition = &self.types.definitions[name];
         let fields = match definition.kind {
             Kind::Enum => return definition.name_of(self.pick(&definition.fields).number).into(),
             Kind::Oneof => std::slice::from_ref(self.pick(&definition.fields)),
@@ -40,7 +64,7 @@ impl Sampler<'_> {
         let count = self.random.below(4);
         match ty {
             Type::Scalar(scalar) => self.scalar(*scalar),
-            Type::Named(name) => self.named(&self.types.definitions[name]),
+            Type::Named(name) => self.named(name),
             Type::Optional(_) if count == 0 => Json::Null,
             Type::Optional(ty) => self.value(ty),
             Type::List(ty) => (0..count).map(|_| self.value(ty)).collect(),

@@ -35,10 +35,11 @@ impl TestWorld {
         messages
     }
 
-    /// What `marchland admin health` says of the hooks and map objects that have failed, for each region that has any.
+    /// What `marchland admin health` says of the hooks, map objects and generators that have failed, for each region.
     #[must_use]
     pub fn failed_work(&self) -> Vec<String> {
-        self.each_region().filter_map(|region| self.rules.failed_work(region.world())).collect()
+        let worlds = self.each_region().map(|region| region.world());
+        worlds.filter_map(|world| self.rules.failed_work(world).or_else(|| world.failed_generation())).collect()
     }
 
     /// Sends a kept message again.

@@ -27,6 +27,7 @@ mod client;
 mod goods;
 mod instances;
 mod kept;
+mod layers;
 mod levels;
 mod players;
 mod random;
@@ -41,9 +42,10 @@ use std::time::Duration;
 use glam::Vec2;
 use marchland_proto::storage::AdminOrder;
 use marchland_region_core::testing::Country;
-use marchland_region_core::{Code, Game, Ground, OrderOutcome, Refusal, Region, World};
+use marchland_region_core::{Code, Game, Ground, LOAN_WAIT_MAX_MS, OrderOutcome, Refusal, Region, World};
 use marchland_types::RegionId;
 use marchland_types::behaviour::{LATEST, OLDEST};
+use marchland_types::limits::TICK_MS;
 use serde_json::{Value as Json, json};
 
 use self::client::Client;
@@ -51,7 +53,7 @@ pub use self::players::Pending;
 use self::services::ServiceGroups;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::patch::past::Past;
-use crate::{App, Bundle, Component, Ctx, Entity, Plugin, Result, Rules, Time};
+use crate::{App, Bundle, Component, Ctx, Entity, Error, Plugin, Result, Rules, Time};
 pub use marchland_proto::goods::Balance;
 
 /// How long regions stay awake without players, as on a server.
@@ -80,8 +82,8 @@ impl PartialEq<&str> for Refused {
 /// The server's own regions, borders and handoffs, in one thread and with a clock that the test advances.
 ///
 /// Every region has a second replica that is often restored from a checkpoint. A method panics if the two differ, if a
-/// handler panics, or if a system, timer or message handler fails with anything but a refusal. The clock starts on
-/// 14 November 2023 at 22:13:20 UTC. Dropping the world panics unless all its goods balance.
+/// handler panics, if a generator fails, or if a system, timer or message handler fails with anything but a refusal.
+/// The clock starts on 14 November 2023 at 22:13:20 UTC. Dropping the world panics unless all its goods balance.
 pub struct TestWorld {
     country: Country<Rules>,
     rules: Arc<Rules>,
@@ -213,7 +215,8 @@ impl TestWorld {
         if self.each_region().any(|region| region.world().session_count() > 0 || region.is_busy()) {
             self.active_ms = self.country.now_ms();
         }
-        if let Some(failure) = self.rules.log.take_unseen()
+        let failed_generation = || self.each_region().find_map(|region| region.world().failed_generation());
+        if let Some(failure) = self.rules.log.take_unseen().or_else(failed_generation)
             && !self.allows_failures
         {
             panic!("{failure}");
@@ -394,7 +397,18 @@ impl TestWorld {
         Ok(result.lock().expect("one thread").take().expect("the code has run"))
     }
 
+    /// Like an operator's client, it repeats a command that waits for land.
     fn order(&mut self, region: u32, body: String) -> Result<bytes::Bytes, Refusal> {
+        for _ in 0..LOAN_WAIT_MAX_MS / TICK_MS {
+            match self.order_once(region, body.clone()) {
+                Err(refusal) if refusal.code == Code::Unavailable => {}
+                outcome => return outcome,
+            }
+        }
+        Err(Error::Elsewhere.into())
+    }
+
+    fn order_once(&mut self, region: u32, body: String) -> Result<bytes::Bytes, Refusal> {
         self.orders += 1;
         let order = AdminOrder { id: self.orders, code: FRAMEWORK_CODE, body: body.into(), ..AdminOrder::default() };
         self.country.pending(region).orders.push(order);

@@ -8,6 +8,7 @@ use glam::Vec2;
 use marchland_proto::storage::{StoredAction, stored_input::What};
 
 use super::{Refused, TestWorld};
+use crate::schema::Surroundings;
 use crate::{Entity, Pcg};
 
 const PLAYERS: usize = 6;
@@ -52,13 +53,16 @@ impl TestWorld {
     }
 
     fn call_randomly(&mut self, who: Entity, random: &mut Pcg) {
-        let (rules, mut near) = (self.rules.clone(), Vec::new());
+        let rules = self.rules.clone();
+        let mut near = Surroundings::default();
         let schema = rules.client_schema();
         let Some(route) = schema.routes.get(random.below(schema.routes.len() as u32) as usize) else { return };
         if let Some(world) = self.region_of(who).map(|_| self.world_of(who)) {
-            world.each_near(world.position(who).unwrap_or_default(), 10.0, |found| near.push(found.entity));
+            let position @ [x, _, z] = world.position(who).unwrap_or_default();
+            world.each_near(position, 10.0, |found| near.entities.push(found.entity));
+            near.cell = world.grid().map(|grid| grid.cell_at([x, z]));
         }
-        let body = self.request_body(route.code, schema.types.sample(&route.request, random, Some(&near))).into();
+        let body = self.request_body(route.code, schema.types.sample_near(&route.request, random, &near)).into();
         self.client(who).input(0, What::Action(StoredAction { code: route.code, body }));
     }
 }

@@ -186,7 +186,7 @@ impl Ctx<'_> {
             let (name, result) = self.in_lane(Lane::Tasks, |ctx| ctx.run_task(owner, task));
             match result {
                 Ok(()) => {}
-                Err(Error::Congested | Error::Crossing) => break,
+                Err(Error::Congested | Error::Crossing | Error::Elsewhere) => break,
                 Err(error) => {
                     if error.leaves_work_owed() {
                         self.rules.log.fault(name, &error, self.now());

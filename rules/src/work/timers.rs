@@ -197,11 +197,13 @@ impl Ctx<'_> {
         let needs_fix = error.leaves_work_owed() && !matches!(error, Error::Skipped | Error::Hung | Error::NoHandler);
         let entry = Entry { body, at: None, running, has_failed: false };
         match error {
-            Error::Congested | Error::Unseen | Error::Crossing if keeps_work => {
+            Error::Congested | Error::Unseen | Error::Crossing | Error::Elsewhere if keeps_work => {
                 if let Some(id) = next_run {
                     self.raw.stop(id);
                 }
-                self.put_back(entity, timer, entry, RETRY_AFTER);
+                // A loan lapses unless its handler keeps asking for it.
+                let delay = if error == Error::Elsewhere { Duration::ZERO } else { RETRY_AFTER };
+                self.put_back(entity, timer, entry, delay);
             }
             _ if keeps_work && needs_fix => {
                 if next_run.is_none() {

@@ -69,6 +69,7 @@ pub fn observe(turn: &mut Turn, view: &PlayerView) {
     turn.instance = view.instance().map(|instance| instance.template.clone());
     let named = view.others().filter(|(_, other)| !other.name.is_empty());
     turn.names = named.map(|(_, other)| (EntityId(other.entity), other.name.clone())).collect();
+    turn.chunks.clone_from(view.chunks());
     turn.others.clear();
     turn.others.extend(view.others().map(|(_, other)| {
         let [x, _, z] = other.position();

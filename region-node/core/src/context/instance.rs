@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use marchland_proto::storage::Instance;
-use marchland_types::{EntityId, RegionId};
+use marchland_types::{EntityId, GroupId, RegionId};
 
 use super::Context;
 use crate::game::Game;
@@ -13,8 +13,14 @@ impl<G: Game> Context<'_, G> {
     /// the channel is full, and comes back with that position if the other region is full.
     pub fn send_away(&mut self, entity: EntityId, region: RegionId, position: [f32; 3]) {
         if position.iter().all(|metres| metres.is_finite()) {
-            self.outputs.journeys.push(Journey { entity, region, position });
+            self.outputs.journeys.push(Journey { entity, region, position: Some(position) });
         }
+    }
+
+    /// Like [`Context::retry_in`], for a call that the game itself runs again in [`Game::tick`]. The character is
+    /// handed to the neighbour after that, unless the game holds it or the channel is full.
+    pub fn hand_over(&mut self, character: EntityId, to: GroupId) {
+        self.outputs.journeys.push(Journey { entity: character, region: RegionId(to.serial()), position: None });
     }
 
     /// Once the handler has succeeded, a [pooled](crate::World::is_pooled) region loses all its resources, timers and

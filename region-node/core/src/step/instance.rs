@@ -18,12 +18,13 @@ use crate::goods::Destruction;
 use crate::record::Record;
 use crate::region::Region;
 
-/// See [`Context::send_away`](crate::Context::send_away).
+/// See [`Context::send_away`](crate::Context::send_away) and [`Context::hand_over`](crate::Context::hand_over).
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Journey {
     pub(crate) entity: EntityId,
     pub(crate) region: RegionId,
-    pub(crate) position: [f32; 3],
+    /// `None` if it stays in its place, and only gets another region.
+    pub(crate) position: Option<[f32; 3]>,
 }
 
 /// See [`Context::open_instance`](crate::Context::open_instance).
@@ -46,14 +47,18 @@ impl<G: Game> Region<G> {
     pub(crate) fn start_journeys(&mut self, effects: &mut Effects<G>) {
         for Journey { entity, region, position } in std::mem::take(&mut self.journeys) {
             let group = GroupId::region(self.world.world(), region);
-            if let Some(slot) = self.world.slot_of(entity)
-                && group != self.world.group()
-            {
-                let (to, shown) =
-                    (Neighbour { region: region.0, group: group.0, ..Neighbour::default() }, effects.handed.len());
-                self.hand_off_at(slot, &to, Some(position), effects);
+            let Some(slot) = self.world.slot_of(entity) else { continue };
+            if group == self.world.group() {
+                continue;
+            }
+            if position.is_some() {
+                let to = Neighbour { region: region.0, group: group.0, ..Neighbour::default() };
+                let shown = effects.handed.len();
+                self.hand_off_at(slot, &to, position, effects);
                 // Onlookers would otherwise keep seeing it until it appears next door.
                 effects.handed.truncate(shown);
+            } else if let Some(to) = self.world.state.map.iter().find(|it| it.group == group.0).copied() {
+                self.hand_off_on_request(slot, &to, effects);
             }
         }
     }
@@ -119,6 +124,7 @@ impl<G: Game> Region<G> {
             column.remove(RESOURCE_SLOT);
         }
         self.world.obstacles.take();
+        self.world.clear_land();
         holders
     }
 }

@@ -1,0 +1,220 @@
+//! What a handler can do with cells.
+
+use glam::{IVec2, Vec2};
+use marchland_region_core::{CellError, HYSTERESIS_M};
+use marchland_types::grid::{CellRect, Grid};
+use marchland_types::limits::CELL_WRITES_MAX;
+
+use super::IRect;
+use super::catalogue::{LayerInfo, WALKER};
+use super::chunk::check_size;
+use super::edits::Edit;
+use crate::effort::STEPS_PER_OCCUPIED_CELL;
+use crate::spelling::suggest;
+use crate::stored::{decode, encode};
+use crate::{Bytes, Ctx, Entity, Error, Message, Result, code_of};
+
+const NO_LAYERS: Error = Error::Misused("cells need a layer, and behaviour 7; call `app.layer`, and upgrade the world");
+/// Stands for a handler when generators use the steps of systems.
+const GENERATORS: u32 = code_of("MarchlandGenerators");
+
+impl Ctx<'_> {
+    fn grid(&self) -> Result<Grid> {
+        self.raw.grid().ok_or(NO_LAYERS)
+    }
+
+    /// The cell that contains a position. A cell is a tile of the map, or a square metre of open ground.
+    pub fn cell_at(&self, position: Vec2) -> Result<IVec2> {
+        if !position.is_finite() {
+            return Err(Error::Blocked(position));
+        }
+        Ok(self.grid()?.cell_at(position.into()).into())
+    }
+
+    /// The position of a cell's centre.
+    pub fn cell_center(&self, cell: IVec2) -> Result<Vec2> {
+        Ok(self.grid()?.cell_center(cell.into()).into())
+    }
+
+    /// The cells of this map.
+    pub fn cell_bounds(&self) -> Result<IRect> {
+        Ok(self.raw.cell_bounds().ok_or(NO_LAYERS)?.into())
+    }
+
+    /// A copy of a cell's value. Like a ghost, a cell of another region can be about 150 ms late. A handler that also
+    /// writes it always gets the present value.
+    pub fn cell<V: Message>(&mut self, layer: &str, cell: IVec2) -> Result<V> {
+        let code = self.rules.app.layers.of_type::<V>(layer)?.code;
+        let read = self.raw.cell(code, cell.into()).map(|value| decode(&value.stored));
+        self.checked(read)?
+    }
+
+    /// Replaces a cell's value. If another region holds the cell, the handler is rolled back and runs again.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, who, _| {
+    /// let cell = ctx.cell_at(ctx.position(who)?)? + IVec2::Y;
+    /// ctx.burn(who, ("gold", 5), "building")?;
+    /// ctx.set_cell("soil", cell, Soil { is_rock: true })?;
+    /// assert!(ctx.cell::<Soil>("soil", cell)?.is_rock);
+    /// # Ok(()) });
+    /// ```
+    pub fn set_cell<V: Message>(&mut self, layer: &str, cell: IVec2, value: V) -> Result {
+        let layer = self.rules.app.layers.of_type::<V>(layer)?;
+        self.write_cell(layer, cell, &encode(&value))
+    }
+
+    /// A cell's value in its stored form.
+    pub(crate) fn read_cell(&mut self, layer: &LayerInfo, cell: IVec2) -> Result<Bytes> {
+        let read = self.raw.cell(layer.code, cell.into()).map(|value| value.stored.clone());
+        self.checked(read)
+    }
+
+    pub(crate) fn write_cell(&mut self, layer: &LayerInfo, cell: IVec2, stored: &[u8]) -> Result {
+        let before = self.read_cell(layer, cell)?;
+        let ty = &layer.spec.ty;
+        let after: Bytes = if self.rules.inherited.partly_shelved.contains(&ty.code) {
+            ty.with_kept_fields(&before, stored)?.into()
+        } else {
+            Bytes::copy_from_slice(stored)
+        };
+        check_size(layer.spec.name, &after)?;
+        let written = self.raw.set_cell(layer.code, cell.into(), &after);
+        self.checked(written)?;
+        let plot = self.grid()?.plot_of(cell.into());
+        self.edits.handler.note_plot(plot);
+        if before != after {
+            let by = self.caller.or_else(|| self.character_id(self.edits.handler.subject?));
+            self.edits.made.push(Edit { layer: layer.code, cell, before, after, by });
+        }
+        Ok(())
+    }
+
+    /// Lets an entity occupy a cell or a rectangle, instead of the cells that it has. It is refused if another entity
+    /// has one of them. `solid` cells block all movers, and sight. A despawn frees them.
+    ///
+    /// ```
+    /// # use marchland_rules::examples::*;
+    /// # with_ctx(|ctx, _, wolf| {
+    /// let den = IRect::new(ctx.cell_at(ctx.position(wolf)?)?, IVec2::new(2, 2));
+    /// ctx.occupy(wolf, den, false)?;
+    /// assert_eq!(ctx.occupant(den.position)?, Some(wolf));
+    /// # Ok(()) });
+    /// ```
+    pub fn occupy(&mut self, entity: Entity, cells: impl Into<IRect>, solid: bool) -> Result {
+        self.local(entity)?;
+        let cells = CellRect::from(cells.into());
+        // The engine refuses a larger one without looking at its cells.
+        if cells.area() <= CELL_WRITES_MAX.into() {
+            self.effort.add(cells.area() as usize * STEPS_PER_OCCUPIED_CELL);
+            for plot in self.grid()?.plots_of(cells) {
+                self.edits.handler.note_plot(plot);
+            }
+        }
+        let occupied = self.raw.occupy(entity, cells, solid);
+        self.checked(occupied)
+    }
+
+    /// The entity that occupies a cell.
+    pub fn occupant(&mut self, cell: IVec2) -> Result<Option<Entity>> {
+        let found = self.raw.occupant(cell.into());
+        self.checked(found)
+    }
+
+    /// The cells that an entity of this region occupies.
+    pub fn footprint(&self, entity: Entity) -> Result<Option<IRect>> {
+        self.local(entity)?;
+        Ok(self.raw.footprint(entity).map(IRect::from))
+    }
+
+    /// Frees the cells that an entity occupies, if it has any.
+    pub fn vacate(&mut self, entity: Entity) -> Result {
+        self.local(entity)?;
+        self.charge_footprint(entity);
+        self.raw.vacate(entity);
+        Ok(())
+    }
+
+    /// For freeing an entity's cells.
+    pub(crate) fn charge_footprint(&self, entity: Entity) {
+        if let Some(cells) = self.raw.footprint(entity) {
+            self.effort.add(cells.area() as usize * STEPS_PER_OCCUPIED_CELL);
+        }
+    }
+
+    /// Chooses which cells block an entity: those of `walker`, or of another kind that
+    /// [`Layer::blocks_mover`](super::Layer::blocks_mover) names.
+    pub fn set_mover(&mut self, entity: Entity, kind: &str) -> Result {
+        self.local(entity)?;
+        let movers = self.rules.app.layers.movers();
+        if kind != WALKER && !movers.contains(kind) {
+            let nearest = suggest(kind, movers.into_iter().chain([WALKER]));
+            return Err(Error::Layer(format!("no `blocks_mover` names the kind of mover `{kind:.64}`{nearest}")));
+        }
+        self.raw.set_mover(entity, if kind == WALKER { 0 } else { code_of(kind) });
+        Ok(())
+    }
+
+    /// An entity's kind of mover. One whose kind a patch has removed is a `walker`.
+    pub fn mover(&self, entity: Entity) -> Result<&'static str> {
+        self.local(entity)?;
+        let code = self.raw.mover(entity);
+        Ok(self.rules.app.layers.movers().into_iter().find(|name| code_of(name) == code).unwrap_or(WALKER))
+    }
+
+    /// Converts the error of an operation on cells.
+    #[inline]
+    fn checked<T>(&mut self, result: Result<T, CellError>) -> Result<T> {
+        result.map_err(|error| self.convert(&error))
+    }
+
+    /// Pays for the land that the running transaction has generated, and fails it if a query could not look there.
+    pub(super) fn settle_generation(&mut self) {
+        // The steps are not the handler's own. If they made it fail, it would undo the generation every time.
+        let steps = self.raw.take_generation_steps();
+        if steps > 0 {
+            self.charge_steps(GENERATORS, steps);
+        }
+        if let Some(failure) = self.raw.take_cell_failure() {
+            let error = self.convert(&failure);
+            self.edits.handler.fail(error);
+        }
+    }
+
+    #[cold]
+    fn convert(&mut self, error: &CellError) -> Error {
+        let fatal = match error {
+            CellError::NoLayers => return NO_LAYERS,
+            CellError::NoEntity(entity) => return Error::NoEntity(*entity),
+            CellError::Occupied { .. } => return Error::Refused("that place is taken".into()),
+            CellError::Outside { .. } | CellError::NoCells => return Error::Invalid(error.to_string().into()),
+            CellError::UnknownLayer(_)
+            | CellError::Unexplored { .. }
+            | CellError::TooLarge { .. }
+            | CellError::BadValue { .. }
+            | CellError::Character(_)
+            | CellError::NotInChunk { .. } => return Error::Layer(error.to_string()),
+            &CellError::Elsewhere { cell, plot } if !self.raw.can_borrow(plot) => {
+                return self.convert(&CellError::TooFar { cell });
+            }
+            CellError::Elsewhere { plot, .. } => {
+                self.edits.handler.note_plot(*plot);
+                Error::Elsewhere
+            }
+            CellError::TooFar { .. } if self.is_in_transit() => Error::Elsewhere,
+            CellError::TooFar { .. } | CellError::TooManyWrites | CellError::TooMuchExploring => {
+                Error::Invalid(error.to_string().into())
+            }
+            CellError::Full | CellError::Generator { .. } => Error::Layer(error.to_string()),
+        };
+        self.edits.handler.fail(fatal)
+    }
+
+    /// Whether the handler's entity is about to be handed to another region, after a teleport or a change of borders.
+    fn is_in_transit(&self) -> bool {
+        let Some([low, high]) = self.area() else { return true };
+        let position = self.began_at.or_else(|| self.position(self.edits.handler.subject?).ok());
+        position.is_some_and(|at| (low - at).max(at - high).max_element() >= HYSTERESIS_M)
+    }
+}

@@ -1,0 +1,156 @@
+//! The edits of cells in the running transactions, and the land that those lack.
+//!
+//! An error that depends on borders or limits fails the whole handler, even if the handler ignores it. Otherwise an
+//! explosion at a border would leave half a crater.
+
+use glam::IVec2;
+use marchland_types::grid::Plot;
+
+use crate::{Bytes, CharacterId, Ctx, Entity, Error, Result};
+
+/// How long the engine keeps asking for land, or keeps it here, for work that is repeated in each tick.
+const LOAN_LAPSE_MS: u64 = 250;
+/// The same for work that a service or an operator's client repeats.
+const SLOW_LOAN_LAPSE_MS: u64 = 1000;
+
+/// A change of one cell.
+pub(crate) struct Edit {
+    /// The layer's code.
+    pub(crate) layer: u32,
+    pub(crate) cell: IVec2,
+    /// Both values are in their stored form, and differ.
+    pub(crate) before: Bytes,
+    pub(crate) after: Bytes,
+    /// The player whose call has led to it in this region, or else the character for which the handler ran.
+    pub(crate) by: Option<CharacterId>,
+}
+
+/// A part of [`Ctx`].
+#[derive(Default)]
+pub(crate) struct Edits {
+    /// Those of the committed transactions and of the open ones, in order.
+    pub(super) made: Vec<Edit>,
+    pub(super) handler: Handler,
+    /// The plots of the handlers that have failed with [`Error::Elsewhere`].
+    wanted: Vec<Plot>,
+}
+
+/// The outermost transaction that is open.
+#[derive(Default)]
+pub(super) struct Handler {
+    is_running: bool,
+    /// The hooks that run within it have other subjects.
+    pub(super) subject: Option<Entity>,
+    /// The plots that it has written or missed, with repetitions.
+    plots: Vec<Plot>,
+    /// Why it must fail. Boxed, because that is rare.
+    failure: Option<Box<Error>>,
+}
+
+/// The state of [`Edits`] before a transaction.
+#[derive(Clone, Copy)]
+pub(crate) struct Savepoint {
+    made: usize,
+    is_nested: bool,
+}
+
+impl Handler {
+    pub(super) fn note_plot(&mut self, plot: Plot) {
+        if self.plots.last() != Some(&plot) {
+            self.plots.push(plot);
+        }
+    }
+
+    /// Returns the error.
+    pub(super) fn fail(&mut self, error: Error) -> Error {
+        self.failure.get_or_insert_with(|| error.clone().into());
+        error
+    }
+}
+
+impl Ctx<'_> {
+    /// A transaction begins.
+    #[inline]
+    pub(crate) fn begin_edits(&mut self) -> Savepoint {
+        let handler = &mut self.edits.handler;
+        let is_nested = std::mem::replace(&mut handler.is_running, true);
+        if !is_nested {
+            handler.subject = self.subject;
+            handler.plots.clear();
+            if self.raw.grid().is_some() {
+                self.raw.renew_cell_limits();
+            }
+        }
+        Savepoint { made: self.edits.made.len(), is_nested }
+    }
+
+    /// Its work has returned. The result is an error if the transaction must fail.
+    #[inline]
+    pub(crate) fn end_edits(&mut self, savepoint: Savepoint) -> Result {
+        if self.raw.grid().is_some() {
+            self.settle_generation();
+        }
+        let Edits { handler, wanted, .. } = &mut self.edits;
+        handler.is_running = savepoint.is_nested;
+        let Some(failure) = handler.failure.as_deref().cloned() else { return Ok(()) };
+        if !savepoint.is_nested {
+            handler.failure = None;
+            if failure == Error::Elsewhere {
+                wanted.append(&mut handler.plots);
+            }
+        }
+        Err(failure)
+    }
+
+    /// It was rolled back.
+    pub(crate) fn discard_edits(&mut self, savepoint: Savepoint) {
+        self.edits.made.truncate(savepoint.made);
+    }
+
+    /// Runs code of the framework whose transactions are each a handler, although it is within one itself.
+    #[inline]
+    pub(crate) fn with_separate_handlers<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+        let outer = std::mem::take(&mut self.edits.handler);
+        let result = work(self);
+        self.edits.handler = outer;
+        result
+    }
+
+    /// The plots that the failed handlers need, each once. [`Ctx::finish_edits`] no longer borrows them.
+    pub(crate) fn take_wanted_plots(&mut self) -> Vec<Plot> {
+        let mut plots = std::mem::take(&mut self.edits.wanted);
+        plots.sort_unstable();
+        plots.dedup();
+        plots
+    }
+
+    /// Asks for the plots that this region does not hold, and keeps the others here. The request outlasts a rollback.
+    pub(crate) fn borrow_plots(&mut self, plots: &[Plot]) {
+        self.raw.borrow(plots, LOAN_LAPSE_MS);
+    }
+
+    /// Borrows the plots that the failed handlers need, for a caller that takes longer than a tick to try again.
+    pub(crate) fn borrow_for_slow_retry(&mut self) {
+        let plots = self.take_wanted_plots();
+        if !plots.is_empty() {
+            self.raw.borrow(&plots, SLOW_LOAN_LAPSE_MS);
+        }
+    }
+
+    /// Ends a call from the engine, whose transactions are all closed.
+    #[inline]
+    pub(crate) fn finish_edits(&mut self) {
+        if !self.edits.wanted.is_empty() {
+            let plots = self.take_wanted_plots();
+            self.borrow_plots(&plots);
+        }
+        for edit in std::mem::take(&mut self.edits.made) {
+            self.record_edit(edit);
+        }
+    }
+
+    /// Every committed edit passes here once, in order. What this writes to the state commits with the edit.
+    fn record_edit(&mut self, Edit { layer, cell, before, after, by }: Edit) {
+        tracing::trace!(target: "marchland_cells", layer, %cell, ?before, ?after, ?by, "a cell has changed");
+    }
+}
