@@ -34,7 +34,7 @@ func _initialize() -> void:
 	_main.open(_main.chest_at(cell))
 	_main.hud.put.emit("stone")
 	var listed := _main.hud.get_node("%Chest")
-	await _until(func() -> bool: return listed.get_child(-1).text == "20 Stone")
+	await _until(func() -> bool: return listed.get_child(-1).get("text") == "20 Stone")
 	_main.open(null)
 	await _until(func() -> bool: return _main.has_node("Standing/Crop"))
 
