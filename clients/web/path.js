@@ -4,6 +4,7 @@
 // The lines of its grid run through the tiles, along the sides of obstacles, and through both ends of the path. Each
 // edge is tested by walking it, so the search also obeys a game's own ground.
 
+import { CellGround, roundingOn } from './cell-ground.js';
 import { TileGround, WALKER_RADIUS_M, distance, minus } from './ground.js';
 import { sides, touches, walkAmong } from './obstacles.js';
 
@@ -85,7 +86,8 @@ function stepToward(from, to, stepM = STEP_M) {
 
 /** @type {(level: Level, at: number[]) => boolean} */
 function isFree({ ground, obstacles }, at) {
-  if (obstacles.some((box) => touches(box, at, [0, 0]))) return false;
+  if (obstacles.some((box) => touches(box, at, [0, 0], roundingOn(ground)))) return false;
+  if (ground instanceof CellGround) return ground.isFree(at);
   if (!(ground instanceof TileGround)) return true;
   const tiles = at.map((part) => [-1, 0, 1].map((side) => Math.floor((part + side * WALKER_RADIUS_M) / ground.tileM)));
   return !tiles[0].some((column) => tiles[1].some((row) => ground.isSolid(column, row)));
@@ -93,11 +95,15 @@ function isFree({ ground, obstacles }, at) {
 
 /** @type {(level: Level, from: number, goal: number, axis: number) => number[]} */
 function lines({ ground, obstacles }, from, goal, axis) {
-  const cell = ground instanceof TileGround ? ground.tileM / Math.ceil(ground.tileM / CELL_MAX_M) : 1;
+  const tileM = ground instanceof TileGround ? ground.tileM : 1;
+  const squareM = ground instanceof CellGround ? ground.cellM : tileM;
+  const cell = squareM / Math.ceil(squareM / CELL_MAX_M);
   // The middle of the narrowest corridor that a character fits in.
   const middle = (Math.floor((2 * WALKER_RADIUS_M) / cell) + 1) / 2;
   const wanted = new Set([from, goal]);
   for (let i = -RADIUS_CELLS; i < RADIUS_CELLS; i++) wanted.add((Math.floor(from / cell) + i + middle) * cell);
-  for (const box of obstacles) wanted.add(sides(box, axis)[0] - CLEARANCE_M).add(sides(box, axis)[1] + CLEARANCE_M);
+  for (const [low, high] of obstacles.map((box) => sides(box, axis, roundingOn(ground)))) {
+    wanted.add(low - CLEARANCE_M).add(high + CLEARANCE_M);
+  }
   return [...wanted].filter((line) => Math.abs(line - from) <= RADIUS_CELLS * cell).sort((a, b) => a - b);
 }

@@ -4,6 +4,7 @@
 // error that fades, so that a correction glides instead of jumping; after a discontinuity (a teleport) nothing glides.
 // A dash runs before the pending inputs, so `position` includes all of it at once. Only `shown` plays it over time.
 
+import { CellGround, roundingOn } from './cell-ground.js';
 import { distance, minus } from './ground.js';
 import { walkAmong } from './obstacles.js';
 
@@ -28,6 +29,8 @@ export const dashLeftMs = (self) => Math.min(self?.gait?.dash_left_ms ?? 0, DASH
 export class Prediction {
   /** @type {readonly import('./index.js').Obstacle[]} */
   obstacles = [];
+  /** @type {import('./chunks.js').ChunkStore|undefined} */
+  chunks;
   // Where the character is shown after each step of a dash, relative to `position`.
   #dash = [];
   #dashedMs = 0;
@@ -46,20 +49,24 @@ export class Prediction {
     return this.server?.gait?.speed ?? this.speed;
   }
 
+  // Everything that the character collides with.
+  get walls() {
+    const { ground, chunks, obstacles } = this;
+    return { ground: chunks?.cellM ? new CellGround(ground, chunks, this.server?.gait?.mover) : ground, obstacles };
+  }
+
   get isDashing() {
     return this.#dashedMs < (this.#dash.length - 1) * DASH_STEP_MS;
   }
 
   advance(at, direction, ms) {
-    let [x, z] = direction;
-    const length = Math.hypot(x, z);
+    const { ground, obstacles } = this.walls;
+    const round = roundingOn(ground);
+    const [x, z] = direction;
+    const length = round(Math.sqrt(round(round(x * x) + round(z * z))));
     if (!Number.isFinite(length)) return at;
-    if (length > 1) {
-      x /= length;
-      z /= length;
-    }
-    const way = (this.currentSpeed * ms) / 1000;
-    return walkAmong(this.ground, this.obstacles, at, [x * way, z * way]);
+    const metres = round(round(this.currentSpeed * ms) / 1000);
+    return walkAmong(ground, obstacles, at, [x, z].map((part) => round(round(part / Math.max(length, 1)) * metres)));
   }
 
   // An input of the player that was just numbered.
@@ -105,10 +112,12 @@ export class Prediction {
   // The server's position now, and after each remaining step of its dash.
   #dashSteps() {
     const { x, z, gait } = this.server;
+    const { ground, obstacles } = this.walls;
+    const round = roundingOn(ground);
     const steps = [[x, z]];
     for (let left = dashLeftMs(this.server); left > 0; left -= DASH_STEP_MS) {
-      const seconds = Math.min(left, DASH_STEP_MS) / 1000;
-      steps.push(walkAmong(this.ground, this.obstacles, steps.at(-1), [gait.dash_x * seconds, gait.dash_z * seconds]));
+      const way = [gait.dash_x, gait.dash_z].map((speed) => round(round(speed * Math.min(left, DASH_STEP_MS)) / 1000));
+      steps.push(walkAmong(ground, obstacles, steps.at(-1), way));
     }
     return steps;
   }

@@ -1,6 +1,7 @@
 // @ts-check
 // One call of `walkTo`: follows a path, and plans again when necessary. In a level, the path is a straight line.
 
+import { CellGround } from './cell-ground.js';
 import { GAP_M, distance, minus } from './ground.js';
 import { LevelPrediction } from './level-prediction.js';
 import { EXACT_M, STEP_M, findPath, isClear } from './path.js';
@@ -20,6 +21,8 @@ export class Trip {
   #stuckMoves = 0;
   /** The distance from the target at which the previous path ended. */
   #missedM = Infinity;
+  /** @type {number|undefined} that of the chunks when the path was planned */
+  #blocksRevision;
 
   /**
    * @param {import('./index.js').Vec2} target
@@ -49,11 +52,15 @@ export class Trip {
     // Until the server has run every move, it could still refuse an action as out of reach.
     if (leftM <= this.#withinM && prediction.leftMs() === 0) this.end(true);
     if (leftM <= this.#withinM || prediction.currentSpeed === 0) return undefined;
-    if (!this.#path) this.#aim = at;
-    const path = (this.#path ??= isInLevel ? [target] : findPath(prediction, at, target));
+    const { walls, chunks } = prediction;
+    if (!this.#path) {
+      this.#aim = at;
+      this.#blocksRevision = chunks?.blocksRevision;
+    }
+    const path = (this.#path ??= isInLevel ? [target] : findPath(walls, at, target));
     while (distance(at, this.#aim) < EXACT_M && path.length > 0) {
       let skipped = Math.min(SHORTCUT_MAX, path.length - 1);
-      while (skipped > 0 && !isClear(prediction, at, path[skipped])) skipped = Math.floor(skipped * 0.75);
+      while (skipped > 0 && !isClear(walls, at, path[skipped])) skipped = Math.floor(skipped * 0.75);
       this.#aim = path.splice(0, skipped + 1)[skipped];
       this.#nearestM = Infinity;
     }
@@ -61,9 +68,11 @@ export class Trip {
     this.#stuckMoves = legM < this.#nearestM - GAP_M ? 0 : this.#stuckMoves + 1;
     this.#nearestM = Math.min(this.#nearestM, legM);
     if (legM >= EXACT_M && this.#stuckMoves <= STUCK_MOVES) return minus(this.#aim, at);
+    // Cells change too often for a new search each time, so they count only when the path has failed.
+    if (this.#blocksRevision !== chunks?.blocksRevision) this.planAgain();
     // A search is bounded, so the next one may get further.
-    if (leftM < this.#missedM - STEP_M) this.planAgain(leftM);
-    else this.end(false);
+    else if (leftM < this.#missedM - STEP_M) this.planAgain(leftM);
+    else if (!(walls.ground instanceof CellGround && walls.ground.awaitsChunks(at))) this.end(false);
     return undefined;
   }
 }

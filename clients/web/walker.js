@@ -51,6 +51,8 @@ export class Walker {
   /** @type {{ isDrop: boolean, waitedMs: number }|undefined} */
   #jump;
   #wantsRelease = false;
+  /** That of the chunks which the pending moves were predicted with. */
+  #blocksRevision = 0;
 
   /** @param {Ground} ground */
   constructor(ground) {
@@ -125,9 +127,9 @@ export class Walker {
 
   /** @param {Prediction} next */
   #use(next) {
-    const { speed, pending, obstacles, corrections, server } = this.prediction;
+    const { speed, pending, obstacles, chunks, corrections, server } = this.prediction;
     if (next !== this.prediction) [this.#walkingMs, this.#jump] = [0, undefined];
-    this.prediction = Object.assign(next, { speed, pending, obstacles, corrections });
+    this.prediction = Object.assign(next, { speed, pending, obstacles, chunks, corrections });
     this.trip?.planAgain();
     if (server) next.reconcile(server);
   }
@@ -139,7 +141,9 @@ export class Walker {
     if (hasObstacles) prediction.obstacles = obstacles?.boxes.map(obstacleFrom) ?? [];
     // A dash that this frame begins is shown from its start.
     this.#fade(performance.now());
-    const state = self ?? (hasObstacles && prediction.server);
+    const revision = prediction.chunks?.blocksRevision ?? 0;
+    const state = self ?? ((hasObstacles || revision !== this.#blocksRevision) && prediction.server);
+    this.#blocksRevision = revision;
     if ((state && prediction.reconcile(state)) || hasObstacles) this.trip?.planAgain();
   }
 

@@ -5,7 +5,7 @@
 use std::f32::consts::TAU;
 
 use glam::Vec2;
-use marchland_region_core::Ground;
+use marchland_region_core::{Ground, WALKER};
 
 use super::Ctx;
 use crate::effort::MAP_OBJECTS_PER_STEP;
@@ -74,18 +74,28 @@ impl<'a> Ctx<'a> {
         self.land().objects().filter(move |object| object.is(selector))
     }
 
-    /// One of the places where new characters appear, at random.
+    /// One of the places where new characters appear, at random. If cells block a walker there, it is the nearest free
+    /// place.
     pub fn spawn_point(&mut self) -> Vec2 {
         flat(self.spawn_point_3d().into())
     }
 
-    /// Whether an entity can stand at a position.
+    /// Whether a walker can stand at a position.
     #[must_use]
     pub fn is_free(&self, at: Vec2) -> bool {
         if self.raw.level().is_some() {
             return self.on_ground(at).is_ok_and(|at| self.is_free_3d(at));
         }
-        crate::map::is_free(self.raw.ground(), at) && self.raw.obstacles().is_free(at.into())
+        self.is_on_map(at) && self.raw.is_free_for(self.raw.ground(), WALKER, at.into())
+    }
+
+    /// Like [`Ctx::is_free`], for the [kind of mover](Ctx::set_mover) of one of this region's entities.
+    pub fn is_free_for(&self, entity: Entity, at: Vec2) -> Result<bool> {
+        self.local(entity)?;
+        if self.raw.level().is_some() {
+            return Ok(self.is_free(at));
+        }
+        Ok(self.is_on_map(at) && self.raw.is_free_for(self.raw.ground(), self.raw.mover(entity), at.into()))
     }
 
     /// Whether two positions are on the map, with no wall between them.
@@ -96,8 +106,7 @@ impl<'a> Ctx<'a> {
         }
         self.is_on_map(from)
             && self.is_on_map(to)
-            && self.raw.ground().sight(from.into(), to.into()) >= 1.0
-            && self.raw.obstacles().sight(from.into(), to.into()) >= 1.0
+            && self.raw.sight_on(self.raw.ground(), from.into(), to.into()) >= 1.0
     }
 
     /// Moves an entity at once to a free position anywhere in the world, or anywhere in its instance.

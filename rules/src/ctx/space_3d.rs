@@ -15,6 +15,7 @@ use crate::{App, Entity, Error, Result, Walk};
 
 /// A hit is this far before the surface, so that it is clear on which side it is.
 const SHORT_M: f32 = 0.05;
+const STEPS_PER_SEARCHED_CELL: usize = 8;
 const SEVERAL_FLOORS: Error =
     Error::Misused("this place has several floors; give its height to the method's `_3d` form");
 
@@ -107,7 +108,10 @@ impl Ctx<'_> {
     /// Like [`Ctx::spawn_point`].
     pub fn spawn_point_3d(&mut self) -> Vec3 {
         let places = &self.land().spawn_points;
-        places[self.random().below(places.len() as u32) as usize]
+        let drawn = places[self.random().below(places.len() as u32) as usize];
+        let ([x, z], searched) = self.raw.beside_blocking_cells(self.raw.ground(), drawn.xz().into());
+        self.effort.add(searched * STEPS_PER_SEARCHED_CELL);
+        Vec3::new(x, drawn.y, z)
     }
 
     /// Whether a character fits at a position, which may be in the air.
@@ -136,7 +140,7 @@ impl Ctx<'_> {
         let (end, [a, b]) = (from.lerp(to, inside), [from, from.lerp(to, inside)].map(|at| at.xz().into()));
         let share = match self.raw.level() {
             Some(_) => self.raw.sight_3d(from.into(), end.into()),
-            None => self.raw.ground().sight(a, b).exact_min(self.raw.obstacles().sight(a, b)),
+            None => self.raw.sight_on(self.raw.ground(), a, b),
         };
         (share.exact_min(inside) < 1.0).then(|| from.lerp(end, share).move_towards(from, SHORT_M))
     }
@@ -164,11 +168,23 @@ impl Ctx<'_> {
         if self.subject == Some(entity) && self.began_at.is_none() {
             self.began_at = self.position(entity).ok();
         }
-        if !self.is_free_3d(to) || !self.raw.jump(entity, fitted) {
+        if !self.admits(entity, to) || !self.raw.jump(entity, fitted) {
             return Err(Error::Blocked(to.xz()));
         }
         self.cancel_portal(entity);
         Ok(())
+    }
+
+    /// Whether an entity can be teleported to a place on the map. The cells of another region, or of unexplored land,
+    /// are unknown here, so they move a character aside when it has arrived.
+    fn admits(&self, entity: Entity, to: Vec3) -> bool {
+        if self.raw.level().is_some() {
+            return self.is_free_3d(to);
+        }
+        let (ground, at) = (self.raw.ground(), to.xz().into());
+        ground.is_free(at)
+            && self.raw.obstacles().is_free(at)
+            && !self.raw.is_in_blocking_cell(ground, self.raw.mover(entity), at)
     }
 
     /// Like [`Ctx::walk_towards`], to the floor below a target. A path takes slopes and stairs, but no jump or fall.

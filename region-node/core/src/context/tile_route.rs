@@ -11,7 +11,10 @@ use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
 use crate::game::Game;
 use crate::ground::way::{Found, Order, Way};
+use crate::ground::{CellWalls, ExitSearch};
 use crate::level::distance;
+use crate::mover_kind::EXIT_NEAR_M;
+use crate::world::GHOST_SLOT;
 
 /// No search begins in a lane that has visited this many tiles in a tick.
 const LANE_TILES: u32 = 8_192;
@@ -63,21 +66,39 @@ impl PathWork {
 }
 
 impl<G: Game> Context<'_, G> {
-    /// Like [`Ground::way`](crate::Ground::way) from an entity's position, and around placed walls too.
+    /// Like [`Ground::way`](crate::Ground::way) from an entity's position, and around placed walls and the cells
+    /// that block its kind of mover too.
     ///
     /// # Errors
-    /// The entity must stay where it is: [`Walk::NoPath`], or [`Walk::Walking`] while its search is postponed.
+    /// The entity must stay where it is: [`Walk::NoPath`], or [`Walk::Walking`] while its search is postponed,
+    /// or the land on its way is being explored.
     pub fn next_waypoint(&mut self, entity: EntityId, to: [f32; 2], within_m: f32) -> Result<[f32; 2], Walk> {
         let [x, _, z] = self.position(entity).ok_or(Walk::NoPath)?;
         let from = [x, z];
         let ground = self.ground();
         let obstacles = self.obstacles();
-        if is_bare(self.behaviour()) || !obstacles.needs_tiles(ground, from, to, within_m) {
+        let layered = self.ground_at(ground, self.slot_of(entity).unwrap_or(GHOST_SLOT));
+        let cells = layered.cells.as_ref();
+        // The land has been asked for, and the answer may be different once it is there.
+        let awaits_land = || cells.is_some_and(CellWalls::has_met_unknown);
+        let no_path = || if awaits_land() { Walk::Walking } else { Walk::NoPath };
+        if let Some(cells) = cells {
+            if cells.is_in_wall(from) {
+                let search = ExitSearch { ground, cells, obstacles, at: from, within_m: EXIT_NEAR_M };
+                return search.on_foot(|_| true).exit.map(|exit| exit.waypoint).ok_or_else(no_path);
+            }
+            if let Some(exit) = obstacles.way_out(&layered, from) {
+                return Ok(exit);
+            }
+        } else if is_bare(self.behaviour()) || !obstacles.needs_tiles(ground, from, to, within_m) {
             return obstacles.way(ground, from, to, within_m).ok_or(Walk::NoPath);
         }
-        let way = Way::new(ground, obstacles, from, to, within_m).ok_or(Walk::NoPath)?;
+        let way = Way::new(ground, cells, obstacles, from, to, within_m).ok_or_else(no_path)?;
         if way.is_straight() {
             return Ok(to);
+        }
+        if awaits_land() {
+            return Err(Walk::Walking);
         }
         let now_ms = self.now_ms();
         let target = [to[0], 0.0, to[1]];
@@ -102,6 +123,7 @@ impl<G: Game> Context<'_, G> {
         let (found, tiles) = lane.map_or((Found::Unfinished, 0), |_| way.search(Order::Directed, limit));
         match found {
             Found::Unfinished => work.earliest_ms[1] = work.earliest_ms[1].min(due_ms),
+            Found::Path(points) if points.is_empty() && awaits_land() => route.corners.clear(),
             Found::Path(points) => {
                 route.is_blocked = points.is_empty();
                 route.corners = points.into_iter().rev().map(|[x, z]| [x, 0.0, z]).collect();

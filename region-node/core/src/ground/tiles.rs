@@ -1,8 +1,5 @@
 //! Ground of square tiles, each free or solid, as designers draw it.
 //!
-//! A walker is swept as a square, first east or west, then north or south: exact for each axis, without tunnelling
-//! through thin walls, and sliding along them comes by itself.
-//!
 //! A grid may be repeated ([`TileGround::repeated`]): copies of it lie side by side and share its tiles. Where two
 //! copies meet, the outermost tiles of both are free, so that a wall around the grid is a wall around the whole.
 
@@ -10,7 +7,8 @@ use std::sync::Arc;
 
 use marchland_types::exact::Exact;
 
-use super::{Ground, WALKER_RADIUS_M};
+use super::Ground;
+use super::squares::Squares;
 
 /// Kept between a walker and a wall, so that rounding never puts it inside: 2⁻¹⁰ m.
 pub(super) const GAP_M: f32 = 1.0 / 1024.0;
@@ -127,47 +125,13 @@ impl TileGround {
     }
 
     #[inline]
-    fn tile(&self, metres: f32) -> i32 {
-        // A cast saturates and truncates; subtracting one below zero makes it the floor, cheaper than `floor` without
-        // SSE4.1.
-        let tile = metres / self.tile_m;
-        let truncated = tile as i32;
-        if tile < truncated as f32 { truncated - 1 } else { truncated }
-    }
-
-    fn line_is_solid(&self, along: i32, across: [i32; 2], swap: bool) -> bool {
-        (across[0]..=across[1]).any(|at| if swap { self.is_solid(at, along) } else { self.is_solid(along, at) })
+    fn squares(&self) -> Squares<impl Fn([i32; 2]) -> bool> {
+        Squares { side_m: self.tile_m, is_solid: move |[x, z]: [i32; 2]| self.is_solid(x, z) }
     }
 
     /// Whether a walker fits everywhere in the rectangle with these opposite corners.
     pub(super) fn is_free_between(&self, a: [f32; 2], b: [f32; 2]) -> bool {
-        let tiles = |axis: usize| {
-            let [low, high] = if a[axis] > b[axis] { [b[axis], a[axis]] } else { [a[axis], b[axis]] };
-            [self.tile(low - WALKER_RADIUS_M), self.tile(high + WALKER_RADIUS_M)]
-        };
-        let [west, east] = tiles(0);
-        let lanes = tiles(1);
-        (west..=east).all(|x| !self.line_is_solid(x, lanes, false))
-    }
-
-    /// Moves along one axis; `swap` means south instead of east.
-    fn slide(&self, from: f32, by: f32, across: f32, swap: bool) -> f32 {
-        let lanes = [self.tile(across - WALKER_RADIUS_M), self.tile(across + WALKER_RADIUS_M)];
-        let to = from + by;
-        if by > 0.0 {
-            for along in self.tile(from + WALKER_RADIUS_M) + 1..=self.tile(to + WALKER_RADIUS_M) {
-                if self.line_is_solid(along, lanes, swap) {
-                    return from.exact_max(along as f32 * self.tile_m - WALKER_RADIUS_M - GAP_M);
-                }
-            }
-        } else if by < 0.0 {
-            for along in (self.tile(to - WALKER_RADIUS_M)..self.tile(from - WALKER_RADIUS_M)).rev() {
-                if self.line_is_solid(along, lanes, swap) {
-                    return from.exact_min((along + 1) as f32 * self.tile_m + WALKER_RADIUS_M + GAP_M);
-                }
-            }
-        }
-        to
+        self.squares().is_free_between(a, b)
     }
 }
 
@@ -175,8 +139,8 @@ impl Ground for TileGround {
     fn walk(&self, from: [f32; 2], by: [f32; 2]) -> [f32; 2] {
         // Nobody walks across the world in one step; a huge step would visit as many tiles.
         let most = 64.0 * self.tile_m;
-        let x = self.slide(from[0], by[0].clamp(-most, most), from[1], false);
-        let z = self.slide(from[1], by[1].clamp(-most, most), x, true);
+        let x = self.squares().slide(from, 0, from[0] + by[0].clamp(-most, most), |_| GAP_M);
+        let z = self.squares().slide([x, from[1]], 1, from[1] + by[1].clamp(-most, most), |_| GAP_M);
         [x, z]
     }
 
@@ -185,31 +149,8 @@ impl Ground for TileGround {
     }
 
     fn sight(&self, from: [f32; 2], to: [f32; 2]) -> f32 {
-        // Amanatides and Woo: from tile to tile along the line, by the axis whose border is nearer.
-        let way = [to[0] - from[0], to[1] - from[1]];
-        let mut tile = [self.tile(from[0]), self.tile(from[1])];
-        let goal = [self.tile(to[0]), self.tile(to[1])];
         let [wide, deep] = self.whole();
-        let steps =
-            (goal[0].abs_diff(tile[0]).saturating_add(goal[1].abs_diff(tile[1]))).min(4 * SIDE_MAX.max(wide).max(deep));
-        let border = |axis: usize, tile: i32| {
-            let at = if way[axis] > 0.0 { tile + 1 } else { tile } as f32 * self.tile_m;
-            if way[axis] == 0.0 { f32::INFINITY } else { (at - from[axis]) / way[axis] }
-        };
-        let mut share = 0.0;
-        for _ in 0..=steps {
-            if self.is_solid(tile[0], tile[1]) {
-                return share;
-            }
-            if tile == goal {
-                return 1.0;
-            }
-            let next = [border(0, tile[0]), border(1, tile[1])];
-            let axis = usize::from(next[1] < next[0]);
-            share = next[axis].clamp(share, 1.0);
-            tile[axis] += if way[axis] > 0.0 { 1 } else { -1 };
-        }
-        1.0
+        self.squares().sight(from, to, 4 * SIDE_MAX.max(wide).max(deep))
     }
 
     fn way(&self, from: [f32; 2], to: [f32; 2], within_m: f32) -> Option<[f32; 2]> {

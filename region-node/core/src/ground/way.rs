@@ -9,7 +9,7 @@ use marchland_types::exact::Exact;
 
 use super::boxes::around;
 use super::tiles::GAP_M;
-use super::{Ground, Obstacles, TileGround};
+use super::{CellWalls, Ground, Obstacles, TileGround};
 
 /// Tiles to each side of the start that are looked at, at most.
 const REACH_MAX: i32 = 48;
@@ -22,6 +22,8 @@ const TRIES_AT_ONCE: u32 = 16;
 const POINTS_MAX: usize = 32;
 /// A directed search that has visited this many tiles checks whether the start is in a pen of at most that size.
 const PEN_TILES: u32 = 512;
+/// An obstacle that reaches less far into a cell does not cover it. Rounding would swallow [`GAP_M`] at 64 km.
+const CELL_INSET_M: f32 = 1.0 / 128.0;
 /// In place of a tile's distance from the goal, whose own is 1.
 const COVERED: u16 = 0;
 const UNSEEN: u16 = u16::MAX;
@@ -46,6 +48,8 @@ pub(crate) enum Found {
 pub(crate) struct Way<'a, G> {
     ground: &'a G,
     tiles: Option<&'a TileGround>,
+    /// Each is one of the tiles or squares.
+    cells: Option<&'a CellWalls<'a>>,
     obstacles: &'a Obstacles,
     from: [f32; 2],
     to: [f32; 2],
@@ -63,7 +67,7 @@ pub(super) fn next(
     to: [f32; 2],
     within_m: f32,
 ) -> Option<[f32; 2]> {
-    let way = Way::new(ground, obstacles, from, to, within_m)?;
+    let way = Way::new(ground, None, obstacles, from, to, within_m)?;
     if way.is_straight() {
         return Some(to);
     }
@@ -82,6 +86,7 @@ fn neighbours([x, z]: Tile) -> [Tile; 4] {
 impl<'a, G: Ground> Way<'a, G> {
     pub(crate) fn new(
         ground: &'a G,
+        cells: Option<&'a CellWalls<'a>>,
         obstacles: &'a Obstacles,
         from: [f32; 2],
         to: [f32; 2],
@@ -91,7 +96,8 @@ impl<'a, G: Ground> Way<'a, G> {
         let tile_m = tiles.map_or(1.0, TileGround::tile_m);
         let reach = ((within_m / tile_m) as i32).clamp(1, REACH_MAX);
         let [start, goal] = [from, to].map(|at| tile_of(at, tile_m));
-        Some(Self { ground, tiles, obstacles, from, to, tile_m, reach, start, goal }).filter(|way| way.is_open(goal))
+        let way = Self { ground, tiles, cells, obstacles, from, to, tile_m, reach, start, goal };
+        way.is_open(goal).then_some(way)
     }
 
     fn middle(&self, tile: Tile) -> [f32; 2] {
@@ -103,7 +109,13 @@ impl<'a, G: Ground> Way<'a, G> {
     }
 
     fn is_open(&self, tile @ [x, z]: Tile) -> bool {
-        self.is_near(tile) && self.tiles.map_or_else(|| self.ground.is_free(self.middle(tile)), |it| !it.is_solid(x, z))
+        self.is_near(tile)
+            && self.tiles.map_or_else(|| self.ground.is_free(self.middle(tile)), |it| !it.is_solid(x, z))
+            && !self.is_blocked_by_cell(tile)
+    }
+
+    fn is_blocked_by_cell(&self, tile: Tile) -> bool {
+        self.cells.is_some_and(|cells| cells.blocks(tile))
     }
 
     fn steps_from_start(&self, [x, z]: Tile) -> u32 {
@@ -124,15 +136,25 @@ impl<'a, G: Ground> Way<'a, G> {
         let Self { from, to, .. } = *self;
         match self.start == self.goal {
             true => self.obstacles.is_clear(from, to) || self.sees(from, to),
-            false => is_straight(self.ground, from, to) && self.obstacles.is_clear(from, to),
+            false => self.is_line_free() && self.obstacles.is_clear(from, to),
         }
     }
 
+    fn is_line_free(&self) -> bool {
+        let line = [self.from, self.to];
+        let tiles = if self.ground.has_tile_paths() { self.tiles } else { None };
+        let passes =
+            |it: &CellWalls<'_>| is_straight(line, |a, b| it.is_free_between(a, b), |at| it.is_free_between(at, at));
+        is_straight(line, |a, b| tiles.is_some_and(|it| it.is_free_between(a, b)), |at| self.ground.is_free(at))
+            && self.cells.is_none_or(passes)
+    }
+
     /// The next point of an earlier search, whose points come last first. `None` if the walker has left that path, has
-    /// reached its end, or is cut off from it.
+    /// reached its end, or is cut off from it, or if a cell blocks the rest of it.
     pub(crate) fn along(&self, points: impl Iterator<Item = [f32; 2]>) -> Option<[f32; 2]> {
         let steps = |point| self.steps_from_start(tile_of(point, self.tile_m));
-        let (rank, next) = points.enumerate().find(|(_, point)| steps(*point) <= 1 && self.sees(self.from, *point))?;
+        let uncut = points.take_while(|point| !self.is_blocked_by_cell(tile_of(*point, self.tile_m)));
+        let (rank, next) = uncut.enumerate().find(|(_, point)| steps(*point) <= 1 && self.sees(self.from, *point))?;
         (rank > 0 || steps(next) > 0).then_some(next)
     }
 
@@ -181,8 +203,9 @@ impl<'a, G: Ground> Way<'a, G> {
 
     fn unsearched(&self) -> Vec<u16> {
         let mut distances = vec![UNSEEN; (2 * self.reach as usize + 1).pow(2)];
+        let inset_m = if self.cells.is_some() { CELL_INSET_M } else { GAP_M };
         for rect in self.obstacles.within(around([self.from; 2], (self.reach + 1) as f32 * self.tile_m)) {
-            let [low, high] = around(rect, -GAP_M).map(|corner| tile_of(corner, self.tile_m));
+            let [low, high] = around(rect, -inset_m).map(|corner| tile_of(corner, self.tile_m));
             let covered = (low[1]..=high[1]).flat_map(|z| (low[0]..=high[0]).map(move |x| [x, z]));
             covered.filter(|tile| self.is_near(*tile)).for_each(|tile| distances[self.index(tile)] = COVERED);
         }
@@ -213,20 +236,23 @@ impl<'a, G: Ground> Way<'a, G> {
     }
 }
 
-/// Whether a walker gets from one place to the other in a straight line.
-fn is_straight(ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> bool {
+/// Whether a walker gets from one place to the other in a straight line. `is_free_between` tests a rectangle, and may
+/// be wrong only by saying no.
+fn is_straight(
+    [from, to]: [[f32; 2]; 2],
+    is_free_between: impl Fn([f32; 2], [f32; 2]) -> bool,
+    is_free: impl Fn([f32; 2]) -> bool,
+) -> bool {
     let by = [to[0] - from[0], to[1] - from[1]];
     let farther = by[0].abs().exact_max(by[1].abs());
     let tries = (farther / TRY_EVERY_M) as u32 + 1;
     let point = |at: u32| [0, 1].map(|axis| from[axis] + by[axis] * (at as f32 / tries as f32));
-    let tiles = if ground.has_tile_paths() { ground.tiles() } else { None };
     // Most stretches are far from any wall, so one test covers all their points.
-    let is_free = |first: u32| {
+    let is_stretch_free = |first: u32| {
         let last = tries.min(first + TRIES_AT_ONCE - 1);
-        tiles.is_some_and(|tiles| tiles.is_free_between(point(first), point(last)))
-            || (first..=last).all(|at| ground.is_free(point(at)))
+        is_free_between(point(first), point(last)) || (first..=last).all(|at| is_free(point(at)))
     };
-    tries <= TRIES_MAX && (1..=tries).step_by(TRIES_AT_ONCE as usize).all(is_free)
+    tries <= TRIES_MAX && (1..=tries).step_by(TRIES_AT_ONCE as usize).all(is_stretch_free)
 }
 
 #[cfg(test)]
@@ -270,7 +296,8 @@ mod tests {
         let visited = |is_solid: fn(i32, i32) -> bool, order| {
             let solid = (0..10_000).map(|at| is_solid(at % 100 - 50, at / 100 - 50)).collect();
             let ground = TileGround::new(100, 1.0, solid).unwrap();
-            Way::new(&ground, &Obstacles::default(), [50.5; 2], [64.5, 50.5], 50.0).unwrap().search(order, u32::MAX).1
+            let obstacles = Obstacles::default();
+            Way::new(&ground, None, &obstacles, [50.5; 2], [64.5, 50.5], 50.0).unwrap().search(order, u32::MAX).1
         };
         let cases: [fn(i32, i32) -> bool; 2] = [|x, z| [x, z] == [7, 0], |x, z| x.abs().max(z.abs()) == 3];
         for is_solid in cases {
@@ -286,7 +313,7 @@ mod tests {
         ) {
             let ground = TileGround::new(12, 1.0, solid).unwrap();
             let obstacles = Obstacles::new([([wall, [wall[0] + 0.2, wall[1] + 4.0]], [0.0; 2])].into_iter());
-            if let Some(way) = Way::new(&ground, &obstacles, from, to, 50.0).filter(|way| !way.is_straight()) {
+            if let Some(way) = Way::new(&ground, None, &obstacles, from, to, 50.0).filter(|it| !it.is_straight()) {
                 let [old, new] = [Order::BreadthFirst, Order::Directed].map(|order| {
                     let (Found::Path(points), _) = way.search(order, u32::MAX) else { unreachable!() };
                     assert_eq!(way.along(points.iter().rev().copied()).is_some(), !points.is_empty());

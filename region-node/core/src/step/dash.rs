@@ -8,13 +8,16 @@ use std::collections::BTreeMap;
 
 use marchland_proto::records::Gait;
 use marchland_types::EntityId;
+use marchland_types::Plot;
 use marchland_types::limits::TICK_MS;
 
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
 use crate::context::Context;
 use crate::game::Game;
-use crate::ground::Ground;
+use crate::ground::boxes::around;
+use crate::ground::{Ground, WALKER_RADIUS_M};
+use crate::layer::BLOCKS_WALKER;
 use crate::region::Region;
 use crate::world::World;
 
@@ -41,7 +44,23 @@ impl Component for Dash {
     }
 }
 
+fn step_of(velocity: [f32; 2]) -> [f32; 2] {
+    velocity.map(|part| part * TICK_MS as f32 / 1000.0)
+}
+
 impl World {
+    /// Asks for the land that the next step of each dash needs, so that it is explored before that step.
+    pub(crate) fn want_land_for_dashes(&self) {
+        let (Some(grid), Some(dashes)) = (self.grid(), self.state.components.typed::<Dash>()) else { return };
+        for (slot, _) in dashes.iter() {
+            let (Some(dash), Some(body)) = (self.dash_at(slot), self.state.bodies.get(slot)) else { continue };
+            let [x, _, z] = body.position;
+            let [east, south] = step_of(dash.velocity).map(|by| by.clamp(-grid.plot_m(), grid.plot_m()));
+            let [first, last] = around([[x, z], [x + east, z + south]], WALKER_RADIUS_M).map(|at| grid.plot_at(at));
+            Plot::between(first, last).for_each(|plot| self.want_plot(plot));
+        }
+    }
+
     fn dash_at(&self, slot: u32) -> Option<Dash> {
         let dash = *self.get_at::<Dash>(slot)?;
         (dash.ticks_left > 0 && dash.discontinuity == self.state.bodies.get(slot)?.discontinuity).then_some(dash)
@@ -95,7 +114,7 @@ impl<G: Game> Region<G> {
     fn dash_one(&mut self, slot: u32, velocity: [f32; 2]) -> Option<()> {
         let (ground, mut body) = (&**self.ground.as_ref()?, *self.world.state.bodies.get(slot)?);
         let (from, tick) = (body.position, self.world.tick());
-        let [x, z] = self.world.walked(ground, [from[0], from[2]], velocity.map(|part| part * TICK_MS as f32 / 1000.0));
+        let [x, z] = self.world.walked(ground, slot, [from[0], from[2]], step_of(velocity));
         body.position = [x, ground.height([x, z]), z];
         if let Some(mover) = self.world.mover_mut(slot) {
             // The tick is spent, so it cannot be saved up for walking.
@@ -113,13 +132,18 @@ impl<G: Game> Region<G> {
         let flight = self.world.flight_at(slot);
         let (rise, ahead_ms) = flight.map_or((None, 0), |flight| (flight.rise, flight.ahead_ms as u16));
         let is_assumed = speed == self.game.max_speed() && !self.game.has_changed_max_speed();
-        (!is_assumed || dash_left_ms > 0 || flight.is_some()).then_some(Gait {
+        let mover = match self.world.mover_mask_at(slot) {
+            BLOCKS_WALKER => 0,
+            other => other,
+        };
+        (!is_assumed || dash_left_ms > 0 || flight.is_some() || mover != 0).then_some(Gait {
             speed,
             dash,
             dash_left_ms,
             rise,
             ahead_ms,
             jump_state: flight.map_or(0, |flight| flight.jumps.0),
+            mover,
         })
     }
 }

@@ -10,14 +10,18 @@ use marchland_types::limits::TICK_MS;
 
 use crate::entity::Body;
 use crate::game::Game;
-use crate::ground::{Ground, Obstacles};
+use crate::ground::{Exit, ExitSearch, Ground, Obstacles};
+use crate::mover_kind::{EXIT_FAR_M, EXIT_NEAR_M};
 use crate::region::Region;
 
 /// Queued movement time that is left to the coming ticks.
 pub(crate) const BACKLOG_KEPT_MS: u32 = 100;
+/// A longer way out of blocking cells is shown as a teleport.
+const PUSH_MAX_M: f32 = 3.0;
 
 impl<G: Game> Region<G> {
     pub(crate) fn move_all(&mut self) {
+        self.leave_cells();
         self.leave_obstacles();
         let dashed = self.run_dashes();
         let obstacles = self.world.obstacles().clone();
@@ -34,6 +38,32 @@ impl<G: Game> Region<G> {
         self.walking = walking;
     }
 
+    /// Moves the characters that are in blocking cells to the nearest free place. One that is far from any can cross
+    /// those cells meanwhile.
+    fn leave_cells(&mut self) {
+        let world = &self.world;
+        let (Some(ground), Some(_)) = (self.ground.as_deref(), world.grid()) else { return };
+        let stuck = Vec::from_iter(world.state.movers.iter().filter_map(|(slot, _)| {
+            let (body, cells) = (world.state.bodies.get(slot)?, world.ground_at(ground, slot).cells?);
+            cells.is_in_wall([body.position[0], body.position[2]]).then_some((slot, *body, cells))
+        }));
+        let mut freed = Vec::new();
+        for (rank, (slot, body, cells)) in stuck.iter().enumerate() {
+            // They take turns at the long search.
+            let within_m = if world.tick().0 % stuck.len() as u64 == rank as u64 { EXIT_FAR_M } else { EXIT_NEAR_M };
+            let at = [body.position[0], body.position[2]];
+            let search = ExitSearch { ground, cells, obstacles: world.obstacles(), at, within_m };
+            let is_in_reach = |place| world.reach().nearest(at, place) == place;
+            let Some(Exit { place: [x, z], .. }) = search.by_any_means(is_in_reach).exit else { continue };
+            let is_jump = (x - at[0]).abs() + (z - at[1]).abs() > PUSH_MAX_M;
+            let discontinuity = body.discontinuity.wrapping_add(is_jump.into());
+            freed.push((*slot, Body { position: [x, ground.height([x, z]), z], discontinuity, ..*body }));
+        }
+        for (slot, body) in freed {
+            self.world.put_body(slot, Some(body));
+        }
+    }
+
     /// Moves the characters on whom a door has closed to its nearer side.
     fn leave_obstacles(&mut self) {
         let (world, obstacles) = (&self.world, self.world.obstacles());
@@ -44,6 +74,7 @@ impl<G: Game> Region<G> {
         let freed = world.state.movers.iter().filter_map(|(slot, _)| {
             let body = world.state.bodies.get(slot)?;
             let at = [body.position[0], body.position[2]];
+            let ground = &world.ground_at(ground, slot);
             let [x, z] = world.reach().walked(ground, at, obstacles.way_out(ground, at)?);
             Some((slot, Body { position: [x, ground.height([x, z]), z], ..*body }))
         });
@@ -69,7 +100,10 @@ impl<G: Game> Region<G> {
         let (entity, mut body) = (view.identity.entity, *view.body);
         let speed = self.speed_of(entity);
         let reach = self.world.reach();
-        let (Some(ground), Some(mover)) = (&self.ground, self.world.state.movers.get_mut(slot)) else { return };
+        let (Some(ground), Some(stored)) = (&self.ground, self.world.state.movers.get_mut(slot)) else { return };
+        // It is taken out, because the ground borrows the world's cells.
+        let mut mover = std::mem::take(stored);
+        let ground = self.world.ground_at(&**ground, slot);
         let from = body.position;
         let credit_ms = mover.credit_at(tick);
         let even_ms = (TICK_MS as u32).max(mover.backlog_ms().saturating_sub(BACKLOG_KEPT_MS));
@@ -82,11 +116,8 @@ impl<G: Game> Region<G> {
             }
             let distance = speed * step_ms as f32 / 1000.0;
             let start = [body.position[0], body.position[2]];
-            let [x, z] = reach.walked(
-                &**ground,
-                start,
-                obstacles.walk(&**ground, start, next.direction.map(|part| part * distance)),
-            );
+            let to = obstacles.walk(&ground, start, next.direction.map(|part| part * distance));
+            let [x, z] = reach.walked(&ground, start, to);
             body.position = [x, ground.height([x, z]), z];
             body.yaw = next.yaw;
             next.left_ms -= step_ms;
@@ -102,6 +133,9 @@ impl<G: Game> Region<G> {
         if used_ms > 0 {
             mover.credit_ms = credit_ms - used_ms;
             mover.credit_tick = tick;
+        }
+        if let Some(stored) = self.world.state.movers.get_mut(slot) {
+            *stored = mover;
         }
         body.velocity = velocity(from, &body, used_ms);
         self.world.put_body(slot, Some(body));
