@@ -4,11 +4,13 @@
 
 import { AccountError } from './accounts.js';
 import { Calls, deadline } from './calls.js';
+import { ChunkStore } from './chunks.js';
 import { Code, CodecError } from './codec.js';
 import { Entity, radians, sameBytes } from './entities.js';
 import { RefusedError, SessionError } from './errors.js';
 import { NO_WALLS, OpenGround, TileGround, groundFrom, groundFromWalls, widthOf } from './ground.js';
 import { Levels } from './levels.js';
+import { MapLayers } from './map-layers.js';
 import { Codec, findSubclasses, plainCode, splitComponents, wouldMisread } from './schema.js';
 import { Session } from './session.js';
 import { developmentToken, fetchPage, reachable } from './sign-in.js';
@@ -41,6 +43,8 @@ export class Client {
   /** @type {Calls|undefined} */
   #calls;
   #world = new World();
+  #chunks = new ChunkStore();
+  #layers = new MapLayers(this.#chunks, () => this.schema, this.#decode.bind(this));
   #walker;
   #worldGround;
   /** @type {client_Walls|undefined} the walls that the server sent for the map of `#worldGround` */
@@ -85,6 +89,7 @@ export class Client {
     this.#levels = new Levels(options);
     this.#worldGround = options.ground ?? NO_WALLS;
     this.#walker = new Walker(this.#worldGround);
+    this.#walker.prediction.chunks = this.#chunks;
     this.schema = options.schema;
   }
 
@@ -166,6 +171,10 @@ export class Client {
 
   get nearbyObstacles() {
     return this.#walker.prediction.obstacles;
+  }
+
+  get mapLayers() {
+    return this.#layers;
   }
 
   get isDashing() {
@@ -316,6 +325,14 @@ export class Client {
   }
 
   /**
+   * @param {string} layer
+   * @param {(cell: Vec2, value: any) => void} listener
+   */
+  onCell(layer, listener) {
+    return this.#listen(`cell ${layer}`, (/** @type {Vec2} */ cell) => listener(cell, this.#layers.get(layer, cell)));
+  }
+
+  /**
    * @param {string} key
    * @param {Function} listener
    */
@@ -410,8 +427,12 @@ export class Client {
     this.#own = {};
     this.#walker.walk({ x: 0, y: 0 });
     this.#walker.prediction.obstacles = [];
+    const world = this.#world;
     this.#world = new World();
-    this.#updateEntities();
+    world.clear();
+    this.#updateEntities(world);
+    this.#chunks.clear();
+    this.#announceCells();
     if (this.#instance) {
       this.#changeMap(null);
       this.#emit('instance', null);
@@ -431,6 +452,7 @@ export class Client {
     prediction.speed = welcome.max_speed;
     prediction.restart(resumed ? welcome.next_seq : Infinity);
     if (!resumed) this.#calls?.restart();
+    if (!resumed) this.#chunks.clear();
     if (!this.#entering) this.#stopGivingUp();
     // The session resends its unacknowledged inputs after this callback. A listener's calls must follow those.
     queueMicrotask(() => {
@@ -455,11 +477,13 @@ export class Client {
     const needsWalls = instance || this.#worldGround === NO_WALLS || walls?.level_id;
     if (needsWalls && walls && walls !== this.#packedWalls) this.#unpack(walls);
     if (this.#wantedLevel) this.#loadLevel();
+    this.#chunks.apply(frame.layers, frame.full);
     this.#world.apply(frame, performance.now());
     this.#walker.apply(frame);
-    if (frame.full || frame.enters.length + frame.leaves.length + frame.looks.length > 0) this.#updateEntities();
+    this.#updateEntities();
     if (isOtherMap && this.#calls) this.#emit('instance', instance);
     if (levelBefore && !this.currentLevel) this.#emit('level', undefined);
+    this.#announceCells();
     this.#checkLanded();
     for (const { kind, body, x, y, z } of frame.area_events) {
       this.#onEvent(kind, body, { x: metres(x), y: metres(y), z: metres(z) });
@@ -492,7 +516,7 @@ export class Client {
     this.#walker.changeMap();
     this.#walker.useGround(instance ? NO_WALLS : this.#worldGround);
     // Even an entity that comes along leaves the view, so that nothing is drawn between two maps.
-    this.#world.byAlias.clear();
+    this.#world.clear();
     this.#updateEntities();
   }
 
@@ -599,8 +623,16 @@ export class Client {
     if (event.name) this.#emit(`event ${event.name}`, value, at, at3d);
   }
 
-  #updateEntities() {
-    const { left, entered, changed } = Entity.update(this.#entities, this.#world, () => this.#walker.inLevel);
+  #announceCells() {
+    // A listener may end the session, which calls this again.
+    for (let news; (news = this.#chunks.takeNews());) {
+      if (news.what === 'cell') this.#emit(`cell ${news.layer}`, news.cell);
+      else this.#emit(news.what, news.layer, news.cells);
+    }
+  }
+
+  #updateEntities(world = this.#world) {
+    const { left, entered, changed } = Entity.update(this.#entities, world, () => this.#walker.inLevel);
     for (const entity of [...entered, ...changed]) this.#decodeLook(entity);
     for (const entity of left) this.#emit('leave', entity);
     for (const entity of entered) this.#emit('enter', entity);

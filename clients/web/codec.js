@@ -557,13 +557,15 @@ function write_client_ClientMessage(w, m) {
  * @property {boolean} can_wait - the client knows Waiting, and stays in the queue for as long as it takes
  * @property {boolean} wants_walls - the client predicts movement, and wants Walls
  * @property {number} visible_max - how many entities the client can have in view, up to 256; 0 means 64
+ * @property {boolean} wants_layers - the client wants the chunks around it, and accepts messages of 384 KiB
+ * @property {number} still_max - How many still entities it can have in view besides, up to 65,536, in messages of 384 KiB. 0: they count as others.
  * @property {'sign_in'|'resume'|undefined} how - which is set
  */
 function new_client_Hello() {
-  return { protocol_version: 0, sign_in: undefined, resume: undefined, client_name: '', can_wait: false, wants_walls: false, visible_max: 0, how: undefined };
+  return { protocol_version: 0, sign_in: undefined, resume: undefined, client_name: '', can_wait: false, wants_walls: false, visible_max: 0, wants_layers: false, still_max: 0, how: undefined };
 }
 
-const known_client_Hello = new Set([1, 2, 3, 4, 5, 6, 7]);
+const known_client_Hello = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9]);
 
 function read_client_Hello(r, m) {
   while (r.pos < r.limit) {
@@ -599,6 +601,12 @@ function read_client_Hello(r, m) {
         break;
       case 56:
         m.visible_max = r.uint32();
+        break;
+      case 64:
+        m.wants_layers = r.bool();
+        break;
+      case 72:
+        m.still_max = r.uint32();
         break;
       default:
         r.skip(tag, known_client_Hello);
@@ -640,6 +648,14 @@ function write_client_Hello(w, m) {
   if (m.visible_max !== undefined && m.visible_max !== 0) {
     w.tag(56);
     w.uint32(m.visible_max);
+  }
+  if (m.wants_layers) {
+    w.tag(64);
+    w.bool(m.wants_layers);
+  }
+  if (m.still_max !== undefined && m.still_max !== 0) {
+    w.tag(72);
+    w.uint32(m.still_max);
   }
 }
 
@@ -1444,12 +1460,16 @@ function write_client_Welcome(w, m) {
  * @property {boolean} resync - pushes may be missing before this frame: fetch the state that they describe
  * @property {client_Instance|undefined} instance - only in a full frame: the instance that the character is in; absent in the world
  * @property {client_Obstacles|undefined} obstacles - replaces the earlier ones; absent if they are unchanged, or in a full frame if none
+ * @property {client_Enter[]} still - still entities that come into view or have changed; they have no alias
+ * @property {number|bigint[]} still_leaves - still entities that go out of view
+ * @property {boolean} still_pending - the still entities since the last full frame are incomplete: keep the earlier ones
+ * @property {client_Layers|undefined} layers - absent if nothing changed; in a full frame, if the map has no layers
  */
 function new_client_Frame() {
-  return { region: 0, tick: 0, server_ms: 0, time_rate: 0, applied_seq: 0, self: undefined, enters: [], leaves: new Uint8Array(0), motion: new Uint8Array(0), looks: [], replies: [], full: false, area_events: [], frame_seq: 0, pushes: [], resync: false, instance: undefined, obstacles: undefined };
+  return { region: 0, tick: 0, server_ms: 0, time_rate: 0, applied_seq: 0, self: undefined, enters: [], leaves: new Uint8Array(0), motion: new Uint8Array(0), looks: [], replies: [], full: false, area_events: [], frame_seq: 0, pushes: [], resync: false, instance: undefined, obstacles: undefined, still: [], still_leaves: [], still_pending: false, layers: undefined };
 }
 
-const known_client_Frame = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18]);
+const known_client_Frame = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22]);
 
 function read_client_Frame(r, m) {
   while (r.pos < r.limit) {
@@ -1538,6 +1558,33 @@ function read_client_Frame(r, m) {
         {
           const outer = r.enter();
           m.obstacles = read_client_Obstacles(r, m.obstacles ?? new_client_Obstacles());
+          r.leave(outer);
+        }
+        break;
+      case 154:
+        {
+          const outer = r.enter();
+          m.still.push(read_client_Enter(r, new_client_Enter()));
+          r.leave(outer);
+        }
+        break;
+      case 160:
+        m.still_leaves.push(r.uint64());
+        break;
+      case 162:
+        {
+          const outer = r.enter();
+          while (r.pos < r.limit) m.still_leaves.push(r.uint64());
+          r.leave(outer);
+        }
+        break;
+      case 168:
+        m.still_pending = r.bool();
+        break;
+      case 178:
+        {
+          const outer = r.enter();
+          m.layers = read_client_Layers(r, m.layers ?? new_client_Layers());
           r.leave(outer);
         }
         break;
@@ -1636,6 +1683,507 @@ function write_client_Frame(w, m) {
     const start = w.begin();
     write_client_Obstacles(w, m.obstacles);
     w.end(start);
+  }
+  for (const value of m.still ?? []) {
+    w.tag(154);
+    const start = w.begin();
+    write_client_Enter(w, value);
+    w.end(start);
+  }
+  if (m.still_leaves !== undefined && m.still_leaves.length > 0) {
+    w.tag(162);
+    const start = w.begin();
+    for (const value of m.still_leaves) w.uint64(value);
+    w.end(start);
+  }
+  if (m.still_pending) {
+    w.tag(168);
+    w.bool(m.still_pending);
+  }
+  if (m.layers !== undefined) {
+    w.tag(178);
+    const start = w.begin();
+    write_client_Layers(w, m.layers);
+    w.end(start);
+  }
+}
+
+/**
+ * The cells around the character. Apply the fields in the order of their numbers.
+ * @typedef {object} client_Layers
+ * @property {client_LayerLayout|undefined} layout - in a full frame, and when it changes
+ * @property {client_PlotWindow|undefined} window - when it changes: discard the chunks outside it
+ * @property {client_Chunk[]} chunks - each replaces the client's, unless that has a higher version
+ * @property {client_ChunkChange[]} changes - each applies only to a chunk whose version is lower by one
+ */
+function new_client_Layers() {
+  return { layout: undefined, window: undefined, chunks: [], changes: [] };
+}
+
+const known_client_Layers = new Set([1, 2, 3, 4]);
+
+function read_client_Layers(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 10:
+        {
+          const outer = r.enter();
+          m.layout = read_client_LayerLayout(r, m.layout ?? new_client_LayerLayout());
+          r.leave(outer);
+        }
+        break;
+      case 18:
+        {
+          const outer = r.enter();
+          m.window = read_client_PlotWindow(r, m.window ?? new_client_PlotWindow());
+          r.leave(outer);
+        }
+        break;
+      case 26:
+        {
+          const outer = r.enter();
+          m.chunks.push(read_client_Chunk(r, new_client_Chunk()));
+          r.leave(outer);
+        }
+        break;
+      case 34:
+        {
+          const outer = r.enter();
+          m.changes.push(read_client_ChunkChange(r, new_client_ChunkChange()));
+          r.leave(outer);
+        }
+        break;
+      default:
+        r.skip(tag, known_client_Layers);
+    }
+  }
+  return m;
+}
+
+function write_client_Layers(w, m) {
+  if (m.layout !== undefined) {
+    w.tag(10);
+    const start = w.begin();
+    write_client_LayerLayout(w, m.layout);
+    w.end(start);
+  }
+  if (m.window !== undefined) {
+    w.tag(18);
+    const start = w.begin();
+    write_client_PlotWindow(w, m.window);
+    w.end(start);
+  }
+  for (const value of m.chunks ?? []) {
+    w.tag(26);
+    const start = w.begin();
+    write_client_Chunk(w, value);
+    w.end(start);
+  }
+  for (const value of m.changes ?? []) {
+    w.tag(34);
+    const start = w.begin();
+    write_client_ChunkChange(w, value);
+    w.end(start);
+  }
+}
+
+/**
+ * The grid of a map, and its layers.
+ * @typedef {object} client_LayerLayout
+ * @property {number} id - discard all chunks if it differs from the previous one
+ * @property {number} revision - if it differs, keep the chunks but set their versions to 0: all are sent again
+ * @property {number} cell_m - the side of a cell; cell (0, 0) begins at the origin
+ * @property {number} side - cells along a plot's side: a power of two, up to 32
+ * @property {client_LayerName[]} layers - empty if the map has no layers any more
+ */
+function new_client_LayerLayout() {
+  return { id: 0, revision: 0, cell_m: 0, side: 0, layers: [] };
+}
+
+const known_client_LayerLayout = new Set([1, 2, 3, 4, 5]);
+
+function read_client_LayerLayout(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 13:
+        m.id = r.fixed32();
+        break;
+      case 21:
+        m.revision = r.fixed32();
+        break;
+      case 29:
+        m.cell_m = r.float();
+        break;
+      case 32:
+        m.side = r.uint32();
+        break;
+      case 42:
+        {
+          const outer = r.enter();
+          m.layers.push(read_client_LayerName(r, new_client_LayerName()));
+          r.leave(outer);
+        }
+        break;
+      default:
+        r.skip(tag, known_client_LayerLayout);
+    }
+  }
+  return m;
+}
+
+function write_client_LayerLayout(w, m) {
+  if (m.id !== undefined && m.id !== 0) {
+    w.tag(13);
+    w.fixed32(m.id);
+  }
+  if (m.revision !== undefined && m.revision !== 0) {
+    w.tag(21);
+    w.fixed32(m.revision);
+  }
+  if (m.cell_m !== undefined && m.cell_m !== 0) {
+    w.tag(29);
+    w.float(m.cell_m);
+  }
+  if (m.side !== undefined && m.side !== 0) {
+    w.tag(32);
+    w.uint32(m.side);
+  }
+  for (const value of m.layers ?? []) {
+    w.tag(42);
+    const start = w.begin();
+    write_client_LayerName(w, value);
+    w.end(start);
+  }
+}
+
+/**
+ * @typedef {object} client_LayerName
+ * @property {number} code - 0 is the built-in layer of occupied cells, which has only `blocks`
+ * @property {string} name
+ */
+function new_client_LayerName() {
+  return { code: 0, name: '' };
+}
+
+const known_client_LayerName = new Set([1, 2]);
+
+function read_client_LayerName(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 8:
+        m.code = r.uint32();
+        break;
+      case 18:
+        m.name = r.string();
+        break;
+      default:
+        r.skip(tag, known_client_LayerName);
+    }
+  }
+  return m;
+}
+
+function write_client_LayerName(w, m) {
+  if (m.code !== undefined && m.code !== 0) {
+    w.tag(8);
+    w.uint32(m.code);
+  }
+  if (m.name !== undefined && m.name !== '') {
+    w.tag(18);
+    w.string(m.name);
+  }
+}
+
+/**
+ * A rectangle of plots. A plot is a square of `side` by `side` cells, and plot (0, 0) begins at the origin.
+ * @typedef {object} client_PlotWindow
+ * @property {number} x - its north-west plot
+ * @property {number} z
+ * @property {number} width - eastward, at most 65
+ * @property {number} height - southward
+ */
+function new_client_PlotWindow() {
+  return { x: 0, z: 0, width: 0, height: 0 };
+}
+
+const known_client_PlotWindow = new Set([1, 2, 3, 4]);
+
+function read_client_PlotWindow(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 8:
+        m.x = r.sint32();
+        break;
+      case 16:
+        m.z = r.sint32();
+        break;
+      case 24:
+        m.width = r.uint32();
+        break;
+      case 32:
+        m.height = r.uint32();
+        break;
+      default:
+        r.skip(tag, known_client_PlotWindow);
+    }
+  }
+  return m;
+}
+
+function write_client_PlotWindow(w, m) {
+  if (m.x !== undefined && m.x !== 0) {
+    w.tag(8);
+    w.sint32(m.x);
+  }
+  if (m.z !== undefined && m.z !== 0) {
+    w.tag(16);
+    w.sint32(m.z);
+  }
+  if (m.width !== undefined && m.width !== 0) {
+    w.tag(24);
+    w.uint32(m.width);
+  }
+  if (m.height !== undefined && m.height !== 0) {
+    w.tag(32);
+    w.uint32(m.height);
+  }
+}
+
+/**
+ * One layer's cells in one plot.
+ * @typedef {object} client_Chunk
+ * @property {number} x - the plot
+ * @property {number} z
+ * @property {number} layer
+ * @property {number|bigint} version
+ * @property {client_CellValue[]} palette - at least one
+ * @property {Uint8Array} indexes - A palette index for each cell, row by row, from the lowest bits of each byte. An index has the fewest of 0, 1, 2, 4, 8 or 16 bits that can number the palette.
+ */
+function new_client_Chunk() {
+  return { x: 0, z: 0, layer: 0, version: 0, palette: [], indexes: new Uint8Array(0) };
+}
+
+const known_client_Chunk = new Set([1, 2, 3, 4, 5, 6]);
+
+function read_client_Chunk(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 8:
+        m.x = r.sint32();
+        break;
+      case 16:
+        m.z = r.sint32();
+        break;
+      case 24:
+        m.layer = r.uint32();
+        break;
+      case 32:
+        m.version = r.uint64();
+        break;
+      case 42:
+        {
+          const outer = r.enter();
+          m.palette.push(read_client_CellValue(r, new_client_CellValue()));
+          r.leave(outer);
+        }
+        break;
+      case 50:
+        m.indexes = r.bytes_();
+        break;
+      default:
+        r.skip(tag, known_client_Chunk);
+    }
+  }
+  return m;
+}
+
+function write_client_Chunk(w, m) {
+  if (m.x !== undefined && m.x !== 0) {
+    w.tag(8);
+    w.sint32(m.x);
+  }
+  if (m.z !== undefined && m.z !== 0) {
+    w.tag(16);
+    w.sint32(m.z);
+  }
+  if (m.layer !== undefined && m.layer !== 0) {
+    w.tag(24);
+    w.uint32(m.layer);
+  }
+  if (m.version !== undefined && m.version !== 0 && m.version !== 0n) {
+    w.tag(32);
+    w.uint64(m.version);
+  }
+  for (const value of m.palette ?? []) {
+    w.tag(42);
+    const start = w.begin();
+    write_client_CellValue(w, value);
+    w.end(start);
+  }
+  if (m.indexes !== undefined && m.indexes.length !== 0) {
+    w.tag(50);
+    w.bytes_(m.indexes);
+  }
+}
+
+/**
+ * @typedef {object} client_CellValue
+ * @property {Uint8Array} shown - the game's
+ * @property {number} blocks - bit 0: sight; bit 1: walkers; bits 2 to 15: the game's other kinds of mover
+ */
+function new_client_CellValue() {
+  return { shown: new Uint8Array(0), blocks: 0 };
+}
+
+const known_client_CellValue = new Set([1, 2]);
+
+function read_client_CellValue(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 10:
+        m.shown = r.bytes_();
+        break;
+      case 16:
+        m.blocks = r.uint32();
+        break;
+      default:
+        r.skip(tag, known_client_CellValue);
+    }
+  }
+  return m;
+}
+
+function write_client_CellValue(w, m) {
+  if (m.shown !== undefined && m.shown.length !== 0) {
+    w.tag(10);
+    w.bytes_(m.shown);
+  }
+  if (m.blocks !== undefined && m.blocks !== 0) {
+    w.tag(16);
+    w.uint32(m.blocks);
+  }
+}
+
+/**
+ * The cells in which a chunk differs from its previous version.
+ * @typedef {object} client_ChunkChange
+ * @property {number} x - the plot
+ * @property {number} z
+ * @property {number} layer
+ * @property {number|bigint} version - after the change
+ * @property {client_CellChange[]} cells
+ */
+function new_client_ChunkChange() {
+  return { x: 0, z: 0, layer: 0, version: 0, cells: [] };
+}
+
+const known_client_ChunkChange = new Set([1, 2, 3, 4, 5]);
+
+function read_client_ChunkChange(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 8:
+        m.x = r.sint32();
+        break;
+      case 16:
+        m.z = r.sint32();
+        break;
+      case 24:
+        m.layer = r.uint32();
+        break;
+      case 32:
+        m.version = r.uint64();
+        break;
+      case 42:
+        {
+          const outer = r.enter();
+          m.cells.push(read_client_CellChange(r, new_client_CellChange()));
+          r.leave(outer);
+        }
+        break;
+      default:
+        r.skip(tag, known_client_ChunkChange);
+    }
+  }
+  return m;
+}
+
+function write_client_ChunkChange(w, m) {
+  if (m.x !== undefined && m.x !== 0) {
+    w.tag(8);
+    w.sint32(m.x);
+  }
+  if (m.z !== undefined && m.z !== 0) {
+    w.tag(16);
+    w.sint32(m.z);
+  }
+  if (m.layer !== undefined && m.layer !== 0) {
+    w.tag(24);
+    w.uint32(m.layer);
+  }
+  if (m.version !== undefined && m.version !== 0 && m.version !== 0n) {
+    w.tag(32);
+    w.uint64(m.version);
+  }
+  for (const value of m.cells ?? []) {
+    w.tag(42);
+    const start = w.begin();
+    write_client_CellChange(w, value);
+    w.end(start);
+  }
+}
+
+/**
+ * @typedef {object} client_CellChange
+ * @property {number} index - row * side + column, within the plot
+ * @property {Uint8Array} shown
+ * @property {number} blocks
+ */
+function new_client_CellChange() {
+  return { index: 0, shown: new Uint8Array(0), blocks: 0 };
+}
+
+const known_client_CellChange = new Set([1, 2, 3]);
+
+function read_client_CellChange(r, m) {
+  while (r.pos < r.limit) {
+    const tag = r.key();
+    switch (tag) {
+      case 8:
+        m.index = r.uint32();
+        break;
+      case 18:
+        m.shown = r.bytes_();
+        break;
+      case 24:
+        m.blocks = r.uint32();
+        break;
+      default:
+        r.skip(tag, known_client_CellChange);
+    }
+  }
+  return m;
+}
+
+function write_client_CellChange(w, m) {
+  if (m.index !== undefined && m.index !== 0) {
+    w.tag(8);
+    w.uint32(m.index);
+  }
+  if (m.shown !== undefined && m.shown.length !== 0) {
+    w.tag(18);
+    w.bytes_(m.shown);
+  }
+  if (m.blocks !== undefined && m.blocks !== 0) {
+    w.tag(24);
+    w.uint32(m.blocks);
   }
 }
 
@@ -1965,12 +2513,13 @@ function write_client_SelfState(w, m) {
  * @property {number} rise - its upward speed then, in m/s
  * @property {number} ahead_ms - the region has run so much of a flight without moves, and skips as much of the next ones
  * @property {number} jump_state - bits 0-9: milliseconds left for a late jump; 10: a release counts; 11-14: air jumps used
+ * @property {number} mover - the mask in `CellValue.blocks` that stops the character; 0 means 2, a walker
  */
 function new_client_Gait() {
-  return { speed: 0, dash_x: 0, dash_z: 0, dash_left_ms: 0, airborne: false, rise: 0, ahead_ms: 0, jump_state: 0 };
+  return { speed: 0, dash_x: 0, dash_z: 0, dash_left_ms: 0, airborne: false, rise: 0, ahead_ms: 0, jump_state: 0, mover: 0 };
 }
 
-const known_client_Gait = new Set([1, 2, 3, 4, 5, 6, 7, 8]);
+const known_client_Gait = new Set([1, 2, 3, 4, 5, 6, 7, 8, 9]);
 
 function read_client_Gait(r, m) {
   while (r.pos < r.limit) {
@@ -1999,6 +2548,9 @@ function read_client_Gait(r, m) {
         break;
       case 64:
         m.jump_state = r.uint32();
+        break;
+      case 72:
+        m.mover = r.uint32();
         break;
       default:
         r.skip(tag, known_client_Gait);
@@ -2039,6 +2591,10 @@ function write_client_Gait(w, m) {
   if (m.jump_state !== undefined && m.jump_state !== 0) {
     w.tag(64);
     w.uint32(m.jump_state);
+  }
+  if (m.mover !== undefined && m.mover !== 0) {
+    w.tag(72);
+    w.uint32(m.mover);
   }
 }
 
@@ -2423,6 +2979,14 @@ export const client = Object.freeze({
   Walls: codec(new_client_Walls, read_client_Walls, write_client_Walls),
   Welcome: codec(new_client_Welcome, read_client_Welcome, write_client_Welcome),
   Frame: codec(new_client_Frame, read_client_Frame, write_client_Frame),
+  Layers: codec(new_client_Layers, read_client_Layers, write_client_Layers),
+  LayerLayout: codec(new_client_LayerLayout, read_client_LayerLayout, write_client_LayerLayout),
+  LayerName: codec(new_client_LayerName, read_client_LayerName, write_client_LayerName),
+  PlotWindow: codec(new_client_PlotWindow, read_client_PlotWindow, write_client_PlotWindow),
+  Chunk: codec(new_client_Chunk, read_client_Chunk, write_client_Chunk),
+  CellValue: codec(new_client_CellValue, read_client_CellValue, write_client_CellValue),
+  ChunkChange: codec(new_client_ChunkChange, read_client_ChunkChange, write_client_ChunkChange),
+  CellChange: codec(new_client_CellChange, read_client_CellChange, write_client_CellChange),
   Obstacles: codec(new_client_Obstacles, read_client_Obstacles, write_client_Obstacles),
   Obstacle: codec(new_client_Obstacle, read_client_Obstacle, write_client_Obstacle),
   Instance: codec(new_client_Instance, read_client_Instance, write_client_Instance),

@@ -19,11 +19,12 @@ const ACTIONS = {
 
 export class Controls {
   // `toWorld(x, y)` gives metres for a point of the window; `act(name)` performs an action.
-  // `client()` gives the client that is steered.
-  constructor(canvas, { toWorld, act, client }) {
+  // `client()` gives the client that is steered. `click(position)` returns true if a click must not walk.
+  constructor(canvas, { toWorld, act, client, click }) {
     this.down = new Set();
     this.client = client;
     this.pointer = undefined;
+    this.hover = undefined; // the pointer's last place over the canvas, pressed or not
     this.enabled = false;
     this.isSprinting = false;
     this.act = act;
@@ -36,13 +37,16 @@ export class Controls {
     canvas.addEventListener('pointerdown', (event) => {
       if (!this.enabled || event.button !== 0) return;
       canvas.focus();
+      this.hover = [event.clientX, event.clientY];
+      if (click(this.hovered())) return;
       canvas.setPointerCapture(event.pointerId);
       this.pointer = [event.clientX, event.clientY];
       this.followPointer();
       event.preventDefault();
     });
     canvas.addEventListener('pointermove', (event) => {
-      if (this.pointer) this.pointer = [event.clientX, event.clientY];
+      this.hover = [event.clientX, event.clientY];
+      if (this.pointer) this.pointer = this.hover;
     });
     for (const end of ['pointerup', 'pointercancel']) {
       canvas.addEventListener(end, () => {
@@ -54,6 +58,13 @@ export class Controls {
       act(event.deltaY < 0 ? 'nearer' : 'farther');
       event.preventDefault();
     }, { passive: false });
+  }
+
+  // The position under the pointer in metres, or else the character's.
+  hovered() {
+    if (!this.hover) return this.client().position;
+    const [x, y] = this.toWorld(...this.hover);
+    return { x, y };
   }
 
   sprint(isOn) {

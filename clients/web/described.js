@@ -3,6 +3,7 @@
 // cover, such as the actions of a wrapped `Game`, is left to the game's guide.
 
 import { AnyGame, CHARACTER } from './any.js';
+import { colourOf } from './layer-colours.js';
 import { inWords, inputsFor, layOut, requestFrom } from './text.js';
 
 /** @import { Client, Entity, GameEvent, RouteSchema, Schema } from './index.js' */
@@ -11,13 +12,6 @@ const LABEL_LINES_MAX = 12;
 const LABEL_COLUMNS_MAX = 48;
 /** The routes of the built-in chat and its block lists. They are shown after the game's own. */
 const CHAT_PLUGIN_ROUTE = /^(chat|friends)\./;
-
-/** @param {string} name */
-function colourOf(name) {
-  let hash = 0;
-  for (const letter of name) hash = Math.imul(hash ^ letter.charCodeAt(0), 0x9e3779b1) >>> 0;
-  return `hsl(${(hash >>> 8) % 360} 55% 50%)`;
-}
 
 export class DescribedGame extends AnyGame {
   /**

@@ -32,6 +32,7 @@ import { CELL_PX, CHUNK_CELLS, HOUSE_MAX_CELLS, Terrain } from './terrain.js';
  * @property {number[]} centre - in metres
  * @property {Shown[]} entities
  * @property {readonly import('./index.js').Obstacle[]} [obstacles]
+ * @property {import('./layer-view.js').LayerView} [layers]
  * @property {number[]} [target] - where the player is walking to
  * @property {import('./servers.js').Region[]} [regions]
  * @property {Map<string, { text: string, until: number }>} [says] - by name
@@ -47,6 +48,8 @@ const VIEW_PX = 272;
 const FIGURE_FRAMES = 12;
 /** In a level, a character's height is this many sheet pixels. */
 const FIGURE_PX = 18;
+/** Room for a large sprite with its name, and for an entity that is drawn behind its newest position. */
+const MARGIN_M = 10;
 const DIMMED = 0.35;
 const NAME_PX = 13;
 const LINE_PX = 15;
@@ -112,6 +115,14 @@ export class Drawing {
     return [clientX * this.#ratio - left, clientY * this.#ratio - top].map((at) => at / this.#scale / this.#pixelsPerM);
   }
 
+  /** How far east or west, and north or south, of the centre an entity can be and still appear, in metres. */
+  get reach() {
+    // A level's heights move entities across the picture.
+    if (this.#picture) return [Infinity, Infinity];
+    const perM = this.#scale * this.#pixelsPerM;
+    return [this.#canvas.width, this.#canvas.height].map((pixels) => pixels / 2 / perM + MARGIN_M);
+  }
+
   /** @type {(x: number, z: number) => number[]} */
   #toScreen = (x, z) => {
     const perM = this.#scale * this.#pixelsPerM;
@@ -132,6 +143,7 @@ export class Drawing {
     if (this.#picture) scene = this.#drawLevel(this.#picture, scene);
     this.#moveTo(0, 0, this.#scale);
     const props = this.#terrain ? this.#drawGround(this.#terrain) : [];
+    if (scene.layers) this.#drawLayers(scene.layers);
     for (const obstacle of scene.obstacles ?? []) this.#drawObstacle(obstacle);
     if (scene.target) this.#ring(scene.target[0], scene.target[1], 3.5 + Math.sin(scene.now / 150), PAPER);
     const [x, y] = scene.centre.map((metres) => metres * this.#pixelsPerM);
@@ -229,6 +241,13 @@ export class Drawing {
     for (const stamp of flat) drawStamp(context, this.#sheet, stamp);
     this.#chunks.set(`${column} ${row}`, { picture, props });
     return { picture, props };
+  }
+
+  /** @param {import('./layer-view.js').LayerView} layers */
+  #drawLayers(layers) {
+    const { clientWidth, clientHeight } = this.#canvas;
+    this.#moveTo(0, 0, this.#scale * this.#pixelsPerM);
+    layers.draw(this.#context, this.toWorld(0, 0), this.toWorld(clientWidth, clientHeight));
   }
 
   /** @param {import('./index.js').Obstacle & { isDimmed?: boolean }} obstacle */

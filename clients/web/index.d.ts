@@ -29,6 +29,7 @@ export interface GameTypes {
   routes: { [name: string]: { request: unknown; reply: unknown } };
   events: { [name: string]: unknown };
   components: object;
+  layers?: object;
 }
 
 /** The types of a client without generated code. */
@@ -36,6 +37,7 @@ export interface Untyped {
   routes: { [name: string]: { request: any; reply: any } };
   events: { [name: string]: any };
   components: { [name: string]: any };
+  layers: { [name: string]: any };
 }
 
 export interface ClientOptions {
@@ -103,6 +105,29 @@ export interface Obstacle {
   readonly top?: number;
 }
 
+/** A rectangle of cells, from its north-west cell. */
+export interface CellRect {
+  readonly x: number;
+  readonly y: number;
+  readonly width: number;
+  readonly height: number;
+}
+
+/** The cells of the game's layers around the character. They arrive in square chunks, the nearest first. */
+export interface MapLayers<Layers = Untyped['layers']> {
+  /** The side of a cell in metres, or 0 on a map without layers. */
+  readonly cellM: number;
+  /** Undefined if the cell is not loaded. Throws a `RangeError` for an unknown layer or a fractional cell. */
+  get<L extends keyof Layers & string>(layer: L, cell: Vec2): Readonly<Layers[L]> | undefined;
+  /** Whether a layer or a solid occupant stops walkers there. A cell that is not loaded does. */
+  isBlocked(cell: Vec2): boolean;
+  /** The loaded chunks of a layer. */
+  chunks(layer: keyof Layers & string): CellRect[];
+  /** The cell at a position in metres. */
+  cellAt(position: Vec2): Vec2;
+  cellCenter(cell: Vec2): Vec2;
+}
+
 /** A dungeon, a room, a match, or one of the game's further maps. It has its own walls and its own coordinates. */
 export interface Instance {
   /** Differs between any two instances of a world. The route `instance.ready` takes it. */
@@ -159,6 +184,10 @@ export interface Listeners<Components = Untyped['components']> {
   walls(walls: Walls | undefined): void;
   /** The server's walls now predict the main map, because of an upgrade or because the client had no map. */
   worldWalls(walls: Walls): void;
+  /** These cells of a layer can now be read. */
+  chunk(layer: string, cells: CellRect): void;
+  /** They are out of range, or the character has left their map. */
+  chunkUnloaded(layer: string, cells: CellRect): void;
   /** `currentLevel` has changed. */
   level(level: Level | undefined): void;
   /**
@@ -229,6 +258,7 @@ export class Client<G extends GameTypes = Untyped> {
   readonly instanceWalls: Walls | undefined;
   /** The closed doors and other walls that rules have placed near the character. A change replaces the array. */
   readonly nearbyObstacles: readonly Obstacle[];
+  readonly mapLayers: MapLayers<NonNullable<G['layers']>>;
   /** Whether the character is shown in a dash or a knock-back. It does not walk meanwhile. */
   readonly isDashing: boolean;
   /** Whether the map is a 3D level or a side view. */
@@ -279,6 +309,11 @@ export class Client<G extends GameTypes = Untyped> {
   ): () => void;
   /** Listens to one of the character's components. The value is undefined after it was removed. */
   onOwn<C extends keyof G['components'] & string>(name: C, listener: (value: G['components'][C]) => void): () => void;
+  /** Listens to changes of a layer's loaded cells, which precede the reply of the route that made them. */
+  onCell<L extends keyof NonNullable<G['layers']> & string>(
+    layer: L,
+    listener: (cell: Vec2, value: Readonly<NonNullable<G['layers']>[L]> | undefined) => void,
+  ): () => void;
 }
 
 export interface AccountsOptions {
@@ -507,6 +542,7 @@ export interface Schema {
   routes: RouteSchema[];
   /** After a patch has moved an event's fields, the client reads only the values that list its `shape`. */
   events: { name: string; code: number; type: string; shape?: number }[];
+  layers?: LayerSchema[];
   /** Where the scripts of a Godot client declare enums. */
   shared_enums?: { [name: string]: { script: string; path: string[] } };
 }
@@ -539,6 +575,14 @@ export interface ComponentSchema {
   colour?: string;
   /** The nearest of a script's base classes that clients see too. */
   base?: string;
+  /** As for an event. */
+  shape?: number;
+}
+
+export interface LayerSchema {
+  name: string;
+  code: number;
+  type: string;
   /** As for an event. */
   shape?: number;
 }

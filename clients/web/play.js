@@ -13,6 +13,8 @@ import { Economy } from './economy.js';
 import { Hud } from './hud.js';
 import { Client, Code, RefusedError, groundFrom } from './index.js';
 import { Instances } from './instances.js';
+import { LayerPanel } from './layer-panel.js';
+import { LayerView } from './layer-view.js';
 import { Lobby } from './lobby.js';
 import { Moves } from './moves.js';
 import { Servers } from './servers.js';
@@ -75,6 +77,8 @@ const state = {
   instances: undefined, // the demo's cave, arena and house
   moving: undefined, // the demo's sprint, dash and door
   economy: undefined, // the demo's bag, vendor, trade, mail and market
+  layers: undefined,
+  layerPanel: undefined,
   says: new Map(),
   enteredAt: new WeakMap(),
   moves: new WeakMap(), // where and when each entity last moved
@@ -91,7 +95,12 @@ const state = {
   still: false,
 };
 
-const controls = new Controls(canvas, { toWorld: (x, y) => drawing.toWorld(x, y), act, client: () => state.client });
+const controls = new Controls(canvas, {
+  toWorld: (x, y) => drawing.toWorld(x, y),
+  act,
+  client: () => state.client,
+  click: (position) => state.layerPanel.click(position),
+});
 
 const lobby = new Lobby(({ name, options }, accounts) => enter(name, accounts.credentials, options.look));
 
@@ -124,6 +133,8 @@ async function enter(name, credentials, look) {
       reconnectTimeoutMs: Infinity,
       callTimeoutMs: Infinity,
     });
+    state.layers = new LayerView(state.client);
+    state.layerPanel = new LayerPanel(state.client, state.layers);
     describe(await fetchPage(location.href, 'game.json'));
     if (!credentials) localStorage.setItem('marchland-name', name);
   } catch (error) {
@@ -141,6 +152,7 @@ async function enter(name, credentials, look) {
   client.on('worldWalls', reloadMap);
   client.on('level', showMap);
   client.on('levelMismatch', (_, reason) => hud.line('', `Cannot show ${reason}.`));
+  client.on('content', describeAgain);
   client.on('own', () => state.game.showOwn?.());
   client.on('event', event);
   client.on('notice', (text) => hud.outage(text));
@@ -159,6 +171,7 @@ function describe(description) {
   state.economy = description ? undefined : new Economy(state.client, gamePage);
   if (description?.schema) state.game = new DescribedGame(description, gamePage, state.client);
   else state.game = description ? new AnyGame(description, gamePage) : new DemoWorld(gamePage);
+  state.layerPanel.describe();
 }
 
 // After `marchland dev` or an upgrade has changed the rules, the game may have new routes and components.
@@ -348,9 +361,16 @@ function figure(who, now) {
   return { x, y, z, facing, isAirborne, isWalking: now - at < STRIDE_MS };
 }
 
-function scene(now) {
+// The entities that can appear on the screen. Thousands of others may be in view.
+function onScreen() {
+  const [[acrossM, downM], centre] = [drawing.reach, state.client.position];
+  return inView().filter(({ serverPosition: { x, y } }) =>
+    Math.abs(x - centre.x) <= acrossM && Math.abs(y - centre.y) <= downM);
+}
+
+function scene(now, entities) {
   const { client, game } = state;
-  const others = inView().map((entity) => ({
+  const others = entities.map((entity) => ({
     ...figure(entity, now),
     name: entity.name,
     enteredAt: state.enteredAt.get(entity),
@@ -363,7 +383,8 @@ function scene(now) {
   const target = client.destination && [client.destination.x, client.destination.y];
   const regions = state.showsBorders ? state.servers.latest.regions : undefined;
   const obstacles = client.nearbyObstacles;
-  return { centre: [self.x, self.z], entities: [...others, self], target, obstacles, regions, says: state.says, now };
+  const { layers, says } = state;
+  return { centre: [self.x, self.z], entities: [...others, self], layers, target, obstacles, regions, says, now };
 }
 
 function picture() {
@@ -371,7 +392,8 @@ function picture() {
   const { client } = state;
   if (state.playing && client.statistics.frames > 0) {
     controls.followPointer();
-    const shown = scene(now);
+    state.layerPanel.show(controls.hovered());
+    const shown = scene(now, onScreen());
     drawing.draw(shown);
     if (shown.regions) hud.regions(shown.regions, client.statistics.region, shown.centre);
     state.pictures++;
@@ -503,7 +525,8 @@ window.marchland = {
   },
   // What the next picture shows of each entity, the player's own character last.
   get drawn() {
-    return scene(performance.now()).entities.map(({ name, size = 1, bars = [] }) => ({ name, size, bars }));
+    const { entities } = scene(performance.now(), inView());
+    return entities.map(({ name, size = 1, bars = [] }) => ({ name, size, bars }));
   },
   get frames() {
     return state.client?.statistics.frames ?? 0;

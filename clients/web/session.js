@@ -13,6 +13,7 @@ const UNACKED_MAX = 120; // of the 128 that are allowed: room for actions while 
 const INPUTS_PER_MESSAGE_MAX = 64;
 const MESSAGE_BYTES = 2500; // of the 4,096 that are allowed
 const VISIBLE_MAX = 256; // an alias is one byte
+const STILL_MAX = 65_536; // the most that a server sends
 const PING_EVERY_MS = 2000;
 const QUIET_MS = 500; // after so long without a word, the edge is asked whether it is there, this often
 const SILENCE_MS = 2500; // without a frame or a pong for so long the socket is taken for lost
@@ -157,7 +158,8 @@ export class Session {
       this.become('joining');
       this.heardAt = this.now();
       const hello = { protocol_version: PROTOCOL_VERSION, client_name: this.clientName, ...how };
-      this.sendMessage({ hello: { ...hello, can_wait: true, wants_walls: true, visible_max: VISIBLE_MAX } });
+      const wishes = { can_wait: true, wants_walls: true, wants_layers: true };
+      this.sendMessage({ hello: { ...hello, ...wishes, visible_max: VISIBLE_MAX, still_max: STILL_MAX } });
     };
     socket.onmessage = (event) => {
       if (socket !== this.socket) return;

@@ -35,7 +35,7 @@ use marchland_proto::net::{ClusterSecurity, Listener, Transport};
 use marchland_types::seam::{Clock, Entropy};
 use tokio::sync::{Semaphore, mpsc, watch};
 
-pub use marchland_edge_core::{InterestConfig, SessionConfig};
+pub use marchland_edge_core::{Cut, InterestConfig, SessionConfig};
 pub use options::{BadOptions, EdgeLimits, EdgeOptions, EdgePeers, OtherEdge};
 pub use proxy::{BadNetwork, NamedBy, Network, Proxies};
 pub use served::EdgeReach;
@@ -156,6 +156,12 @@ impl Edge {
     #[must_use]
     pub fn calls(&self, now: Duration) -> CallCounts {
         self.shared.calls.counts(now)
+    }
+
+    /// The limits that have cut a player's view in the last minute. `now` is the time of its monotonic clock.
+    #[must_use]
+    pub fn cuts(&self, now: Duration) -> Vec<Cut> {
+        self.shared.counters.recent_cuts(now)
     }
 
     /// The world has other nodes, or these have other addresses. Without any node, the edge keeps those that it has.

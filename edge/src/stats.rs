@@ -3,7 +3,11 @@
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
+use marchland_edge_core::Cut;
 use marchland_proto::codes::Code;
+
+/// How long a limit is reported after it has cut a view.
+const CUT_REPORTED_FOR: Duration = Duration::from_secs(60);
 
 /// What an edge has done since it started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -40,6 +44,9 @@ pub(crate) struct Counters {
     messages: AtomicU64,
     accepted: AtomicU64,
     refused: AtomicU64,
+    /// For each [`Cut`], the monotonic time in milliseconds until which it is reported.
+    cut_until_ms: [AtomicU64; Cut::ALL.len()],
+    cut_metrics: std::sync::OnceLock<[metrics::Counter; Cut::ALL.len()]>,
     /// Kept, because looking them up costs as much as writing a frame.
     flush_metrics: std::sync::OnceLock<([metrics::Counter; 3], [metrics::Histogram; 2])>,
 }
@@ -50,6 +57,8 @@ pub(crate) struct Flushed {
     pub(crate) frames: u64,
     pub(crate) bytes: u64,
     pub(crate) skipped: u64,
+    /// The frames that each [`Cut`] has kept something out of.
+    pub(crate) cut: [u64; Cut::ALL.len()],
 }
 
 impl Counters {
@@ -97,6 +106,20 @@ impl Counters {
         skipped.increment(flushed.skipped);
         seconds.record(tick_to_flush.as_secs_f64());
         ms.record(tick_to_flush.as_secs_f64() * 1e3);
+    }
+
+    /// Counts the frames of a tick that limits have cut.
+    pub(crate) fn cut(&self, flushed: Flushed, now: Duration) {
+        let counter = |cut: Cut| metrics::counter!("marchland_edge_frames_cut_total", "limit" => cut.name());
+        for (index, frames) in flushed.cut.into_iter().enumerate().filter(|(_, frames)| *frames > 0) {
+            self.cut_metrics.get_or_init(|| Cut::ALL.map(counter))[index].increment(frames);
+            self.cut_until_ms[index].store((now + CUT_REPORTED_FOR).as_millis() as u64, Relaxed);
+        }
+    }
+
+    pub(crate) fn recent_cuts(&self, now: Duration) -> Vec<Cut> {
+        let is_recent = |cut: &Cut| now < Duration::from_millis(self.cut_until_ms[*cut as usize].load(Relaxed));
+        Cut::ALL.into_iter().filter(is_recent).collect()
     }
 
     pub(crate) fn stale(&self) {

@@ -113,6 +113,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             let settings = (&self.shared.options.interest, &*self.session.borrow());
             let flushed = flush(state, group, &self.map.borrow(), settings, &mut pending);
             self.shared.counters.flushed(flushed, self.clock.monotonic().saturating_sub(arrived));
+            self.shared.counters.cut(flushed, arrived);
             // Viewers may have begun to see other regions. The sweep subscribes to the cells of those.
             self.add_seen(state);
             if let Some(region) = state.regions.get_mut(&group) {
@@ -279,6 +280,7 @@ fn flush<S: AsyncRead + AsyncWrite + Tune + Unpin>(
                     out.extend_from_slice(&HEADER_ROOM);
                     if writer.write(views, interest, viewer, &mut conn_mut.own, replies, out) {
                         flushed.frames += 1;
+                        viewer.cuts().for_each(|cut| flushed.cut[cut as usize] += 1);
                         flushed.bytes += (out.len() - from - HEADER_ROOM.len()) as u64;
                         written.push((conn, from + frame(&mut out[from..])..out.len()));
                     }

@@ -148,6 +148,12 @@ pub trait Machine: Send + Sync + 'static {
         false
     }
 
+    /// How many bytes each [`Machine::persist`] writes again although they seldom change. The more there are, the
+    /// longer the log grows between two calls.
+    fn bulk_bytes(&self) -> u64 {
+        0
+    }
+
     /// The state for another replica. May be newer than what was persisted last.
     fn snapshot(&self) -> BoxFuture<'_, Result<Snapshot, MachineFault>>;
 

@@ -8,6 +8,7 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use marchland_types::GroupId;
+use marchland_types::limits::LOG_MEMORY_MAX_BYTES;
 use tokio::time::Instant;
 
 use crate::group::Group;
@@ -20,6 +21,20 @@ struct Candidate {
     unpersisted_bytes: u64,
     /// Since it was first seen to have something to persist.
     age: Duration,
+    /// See [`Machine::bulk_bytes`](crate::Machine::bulk_bytes).
+    bulk_bytes: u64,
+}
+
+impl Candidate {
+    fn is_heavy(&self, limit_bytes: u64) -> bool {
+        let for_bulk = (self.bulk_bytes / BULK_PER_LOG_BYTE).min(LOG_MEMORY_MAX_BYTES as u64 / 4);
+        self.unpersisted_bytes >= limit_bytes.max(for_bulk)
+    }
+
+    fn is_old(&self, limit_age: Duration) -> bool {
+        let periods = (1 + self.bulk_bytes / BULK_PER_PERIOD_BYTES).min(PERIODS_MAX);
+        self.unpersisted_bytes > 0 && self.age >= limit_age * periods as u32
+    }
 }
 
 /// Longest pause after checkpoints that failed: as long as the disk may have had room again before it is noticed.
@@ -28,11 +43,17 @@ const PAUSE_MAX: Duration = Duration::from_secs(4);
 const IDLE_BYTES: u64 = 16 * 1024;
 /// Groups that are chosen before all are looked at again.
 const AT_ONCE: usize = 16;
+/// A checkpoint that is due to the size of the log writes at most this many bytes of bulk for each byte of the log.
+const BULK_PER_LOG_BYTE: u64 = 8;
+/// One that is due to age waits a further period for each such amount of bulk.
+const BULK_PER_PERIOD_BYTES: u64 = 8 * 1024 * 1024;
+/// Bounds the ticks that a restart replays.
+const PERIODS_MAX: u64 = 15;
 
 /// At most [`AT_ONCE`] groups, in the order of their turns.
 fn choose(mut candidates: Vec<Candidate>, limit_bytes: u64, limit_age: Duration) -> Vec<GroupId> {
-    let is_heavy = |c: &Candidate| c.unpersisted_bytes >= limit_bytes;
-    candidates.retain(|c| is_heavy(c) || (c.unpersisted_bytes > 0 && c.age >= limit_age));
+    let is_heavy = |c: &Candidate| c.is_heavy(limit_bytes);
+    candidates.retain(|c| is_heavy(c) || c.is_old(limit_age));
     candidates.sort_by_key(|c| Reverse(if is_heavy(c) { (c.unpersisted_bytes, Duration::ZERO) } else { (0, c.age) }));
     candidates.iter().map(|c| c.group).take(AT_ONCE).collect()
 }
@@ -72,6 +93,7 @@ pub(crate) async fn run(node: Weak<NodeInner>) {
                     group: group.id(),
                     unpersisted_bytes: group.state.unpersisted_bytes(),
                     age: now - *since.entry(group.id()).or_insert(now),
+                    bulk_bytes: group.state.machine().bulk_bytes(),
                 })
                 .collect();
             let chosen = choose(candidates, limit_bytes, limit_age);
@@ -105,7 +127,18 @@ mod tests {
     use super::*;
 
     fn candidate(group: u64, unpersisted_bytes: u64, age_s: u64) -> Candidate {
-        Candidate { group: GroupId(group), unpersisted_bytes, age: Duration::from_secs(age_s) }
+        Candidate { group: GroupId(group), unpersisted_bytes, age: Duration::from_secs(age_s), bulk_bytes: 0 }
+    }
+
+    #[test]
+    fn a_group_with_much_bulk_waits_for_a_longer_log_or_for_a_limited_time() {
+        let is_due = |bulk_mb: u64, log_mb: u64, age_s| {
+            let group = Candidate { bulk_bytes: bulk_mb << 20, ..candidate(1, log_mb << 20, age_s) };
+            !choose(vec![group], 1 << 20, Duration::from_secs(60)).is_empty()
+        };
+        assert_eq!([is_due(7, 1, 0), is_due(96, 11, 779), is_due(96, 12, 0)], [true, false, true]);
+        assert_eq!([is_due(96, 1, 780), is_due(700, 63, 899)], [true, false]);
+        assert_eq!([is_due(700, 64, 0), is_due(700, 1, 900)], [true, true]);
     }
 
     #[test]

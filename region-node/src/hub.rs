@@ -9,9 +9,11 @@
 //! latest end and move of each of its sessions wait in memory, because the region soon forgets a character that left.
 //!
 //! A compromised edge learns no more about other edges' players than nearby players can see. It acts only for sessions
-//! whose secret it has (`proofs`), and receives only the hidden entities that its own clients may see (`hidden`).
+//! whose secret it has (`proofs`), and receives only the hidden entities that its own clients may see (`hidden`)
+//! and the chunks around them (`chunks`).
 
 mod cells;
+mod chunks;
 mod guests;
 mod hidden;
 mod proofs;
@@ -35,6 +37,8 @@ use tokio::sync::mpsc::error::TrySendError;
 
 use crate::port::EdgeId;
 use cells::cell_parts;
+use chunks::Chunks;
+pub use chunks::{Land, LandChanges};
 use guests::Guests;
 use hidden::{Edge, Hidden, Secrets, Shown};
 use proofs::Proofs;
@@ -78,6 +82,8 @@ pub struct TickChanges {
     pub regrouped: Vec<CharacterId>,
     /// Events for the players who see the place.
     pub events: Vec<(CellEvent, CellId)>,
+    /// Chunks of layers, including copies of the neighbours'.
+    pub land: LandChanges,
 }
 
 impl TickChanges {
@@ -108,6 +114,10 @@ pub trait ViewSource {
     /// The groups that a character is in, as audiences name them.
     fn groups(&self, _character: CharacterId) -> &[u64] {
         &[]
+    }
+    /// The map's layers, if it has any.
+    fn land(&self) -> Option<&dyn Land> {
+        None
     }
 }
 
@@ -235,6 +245,7 @@ pub struct Hub {
     watchers: Watchers,
     hidden: Hidden,
     guests: Guests,
+    chunks: Chunks,
     /// Batches that a full stream did not take.
     missed: u64,
 }
@@ -249,6 +260,7 @@ impl Hub {
             watchers: BTreeMap::new(),
             hidden: Hidden::default(),
             guests: Guests::default(),
+            chunks: Chunks::default(),
             missed: 0,
         }
     }
@@ -275,12 +287,26 @@ impl Hub {
             missed_gone: false,
         };
         self.links.insert(edge, link);
+        self.chunks.join(edge, 0);
+    }
+
+    /// An edge that has just started over says how far its clients see, in metres. 0 is the default.
+    pub fn set_view_radius(&mut self, edge: EdgeId, radius_m: u32) {
+        if self.links.contains_key(&edge) {
+            self.chunks.join(edge, radius_m);
+        }
+    }
+
+    /// How far the land around players must be explored, for `TickEntry.view_radius_m`.
+    pub fn view_radius_m(&self) -> u32 {
+        self.chunks.view_radius_m()
     }
 
     /// A stream closed.
     pub fn leave(&mut self, edge: EdgeId) {
         self.reset(edge);
         self.links.remove(&edge);
+        self.chunks.leave(edge);
     }
 
     /// The edge starts over.
@@ -293,6 +319,7 @@ impl Hub {
         link.missed_ends.clear();
         link.missed_moves.clear();
         link.shown.clear();
+        self.chunks.restart(edge);
         for character in std::mem::take(&mut link.sessions).characters() {
             forget(&mut self.watchers, character, edge);
         }
@@ -344,6 +371,7 @@ impl Hub {
         link.fresh_sessions.remove(&character);
         if link.sessions.unfollow(character) {
             link.looks = true;
+            self.chunks.unwatch(edge, character);
             forget(&mut self.watchers, character, edge);
         }
     }
@@ -458,8 +486,14 @@ impl Hub {
         let players_changed = self.guests.pass(stamp.server_ms, gone) || changes.are_of_players();
         let parts = cell_parts(&changes);
         let mut own = self.own_states(&changes.own, source);
+        let has_new_layout = self.chunks.take(&changes.land, source.land());
         for (edge, link) in &mut self.links {
             link.looks |= players_changed;
+            if has_new_layout {
+                link.fresh_sessions.extend(link.sessions.characters());
+            } else if players_changed {
+                self.chunks.retain(*edge, |character| link.speaks_for(character, source));
+            }
             // An edge that asked for nothing here hears nothing.
             if link.cells.is_empty() && link.sessions.is_empty() {
                 continue;
@@ -482,11 +516,13 @@ impl Hub {
                 view_into(&mut batch, &cells, &sessions, source, |character| link.speaks_for(character, source));
                 link.show_hidden(&mut batch, &cells, (&self.hidden, &secrets, &self.guests), source);
             }
+            batch.chunks = self.chunks.batch(*edge, &batch.own, source.land());
             match link.out.try_send(NodeToEdge { regions: vec![batch] }) {
                 Ok(()) => {}
                 Err(TrySendError::Full(unsent)) => {
                     self.missed += 1;
                     link.miss(unsent.regions);
+                    self.chunks.restart(*edge);
                 }
                 // Its stream ended; `leave` follows.
                 Err(TrySendError::Closed(_)) => {}

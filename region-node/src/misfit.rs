@@ -113,6 +113,7 @@ impl Misfit {
             DecodeError::UnknownFormat(_)
             | DecodeError::UnknownSection { .. }
             | DecodeError::Section { .. }
+            | DecodeError::Cell(_)
             | DecodeError::Behaviour(_)
             | DecodeError::Parameters(_) => Some(Self::Parts(error.to_string())),
             DecodeError::NotAState

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::cluster::{
-    CallAnswer, CompareReply, CompareRequest, EdgePlayers, EdgeToRegion, GoodsCount, InspectReply, NodeToEdge,
+    CallAnswer, CellPicture, CompareReply, CompareRequest, EdgePlayers, EdgeToRegion, GoodsCount, InspectReply,
+    NodeToEdge,
 };
 use marchland_proto::patch::PatchItem;
-use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
+use marchland_proto::storage::{AdminOrder, Area, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Snapshot};
 use marchland_region_core::service::KeptCounts;
 use marchland_region_core::{Census, RulesId};
@@ -182,6 +183,9 @@ pub trait RegionPort: Send + Sync + 'static {
 
     /// Where its entities stand. `None` while this replica has no state.
     fn census(self: Arc<Self>) -> BoxFuture<'static, Option<Census>>;
+
+    /// See [`marchland_region_core::World::picture`]. `None` if the replica has failed.
+    fn picture(&self, layer: String, area: Area, within: Area) -> BoxFuture<'static, Option<CellPicture>>;
 
     /// The record of a character that this replica has.
     fn record_of(self: Arc<Self>, character: CharacterId) -> BoxFuture<'static, Option<Bytes>>;

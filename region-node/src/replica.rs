@@ -10,6 +10,7 @@ mod checks;
 mod edges;
 mod game;
 mod hold;
+mod land;
 mod neighbours;
 mod propose;
 mod publish;
@@ -356,7 +357,7 @@ impl<G: Game> Replica<G> {
             overruns,
             usage: self.usage,
             kept: self.region.game().kept(world),
-            failed_work: self.region.game().failed_work(world),
+            failed_work: self.region.game().failed_work(world).or_else(|| world.failed_generation()),
             locked_out: world.describe_locked_out(),
             tick: world.tick(),
             ticked_at: self.ticked_at,
@@ -402,6 +403,14 @@ impl<G: Game> Replica<G> {
         self.publish_facts();
     }
 
+    pub(crate) fn needs_seed(&self) -> bool {
+        self.region.genesis_entry().is_none() && !self.region.world().layers().is_empty()
+    }
+
+    pub(crate) fn use_seed(&mut self, seed: u64) {
+        self.genesis.seed = seed;
+    }
+
     pub(crate) fn view(&self) -> (RegionView<G>, Applied) {
         (self.region.view(), self.applied.clone())
     }
@@ -429,6 +438,10 @@ impl<G: Game> Replica<G> {
     pub(crate) fn halt(&mut self, at: LogIndex) {
         self.mute_until = Some(at);
         self.settle_ownership();
+    }
+
+    pub(crate) fn world(&self) -> &marchland_region_core::World {
+        self.region.world()
     }
 
     pub(crate) fn census(&self) -> Option<Census> {

@@ -63,6 +63,7 @@ struct Manual;
 #[doc = include_str!("../../docs/drill.md")]
 #[doc = include_str!("../../docs/movement.md")]
 #[doc = include_str!("../../docs/many-maps.md")]
+#[doc = include_str!("../../docs/layers.md")]
 #[doc = include_str!("../../docs/patches.md")]
 #[doc = include_str!("../../docs/visibility.md")]
 #[doc = include_str!("../../docs/three-d-rules.md")]

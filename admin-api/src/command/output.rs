@@ -183,7 +183,7 @@ pub(super) fn verdict(report: &VerifyReport) -> String {
             let _ = writeln!(text, "{what}: {}", ids.join(", "));
         }
     }
-    for fault in &report.account_faults {
+    for fault in report.account_faults.iter().chain(&report.layer_faults) {
         let _ = writeln!(text, "{}", marchland_types::text::printable(fault));
     }
     for channel in &report.broken_channels {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use marchland_types::NodeId;
 
 use super::facts::{NodeFacts, ReportedEdge};
+use super::judge::view_cuts;
 use super::{CERTIFICATE_SOON, Finding, REACHED_WITHIN, judge_node};
 
 /// Nothing says that an edge was retired, so its silence is a finding for this long, and then a notice.
@@ -52,6 +53,7 @@ impl Callers {
         for ReportedEdge { facts, .. } in live {
             covered.insert(facts.node);
             self.findings.extend(judge_node(facts).into_iter().map(|finding| (Some(facts.node), finding)));
+            self.notices.extend(view_cuts(facts).map(|notice| (None, notice)));
         }
         for ReportedEdge { facts, ago, is_last, .. } in gone.into_iter().filter(|it| covered.insert(it.facts.node)) {
             let list = if *is_last || *ago > EDGE_MISSED_FOR { &mut self.notices } else { &mut self.findings };

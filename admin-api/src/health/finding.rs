@@ -240,6 +240,13 @@ pub enum Finding {
         /// How much is used, and in which group.
         detail: String,
     },
+    /// A limit keeps entities or walls from players. It is only ever a notice, because any crowd reaches one.
+    ViewCut {
+        /// `moving`, `still`, `old_client`, `placed_walls` or `map_walls`.
+        limit: String,
+        /// What is missing.
+        detail: String,
+    },
     /// A webhook or a background task does not run, because the world is a copy.
     Muted {
         /// Its kind and name.
@@ -537,6 +544,7 @@ impl Finding {
             | Self::OperatorCertificateEnds { .. }
             | Self::Muted { .. }
             | Self::NearLimit { .. }
+            | Self::ViewCut { .. }
             | Self::Degraded { .. }
             | Self::Stranger(_)
             | Self::AwaitsRules { .. }

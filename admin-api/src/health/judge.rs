@@ -139,8 +139,18 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::NotRenewed => Some(Finding::CertificateNotRenewed { reason: trouble.detail }),
         TroubleKind::ErasedDataRemains => Some(Finding::ErasedDataRemains { reason: trouble.detail }),
         // These are only notices.
-        TroubleKind::Muted | TroubleKind::NearLimit | TroubleKind::Starved | TroubleKind::Unspecified => None,
+        TroubleKind::Muted
+        | TroubleKind::NearLimit
+        | TroubleKind::Starved
+        | TroubleKind::ViewCut
+        | TroubleKind::Unspecified => None,
     }
+}
+
+/// The notices about a node's views.
+pub(super) fn view_cuts(node: &NodeFacts) -> impl Iterator<Item = Finding> {
+    let cuts = node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::ViewCut);
+    cuts.map(|cut| Finding::ViewCut { limit: cut.name.clone(), detail: cut.detail.clone() })
 }
 
 fn is_alone(node: &NodeFacts) -> bool {

@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::backups::{self, CheckedBackups};
 use super::callers::Callers;
 use super::facts::{NodeFacts, ReplicaState};
-use super::judge::{LAG_MAX_ENTRIES, is_off, judge_placed};
+use super::judge::{LAG_MAX_ENTRIES, is_off, judge_placed, view_cuts};
 use super::quorums::Quorums;
 use super::results::judge_followed_ticks;
 use super::{Executables, Finding, Groups, KeptMessages, Level, Lineages, Rejection, is_served, judge_node};
@@ -137,6 +137,7 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         for near in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::NearLimit) {
             tell(&mut notices, None, Finding::NearLimit { limit: near.name.clone(), detail: near.detail.clone() });
         }
+        view_cuts(node).for_each(|notice| tell(&mut notices, None, notice));
         for muted in node.troubles.iter().filter(|trouble| trouble.kind() == TroubleKind::Muted) {
             tell(&mut notices, None, Finding::Muted { task: muted.name.clone(), setting: muted.detail.clone() });
         }

@@ -11,6 +11,7 @@ mod calls;
 mod cluster;
 mod game;
 mod journal;
+mod layers;
 mod messages;
 mod openapi;
 mod pages;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::{Extension, Router};
 
 use super::openapi::Routes;
-use super::{api, calls, cluster, game, journal, messages, website};
+use super::{api, calls, cluster, game, journal, layers, messages, website};
 use crate::AdminBackend;
 use crate::audit::Audit;
 
@@ -22,6 +22,7 @@ pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
         .get("/operator", "showOperator", api::operator, "The operator that the ticket belongs to.")
         .post("/sign-out", "signOut", api::sign_out, "Revokes the ticket on every node of this world.")
         .get("/world", "showWorld", api::world, "The regions and the balancer. Positions require a ticket.")
+        .get("/layers/{name}", "showLayer", layers::picture, "A picture of one of the game's layers in an area.")
         .get("/worlds", "listWorlds", cluster::worlds, "The worlds of this deployment.")
         .get("/cluster", "showCluster", cluster::show, "The health of the world, and each of its nodes.")
         .get("/nodes", "listNodes", api::nodes, "The world's nodes, and running nodes that can be added.")

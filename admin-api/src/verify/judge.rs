@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use marchland_proto::cluster::{InFlight, InspectReply, SessionSummary};
 use marchland_proto::goods::Balances;
+use marchland_region_core::layer_faults;
 use marchland_types::{GroupId, GroupKind, ReplicaId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -93,6 +94,10 @@ pub struct VerifyReport {
     /// Names that exist twice, accounts above their slots, and lost accounts: at most [`LISTED_MAX`] of them.
     #[serde(default)]
     pub account_faults: Vec<String>,
+    /// Ground with no holder or with two, lost changes to chunks, and cells that name the wrong occupant: at most
+    /// [`LISTED_MAX`] of them.
+    #[serde(default)]
+    pub layer_faults: Vec<String>,
     /// The balance of each asset. It is empty if the game declares none.
     #[serde(default)]
     pub assets: Vec<AssetReport>,
@@ -131,6 +136,7 @@ impl VerifyReport {
             && self.characters_missing == 0
             && self.broken_channels.is_empty()
             && self.account_faults.is_empty()
+            && self.layer_faults.is_empty()
             && self.assets.iter().all(|asset| asset.balanced)
     }
 }
@@ -214,6 +220,9 @@ pub(crate) fn judge_with_goods(groups: &[GroupAnswers], goods: &Counted) -> Veri
     report.account_faults = faults.into_iter().take(LISTED_MAX).cloned().collect();
     report.accounts = states().map(|state| state.accounts).max().unwrap_or(0);
     report.broken_channels = broken_channels(&accepted).take(LISTED_MAX).collect();
+    let plots = accepted.iter().map(|(group, state)| (*group, &state.plots[..]));
+    report.layer_faults = layer_faults(plots, |to, from| last_taken(&accepted, to, from));
+    report.layer_faults.truncate(LISTED_MAX);
     report
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use marchland_admin::health::facts::{DiskFacts, NodeFacts, ReplicaState, ReportedEdge, Seen};
 use marchland_admin::health::{NodeWord, WorldHealth, is_served, judge_node, judge_stop, judge_world};
-use marchland_proto::cluster::{BackupChecks, BackupSchedule, RealmStatus, SeenCertificate};
+use marchland_proto::cluster::{BackupChecks, BackupSchedule, RealmStatus, SeenCertificate, Trouble, TroubleKind};
 use marchland_types::{Incarnation, LogIndex, NodeId, ReplicaId, WorldId};
 
 use crate::health::{NOW_MS, well};
@@ -91,6 +91,18 @@ fn a_node_may_stop_only_if_the_others_can_go_on() {
     ];
     assert_eq!(changes.map(safe), [[false, true, false]; 7]);
     assert!(!judge_stop(&[], &[NodeId(1)].into(), Some(NodeId(1))).safe);
+}
+
+#[test]
+fn a_cut_view_is_one_notice_for_each_limit_and_the_world_is_well() {
+    let cut = |limit: &str| Trouble { kind: TroubleKind::ViewCut.into(), name: limit.into(), detail: "cut".into() };
+    let facts = NodeFacts { groups: Vec::new(), troubles: vec![cut("old_client")], ..well(1000) };
+    let found = health(|node| {
+        node.troubles = vec![cut("moving")];
+        node.edges = vec![ReportedEdge { run: 1, ago: Duration::ZERO, is_last: false, facts: facts.clone() }];
+    });
+    let [moving, old_client] = &found.notices[..] else { panic!("{found:?}") };
+    assert!(found.well && moving.remedy.contains("crowd") && old_client.remedy.starts_with("Update"), "{found:?}");
 }
 
 #[test]

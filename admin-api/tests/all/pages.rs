@@ -355,3 +355,23 @@ async fn an_operation_waits_for_a_leader_only_if_it_has_a_key() {
     }
     assert_eq!(node.world.lock().unwrap().operations.len(), 1);
 }
+
+#[tokio::test]
+async fn a_picture_of_a_layer_needs_a_ticket_a_known_layer_and_an_area() {
+    let node = Node::new(1, &world());
+    let cluster = endpoint(vec![serve_node(node.clone()).await]).connect(&TokioTransport).unwrap();
+    let ticket = marchland_admin::sign_in::sign_in(&cluster, 10).await.unwrap().ticket.unwrap();
+    let (address, _stop, _) = start(node).await;
+    assert_eq!(get(&address, "/api/v1/layers/ground").await.0, 401);
+    for (path, expected, holds) in [
+        ("ground?min_x=-40&max_x=8", 200, r#""x":-40,"#),
+        ("ground", 200, r#""palette":["08ab"],"squares":[],"values":[],"regions":[1,2]"#),
+        ("water", 404, r#"the game has no layer \"water\""#),
+        ("ground?min_z=8&max_z=8", 400, "min_z less than max_z"),
+        ("ground?min_x=NaN", 400, "min_x must be less than max_x"),
+    ] {
+        let fields = format!("authorization: Bearer {ticket}\r\n");
+        let (status, answer) = ask(&address, "GET", &format!("/api/v1/layers/{path}"), &fields).await;
+        assert!(status == expected && answer.contains(holds), "{path}: {answer}");
+    }
+}

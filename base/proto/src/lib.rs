@@ -2,6 +2,7 @@
 //!
 //! - [`client`], [`storage`], [`cluster`]: generated from `schema/*.proto` by `cargo run -p marchland-codegen`.
 //! - [`records`]: the packed little-endian records inside the envelopes.
+//! - [`chunks`]: the cells of layers, as owners, edges and clients keep them.
 //! - [`codes`]: stable refusal codes, each with its remedy.
 //! - [`net`]: the [`net::Transport`] seam, cluster identities, and tonic channels and servers over both.
 //! - [`trace`]: OpenTelemetry spans that follow a request between nodes.
@@ -30,6 +31,7 @@ pub use generated::cluster::v1 as cluster;
 pub use generated::storage::v1 as storage;
 
 mod area;
+pub mod chunks;
 pub mod codes;
 pub mod goods;
 pub mod net;

@@ -147,6 +147,8 @@ pub struct Gait {
     pub ahead_ms: u16,
     /// What the flight remembers of its jumps.
     pub jump_state: u16,
+    /// The mask of the cells that stop the character, or 0 for a walker.
+    pub mover: u16,
 }
 
 impl OwnState {
@@ -167,7 +169,7 @@ impl OwnState {
         out.put_u32_le(self.slot);
         out.put_u8(self.yaw);
         out.put_bytes(0, 3);
-        if let Some(Gait { speed, dash: [x, z], dash_left_ms, rise, ahead_ms, jump_state }) = self.gait {
+        if let Some(Gait { speed, dash: [x, z], dash_left_ms, rise, ahead_ms, jump_state, mover }) = self.gait {
             out.put_u64_le(0);
             [speed, x, z].into_iter().for_each(|value| out.put_f32_le(value));
             out.put_u16_le(dash_left_ms);
@@ -175,7 +177,8 @@ impl OwnState {
             out.put_u8(rise.is_some().into());
             out.put_f32_le(rise.unwrap_or(0.0));
             out.put_u16_le(jump_state);
-            out.put_bytes(0, 33);
+            out.put_u16_le(mover);
+            out.put_bytes(0, 31);
         }
     }
 
@@ -189,6 +192,7 @@ impl OwnState {
             ahead_ms: b.get_u16_le(),
             rise: (b.get_u8() != 0).then_some(b.get_f32_le()),
             jump_state: b.get_u16_le(),
+            mover: b.get_u16_le(),
         };
         let mut records = bytes.as_chunks::<{ Self::SIZE }>().0.iter().map(|record| &record[..]).peekable();
         let pairs = std::iter::from_fn(move || Some((records.next()?, records.next_if(|next| next[..8] == [0; 8]))));
@@ -391,6 +395,7 @@ mod tests {
                 rise: Some(-3.0),
                 ahead_ms: 75,
                 jump_state: 3072,
+                mover: 4,
             }),
             ..own
         };

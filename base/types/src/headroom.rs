@@ -11,6 +11,8 @@ pub enum Limited {
     Timers,
     /// The characters in one region.
     Sessions,
+    /// The size of the explored land in one region.
+    Land,
     /// The regions of a world, including those for instances.
     Regions,
     /// The nodes of a world.
@@ -30,6 +32,7 @@ impl Limited {
             Self::Entities => "entities",
             Self::Timers => "timers",
             Self::Sessions => "players",
+            Self::Land => "bytes of land",
             Self::Regions => "regions",
             Self::Nodes => "nodes",
             Self::Instances => "instances",

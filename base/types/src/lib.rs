@@ -9,6 +9,7 @@ pub mod areas;
 pub mod behaviour;
 pub mod era;
 pub mod exact;
+pub mod grid;
 pub mod headroom;
 pub mod ids;
 pub mod limits;
@@ -25,6 +26,7 @@ pub mod soak;
 pub mod text;
 
 pub use era::Era;
+pub use grid::{CellRect, Grid, Plot};
 pub use ids::{
     AttachNumber, CellId, CharacterId, CommandSeq, CutNumber, EntityId, GroupId, GroupKind, Incarnation, ItemId,
     LogIndex, MapEpoch, MoveNumber, NodeId, Position, RegionId, ReplicaId, ReplySeq, SecretTag, SessionEpoch, Term,

@@ -18,6 +18,8 @@ pub const QUANTA_PER_M: f32 = 64.0;
 pub const VISIBLE_MAX: usize = 64;
 /// The same for a client that does. An alias is one byte.
 pub const VISIBLE_WIDE_MAX: usize = 256;
+/// Most still entities that a client is shown, besides the others.
+pub const STILL_MAX: usize = 65_536;
 /// The priority of an entity that no crowd displaces from a player's view.
 pub const PRIORITY_ALWAYS: u32 = u32::MAX;
 /// An id in an audience names a group instead of a character if it has this bit.
@@ -28,10 +30,26 @@ pub const OBSTACLES_MAX: usize = 256;
 pub const VISIBLE_DEFAULT: usize = 32;
 /// Radius within which a client is shown entities unless the configuration says otherwise, in metres.
 pub const VIEW_RADIUS_M: f32 = 50.0;
+/// The largest radius that the configuration may ask for.
+pub const VIEW_RADIUS_MAX_M: f32 = 1000.0;
 /// A region knows the regions within this distance of its area. It is farther than authority and ghosts reach.
 pub const NEIGHBOURS_WITHIN_M: f32 = 64.0;
 /// The least that a split leaves on either side. A player is shown at most 16 regions, which must cover the view.
 pub const SIDE_MIN_M: f32 = 64.0;
+
+/// The layers of one game, without the built-in layer of occupants.
+pub const LAYERS_MAX: usize = 16;
+/// The stored value of one cell of a layer, and also the part of it that clients see.
+pub const CELL_VALUE_MAX_BYTES: usize = 64;
+/// The cells that one handler may write.
+pub const CELL_WRITES_MAX: u32 = 4096;
+/// The side of a plot, in cells.
+pub const PLOT_SIDE_MAX: u32 = 32;
+/// The side of a plot with more than one cell. Its centre is then never far from its cells.
+pub const PLOT_MAX_M: f32 = 32.0;
+/// The land within this distance of a character, along each axis, is explored.
+pub const EXPLORED_WITHIN_M: f32 = 64.0;
+const _: () = assert!(VIEW_RADIUS_M < EXPLORED_WITHIN_M, "land is generated before it comes into view");
 
 /// Largest WebSocket message that a client may send, except for `Hello`.
 pub const CLIENT_MESSAGE_MAX_BYTES: usize = 4 * 1024;

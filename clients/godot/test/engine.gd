@@ -67,6 +67,7 @@ func _initialize() -> void:
 		_the_owner_of_the_movement_can_be_freed,
 		_a_spawner_follows_its_client_property,
 		_a_spawner_can_leave_the_tree_and_return,
+		_a_still_node_is_placed_only_when_something_changes,
 		_the_game_can_free_spawned_nodes_and_the_client,
 		_a_second_sign_in_is_explained,
 		_the_login_queue_does_not_time_out,
@@ -410,6 +411,25 @@ func _a_spawner_can_leave_the_tree_and_return() -> void:
 	_check(level.get_child_count() == 0, "the node has moved along")
 	spawner.free()
 	await _expect_spawned(0, "freed")
+
+
+func _a_still_node_is_placed_only_when_something_changes() -> void:
+	var spawner := await _spawner()
+	spawner.client = _client
+	await _expect_spawned(1, "at first")
+	var crop := MarchlandMessages.EnterMessage.new()
+	crop.entity = 10
+	crop.kind = 4
+	crop.x = 64
+	_edge.send_frame(0, func(frame: MarchlandMessages.FrameMessage) -> void: frame.still = [crop])
+	await _until(2.0, "it is in view", func() -> bool: return 10 in _client.world.entities)
+	var node: Node2D = spawner.node_of(_client.world.entities[10])
+	node.position.y = 7.0
+	await _frames(3)
+	_check(node.position == Vector2(_client.units_per_metre, 7.0), "it is left alone")
+	_client.units_per_metre = 5.0
+	await _frames(3)
+	_check(node.position == Vector2(5.0, 0.0), "it follows the client's scale")
 
 
 func _the_game_can_free_spawned_nodes_and_the_client() -> void:

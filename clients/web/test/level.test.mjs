@@ -103,7 +103,7 @@ test('a client follows portals and upgrades between 2D maps, 3D levels and side 
 
 test('the height of an entity is interpolated, unless it is teleported', () => {
   const heights = [1, 9].map((metres) => {
-    const [world, frame] = [new World(), { leaves: [], enters: [], looks: [], area_events: [] }];
+    const [world, frame] = [new World(), { leaves: [], enters: [], still: [], looks: [], area_events: [] }];
     world.apply({ ...frame, server_ms: 0, enters: [{ alias: 0, x: 0, y: 0, z: 0 }], motion: new Uint8Array() }, 0);
     const motion = Uint8Array.of(3, 1, 0, 0, 0, 0, 64 * metres, metres >> 2, 0, 0, 0, 0);
     world.apply({ ...frame, server_ms: 50, motion }, 50);

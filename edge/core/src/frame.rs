@@ -16,7 +16,8 @@ use marchland_types::limits::{
     SERVER_MESSAGE_MAX_BYTES, VISIBLE_MAX, VISIBLE_WIDE_MAX, WIDE_MESSAGE_MAX_BYTES,
 };
 
-use crate::interest::{Changes, InterestConfig, PickScratch, Seen, Standing, Viewer};
+use crate::chunks::{FrameFacts, LayersBuffer};
+use crate::interest::{Changes, InterestConfig, PickScratch, Seen, SendScratch, Standing, Viewer};
 use crate::pushes::{PUSH_BYTES_PER_FRAME, Pushes};
 use crate::replies::Replies;
 use crate::view::{Hot, NO_DELTA, RegionView};
@@ -30,7 +31,7 @@ pub const EVENTS_PER_FRAME_MAX: usize = 32;
 /// Bytes of area events in one frame.
 const EVENT_BYTES_PER_FRAME: usize = 4 * 1024;
 /// Most that an entity, an event or a reply costs beside its name, look or body; and the frame's own fields.
-const FIELDS_MAX_BYTES: usize = 96;
+pub(crate) const FIELDS_MAX_BYTES: usize = 96;
 
 /// One reply that goes alone is more than all that go together. An obstacle takes at most 20 bytes.
 const fn frame_max_bytes(visible: usize) -> usize {
@@ -43,6 +44,8 @@ const fn frame_max_bytes(visible: usize) -> usize {
 }
 const _: () = assert!(frame_max_bytes(VISIBLE_MAX) <= SERVER_MESSAGE_MAX_BYTES);
 const _: () = assert!(frame_max_bytes(VISIBLE_WIDE_MAX) <= WIDE_MESSAGE_MAX_BYTES);
+/// What can follow the entities in a frame, besides chunks: all else, the still entities, and the layers' names.
+const AFTER_ENTITIES_MAX_BYTES: usize = frame_max_bytes(0) + 52 * 1024;
 
 /// What one client's session has of its own movement.
 #[derive(Clone, Copy, Debug, Default)]
@@ -75,8 +78,10 @@ impl OwnView {
 pub struct FrameWriter {
     scratch: PickScratch,
     changes: Changes,
+    still: SendScratch,
     runs: [Vec<u8>; 4],
     terms: Vec<Terms>,
+    layers: LayersBuffer,
     out: Vec<u8>,
 }
 
@@ -122,7 +127,7 @@ impl FrameWriter {
         viewer.frames = viewer.frames.wrapping_add(1);
         let frame_seq = viewer.frames;
         self.out.clear();
-        let Self { changes, runs, terms, out: body, .. } = self;
+        let Self { changes, still, runs, terms, layers, out: body, .. } = self;
         put_message(body, 2, |body| {
             put_uint(body, 1, u64::from(view.region()));
             put_uint(body, 2, view.tick());
@@ -135,7 +140,7 @@ impl FrameWriter {
                 put_self(body, &own.state);
             }
             for seen in &viewer.seen[changes.enters_from..] {
-                put_enter(body, &views[terms[usize::from(seen.part)].view], seen);
+                put_enter(body, 7, &views[terms[usize::from(seen.part)].view], seen.slot, seen.alias);
             }
             if !full {
                 put_bytes(body, 8, &changes.leaves);
@@ -149,7 +154,17 @@ impl FrameWriter {
                     });
                 }
             }
-            put_replies(body, replies, own.state.applied_seq, &mut viewer.pushes);
+            let facts = FrameFacts {
+                character: viewer.character(),
+                position: [own.state.position[0], own.state.position[2]],
+                is_full: full,
+                has_crossed: viewer.came,
+                has_skipped: !follows && !viewer.came,
+                room_bytes: WIDE_MESSAGE_MAX_BYTES.saturating_sub(body.len() + AFTER_ENTITIES_MAX_BYTES),
+            };
+            if viewer.chunks.as_mut().is_none_or(|chunks| chunks.write(&view.chunks, facts, layers)) {
+                put_replies(body, replies, own.state.applied_seq, &mut viewer.pushes);
+            }
             put_uint(body, 12, u64::from(full));
             put_events(body, views, viewer, config, at);
             put_uint(body, 14, u64::from(frame_seq));
@@ -161,6 +176,8 @@ impl FrameWriter {
             if let Some(obstacles) = viewer.new_obstacles(views, config, at) {
                 prost::encoding::message::encode(18, obstacles, body);
             }
+            viewer.put_still(views, changes, still, body);
+            layers.drain_into(body);
         });
         own.changed = false;
         (viewer.is_new, viewer.came) = (false, false);
@@ -192,15 +209,16 @@ fn put_self(out: &mut Vec<u8>, own: &OwnState) {
                 put_float(out, 6, gait.rise.unwrap_or(0.0));
                 put_uint(out, 7, gait.ahead_ms.into());
                 put_uint(out, 8, gait.jump_state.into());
+                put_uint(out, 9, gait.mover.into());
             });
         }
     });
 }
 
-fn put_enter(out: &mut Vec<u8>, view: &RegionView, seen: &Seen) {
-    let (hot, facts) = (&view.hot[seen.slot as usize], &view.facts[seen.slot as usize]);
-    put_message(out, 7, |out| {
-        put_uint(out, 1, u64::from(seen.alias));
+pub(crate) fn put_enter(out: &mut Vec<u8>, field: u8, view: &RegionView, slot: u32, alias: u8) {
+    let (hot, facts) = (&view.hot[slot as usize], &view.facts[slot as usize]);
+    put_message(out, field, |out| {
+        put_uint(out, 1, u64::from(alias));
         put_uint(out, 2, facts.entity);
         put_uint(out, 3, u64::from(facts.kind));
         put_bytes(out, 4, facts.name.as_bytes());

@@ -5,6 +5,8 @@
 //! clients. A visible entity counts as nearer by the hysteresis, so two at the same distance do not alternate. Interest
 //! is only a view: it never affects `step`.
 //!
+//! A client that asks for them also sees the still entities in range. They are no part of the pick (`still`).
+//!
 //! A client sees entities of all regions that may hold any near it, its own region's first (`Part`).
 //!
 //! Invariants: an alias names one entity from its `Enter` to its `leave`, whichever region has it, and is not given
@@ -13,16 +15,22 @@
 
 mod cells;
 mod crossing;
+mod cuts;
 mod freshness;
 mod obstacles;
+mod still;
 
 use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M, VISIBLE_DEFAULT, VISIBLE_MAX, VISIBLE_WIDE_MAX};
 use marchland_types::prefetch::prefetch;
 
-use crate::view::RegionView;
+use crate::chunks::ChunkStream;
+use crate::view::{RegionView, Rest};
 use crate::views::{ViewId, Views};
 use crossing::Limbo;
+pub use cuts::Cut;
 use freshness::Freshness;
+pub(crate) use still::SendScratch;
+use still::{Pace, Progress, Still};
 
 /// Entities that a game may pin for one session. They come out of the visible ones.
 pub const PINNED_MAX: usize = 16;
@@ -79,7 +87,7 @@ impl InterestConfig {
             let legal = (least..=most).contains(&found);
             if legal { Ok(()) } else { Err(BadInterest::Length { name, found, least, most }) }
         };
-        length("radius_m", self.radius_m, 1.0, 1_000.0)?;
+        length("radius_m", self.radius_m, 1.0, marchland_types::limits::VIEW_RADIUS_MAX_M)?;
         length("hysteresis_m", self.hysteresis_m, 0.0, self.radius_m)?;
         if !(1..=VISIBLE_WIDE_MAX).contains(&self.visible_max) {
             return Err(BadInterest::Visible { found: self.visible_max });
@@ -117,6 +125,7 @@ pub(crate) struct Part {
     /// Revision that the client was sent last.
     pub(crate) sent: Option<u32>,
     freshness: Freshness,
+    still: Progress,
 }
 
 /// Working memory of picks, shared by all clients of a loop.
@@ -134,6 +143,8 @@ pub struct PickScratch {
     bases: Vec<u32>,
     gone: Vec<Seen>,
     crossed: Vec<Seen>,
+    /// Entities that the client has as still ones, and that have begun to move.
+    started: Vec<u64>,
 }
 
 /// Working memory of a frame: what a pick changed.
@@ -164,9 +175,14 @@ pub struct Viewer {
     free: [u128; 2],
     /// How many entities the client can have in view.
     capacity: usize,
+    /// The limit that the last pick reached.
+    pick_cut: Option<Cut>,
+    still: Still,
     /// The groups that the character is in.
     groups: Vec<u64>,
     obstacles: Option<Box<obstacles::Sent>>,
+    /// Present if the client wants layers.
+    pub(crate) chunks: Option<ChunkStream>,
     /// Where the cells were chosen, in metres, and by which map.
     cells_at: Option<([f32; 2], u32)>,
     pinned: Vec<u64>,
@@ -219,8 +235,11 @@ impl Viewer {
             names: Vec::new(),
             free: [u128::MAX; 2],
             capacity: VISIBLE_MAX,
+            pick_cut: None,
+            still: Still::default(),
             groups: Vec::new(),
             obstacles: None,
+            chunks: None,
             cells_at: None,
             pinned: Vec::new(),
             instance: 0,
@@ -247,7 +266,7 @@ impl Viewer {
         self.character
     }
 
-    /// Entities in view.
+    /// Entities in view that have an alias.
     #[must_use]
     pub fn visible(&self) -> usize {
         self.seen.len() + self.limbo.len()
@@ -264,10 +283,16 @@ impl Viewer {
         self.capacity = if visible_max == 0 { VISIBLE_MAX } else { visible_max as usize };
     }
 
+    /// Takes `Hello.wants_layers`.
+    pub fn want_layers(&mut self, wants_layers: bool) {
+        self.chunks = wants_layers.then(ChunkStream::default);
+    }
+
     /// Sets the groups that the character is in. The next frame shows the effect.
     pub fn set_groups(&mut self, groups: &[u64]) {
         if self.groups != groups {
             groups.clone_into(&mut self.groups);
+            self.still.compare_all();
             self.arriving = self.arriving.max(1);
         }
     }
@@ -285,6 +310,7 @@ impl Viewer {
         self.arriving = ARRIVING_FRAMES;
         self.seen.clear();
         self.limbo.clear();
+        self.still.restart();
         self.free = [u128::MAX; 2];
     }
 
@@ -310,7 +336,9 @@ impl Viewer {
         // A busy edge or a full socket leaves out frames, while entities keep moving. Each region has its own ticks.
         let tick = self.parts.first().map_or(0, |part| views[part.view].tick());
         let passed = if self.came { 1 } else { tick.saturating_sub(self.tick) };
-        let picks = hidden || self.arriving > 0 || passed > u64::from(self.repick_in);
+        let pace = Pace { passed: u32::try_from(passed).unwrap_or(u32::MAX), picks: passed > self.repick_in.into() };
+        self.queue_still(views, config, [own.at[0] as f32, own.at[2] as f32], pace, &mut scratch.started);
+        let picks = hidden || self.arriving > 0 || pace.picks || !scratch.started.is_empty();
         // An extra or late pick keeps the phase, or clients that arrived or stalled together would stay together.
         let every = u64::from(config.repick_every_ticks.max(1));
         (self.tick, self.repick_in) = (tick, ((u64::from(self.repick_in) + every - passed % every) % every) as u32);
@@ -339,6 +367,9 @@ impl Viewer {
         for seen in &self.seen {
             marks[bases[usize::from(seen.part)] as usize + seen.slot as usize] = mark_seen;
         }
+        for (part, slot) in scratch.started.iter().filter_map(|&entity| self.find(views, entity, 0)) {
+            marks[bases[part] as usize + slot as usize] = mark_seen;
+        }
         scratch.candidates.clear();
         scratch.pinned.clear();
         let several = self.parts.len() > 1;
@@ -361,14 +392,17 @@ impl Viewer {
         let stay = (radius + hysteresis) * (radius + hysteresis);
         let [x, z] = [own.at[0] as f32, own.at[2] as f32];
         let PickScratch { candidates, near, marks, pinned, bases, .. } = scratch;
+        let skips_still = self.still.is_wanted();
+        let mut counts_still = false;
         for (i, part) in self.parts.iter().enumerate() {
             let (view, base) = (&views[part.view], bases[i]);
             let own_slot = self.own_slot(view, own.slot);
             let enter = if part.freshness == Freshness::Current { radius * radius } else { f32::NEG_INFINITY };
-            part.cells.iter().for_each(|cell| prefetch(view.slots_in(*cell)));
+            let slots_in = |&cell: &u32| if skips_still { view.moving_in(cell) } else { view.slots_in(cell) };
+            part.cells.iter().map(slots_in).for_each(prefetch);
             // About half are in range, so a branch here would often be mispredicted.
             let mut count = 0;
-            for slots in part.cells.iter().map(|cell| view.slots_in(*cell)) {
+            for slots in part.cells.iter().map(slots_in) {
                 if near.len() < count + slots.len() {
                     near.resize(count + slots.len(), (0.0, 0));
                 }
@@ -394,6 +428,13 @@ impl Viewer {
                 if several && self.is_elsewhere(views, facts.entity, i, slot) {
                     continue;
                 }
+                if view.rest(slot) != Rest::Moving {
+                    // Thousands of new entities must not displace the moving ones until they turn out to be still.
+                    if skips_still && !known {
+                        continue;
+                    }
+                    counts_still = !skips_still;
+                }
                 // In a crowd, those on the same storey come first.
                 let dy = 2.0 * (view.hot[slot as usize].at[1] as f32 - own.at[1] as f32);
                 let distance2 = distance2 + dy * dy;
@@ -405,7 +446,9 @@ impl Viewer {
         // One integer compares without branches. Entities that must be in view are negative, nearest first.
         let order = |(nearness, key): &(f32, u32)| i64::from(nearness.to_bits() as i32) << 32 | i64::from(*key);
         let most = config.visible_max.min(self.capacity).saturating_sub(self.limbo.len());
+        self.pick_cut = None;
         if scratch.candidates.len() > most {
+            self.pick_cut = Some(if counts_still { Cut::OldClient } else { Cut::Moving });
             if most > 0 {
                 scratch.candidates.select_nth_unstable_by_key(most - 1, order);
             }

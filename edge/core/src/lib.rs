@@ -4,6 +4,7 @@
 //! - [`view`]: what is known of one region, in tables by the owner's slots, and which cells are subscribed to.
 //! - [`views`]: the regions that are followed ([`Views`]).
 //! - [`interest`]: which entities of all of them one client is shown ([`Viewer`]).
+//! - [`chunks`]: the cells of layers around players, and which of them each client has.
 //! - [`frame`]: the bytes of one client's frame ([`FrameWriter`]).
 //! - [`map`]: the world's regions on its ground ([`RegionMap`]).
 //! - [`topics`] and [`pushes`]: who receives what services publish, and one client's queue of it.
@@ -12,6 +13,7 @@
 //! Time is an argument everywhere; randomness is given at construction. Nothing here trusts a length or a number that a
 //! client or an owner declares, and nothing grows without a bound that stands beside it.
 
+pub mod chunks;
 pub mod frame;
 pub mod interest;
 pub mod map;
@@ -28,7 +30,7 @@ pub mod views;
 mod wire;
 
 pub use frame::{FrameWriter, OwnView};
-pub use interest::{InterestConfig, Viewer};
+pub use interest::{Cut, InterestConfig, Viewer};
 pub use map::RegionMap;
 pub use pushes::{EncodedPush, Pushes};
 pub use session::{Effect, Session, SessionConfig};

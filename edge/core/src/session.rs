@@ -152,6 +152,10 @@ pub struct Session {
     walls: WallsSent,
     /// From the client's `Hello`.
     pub visible_max: u32,
+    /// The same.
+    pub still_max: u32,
+    /// The same.
+    pub wants_layers: bool,
 }
 
 impl Session {
@@ -169,6 +173,8 @@ impl Session {
             actions: TokenBucket::new(now, config.actions_per_s, config.actions_per_s.saturating_mul(ACTIONS_BURST_S)),
             walls: WallsSent::Unwanted,
             visible_max: 0,
+            still_max: 0,
+            wants_layers: false,
         }
     }
 

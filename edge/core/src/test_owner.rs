@@ -20,6 +20,8 @@ pub(crate) struct Ent {
     cell: Option<u32>,
     pub(crate) look: u8,
     pub(crate) looked: bool,
+    yaw: u8,
+    pub(crate) is_character: bool,
     pub(crate) audience: Option<Vec<u64>>,
     pub(crate) priority: u32,
     pub(crate) wall: u32,
@@ -105,6 +107,8 @@ impl Owner {
             cell: None,
             look: 1,
             looked: true,
+            yaw: 1,
+            is_character: false,
             audience: None,
             priority: 0,
             wall: 0,
@@ -122,7 +126,15 @@ impl Owner {
         self.slots.get_mut(slot as usize)?.as_mut()
     }
 
+    /// Also turns the entity.
     pub(crate) fn change_look(&mut self, slot: u32) {
+        self.repaint(slot);
+        if let Some(ent) = self.ent(slot) {
+            ent.yaw = ent.yaw.wrapping_add(1);
+        }
+    }
+
+    pub(crate) fn repaint(&mut self, slot: u32) {
         if let Some(ent) = self.ent(slot) {
             (ent.look, ent.looked) = (ent.look.wrapping_add(1), true);
         }
@@ -160,13 +172,14 @@ impl Owner {
             x: ent.at[0],
             y: ent.at[1],
             z: ent.at[2],
-            yaw: u32::from(ent.look),
+            yaw: u32::from(ent.yaw),
             priority: ent.priority,
             audience: ent.audience.clone().map(|characters| Audience { kind: 3, characters }),
             move_number: ent.move_number,
             wall_half_x: ent.wall,
             wall_height: 0,
             wall_half_z: ent.wall,
+            is_character: ent.is_character,
         }
     }
 
@@ -206,7 +219,7 @@ impl Owner {
                 let delta = ent.before.and_then(|before| Motion::delta_between(before, ent.at));
                 let [x, y, z] = ent.at;
                 let mut bytes = to.motion.to_vec();
-                Motion { slot, x, y, z, delta, yaw: ent.look }.put(&mut bytes);
+                Motion { slot, x, y, z, delta, yaw: ent.yaw }.put(&mut bytes);
                 to.motion = bytes.into();
             }
             (ent.before, ent.looked) = (Some(ent.at), false);
@@ -252,6 +265,7 @@ pub(crate) struct Shown {
 #[derive(Debug, Default)]
 pub(crate) struct Believer {
     pub(crate) others: BTreeMap<u8, Shown>,
+    pub(crate) still: BTreeMap<u64, Shown>,
     pub(crate) region: u32,
     pub(crate) tick: u64,
     server_ms: u64,
@@ -259,6 +273,15 @@ pub(crate) struct Believer {
 }
 
 impl Believer {
+    /// All entities in view, with or without an alias.
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Shown> {
+        self.others.values().chain(self.still.values())
+    }
+
+    pub(crate) fn sees(&self, entity: u64) -> bool {
+        self.still.contains_key(&entity) || self.others.values().any(|shown| shown.entity == entity)
+    }
+
     /// Applies an encoded message; panics at whatever a client may not be sent.
     pub(crate) fn take(&mut self, bytes: &[u8]) -> Frame {
         let message = ServerMessage::decode(bytes).unwrap();
@@ -271,6 +294,7 @@ impl Believer {
         self.frame_seq = frame.frame_seq;
         if frame.full {
             self.others.clear();
+            self.still.clear();
         }
         for alias in &frame.leaves {
             assert!(self.others.remove(alias).is_some(), "leave of alias {alias}, which is not in view");
@@ -280,6 +304,14 @@ impl Believer {
             assert!(self.others.insert(enter.alias as u8, shown).is_none(), "alias {} is taken", enter.alias);
             assert!(!frame.leaves.contains(&(enter.alias as u8)), "alias given in the frame that freed it");
         }
+        for entity in &frame.still_leaves {
+            assert!(self.still.remove(entity).is_some(), "leave of still entity {entity}, which is not in view");
+        }
+        for enter in &frame.still {
+            let shown = Shown { entity: enter.entity, at: [enter.x, enter.y, enter.z], look: enter.look[0] };
+            self.still.insert(enter.entity, shown);
+        }
+        assert!(self.others.values().all(|shown| !self.still.contains_key(&shown.entity)), "still, with an alias");
         let follows = same && frame.tick == self.tick + 1;
         client_motions(&frame.motion, |motion| match motion {
             ClientMotion::Delta { alias, by, .. } => {

@@ -127,12 +127,13 @@ impl Uplink {
 
     /// Forgets what waits and restarts with an owner that knows nothing of this edge. Farewells are kept: nobody
     /// else says them again.
-    pub fn restart(&mut self, cells: Vec<u32>) {
+    pub fn restart(&mut self, cells: Vec<u32>, view_radius_m: f32) {
         let detaches = std::mem::take(&mut self.pending.detaches);
         self.pending = EdgeToRegion {
             group: self.pending.group,
             reset: true,
             subscribe: cells,
+            view_radius_m: view_radius_m.ceil() as u32,
             detaches,
             ..EdgeToRegion::default()
         };
@@ -170,10 +171,10 @@ mod tests {
         up.attach(AttachOrder { character: 5, attach: 1, ..Default::default() });
         up.detach(DetachOrder { character: 6, ..Default::default() }, false);
         up.cells((vec![1, 2], vec![3]));
-        up.restart(vec![1, 2]);
+        up.restart(vec![1, 2], 70.5);
         let sent = up.take();
         assert!(sent.reset && sent.attaches.is_empty() && sent.unsubscribe.is_empty());
-        assert_eq!((sent.subscribe, sent.detaches.len()), (vec![1, 2], 1));
+        assert_eq!((sent.subscribe, sent.detaches.len(), sent.view_radius_m), (vec![1, 2], 1, 71));
         assert!(up.is_empty());
     }
 

@@ -2,11 +2,12 @@
 //!
 //! The owner's batches go in through [`RegionView::apply`]; viewers keep cells subscribed through
 //! [`RegionView::retain`] and [`RegionView::release`]. Invariants: only entities of subscribed cells are kept; a batch
-//! that is not newer than what is known changes nothing; an entity that left and another one that took its slot never
+//! that is not newer than what is known changes no entity; an entity that left and another one that took its slot never
 //! look alike (`generation`); of an entity that went to another region it is known for a while that it did. It refuses
 //! slots and cells beyond its bounds, whatever the owner says.
 
 mod asked;
+mod still;
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{BuildHasherDefault, Hasher};
@@ -18,7 +19,11 @@ use marchland_proto::storage::Instance;
 use marchland_types::limits::{LOOK_MAX_BYTES, NAME_MAX_BYTES, PRIORITY_ALWAYS};
 use marchland_types::{EntityId, GroupId, planted};
 
+use crate::chunks::RegionChunks;
 use asked::Asked;
+pub use still::STILL_AFTER_TICKS;
+use still::{Lists, Stillness};
+pub(crate) use still::{Rest, Spot, Square};
 
 /// Slots of one region. A region of players has a few thousand entities; a peer cannot make the tables larger than
 /// this.
@@ -32,8 +37,8 @@ const EVENT_TICKS: u32 = 4;
 /// Ticks for which it is kept that an entity went to another region: longer than a client's frames wait for one
 /// another.
 const HANDED_TICKS: u32 = 40;
-/// Entities of which that is kept. Of more, clients are shown that they leave and enter.
-const HANDED_MAX: usize = 4096;
+/// Entities of which that is kept: more than a split hands over in that time. Others leave and enter views.
+const HANDED_MAX: usize = 16_384;
 /// Ticks for which a cell stays subscribed after its last viewer left, so that a player who walks along its edge does
 /// not make the owner resend its content.
 pub const CELL_LINGER_TICKS: u32 = 40;
@@ -84,6 +89,9 @@ pub(crate) struct Facts {
     pub(crate) nearness: f32,
     /// `None`: everyone may see it. Else the characters that may, sorted.
     pub(crate) audience: Option<Box<[u64]>>,
+    is_character: bool,
+    /// A hash of all that a client is sent of it. It is not kept up to date while the entity moves.
+    pub(crate) fingerprint: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -92,6 +100,8 @@ struct Place {
     cell: u32,
     /// Index within the cell's list.
     at: u32,
+    /// Index within one of the cell's [`Lists`].
+    listed: u32,
     /// Revision at which it came into the cell.
     entered: u32,
 }
@@ -108,12 +118,13 @@ struct Cell {
     /// Its full content has come.
     known: bool,
     slots: Vec<u32>,
+    lists: Lists,
 }
 
 /// Of ids, which the servers count up: nobody can choose them so that many meet. Looked up a hundred times for each
 /// client's pick, and never gone through in the table's order.
 #[derive(Default)]
-struct IdHasher(u64);
+pub(crate) struct IdHasher(u64);
 
 impl Hasher for IdHasher {
     fn finish(&self) -> u64 {
@@ -155,7 +166,7 @@ pub enum Applied {
     Supplement,
     /// A new tick without all that is there, of an owner that was asked for it just now: no frame shows it.
     Early,
-    /// Not newer than what is known: nothing was changed.
+    /// Not newer than what is known: only its chunks were taken.
     Stale,
 }
 
@@ -179,9 +190,11 @@ pub struct RegionView {
     pub(crate) walls: BTreeMap<u32, [u32; 3]>,
     /// The revision at which one of them last changed.
     pub(crate) walls_changed: u32,
+    pub(crate) chunks: RegionChunks,
     pub(crate) hot: Vec<Hot>,
     pub(crate) facts: Vec<Facts>,
     places: Vec<Place>,
+    stillness: Stillness,
     by_entity: HashMap<u64, u32, BuildHasherDefault<IdHasher>>,
     cells: Vec<Cell>,
     cell_by_id: BTreeMap<u32, u32>,
@@ -220,9 +233,11 @@ impl RegionView {
             audiences: 0,
             walls: BTreeMap::new(),
             walls_changed: 0,
+            chunks: RegionChunks::default(),
             hot: Vec::new(),
             facts: Vec::new(),
             places: Vec::new(),
+            stillness: Stillness::default(),
             by_entity: HashMap::default(),
             cells: Vec::new(),
             cell_by_id: BTreeMap::new(),
@@ -423,6 +438,7 @@ impl RegionView {
         let entry = &mut self.cells[cell as usize];
         let id = entry.id;
         entry.known = false;
+        entry.lists = Lists::default();
         for slot in std::mem::take(&mut entry.slots) {
             self.places[slot as usize].cell = NOWHERE;
             self.vacate(slot);
@@ -450,6 +466,7 @@ impl RegionView {
             cell.known = false;
         }
         self.asked = Asked::Waits(0);
+        self.chunks.restart();
         self.subscribed().collect()
     }
 
@@ -460,6 +477,9 @@ impl RegionView {
     ///  2. what left, what `full` did not name   in whatever order the two cells' parts stand in the batch
     /// ```
     pub fn apply(&mut self, batch: &RegionBatch) -> Applied {
+        if let Some(chunks) = &batch.chunks {
+            self.chunks.apply(chunks);
+        }
         // Planted: a batch that was overtaken by a newer one is shown.
         let late = planted!("late-frame") && self.revision > 0 && batch.index < self.index;
         let applied = if late || batch.index > self.index && batch.tick > self.tick {
@@ -500,6 +520,9 @@ impl RegionView {
             for handed in &part.handed {
                 self.hand_over(handed);
             }
+        }
+        if applied == Applied::Tick {
+            self.settle();
         }
         if applied == Applied::Tick && !self.is_whole() { Applied::Early } else { applied }
     }
@@ -561,13 +584,16 @@ impl RegionView {
             let len = slot as usize + 1;
             self.hot.resize(len, EMPTY);
             self.facts.resize(len, Facts::default());
-            self.places.resize(len, Place { cell: NOWHERE, at: 0, entered: 0 });
+            self.places.resize(len, Place { cell: NOWHERE, at: 0, listed: 0, entered: 0 });
         }
         if self.hot[slot as usize].present() && self.facts[slot as usize].entity != record.entity {
             self.leave(slot);
         }
         let at = [record.x, record.y, record.z];
         let revision = self.revision;
+        if self.hot[slot as usize].present() {
+            self.notice_motion(slot, at, record.yaw as u8);
+        }
         let hot = &mut self.hot[slot as usize];
         let facts = &mut self.facts[slot as usize];
         // Copied: a slice would keep the whole batch in memory for as long as the entity looks like this.
@@ -600,12 +626,14 @@ impl RegionView {
                 looked: revision,
                 generation: hot.generation.wrapping_add(1),
             };
+            self.begin_rest(slot, record.is_character);
         }
         let facts = &mut self.facts[slot as usize];
         let name = if record.name.len() <= NAME_MAX_BYTES { record.name.as_str() } else { "" };
         facts.entity = record.entity;
         facts.kind = record.kind;
-        facts.move_number = record.move_number;
+        facts.is_character = record.is_character;
+        let is_back = std::mem::replace(&mut facts.move_number, record.move_number) != record.move_number;
         if facts.name != name {
             name.clone_into(&mut facts.name);
         }
@@ -613,11 +641,13 @@ impl RegionView {
         let weight = 1.0 + record.priority.min(15) as f32;
         facts.nearness = if record.priority == PRIORITY_ALWAYS { -1.0 } else { 1.0 / (weight * weight) };
         let audience = record.audience.as_ref().map(sorted);
-        if facts.audience != audience {
+        let has_other_audience = facts.audience != audience;
+        if has_other_audience {
             facts.audience = audience;
             self.audiences = revision;
         }
         self.put_in(slot, cell);
+        self.notice_record(slot, is_back || has_other_audience);
         self.set_wall(
             slot,
             (record.wall_half_x > 0).then_some([record.wall_half_x, record.wall_half_z, record.wall_height]),
@@ -632,11 +662,12 @@ impl RegionView {
     }
 
     fn take_motion(&mut self, motion: &Motion) {
-        let Some(hot) = self.hot.get_mut(motion.slot as usize) else { return };
-        if !hot.present() {
+        if !self.hot.get(motion.slot as usize).is_some_and(Hot::present) {
             return;
         }
         let at = [motion.x, motion.y, motion.z];
+        self.notice_motion(motion.slot, at, motion.yaw);
+        let hot = &mut self.hot[motion.slot as usize];
         if hot.at[1] != at[1] {
             hot.rose = self.revision;
         }
@@ -655,14 +686,16 @@ impl RegionView {
                 self.take_out(slot);
             }
             let list = &mut self.cells[cell as usize].slots;
-            self.places[slot as usize] = Place { cell, at: list.len() as u32, entered: self.revision };
+            self.places[slot as usize] = Place { cell, at: list.len() as u32, listed: 0, entered: self.revision };
             list.push(slot);
+            self.list(slot);
         } else {
             self.places[slot as usize].entered = self.revision;
         }
     }
 
     fn take_out(&mut self, slot: u32) {
+        self.unlist(slot);
         let Place { cell, at, .. } = self.places[slot as usize];
         let list = &mut self.cells[cell as usize].slots;
         list.swap_remove(at as usize);
@@ -682,8 +715,9 @@ impl RegionView {
 
     fn vacate(&mut self, slot: u32) {
         self.set_wall(slot, None);
-        let hot = &mut self.hot[slot as usize];
-        if hot.present() {
+        if self.hot[slot as usize].present() {
+            self.end_rest(slot);
+            let hot = &mut self.hot[slot as usize];
             hot.generation = hot.generation.wrapping_add(1);
             let facts = std::mem::take(&mut self.facts[slot as usize]);
             if self.by_entity.get(&facts.entity) == Some(&slot) {
@@ -713,6 +747,7 @@ impl RegionView {
         for (&id, &cell) in &self.cell_by_id {
             let entry = &self.cells[cell as usize];
             assert!(entry.id == id && (entry.viewers > 0 || entry.lingers), "cell {id} is kept for nobody");
+            self.check_lists(cell);
             for (at, &slot) in entry.slots.iter().enumerate() {
                 let place = self.places[slot as usize];
                 assert_eq!((place.cell, place.at as usize), (cell, at), "slot {slot}");

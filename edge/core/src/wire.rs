@@ -14,11 +14,16 @@ pub(crate) fn put_varint(out: &mut Vec<u8>, mut value: u64) {
     out.push(value as u8);
 }
 
-/// Appends an unsigned field, unless it is 0. Field numbers here are below 16, so that a key is one byte.
+#[inline]
+fn put_key(out: &mut Vec<u8>, field: u8, wire_type: u64) {
+    put_varint(out, u64::from(field) << 3 | wire_type);
+}
+
+/// Appends an unsigned field, unless it is 0.
 #[inline]
 pub(crate) fn put_uint(out: &mut Vec<u8>, field: u8, value: u64) {
     if value != 0 {
-        out.push(field << 3);
+        put_key(out, field, 0);
         put_varint(out, value);
     }
 }
@@ -33,7 +38,7 @@ pub(crate) fn put_sint(out: &mut Vec<u8>, field: u8, value: i32) {
 #[inline]
 pub(crate) fn put_float(out: &mut Vec<u8>, field: u8, value: f32) {
     if value != 0.0 {
-        out.push(field << 3 | 5);
+        put_key(out, field, 5);
         out.extend_from_slice(&value.to_le_bytes());
     }
 }
@@ -50,14 +55,14 @@ pub(crate) fn put_bytes(out: &mut Vec<u8>, field: u8, value: &[u8]) {
 /// Appends key and length of a field whose `len` bytes the caller appends next.
 #[inline]
 pub(crate) fn put_length_delimited(out: &mut Vec<u8>, field: u8, len: usize) {
-    out.push(field << 3 | 2);
+    put_key(out, field, 2);
     put_varint(out, len as u64);
 }
 
 /// Appends a nested message that `body` writes. It is written in place; only one longer than 127 bytes is moved once.
 #[inline]
 pub(crate) fn put_message(out: &mut Vec<u8>, field: u8, body: impl FnOnce(&mut Vec<u8>)) {
-    out.push(field << 3 | 2);
+    put_key(out, field, 2);
     let length_at = out.len();
     out.push(0);
     body(out);

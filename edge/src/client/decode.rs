@@ -17,6 +17,9 @@ pub enum BadFrame {
     /// A packed record that no version of the protocol has, or a name that is not UTF-8.
     #[error("packed records cannot be decoded")]
     Records,
+    /// A chunk or a change that does not fit the layers.
+    #[error(transparent)]
+    Chunk(#[from] marchland_proto::chunks::BadChunk),
 }
 
 impl From<BadFrame> for ClientError {

@@ -39,6 +39,7 @@ use crate::SUBPROTOCOL;
 use crate::player_stream::PlayerStream;
 
 pub use decode::BadFrame;
+pub use marchland_proto::chunks::ChunkStore;
 pub use view::{Fault, FrameInfo, Other, PlayerView};
 
 pub use self::auth::{auth_request, auth_request_on};
@@ -239,6 +240,8 @@ impl<S: AsyncRead + AsyncWrite + Tune + Unpin> PlayerClient<S> {
             can_wait: true,
             wants_walls: false,
             visible_max: marchland_types::limits::VISIBLE_WIDE_MAX as u32,
+            wants_layers: true,
+            still_max: marchland_types::limits::STILL_MAX as u32,
         };
         client.send(Body::Hello(hello)).await?;
         let limit = if matches!(login, Login::Resume(_)) { policy.resume_within } else { policy.sign_in_within };

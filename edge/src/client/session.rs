@@ -1,5 +1,6 @@
 //! Signs a player in, and resumes its session after a lost connection.
 
+use marchland_proto::chunks::ChunkStore;
 use marchland_proto::net::Transport;
 use tokio::time::{Instant, sleep_until};
 
@@ -13,12 +14,14 @@ pub struct Session<T> {
     pub retry: Retry,
     transport: T,
     options: ClientOptions,
+    /// Those of the lost connection. The next edge may have older versions at first.
+    chunks: ChunkStore,
 }
 
 impl<T: Transport> Session<T> {
     /// A player who has not signed in yet.
     pub fn new(transport: T, options: ClientOptions, retry: Retry, character: String) -> Self {
-        Self { character, retry, transport, options }
+        Self { character, retry, transport, options, chunks: ChunkStore::default() }
     }
 
     /// Tries until it is welcomed, or refused for good. Cancel-safe.
@@ -34,6 +37,7 @@ impl<T: Transport> Session<T> {
                 sleep_until(due).await;
             }
             let (key, policy, (edge, address)) = (self.retry.begin(), self.retry.policy, self.retry.edge());
+            let is_resuming = key.is_some();
             let login = match key {
                 Some(key) => Ok(Login::Resume(key)),
                 None => within(policy.open_within, "a token", token(edge))
@@ -44,13 +48,21 @@ impl<T: Transport> Session<T> {
                 async { PlayerClient::connect_with(&self.transport, address, &self.options, &login?, policy).await };
             match attempt.await.inspect_err(&mut failed) {
                 Err(error) if self.retry.failed(Instant::now(), &error) => {}
-                result => return result,
+                Err(error) => return Err(error),
+                Ok(mut client) => {
+                    let chunks = std::mem::take(&mut self.chunks);
+                    if is_resuming {
+                        client.view.chunks = chunks;
+                    }
+                    return Ok(client);
+                }
             }
         }
     }
 
     /// Notes the end of a connection. Returns whether the protocol says to connect again.
     pub fn lost(&mut self, client: &PlayerClient<T::Stream>, error: &ClientError) -> bool {
+        self.chunks.clone_from(&client.view.chunks);
         self.retry.lost(Instant::now(), client.resume_key(), error)
     }
 }

@@ -4,9 +4,11 @@
 //! each reply was taken once. It notes what must never happen (a frame that goes back, a delta without its tick before)
 //! as [`PlayerView::faults`], for checkers.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
-use marchland_proto::client::{AreaEvent, Instance, Obstacle, Obstacles, Push, Reply, SelfState};
+use marchland_proto::chunks::ChunkStore;
+use marchland_proto::client::{AreaEvent, Instance, Layers, Obstacle, Obstacles, Push, Reply, SelfState};
 use marchland_proto::records::{ClientMotion, client_motions, metres};
 use prost::Message;
 
@@ -77,6 +79,10 @@ pub enum Fault {
     UnknownAlias(u8),
     /// An enter with an alias that is in view.
     AliasTaken(u8),
+    /// A leave of a still entity that is not in view.
+    UnknownStill(u64),
+    /// An entity that is still and has an alias.
+    ShownTwice(u64),
     /// A reply that is neither the next nor an old one.
     ReplyGap {
         /// Number that was due.
@@ -104,6 +110,7 @@ pub enum Fault {
 pub struct PlayerView {
     others: Vec<Option<Other>>,
     visible: usize,
+    still: BTreeMap<u64, Other>,
     info: FrameInfo,
     time_rate: u32,
     applied_seq: u64,
@@ -116,6 +123,7 @@ pub struct PlayerView {
     resyncs: u32,
     instance: Option<Instance>,
     obstacles: Vec<Obstacle>,
+    pub(super) chunks: ChunkStore,
     faults: Vec<Fault>,
 }
 
@@ -124,6 +132,7 @@ impl Default for PlayerView {
         Self {
             others: vec![None; ALIASES],
             visible: 0,
+            still: BTreeMap::new(),
             info: FrameInfo::default(),
             time_rate: 100,
             applied_seq: 0,
@@ -136,6 +145,7 @@ impl Default for PlayerView {
             resyncs: 0,
             instance: None,
             obstacles: Vec::new(),
+            chunks: ChunkStore::default(),
             faults: Vec::new(),
         }
     }
@@ -187,15 +197,22 @@ impl PlayerView {
         &self.obstacles
     }
 
+    /// The cells of the map's layers around the player.
+    #[must_use]
+    pub fn chunks(&self) -> &ChunkStore {
+        &self.chunks
+    }
+
     /// The player's own movement.
     #[must_use]
     pub fn own(&self) -> &SelfState {
         &self.own
     }
 
-    /// Others in view, with their aliases.
-    pub fn others(&self) -> impl Iterator<Item = (u8, &Other)> {
-        self.others.iter().enumerate().filter_map(|(alias, other)| Some((alias as u8, other.as_ref()?)))
+    /// Others in view, with their aliases. Still entities have none, and come last, sorted by id.
+    pub fn others(&self) -> impl Iterator<Item = (Option<u8>, &Other)> {
+        let aliased = self.others.iter().zip(0..=u8::MAX).filter_map(|(it, alias)| Some((Some(alias), it.as_ref()?)));
+        aliased.chain(self.still.values().map(|other| (None, other)))
     }
 
     /// Newest reply or event that was taken.
@@ -242,6 +259,7 @@ impl PlayerView {
         let (mut time_rate, mut applied_seq, mut frame_seq) = (100, 0, 0);
         let (mut leaves, mut motion): (&[u8], &[u8]) = (&[], &[]);
         let (mut some_enters, mut instance, mut obstacles) = (false, None, None);
+        let (mut layers, mut still_leaves) = (None, Vec::new());
         self.pushes.clear();
         fields(frame, |field, value| {
             match field {
@@ -251,7 +269,7 @@ impl PlayerView {
                 4 => time_rate = value.uint(field)? as u32,
                 5 => applied_seq = value.uint(field)?,
                 6 => self.own = own_state(value.bytes(field)?)?,
-                7 => some_enters = true,
+                7 | 19 => some_enters = true,
                 8 => leaves = value.bytes(field)?,
                 9 => motion = value.bytes(field)?,
                 12 => info.full = value.uint(field)? != 0,
@@ -259,6 +277,13 @@ impl PlayerView {
                 15 => self.pushes.push(Push::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?),
                 16 => self.resyncs += 1,
                 18 => obstacles = Some(Obstacles::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?.boxes),
+                20 => {
+                    let mut packed = value.bytes(field)?;
+                    while !packed.is_empty() {
+                        still_leaves.push(prost::encoding::decode_varint(&mut packed).map_err(|_| BadFrame::Records)?);
+                    }
+                }
+                22 => layers = Some(Layers::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?),
                 17 => instance = Some(Instance::decode(value.bytes(field)?).map_err(|_| BadFrame::Records)?),
                 _ => {}
             }
@@ -266,6 +291,7 @@ impl PlayerView {
         })?;
         self.check_order(&info, applied_seq);
         self.count(frame_seq);
+        self.chunks.apply(info.full, layers)?;
         let follows = info.region == self.info.region && info.tick == self.info.tick + 1;
         (self.time_rate, self.applied_seq) = (time_rate, self.applied_seq.max(applied_seq));
         if info.full || obstacles.is_some() {
@@ -275,6 +301,7 @@ impl PlayerView {
             self.instance = instance;
             self.others.fill(None);
             self.visible = 0;
+            self.still.clear();
         }
         for &alias in leaves {
             match self.others.get_mut(usize::from(alias)).and_then(Option::take) {
@@ -282,8 +309,17 @@ impl PlayerView {
                 None => self.fault(Fault::UnknownAlias(alias)),
             }
         }
+        for entity in still_leaves {
+            if self.still.remove(&entity).is_none() {
+                self.fault(Fault::UnknownStill(entity));
+            }
+        }
         if some_enters {
-            fields(frame, |field, value| if field == 7 { self.enter(value.bytes(field)?) } else { Ok(()) })?;
+            fields(frame, |field, value| match field {
+                7 => self.enter(value.bytes(field)?),
+                19 => self.enter_still(value.bytes(field)?),
+                _ => Ok(()),
+            })?;
         }
         client_motions(motion, |record| self.moved(record, follows)).map_err(|_| BadFrame::Records)?;
         fields(frame, |field, value| match field {
@@ -295,7 +331,7 @@ impl PlayerView {
             }
             _ => Ok(()),
         })?;
-        info.visible = self.visible;
+        info.visible = self.visible + self.still.len();
         self.info = info;
         Ok(info)
     }
@@ -328,23 +364,10 @@ impl PlayerView {
     }
 
     fn enter(&mut self, bytes: &[u8]) -> Result<(), BadFrame> {
-        let (mut alias, mut other) = (0, Other::default());
-        fields(bytes, |field, value| {
-            match field {
-                1 => alias = value.uint(field)?,
-                2 => other.entity = value.uint(field)?,
-                3 => other.kind = value.uint(field)? as u32,
-                4 => {
-                    let name = std::str::from_utf8(value.bytes(field)?).map_err(|_| BadFrame::Records)?;
-                    name.clone_into(&mut other.name);
-                }
-                5 => other.look = value.bytes(field)?.to_vec(),
-                6..=8 => other.at[field as usize - 6] = value.sint(field)?,
-                9 => other.yaw = value.uint(field)? as u8,
-                _ => {}
-            }
-            Ok(())
-        })?;
+        let (alias, other) = entering(bytes)?;
+        if self.still.contains_key(&other.entity) {
+            self.fault(Fault::ShownTwice(other.entity));
+        }
         if alias >= ALIASES as u64 {
             self.others.resize(marchland_types::limits::VISIBLE_WIDE_MAX, None);
         }
@@ -354,6 +377,15 @@ impl PlayerView {
         } else {
             self.visible += 1;
         }
+        Ok(())
+    }
+
+    fn enter_still(&mut self, bytes: &[u8]) -> Result<(), BadFrame> {
+        let (_, other) = entering(bytes)?;
+        if self.others.iter().flatten().any(|aliased| aliased.entity == other.entity) {
+            self.fault(Fault::ShownTwice(other.entity));
+        }
+        self.still.insert(other.entity, other);
         Ok(())
     }
 
@@ -411,6 +443,28 @@ impl PlayerView {
         }
         Ok(())
     }
+}
+
+/// Decodes an `Enter` into its alias and its entity.
+fn entering(bytes: &[u8]) -> Result<(u64, Other), BadFrame> {
+    let (mut alias, mut other) = (0, Other::default());
+    fields(bytes, |field, value| {
+        match field {
+            1 => alias = value.uint(field)?,
+            2 => other.entity = value.uint(field)?,
+            3 => other.kind = value.uint(field)? as u32,
+            4 => {
+                let name = std::str::from_utf8(value.bytes(field)?).map_err(|_| BadFrame::Records)?;
+                name.clone_into(&mut other.name);
+            }
+            5 => other.look = value.bytes(field)?.to_vec(),
+            6..=8 => other.at[field as usize - 6] = value.sint(field)?,
+            9 => other.yaw = value.uint(field)? as u8,
+            _ => {}
+        }
+        Ok(())
+    })?;
+    Ok((alias, other))
 }
 
 fn own_state(bytes: &[u8]) -> Result<SelfState, BadFrame> {
@@ -475,6 +529,26 @@ mod tests {
     }
 
     #[test]
+    fn still_entities_are_among_the_others() {
+        use marchland_proto::client::{Enter, Frame};
+        let mut view = PlayerView::default();
+        let frame = |tick| Frame { region: 1, tick, server_ms: tick, ..Frame::default() };
+        let enter = |entity, x| vec![Enter { entity, x, ..Enter::default() }];
+        let mut apply = |frame: Frame| {
+            let visible = view.apply(&frame.encode_to_vec()).unwrap().visible;
+            let others = Vec::from_iter(view.others().map(|(alias, other)| (alias, other.entity, other.at[0])));
+            assert_eq!(visible, others.len());
+            others
+        };
+        assert_eq!(apply(Frame { full: true, still: enter(300, 1), ..frame(1) }), [(None, 300, 1)]);
+        assert_eq!(apply(Frame { still_leaves: vec![300], enters: enter(300, 2), ..frame(2) }), [(Some(0), 300, 2)]);
+        assert_eq!(apply(Frame { leaves: vec![0].into(), still: enter(300, 3), ..frame(3) }), [(None, 300, 3)]);
+        apply(Frame { still_leaves: vec![301], enters: enter(300, 4), ..frame(4) });
+        assert_eq!(apply(Frame { full: true, ..frame(5) }), []);
+        assert_eq!(view.faults(), [Fault::UnknownStill(301), Fault::ShownTwice(300)]);
+    }
+
+    #[test]
     fn another_region_has_ticks_of_its_own() {
         use marchland_proto::client::{Enter, Frame};
         let mut view = PlayerView::default();
@@ -485,7 +559,7 @@ mod tests {
         view.apply(&absolute.encode_to_vec()).unwrap();
         let delta = vec![0, 1, 3, 1, 1, 0];
         view.apply(&Frame { motion: delta.clone().into(), ..frame(2, 9, 100) }.encode_to_vec()).unwrap();
-        assert_eq!(view.others().map(|(alias, other)| (alias, other.at)).collect::<Vec<_>>(), [(3, [65, 0, 1])]);
+        assert_eq!(view.others().map(|(alias, other)| (alias, other.at)).collect::<Vec<_>>(), [(Some(3), [65, 0, 1])]);
         assert_eq!(view.faults(), []);
         // Nothing is relative to another region's tick, even if it is the next number; and time is one for all.
         view.apply(&Frame { motion: delta.into(), ..frame(1, 10, 99) }.encode_to_vec()).unwrap();

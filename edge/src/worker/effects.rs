@@ -159,6 +159,8 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
                 viewer.pin(&std::mem::take(&mut conn_mut.pinned));
                 viewer.set_groups(&std::mem::take(&mut conn_mut.groups));
                 viewer.accept(conn_mut.session.visible_max);
+                viewer.accept_still(conn_mut.session.still_max);
+                viewer.want_layers(conn_mut.session.wants_layers);
                 conn_mut.viewer = Some(viewer);
                 self.feeds.borrow_mut().add(welcome.character_id, conn);
                 self.shared.counters.client_came();

@@ -204,7 +204,7 @@ impl<T: Transport, C: Clock, E: Entropy> Worker<T, C, E> {
             let Some(region) = regions.get_mut(&group) else { return };
             region.subscribed = true;
             let cells = views[region.view].restart();
-            region.uplink.restart(cells);
+            region.uplink.restart(cells, self.shared.options.interest.radius_m);
             // At once: a new owner waits only briefly for edges before its first tick.
             region.leave_by = Some(self.clock.monotonic());
             region.beat.forget();

@@ -13,7 +13,7 @@ struct Walker {
     world: World,
     sent: Vec<u64>,
     regions: Vec<u32>,
-    aliases: BTreeMap<u64, (u8, [f32; 3])>,
+    aliases: BTreeMap<u64, (Option<u8>, [f32; 3])>,
     at: tokio::time::Instant,
     longest: Duration,
 }
@@ -63,7 +63,7 @@ impl Walker {
             let found = now.get(entity).map(|(alias, _)| alias);
             assert!(
                 found == Some(alias) || (found.is_none() && distance > 48.0),
-                "{entity} {alias} {found:?} at {distance} m"
+                "{entity} {alias:?} {found:?} at {distance} m"
             );
         }
         assert!(!now.contains_key(&self.client.welcome().self_entity), "oneself is not among the others");

@@ -4,6 +4,7 @@
 mod borders;
 mod door;
 mod hostile;
+mod layers;
 mod play;
 mod proxies;
 mod slow;

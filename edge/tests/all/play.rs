@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::support::*;
 use marchland_edge::client::{ClientOptions, Login, PlayerClient, ResumeKey};
-use marchland_edge::{EdgeOptions, OtherEdge};
+use marchland_edge::{Cut, EdgeOptions, OtherEdge};
 use marchland_proto::codes::Code;
 use marchland_proto::net::TokioTransport;
 use marchland_types::NodeId;
@@ -29,6 +29,18 @@ async fn a_player_sees_every_tick_as_it_was_committed() {
     let stats = edge.stats();
     assert_eq!((stats.clients, stats.frames_skipped, stats.stale_batches), (1, 0, 0));
     assert!(stats.frames >= 40 && stats.frame_bytes > stats.frames * 100);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_player_sees_a_whole_field_besides_the_nearest_of_a_crowd() {
+    let world = World::start(60).await;
+    world.plant(1000);
+    let edge = world.edge(world.options()).await;
+    let mut client = join(edge.local_addr(), "ada").await.unwrap();
+    until(&mut client, "all in view", |client| client.view.newest().visible == 1032).await;
+    check_shown(&world, &client);
+    assert_eq!(edge.cuts(Duration::ZERO), [Cut::Moving]);
+    assert_eq!(edge.cuts(Duration::from_hours(1)), []);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

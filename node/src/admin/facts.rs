@@ -28,7 +28,7 @@ impl<C: Clock> NodeAdmin<C> {
         let troubles =
             troubles.chain(self.backup_trouble()).chain(groups.map(|it| self.near_limits(it)).unwrap_or_default());
         let troubles = troubles.chain(groups.map(|it| self.game_troubles(it)).unwrap_or_default());
-        let troubles = troubles.chain(self.missing_safeguards());
+        let troubles = troubles.chain(self.missing_safeguards()).chain(self.view_troubles());
         NodeFacts {
             node: self.node,
             is_outside,

@@ -12,6 +12,7 @@ mod rules;
 pub(crate) mod safeguards;
 mod status;
 mod stored;
+mod views;
 
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicBool;

@@ -44,6 +44,7 @@ pub use self::players::{BuiltInConfig, CharactersConfig, SteamConfig};
 pub use self::realm::{RealmAddress, RealmConfig};
 pub use self::telemetry::{LogFormat, TelemetryConfig};
 pub use self::website::{ApiKeyConfig, WebhookConfig, WebsiteConfig};
+pub(crate) use self::world::DEFAULT_SEED;
 pub use self::world::{DEFAULT_VAULTS, DemoEdition, GroundConfig, Reader, WorldConfig, check_replicas};
 
 /// Why a configuration cannot be used.
@@ -315,7 +316,7 @@ pub struct EdgeConfig {
     pub proxies_speak: ProxySpeech,
     /// Radius in which a client is shown entities, in metres.
     pub view_radius_m: f32,
-    /// Most entities that it is shown.
+    /// Most entities that it is shown, besides still ones.
     pub visible_max: usize,
     /// Seconds after which a player in another edge's area is sent there. Without it, players are never steered.
     #[serde(skip_serializing_if = "Option::is_none")]

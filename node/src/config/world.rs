@@ -29,7 +29,7 @@ pub struct WorldConfig {
     pub id: u32,
     /// Its name.
     pub name: String,
-    /// Seed of the state's random streams. Used only when the world is created.
+    /// Seed of the state's random streams and of generated land. Used only when the world is created.
     #[serde(default = "default_seed")]
     pub seed: u64,
     /// A map, once for each region, or an open square. Used only when the world is created.
@@ -77,8 +77,11 @@ pub struct WorldConfig {
     pub exists: bool,
 }
 
+/// With this seed, each world gets land of its own.
+pub(crate) const DEFAULT_SEED: u64 = 1;
+
 const fn default_seed() -> u64 {
-    1
+    DEFAULT_SEED
 }
 
 impl WorldConfig {

@@ -95,6 +95,14 @@ impl Loaded {
         }
     }
 
+    /// The maps whose walls are too large for clients, as `health` names them.
+    pub(crate) fn maps_with_unsent_walls(&self) -> Vec<String> {
+        let further = self.instance_walls.iter().map(|(template, walls)| (Some(template), walls));
+        let all = [(None, &self.walls)].into_iter().chain(further);
+        let unsent = all.filter(|(_, walls)| walls.solid.len() > marchland_types::limits::WALLS_MAX_BYTES);
+        unsent.map(|(template, _)| template.map_or_else(|| "the main map".into(), |name| format!("{name:?}"))).collect()
+    }
+
     pub(crate) fn level_file(&self, id: &str) -> Option<Bytes> {
         let mut all = self.instance_walls.values().chain([&self.walls]);
         all.find(|walls| walls.level_id == id).map(|walls| walls.level.clone())

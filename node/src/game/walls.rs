@@ -9,7 +9,8 @@ use marchland_region_core::Ground;
 use marchland_types::limits::WALLS_MAX_BYTES;
 
 /// The ground's tiles. A ground without tiles is one free tile, if it is a square at the origin, so that its edge is
-/// still predicted. The result is empty if the ground cannot be described.
+/// still predicted. The result is empty if the ground cannot be described. If `solid` exceeds [`WALLS_MAX_BYTES`], it
+/// is incomplete, and edges do not send it.
 pub(crate) fn of(ground: &impl Ground) -> Walls {
     if let Some(level) = ground.level() {
         return Walls { level_id: level.id(), level: level.file().clone(), ..Walls::default() };
@@ -33,17 +34,11 @@ pub(crate) fn of(ground: &impl Ground) -> Walls {
 
 fn packed([width, height]: [u32; 2], tile_m: f32, [columns, rows]: [u32; 2], bits: &[u8]) -> Walls {
     let mut solid = Vec::new();
-    match ZlibEncoder::new(bits, Compression::default()).take(WALLS_MAX_BYTES as u64 + 1).read_to_end(&mut solid) {
-        Ok(..=WALLS_MAX_BYTES) => {
-            Walls { width, height, tile_m, columns, rows, solid: solid.into(), ..Walls::default() }
-        }
-        _ => {
-            tracing::warn!(
-                "the map's walls exceed {WALLS_MAX_BYTES} bytes when compressed; clients cannot predict them"
-            );
-            Walls::default()
-        }
+    let mut encoder = ZlibEncoder::new(bits, Compression::default()).take(WALLS_MAX_BYTES as u64 + 1);
+    if encoder.read_to_end(&mut solid).expect("compressing a slice cannot fail") > WALLS_MAX_BYTES {
+        tracing::warn!("the map's walls exceed {WALLS_MAX_BYTES} bytes when compressed; clients cannot predict them");
     }
+    Walls { width, height, tile_m, columns, rows, solid: solid.into(), ..Walls::default() }
 }
 
 #[cfg(test)]
@@ -82,9 +77,9 @@ mod tests {
     }
 
     #[test]
-    fn walls_that_do_not_fit_a_message_are_left_out() {
+    fn walls_that_do_not_fit_a_message_are_recognised_by_their_size() {
         let mut random = SmallRng::seed_from_u64(1);
         let noise = (0..1100 * 1100).map(|_| random.random_bool(0.5)).collect();
-        assert_eq!(of(&TileGround::new(1100, 1.0, noise).unwrap()), Walls::default());
+        assert_eq!(of(&TileGround::new(1100, 1.0, noise).unwrap()).solid.len(), WALLS_MAX_BYTES + 1);
     }
 }

@@ -64,12 +64,13 @@ pub(crate) async fn open_with_state(
 }
 
 impl<T: Transport> Keeper<T> {
-    /// Runs until the group stops on this node.
-    pub(crate) async fn run(self, group: Group) {
+    /// Runs until the group stops on this node. The region proposes nothing before it is `seeded`.
+    pub(crate) async fn run(self, group: Group, seeded: BoxFuture<'static, ()>) {
         let Self { raft, machine, peers, members, overload, delivery, fatal, mut stopping } = self;
         let mut work = JoinSet::new();
         let ticker = run_ticker(machine.clone(), group.clone(), move || overload.level().tick());
-        work.spawn(until_copied(group.clone(), members.clone()).then(|()| ticker));
+        let copied = until_copied(group.clone(), members.clone());
+        work.spawn(seeded.then(|()| copied).then(|()| ticker));
         work.spawn(run_switch(machine.clone(), group.clone()));
         let outbox = Arc::new(RegionOutbox::new(machine.clone(), machine.posted()));
         let pump = ChannelPump::new(group.id(), outbox, delivery, PumpOptions::default());

@@ -64,6 +64,11 @@ const COUNTERS: &[Counted] = &[
         "Frames skipped because a client's socket was not writable.",
     ),
     counted(
+        "marchland_edge_frames_cut_total",
+        Of::Each("limit", &["moving", "still", "old_client", "placed_walls"]),
+        "Frames in which a limit kept entities or walls in range from the player.",
+    ),
+    counted(
         "marchland_edge_stale_batches_total",
         Of::Node,
         "Batches received from an owner that had already been replaced.",

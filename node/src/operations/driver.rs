@@ -12,7 +12,8 @@ use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{
-    BalancerMode, DirectoryOperations, Operation, OperationOrder, OperationState, OperationStep, RegionSplit,
+    BalancerMode, DirectoryOperations, Operation, OperationOrder, OperationState, OperationStep, RegionMerge,
+    RegionSplit,
 };
 use marchland_router_core::operation::{change_of, running_publish, running_reshapes};
 use marchland_types::{NodeId, point};
@@ -28,6 +29,8 @@ const STEP_EVERY: Duration = Duration::from_millis(50);
 const BALANCE_EVERY: Duration = Duration::from_secs(1);
 /// An operation ends when one leader has waited so long in one state. It must not hold its regions for ever.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// A full region needs about five minutes to send its land.
+const LAND_PATIENCE: Duration = Duration::from_mins(15);
 /// Nodes may have hundreds of megabytes to load.
 const PUBLISH_PATIENCE: Duration = Duration::from_mins(2);
 const PATIENCE_PER_REGION: Duration = Duration::from_millis(150);
@@ -129,6 +132,11 @@ impl<S: Seams> Operations<S> {
             Some(Change::Nodes(_) | Change::Replica(_)) => (NODES_PATIENCE, true),
             Some(Change::Publish(_)) if prepares => (PUBLISH_PATIENCE, true),
             Some(Change::Publish(_)) => (PUBLISH_PATIENCE + PATIENCE_PER_REGION * all.regions, false),
+            Some(Change::Split(RegionSplit { region, .. }) | Change::Merge(RegionMerge { region, .. }))
+                if !prepares && waited > PATIENCE && self.running(region).await.is_ok_and(|it| it.sends_land) =>
+            {
+                (LAND_PATIENCE, false)
+            }
             _ => (PATIENCE, prepares),
         };
         let is_late = waited > patience;

@@ -58,7 +58,7 @@ impl<S: Seams> Operations<S> {
         }
         // A census is expensive, so only a region that would be merged next is asked.
         while let Some(Change::Merge(merge)) = self.advice(&loads, all).change
-            && self.report(merge.region, true).await.census.is_some_and(|census| !census.unmergeable.is_empty())
+            && self.obstacle_to(merge).await.is_ok_and(|obstacle| obstacle.is_some())
             && let Some(gone) = loads.iter_mut().find(|load| load.ground.region.0 == merge.region)
         {
             gone.must_stay = true;

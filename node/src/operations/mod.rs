@@ -2,6 +2,7 @@
 //!
 //! - `driver.rs` and `steps.rs` carry operations out, and `nodes.rs` adds and drains nodes;
 //! - `reports.rs` finds out how the regions are, and `load.rs` turns that into the balancer's input;
+//! - `cells.rs` collects pictures of layers for the console;
 //! - `placement.rs` moves the replicas of a placed world;
 //! - `pool.rs` creates regions for instances, and `groups.rs` adds vaults and service groups;
 //! - `characters.rs` changes and finds characters, for the players' API and for game masters;
@@ -10,6 +11,7 @@
 //! - `upgrade.rs` gives the services and the regions the rules of a build;
 //! - `services.rs` reaches the service groups, and upgrades them.
 
+mod cells;
 mod characters;
 mod driver;
 mod groups;
@@ -148,7 +150,7 @@ impl<S: Seams> Operate for Operations<S> {
         if let Some(What::Service(request)) = request.what {
             return Box::pin(async move { self.pass_to_service(&request).await.unwrap_or_else(Into::into) });
         }
-        if self.leads() || matches!(request.what, Some(What::Look(look)) if look.local) {
+        if self.leads() || matches!(request.what, Some(What::Look(LookRequest { local: true, .. }) | What::Cells(_))) {
             return self.answer_here(request);
         }
         Box::pin(async move {
@@ -217,6 +219,7 @@ impl<S: Seams> Operations<S> {
                 | What::Own(_)
                 | What::Call(_)
                 | What::Reports(_)
+                | What::Cells(_)
                 | What::Service(_)
                 | What::Record(_)
         ) {
@@ -242,6 +245,7 @@ impl<S: Seams> Operations<S> {
             What::Look(look) => reply.world = Some(self.look(look).await?),
             What::Call(call) => reply.call = Some(self.call(call).await?),
             What::Reports(request) => reply.reports = self.own_reports(request).await,
+            What::Cells(query) => reply.cells = Some(self.picture(query).await?),
             What::Service(request) => reply.service = Some(self.ask_service(request).await?),
             What::Services(setup) => self.set_services(setup).await?,
             What::Publications(_) => reply.publications = self.directory.view().publications().await?,

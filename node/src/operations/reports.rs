@@ -40,6 +40,8 @@ fn on_wire(census: Census) -> RegionCensus {
         players: census.players.concat(),
         entities: census.entities.concat(),
         leaving: census.leaving as u64,
+        land_bytes: census.land_bytes,
+        sends_land: census.sends_land,
         has_timers: census.has_timers,
         unmergeable: census.unmergeable.unwrap_or_default(),
     }

@@ -5,7 +5,7 @@ use marchland_proto::cluster::RegionCensus as Census;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{DirectoryOperations, NewRegion, Operation, OperationState, RegionMerge};
-use marchland_region_core::ENTITIES_MAX;
+use marchland_region_core::{ENTITIES_MAX, LAND_MAX_BYTES};
 use marchland_router_core::operation::{change_of, holds};
 use marchland_router_core::placement::planner::hosts_of_new;
 use marchland_types::limits::SESSIONS_PER_REGION_MAX;
@@ -63,7 +63,9 @@ impl<S: Seams> Operations<S> {
     async fn find_spare(&self, region: u32, all: &DirectoryOperations) -> Result<Step, String> {
         let model = self.running(region).await?.model;
         for spare in &all.spares {
-            let is_unused = |census: Census| census.leaving == 0 && !census.has_timers && census.unmergeable.is_empty();
+            let is_unused = |census: Census| {
+                census.leaving == 0 && !census.sends_land && !census.has_timers && census.unmergeable.is_empty()
+            };
             if !all.running.iter().any(|other| holds(other, spare.region))
                 && self.running(spare.region).await.is_ok_and(is_unused)
             {
@@ -94,11 +96,27 @@ impl<S: Seams> Operations<S> {
                  {SESSIONS_PER_REGION_MAX} and {ENTITIES_MAX}"
             )));
         }
-        let Census { unmergeable, .. } = self.running(region).await?;
-        if !unmergeable.is_empty() {
-            return Ok(Step::Failed(format!("region {region} {unmergeable}")));
+        match self.obstacle_to(RegionMerge { region, into }).await? {
+            Some(obstacle) => Ok(Step::Failed(obstacle)),
+            None => self.redraw([region, into]).await,
         }
-        self.redraw([region, into]).await
+    }
+
+    /// What in the regions' states forbids a merge. An error means that a region cannot be asked yet.
+    pub(super) async fn obstacle_to(
+        &self,
+        RegionMerge { region, into }: RegionMerge,
+    ) -> Result<Option<String>, String> {
+        let Census { unmergeable, land_bytes, .. } = self.running(region).await?;
+        if !unmergeable.is_empty() {
+            return Ok(Some(format!("region {region} {unmergeable}")));
+        }
+        if land_bytes == 0 {
+            return Ok(None);
+        }
+        let land_bytes = land_bytes.saturating_add(self.running(into).await?.land_bytes);
+        let [found, most] = [land_bytes, LAND_MAX_BYTES].map(|bytes| bytes.div_ceil(1 << 20));
+        Ok((found > most).then(|| format!("{found} MiB of explored land do not fit: a region holds {most} MiB")))
     }
 
     async fn redraw(&self, [from, to]: [u32; 2]) -> Result<Step, String> {
@@ -115,6 +133,7 @@ impl<S: Seams> Operations<S> {
             return Err(format!("region {from} or {to} has not taken the new map"));
         }
         match source.leaving {
+            0 if source.sends_land => Err(format!("region {from} has land to hand off")),
             0 => Ok(Step::Done(String::new())),
             left => Err(format!("region {from} has {left} entities to hand off")),
         }

@@ -7,12 +7,14 @@ use crate::component::{Component, OnGhosts, Registry};
 use crate::context::{PathWanted, PathWork, Route, SearchLanes, Searches};
 use crate::downtime::{Downtime, SleptSince};
 use crate::game::Game;
+use crate::layer::{FailedPlots, Footprint, Holdings, Releases};
 use crate::locked_out::LockedOut;
+use crate::mover_kind::MoverKind;
 use crate::muted::Muted;
 use crate::step::{Dash, Flight};
 use crate::wall::{ForeignWalls, Solid};
 
-const OPTIONAL: [&str; 15] = [
+const OPTIONAL: [&str; 20] = [
     Muted::NAME,
     Dash::NAME,
     Solid::NAME,
@@ -28,6 +30,11 @@ const OPTIONAL: [&str; 15] = [
     Downtime::NAME,
     SleptSince::NAME,
     LockedOut::NAME,
+    Footprint::NAME,
+    MoverKind::NAME,
+    FailedPlots::NAME,
+    Holdings::NAME,
+    Releases::NAME,
 ];
 
 impl Registry {
@@ -43,6 +50,8 @@ impl Registry {
         registry.add_if_free::<Flight>();
         registry.add_if_free::<Route>();
         registry.add_if_free::<PathWanted>();
+        registry.add_if_free::<Footprint>();
+        registry.add_if_free::<MoverKind>();
         // The ghosts of other games keep their plain format.
         if !registry.on_ghosts.is_empty() && registry.typed::<Groups>().is_some() {
             registry.on_ghosts.insert(Groups::TAG, OnGhosts::Value);
@@ -56,6 +65,9 @@ impl Registry {
         registry.add_resource_if_free::<Searches>();
         registry.add_resource_if_free::<PathWork>();
         registry.add_resource_if_free::<SearchLanes>();
+        registry.add_resource_if_free::<FailedPlots>();
+        registry.add_resource_if_free::<Holdings>();
+        registry.add_resource_if_free::<Releases>();
         registry
     }
 

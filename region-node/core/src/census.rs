@@ -27,6 +27,10 @@ pub struct Census {
     pub entities: Vec<[f32; 2]>,
     /// Entities that a new map has left beyond the region's authority, and that no neighbour has taken yet.
     pub leaving: usize,
+    /// See [`World::land_bytes`](crate::World::land_bytes).
+    pub land_bytes: u64,
+    /// See [`World::sends_land`](crate::World::sends_land).
+    pub sends_land: bool,
     /// Whether any timer runs.
     pub has_timers: bool,
     /// See [`Game::check_merge`].
@@ -66,6 +70,8 @@ impl<G: Game> Region<G> {
             players: sample(world.session_count(), true),
             entities: sample(world.entity_count(), false),
             leaving: self.left_behind() + under_way.count(),
+            land_bytes: world.land_bytes(),
+            sends_land: world.sends_land(),
             has_timers: self.next_due_ms().is_some(),
             unmergeable: self.game.check_merge(world).err(),
         })

@@ -23,6 +23,7 @@ use crate::dead_letters::DeadLetters;
 use crate::dormant::Dormants;
 use crate::game::{BadParameters, Game};
 use crate::invariants::{self, InvariantViolation};
+use crate::layer::{CellError, Land, LandError};
 use crate::random::Pcg;
 use crate::region::Region;
 use crate::table::Table;
@@ -88,6 +89,9 @@ pub enum DecodeError {
         /// What its decoder reported.
         reason: CodecError,
     },
+    /// The game cannot load a stored value of one of its layers. The checksum is correct.
+    #[error(transparent)]
+    Cell(CellError),
     /// The envelope is cut short.
     #[error("the state is cut short: {0}")]
     Truncated(CodecError),
@@ -116,6 +120,8 @@ const SECTIONS: [u64; 14] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14];
 const DEAD_LETTERS: u64 = 15;
 /// What it knows of its neighbours, and of who went there: there when it knows anything.
 const BORDERS: u64 = 16;
+/// The chunks of its layers: there once it has had any.
+const LAND: u64 = 17;
 
 fn put_messages<'a, M: Message + 'a>(out: &mut Writer, messages: impl ExactSizeIterator<Item = &'a M>) {
     out.count(messages.len());
@@ -160,6 +166,7 @@ impl State {
             14 => put_messages(out, self.set_aside.iter()),
             DEAD_LETTERS => put_messages(out, [self.dead_letters.put()].iter()),
             BORDERS => self.borders.put(out),
+            LAND => self.land.put(out),
             RESOURCES.. => self.components.resources[&(section as u32)].put(out),
             component => {
                 let tag = (component - COMPONENTS) as u32;
@@ -226,10 +233,12 @@ impl<G: Game> RegionView<G> {
         let resources = self.state.components.resources.iter().filter(|(_, column)| column.has_row(RESOURCE_SLOT));
         let dead_letters = (!self.state.dead_letters.is_empty()).then_some(DEAD_LETTERS);
         let borders = (!self.state.borders.is_empty()).then_some(BORDERS);
+        let land = (!self.state.land.is_empty()).then_some(LAND);
         let sections: Vec<u64> = SECTIONS
             .into_iter()
             .chain(dead_letters)
             .chain(borders)
+            .chain(land)
             .chain(components.map(|(tag, _)| COMPONENTS + u64::from(*tag)))
             .chain(resources.map(|(tag, _)| RESOURCES + u64::from(*tag)))
             .collect();
@@ -307,7 +316,9 @@ impl<G: Game> Region<G> {
                 return Err(DecodeError::Rules { wanted: wanted.into(), found: found.into() });
             }
             NewerBehaviour::check(&*game, state.behaviour())?;
-            ground = Some(Arc::new(crate::step::ground_of(&*game, genesis).map_err(DecodeError::Parameters)?));
+            let made = crate::step::ground_of(&*game, genesis).map_err(DecodeError::Parameters)?;
+            state.land.check_ground(&made).map_err(DecodeError::Parameters)?;
+            ground = Some(Arc::new(made));
         }
         invariants::check_rows(&state).map_err(DecodeError::Inconsistent)?;
         Ok(Self::with_state(game, state, ground))
@@ -365,15 +376,21 @@ fn next_section<'a>(input: &mut Reader<'a>) -> Result<(u64, u16, &'a [u8]), Deco
 fn take_section(state: &mut State, input: &mut Reader<'_>, last: u64) -> Result<u64, DecodeError> {
     let (section, version, bytes) = next_section(input)?;
     let component = (COMPONENTS..RESOURCES + COMPONENTS).contains(&section);
-    if version != VERSION
-        || !(component || section == DEAD_LETTERS || section == BORDERS || SECTIONS.contains(&section))
-    {
+    let is_optional = component || [DEAD_LETTERS, BORDERS, LAND].contains(&section);
+    if version != VERSION || !(is_optional || SECTIONS.contains(&section)) {
         return Err(DecodeError::UnknownSection { section, version });
     }
     if section <= last {
         return Err(DecodeError::Sections(section));
     }
     let mut bytes = Reader::new(bytes);
+    if section == LAND {
+        state.land = Land::take(&state.components.layers, bytes).map_err(|error| match error {
+            LandError::Codec(reason) => DecodeError::Section { section, reason },
+            LandError::Value(error) => DecodeError::Cell(error),
+        })?;
+        return Ok(section);
+    }
     // A component's decoder is the game's code.
     let taken =
         catch_unwind(AssertUnwindSafe(|| state.take_section(section, &mut bytes).and_then(|()| bytes.finish())));

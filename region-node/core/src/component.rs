@@ -316,6 +316,10 @@ pub struct Registry {
     pub(crate) goods: Option<u32>,
     /// See [`Registry::omit_while_empty`].
     pub(crate) optional: Vec<&'static str>,
+    /// By code. See [`Registry::add_layer`].
+    pub(crate) layers: Vec<crate::layer::Layer>,
+    /// Masks by code. See [`Registry::add_mover`].
+    pub(crate) movers: BTreeMap<u32, u16>,
     /// See [`Game::unchanged_types`](crate::Game::unchanged_types). It counts only while a state is decoded.
     pub(crate) unchanged: Vec<u32>,
 }
@@ -419,6 +423,8 @@ impl Registry {
             values_from: self.values_from.clone(),
             lasting,
             goods: self.goods,
+            layers: self.layers.clone(),
+            movers: self.movers.clone(),
         }
     }
 }

@@ -5,10 +5,13 @@
 use bytes::Bytes;
 use marchland_proto::cluster::{AttachAnswer, SessionEnd, SessionMoved, StoredReply};
 use marchland_proto::records::{Motion, OwnState};
-use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, LogIndex, MoveNumber, SessionEpoch, Tick};
+use marchland_types::{
+    CellId, CharacterId, CutNumber, EntityId, GroupId, LogIndex, MoveNumber, Plot, SessionEpoch, Tick,
+};
 
 pub use crate::context::AreaEvent;
 use crate::game::{Game, Refusal};
+use crate::layer::ChunkChange;
 use crate::view::RegionView;
 
 /// An entity that was there before the tick and moved or turned in it.
@@ -153,6 +156,12 @@ pub struct Effects<G: Game> {
     pub vanished: Vec<Change>,
     /// Entities that moved; neither those that appeared nor those that vanished are among them.
     pub moved: Vec<Moved>,
+    /// Whether an instance has ended and taken all chunks with it. Those in `chunks` have come since.
+    pub chunks_cleared: bool,
+    /// Chunks that appeared or changed, including copies of neighbours' chunks.
+    pub chunks: Vec<ChunkChange>,
+    /// Plots that the region no longer has.
+    pub dropped_plots: Vec<Plot>,
     /// Own movement of attached sessions, as far as anything in it changed.
     pub own: Vec<OwnState>,
     /// Replies and events to sessions.
@@ -195,6 +204,9 @@ impl<G: Game> Default for Effects<G> {
             looks: Vec::new(),
             vanished: Vec::new(),
             moved: Vec::new(),
+            chunks_cleared: false,
+            chunks: Vec::new(),
+            dropped_plots: Vec::new(),
             own: Vec::new(),
             replies: Vec::new(),
             area_events: Vec::new(),
@@ -224,6 +236,9 @@ impl<G: Game> Effects<G> {
         self.looks.clear();
         self.vanished.clear();
         self.moved.clear();
+        self.chunks_cleared = false;
+        self.chunks.clear();
+        self.dropped_plots.clear();
         self.own.clear();
         self.replies.clear();
         self.area_events.clear();

@@ -160,7 +160,7 @@ pub struct BadParameters(pub String);
 /// ```
 pub trait Game: Send + Sync + Sized + 'static {
     /// The ground of its worlds.
-    type Ground: Ground;
+    type Ground: Ground + 'static;
 
     /// Raised whenever the rules change in a way that replicas must agree on.
     fn rules_version(&self) -> u64;

@@ -69,7 +69,7 @@ pub trait GoodsCounter {
             Body::Moved(moved) => moved.message.iter().for_each(|returned| self.carried(to, returned)),
             Body::Game(message) => self.message(to, message),
             Body::Expel(_) | Body::MapChange(_) | Body::Location(_) | Body::DropStub(_) => {}
-            Body::Fin(_) | Body::Withdraw(_) | Body::Directive(_) => {}
+            Body::Fin(_) | Body::Withdraw(_) | Body::Directive(_) | Body::Plots(_) => {}
         });
     }
 

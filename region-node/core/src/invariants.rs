@@ -53,6 +53,14 @@ pub enum InvariantViolation {
         /// As computed.
         full: u64,
     },
+    /// An entity and the layer of occupants disagree.
+    #[error("entity {entity} occupies cell {cell:?}, which does not name it")]
+    Footprint {
+        /// The entity with the footprint.
+        entity: EntityId,
+        /// East and south.
+        cell: [i32; 2],
+    },
     /// The game's own check.
     #[error("the game's rules are broken: {0}")]
     Game(String),
@@ -182,6 +190,7 @@ impl<G: Game> Region<G> {
     /// Checks everything that always holds between two entries, the game's own rules included.
     pub fn check(&self) -> Result<(), InvariantViolation> {
         check_rows(&self.world.state)?;
+        self.world.check_footprints()?;
         let mut scratch = crate::codec::Writer::new();
         let full = self.world.state.hashes(true, &mut scratch);
         for ((part, incremental), (_, full)) in self.component_hashes().into_iter().zip(full) {

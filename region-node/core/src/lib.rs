@@ -35,10 +35,13 @@ mod guide;
 mod hash;
 mod invariants;
 mod inventory;
+mod layer;
 pub mod level;
 mod locked_out;
 mod migrate;
+mod mover_kind;
 mod muted;
+mod picture;
 mod profile;
 mod random;
 mod rebuild;
@@ -60,7 +63,9 @@ mod world;
 
 pub use marchland_proto::codes::Code;
 pub use marchland_types::exact::Exact;
-pub use marchland_types::{CellId, CharacterId, CutNumber, EntityId, GroupId, ItemId, LogIndex, RegionId, Tick};
+pub use marchland_types::{
+    CellId, CellRect, CharacterId, CutNumber, EntityId, Grid, GroupId, ItemId, LogIndex, Plot, RegionId, Tick,
+};
 
 pub use crate::audience::GROUPS_MAX;
 pub use crate::behaviour::{NewerBehaviour, entry_format};
@@ -86,12 +91,20 @@ pub use crate::ghost::{
     GHOST_BAND_M, GHOSTS_MAX_BYTES, Ghost, LoggedGhosts, NEIGHBOUR_SILENT_MS, shrink_ghosts, whole_ghosts,
 };
 pub use crate::goods::{Destruction, GoodsChange, GoodsCounter};
-pub use crate::ground::{Ground, Obstacles, OpenGround, TileGround, WALKER_RADIUS_M, boxes};
+pub use crate::ground::{
+    CellWalls, Ground, LayeredGround, Masks, Obstacles, OpenGround, TileGround, WALKER_RADIUS_M, boxes,
+};
 pub use crate::guide::{ActionGuide, EventGuide, Field, Form, Guide, KindGuide, OwnGuide};
 pub use crate::hash::{hash, mix};
 pub use crate::invariants::InvariantViolation;
 pub use crate::inventory::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES, Inventory, Item, Ledger};
+pub use crate::layer::{
+    BLOCKS_ALL, BLOCKS_SIGHT, BLOCKS_WALKER, CellError, CellLoader, CellValue, Chunk, ChunkChange, Draft, Generator,
+    LAND_MAX_BYTES, LOAN_WAIT_MAX_MS, Layer, OCCUPANCY, PlotChunks, layer_faults,
+};
 pub use crate::migrate::{OutdatedLog, migrate_state};
+pub use crate::mover_kind::WALKER;
+pub use crate::picture::Picture;
 pub use crate::profile::{HandlerTimes, Stopwatch, Timing};
 pub use crate::random::Pcg;
 pub use crate::rebuild::{Files, Rebuild, RulesTrial, Succession};

@@ -224,6 +224,7 @@ impl<G: Game> Region<G> {
 
     pub(crate) fn set_ground(&mut self, ground: Arc<G::Ground>) {
         self.world.level = crate::Ground::level(&*ground).cloned().map(Arc::new);
+        self.world.lay_out_cells(&*ground);
         self.ground = Some(ground);
     }
 
@@ -264,6 +265,7 @@ impl<G: Game> Region<G> {
             }
             region_entry::Body::Era(era) => {
                 self.world.begin_era(Era(era));
+                self.world.doubt_neighbours(era);
                 if entry.format == ERA_ENTRY_FORMAT {
                     self.revoke_sessions();
                 }
@@ -320,9 +322,11 @@ impl<G: Game> Region<G> {
 
     pub(crate) fn finish(&mut self, index: LogIndex, effects: &mut Effects<G>) {
         self.world.state.core.applied = index;
+        self.world.exchange_plots(effects.applied == Applied::Tick);
         effects.now_ms = self.world.now_ms();
         effects.outbox_changed |= self.world.channels_changed;
         self.collect_changes(effects);
+        self.world.collect_chunk_changes(effects);
         effects.work.extend(self.world.take_work_of_callers());
         self.settle();
         if effects.tick.is_some() {
@@ -447,12 +451,12 @@ impl<G: Game> Region<G> {
     }
 
     /// Whether it has something to do by itself: messages that wait, places that the directory was not told, what was
-    /// set aside, life beyond a border, an entity that a moved border has left far behind.
+    /// set aside, life beyond a border, an entity that a moved border has left far behind, plots to send.
     #[must_use]
     pub fn is_busy(&self) -> bool {
         let state = &self.world.state;
         let waits = !state.channels.is_idle() || !state.locations.is_empty() || !state.set_aside.is_empty();
-        waits || self.sees_life() || self.left_behind() > 0
+        waits || self.sees_life() || self.left_behind() > 0 || self.world.has_plot_work()
     }
 
     /// When the region is to be woken, while it sleeps.

@@ -59,6 +59,7 @@ pub fn revoke_sessions_in(message: &mut ChannelMessage) {
             | Body::DropStub(_)
             | Body::Game(_)
             | Body::Fin(_)
+            | Body::Plots(_)
             | Body::Directive(_),
         )
         | None => {}

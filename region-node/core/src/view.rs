@@ -55,6 +55,12 @@ impl<G: Game> RegionView<G> {
         (self.state.core.rules_version, self.state.core.content_hash)
     }
 
+    /// See [`World::land_bytes`](crate::World::land_bytes).
+    #[must_use]
+    pub fn land_bytes(&self) -> u64 {
+        self.state.land.size_bytes()
+    }
+
     /// Hash of the whole state, computed from scratch. Equals the region's own hash when the view was taken between
     /// entries.
     #[must_use]
@@ -72,6 +78,7 @@ impl<G: Game> RegionView<G> {
             items_minted: self.state.core.ledger.minted,
             items_destroyed: self.state.core.ledger.destroyed,
             in_flight: self.in_flight(),
+            plots: self.report_plots(),
             sent: self.state.channels.sent().collect(),
             taken: self.state.channels.taken().map(|(from, seq)| cluster::Taken { from_group: from.0, seq }).collect(),
             ..cluster::InspectReply::default()

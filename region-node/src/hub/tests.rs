@@ -1,6 +1,7 @@
 use super::*;
 use marchland_types::{SecretTag, WorldId};
 
+mod chunks;
 mod hidden;
 
 struct Place;

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::cluster::{
-    CallAnswer, CompareReply, CompareRequest, EdgePlayers, EdgeToRegion, GoodsCount, InspectCode, InspectReply,
-    NodeToEdge,
+    CallAnswer, CellPicture, CompareReply, CompareRequest, EdgePlayers, EdgeToRegion, GoodsCount, InspectCode,
+    InspectReply, NodeToEdge,
 };
 use marchland_proto::patch::PatchItem;
-use marchland_proto::storage::{AdminOrder, ChannelAck, ChannelMessage, GhostBatch};
+use marchland_proto::storage::{AdminOrder, Area, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
 use marchland_region_core::{Census, Game, Region, RulesId};
 use marchland_storage::disk::Disk;
@@ -158,6 +158,11 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
     fn census(self: Arc<Self>) -> BoxFuture<'static, Option<Census>> {
         let census = self.run(|replica| replica.census());
         Box::pin(async move { census.await.ok().flatten() })
+    }
+
+    fn picture(&self, layer: String, area: Area, within: Area) -> BoxFuture<'static, Option<CellPicture>> {
+        let picture = self.run(move |replica| replica.world().picture(&layer, area, within));
+        Box::pin(async move { picture.await.ok() })
     }
 
     fn record_of(self: Arc<Self>, character: CharacterId) -> BoxFuture<'static, Option<Bytes>> {

@@ -95,6 +95,14 @@ impl<G: Game, D: Disk, X: Executor> RegionUnit for RegionMachine<G, D, X> {
         self.run(Replica::seal)
     }
 
+    fn needs_seed(&self) -> BoxFuture<'_, Result<bool, MachineFault>> {
+        self.run(|replica| replica.needs_seed())
+    }
+
+    fn use_seed(&self, seed: u64) {
+        self.post(move |replica| replica.use_seed(seed));
+    }
+
     fn use_library(&self, library: Arc<dyn RulesLibrary>) {
         if let Some(game) = library.current().1.and_then(|game| game.downcast::<G>().ok()) {
             lock(&self.game).clone_from(&game);

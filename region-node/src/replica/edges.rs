@@ -41,6 +41,7 @@ impl<G: Game> Replica<G> {
         }
         if message.reset {
             self.hub.reset(edge);
+            self.hub.set_view_radius(edge, message.view_radius_m);
         }
         let (hub, source) = (&mut self.hub, Source(&self.region));
         // Before it unfollows them. The region checks a secret's tag; an edge of an earlier version names none.

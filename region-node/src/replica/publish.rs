@@ -8,7 +8,7 @@ use marchland_region_core::{Game, HandedOff, Region};
 use marchland_types::{CellId, CharacterId, GroupId, point};
 
 use super::Replica;
-use crate::hub::{TickChanges, ViewSource};
+use crate::hub::{Land, TickChanges, ViewSource};
 
 impl<G: Game> Replica<G> {
     /// The one way out of a region.
@@ -67,6 +67,7 @@ impl<G: Game> Replica<G> {
         changes.attached = std::mem::take(&mut self.effects.attached);
         changes.ended = std::mem::take(&mut self.effects.ended);
         changes.events = self.effects.area_events.drain(..).map(|event| (event.event, event.cell)).collect();
+        changes.land = super::land::changes(&mut self.effects);
         changes
     }
 }
@@ -117,6 +118,10 @@ impl<G: Game> ViewSource for Source<'_, G> {
 
     fn groups(&self, character: CharacterId) -> &[u64] {
         self.0.world().groups_of(character)
+    }
+
+    fn land(&self) -> Option<&dyn Land> {
+        self.0.world().grid().is_some().then_some(self)
     }
 
     fn proves(&self, character: CharacterId, hash: &[u8]) -> bool {

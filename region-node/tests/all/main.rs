@@ -4,6 +4,7 @@
 mod edges;
 mod history;
 mod hold;
+mod land;
 mod replica;
 mod rules;
 mod time;

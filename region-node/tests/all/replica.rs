@@ -101,7 +101,13 @@ pub fn replica(region: u32, executor: &ThreadExecutor, let_go: &Arc<AtomicBool>,
     on_disk(&SimDisk::new(1), Meadow { let_go: let_go.clone(), rules: 1 }, region, executor, budget)
 }
 
-fn on_disk(disk: &SimDisk, game: Meadow, region: u32, executor: &ThreadExecutor, budget: StepBudget) -> Arc<Replica> {
+pub fn on_disk<G: Game>(
+    disk: &SimDisk,
+    game: G,
+    region: u32,
+    executor: &ThreadExecutor,
+    budget: StepBudget,
+) -> Arc<RegionMachine<G, SimDisk, ThreadExecutor>> {
     let checkpoints = Checkpoints::open(disk.clone(), Path::new("/checkpoints"), CheckpointOptions::default()).unwrap();
     Arc::new(RegionMachine::new(
         Arc::new(game),

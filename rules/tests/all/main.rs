@@ -3,6 +3,8 @@
 extern crate marchland_rules as marchland;
 
 mod borders;
+mod cell_walls;
+mod cells;
 mod chance;
 mod characters;
 mod codec;

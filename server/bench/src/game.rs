@@ -35,13 +35,19 @@ struct Report {
     complaints: Vec<String>,
 }
 
+/// Links a name to the `marchland` program, under which that serves one of the benchmarks' games.
+pub(super) fn linked(dir: &Site, name: &str) -> anyhow::Result<PathBuf> {
+    let program = std::path::absolute(dir.join(name))?;
+    marchland_os::symlink_file(&dir.server.clone().map_or_else(std::env::current_exe, Ok)?, &program)?;
+    Ok(program)
+}
+
 /// A game's server program.
 pub(super) struct Game(pub(super) PathBuf);
 
 impl Game {
     pub(super) fn standard(dir: &Site) -> anyhow::Result<Self> {
-        let program = std::path::absolute(dir.join(WORKLOAD_PROGRAM))?;
-        marchland_os::symlink_file(&dir.server.clone().map_or_else(std::env::current_exe, Ok)?, &program)?;
+        let program = linked(dir, WORKLOAD_PROGRAM)?;
         // An earlier build would ignore its name, and run the demo.
         let schema = std::process::Command::new(&program).arg("schema").output()?.stdout;
         let has_workload = String::from_utf8_lossy(&schema).contains("dungeon.enter");

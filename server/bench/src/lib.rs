@@ -5,6 +5,9 @@
 // The standard macros panic on a closed pipe. Use those of `marchland_types::output`.
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
+// For the derive macros.
+extern crate marchland_rules as marchland;
+
 mod backup;
 mod border;
 mod calls;
@@ -19,6 +22,7 @@ mod game;
 mod handoff;
 mod idle;
 mod instances;
+mod land;
 mod level;
 mod log;
 mod login;
@@ -62,11 +66,14 @@ use serde::Serialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
+pub use self::land::game::plugin as land_game;
 use self::site::{Site, WorldKind};
 pub use self::sizing::SizeArgs;
 
 /// Under this name, the `marchland` program is the server of the standard workload.
 pub const WORKLOAD_PROGRAM: &str = "marchland-workload";
+/// Under this one, it is the server of [`land_game`].
+pub const LAND_PROGRAM: &str = "marchland-land";
 
 /// Arguments of `marchland bench`.
 #[derive(Args, Clone, Debug)]
@@ -127,6 +134,8 @@ enum What {
     /// CPU time of a crowd on a 3D level versus flat ground, and the memory of 4 square kilometres of height map.
     #[command(after_help = "Example: marchland bench level --json")]
     Level(crowd::CrowdArgs),
+    /// Time until a player has the land in view, and frames while players sprint into new land, versus standing.
+    Land(land::LandArgs),
     /// The directory's CPU time for a sign-in and for a border crossing, above that of an idle replica.
     Directory(directory::DirectoryArgs),
     /// Useful work when twice as many players come as the nodes can serve, versus the peak.
@@ -223,6 +232,7 @@ async fn measure_and_print(args: BenchArgs) -> anyhow::Result<ExitCode> {
         What::Idle(it) => idle::run(it, dir, talk).await?,
         What::Spread(it) => spread::run(it, dir, talk).await?,
         What::Level(it) => level::run(it, dir, talk).await?,
+        What::Land(it) => land::run(it, dir).await?,
         What::Sharding(it) => sharding::run(it, dir).await?,
         What::Directory(it) => directory::run(it, dir).await?,
         What::Overload(it) => overload::run(it, dir).await?,

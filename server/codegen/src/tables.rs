@@ -82,11 +82,16 @@ fn code_table(codes: &[CodeLine]) -> String {
 }
 
 fn limit_table() -> String {
-    let rows: [(&str, u64, &str, &str); 26] = [
+    let rows: [(&str, u64, &str, &str); 27] = [
         ("message from a client, except `Hello`", limits::CLIENT_MESSAGE_MAX_BYTES as u64, "bytes", "`TooLarge`"),
         ("`Hello`, with its token", limits::HELLO_MAX_BYTES as u64, "bytes", "`TooLarge`"),
         ("message from a server", limits::SERVER_MESSAGE_MAX_BYTES as u64, "bytes", "never happens"),
-        ("the same with `Hello.visible_max`", limits::WIDE_MESSAGE_MAX_BYTES as u64, "bytes", "never happens"),
+        (
+            "the same with `visible_max`, `still_max` or `wants_layers`",
+            limits::WIDE_MESSAGE_MAX_BYTES as u64,
+            "bytes",
+            "never happens",
+        ),
         ("inputs in one `Commands`", limits::INPUTS_PER_MESSAGE_MAX as u64, "", "`TooLarge`"),
         ("`Input.duration_ms`", limits::INPUT_MAX_MS.into(), "ms", "`TooLarge`"),
         ("`Action.body`", limits::ACTION_MAX_BYTES as u64, "bytes", "`TooLarge`"),
@@ -108,6 +113,7 @@ fn limit_table() -> String {
         ("size of unacknowledged replies", limits::KEPT_REPLIES_MAX_BYTES as u64, "bytes", "`TooMany`"),
         ("entities in view", limits::VISIBLE_MAX as u64, "", "the nearest and most important are shown"),
         ("the same with `Hello.visible_max`", limits::VISIBLE_WIDE_MAX as u64, "", "the same"),
+        ("still entities in view", limits::STILL_MAX as u64, "", "the same"),
         ("obstacles", limits::OBSTACLES_MAX as u64, "", "the nearest are sent"),
     ];
     let mut table = String::from("| limit | maximum | when exceeded |\n|---|---|---|\n");

@@ -1,5 +1,5 @@
 //! What `up` shows while the cluster runs: one line, renewed in place on a terminal, a line every five seconds
-//! elsewhere. A region that halts, and a replica that fails, are told once, with the reason.
+//! elsewhere. A halted region, a failed replica and a limit that cuts views are each reported once, with the reason.
 
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
@@ -48,6 +48,11 @@ impl Figures {
                 && self.told.insert(told.cause.clone())
             {
                 self.say(&self.in_full(told));
+            }
+        }
+        for notice in &health.notices {
+            if matches!(notice.finding, Finding::ViewCut { .. }) && self.told.insert(notice.cause.clone()) {
+                self.say(&format!("warning: {}\n    {}", notice.cause, notice.remedy));
             }
         }
         for bots in &self.bots {

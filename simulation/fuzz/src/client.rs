@@ -30,6 +30,8 @@ pub(crate) fn hello(how: How) -> Vec<u8> {
         can_wait: true,
         wants_walls: true,
         visible_max: 256,
+        wants_layers: true,
+        still_max: 65_536,
     }))
 }
 

@@ -48,6 +48,7 @@ impl Finding {
             Self::EdgeGone { .. } => "an edge no longer reports".into(),
             Self::OperatorCertificateEnds { .. } => "an operator's certificate expires soon".into(),
             Self::NearLimit { limit, .. } => format!("close to the limit on {limit}"),
+            Self::ViewCut { .. } => "a limit cuts players' views".into(),
             Self::Muted { .. } => "a webhook or background task is off in this copy".into(),
             Self::Silent { .. } => "a node is not responding".into(),
             Self::Refused { .. } => "a node cannot be checked with these credentials".into(),
@@ -155,6 +156,7 @@ impl Finding {
                 None => format!("the certificate that this command uses expires in {}", time(*in_ms)),
             },
             Self::NearLimit { limit, detail } => format!("close to the limit on {limit}: {detail}"),
+            Self::ViewCut { detail, .. } => detail.clone(),
             Self::Muted { task, .. } => format!("{task} does not run, because this world is a copy"),
             Self::Silent { address, reason } => format!("the node at {address} is not responding: {reason}"),
             Self::Refused { address, reason, .. } => format!("the node at {address} cannot be checked: {reason}"),
@@ -337,6 +339,16 @@ impl Finding {
                     .into()
             }
             Self::NearLimit { .. } => "See docs/scaling.md#a-world-that-grows for how to make room.".into(),
+            Self::ViewCut { limit, .. } => {
+                let remedy = match limit.as_str() {
+                    "moving" => "Players see the nearest. That is normal in a crowd; to show more, raise the setting.",
+                    "still" => "Players see the nearest. Store what is most numerous in a layer instead of entities.",
+                    "old_client" => "Update the client's Marchland addon or package.",
+                    "placed_walls" => "Clients predict the nearest. Join adjacent walls, or use cells of a layer.",
+                    _ => "Players are corrected at each wall. Split the map, or give the client its own copy.",
+                };
+                format!("{remedy} See docs/visibility.md#limits.")
+            }
             Self::Muted { setting, .. } => {
                 format!("If it cannot reach the original's systems, add {setting:?} to copy_may_use on every node.")
             }

@@ -9,9 +9,9 @@ use marchland_admin::health::{Finding, is_served};
 use marchland_admin::{AdminBackend, AdminService, AdminToken, Answer, MemberPages, MetricNames, MintedToken, Tickets};
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{
-    ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, ComponentHash, GroupStatus, InspectCode,
-    InspectReply, MoveOwnerReply, OperateReply, OperateRequest, RegionLook, SeedCharactersReply, SeedCharactersRequest,
-    SkipEntryReply, StatusReply, TakeCutReply, WorldLook,
+    CellPicture, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, ComponentHash, GroupStatus,
+    InspectCode, InspectReply, MoveOwnerReply, OperateReply, OperateRequest, RegionLook, SeedCharactersReply,
+    SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply, WorldLook,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, Listener, PeerIdentity, Role, TokioTransport, Transport, serve_cluster};
@@ -395,6 +395,17 @@ impl AdminBackend for Node {
         let region = |ground: &Neighbour| RegionLook { ground: Some(*ground), owner: *owner, ..RegionLook::default() };
         let world = matches!(request.what, Some(What::Look(_)))
             .then(|| WorldLook { regions: map.iter().map(region).collect(), ..WorldLook::default() });
+        let cells = match &request.what {
+            // It begins at the west edge of the area.
+            Some(What::Cells(query)) => Some(CellPicture {
+                cell_m: if query.layer == "ground" { 1.0 } else { 0.0 },
+                x: query.area.unwrap().min_x as i32,
+                palette: vec![vec![8, 0xab].into()],
+                regions: vec![2, 1],
+                ..CellPicture::default()
+            }),
+            _ => None,
+        };
         let operations = match request.what {
             Some(What::Order(order)) => {
                 all.push(Operation { id: all.len() as u64 + 1, order: Some(order), ..Operation::default() });
@@ -403,7 +414,7 @@ impl AdminBackend for Node {
             Some(What::List(_)) => all.iter().rev().cloned().collect(),
             _ => Vec::new(),
         };
-        Box::pin(async move { OperateReply { operations, world, ..OperateReply::default() } })
+        Box::pin(async move { OperateReply { operations, world, cells, ..OperateReply::default() } })
     }
 
     fn tickets(&self) -> &Tickets {

@@ -1,6 +1,8 @@
 //! Frames against a world that remembers the truth.
 
+mod chunks;
 mod crowds;
+mod still;
 
 use bytes::BytesMut;
 use marchland_proto::cluster::{CellEvent, CellPart, StoredReply};
@@ -88,13 +90,53 @@ impl Scene {
         self.client.take(&out)
     }
 
+    fn step(&mut self, step: Step) {
+        match step {
+            Step::Spawn(at) if self.owner.slots.iter().flatten().count() < 40 => {
+                self.owner.spawn(at);
+            }
+            Step::Despawn(slot) if slot != self.me => self.owner.despawn(slot),
+            Step::Walk(slot, by) => {
+                if let Some(ent) = self.owner.ent(slot) {
+                    for (at, by) in ent.at.iter_mut().zip(by) {
+                        *at += i32::from(by);
+                    }
+                }
+            }
+            Step::Jump(slot, at) => {
+                if let Some(ent) = self.owner.ent(slot) {
+                    ent.at = at;
+                }
+            }
+            Step::Look(slot) => self.owner.change_look(slot),
+            Step::Hide(slot, who) if slot != self.me => {
+                if let Some(ent) = self.owner.ent(slot) {
+                    ent.audience = who.map(|who| vec![who, 9]);
+                }
+                self.owner.change_look(slot);
+            }
+            Step::Tick { writable, backwards } => {
+                if self.tick(writable, backwards).is_some() {
+                    self.check_truth();
+                }
+            }
+            Step::FailOver(by) => {
+                let me = self.owner.slots[self.me as usize].as_ref().unwrap().entity;
+                let own = self.views.open(group());
+                self.owner.fail_over(&mut self.views[own], by);
+                let slot = self.owner.slots.iter().position(|s| s.as_ref().is_some_and(|e| e.entity == me));
+                self.me = slot.unwrap() as u32;
+            }
+            Step::Spawn(_) | Step::Despawn(_) | Step::Hide(..) => {}
+        }
+    }
+
     /// What is shown is the truth of this tick.
     fn check_truth(&self) {
         let truth = self.owner.by_entity();
-        for (alias, shown) in &self.client.others {
-            let real =
-                truth.get(&shown.entity).unwrap_or_else(|| panic!("alias {alias} shows {shown:?}, which is gone"));
-            assert_eq!((shown.at, shown.look), (real.at, real.look), "alias {alias}, entity {}", shown.entity);
+        for shown in self.client.all() {
+            let real = truth.get(&shown.entity).unwrap_or_else(|| panic!("{shown:?} is gone"));
+            assert_eq!((shown.at, shown.look), (real.at, real.look), "entity {}", shown.entity);
         }
     }
 }
@@ -136,32 +178,7 @@ proptest! {
     fn what_is_shown_is_the_truth_whatever_happens(steps in proptest::collection::vec(step(), 1..120)) {
         let mut scene = Scene::new();
         for step in steps {
-            match step {
-                Step::Spawn(at) if scene.owner.slots.iter().flatten().count() < 40 => { scene.owner.spawn(at); }
-                Step::Despawn(slot) if slot != scene.me => scene.owner.despawn(slot),
-                Step::Walk(slot, by) => if let Some(ent) = scene.owner.ent(slot) {
-                    for (at, by) in ent.at.iter_mut().zip(by) { *at += i32::from(by); }
-                },
-                Step::Jump(slot, at) => if let Some(ent) = scene.owner.ent(slot) { ent.at = at; },
-                Step::Look(slot) => scene.owner.change_look(slot),
-                Step::Hide(slot, who) if slot != scene.me => {
-                    if let Some(ent) = scene.owner.ent(slot) { ent.audience = who.map(|who| vec![who, 9]); }
-                    scene.owner.change_look(slot);
-                }
-                Step::Tick { writable, backwards } => {
-                    if scene.tick(writable, backwards).is_some() {
-                        scene.check_truth();
-                    }
-                }
-                Step::FailOver(by) => {
-                    let me = scene.owner.slots[scene.me as usize].as_ref().unwrap().entity;
-                    let own = scene.views.open(group());
-                    scene.owner.fail_over(&mut scene.views[own], by);
-                    let slot = scene.owner.slots.iter().position(|s| s.as_ref().is_some_and(|e| e.entity == me));
-                    scene.me = slot.unwrap() as u32;
-                }
-                Step::Spawn(_) | Step::Despawn(_) | Step::Hide(..) => {}
-            }
+            scene.step(step);
         }
         // Left alone for a while, the client sees whom it should.
         for _ in 0..12 { scene.tick(true, false); }
@@ -371,6 +388,7 @@ fn every_field_is_written_as_prost_would() {
             rise: Some(-3.0),
             ahead_ms: 75,
             jump_state: 3072,
+            mover: 4,
         }),
     });
     let mut batch = scene.owner.tick(false);
@@ -383,6 +401,7 @@ fn every_field_is_written_as_prost_would() {
     assert_eq!((own.vz, own.yaw, own.flags, own.move_seq, own.move_left_ms), (-5.0, 200, 3, 299, 40));
     assert_eq!(own.gait.map(|it| (it.speed, it.dash_x, it.dash_z, it.dash_left_ms)), Some((8.0, 0.0, -9.0, 200)));
     assert_eq!(own.gait.map(|it| (it.airborne, it.rise, it.ahead_ms, it.jump_state)), Some((true, -3.0, 75, 3072)));
+    assert_eq!(own.gait.map(|it| it.mover), Some(4));
     assert!(frame.full);
     assert_eq!(frame.frame_seq, 1);
 }

@@ -7,6 +7,7 @@
 use marchland_types::CellId;
 use marchland_types::limits::CELL_SIZE_M;
 
+use super::still::{Progress, Still};
 use super::{Freshness, InterestConfig, PARTS_MAX, Part, Viewer};
 use crate::map::{AUTHORITY_MAX_M, RegionMap};
 use crate::view::RegionView;
@@ -36,7 +37,7 @@ impl Viewer {
             }
             None => {
                 views[own].follow();
-                self.parts.insert(0, Part { view: own, cells: Vec::new(), sent: None, freshness: Freshness::Current });
+                self.parts.insert(0, Part::new(views, own, Freshness::Current));
                 self.renumber(|part| part + 1);
             }
         }
@@ -68,6 +69,7 @@ impl Viewer {
         }
         self.seen.clear();
         self.limbo.clear();
+        self.still.restart();
         self.cells_at = None;
     }
 
@@ -97,8 +99,10 @@ impl Viewer {
             let is_merged = knew_map && view.group() != own && map.get(view.group()).is_none();
             let mut i = 0;
             while let Some(&cell) = part.cells.get(i) {
-                if is_merged || distance_m(CellId::unpack(view.cell_id(cell)), x_m, z_m) > kept_m {
+                let is_spent = is_merged && !(self.still.is_wanted() && view.has_still_in(cell));
+                if is_spent || distance_m(CellId::unpack(view.cell_id(cell)), x_m, z_m) > kept_m {
                     part.cells.swap_remove(i);
+                    self.still.remove_cell(view, cell);
                     view.release(cell);
                 } else {
                     i += 1;
@@ -108,7 +112,7 @@ impl Viewer {
         self.drop_parts(views);
         let around = Around { x_m, z_m, wanted_m };
         let part = &mut self.parts[0];
-        part.hold(&mut views[part.view], around, |_| true);
+        part.hold(&mut views[part.view], &mut self.still, around, |_| true);
         for region in map.near(own) {
             let near = region.distance_m(x_m, z_m) <= wanted_m + AUTHORITY_MAX_M;
             if !near || !around.any(|cell| region.may_hold(cell)) {
@@ -121,13 +125,13 @@ impl Viewer {
                     let view = views.open(region.group);
                     views[view].follow();
                     let freshness = Freshness::since(views[self.parts[0].view].server_ms());
-                    self.parts.push(Part { view, cells: Vec::new(), sent: None, freshness });
+                    self.parts.push(Part::new(views, view, freshness));
                     self.parts.len() - 1
                 }
                 None => continue,
             };
             let part = &mut self.parts[at];
-            part.hold(&mut views[part.view], around, |cell| region.may_hold(cell));
+            part.hold(&mut views[part.view], &mut self.still, around, |cell| region.may_hold(cell));
         }
         self.drop_parts(views);
     }
@@ -140,6 +144,7 @@ impl Viewer {
                 at += 1;
                 continue;
             }
+            self.still.remove_part(&views[part.view], part.still);
             views[part.view].unfollow();
             self.parts.remove(at);
             self.renumber(|part| if part > at { part - 1 } else { part });
@@ -158,6 +163,10 @@ fn serial(view: &RegionView) -> u64 {
 }
 
 impl Part {
+    fn new(views: &Views, view: ViewId, freshness: Freshness) -> Self {
+        Self { view, cells: Vec::new(), sent: None, freshness, still: Progress::of(&views[view]) }
+    }
+
     fn release(self, views: &mut Views) {
         let view = &mut views[self.view];
         for cell in self.cells {
@@ -167,7 +176,7 @@ impl Part {
     }
 
     /// Holds the cells around a place that are `wanted`.
-    fn hold(&mut self, view: &mut RegionView, around: Around, wanted: impl Fn(CellId) -> bool) {
+    fn hold(&mut self, view: &mut RegionView, still: &mut Still, around: Around, wanted: impl Fn(CellId) -> bool) {
         let Around { x_m, z_m, wanted_m } = around;
         let (low, high) = around.corners();
         for x in low.x..=high.x {
@@ -181,6 +190,7 @@ impl Part {
                 }
                 if let Some(cell) = view.retain(id.pack()) {
                     self.cells.push(cell);
+                    still.add_cell(view, self.still, cell);
                 }
             }
         }

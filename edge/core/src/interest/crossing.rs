@@ -14,15 +14,15 @@ use super::{Changes, Part, PickScratch, Seen, Viewer};
 use crate::views::Views;
 
 /// Ticks of the client's own region for which an entity that left one region stays in view as it was: two seconds.
-const LIMBO_TICKS: u32 = 40;
+pub(super) const LIMBO_TICKS: u32 = 40;
 /// The same for one that is gone since its region has another owner: it may have been handed over in a tick that nobody
 /// heard of. More than a way takes; who does not exist any more is shown no longer than that.
-const UNSAID_TICKS: u32 = 10;
+pub(super) const UNSAID_TICKS: u32 = 10;
 
 /// An alias in view whose entity left a region, and that no other one shows yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limbo {
-    alias: u8,
+    pub(super) alias: u8,
     /// Under which it arrives.
     move_number: u64,
     ticks_left: u32,

@@ -15,6 +15,8 @@ pub(super) struct Sent {
     obstacles: Obstacles,
     /// The square that they were chosen for, and the number of regions in view then.
     chosen_for: ([i32; 2], usize),
+    /// There were more in reach.
+    pub(super) is_cut: bool,
 }
 
 impl Viewer {
@@ -40,7 +42,8 @@ impl Viewer {
         });
         let reach = (config.radius_m * QUANTA_PER_M) as u32 + SQUARE_QUANTA as u32;
         let mut boxes = Vec::from_iter(all.filter(|it| distance(it) <= reach));
-        if boxes.len() > OBSTACLES_MAX {
+        sent.is_cut = boxes.len() > OBSTACLES_MAX;
+        if sent.is_cut {
             boxes.select_nth_unstable_by_key(OBSTACLES_MAX, distance);
             boxes.truncate(OBSTACLES_MAX);
         }

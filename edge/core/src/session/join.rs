@@ -209,6 +209,8 @@ impl Session {
             Ok(joining) => {
                 let joining = Joining { can_wait: hello.can_wait, ..joining };
                 self.visible_max = hello.visible_max;
+                self.still_max = hello.still_max;
+                self.wants_layers = hello.wants_layers;
                 self.walls = if hello.wants_walls { WallsSent::NotYet } else { WallsSent::Unwanted };
                 self.state = State::Joining { joining, until: now + config.join_deadline };
             }

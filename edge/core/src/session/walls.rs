@@ -4,6 +4,7 @@
 //! are unknown, because predicting against wrong walls is worse than predicting against none.
 
 use marchland_proto::client::Walls;
+use marchland_types::limits::WALLS_MAX_BYTES;
 
 use super::{Effect, Session, SessionConfig};
 
@@ -42,8 +43,9 @@ impl WallsSent {
             return None;
         }
         *self = Self::Of { content_hash, template, are_known: known.is_some() };
-        let mut walls = Walls { content_hash, ..known.cloned().unwrap_or_default() };
-        if walls.level.len() > marchland_types::limits::WALLS_MAX_BYTES {
+        let sendable = known.filter(|known| known.solid.len() <= WALLS_MAX_BYTES);
+        let mut walls = Walls { content_hash, ..sendable.cloned().unwrap_or_default() };
+        if walls.level.len() > WALLS_MAX_BYTES {
             walls.level.clear();
         }
         Some(walls)

@@ -96,6 +96,7 @@ struct Ent {
     before: Option<[i32; 3]>,
     cell: Option<u32>,
     move_number: u64,
+    is_character: bool,
 }
 
 impl Ent {
@@ -182,6 +183,10 @@ pub struct Inner {
     pub instance: Option<u64>,
     /// It reports no character, as if they had left in a tick that the edge missed.
     pub is_deserted: bool,
+    /// The layout and the chunks that an edge gets with a session's full state.
+    pub land: Option<ChunkBatch>,
+    /// Of the edge that started over last.
+    pub view_radius_m: u32,
     /// Players who come from another region stay on their way while this is set.
     keeps_out: bool,
 }
@@ -220,6 +225,7 @@ impl World {
                     before: None,
                     cell: None,
                     move_number: 1,
+                    is_character: true,
                 })
             };
             (0..walkers).filter_map(walker).map(Some).collect()
@@ -251,6 +257,8 @@ impl World {
                 paused: false,
                 instance: None,
                 is_deserted: false,
+                land: None,
+                view_radius_m: 0,
                 keeps_out: false,
             }))
         };
@@ -321,6 +329,21 @@ impl World {
     }
 
     /// Where everybody was after a tick, by entity.
+    /// Adds entities that never move to the first region, in rows of 50 around the origin.
+    pub fn plant(&self, count: u16) {
+        let crop = |i: u16| Ent {
+            entity: 1_000_000 + u64::from(i),
+            name: String::new(),
+            at: [f32::from(i % 50) - 25.0, f32::from(i / 50) - 25.0],
+            step: [0.0; 2],
+            before: None,
+            cell: None,
+            move_number: 1,
+            is_character: false,
+        };
+        self.lock().ents.extend((0..count).map(crop).map(Some));
+    }
+
     pub fn truth(&self, tick: u64) -> BTreeMap<u64, [i32; 3]> {
         self.lock().truth[&tick].clone()
     }
@@ -564,7 +587,19 @@ impl Inner {
         handed: &[(u32, HandedOff)],
     ) {
         let Inner {
-            region, edges, ents, sessions, stubs, tick, index, owner, map_epoch, instance, is_deserted, ..
+            region,
+            edges,
+            ents,
+            sessions,
+            stubs,
+            tick,
+            index,
+            owner,
+            map_epoch,
+            instance,
+            is_deserted,
+            land,
+            ..
         } = self;
         edges.retain(|edge| !edge.up.is_closed());
         for edge in edges.iter_mut().filter(|edge| edge.wants && edge.node == *owner) {
@@ -590,6 +625,7 @@ impl Inner {
                         x: at[0],
                         z: at[2],
                         move_number: ent.move_number,
+                        is_character: ent.is_character,
                         ..EntityRecord::default()
                     });
                 }
@@ -639,6 +675,9 @@ impl Inner {
             let gone = |(character, (since, moved)): (&u64, &(u64, SessionMoved))| {
                 (mine(character) && (since == tick || owed.contains(character))).then_some(*moved)
             };
+            let window = |&character: &u64| SessionWindow { character, x: -2, z: -2, width: 5, height: 5 };
+            let windows = edge.watched.iter().map(window).collect();
+            let chunks = if owed.is_empty() { None } else { land.clone().map(|land| ChunkBatch { windows, ..land }) };
             let batch = RegionBatch {
                 instance: instance.map(|serial| marchland_proto::storage::Instance { serial, ..Default::default() }),
                 group: group_of(*region).0,
@@ -664,6 +703,7 @@ impl Inner {
                 sessions: edge.watched.iter().filter_map(session_of).collect(),
                 attached: attached.iter().filter(|a| mine(&a.character)).cloned().collect(),
                 gone: None,
+                chunks,
                 moved: stubs.iter().filter_map(gone).collect(),
                 ended: ended.iter().filter(|e| mine(&e.character)).cloned().collect(),
             };
@@ -696,6 +736,7 @@ impl Node {
                 continue;
             }
             if region.reset {
+                inner.view_radius_m = region.view_radius_m;
                 edge.cells.clear();
                 edge.fresh.clear();
                 edge.watched.clear();
@@ -794,6 +835,7 @@ impl Directory for Node {
                 before: None,
                 cell: None,
                 move_number: 1,
+                is_character: true,
             }));
             Sess { slot: ents.len() - 1, ..Sess::default() }
         });
@@ -870,7 +912,7 @@ pub fn check_shown(world: &World, client: &Client) {
     let own = client.welcome().self_entity;
     for (alias, other) in client.view.others() {
         assert_ne!(other.entity, own, "oneself is not among the others");
-        assert_eq!(truth.get(&other.entity), Some(&other.at), "alias {alias}, tick {}", client.view.tick());
+        assert_eq!(truth.get(&other.entity), Some(&other.at), "alias {alias:?}, tick {}", client.view.tick());
     }
     assert_eq!(client.view.faults(), []);
 }

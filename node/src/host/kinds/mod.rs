@@ -3,5 +3,6 @@
 pub(super) mod directory;
 pub(super) mod realm;
 pub(super) mod region;
+mod region_pieces;
 pub(super) mod service;
 pub(super) mod vault;

@@ -17,12 +17,14 @@ use marchland_proto::cluster::{
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{Cut, DirectoryOperations, Genesis, RegionEntry, region_entry};
 use marchland_raft::{BoxFuture, ProposeError, RaftNode};
-use marchland_region::{Provenance, RegionMachineOptions, RegionPort, RegionsService, Secrets};
+use marchland_region::{Provenance, RegionMachineOptions, RegionPort, RegionUnit, RegionsService, Secrets};
 use marchland_region_core::{ENTRY_FORMAT, RulesId};
 use marchland_router::Audited;
 use marchland_types::{CutNumber, GroupId, NodeId, RegionId, ReplicaId, point};
 use prost::Message;
 
+use super::region_pieces;
+use crate::config::DEFAULT_SEED;
 use crate::error::NodeError;
 use crate::host::founding::found_later;
 use crate::host::keeper::{Keeper, open_with_state};
@@ -34,9 +36,8 @@ use crate::seams::Seams;
 
 /// Regions that are restored at a time: enough to keep the disk and the processors busy.
 const OPENED_AT_ONCE: usize = 16;
-/// A region that has slept since the last backup differs only in its cut, near the start of its state.
-const FIRST_CHUNK_BYTES: usize = 256;
-const CHUNK_BYTES: usize = 64 * 1024;
+/// Between two looks at a directory that has not recorded its new world yet.
+const SEED_PAUSE: Duration = Duration::from_millis(50);
 
 pub(in crate::host) struct Regions<S: Seams>(pub(in crate::host) Arc<Context<S>>);
 
@@ -50,6 +51,22 @@ struct Replica {
 /// Rules as operators' tools receive them.
 fn wire_rules(rules: RulesId) -> cluster::RulesId {
     cluster::RulesId { rules_version: rules.rules_version, content_hash: rules.content_hash }
+}
+
+/// Unless a seed is configured, a new world's land follows from the world's identity. That is random, and the same on
+/// every node. Later regions inherit the seed with the rest of their genesis.
+async fn seed_land<S: Seams>(context: Arc<Context<S>>, machine: Arc<dyn RegionUnit>, is_from_split: bool) {
+    if is_from_split || context.settings.seed != DEFAULT_SEED {
+        return;
+    }
+    while matches!(machine.needs_seed().await, Ok(true)) {
+        if let Some(directory) = context.front.directories().get(context.settings.world)
+            && let Ok(Some(world)) = directory.view().world().await
+        {
+            return machine.use_seed(world.ancestry.unwrap_or_default().identity);
+        }
+        tokio::time::sleep(SEED_PAUSE).await;
+    }
 }
 
 impl<S: Seams> Regions<S> {
@@ -123,6 +140,7 @@ impl<S: Seams> Kind for Regions<S> {
                 let owner = context.members.registry.placement().and_then(|table| Some(NodeId(table.get(id)?.owner)));
                 tasks.spawn(found_later(group.clone(), founders, context.raft.replica(), owner, permits));
             }
+            let seeded = Box::pin(seed_land(context.clone(), machine.clone(), is_from_split));
             let keeper = Keeper {
                 raft: context.raft.clone(),
                 machine,
@@ -133,7 +151,7 @@ impl<S: Seams> Kind for Regions<S> {
                 fatal: context.fatal.clone(),
                 stopping: context.stopping.subscribe(),
             };
-            tasks.spawn(keeper.run(group));
+            tasks.spawn(keeper.run(group, seeded));
         })))
     }
 }
@@ -153,10 +171,8 @@ impl Hosted for Replica {
 
     fn read_cut(&self, cut: CutNumber, _: Option<u64>) -> Option<Pieces> {
         let state = stream::once(self.region.clone().state_at(cut)).map_ok(|(state, hash)| {
-            let (first, rest) = state.split_at(state.len().min(FIRST_CHUNK_BYTES));
-            let chunks = [first].into_iter().chain(rest.chunks(CHUNK_BYTES));
-            let chunks: Vec<_> = chunks.map(|chunk| Piece::Chunk(state.slice_ref(chunk))).collect();
-            stream::iter(chunks.into_iter().chain([Piece::StateHash(hash)])).map(Ok)
+            let chunks = region_pieces::split(state).map(Piece::Chunk);
+            stream::iter(chunks.chain([Piece::StateHash(hash)])).map(Ok)
         });
         Some(pieces(state.try_flatten()))
     }

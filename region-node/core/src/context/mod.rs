@@ -140,8 +140,8 @@ impl<'a, G: Game> Context<'a, G> {
         self.world.spawn(spawn, None, MoveNumber(0))
     }
 
-    /// Takes an entity out of the world, with what it holds: those items cease to be. Characters stay; false for them
-    /// and for what is not there.
+    /// Takes an entity out of the world, with what it holds: those items cease to be, and its cells are free.
+    /// Characters stay; false for them and for what is not there.
     pub fn despawn(&mut self, entity: EntityId) -> bool {
         match self.world.own(entity) {
             Some(view) if view.identity.character.is_none() => {
@@ -151,6 +151,7 @@ impl<'a, G: Game> Context<'a, G> {
                         .goods
                         .push(crate::GoodsChange::Destroyed(record.into(), crate::Destruction::Despawned));
                 }
+                self.vacate(entity);
                 self.world.despawn(slot);
                 true
             }
@@ -239,7 +240,7 @@ impl<'a, G: Game> Context<'a, G> {
             let velocity = velocity(start, [to.position[0], to.position[2]]);
             return self.put_pose(entity, to) && self.change_body(entity, |body| body.velocity = velocity);
         }
-        let [x, z] = self.world.walked(self.ground, start, by);
+        let [x, z] = self.world.walked(self.ground, view.slot, start, by);
         let body =
             Body { position: [x, self.ground.height([x, z]), z], velocity: velocity(start, [x, z]), ..*view.body };
         body.is_sound() && self.world.put_body(view.slot, Some(body))

@@ -6,14 +6,16 @@ use super::Context;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
 use crate::component::RESOURCE_SLOT;
 use crate::game::Game;
+use crate::layer::Land;
 use crate::record::Record;
 use crate::step::Reuse;
 use crate::timer::Timer;
 use crate::world::World;
 
 const FORMAT: u8 = 1;
-/// Also has [`Packed::downtime_ms`]. Logs of behaviour 6 must replay to the same bytes, so 0 is stored in format 1.
-const FORMAT_WITH_DOWNTIME: u8 = 2;
+/// Also has [`Packed::downtime_ms`], and ends with [`Packed::land`]. Logs of behaviour 6 must replay to the same bytes,
+/// so an instance with neither is stored in format 1.
+const EXTENDED_FORMAT: u8 = 2;
 
 /// The content of an instance that has no region.
 #[derive(Clone, Debug, Default)]
@@ -28,6 +30,8 @@ pub struct Packed {
     pub resources: Vec<(u32, Bytes)>,
     /// Those that belong to no entity, each with the milliseconds that are left.
     pub timers: Vec<(u64, Timer)>,
+    /// The encoded chunks of its layers. Empty if it has none.
+    pub land: Bytes,
 }
 
 impl Packed {
@@ -42,10 +46,10 @@ impl Packed {
     #[must_use]
     pub fn put(&self) -> Bytes {
         let mut out = Writer::new();
-        if self.downtime_ms == 0 {
+        if self.downtime_ms == 0 && self.land.is_empty() {
             out.u8(FORMAT);
         } else {
-            out.u8(FORMAT_WITH_DOWNTIME);
+            out.u8(EXTENDED_FORMAT);
             out.u64(self.downtime_ms);
         }
         out.u64(self.now_ms);
@@ -61,15 +65,17 @@ impl Packed {
             out.u64(*left_ms);
             timer.put(&mut out);
         }
+        out.as_mut_vec().extend_from_slice(&self.land);
         out.into_vec().into()
     }
 
     /// Reads what [`Packed::put`] wrote.
     pub fn take(bytes: &[u8]) -> Result<Self, CodecError> {
         let mut input = Reader::new(bytes);
-        let downtime_ms = match input.u8()? {
+        let format = input.u8()?;
+        let downtime_ms = match format {
             FORMAT => 0,
-            FORMAT_WITH_DOWNTIME => input.u64()?,
+            EXTENDED_FORMAT => input.u64()?,
             _ => return Err(CodecError::Invalid("an instance of unknown format")),
         };
         let mut packed = Self { now_ms: input.u64()?, downtime_ms, ..Self::default() };
@@ -82,7 +88,15 @@ impl Packed {
         for _ in 0..input.count(8)? {
             packed.timers.push((input.u64()?, Timer::take(&mut input)?));
         }
+        if format == EXTENDED_FORMAT {
+            packed.land = Bytes::copy_from_slice(input.raw(input.left())?);
+        }
         input.finish().map(|()| packed)
+    }
+
+    /// Like [`World::cell_counts`], with the values as they were stored.
+    pub fn cell_counts(&self) -> Result<Vec<(u32, Bytes, u64)>, CodecError> {
+        Ok(Land::unpack(&[], &self.land)?.cell_counts())
     }
 }
 
@@ -105,6 +119,7 @@ impl World {
             entities: others.filter_map(|view| Record::of(self, view.slot, false)).collect(),
             resources: resources.collect(),
             timers: timers.map(|(id, timer)| (id.due_ms.saturating_sub(now_ms), *timer)).collect(),
+            land: self.pack_land(),
         }
     }
 }
@@ -125,6 +140,7 @@ impl<G: Game> Context<'_, G> {
         for (tag, bytes) in &packed.resources {
             self.world.state.components.resource_column(*tag).take_row(RESOURCE_SLOT, bytes)?;
         }
+        self.unpack_land(&packed.land)?;
         self.world.state.slots.sort_free();
         let mut timers = packed.timers;
         for mut record in packed.entities {

@@ -12,7 +12,6 @@ use super::{ASK_AFTER_MS, GHOST_BAND_M, is_lively, pack};
 use crate::entity::Body;
 use crate::game::Game;
 use crate::region::Region;
-use crate::step::HYSTERESIS_M;
 use crate::world::EntityView;
 
 impl<G: Game> Region<G> {
@@ -72,7 +71,7 @@ impl<G: Game> Region<G> {
     }
 
     fn batch(&self, found: &[EntityView<'_>], walls: Option<bytes::Bytes>) -> GhostBatch {
-        let comes = |view: &EntityView<'_>| self.world.reach().outside_by(view.body.position) >= HYSTERESIS_M;
+        let comes = |view: &EntityView<'_>| self.world.belongs_elsewhere(view.slot, view.body.position);
         GhostBatch {
             from_group: self.world.group().0,
             tick: self.tick().0,

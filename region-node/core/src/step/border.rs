@@ -38,6 +38,14 @@ impl World {
     pub(crate) fn is_open(&self, to: GroupId) -> bool {
         self.state.borders.ghosts.is_heard(to, self.now_ms()) && self.state.channels.waiting(to) < BORDER_MESSAGES_MAX
     }
+
+    /// Whether the entity in a slot is far enough out to be handed off, or occupies cells that have another home.
+    pub(crate) fn belongs_elsewhere(&self, slot: u32, position: [f32; 3]) -> bool {
+        match self.home_by_cells(slot) {
+            Some(home) => home.region != self.region().0,
+            None => self.reach().outside_by(position) >= HYSTERESIS_M,
+        }
+    }
 }
 
 impl<G: Game> Region<G> {
@@ -76,23 +84,21 @@ impl<G: Game> Region<G> {
         if self.world.is_spare() {
             return self.hand_off_all(effects);
         }
-        if self.world.outside().is_empty() {
-            return;
-        }
+        let outside: Vec<u32> = self.world.outside().iter().copied().chain(self.world.strays()).collect();
         let mut left = HANDOFFS_PER_TICK_MAX;
-        let outside: Vec<u32> = self.world.outside().iter().copied().collect();
         for slot in outside {
             let Some(view) = self.world.at_slot(slot) else { continue };
             let (entity, position) = (view.identity.entity, view.body.position);
             let beyond_m = self.world.reach().outside_by(position);
-            if beyond_m < HYSTERESIS_M {
+            if !self.world.belongs_elsewhere(slot, position) {
                 continue;
             }
             let has_to = beyond_m > AUTHORITY_MAX_M;
             if !has_to && !self.is_free_to_go(entity) {
                 continue;
             }
-            let to = self.ground_of(position).or_else(|| if has_to { self.way_to(position) } else { None });
+            let to = self.world.home_by_cells(slot).or_else(|| self.ground_of(position));
+            let to = to.or_else(|| if has_to { self.way_to(position) } else { None });
             let to = to.filter(|to| self.world.is_open(GroupId(to.group)));
             let gone = left > 0 && to.is_some_and(|to| self.hand_off(slot, &to, effects));
             if gone {

@@ -50,6 +50,12 @@ impl<G: Game> Region<G> {
             Ok::<_, std::convert::Infallible>(())
         });
         let slots = self.travellers(entity);
+        if position.is_some() {
+            // They leave for another map.
+            for slot in &slots {
+                self.world.vacate_at(*slot);
+            }
+        }
         let records: Vec<Bytes> =
             slots.iter().filter_map(|slot| self.departing(*slot, position)).map(|record| record.put()).collect();
         let (Some(first), Some(number)) = (records.first().cloned(), self.next_move(slot)) else { return false };

@@ -14,9 +14,24 @@ use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::{Game, Letter};
 use crate::region::Region;
+use crate::world::World;
 
 /// How often a message for a character is sent on after it. A character that moves faster than its messages gets none.
 const FORWARDS_MAX: u32 = 8;
+
+impl World {
+    /// Posts a message; one that does not fit into its channel is counted.
+    pub(crate) fn post_message(&mut self, to: GroupId, body: Body) -> bool {
+        let from = self.group();
+        let (cut, map_epoch) = (self.state.core.cut.0, self.state.core.map_epoch.0);
+        let posted = self.state.channels.post(to, from, cut, map_epoch, body).is_ok();
+        self.channels_changed |= posted;
+        if !posted {
+            self.state.core.counters.posts_refused += 1;
+        }
+        posted
+    }
+}
 
 impl<G: Game> Region<G> {
     /// Counts a message as taken if it is the next of its channel; tells whether anything may be done about its
@@ -83,6 +98,11 @@ impl<G: Game> Region<G> {
                 self.take_group_counts(&counts.body);
             }
             Some(Body::Game(letter)) => self.take_letter(from, letter, effects),
+            Some(Body::Plots(bytes)) => {
+                if self.world.take_plots_message(from, bytes).is_err() {
+                    self.refuse_message();
+                }
+            }
             Some(Body::Fin(_)) => self.world.state.channels.inbox_mut(from).finished = true,
             Some(Body::DropStub(drop)) => self.drop_stub(drop),
             Some(Body::Moved(moved)) => self.take_returned(from, moved, effects),
@@ -106,17 +126,10 @@ impl<G: Game> Region<G> {
         self.world.channels_changed |= trimmed;
     }
 
-    /// Posts a message; one that does not fit into its channel is counted.
+    /// Posts a message to any group. See [`World::post_message`].
     pub(crate) fn post(&mut self, to: GroupId, body: Body) -> bool {
         self.fence_if_new(to);
-        let from = self.world.group();
-        let (cut, map_epoch) = (self.world.state.core.cut.0, self.world.state.core.map_epoch.0);
-        let posted = self.world.state.channels.post(to, from, cut, map_epoch, body).is_ok();
-        self.world.channels_changed |= posted;
-        if !posted {
-            self.world.state.core.counters.posts_refused += 1;
-        }
-        posted
+        self.world.post_message(to, body)
     }
 
     fn take_map(&mut self, change: &MapChange, effects: &mut Effects<G>) {
@@ -141,6 +154,7 @@ impl<G: Game> Region<G> {
             self.world.state.map = Arc::new(change.map.clone());
             self.world.map_changed = true;
             self.world.look_at_map();
+            self.world.route_plots();
         }
     }
 

@@ -3,7 +3,8 @@
 //! ```text
 //! tick entry:  secret, leap, clock, number → ghosts → messages (a higher cut first) → acknowledgements → attaches
 //!              → detaches → orders → inputs of sessions → timers → the game's tick → path searches → journeys
-//!              → dashes, movement → borders → lingering sessions → locations → changes, hashes
+//!              → exploration → dashes, movement → borders → lingering sessions → locations → plots
+//!              → changes, hashes
 //! ```
 
 mod attach;
@@ -65,6 +66,7 @@ impl<G: Game> Region<G> {
         effects.divergence = self.compare(entry);
         self.world.rekey(&entry.secret);
         self.begin_tick(entry);
+        self.world.set_view_radius(entry.view_radius_m);
         let core = &mut self.world.state.core;
         core.asleep_until_ms = None;
         core.tick = core.tick.next();
@@ -109,6 +111,9 @@ impl<G: Game> Region<G> {
         }
         self.start_journeys(effects);
         self.world.tend_foreign_walls();
+        self.world.want_land_for_dashes();
+        self.world.explore_for_neighbours();
+        self.world.explore();
         let before = self.watched_positions();
         let mut flights = Vec::new();
         if self.world.level.is_some() {

@@ -155,6 +155,8 @@ impl<G: Game> Region<G> {
                     self.change_map(change);
                 }
             }
+            // Its chunks would run the rules' loaders, and a deed must not be lost. It comes again.
+            Some(Body::Plots(_)) => {}
             // None of these runs a rule.
             None
             | Some(Body::Fin(_) | Body::DropStub(_) | Body::Location(_) | Body::Deposit(_) | Body::Withdraw(_)) => {

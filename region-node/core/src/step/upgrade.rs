@@ -39,6 +39,7 @@ impl<G: Game> Region<G> {
         (core.rules_version, core.content_hash) = (to.rules_version, to.content_hash);
         self.world.key_upgrade();
         self.world.review_locked_out();
+        self.world.hold_first_layer();
         self.wake_for_rules(barrier);
         // The new rules may want something at once.
         self.world.state.core.asleep_until_ms = None;

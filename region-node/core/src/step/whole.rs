@@ -54,6 +54,7 @@ impl<G: Game> Region<G> {
         self.world.state.genesis = Some(Arc::new(genesis));
         self.world.map_changed = true;
         self.world.look_at_map();
+        self.world.hold_home();
         effects.applied = Applied::Genesis;
         let made = self.handle(effects, Handler::Genesis, |game, ctx| {
             // The ground that a split will give it is filled already.
@@ -80,11 +81,12 @@ impl<G: Game> Region<G> {
         self.advance_clock(sleep.now_ms, 0);
         let state = &self.world.state;
         let due_ms = state.timers.next_due_ms().filter(|due_ms| *due_ms < sleep.wake_at_ms);
+        let has_messages = !state.channels.is_idle() || !state.locations.is_empty() || !state.set_aside.is_empty();
         let awake = if state.core.barrier.is_some() {
             Some(Awake::Barrier)
         } else if state.sessions.len() > 0 {
             Some(Awake::Sessions(state.sessions.len()))
-        } else if !state.channels.is_idle() || !state.locations.is_empty() || !state.set_aside.is_empty() {
+        } else if has_messages || self.world.has_plot_work() {
             Some(Awake::Messages)
         } else {
             due_ms.map(|due_ms| Awake::Timer { due_ms })

@@ -7,6 +7,7 @@
 //! it, and skip it. [`Script`] writes such logs. [`Country`] has several regions side by side, and what borders do.
 
 mod country;
+mod quarry;
 mod script;
 
 use std::collections::BTreeSet;
@@ -21,6 +22,7 @@ use crate::view::RegionView;
 use crate::world::state::FIXED_PARTS;
 
 pub use self::country::Country;
+pub use self::quarry::Quarry;
 pub use self::script::{BEGIN_MS, Script, WORLD, secret_of};
 
 /// Where two replicas first differ, or what else went wrong.
@@ -169,6 +171,9 @@ fn same_effects<G: Game>(ours: &Effects<G>, theirs: &Effects<G>) -> bool {
         && ours.looks == theirs.looks
         && ours.vanished == theirs.vanished
         && ours.moved == theirs.moved
+        && ours.chunks_cleared == theirs.chunks_cleared
+        && ours.chunks == theirs.chunks
+        && ours.dropped_plots == theirs.dropped_plots
         && ours.own == theirs.own
         && ours.replies == theirs.replies
         && ours.area_events == theirs.area_events

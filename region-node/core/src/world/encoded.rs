@@ -97,6 +97,7 @@ impl World {
             Undo::Resource(tag, _) => Some((None, *tag)),
             Undo::Slot(_) | Undo::Identity(..) | Undo::Body(..) | Undo::Mover(..) | Undo::Session(..) => None,
             Undo::Inventory(..) | Undo::TimerStarted(_) | Undo::TimerStopped(..) | Undo::Stream(..) => None,
+            Undo::Land(_) => None,
         })
     }
 }

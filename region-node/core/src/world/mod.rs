@@ -83,6 +83,8 @@ pub struct World {
     pub(crate) obstacles: OnceLock<Arc<Obstacles>>,
     /// That of the region's ground.
     pub(crate) level: Option<Arc<crate::level::Level>>,
+    pub(crate) cells: crate::layer::Cells,
+    pub(crate) plot_needs: crate::layer::PlotNeeds,
     pub(crate) scratch: Writer,
     /// The work of handlers' path searches in the running entry, by lane on a map. A rollback does not refund it.
     pub(crate) searched_tiles: [u32; 3],
@@ -134,6 +136,7 @@ impl EntityView<'_> {
             priority: self.identity.priority,
             audience: audience_record(audience),
             move_number: self.identity.move_number.0,
+            is_character: self.identity.character.is_some(),
             ..cluster::EntityRecord::default()
         }
     }
@@ -175,6 +178,8 @@ impl World {
             reported: BTreeSet::new(),
             obstacles: OnceLock::new(),
             level: None,
+            cells: Default::default(),
+            plot_needs: Default::default(),
             scratch: Writer::new(),
             searched_tiles: [0; 3],
             work: Default::default(),
@@ -299,9 +304,10 @@ impl World {
         &self.outside
     }
 
-    /// Where a step ends, within the ground's walls, the placed walls and the region's authority.
+    /// Where a step of the entity in a slot ends, within all kinds of wall and the region's authority.
     #[inline]
-    pub(crate) fn walked(&self, ground: &impl Ground, from: [f32; 2], by: [f32; 2]) -> [f32; 2] {
+    pub(crate) fn walked(&self, ground: &impl Ground, slot: u32, from: [f32; 2], by: [f32; 2]) -> [f32; 2] {
+        let ground = &self.ground_at(ground, slot);
         self.reach.walked(ground, from, self.obstacles().walk(ground, from, by))
     }
 

@@ -31,7 +31,8 @@ impl World {
                 | Undo::Resource(..)
                 | Undo::TimerStarted(_)
                 | Undo::TimerStopped(..)
-                | Undo::Stream(..) => {}
+                | Undo::Stream(..)
+                | Undo::Land(_) => {}
             }
         }
         let mut moves: BTreeMap<ItemId, ItemMove> = BTreeMap::new();

@@ -187,7 +187,7 @@ impl World {
     }
 
     /// The entities that a ray of `length_m` from `from` in `direction` (east, south) meets within `radius_m`, nearest
-    /// first. It ends at the first wall of `ground`, or placed wall.
+    /// first. It ends at the first wall of `ground`, placed wall, or cell that blocks sight.
     #[must_use]
     pub fn along_ray(
         &self,
@@ -209,8 +209,7 @@ impl World {
             let chest = level.chest(from);
             return self.along_ray_3d(chest, [end[0], chest[1], end[1]], radius_m);
         }
-        let (sight, placed) = (ground.sight(start, end), self.obstacles().sight(start, end));
-        let length_m = length_m * if placed < 1.0 { placed.exact_min(sight) } else { sight };
+        let length_m = length_m * self.sight_on(ground, start, end);
         let half = length_m * 0.5;
         let middle = [start[0] + unit[0] * half, 0.0, start[1] + unit[1] * half];
         let mut hits = Vec::new();

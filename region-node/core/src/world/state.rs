@@ -19,6 +19,7 @@ use crate::entity::{Body, Identity};
 use crate::ghost::Ghosts;
 use crate::hash::{hash, mix};
 use crate::inventory::Inventory;
+use crate::layer::Land;
 use crate::random::Pcg;
 use crate::session::{Mover, Session};
 use crate::stub::Stubs;
@@ -54,6 +55,7 @@ pub(crate) struct State {
     pub(crate) set_aside: Arc<Vec<EntityHandoff>>,
     pub(crate) dead_letters: DeadLetters,
     pub(crate) borders: Borders,
+    pub(crate) land: Land,
     /// Hash of the parts that change seldom, as of the last settling.
     seldom: Seldom,
 }
@@ -145,6 +147,7 @@ impl State {
             set_aside: Arc::default(),
             dead_letters: DeadLetters::default(),
             borders: Borders::default(),
+            land: Land::default(),
             seldom: Seldom::default(),
         }
     }
@@ -170,6 +173,7 @@ impl State {
             set_aside: self.set_aside.clone(),
             dead_letters: self.dead_letters.clone(),
             borders: self.borders.clone(),
+            land: self.land.share(),
             seldom: self.seldom,
         }
     }
@@ -249,6 +253,9 @@ impl State {
         ];
         for column in self.components.columns.values().chain(self.components.resources.values()) {
             hashes.push((column.name(), pick(column.sum(), &|| column.full_sum())));
+        }
+        if !self.land.is_empty() {
+            hashes.push(("layers", self.land.hash(full)));
         }
         hashes
     }

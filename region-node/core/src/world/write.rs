@@ -12,6 +12,7 @@ use super::{World, cell_of};
 use crate::component::{Cell, Component, OldRow, RESOURCE_SLOT};
 use crate::entity::{AUDIENCE_MAX, Body, Identity, LOOK_MAX_BYTES, POSITION_MAX_M, Spawn};
 use crate::inventory::Inventory;
+use crate::layer::{LAND_MAX_BYTES, LandUndo};
 use crate::random::Pcg;
 use crate::session::{Mover, Session};
 use crate::timer::{Timer, TimerId};
@@ -30,6 +31,7 @@ pub(crate) enum Undo {
     TimerStarted(TimerId),
     TimerStopped(TimerId, Timer),
     Stream(u32, Option<Pcg>),
+    Land(LandUndo),
 }
 
 impl World {
@@ -37,6 +39,7 @@ impl World {
     pub(crate) fn begin(&mut self) {
         self.core_before.clone_from(&self.state.core);
         self.journal = Some(Vec::new());
+        self.begin_cell_use();
     }
 
     /// Ends a handler that returned.
@@ -95,6 +98,7 @@ impl World {
                 Undo::Stream(system, None) => {
                     self.state.streams.remove(&system);
                 }
+                Undo::Land(undo) => self.undo_land(undo),
             }
         }
     }
@@ -110,7 +114,7 @@ impl World {
         }
     }
 
-    pub(super) fn note(&mut self, undo: impl FnOnce() -> Undo) {
+    pub(crate) fn note(&mut self, undo: impl FnOnce() -> Undo) {
         if let Some(journal) = &mut self.journal {
             journal.push(undo());
         }
@@ -285,6 +289,7 @@ impl World {
     pub(crate) fn begin_era(&mut self, era: Era) {
         let core = &mut self.state.core;
         [core.next_entity, core.next_item] = [core.next_entity, core.next_item].map(|it| it.max(era.minted_floor()));
+        self.begin_era_of_land(era);
     }
 
     /// In a bare game, only eras have numbers beyond 32 bits. The floor of any later era is billions above those.
@@ -305,6 +310,7 @@ impl World {
             Limited::Entities.at(self.entity_count() as u64, crate::entity::ENTITIES_MAX as u64),
             Limited::Timers.at(self.state.timers.len() as u64, crate::TIMERS_MAX as u64),
             Limited::Sessions.at(self.session_count() as u64, marchland_types::limits::SESSIONS_PER_REGION_MAX as u64),
+            Limited::Land.at(self.land_bytes(), LAND_MAX_BYTES),
         ];
         all.into_iter().filter(Headroom::is_low).collect()
     }
@@ -416,6 +422,7 @@ impl World {
         self.searched_tiles = [0; 3];
         self.work = Default::default();
         self.quick_shifts = 0;
+        self.settle_cells();
         let (channels, map) = (std::mem::take(&mut self.channels_changed), std::mem::take(&mut self.map_changed));
         self.state.settle(channels, map, &mut self.scratch);
     }

@@ -3,14 +3,17 @@
 
 mod arena;
 mod borders;
+mod cell_steps;
 mod checkpoint;
 mod dead_letters;
 mod deeds;
 mod effects;
 mod ghost_changes;
+mod layers;
 mod marches;
 mod migrate;
 mod moving_borders;
+mod plots;
 mod restore_midway;
 mod revoke;
 mod sessions;

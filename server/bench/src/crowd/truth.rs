@@ -16,6 +16,9 @@ use serde::Serialize;
 
 use super::track::{Snapshot, Track};
 
+/// The range of still entities follows a player in steps of two metres. In quanta.
+const STILL_LAG: f32 = 2.0 * marchland_types::limits::QUANTA_PER_M;
+
 /// The world as committed, over the last ticks.
 #[derive(Default)]
 pub struct World {
@@ -47,6 +50,8 @@ pub struct Shown {
     pub(super) own: u64,
     /// Entity and position.
     pub(super) others: Vec<(u64, [i32; 2])>,
+    /// The sorted ids of those that are still, and so take no place from the nearest.
+    pub(super) still: Vec<u64>,
 }
 
 /// What is wrong with a frame.
@@ -111,8 +116,9 @@ impl World {
         let under_way = self.check_places(shown, &around, quanta(rule.off_m))?;
         // The border of the set: the radius, or the distance of the last one that fits.
         distances.clear();
+        let is_still = |entity: &u64| shown.still.binary_search(entity).is_ok();
         for (i, region) in around.iter().enumerate() {
-            for (entity, at) in region.now.all().filter(|(entity, _)| *entity != shown.own) {
+            for (entity, at) in region.now.all().filter(|(entity, _)| *entity != shown.own && !is_still(entity)) {
                 let d = distance(at);
                 // Two regions that tick at different moments may both have an entity that went from one to the other.
                 if d <= radius && !around[..i].iter().any(|earlier| earlier.now.position(entity).is_some()) {
@@ -132,12 +138,12 @@ impl World {
             let there = around.iter().find_map(|region| region.now.position(*entity));
             let d = distance(there.unwrap_or(*at));
             // Who is on the way is let go of when it has arrived, not when it is far.
-            if there.is_some() && d > border + slack {
+            if there.is_some() && d > if is_still(entity) { radius + slack + STILL_LAG } else { border + slack } {
                 return Err(Wrong::Extra);
             }
-            found += usize::from(there.is_some() && d < border - slack);
+            found += usize::from(there.is_some() && d < border - slack && !is_still(entity));
         }
-        if found < certain || shown.others.len() > rule.visible_max {
+        if found < certain || shown.others.len() - shown.still.len() > rule.visible_max {
             return Err(Wrong::Missing);
         }
         Ok(())
@@ -196,7 +202,7 @@ mod tests {
 
     fn judge(others: &[(u64, f32)]) -> Result<(), Wrong> {
         let others = others.iter().map(|(e, x)| (*e, [quantize(*x), 0])).collect();
-        world().judge(&Shown { region: 0, tick: 2, own: 1, others }, RULE, &mut Vec::new())
+        world().judge(&Shown { region: 0, tick: 2, own: 1, others, still: Vec::new() }, RULE, &mut Vec::new())
     }
 
     #[test]
@@ -210,11 +216,20 @@ mod tests {
     }
 
     #[test]
+    fn a_still_entity_takes_no_place() {
+        let judge = |entities: &[u64]| {
+            let others = entities.iter().map(|&entity| (entity, [quantize((entity - 1) as f32 * 10.0), 0])).collect();
+            world().judge(&Shown { region: 0, tick: 2, own: 1, others, still: vec![2] }, RULE, &mut Vec::new())
+        };
+        assert_eq!([judge(&[2, 3, 4]), judge(&[2, 4])], [Ok(()), Err(Wrong::Missing)]);
+    }
+
+    #[test]
     fn a_position_may_be_one_tick_old_and_no_more() {
         let rule = Rule { visible_max: 8, ..RULE };
         let all = |last: f32| {
             let others = [(2, 10.0), (3, 20.0), (4, 30.0), (5, last)].map(|(e, x)| (e, [quantize(x), 0])).to_vec();
-            world().judge(&Shown { region: 0, tick: 2, own: 1, others }, rule, &mut Vec::new())
+            world().judge(&Shown { region: 0, tick: 2, own: 1, others, still: Vec::new() }, rule, &mut Vec::new())
         };
         assert_eq!(all(42.0), Ok(()));
         assert_eq!(all(41.0), Ok(()));
@@ -262,7 +277,7 @@ mod tests {
         let judge = |tick, others: &[(u64, f32)]| {
             let others = others.iter().map(|(e, x)| (*e, [quantize(*x), 0])).collect();
             two_regions().judge(
-                &Shown { region: 1, tick, own: 1, others },
+                &Shown { region: 1, tick, own: 1, others, still: Vec::new() },
                 Rule { visible_max: 8, ..RULE },
                 &mut Vec::new(),
             )
@@ -278,7 +293,7 @@ mod tests {
 
     #[test]
     fn a_frame_waits_until_the_other_regions_are_a_tick_further() {
-        let shown = |tick| Shown { region: 1, tick, own: 1, others: Vec::new() };
+        let shown = |tick| Shown { region: 1, tick, own: 1, others: Vec::new(), still: Vec::new() };
         let world = two_regions();
         assert!(world.has(&shown(5)) && !world.has(&shown(7)));
         assert!(!world.has(&shown(6)), "the other one's next tick is not there");

@@ -106,7 +106,10 @@ impl Walker {
                     if self.counts.measuring.load(Ordering::Relaxed) {
                         self.note(&info, crossed, times);
                         let others = client.view.others().map(|(_, o)| (o.entity, [o.at[0], o.at[2]])).collect();
-                        if self.judge.try_send(Shown { region: info.region, tick: info.tick, own, others }).is_err() {
+                        let still = client.view.others().filter(|(alias, _)| alias.is_none());
+                        let still = still.map(|(_, other)| other.entity).collect();
+                        let shown = Shown { region: info.region, tick: info.tick, own, others, still };
+                        if self.judge.try_send(shown).is_err() {
                             self.counts.unjudged.fetch_add(1, Ordering::Relaxed);
                         }
                     }

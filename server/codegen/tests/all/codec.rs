@@ -220,9 +220,11 @@ fn with_node_the_tests_of_the_page_pass() {
         &[
             "--test",
             "test/any.test.mjs",
+            "test/cell-ground.test.mjs",
             "test/client.test.mjs",
             "test/codec.test.mjs",
             "test/draw.test.mjs",
+            "test/layers.test.mjs",
             "test/prediction.test.mjs",
             "test/servers.test.mjs",
             "test/session.test.mjs",

@@ -49,6 +49,7 @@ fn take(txn: &mut Txn<'_>, map: &RegionMap, message: &ChannelMessage) -> Result<
             | Body::Handoff(_)
             | Body::DropStub(_)
             | Body::Game(_)
+            | Body::Plots(_)
             | Body::Deposit(_)
             | Body::Withdraw(_)
             | Body::Directive(_),

@@ -179,6 +179,7 @@ pub(super) fn moved_on(txn: &mut Txn<'_>, from: GroupId, map: &RegionMap, moved:
             | Body::Location(_)
             | Body::Moved(_)
             | Body::Game(_)
+            | Body::Plots(_)
             | Body::Fin(_)
             | Body::Deposit(_)
             | Body::Withdraw(_),

@@ -57,6 +57,7 @@ pub(crate) fn about(message: &ChannelMessage) -> Option<CharacterId> {
         | Body::Handoff(_)
         | Body::Game(_)
         | Body::Directive(_)
+        | Body::Plots(_)
         | Body::Fin(_) => return None,
     }))
 }

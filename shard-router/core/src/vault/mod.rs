@@ -132,6 +132,7 @@ fn take_one(txn: &mut Txn<'_>, own: GroupId, message: &ChannelMessage) -> Result
             | Message::DropStub(_)
             | Message::Moved(_)
             | Message::Game(_)
+            | Message::Plots(_)
             | Message::Deposit(_)
             | Message::Withdraw(_)
             | Message::Directive(_),

@@ -1,5 +1,7 @@
 //! A client where four regions meet, and entities that go from one to the next.
 
+mod still;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::BytesMut;

@@ -37,6 +37,16 @@ fn a_client_that_does_not_ask_gets_none() {
 }
 
 #[test]
+fn tiles_that_do_not_fit_a_message_are_not_described() {
+    let tiles = |size| Walls { solid: vec![0; size].into(), ..known() };
+    for (size, sent) in [(131_072, tiles(131_072)), (131_073, Walls { content_hash: 7, ..Walls::default() })] {
+        let mut driven = attaching(true);
+        driven.config.walls = tiles(size);
+        assert!(attached(&mut driven, 7)[0] == Effect::Walls(sent));
+    }
+}
+
+#[test]
 fn a_level_that_does_not_fit_a_message_is_only_named() {
     let level = |size| Walls { level_id: "id".into(), level: vec![0; size].into(), ..known() };
     for (size, sent) in [(131_072, 131_072), (131_073, 0)] {
