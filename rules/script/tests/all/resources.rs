@@ -128,19 +128,20 @@ func own(ctx: Ctx, who: Entity, key: String) -> void:
     struct Own {
         key: String,
     }
+    let [club, axe, hatchet] = ["club", "axe", "hatchet"].map(|name| rules(name, ""));
     for key in ["axe", "res://items/axe.tres"] {
-        let mut world = TestWorld::new(rules("club", ""));
+        let mut world = TestWorld::new(club.clone());
         let ada = world.join("Ada");
-        world.publish(rules("axe", "")).unwrap();
+        world.publish(axe.clone()).unwrap();
         world.call_code(ada, marchland::code_of("own"), Own { key: key.into() }.encode()).unwrap();
         let expected = format!("has {key:?}, but that resource is gone");
-        let refusal = world.publish(rules("hatchet", "")).unwrap_err().0;
+        let refusal = world.publish(hatchet.clone()).unwrap_err().0;
         assert!(refusal.contains(&expected), "{refusal}");
         world.leave(ada);
-        let refusal = world.publish(rules("hatchet", "")).unwrap_err().0;
+        let refusal = world.publish(hatchet.clone()).unwrap_err().0;
         assert!(refusal.starts_with("the offline character") && refusal.contains(&expected), "{refusal}");
-        world.go_back(rules("club", "")).unwrap();
-        world.publish(rules("axe", "")).unwrap();
+        world.go_back(club.clone()).unwrap();
+        world.publish(axe.clone()).unwrap();
         world.publish(rules("hatchet", &format!(".retire('{key}')"))).unwrap();
     }
 }
