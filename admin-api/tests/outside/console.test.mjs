@@ -506,6 +506,11 @@ const steps = {
     // Small and short-lived: six nodes of a development build saturate two cores, and keep losing their leaders.
     const pair = await up('--worlds aurora,borealis --nodes 2', 5450);
     try {
+      // `dashboard` leaves out a world that the realm does not list as online yet.
+      await until(async () => {
+        const reply = await pair.api('worlds');
+        return reply.ok && (await reply.json()).filter((it) => it.online).length === 2;
+      });
       await page.goto(JSON.parse(await pair.run('admin --world aurora --json dashboard')).pages[0]);
       for (const world of ['borealis', 'aurora', 'borealis', 'aurora']) {
         await page.getByRole('button', { name: `Switch to ${world}` }).click();
