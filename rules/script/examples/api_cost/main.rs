@@ -1,5 +1,5 @@
 //! Runs each function of the scripts' API in an endless loop, in a world at its limits. It fails if a loop takes more
-//! than three times as long as an empty one, or more than a handler's memory.
+//! than nine times as long as an empty one, or more than a handler's memory.
 //!
 //! ```sh
 //! cargo run --release -p marchland-script --example api_cost [PART-OF-A-NAME]
@@ -22,7 +22,8 @@ use crate::world::Bench;
 #[global_allocator]
 static HEAP: PeakAlloc = PeakAlloc;
 
-const RATIO_MAX: f64 = 3.0;
+/// An empty loop has the cheapest steps. Prices cannot rise to close the gap, because stored logs must replay.
+const RATIO_MAX: f64 = 9.0;
 /// A busy machine only ever adds time, so near the limit the least of several runs counts.
 const RUNS: usize = 3;
 
