@@ -13,7 +13,7 @@ func _initialize() -> void:
 	await process_frame
 	var client := _main.client
 	await _main.game.wallet_changed
-	var cell := client.layers.cell_at(client.position) + Vector2i(0, 2)
+	var cell := client.world.layers.cell_at(client.position) + Vector2i(0, 2)
 	var blocks: MarchlandTileLayer = _main.get_node("Standing/Blocks")
 	await _until(func() -> bool: return SandboxGame.blocks_at(client, cell) != null)
 

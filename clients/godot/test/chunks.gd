@@ -26,9 +26,9 @@ func _initialize() -> void:
 func _begin() -> void:
 	await super()
 	_news.clear()
-	_client.layers.chunk_loaded.connect(_note.bind("loaded"))
-	_client.layers.chunk_unloaded.connect(_note.bind("unloaded"))
-	_client.layers.cell_changed.connect(_note.bind("changed"))
+	_client.world.layers.chunk_loaded.connect(_note.bind("loaded"))
+	_client.world.layers.chunk_unloaded.connect(_note.bind("unloaded"))
+	_client.world.layers.cell_changed.connect(_note.bind("changed"))
 
 
 func _note(layer: String, place: Variant, what: String) -> void:
@@ -44,14 +44,14 @@ func _check_news(expected: Array[String]) -> void:
 
 
 func _apply(layers: MarchlandMessages.LayersMessage, is_full := false) -> bool:
-	var is_valid := _client.layers.chunks.apply(layers, is_full)
-	_client.layers.announce()
+	var is_valid := _client.world.layers.chunks.apply(layers, is_full)
+	_client.world.layers.announce()
 	return is_valid
 
 
 ## -1 if the cell cannot be read.
 func _kind_at(cell: Vector2i) -> int:
-	var ground: Quarry.Ground = _client.layers.read("ground", cell, Quarry.LAYERS)
+	var ground: Quarry.Ground = _client.world.layers.read("ground", cell, Quarry.LAYERS)
 	if ground == null:
 		return -1
 	return ground.kind
@@ -88,10 +88,12 @@ func _an_older_version_never_replaces_a_newer_one() -> void:
 	_apply(_uniform(Vector2i.LEFT, Quarry.Kind.GRASS, 9))
 	_check_news(["changed ground (-1, 2)"])
 	_apply(Quarry.window(Rect2i(-1, 0, 1, 1)))
-	_check(_client.layers.loaded_chunks("ground") == [Rect2i(-4, 0, 4, 4)], "it is in the window")
+	_check(
+		_client.world.layers.loaded_chunks("ground") == [Rect2i(-4, 0, 4, 4)], "it is in the window"
+	)
 	_apply(Quarry.window(Rect2i(-3, 0, 2, 1)))
 	_check_news(["unloaded ground (-4, 0)"])
-	_check(not _client.layers.has_cell("ground", cell), "its cells are gone")
+	_check(not _client.world.layers.has_cell("ground", cell), "its cells are gone")
 
 
 func _a_publish_keeps_the_cells_and_another_map_does_not() -> void:
@@ -102,9 +104,11 @@ func _a_publish_keeps_the_cells_and_another_map_does_not() -> void:
 	_apply(_uniform(Vector2i.ZERO, Quarry.Kind.GRASS, 1))
 	_check(_kind_at(Vector2i.ZERO) == Quarry.Kind.GRASS, "and any version replaces them")
 	_apply(Quarry.layout(SIDE, 2, 2))
-	_check(_kind_at(Vector2i.ZERO) == -1 and _client.layers.cell_m == 1.0, "another map has none")
+	_check(
+		_kind_at(Vector2i.ZERO) == -1 and _client.world.layers.cell_m == 1.0, "another map has none"
+	)
 	_apply(null, true)
-	_check(_client.layers.cell_m == 0.0, "a full frame without layers leaves no grid")
+	_check(_client.world.layers.cell_m == 0.0, "a full frame without layers leaves no grid")
 
 
 func _a_mask_is_known_once_all_layers_have_arrived() -> void:
@@ -181,7 +185,7 @@ func _a_change_precedes_its_reply_and_survives_a_resume() -> void:
 	_send(Quarry.layout(SIDE), true)
 	_check(_kind_at(Vector2i.ONE) == Quarry.Kind.ROCK, "a missed change leads to a resume")
 	_send(_uniform(Vector2i.ZERO, Quarry.Kind.GRASS, 4))
-	await _client.layers.cell_changed
+	await _client.world.layers.cell_changed
 	_client.leave()
 	_check_news(["changed ground (1, 1)", "unloaded ground (0, 0)"])
 
@@ -190,7 +194,7 @@ func _a_handler_may_end_the_session() -> void:
 	await _enter()
 	var layers := Quarry.layout(SIDE)
 	layers.chunks = _uniform(Vector2i.ZERO, 0).chunks + _uniform(Vector2i.DOWN, 0).chunks
-	_client.layers.chunk_loaded.connect(_client.leave.unbind(2), CONNECT_ONE_SHOT)
+	_client.world.layers.chunk_loaded.connect(_client.leave.unbind(2), CONNECT_ONE_SHOT)
 	_send(layers, true)
 	await _client.session_ended
 	var loaded: Array[String] = ["loaded ground (0, 0)", "loaded ground (0, 4)"]
@@ -203,8 +207,12 @@ func _cells_follow_the_placement() -> void:
 	layers.layout.cell_m = 0.5
 	_apply(layers)
 	_client.units_per_metre = 32.0
-	_check(_client.layers.cell_at(Vector2(-1, 33)) == Vector2i(-1, 2), "a cell is 16 pixels wide")
+	_check(
+		_client.world.layers.cell_at(Vector2(-1, 33)) == Vector2i(-1, 2), "a cell is 16 pixels wide"
+	)
 	_client.placement = MarchlandPlacement.new()
 	_client.placement.origin = Vector2(100, 0)
 	_client.placement.units_per_metre = 8.0
-	_check(_client.layers.cell_center(Vector2i(1, -1)) == Vector2(106, -2), "and then 4 pixels")
+	_check(
+		_client.world.layers.cell_center(Vector2i(1, -1)) == Vector2(106, -2), "and then 4 pixels"
+	)

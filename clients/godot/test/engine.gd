@@ -24,6 +24,9 @@ class Pilot:
 class SteeringClient:
 	extends MarchlandClient
 
+	# A game of 0.2.0 may have this name, so the client must not declare it.
+	var layers: Array[TileMapLayer] = []
+
 	func _process(_delta: float) -> void:
 		walk = Vector2.RIGHT
 

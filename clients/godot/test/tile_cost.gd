@@ -26,7 +26,7 @@ func _initialize() -> void:
 	for y in range(PLOTS.position.y, PLOTS.end.y):
 		for x in range(PLOTS.position.x, PLOTS.end.x):
 			layers.chunks.append_array(Quarry.chunk(Vector2i(x, y), SIDE, landscape).chunks)
-	print("25 chunks are stored in %.1f ms" % _time(client.layers.chunks.apply.bind(layers)))
+	print("25 chunks are stored in %.1f ms" % _time(client.world.layers.chunks.apply.bind(layers)))
 	var frames: Array[float] = []
 	var process := view.notification.bind(Node.NOTIFICATION_PROCESS)
 	while not view.is_up_to_date():
@@ -36,7 +36,7 @@ func _initialize() -> void:
 	var figures := [total / PLOTS.get_area(), frames.size(), frames.max()]
 	print("a chunk is drawn in %.1f ms; all take %d frames of at most %.1f ms" % figures)
 	var kind: int = (landscape.call(Vector2i(5, 5)) + 1) % 3
-	client.layers.chunks.apply(Quarry.change(Vector2i(5, 5), SIDE, kind, 2))
+	client.world.layers.chunks.apply(Quarry.change(Vector2i(5, 5), SIDE, kind, 2))
 	print("an edit is drawn in %.2f ms" % _time(process))
 	print(
 		"set_cells_terrain_connect needs %.0f ms for a chunk" % _time(_connect.bind(view.tile_set))

@@ -30,7 +30,7 @@ func _initialize() -> void:
 func _begin() -> void:
 	await super()
 	_client.units_per_metre = QuarryTiles.TILE_PX
-	_client.layers.chunks.apply(Quarry.layout(SIDE))
+	_client.world.layers.chunks.apply(Quarry.layout(SIDE))
 	_kinds.clear()
 	_versions.clear()
 	_use(MarchlandTileLayer.new())
@@ -64,7 +64,7 @@ func _random_kind(cell: Vector2i) -> int:
 func _load_plots() -> void:
 	for y in range(PLOTS.position.y, PLOTS.end.y):
 		for x in range(PLOTS.position.x, PLOTS.end.x):
-			_client.layers.chunks.apply(Quarry.chunk(Vector2i(x, y), SIDE, _random_kind))
+			_client.world.layers.chunks.apply(Quarry.chunk(Vector2i(x, y), SIDE, _random_kind))
 			await _settle()
 
 
@@ -72,7 +72,7 @@ func _edit(cell: Vector2i, kind: int) -> void:
 	var plot := Vector2i((Vector2(cell) / SIDE).floor())
 	_versions[plot] = _versions.get(plot, 1) + 1
 	_kinds[cell] = kind
-	_client.layers.chunks.apply(Quarry.change(cell, SIDE, kind, _versions[plot]))
+	_client.world.layers.chunks.apply(Quarry.change(cell, SIDE, kind, _versions[plot]))
 
 
 func _expected(cell: Vector2i) -> Vector2i:
@@ -90,7 +90,7 @@ func _check_all(when: String) -> void:
 	await _settle()
 	var wrong := 0
 	for cell in _kinds:
-		var at := _view.local_to_map(_view.to_local(_client.layers.cell_center(cell)))
+		var at := _view.local_to_map(_view.to_local(_client.world.layers.cell_center(cell)))
 		wrong += int(_view.get_cell_atlas_coords(at) != _expected(cell))
 	_check(wrong == 0, "%s, %d tiles are wrong" % [when, wrong])
 	_check(_view.get_used_cells().size() == _kinds.size(), "%s, each cell has one tile" % when)
@@ -136,8 +136,8 @@ func _variants_follow_their_probability() -> void:
 	for column: int in [1, 2]:
 		QuarryTiles.add_tile(atlas, Vector2i(column, 0), QuarryTiles.SQUARE)
 		atlas.get_tile_data(Vector2i(column, 0), 0).probability = 0.25 * (2 - column)
-	_client.layers.chunks.apply(Quarry.layout(32))
-	_client.layers.chunks.apply(
+	_client.world.layers.chunks.apply(Quarry.layout(32))
+	_client.world.layers.chunks.apply(
 		Quarry.chunk(Vector2i.ZERO, 32, func(_at: Vector2i) -> int: return 0)
 	)
 	await _settle()
@@ -149,13 +149,13 @@ func _variants_follow_their_probability() -> void:
 func _unloading_removes_tiles() -> void:
 	_view.set_cell(Vector2i(99, 99), 0, Vector2i.ZERO)
 	await _load_plots()
-	_client.layers.chunks.apply(Quarry.window(Rect2i(-1, 0, 5, 5)))
+	_client.world.layers.chunks.apply(Quarry.window(Rect2i(-1, 0, 5, 5)))
 	_view.refresh()
 	for cell: Vector2i in _kinds.keys():
 		if cell.x < -SIDE or cell.y < 0:
 			_kinds.erase(cell)
 	await _check_all("in a smaller window")
-	_client.layers.chunks.apply(Quarry.layout(SIDE, 2))
+	_client.world.layers.chunks.apply(Quarry.layout(SIDE, 2))
 	_kinds.clear()
 	await _check_all("on another map")
 	await _load_plots()
@@ -168,7 +168,7 @@ func _the_nearest_tiles_come_first() -> void:
 	_view.budget_ms = 0.0
 	await _settle()
 	for x in range(-8, 8):
-		_client.layers.chunks.apply(Quarry.chunk(Vector2i(x, 0), SIDE, _random_kind))
+		_client.world.layers.chunks.apply(Quarry.chunk(Vector2i(x, 0), SIDE, _random_kind))
 	while _view.get_used_cells().is_empty():
 		await process_frame
 	var first := _view.get_used_rect()

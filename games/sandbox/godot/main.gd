@@ -49,7 +49,7 @@ func _process(_delta: float) -> void:
 	# The water lies under all land, and follows the camera by whole repeats of its texture.
 	water.position = client.position.snapped(water.texture.get_size())
 	var cell := _cell_under_mouse()
-	cursor.position = client.layers.cell_center(cell) - cursor.size / 2
+	cursor.position = client.world.layers.cell_center(cell) - cursor.size / 2
 	cursor.visible = _is_in_reach(cell)
 	if _chest and not _is_in_reach(_cell_of(_chest)):
 		open(null)
@@ -119,15 +119,17 @@ func chest_at(cell: Vector2i) -> MarchlandEntity:
 
 
 func _cell_of(entity: MarchlandEntity) -> Vector2i:
-	return client.layers.cell_at(client.to_scene(Vector2(entity.position.x, entity.position.z)))
+	return client.world.layers.cell_at(
+		client.to_scene(Vector2(entity.position.x, entity.position.z))
+	)
 
 
 func _cell_under_mouse() -> Vector2i:
-	return client.layers.cell_at(get_global_mouse_position())
+	return client.world.layers.cell_at(get_global_mouse_position())
 
 
 func _is_in_reach(cell: Vector2i) -> bool:
-	var pixels := client.position.distance_to(client.layers.cell_center(cell))
+	var pixels := client.position.distance_to(client.world.layers.cell_center(cell))
 	return pixels <= Limits.REACH * client.units_per_metre
 
 

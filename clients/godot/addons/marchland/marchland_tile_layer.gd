@@ -128,7 +128,7 @@ func _choose_tile(value: Variant) -> Variant:
 
 
 func _update() -> void:
-	var layers := client.layers if is_instance_valid(client) else null
+	var layers := client.world.layers if is_instance_valid(client) else null
 	if layers == null:
 		_is_stale = _is_stale or _watched != null
 	elif layers.cell_m != _cell_m or layers.cells_to_scene() != _cells_to_scene:
@@ -182,7 +182,7 @@ func _start_painter() -> void:
 
 
 func _choose_for(shown: PackedByteArray) -> Variant:
-	var value: Variant = client.layers.decode(shown, _field.description)
+	var value: Variant = client.world.layers.decode(shown, _field.description)
 	return _choose_tile(value) if value != null else null
 
 

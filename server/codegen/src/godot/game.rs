@@ -374,7 +374,7 @@ impl<'a> Script<'a> {
             );
         }
         if !cells.is_empty() {
-            connect.push_str("\tclient.layers.cell_changed.connect(_on_cell_changed)\n");
+            connect.push_str("\tclient.world.layers.cell_changed.connect(_on_cell_changed)\n");
             let _ = write!(functions, "\n\nfunc _on_cell_changed(layer: String, cell: Vector2i) -> void:\n{cells}");
         }
         let stand_ins = self.stand_ins(components);

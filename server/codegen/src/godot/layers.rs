@@ -61,7 +61,7 @@ impl Layer<'_> {
         );
         let arguments = ["client: MarchlandClient", "cell: Vector2i"].map(str::to_owned);
         signature(out, &format!("static func {}", self.getter), &arguments, &format!(" -> {}:", self.class));
-        let _ = writeln!(out, "\treturn client.layers.read(\"{name}\", cell, LAYERS)");
+        let _ = writeln!(out, "\treturn client.world.layers.read(\"{name}\", cell, LAYERS)");
     }
 }
 

@@ -20,17 +20,17 @@ var cell_m: float:
 		return chunks.cell_m
 ## For the addon.
 var chunks := MarchlandChunks.new()
+## For the addon: returns the transform from metres to the space of the scene.
+var metres_to_scene: Callable
+## For the addon: see [member MarchlandEntity.on_outdated].
+var on_outdated: Callable
 
-var _to_scene: Callable
-var _on_outdated: Callable
 # Bound signals that wait for the end of the frame, the oldest at `_announced`.
 var _news: Array[Callable] = []
 var _announced := 0
 
 
-func _init(metres_to_scene: Callable, on_outdated: Callable) -> void:
-	_to_scene = metres_to_scene
-	_on_outdated = on_outdated
+func _init() -> void:
 	chunks.loaded.connect(_note.bind(chunk_loaded))
 	chunks.unloaded.connect(_note.bind(chunk_unloaded))
 	chunks.changed.connect(_note.bind(cell_changed))
@@ -48,7 +48,9 @@ func cell_center(cell: Vector2i) -> Vector2:
 
 ## From cells to the space of [member MarchlandClient.position]. Without layers, a cell is 1 m wide.
 func cells_to_scene() -> Transform2D:
-	var metres: Transform2D = _to_scene.call() if _to_scene.is_valid() else Transform2D.IDENTITY
+	var metres := Transform2D.IDENTITY
+	if metres_to_scene.is_valid():
+		metres = metres_to_scene.call()
 	return metres.scaled_local(Vector2.ONE * cell_m) if cell_m > 0.0 else metres
 
 
@@ -73,7 +75,7 @@ func read(layer: String, cell: Vector2i, described: Dictionary[String, Dictionar
 func decode(shown: PackedByteArray, description: Dictionary) -> Variant:
 	var type: Script = description["type"]
 	var shapes: Dictionary[int, int] = {1: description.get("shape", 0)}
-	if MarchlandShapes.code_to_read(shapes, 1, shown, _on_outdated) == 0:
+	if MarchlandShapes.code_to_read(shapes, 1, shown, on_outdated) == 0:
 		return null
 	return type.call("decode", shown)
 
