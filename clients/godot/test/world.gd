@@ -13,6 +13,8 @@ func _initialize() -> void:
 		_an_alias_is_given_anew_in_one_frame,
 		_an_entity_that_starts_and_stops_stays_in_view,
 		_still_entities_outlast_a_resume,
+		_many_still_entities_enter_over_several_frames,
+		_a_full_frame_and_the_end_of_a_session_cancel_their_entry,
 		_others_move_evenly_though_frames_are_late,
 		_the_delay_follows_the_jitter,
 		_dashes_and_mounts_glide,
@@ -148,6 +150,41 @@ func _still_entities_outlast_a_resume() -> void:
 	_still(complete, 12)
 	_world.apply(complete, 0.0)
 	_check(told == ["-13", "-11"] and _world.entities.keys() == [12], "%s" % [told])
+
+
+## Sends the still entities 1 to 100.
+func _send_a_field() -> void:
+	var frame := _frame(1000)
+	for id in range(1, 101):
+		_still(frame, id)
+	_world.apply(frame, 1000.0)
+
+
+func _many_still_entities_enter_over_several_frames() -> void:
+	var told := _listen()
+	_send_a_field()
+	_check(_world.entities.keys() == range(1, 33), "the nearest enter at once")
+	var next := _frame(1050)
+	next.still_leaves = [98, 99]
+	_enter(next, 0, 99)
+	_still(next, 100, 64)
+	_world.apply(next, 1050.0)
+	_check(_world.entities.size() == 65, "more enter with the next frame")
+	_arrive(1050)
+	_check(_world.entities.size() == 99 and told.size() == 99, "the others follow, each once")
+	_check(98 not in _world.entities, "one has left before it entered")
+	_check(_world.moving.keys() == [99], "one has begun to move")
+	_check(_world.entities[100].position.x == 1.0, "one has changed")
+
+
+func _a_full_frame_and_the_end_of_a_session_cancel_their_entry() -> void:
+	var full := _frame(1050)
+	full.full = true
+	for cancel: Callable in [_world.apply.bind(full, 1050.0), _world.clear]:
+		_send_a_field()
+		cancel.call()
+		_arrive(1050)
+		_check(_world.entities.is_empty(), "%s leaves none" % cancel.get_method())
 
 
 func _a_complete_frame_keeps_who_is_still_there() -> void:
