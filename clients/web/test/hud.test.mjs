@@ -17,7 +17,7 @@ try {
   const [{ entity }] = world.sessions.values();
   entity.items = Array.from({ length: 256 }, (_, id) => ({ id: 1000 + id, kind: id % 16 }));
   await page.evaluate('window.marchland.drop()');
-  await page.getByText('Reconnected after').first().waitFor();
+  const outage = await page.getByText('Reconnected after').first().textContent();
   await page.getByLabel('Something else: 112').waitFor();
   await page.getByLabel('Berries: 16').tap();
   await page.getByLabel('Berries: 15').waitFor();
@@ -26,8 +26,13 @@ try {
   await page.getByText('Region 1 · server 1').waitFor();
   for (const [width, height] of [[844, 390], [1280, 720], [1920, 1080], [390, 844]]) {
     await page.setViewportSize({ width, height });
-    const controls = await page.locator('#hud :is(button, input, summary, figure, #outage, #log):visible').all();
-    const boxes = await Promise.all(controls.map((control) => control.boundingBox()));
+    // One call, because the page removes the notice of the outage after a while.
+    const boxes = await page.locator('#hud :is(button, input, summary, figure, #outage, #log)').evaluateAll(
+      (controls, text) => {
+        document.getElementById('outage').textContent = text;
+        const visible = controls.filter((control) => control.checkVisibility({ visibilityProperty: true }));
+        return visible.map((control) => control.getBoundingClientRect().toJSON()).filter((box) => box.height > 0);
+      }, outage);
     assert.ok(boxes.length >= 15);
     for (const box of boxes) {
       const where = `${JSON.stringify(box)} at ${width}x${height}`;
