@@ -9,14 +9,14 @@ use marchland_region_core::{Game, Ground};
 
 trait SomeGround: Ground + Any {}
 
-impl<G: Ground + Any> SomeGround for G {}
+impl<G: Ground> SomeGround for G {}
 
 /// The ground of [`Rules`](crate::Rules): a map, an open square, or the ground of a wrapped game.
 #[doc(hidden)]
 pub struct AnyGround(Box<dyn SomeGround>, Option<Box<dyn SomeGround>>);
 
 impl AnyGround {
-    pub(crate) fn new(ground: impl Ground + Any) -> Self {
+    pub(crate) fn new(ground: impl Ground) -> Self {
         Self(Box::new(ground), None)
     }
 

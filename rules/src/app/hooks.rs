@@ -145,10 +145,10 @@ impl App {
         F: Fn(&mut Ctx<'_>) -> Result + Send + Sync + 'static,
     {
         let name = self.name_of::<F>();
-        let number = self.hooks.systems.len() as u32;
+        let position = self.hooks.systems.len();
         let run = move |ctx: &mut Ctx<'_>| {
             let is_due = is_due(ctx)?;
-            ctx.run_periodic((name, number), is_due, &system);
+            ctx.run_periodic((name, position), is_due, &system);
             Ok(())
         };
         self.hooks.systems.push(System { name, run: Box::new(run) });

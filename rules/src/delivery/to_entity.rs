@@ -13,11 +13,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::storage::GameMessage;
-use marchland_region_core::{GroupId, LOAN_WAIT_MAX_MS};
+use marchland_region_core::GroupId;
 use marchland_types::{RegionId, planted};
 
 use super::Carrier;
 use crate::data::{Encoded, FRAMEWORK_CODE, Stored};
+use crate::layers::postponed::LOAN_WAIT_MAX;
 use crate::limits::{MESSAGE_MAX_BYTES, MESSAGES_MAX};
 use crate::mail::envelope::{Address, Envelope, Kind};
 use crate::mail::{Fallback, Prepared, Sender};
@@ -119,6 +120,9 @@ impl Ctx<'_> {
         if kind == Kind::Event {
             return drop(self.tell_bytes(entity, code, body.clone()));
         }
+        if self.has_message_awaiting_land(entity) && self.has_room_to_await_land() {
+            return self.wait_or_fail(envelope, &Error::Elsewhere);
+        }
         let handle = |ctx: &mut Self| ctx.handle(entity, code, body, kind == Kind::Returned);
         // Planted: a message whose handler fails is dropped.
         if let Err(error) = self.opening(envelope.fallback.as_ref(), handle)
@@ -128,19 +132,28 @@ impl Ctx<'_> {
         }
     }
 
+    /// Later messages for the entity wait behind such a one, so that a border does not change their order.
+    fn has_message_awaiting_land(&self, entity: Entity) -> bool {
+        !self.rules.app.layers.is_empty()
+            && self.held().iter().any(|held| held.awaits_land_until.is_some() && held.to.entity == entity)
+    }
+
+    /// The rest of the room is for messages that wait for their receivers.
+    fn has_room_to_await_land(&self) -> bool {
+        self.held().len() < HELD_MAX / 2 && size_of_bodies(self.held()) < HELD_MAX_BYTES / 2
+    }
+
     /// Holds a message whose handler has lacked land, for as long as a call would wait. Any other one has failed.
     pub(super) fn wait_or_fail(&mut self, mut envelope: Envelope, error: &Error) {
         let until = envelope.awaits_land_until.take();
-        let until = until.unwrap_or(self.now() + Duration::from_millis(LOAN_WAIT_MAX_MS));
+        let until = until.unwrap_or(self.now() + LOAN_WAIT_MAX);
         if *error != Error::Elsewhere || until <= self.now() {
             return self.fail(envelope, error);
         }
         if self.raw.is_spare() {
             return self.hold(envelope);
         }
-        // The rest of the room is for messages that wait for their receivers.
-        let held = self.raw.resource::<Stored<Held>>().map_or(&[][..], |held| &held.0.envelopes);
-        if held.len() >= HELD_MAX / 2 || size_of_bodies(held) >= HELD_MAX_BYTES / 2 {
+        if !self.has_room_to_await_land() {
             return self.fail(envelope, error);
         }
         envelope.awaits_land_until = Some(until);
@@ -227,6 +240,10 @@ impl Ctx<'_> {
         if !planted!("expiry-not-returned") {
             self.fail(envelope, &Error::Undeliverable("the receiver is despawned or out of reach"));
         }
+    }
+
+    fn held(&self) -> &[Envelope] {
+        self.raw.resource::<Stored<Held>>().map_or(&[], |held| &held.0.envelopes)
     }
 
     fn held_mut(&mut self) -> &mut Vec<Envelope> {

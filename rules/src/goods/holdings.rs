@@ -7,7 +7,7 @@ use marchland_region_core::{INVENTORY_MAX_ITEMS, Record};
 use super::waiting::Scan;
 use super::{AssetForm, Assets, BoundTo, Goods, Lot};
 use crate::data::Stored;
-use crate::hook::run_hooks;
+use crate::layers::postponed::Cause;
 use crate::limits::HELD_ASSETS_MAX;
 use crate::{Component, Ctx, Entity, Error, Item, ItemId, Message, Result, SavedCharacter, refuse};
 
@@ -137,7 +137,7 @@ impl Ctx<'_> {
     }
 
     /// Updates the components that show an entity's goods.
-    pub(super) fn show_goods(&mut self, entity: Entity) -> Result {
+    pub(crate) fn show_goods(&mut self, entity: Entity) -> Result {
         let was_in_hook = std::mem::replace(&mut self.moves.is_in_hook, true);
         let mut hooks = self.rules.app.goods.changed.iter();
         let result = self.attempt_guarded(entity, |ctx| {
@@ -158,9 +158,14 @@ impl Ctx<'_> {
     pub(crate) fn catch_up_goods(&mut self, entity: Entity) -> Result {
         self.record_engine_changes();
         let may_be_renamed = self.rename_holdings(entity);
-        run_hooks(self, &self.rules.app.goods.conversions, entity);
+        for hook in &self.rules.app.goods.conversions {
+            let convert = |ctx: &mut Self| ctx.run_or_postpone_step(entity, Cause::Goods, |it| (hook.run)(it, entity));
+            if let Err(error) = self.timed(hook.name, convert) {
+                self.list_failure(hook.name, Some(entity), &error);
+            }
+        }
         if may_be_renamed || self.rules.app.goods.is_on && self.character_id(entity).is_some() {
-            self.attempt_as(Some(entity), |ctx| ctx.show_goods(entity))?;
+            self.run_or_postpone_step(entity, Cause::Goods, |ctx| ctx.show_goods(entity))?;
         }
         Ok(())
     }

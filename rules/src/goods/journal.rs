@@ -13,6 +13,7 @@ use super::{AssetForm, LineClass};
 use crate::data::Stored;
 use crate::delivery::mailbox::Mailbox;
 use crate::delivery::to_service::Room;
+use crate::layers::postponed::Cause;
 use crate::mail::{Mail, Parcel};
 use crate::shipment::{Line, Party, Shipment};
 use crate::{Ctx, Entity, Error, ItemId, Message, Result};
@@ -92,7 +93,10 @@ impl Ctx<'_> {
                 self.record_change(change);
             }
             for entity in self.take_changed() {
-                self.run_logged("showing goods", Some(entity), |ctx| ctx.show_goods(entity));
+                let show = |ctx: &mut Self| ctx.run_or_postpone_step(entity, Cause::Goods, |it| it.show_goods(entity));
+                if let Err(error) = self.timed("showing goods", show) {
+                    self.log_failure("showing goods", &error);
+                }
             }
         }
     }

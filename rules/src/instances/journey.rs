@@ -13,10 +13,11 @@ use super::travel::WORLD_CODE;
 use super::visit::Lead;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::hook::Named;
+use crate::layers::postponed::LOAN_WAIT_MAX;
 use crate::limits::SEAT_KEPT;
 use crate::mail::instance::Passage;
 use crate::map::portals::Destination;
-use crate::{App, Bytes, Ctx, Entity, MapObject, Message, OrRefuse, Result, Time};
+use crate::{App, Bytes, Ctx, Entity, Error, MapObject, Message, OrRefuse, Result, Time};
 
 /// A client that acknowledges nothing can move again after this long.
 const HOLD_MAX: Duration = Duration::from_secs(2);
@@ -131,9 +132,14 @@ impl<'a> Ctx<'a> {
         }
     }
 
-    pub(crate) fn begin_passage(&mut self, who: Entity, portal: &MapObject, to: Destination, from: Vec3) -> Result {
+    pub(crate) fn wait_at_portal(&mut self, who: Entity, portal: &MapObject, to: Destination) -> Journey {
         let journey = Journey { portal: portal.id, ..self.new_journey(Stage::AtPortal, to) };
         self.set_journey(who, journey);
+        journey
+    }
+
+    pub(crate) fn begin_passage(&mut self, who: Entity, portal: &MapObject, to: Destination, from: Vec3) -> Result {
+        let journey = self.wait_at_portal(who, portal, to);
         match to.map {
             map if map == self.map_code() => self.pass_portal(who, journey),
             WORLD_CODE => Ok(()),
@@ -160,7 +166,11 @@ impl<'a> Ctx<'a> {
             // The handler for one character can send another one away.
             let journey = self.journey_of(who).filter(|it| it.stage == Stage::AtPortal && !self.is_leaving(who));
             if let Some(journey) = journey {
-                self.try_portal(who, |ctx| ctx.pass_portal(who, journey));
+                match self.attempt_guarded(who, |ctx| ctx.pass_portal(who, journey)) {
+                    Ok(()) => {}
+                    Err(Error::Elsewhere) if self.now() < journey.began + LOAN_WAIT_MAX => continue,
+                    Err(error) => self.refuse_passage(who, &error),
+                }
             }
             self.cancel_portal(who);
         }

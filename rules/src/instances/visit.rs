@@ -126,12 +126,24 @@ impl<'a> Ctx<'a> {
     pub(crate) fn send_visitors(&mut self) {
         let led = self.raw.with::<Stored<Visit>>().filter_map(|(who, visit)| Some((who, visit.0.lead?)));
         for (who, lead) in led.collect::<Vec<_>>() {
+            if !self.rules.app.layers.is_empty() {
+                self.leave_areas(who);
+                if self.awaits_hooks(who) {
+                    continue;
+                }
+            }
             let (region, stay) = (self.raw.region().0, self.visit_mut(who).stay);
             let from = if stay.is_none() { lead.passage.and_then(|passage| passage.from) } else { None };
             let home = from.or(self.stored_position(who).ok()).unwrap_or_default();
             *self.visit_mut(who) = Visit { home_region: region, home, lead: Some(lead), stay, ..Visit::default() };
             self.journey(who, lead.region, lead.at);
         }
+    }
+
+    /// Whether a character is still on the main map only because its hooks wait for land.
+    pub(crate) fn waits_to_depart(&self, who: Entity) -> bool {
+        let is_led = |visit: &Visit| visit.lead.is_some() && visit.home_region == 0;
+        self.has_postponed_hooks(who) && self.visit(who).is_some_and(is_led)
     }
 
     fn journey(&mut self, who: Entity, region: u32, to: Vec3) {
@@ -142,7 +154,7 @@ impl<'a> Ctx<'a> {
     /// A character has appeared in the world by a handoff or a sign-in. Its position may be one of another map.
     /// Returns whether it has come from there, and stays here.
     pub(crate) fn end_visit(&mut self, who: Entity) -> bool {
-        if self.raw.is_pooled() {
+        if self.raw.is_pooled() || self.waits_to_depart(who) {
             return false;
         }
         let Some(Stored(visit)) = self.raw.remove::<Stored<Visit>>(who) else { return false };

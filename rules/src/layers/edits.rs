@@ -38,7 +38,7 @@ pub(crate) struct Edits {
 /// The outermost transaction that is open.
 #[derive(Default)]
 pub(super) struct Handler {
-    is_running: bool,
+    pub(super) is_running: bool,
     /// The hooks that run within it have other subjects.
     pub(super) subject: Option<Entity>,
     /// The plots that it has written or missed, with repetitions.

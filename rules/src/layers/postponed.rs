@@ -1,17 +1,23 @@
 //! Periodic systems and hooks that wait for land. Unlike timers and messages, they have no queue of their own.
 //!
-//! An entity carries its hooks, so they follow it across borders, and run in the order of their causes.
+//! An entity carries its hooks, so they follow it across borders, and run in the order of their causes. They concern
+//! the main map, so a character waits for them before it leaves that. If their land does not come in time, they run
+//! when it has returned.
 
-use std::collections::BTreeSet;
+use std::time::Duration;
 
-use marchland_region_core::{Lane, World};
+use marchland_region_core::{LOAN_WAIT_MAX_MS, Lane, World};
 
 use crate::data::Stored;
+use crate::hook::Named;
 use crate::instances::journey::Journey;
 use crate::map::areas::Passing;
 use crate::map::saved::SavedObject;
-use crate::{Ctx, Entity, Error, MapObject, Message, Result};
+use crate::work::tasks::HookName;
+use crate::{App, Ctx, Entity, Error, MapObject, Message, Result, Time};
 
+/// How long a player is kept waiting for land.
+pub(crate) const LOAN_WAIT_MAX: Duration = Duration::from_millis(LOAN_WAIT_MAX_MS);
 /// Of one entity or region. They pile up only while a neighbour is down.
 const HOOKS_MAX: usize = 32;
 
@@ -21,26 +27,54 @@ const HOOKS_MAX: usize = 32;
 pub(crate) struct AwaitingLand {
     /// Oldest first.
     hooks: Vec<Hook>,
-    /// The numbers of the periodic systems whose turn has come.
-    systems: BTreeSet<u32>,
+    /// The periodic systems whose turn has come.
+    systems: Vec<HookName>,
 }
 
-/// It runs only if the rules still have a hook with its name in its position.
 #[derive(Message, Clone)]
 #[message(name = "MarchlandAwaitingHook")]
 struct Hook {
     cause: Cause,
-    position: u32,
-    name: String,
+    /// Among those for its cause.
+    name: HookName,
+    since: Time,
 }
 
 #[derive(Message, Clone)]
 #[message(name = "MarchlandAwaitingCause")]
-enum Cause {
-    Area { passing: Passing, object: SavedObject },
-    Arrival { journey: Journey },
+pub(crate) enum Cause {
+    Area {
+        passing: Passing,
+        object: SavedObject,
+    },
+    Arrival {
+        journey: Journey,
+    },
     Upgrade,
+    Redraw,
     ObjectChange,
+    /// This and the following ones are steps of the framework that run several hooks. Repeating one does no harm.
+    Patch,
+    Goods,
+}
+
+fn names<F: ?Sized>(hooks: &[Named<F>]) -> Vec<&'static str> {
+    hooks.iter().map(|hook| hook.name).collect()
+}
+
+impl Cause {
+    /// Those of its hooks.
+    fn names(&self, app: &App) -> Vec<&'static str> {
+        match self {
+            Self::Area { passing, .. } => app.areas.of(*passing).iter().map(|(_, hook)| hook.name).collect(),
+            Self::Arrival { .. } => names(&app.hooks.arrived),
+            Self::Upgrade => names(&app.hooks.upgraded),
+            Self::Redraw => names(&app.hooks.redrawn),
+            Self::ObjectChange => names(&app.hooks.object_changed),
+            Self::Patch => vec!["following a patch"],
+            Self::Goods => vec!["showing goods"],
+        }
+    }
 }
 
 impl AwaitingLand {
@@ -50,6 +84,27 @@ impl AwaitingLand {
             None => world.resource::<Stored<Self>>(),
         };
         stored.map(|stored| &stored.0)
+    }
+
+    /// The region's own hooks cannot move to another.
+    pub(crate) fn check_merge(world: &World) -> Result<(), String> {
+        match Self::of(world, None) {
+            Some(own) if !own.hooks.is_empty() => Err("has a hook that waits for another region's land".into()),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Refuses new rules in which a waiting hook or system could not be found.
+    pub(crate) fn check_patch(world: &World, app: &App) -> Result<(), String> {
+        let entities = world.with::<Stored<Self>>().map(|(_, stored)| &stored.0);
+        for awaiting in Self::of(world, None).into_iter().chain(entities) {
+            let hooks = awaiting.hooks.iter().map(|hook| (&hook.name, hook.cause.names(app)));
+            let systems = awaiting.systems.iter().map(|name| (name, names(&app.hooks.systems)));
+            if let Some((lost, _)) = hooks.chain(systems).find(|(name, names)| name.position_in(names).is_none()) {
+                return Err(format!("a hook waits for another region's land, so try again; {}", lost.missing()));
+            }
+        }
+        Ok(())
     }
 }
 
@@ -67,21 +122,36 @@ impl Ctx<'_> {
         }
     }
 
+    fn postponed_hooks(&self, owner: Option<Entity>) -> &[Hook] {
+        AwaitingLand::of(&self.raw, owner).map_or(&[], |postponed| &postponed.hooks)
+    }
+
+    pub(crate) fn has_postponed_hooks(&self, who: Entity) -> bool {
+        !self.postponed_hooks(Some(who)).is_empty()
+    }
+
+    /// Whether a character should stay on the main map for now.
+    pub(crate) fn awaits_hooks(&self, who: Entity) -> bool {
+        self.postponed_hooks(Some(who)).first().is_some_and(|hook| self.now() < hook.since + LOAN_WAIT_MAX)
+    }
+
     /// Runs a periodic system if it is due, or if its last turn has lacked land.
     pub(crate) fn run_periodic(
         &mut self,
-        (name, number): (&'static str, u32),
+        (name, position): (&'static str, usize),
         is_due: bool,
         system: impl FnOnce(&mut Self) -> Result,
     ) {
-        let was_waiting = AwaitingLand::of(&self.raw, None).is_some_and(|it| it.systems.contains(&number));
+        let systems = &self.rules.app.hooks.systems;
+        let own = || HookName::at(&names(systems), position);
+        let was_waiting = AwaitingLand::of(&self.raw, None).is_some_and(|it| it.systems.iter().any(|it| *it == own()));
         if !is_due && !was_waiting {
             return;
         }
         let result = self.with_separate_handlers(|ctx| ctx.attempt(system));
         match (result == Err(Error::Elsewhere), was_waiting) {
-            (true, false) => self.change_postponed(None, |it| _ = it.systems.insert(number)),
-            (false, true) => self.change_postponed(None, |it| _ = it.systems.remove(&number)),
+            (true, false) => self.change_postponed(None, |it| it.systems.push(own())),
+            (false, true) => self.change_postponed(None, |it| it.systems.retain(|other| *other != own())),
             (true, true) | (false, false) => {}
         }
         if let Err(error) = result {
@@ -89,28 +159,50 @@ impl Ctx<'_> {
         }
     }
 
-    /// Runs a hook of an entity or of the region, or postpones it if it lacks land or an earlier one does. `position`
-    /// is its index among the hooks for its cause.
+    /// `position` is the hook's index among those for its cause.
+    fn postpone(&mut self, owner: Option<Entity>, cause: Cause, position: usize) -> Result {
+        // A region without an area has no land to work on, and no ticks.
+        if owner.is_none() && self.raw.is_spare() {
+            return Ok(());
+        }
+        let count = self.postponed_hooks(owner).len() + 1;
+        Error::check_limit(count, HOOKS_MAX, || "the hooks that wait for another region's cells".into())?;
+        let hook = Hook { name: HookName::at(&cause.names(&self.rules.app), position), cause, since: self.now() };
+        self.attempt(|ctx| {
+            ctx.change_postponed(owner, |postponed| postponed.hooks.push(hook));
+            owner.map_or(Ok(()), |who| ctx.settle_component::<AwaitingLand>(who))
+        })
+    }
+
+    /// Runs a step of the framework as a transaction. If it lacks land, it is repeated later. Within a handler, that
+    /// fails and runs again instead.
+    pub(crate) fn run_or_postpone_step(
+        &mut self,
+        entity: Entity,
+        cause: Cause,
+        step: impl FnOnce(&mut Self) -> Result,
+    ) -> Result {
+        match self.attempt_as(Some(entity), step) {
+            Err(Error::Elsewhere) if !self.edits.handler.is_running => self.postpone(Some(entity), cause, 0),
+            result => result,
+        }
+    }
+
+    /// Runs a hook of an entity or of the region, or postpones it if it lacks land or an earlier one does.
     fn run_or_postpone(
         &mut self,
         owner: Option<Entity>,
-        (name, position): (&'static str, usize),
+        position: usize,
         cause: impl FnOnce() -> Cause,
         run: impl FnOnce(&mut Self) -> Result,
     ) -> Result {
-        let earlier = AwaitingLand::of(&self.raw, owner).map_or(0, |postponed| postponed.hooks.len());
-        if earlier == 0 || self.raw.is_pooled() {
+        if self.postponed_hooks(owner).is_empty() || self.raw.is_pooled() {
             match self.with_separate_handlers(run) {
                 Err(Error::Elsewhere) => {}
                 result => return result,
             }
         }
-        Error::check_limit(earlier + 1, HOOKS_MAX, || "the hooks that wait for another region's cells".into())?;
-        let hook = Hook { cause: cause(), position: position as u32, name: name.to_owned() };
-        self.attempt(|ctx| {
-            ctx.change_postponed(owner, |postponed| postponed.hooks.push(hook));
-            owner.map_or(Ok(()), |who| ctx.settle_component::<AwaitingLand>(who))
-        })
+        self.postpone(owner, cause(), position)
     }
 
     pub(crate) fn run_or_postpone_area_hook(
@@ -122,13 +214,13 @@ impl Ctx<'_> {
     ) -> Result {
         let (_, hook) = &self.rules.app.areas.of(passing)[position];
         let cause = || Cause::Area { passing, object: SavedObject::of(object, true) };
-        self.run_or_postpone(Some(who), (hook.name, position), cause, |ctx| ctx.run_area_hook(hook, who, object))
+        self.run_or_postpone(Some(who), position, cause, |ctx| ctx.run_area_hook(hook, who, object))
     }
 
     pub(crate) fn run_or_postpone_arrival_hook(&mut self, who: Entity, position: usize, journey: Journey) -> Result {
         let hook = &self.rules.app.hooks.arrived[position];
         let cause = || Cause::Arrival { journey };
-        self.run_or_postpone(Some(who), (hook.name, position), cause, |ctx| ctx.run_arrival_hook(hook, who, journey))
+        self.run_or_postpone(Some(who), position, cause, |ctx| ctx.run_arrival_hook(hook, who, journey))
     }
 
     /// The object may have moved to another region, where its entity must occupy other cells.
@@ -144,63 +236,74 @@ impl Ctx<'_> {
         if self.rules.app.layers.is_empty() {
             return run(self);
         }
-        let cause = || Cause::ObjectChange;
-        self.run_or_postpone(Some(entity), (hook.name, position), cause, |ctx| ctx.attempt_as(Some(entity), run))
+        self.run_or_postpone(Some(entity), position, || Cause::ObjectChange, |ctx| ctx.attempt_as(Some(entity), run))
     }
 
     pub(crate) fn run_or_postpone_upgrade_hook(&mut self, position: usize) -> Result {
         let hook = &self.rules.app.hooks.upgraded[position];
-        self.run_or_postpone(None, (hook.name, position), || Cause::Upgrade, |ctx| ctx.attempt(|ctx| (hook.run)(ctx)))
+        self.run_or_postpone(None, position, || Cause::Upgrade, |ctx| ctx.attempt(|ctx| (hook.run)(ctx)))
+    }
+
+    /// The land of a new area is usually still on its way.
+    pub(crate) fn run_or_postpone_redraw_hook(&mut self, position: usize) -> Result {
+        let hook = &self.rules.app.hooks.redrawn[position];
+        let run = |ctx: &mut Self| ctx.timed(hook.name, |ctx| ctx.attempt_as(None, |ctx| (hook.run)(ctx)));
+        self.run_or_postpone(None, position, || Cause::Redraw, run)
     }
 
     /// Runs in each tick.
     pub(crate) fn resume_hooks(&mut self) {
-        let entities = Vec::from_iter(self.raw.with::<Stored<AwaitingLand>>().map(|(who, _)| Some(who)));
-        for owner in [None].into_iter().chain(entities) {
-            while let Some(hook) = AwaitingLand::of(&self.raw, owner).and_then(|it| it.hooks.first().cloned()) {
-                let outcome = self.in_lane(Lane::Tasks, |ctx| ctx.run_postponed(owner, hook));
-                match outcome {
-                    Some((_, Err(Error::Elsewhere))) => break,
-                    Some((name, Err(error))) => self.list_failure(name, owner, &error),
-                    Some((_, Ok(()))) | None => {}
-                }
-                // The hook may have despawned its entity.
-                if AwaitingLand::of(&self.raw, owner).is_some() {
-                    self.change_postponed(owner, |postponed| _ = postponed.hooks.remove(0));
-                }
+        let entities = Vec::from_iter(self.raw.with::<Stored<AwaitingLand>>().map(|(who, _)| who));
+        self.resume_hooks_of(None);
+        entities.into_iter().for_each(|entity| self.resume_hooks_of(Some(entity)));
+    }
+
+    pub(crate) fn resume_hooks_of(&mut self, owner: Option<Entity>) {
+        if self.raw.is_pooled() {
+            return;
+        }
+        while let Some(Hook { cause, name, .. }) = self.postponed_hooks(owner).first().cloned() {
+            let names = cause.names(&self.rules.app);
+            let (name, result) = match name.position_in(&names) {
+                Some(at) => (names[at], self.in_lane(Lane::Tasks, |ctx| ctx.run_postponed(owner, cause, at))),
+                // Its character was offline during the patch.
+                None => ("a hook that has waited for land", Err(name.missing())),
+            };
+            match result {
+                Err(Error::Elsewhere) => return,
+                Err(error) => self.list_failure(name, owner, &error),
+                Ok(()) => {}
+            }
+            // The hook may have despawned its entity.
+            if AwaitingLand::of(&self.raw, owner).is_some() {
+                self.change_postponed(owner, |postponed| _ = postponed.hooks.remove(0));
             }
         }
     }
 
-    /// Returns the hook's name and result. `None` if it is gone, or if its character has left the main map.
-    fn run_postponed(&mut self, owner: Option<Entity>, hook: Hook) -> Option<(&'static str, Result)> {
-        if self.raw.is_pooled() {
-            return None;
-        }
-        let (app, position) = (&self.rules.app, hook.position as usize);
-        match hook.cause {
+    fn run_postponed(&mut self, owner: Option<Entity>, cause: Cause, position: usize) -> Result {
+        let app = &self.rules.app;
+        let entity = owner.unwrap_or_default();
+        match cause {
             Cause::Area { passing, object } => {
-                let (_, found) = app.areas.of(passing).get(position).filter(|(_, it)| it.name == hook.name)?;
                 // The saved form lacks the outline and long properties.
                 let drawn = self.land().areas.by_id.get(&object.id).map(|area| &area.object);
                 let drawn = drawn.filter(|drawn| SavedObject::of(drawn, true) == object).cloned();
-                let object = drawn.unwrap_or_else(|| object.restore());
-                Some((found.name, self.run_area_hook(found, owner?, &object)))
+                let (_, hook) = &app.areas.of(passing)[position];
+                self.run_area_hook(hook, entity, &drawn.unwrap_or_else(|| object.restore()))
             }
-            Cause::Arrival { journey } => {
-                let found = app.hooks.arrived.get(position).filter(|it| it.name == hook.name)?;
-                Some((found.name, self.run_arrival_hook(found, owner?, journey)))
-            }
+            Cause::Arrival { journey } => self.run_arrival_hook(&app.hooks.arrived[position], entity, journey),
+            Cause::Upgrade => self.attempt_guarded(None, |ctx| (app.hooks.upgraded[position].run)(ctx)),
+            Cause::Redraw => self.attempt_guarded(None, |ctx| (app.hooks.redrawn[position].run)(ctx)),
             Cause::ObjectChange => {
-                let found = app.hooks.object_changed.get(position).filter(|it| it.name == hook.name)?;
-                let entity = owner?;
-                let object = self.object_of(entity)?;
-                Some((found.name, self.attempt_guarded(entity, |ctx| (found.run)(ctx, entity, object))))
+                let Some(object) = self.object_of(entity) else { return Ok(()) };
+                self.attempt_guarded(entity, |ctx| (app.hooks.object_changed[position].run)(ctx, entity, object))
             }
-            Cause::Upgrade => {
-                let found = app.hooks.upgraded.get(position).filter(|it| it.name == hook.name)?;
-                Some((found.name, self.attempt_guarded(None, |ctx| (found.run)(ctx))))
-            }
+            Cause::Patch => self.attempt_guarded(entity, |ctx| ctx.follow_object(entity)),
+            Cause::Goods => self.attempt_guarded(entity, |ctx| {
+                app.goods.conversions.iter().try_for_each(|hook| (hook.run)(ctx, entity))?;
+                ctx.show_goods(entity)
+            }),
         }
     }
 }

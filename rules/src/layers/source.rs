@@ -3,16 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use glam::Vec3Swizzles;
 use marchland_maps::Wanted;
-use marchland_region_core::{Draft, Generator, mix};
+use marchland_region_core::{Draft, Generator, Ground, World, mix};
+use marchland_types::grid::{CellRect, Grid};
 
 use super::catalogue::{Blocked, ConvertTile, DrawnTiles, LayerInfo, LayerSpec, Layers};
 use super::chunk::{EncodedChunk, Tile, check_size};
-use crate::instances::travel::{Atlas, WORLD};
+use crate::instances::travel::{Atlas, WORLD, WORLD_CODE};
 use crate::log::with_details;
 use crate::map::{Land, Map};
 use crate::spelling::suggest;
 use crate::{App, Bytes, Result, Rules, SetupError};
+
+/// The regions of a test world each have their own seed if it began without layers, but their land must fit together.
+const TEST_SEED: u64 = 1;
 
 impl Layers {
     /// What the map reader must provide.
@@ -78,25 +83,35 @@ struct Source {
     drawn: Arc<[DrawnTiles]>,
     /// The present name of each template and further map, also by its former ones.
     maps: BTreeMap<&'static str, &'static str>,
+    /// Replaces the world's.
+    fixed_seed: Option<u64>,
 }
 
 impl Source {
+    fn generate(&self, chunk: &mut EncodedChunk) -> Result<(), String> {
+        let Some(generate) = &self.spec.generate else { return Ok(()) };
+        generate(chunk).map_err(|error| with_details(&error))
+    }
+
+    /// `serial` is that of an instance or a further map, or 0. Unlike its name, it stays when a map is renamed.
+    fn new_chunk(&self, cells: CellRect, map: &'static str, world_seed: u64, serial: u64) -> EncodedChunk {
+        let spec = &self.spec;
+        let seed = mix(self.fixed_seed.unwrap_or(world_seed), serial);
+        EncodedChunk::new((spec.name, spec.code()), &spec.initial, cells.into(), seed, map)
+    }
+
     fn fill(&self, draft: &mut Draft<'_>) -> Result<(), String> {
-        let (map, seed) = match draft.instance() {
+        let (map, serial) = match draft.instance() {
             Some(instance) => {
                 let map = self.maps.get(instance.template.as_str()).ok_or("the game no longer has this template")?;
-                // Unlike its name, the serial stays when a map is renamed.
-                (*map, mix(draft.seed(), instance.serial))
+                (*map, instance.serial)
             }
-            None => (WORLD, mix(draft.seed(), 0)),
+            None => (WORLD, 0),
         };
-        let spec = &self.spec;
-        let mut chunk = EncodedChunk::new((spec.name, spec.code()), &spec.initial, draft.cells().into(), seed, map);
-        if let Some(generate) = &spec.generate {
-            let generated = generate(&mut chunk);
-            draft.charge(chunk.steps);
-            generated.map_err(|error| with_details(&error))?;
-        }
+        let mut chunk = self.new_chunk(draft.cells(), map, draft.seed(), serial);
+        let generated = self.generate(&mut chunk);
+        draft.charge(chunk.steps);
+        generated?;
         let drawn = self.drawn.iter().find(|drawn| drawn.map == map);
         for (cell, generated) in chunk.values() {
             let tile = drawn.and_then(|drawn| Some(&drawn.values[drawn.tiles.index_at(cell.into())?]));
@@ -107,14 +122,48 @@ impl Source {
 }
 
 impl Rules {
+    fn source(&self, layer: &LayerInfo) -> Source {
+        let plans = self.app.templates.plans.values();
+        let maps = plans.flat_map(|plan| plan.names().map(|name| (name, plan.name))).collect();
+        let fixed_seed = self.is_under_test.then_some(TEST_SEED);
+        Source { spec: layer.spec.clone(), drawn: layer.drawn.clone(), maps, fixed_seed }
+    }
+
     /// `None` for a layer that starts empty.
     pub(super) fn generator(&self, layer: &LayerInfo) -> Option<Generator> {
         if layer.spec.generate.is_none() && layer.drawn.is_empty() {
             return None;
         }
-        let plans = self.app.templates.plans.values();
-        let maps = plans.flat_map(|plan| plan.names().map(|name| (name, plan.name))).collect();
-        let source = Source { spec: layer.spec.clone(), drawn: layer.drawn.clone(), maps };
+        let source = self.source(layer);
         Some(Arc::new(move |draft: &mut Draft<'_>| source.fill(draft)))
+    }
+
+    /// Runs each generator at a spawn point of each map, and in the corners of the main one. The trial of a patch would
+    /// otherwise miss a broken one, because the land around characters is explored.
+    pub(crate) fn try_generators(&self, world: &World) -> Result<(), String> {
+        let atlas = self.atlas();
+        let mut samples = BTreeMap::new();
+        for (code, land) in atlas.lands() {
+            let (map, grid) = (atlas.map(code).0, Grid::new(land.cell_m()));
+            let mut plots = Vec::from_iter(land.spawn_points.first().map(|at| grid.plot_at(at.xz().into())));
+            if code == WORLD_CODE {
+                let CellRect { first, last } = grid.cells_within(land.ground().bounds());
+                plots.extend([first, last].map(|cell| grid.plot_of(cell)));
+            }
+            samples.extend(plots.into_iter().map(|plot| ((map, plot), grid.cells_of(plot))));
+        }
+        for layer in self.app.layers.iter().filter(|layer| layer.spec.generate.is_some()) {
+            let (source, loader) = (self.source(layer), self.cell_loader(layer));
+            for (&(map, plot), cells) in &samples {
+                let name = layer.spec.name;
+                let refuse = |why| format!("layer `{name}` cannot generate chunk {plot} of {map}: {why}");
+                let mut chunk = source.new_chunk(*cells, map, world.land_seed(), 0);
+                source.generate(&mut chunk).map_err(refuse)?;
+                for stored in BTreeSet::from_iter(chunk.values().map(|(_, stored)| stored)) {
+                    loader.load(stored).map_err(refuse)?;
+                }
+            }
+        }
+        Ok(())
     }
 }

@@ -186,6 +186,10 @@ impl Ctx<'_> {
     }
 
     fn cross(&mut self, who: Entity, [from, to]: [Vec3; 2], touched: &BTreeSet<u32>) {
+        // It has left its areas already.
+        if self.waits_to_depart(who) {
+            return;
+        }
         let areas = &self.land().areas;
         let was = self.inside(who).cloned().unwrap_or_default();
         let (entered, ids) = (touched - &was.ids, areas.touched([to; 2]));

@@ -5,7 +5,7 @@ use glam::{Vec2, Vec3, Vec3Swizzles};
 use super::areas::{Hook, nearest_share};
 use super::at_zero;
 use crate::hook::Named;
-use crate::{App, Ctx, Entity, MapObject, Message, Result, Wall};
+use crate::{App, Ctx, Entity, Error, MapObject, Message, Result, Wall};
 
 /// A closed wall locks a portal if it is this near to the character, on the way into the portal.
 const DOOR_WITHIN_M: f32 = 2.0;
@@ -102,24 +102,26 @@ impl Ctx<'_> {
 
     /// Returns whether the character may.
     pub(super) fn use_portal(&mut self, who: Entity, portal: &MapObject, to: Destination, from: Vec3) -> bool {
-        self.try_portal(who, |ctx| {
+        let result = self.attempt_guarded(who, |ctx| {
             ctx.rules.app.portals.checks.iter().try_for_each(|check| check(ctx, who, portal))?;
             let from = ctx.without_hills(from);
             ctx.begin_passage(who, portal, to, from)
-        })
+        });
+        match &result {
+            Ok(()) => {}
+            // It has passed the checks, which cannot touch cells.
+            Err(Error::Elsewhere) => _ = self.wait_at_portal(who, portal, to),
+            Err(error) => self.refuse_passage(who, error),
+        }
+        result.is_ok()
     }
 
     pub(crate) fn run_portal_hooks(&mut self, who: Entity, portal: &MapObject) -> Result {
         self.rules.app.portals.passing.iter().try_for_each(|hook| (hook.run)(self, who, portal))
     }
 
-    /// Runs one transaction of a passage, and tells the player if it fails.
-    pub(crate) fn try_portal(&mut self, who: Entity, step: impl FnOnce(&mut Self) -> Result) -> bool {
-        let result = self.attempt_guarded(who, step);
-        if let Err(error) = &result {
-            self.log_failure("using a portal", error);
-            self.tell_refusal(who, error);
-        }
-        result.is_ok()
+    pub(crate) fn refuse_passage(&mut self, who: Entity, error: &Error) {
+        self.log_failure("using a portal", error);
+        self.tell_refusal(who, error);
     }
 }

@@ -188,7 +188,7 @@ impl<'a> Ctx<'a> {
         self.raw.jump(entity, to.into()).then_some(()).ok_or(Error::Blocked(to.xz()))
     }
 
-    pub(super) fn follow_object(&mut self, entity: Entity) -> Result {
+    pub(crate) fn follow_object(&mut self, entity: Entity) -> Result {
         let Some(Stored(mut old)) = self.raw.get::<Stored<Link>>(entity).cloned() else { return Ok(()) };
         let app = &self.rules.app;
         let Some(wanted) = self.wanted_for(entity, &old).filter(|wanted| self.has_room_for(wanted)) else {

@@ -12,6 +12,7 @@ use super::{PatchChange, PatchItem, PatchSubject as Subject};
 use crate::data::Stored;
 use crate::instances::packing::ParkedTemplates;
 use crate::instances::travel::WORLD;
+use crate::layers::postponed::AwaitingLand;
 use crate::map::areas::Entered;
 use crate::map::saved::SavedObject;
 use crate::record::{KEEPER, Record, key};
@@ -57,11 +58,13 @@ impl Rules {
         }
         planner.refusals.extend(self.check_asset_history(world, record));
         planner.check_exits();
+        planner.refusals.extend(AwaitingLand::check_patch(world, &self.app).err());
         if Change::FollowedRules.is_in(world.behaviour()) {
             planner.refusals.extend(self.try_region(world, record).err());
         }
         if world.region() == KEEPER {
             planner.check_parked();
+            planner.refusals.extend(self.try_generators(world).err());
             planner.compare(running.filter(|running| from.fits(*running)));
         }
         planner.count();

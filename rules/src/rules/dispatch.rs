@@ -22,6 +22,7 @@ use crate::goods::holdings::Holdings;
 use crate::ground::AnyGround;
 use crate::hook::{run_hooks, run_systems};
 use crate::instances::journey::MovesHeld;
+use crate::layers::postponed::AwaitingLand;
 use crate::stored::{decode, to_json};
 use crate::time::millis;
 use crate::work::tasks::{Owed, Task};
@@ -135,6 +136,7 @@ pub(crate) trait Dispatch: Send + Sync {
 
     fn check_merge(&self, rules: &Rules, world: &World) -> Result<(), String> {
         Owed::check_merge(world)?;
+        AwaitingLand::check_merge(world)?;
         rules.check_resources(world)
     }
 
@@ -195,7 +197,11 @@ pub(crate) trait Dispatch: Send + Sync {
 
     fn leaving(&self, rules: &Rules, raw: &mut Context<'_, Rules>, who: Entity) {
         raw.remove::<Stored<WaitingCalls>>(who);
-        rules.with_ctx(raw, |ctx| ctx.leave_areas(who));
+        // The engine repeats all of this while any part borrows land.
+        rules.with_ctx(raw, |ctx| {
+            ctx.resume_hooks_of(Some(who));
+            ctx.leave_areas(who);
+        });
         rules.with_ctx(raw, |ctx| ctx.sign_out(who));
         rules.with_ctx(raw, |ctx| ctx.sign_out_of_instance(who));
         rules.with_ctx(raw, |ctx| {

@@ -9,7 +9,7 @@ use crate::hook::{run_hooks, run_systems};
 use crate::log::with_details;
 use crate::record::record;
 use crate::work::tasks::{HookName, Task};
-use crate::{Change, Ctx, Entity, Message, Wall};
+use crate::{Change, Ctx, Entity, Error, Message, Wall};
 
 impl Rules {
     /// Runs in a new region's first tick. Its genesis is too early, because the region does not know the time yet.
@@ -125,7 +125,11 @@ impl Rules {
         }
         ctx.find_heir(before);
         ctx.retry_waiting();
-        self.app.hooks.redrawn.iter().for_each(|hook| ctx.run_moment(hook.name, None, |ctx| (hook.run)(ctx)));
+        for (position, hook) in self.app.hooks.redrawn.iter().enumerate() {
+            if let Err(error) = ctx.run_or_postpone_redraw_hook(position) {
+                ctx.list_failure(hook.name, None, &error);
+            }
+        }
     }
 
     pub(super) fn enter_world(&self, ctx: &mut Ctx<'_>, who: Entity, entrance: Entrance) {
@@ -187,6 +191,9 @@ impl Rules {
         for hook in &self.app.hooks.equip {
             if let Err(error) = ctx.timed(hook.name, |ctx| ctx.attempt_as(Some(who), |ctx| (hook.run)(ctx, who))) {
                 ctx.log_failure(hook.name, &error);
+                if error == Error::Elsewhere {
+                    return ctx.start_tasks(Some(who), [Task::Equip]);
+                }
                 if error.leaves_work_owed() {
                     ctx.owe(Some(who), Task::Equip, hook.name, &error);
                 }

@@ -3,17 +3,16 @@
 //! The engine counts such a call as applied, and its character carries it until it has run. So it runs exactly once,
 //! also across a handoff or a failover. The character's later calls wait behind it, but its moves do not.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use glam::IVec2;
-use marchland_region_core::{Action, Code, Context, LOAN_WAIT_MAX_MS, Lane, REPLY_MAX_BYTES, Refusal, World};
+use marchland_region_core::{Action, Code, Context, Lane, REPLY_MAX_BYTES, Refusal, World};
 use marchland_types::CommandSeq;
 use marchland_types::grid::Plot;
 
 use super::Rules;
 use super::calls::Outcome;
 use crate::data::Stored;
+use crate::layers::postponed::LOAN_WAIT_MAX;
 use crate::limits::WAITING_CALLS_MAX;
 use crate::{Ctx, Entity, Error, Message, Time};
 
@@ -64,7 +63,7 @@ impl Ctx<'_> {
     /// Leaves the engine's running command unanswered, and puts it last among the character's waiting calls.
     pub(super) fn queue_call(&mut self, who: Entity, action: Action<'_>) -> Result<(), Refusal> {
         let seq = self.call_seq(who).ok_or(Error::NotACharacter(who))?;
-        let until = self.now() + Duration::from_millis(LOAN_WAIT_MAX_MS);
+        let until = self.now() + LOAN_WAIT_MAX;
         let calls = &mut self.waiting_calls_mut(who).calls;
         calls.push(WaitingCall { seq, code: action.code, body: Bytes::copy_from_slice(action.body), until });
         // The engine rolls a refused command back.

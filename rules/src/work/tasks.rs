@@ -67,22 +67,34 @@ fn by_name<F: ?Sized>(hooks: &[Named<F>]) -> impl Iterator<Item = &[Named<F>]> {
     hooks.chunk_by(|one, next| one.name == next.name)
 }
 
+fn group_names<F: ?Sized>(hooks: &[Named<F>]) -> Vec<&'static str> {
+    by_name(hooks).map(|parts| parts[0].name).collect()
+}
+
 impl HookName {
-    pub(crate) fn all<F: ?Sized>(hooks: &[Named<F>]) -> impl Iterator<Item = Self> {
-        by_name(hooks).enumerate().map(|(at, parts)| {
-            let name = parts[0].name;
-            let count = |among| by_name(hooks).take(among).filter(|other| other[0].name == name).count() as u32;
-            Self { name: name.to_owned(), earlier: count(at), namesakes: count(hooks.len()) }
-        })
+    /// The hook in one position of a list.
+    pub(crate) fn at(names: &[&str], position: usize) -> Self {
+        let name = names[position];
+        let count = |among: &[&str]| among.iter().filter(|other| **other == name).count() as u32;
+        Self { name: name.to_owned(), earlier: count(&names[..position]), namesakes: count(names) }
     }
 
-    pub(super) fn find<'a, F: ?Sized>(&self, hooks: &'a [Named<F>]) -> Option<&'a [Named<F>]> {
-        let namesakes = || by_name(hooks).filter(|parts| parts[0].name == self.name);
+    pub(crate) fn position_in(&self, names: &[&str]) -> Option<usize> {
+        let namesakes = || (0..names.len()).filter(|at| names[*at] == self.name);
         if namesakes().count() == self.namesakes as usize { namesakes().nth(self.earlier as usize) } else { None }
     }
 
+    pub(crate) fn all<F: ?Sized>(hooks: &[Named<F>]) -> impl Iterator<Item = Self> {
+        let names = group_names(hooks);
+        (0..names.len()).map(move |position| Self::at(&names, position))
+    }
+
+    pub(super) fn find<'a, F: ?Sized>(&self, hooks: &'a [Named<F>]) -> Option<&'a [Named<F>]> {
+        by_name(hooks).nth(self.position_in(&group_names(hooks))?)
+    }
+
     /// Guessing which hook has replaced it could give a character two starter kits, or none.
-    fn missing(&self) -> Error {
+    pub(crate) fn missing(&self) -> Error {
         Error::NoHook(self.name.clone())
     }
 }
