@@ -33,7 +33,7 @@ pub(crate) struct Setup {
     pub(super) custodians: custody::Custodians,
     pub(crate) room_checks: Vec<RoomCheck>,
     pub(super) changed: Vec<EntityHook>,
-    pub(super) conversions: Vec<EntityHook>,
+    pub(crate) conversions: Vec<EntityHook>,
     /// The codes of the components that they replace.
     pub(crate) converted: Vec<u32>,
     pub(super) retention: ledger::class::Retention,

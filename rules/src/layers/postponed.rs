@@ -160,7 +160,7 @@ impl Ctx<'_> {
     }
 
     /// `position` is the hook's index among those for its cause.
-    fn postpone(&mut self, owner: Option<Entity>, cause: Cause, position: usize) -> Result {
+    fn postpone_hook(&mut self, owner: Option<Entity>, cause: Cause, position: usize) -> Result {
         // A region without an area has no land to work on, and no ticks.
         if owner.is_none() && self.raw.is_spare() {
             return Ok(());
@@ -183,7 +183,7 @@ impl Ctx<'_> {
         step: impl FnOnce(&mut Self) -> Result,
     ) -> Result {
         match self.attempt_as(Some(entity), step) {
-            Err(Error::Elsewhere) if !self.edits.handler.is_running => self.postpone(Some(entity), cause, 0),
+            Err(Error::Elsewhere) if !self.edits.handler.is_running => self.postpone_hook(Some(entity), cause, 0),
             result => result,
         }
     }
@@ -202,7 +202,7 @@ impl Ctx<'_> {
                 result => return result,
             }
         }
-        self.postpone(owner, cause(), position)
+        self.postpone_hook(owner, cause(), position)
     }
 
     pub(crate) fn run_or_postpone_area_hook(
