@@ -1902,7 +1902,7 @@ function write_client_LayerName(w, m) {
  * @typedef {object} client_PlotWindow
  * @property {number} x - its north-west plot
  * @property {number} z
- * @property {number} width - eastward, at most 65
+ * @property {number} width - eastward, at most 129
  * @property {number} height - southward
  */
 function new_client_PlotWindow() {

@@ -375,7 +375,7 @@ pub struct PlotWindow {
     pub x: i32,
     #[prost(sint32, tag = "2")]
     pub z: i32,
-    /// eastward, at most 65
+    /// eastward, at most 129
     #[prost(uint32, tag = "3")]
     pub width: u32,
     /// southward

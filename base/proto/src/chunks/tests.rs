@@ -135,6 +135,14 @@ fn a_window_covers_the_view_and_does_not_follow_every_step() {
     assert_eq!(around(-5.0, Some(wider)), wider);
     assert_eq!(around(43.0, Some(wider)), PlotWindow { x: -1, ..wider });
     assert_eq!(around(6_400.0, Some(wider)), PlotWindow { x: 198, ..first });
-    assert_eq!(PlotWindow::around(Grid::new(0.25), [0.0; 2], 1_000.0, None).plots().count(), 65 * 65);
     assert_eq!(PlotWindow::default().plots().count(), 0);
+}
+
+#[test]
+fn the_widest_view_fits_a_window_of_the_smallest_plots() {
+    let grid = Grid::new(1.001);
+    let window = PlotWindow::around(grid, [15.0; 2], 1_000.0, None);
+    assert!(window.contains(grid.plot_at([-985.0; 2])) && window.contains(grid.plot_at([1_015.0; 2])));
+    assert_eq!(window.plots().count(), 127 * 127);
+    assert_eq!(PlotWindow { width: u32::MAX, height: 1, ..window }.plots().count(), 129);
 }

@@ -1,5 +1,6 @@
 //! Chooses the plots that a client has around its character.
 
+use marchland_types::limits::{PLOT_MAX_M, VIEW_RADIUS_MAX_M};
 use marchland_types::{Grid, Plot};
 
 use crate::client::PlotWindow;
@@ -9,8 +10,9 @@ use crate::cluster::SessionWindow;
 const AHEAD_M: f32 = 8.0;
 /// They are kept this much farther, so that a character that paces up and down is not sent them again and again.
 const KEPT_M: f32 = 16.0;
-/// Plots between a character's own and the side of its window. The largest view radius needs as many plots of 32 m.
-const REACH_MAX: i32 = 32;
+/// Plots between a character's own and the side of its window. The plots of any map are wider than 16 m.
+const REACH_MAX: i32 = 64;
+const _: () = assert!(VIEW_RADIUS_MAX_M + AHEAD_M <= REACH_MAX as f32 * PLOT_MAX_M / 2.0, "no view is cut");
 
 impl PlotWindow {
     /// The window of a character at a position (east, south), which differs as little as possible from its last one.
