@@ -31,13 +31,14 @@ pub const EVENTS_PER_FRAME_MAX: usize = 32;
 /// Bytes of area events in one frame.
 const EVENT_BYTES_PER_FRAME: usize = 4 * 1024;
 /// Most that an entity, an event or a reply costs beside its name, look or body; and the frame's own fields.
-pub(crate) const FIELDS_MAX_BYTES: usize = 96;
+const FIELDS_MAX_BYTES: usize = 96;
+pub(crate) const ENTITY_MAX_BYTES: usize = NAME_MAX_BYTES + LOOK_MAX_BYTES + FIELDS_MAX_BYTES;
 
 /// One reply that goes alone is more than all that go together. An obstacle takes at most 20 bytes.
 const fn frame_max_bytes(visible: usize) -> usize {
     KEPT_REPLIES_MAX_BYTES
         + OBSTACLES_MAX * 20
-        + visible * (NAME_MAX_BYTES + LOOK_MAX_BYTES + FIELDS_MAX_BYTES)
+        + visible * ENTITY_MAX_BYTES
         + EVENT_BYTES_PER_FRAME
         + PUSH_BYTES_PER_FRAME
         + (EVENTS_PER_FRAME_MAX + 2) * FIELDS_MAX_BYTES
@@ -154,13 +155,15 @@ impl FrameWriter {
                     });
                 }
             }
+            // An entity that loses its alias may be sent again as a still one.
+            let reserved_bytes = AFTER_ENTITIES_MAX_BYTES + changes.leaves.len() * ENTITY_MAX_BYTES;
             let facts = FrameFacts {
                 character: viewer.character(),
                 position: [own.state.position[0], own.state.position[2]],
                 is_full: full,
                 has_crossed: viewer.came,
                 has_skipped: !follows && !viewer.came,
-                room_bytes: WIDE_MESSAGE_MAX_BYTES.saturating_sub(body.len() + AFTER_ENTITIES_MAX_BYTES),
+                room_bytes: WIDE_MESSAGE_MAX_BYTES.saturating_sub(body.len() + reserved_bytes),
             };
             if viewer.chunks.as_mut().is_none_or(|chunks| chunks.write(&view.chunks, facts, layers)) {
                 put_replies(body, replies, own.state.applied_seq, &mut viewer.pushes);

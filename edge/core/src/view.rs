@@ -523,6 +523,10 @@ impl RegionView {
         }
         if applied == Applied::Tick {
             self.settle();
+            // An owner without layers answers without a layout.
+            if self.chunks.awaits_layout() && self.has_answer() {
+                self.chunks.clear();
+            }
         }
         if applied == Applied::Tick && !self.is_whole() { Applied::Early } else { applied }
     }

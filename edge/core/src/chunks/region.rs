@@ -53,6 +53,16 @@ impl RegionChunks {
         self.is_in_step = false;
     }
 
+    /// Whether the layers are those of an earlier owner or subscription.
+    pub(crate) fn awaits_layout(&self) -> bool {
+        !self.is_in_step && !self.layout.layers.is_empty()
+    }
+
+    /// The map has no layers any more.
+    pub(crate) fn clear(&mut self) {
+        *self = Self { revision: self.revision + 1, ..Self::default() };
+    }
+
     pub(crate) fn apply(&mut self, batch: &ChunkBatch) {
         if let Some(layout) = &batch.layout {
             let layout = LayerLayout::decode(&layout[..]).ok().filter(|layout| layout.grid().is_some());

@@ -34,11 +34,15 @@ impl RegionView {
     /// Whether all that is shown of the region is of the newest tick.
     pub(super) fn is_whole(&mut self) -> bool {
         let Asked::Waits(ticks) = self.asked else { return true };
+        self.asked = if self.has_answer() || ticks >= TICKS_MAX { Asked::Answered } else { Asked::Waits(ticks + 1) };
+        matches!(self.asked, Asked::Answered)
+    }
+
+    /// Whether the owner has sent the cells that the edge last asked it for.
+    pub(super) fn has_answer(&self) -> bool {
         let cells = || self.cell_by_id.values().map(|&cell| &self.cells[cell as usize]);
         let is_answered = cells().next().is_none() || cells().any(|cell| cell.known);
         // A cell that was wanted after the question has its own answer, and shows nobody until then.
-        let is_whole = is_answered && cells().all(|cell| cell.known || cell.slots.is_empty());
-        self.asked = if is_whole || ticks >= TICKS_MAX { Asked::Answered } else { Asked::Waits(ticks + 1) };
-        matches!(self.asked, Asked::Answered)
+        is_answered && cells().all(|cell| cell.known || cell.slots.is_empty())
     }
 }

@@ -328,7 +328,6 @@ impl World {
         self.regions[region as usize - 1].lock().unwrap()
     }
 
-    /// Where everybody was after a tick, by entity.
     /// Adds entities that never move to the first region, in rows of 50 around the origin.
     pub fn plant(&self, count: u16) {
         let crop = |i: u16| Ent {
@@ -344,6 +343,7 @@ impl World {
         self.lock().ents.extend((0..count).map(crop).map(Some));
     }
 
+    /// Where everybody was after a tick, by entity.
     pub fn truth(&self, tick: u64) -> BTreeMap<u64, [i32; 3]> {
         self.lock().truth[&tick].clone()
     }

@@ -28,6 +28,8 @@ struct Wanted {
 #[derive(Default)]
 pub(super) struct Feed {
     view_radius_m: f32,
+    /// The map has had layers since the edge started over, so the edge must be told if they are removed.
+    had_layers: bool,
     has_layout: bool,
     windows: BTreeMap<CharacterId, PlotWindow>,
     plots: BTreeMap<Plot, Wanted>,
@@ -47,7 +49,7 @@ impl Feed {
 
     pub(super) fn restart(&mut self, released: &mut BTreeSet<Plot>) {
         released.extend(self.plots.keys());
-        *self = Self { view_radius_m: self.view_radius_m, ..Self::default() };
+        *self = Self { view_radius_m: self.view_radius_m, had_layers: self.had_layers, ..Self::default() };
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -153,9 +155,12 @@ impl Feed {
         self.next.chunks.push(bytes.clone());
     }
 
-    /// Returns `None` if there is no news. The first batch has the layout, even an empty one: the edge may have had
-    /// layers from an earlier owner.
+    /// Returns `None` if there is no news. The first batch has the layout.
     pub(super) fn take_batch(&mut self, layout: &LayerLayout) -> Option<ChunkBatch> {
+        self.had_layers |= !layout.layers.is_empty();
+        if !self.had_layers {
+            return None;
+        }
         let more = !self.owed.is_empty();
         if self.has_layout && more == self.said_more && self.next == ChunkBatch::default() {
             return None;

@@ -219,6 +219,16 @@ fn an_edge_gets_everything_again_after_a_missed_batch_or_a_publish() {
 }
 
 #[test]
+fn only_an_edge_that_was_sent_layers_is_told_that_there_are_none() {
+    let mut scene = Scene::loaded();
+    let mut newcomer = join(&mut scene.hub, 2);
+    scene.hub.subscribe(EdgeId(2), [cell(0)]);
+    scene.hub.publish(stamp(1), TickChanges::default(), &Place);
+    assert_eq!(next(&mut scene.out).chunks.unwrap().layout, Some(Bytes::new()));
+    assert_eq!(next(&mut newcomer).chunks, None);
+}
+
+#[test]
 fn a_wide_view_is_explored_and_sent_over_several_ticks() {
     let mut scene = Scene::new();
     scene.hub.set_view_radius(EdgeId(1), 5_000);

@@ -171,8 +171,43 @@ fn after_a_failover_a_reply_waits_for_its_chunk_but_not_for_ever() {
 #[test]
 fn changes_are_ignored_between_starting_over_and_the_owners_answer() {
     let mut land = Land::loaded();
-    land.scene.view().chunks.restart();
+    land.tick(None);
+    land.scene.view().restart();
     assert_eq!(land.frame(edit(2)).layers, None);
+}
+
+#[test]
+fn a_new_owner_that_answers_without_a_layout_has_no_layers() {
+    let mut land = Land::loaded();
+    land.tick(None);
+    land.scene.step(Step::FailOver(0));
+    land.tick(None);
+    assert_eq!((land.store.grid(), land.scene.view().chunks.count()), (None, 0));
+}
+
+#[test]
+fn chunks_leave_room_for_entities_that_become_still() {
+    let mut land = Land::loaded();
+    land.scene.config.visible_max = 256;
+    land.scene.viewer.accept(256);
+    land.scene.viewer.accept_still(256);
+    let slots = Vec::from_iter((0..256).map(|_| land.scene.owner.spawn([64, 0, 0])));
+    for tick in 0..crate::view::STILL_AFTER_TICKS + 12 {
+        if tick < 8 {
+            slots.iter().for_each(|slot| land.scene.owner.change_look(*slot));
+        }
+        let mut batch = land.scene.owner.tick(false);
+        for record in batch.cells.iter_mut().flat_map(|part| &mut part.entities) {
+            record.look = record.look.repeat(LOOK_MAX_BYTES).into();
+        }
+        if tick >= crate::view::STILL_AFTER_TICKS {
+            let chunks = (0..2).map(|x| chunk(Plot { x, z: 0 }, tick.into(), 920)).collect();
+            batch.chunks = Some(ChunkBatch { chunks, ..ChunkBatch::default() });
+        }
+        land.scene.view().apply(&batch);
+        assert!(land.scene.send().encoded_len() < WIDE_MESSAGE_MAX_BYTES);
+    }
+    assert_eq!(land.scene.client.still.len(), 256);
 }
 
 #[test]

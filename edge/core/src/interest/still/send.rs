@@ -6,10 +6,10 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use marchland_types::limits::{LOOK_MAX_BYTES, NAME_MAX_BYTES, WIDE_MESSAGE_MAX_BYTES};
+use marchland_types::limits::WIDE_MESSAGE_MAX_BYTES;
 
 use super::Still;
-use crate::frame::{FIELDS_MAX_BYTES, put_enter};
+use crate::frame::{ENTITY_MAX_BYTES, put_enter};
 use crate::interest::{Changes, Freshness, Viewer};
 use crate::view::{RegionView, Rest};
 use crate::views::Views;
@@ -22,8 +22,7 @@ const ENTERING_MAX_BYTES: usize = 16 * 1024;
 /// The same for a client that cannot take every frame.
 const ENTERING_MIN_BYTES: usize = 1024;
 /// Each of the two rations ends with the entity that exceeds it.
-const RATIONED_MAX_BYTES: usize =
-    CHANGES_BYTES + ENTERING_MAX_BYTES + 2 * (NAME_MAX_BYTES + LOOK_MAX_BYTES + FIELDS_MAX_BYTES);
+const RATIONED_MAX_BYTES: usize = CHANGES_BYTES + ENTERING_MAX_BYTES + 2 * ENTITY_MAX_BYTES;
 /// A new entity is still or moving after one tick of its region.
 const SETTLING_TICKS: u32 = 2;
 /// A queue with room for more candidates is freed when it is empty.
@@ -165,6 +164,11 @@ impl Viewer {
             self.still.hide(entity, leaves);
         }
         self.still.needs_survey = needs_survey;
+        // A player who leaves a large base gives its memory back.
+        let known = &mut self.still.known;
+        if known.len() < known.capacity() / 8 {
+            known.shrink_to(2 * known.len());
+        }
     }
 
     fn put_entering(&mut self, views: &Views, aliased: &mut Vec<u64>, out: &mut Vec<u8>) {

@@ -105,3 +105,95 @@ fn a_stale_neighbour_is_shown_only_once_it_has_caught_up() {
     corner.ticks(1);
     assert_eq!(corner.client.still[&beacon].look, 219);
 }
+
+#[derive(Clone, Debug)]
+enum Change {
+    Spawn([i32; 2]),
+    Despawn(prop::sample::Index),
+    Repaint(prop::sample::Index),
+    /// The entity steps aside. If that is across a border, its handoff takes this many ticks.
+    Shift(prop::sample::Index, [i32; 2], u32),
+    Travel([i32; 2]),
+    Tick(usize, bool),
+    FailOver(usize, usize),
+    Wait(usize),
+}
+
+fn change() -> impl Strategy<Value = Change> {
+    let (entity, within) = (any::<prop::sample::Index>, |most: i32| prop::array::uniform2(-most..most));
+    prop_oneof![
+        6 => within(4_000).prop_map(Change::Spawn),
+        1 => entity().prop_map(Change::Despawn),
+        2 => entity().prop_map(Change::Repaint),
+        4 => (entity(), within(1_500), 0..4u32).prop_map(|(entity, by, ticks)| Change::Shift(entity, by, ticks)),
+        4 => within(700).prop_map(Change::Travel),
+        8 => (0..4usize, prop::bool::weighted(0.8)).prop_map(|(region, writable)| Change::Tick(region, writable)),
+        1 => (0..4usize, 0..3usize).prop_map(|(region, rotation)| Change::FailOver(region, rotation)),
+        6 => prop_oneof![9 => 1..3usize, 1 => Just(65usize)].prop_map(Change::Wait),
+    ]
+}
+
+impl Corner {
+    fn shift(&mut self, entity: u64, [x, z]: [i32; 2], ticks: u32) {
+        let Some((region, _)) = self.place(entity) else { return };
+        let at = &mut self.ent(entity).at;
+        *at = [at[0] + x, 0, at[2] + z];
+        let to = region_of(*at);
+        if to != region {
+            self.hand_over(entity, to, ticks);
+        }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(32))]
+    #[test]
+    fn still_entities_converge_at_a_corner(changes in prop::collection::vec(change(), 1..100)) {
+        let mut corner = Corner::new([-640, 0, -640]);
+        corner.viewer.accept_still(STILL_MAX as u32);
+        let mut all = vec![corner.spawn([64, 0, 64])];
+        for change in changes {
+            match change {
+                Change::Spawn([x, z]) if all.len() < CONFIG.visible_max => all.push(corner.spawn([x, 0, z])),
+                Change::Spawn(_) => {}
+                Change::Despawn(entity) => {
+                    if let Some((region, slot)) = corner.place(*entity.get(&all)) {
+                        corner.owners[region].despawn(slot);
+                    }
+                }
+                Change::Repaint(entity) => {
+                    if let Some((region, slot)) = corner.place(*entity.get(&all)) {
+                        corner.owners[region].repaint(slot);
+                    }
+                }
+                Change::Shift(entity, by, ticks) => corner.shift(*entity.get(&all), by, ticks),
+                Change::Travel(by) => corner.shift(corner.me, by, 0),
+                Change::Tick(region, writable) => _ = corner.tick(region, writable),
+                Change::FailOver(region, rotation) => {
+                    if let Some(view) = corner.views.find(group(region)) {
+                        corner.owners[region].fail_over(&mut corner.views[view], rotation);
+                        corner.tick(region, true);
+                    }
+                }
+                Change::Wait(ticks) => _ = corner.ticks(ticks),
+            }
+        }
+        corner.ticks(80);
+        prop_assert!(corner.client.others.is_empty());
+        let me = corner.ent(corner.me).at;
+        for entity in all {
+            let shown = corner.client.still.get(&entity).map(|shown| (shown.at, shown.look));
+            if corner.place(entity).is_none() {
+                prop_assert_eq!(shown, None);
+                continue;
+            }
+            let ent = corner.ent(entity);
+            let distance = f64::from(ent.at[0] - me[0]).hypot(f64::from(ent.at[2] - me[2])) / 64.0;
+            let is_right = match shown {
+                Some(shown) => shown == (ent.at, ent.look) && distance < 52.01,
+                None => distance > 49.99,
+            };
+            prop_assert!(is_right, "{ent:?} at {distance} m is shown as {shown:?}");
+        }
+    }
+}
