@@ -202,6 +202,8 @@ impl Ctx<'_> {
                 self.edits.handler.note_plot(*plot);
                 Error::Elsewhere
             }
+            // It ends when the patch has reached this region.
+            CellError::OtherRules { .. } => Error::Elsewhere,
             CellError::TooFar { .. } if self.is_in_transit() => Error::Elsewhere,
             CellError::TooFar { .. } | CellError::TooManyWrites | CellError::TooMuchExploring => {
                 Error::Invalid(error.to_string().into())
