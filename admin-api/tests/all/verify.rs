@@ -8,6 +8,7 @@ use marchland_admin::client::{AdminEndpoint, CallError, cluster_status};
 use marchland_admin::verify::{VerifyError, VerifyReport, verify};
 use marchland_proto::cluster::{InFlight, InspectReply, Taken};
 use marchland_proto::net::{Role, TokioTransport};
+use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use marchland_types::{GroupId, RegionId, WorldId};
 
 async fn verdict(nodes: Vec<Node>, within_ms: u64) -> Result<VerifyReport, VerifyError> {
@@ -115,6 +116,9 @@ async fn what_is_planted_is_found() {
     assert_eq!((report.missing_items, report.sound()), (1, false));
     let report = verdict(everywhere(|s| s.characters.push(1)), 5_000).await.unwrap();
     assert_eq!((report.characters_in_two_places, report.sound()), (1, false));
+    let report = verdict(everywhere(|s| s.plots = vec![7].into()), 5_000).await.unwrap();
+    let [fault] = &report.layer_faults[..] else { panic!("{report:?}") };
+    assert!(fault.contains("on its layers cannot be read") && !report.sound(), "{report:?}");
 }
 
 #[tokio::test]
@@ -202,11 +206,13 @@ async fn a_group_that_is_far_ahead_is_caught_up_with_in_steps() {
 async fn lists_that_exceed_the_limit_of_a_message_arrive_whole() {
     let world = world();
     let items: Vec<u64> = (0..2_000_000).map(|item| u64::MAX - item).collect();
-    assert!(items.len() * 10 > marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES);
+    assert!(items.len() * 10 > CLUSTER_MESSAGE_MAX_BYTES);
+    let plots = Vec::from_iter(0..251_u8).repeat(CLUSTER_MESSAGE_MAX_BYTES / 251 + 1);
     world.lock().unwrap().state.items = items.clone();
+    world.lock().unwrap().state.plots = plots.clone().into();
     world.lock().unwrap().cut = 1;
     let cluster = endpoint(vec![serve_node(Node::new(1, &world)).await]).connect(&TokioTransport).unwrap();
     let reply = cluster.nodes[0].inspect(crate::fake::group(), marchland_types::CutNumber(1)).await.unwrap();
-    assert!(reply.items == items);
+    assert!(reply.items == items && reply.plots == plots);
     assert_eq!(reply.characters, world.lock().unwrap().state.characters);
 }
