@@ -7,14 +7,14 @@ use crate::component::{Component, OnGhosts, Registry};
 use crate::context::{PathWanted, PathWork, Route, SearchLanes, Searches};
 use crate::downtime::{Downtime, SleptSince};
 use crate::game::Game;
-use crate::layer::{FailedPlots, Footprint, Holdings, Releases};
+use crate::layer::{FailedPlots, Footprint, Holdings, Releases, Unread};
 use crate::locked_out::LockedOut;
 use crate::mover_kind::MoverKind;
 use crate::muted::Muted;
 use crate::step::{Dash, Flight};
 use crate::wall::{ForeignWalls, Solid};
 
-const OPTIONAL: [&str; 20] = [
+const OPTIONAL: [&str; 21] = [
     Muted::NAME,
     Dash::NAME,
     Solid::NAME,
@@ -35,6 +35,7 @@ const OPTIONAL: [&str; 20] = [
     FailedPlots::NAME,
     Holdings::NAME,
     Releases::NAME,
+    Unread::NAME,
 ];
 
 impl Registry {
@@ -68,6 +69,7 @@ impl Registry {
         registry.add_resource_if_free::<FailedPlots>();
         registry.add_resource_if_free::<Holdings>();
         registry.add_resource_if_free::<Releases>();
+        registry.add_resource_if_free::<Unread>();
         registry
     }
 

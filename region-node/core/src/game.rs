@@ -160,7 +160,7 @@ pub struct BadParameters(pub String);
 /// ```
 pub trait Game: Send + Sync + Sized + 'static {
     /// The ground of its worlds.
-    type Ground: Ground + 'static;
+    type Ground: Ground;
 
     /// Raised whenever the rules change in a way that replicas must agree on.
     fn rules_version(&self) -> u64;
@@ -414,6 +414,9 @@ pub trait Game: Send + Sync + Sized + 'static {
     fn entered(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _entrance: Entrance) {}
 
     /// A character is about to leave the world; it keeps its items, components and timers.
+    ///
+    /// If this [borrows](Context::borrow) land, it is rolled back and repeated in each tick, for at most
+    /// [`LOAN_WAIT_MAX_MS`](crate::LOAN_WAIT_MAX_MS). A character that is kicked or superseded does not wait.
     fn leaving(&self, _ctx: &mut Context<'_, Self>, _who: EntityId) {}
 
     /// A player's command. What is returned is the body of the answer, at most 8 KiB.

@@ -91,9 +91,7 @@ pub use crate::ghost::{
     GHOST_BAND_M, GHOSTS_MAX_BYTES, Ghost, LoggedGhosts, NEIGHBOUR_SILENT_MS, shrink_ghosts, whole_ghosts,
 };
 pub use crate::goods::{Destruction, GoodsChange, GoodsCounter};
-pub use crate::ground::{
-    CellWalls, Ground, LayeredGround, Masks, Obstacles, OpenGround, TileGround, WALKER_RADIUS_M, boxes,
-};
+pub use crate::ground::{Ground, Obstacles, OpenGround, TileGround, WALKER_RADIUS_M, boxes};
 pub use crate::guide::{ActionGuide, EventGuide, Field, Form, Guide, KindGuide, OwnGuide};
 pub use crate::hash::{hash, mix};
 pub use crate::invariants::InvariantViolation;

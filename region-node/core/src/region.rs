@@ -253,6 +253,7 @@ impl<G: Game> Region<G> {
         }
         let _running = Running::enter(self.world.behaviour());
         self.doing.begin(index, self.tick());
+        self.world.forget_cell_queries();
         match body {
             region_entry::Body::Genesis(genesis) => self.genesis(index, genesis, effects)?,
             _ if self.ground.is_none() => return Err(ApplyFault::NoGenesis { index }),

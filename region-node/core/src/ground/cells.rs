@@ -3,7 +3,7 @@
 //! A cell that the region does not know blocks movement and sight. Looking at one asks for its plot, so a monster waits
 //! a tick or two for the land ahead of it, and generators run under the tick's ration instead of in its handler.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::cell::Cell;
 
 use marchland_types::exact::Exact;
 use marchland_types::{Grid, Plot};
@@ -23,7 +23,7 @@ pub(super) fn gap_m(wall_m: f32) -> f32 {
 }
 
 /// A source of the masks of cells.
-pub trait Masks: Sync {
+pub(crate) trait Masks {
     /// What a cell blocks in all layers together, or `None` if it is unknown.
     fn blocks_at(&self, cell: [i32; 2]) -> Option<u16>;
 
@@ -32,26 +32,25 @@ pub trait Masks: Sync {
 }
 
 /// The cells of a map, as one kind of mover meets them.
-pub struct CellWalls<'a> {
+pub(crate) struct CellWalls<'a> {
     masks: &'a dyn Masks,
     pub(super) grid: Grid,
     bounds: Rect,
     mover: u16,
-    has_met_unknown: AtomicBool,
+    has_met_unknown: Cell<bool>,
 }
 
 impl<'a> CellWalls<'a> {
     /// `bounds` are those of the ground, and `mover` is the bit of the kind of mover.
-    #[must_use]
-    pub fn new(masks: &'a dyn Masks, grid: Grid, bounds: Rect, mover: u16) -> Self {
-        Self { masks, grid, bounds, mover, has_met_unknown: AtomicBool::new(false) }
+    pub(crate) fn new(masks: &'a dyn Masks, grid: Grid, bounds: Rect, mover: u16) -> Self {
+        Self { masks, grid, bounds, mover, has_met_unknown: Cell::new(false) }
     }
 
     #[inline]
     pub(super) fn mask(&self, cell: [i32; 2]) -> Option<u16> {
         let mask = self.masks.blocks_at(cell);
         if mask.is_none() && self.grid.cells_within(self.bounds).contains(cell) {
-            self.has_met_unknown.store(true, Ordering::Relaxed);
+            self.has_met_unknown.set(true);
             self.masks.want(self.grid.plot_of(cell));
         }
         mask
@@ -59,7 +58,7 @@ impl<'a> CellWalls<'a> {
 
     /// Whether an answer so far has depended on a cell of the map that is unknown.
     pub(crate) fn has_met_unknown(&self) -> bool {
-        self.has_met_unknown.load(Ordering::Relaxed)
+        self.has_met_unknown.get()
     }
 
     /// Whether the mover cannot stand in a cell.

@@ -13,9 +13,9 @@ mod squares;
 pub mod tiles;
 pub(crate) mod way;
 
-pub use cells::{CellWalls, Masks};
+pub(crate) use cells::{CellWalls, Masks};
 pub(crate) use exit::{Exit, ExitSearch};
-pub use layered::LayeredGround;
+pub(crate) use layered::LayeredGround;
 pub use obstacles::Obstacles;
 pub use open::OpenGround;
 pub use tiles::TileGround;
@@ -24,7 +24,7 @@ pub use tiles::TileGround;
 pub const WALKER_RADIUS_M: f32 = 0.3;
 
 /// Where one may walk. Implementations use `+ − × ÷` and comparisons alone: every replica must get the same bits.
-pub trait Ground: Send + Sync {
+pub trait Ground: Send + Sync + 'static {
     /// Where a walker at `from` (east, south) comes that wants to move by `by`, both in metres: it stops at walls and
     /// slides along them. What does not stand in a wall never comes to stand in one.
     fn walk(&self, from: [f32; 2], by: [f32; 2]) -> [f32; 2];

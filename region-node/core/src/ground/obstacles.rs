@@ -4,7 +4,7 @@ use marchland_types::exact::Exact;
 
 use super::boxes::{Boxes, Rect, around};
 use super::tiles::GAP_M;
-use super::{Ground, WALKER_RADIUS_M};
+use super::{Ground, LayeredGround, WALKER_RADIUS_M};
 
 /// The walls that rules have placed in a region and near it. See [`World::obstacles`](crate::World::obstacles).
 #[derive(Debug, Default)]
@@ -47,6 +47,12 @@ impl Obstacles {
     #[inline]
     #[must_use]
     pub fn walk(&self, ground: &impl Ground, from: [f32; 2], by: [f32; 2]) -> [f32; 2] {
+        self.walk_on(&LayeredGround::plain(ground), from, by)
+    }
+
+    /// The same among cells.
+    #[inline]
+    pub(crate) fn walk_on(&self, ground: &LayeredGround<'_, impl Ground>, from: [f32; 2], by: [f32; 2]) -> [f32; 2] {
         if self.is_empty() || self.grown([from, [from[0] + by[0], from[1] + by[1]]]).next().is_none() {
             return ground.walk(from, by);
         }
@@ -68,11 +74,11 @@ impl Obstacles {
     }
 
     /// For a walker that stands in an obstacle, the nearest side of it that is free and can be walked to.
-    pub(crate) fn way_out(&self, ground: &impl Ground, at: [f32; 2]) -> Option<[f32; 2]> {
+    pub(crate) fn way_out(&self, ground: &LayeredGround<'_, impl Ground>, at: [f32; 2]) -> Option<[f32; 2]> {
         let [low, high] = around(self.covering(at)?, 2.0 * GAP_M);
         let steps = [[low[0] - at[0], 0.0], [high[0] - at[0], 0.0], [0.0, low[1] - at[1]], [0.0, high[1] - at[1]]];
         let length = |to: &[f32; 2]| (to[0] - at[0]).abs() + (to[1] - at[1]).abs();
-        let exits = steps.into_iter().map(|by| self.walk(ground, at, by)).filter(|to| self.is_free(*to));
+        let exits = steps.into_iter().map(|by| self.walk_on(ground, at, by)).filter(|to| self.is_free(*to));
         exits.min_by(|a, b| length(a).total_cmp(&length(b)))
     }
 
@@ -89,7 +95,8 @@ impl Obstacles {
 
     /// Whether [`Obstacles::way`] would look for a path over tiles.
     pub(crate) fn needs_tiles(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2], within_m: f32) -> bool {
-        (ground.has_tile_paths() || self.affect_way(ground, from, to, within_m)) && self.way_out(ground, from).is_none()
+        (ground.has_tile_paths() || self.affect_way(ground, from, to, within_m))
+            && self.way_out(&LayeredGround::plain(ground), from).is_none()
     }
 
     fn affect_way(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2], within_m: f32) -> bool {
@@ -100,7 +107,7 @@ impl Obstacles {
     /// Like [`Ground::way`]. A path avoids every tile that an obstacle reaches into.
     #[must_use]
     pub fn way(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2], within_m: f32) -> Option<[f32; 2]> {
-        if let exit @ Some(_) = self.way_out(ground, from) {
+        if let exit @ Some(_) = self.way_out(&LayeredGround::plain(ground), from) {
             return exit;
         }
         if !self.affect_way(ground, from, to, within_m) {

@@ -90,11 +90,18 @@ impl World {
         effects.chunks_cleared = changes.is_cleared;
     }
 
+    /// Forgets the land that queries have asked for or foreseen. Replicas differ in their queries between entries, so
+    /// an entry also begins with this.
+    pub(crate) fn forget_cell_queries(&mut self) {
+        self.cells.exploration.forget_wanted();
+        self.cells.generation = Default::default();
+    }
+
     /// Ends an entry.
     pub(crate) fn settle_cells(&mut self) {
         let finished_entries = self.cells.changes.entry();
         self.cells.changes = Changes { finished_entries, ..Changes::default() };
-        self.cells.exploration.end_entry();
-        self.cells.generation = Default::default();
+        self.set_view_radius(0);
+        self.forget_cell_queries();
     }
 }

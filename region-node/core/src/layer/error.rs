@@ -58,6 +58,14 @@ pub enum CellError {
         /// What its loader reported.
         reason: String,
     },
+    /// The value has come from a region that a patch has reached before this one.
+    #[error("other rules have written cell {cell:?} of layer {layer:?}")]
+    OtherRules {
+        /// The layer's name.
+        layer: &'static str,
+        /// East and south.
+        cell: [i32; 2],
+    },
     /// The edit is too large.
     #[error("a handler can write at most {CELL_WRITES_MAX} cells; spread the edit over several ticks")]
     TooManyWrites,

@@ -20,8 +20,6 @@ use crate::world::World;
 const TICK_STEPS: u64 = 5_000_000;
 /// How far exploration is ahead of a view.
 const MARGIN_M: f32 = EXPLORED_WITHIN_M - VIEW_RADIUS_M;
-/// The farthest that it reaches from a character's plot, in plots.
-const REACH_MAX: i32 = 33;
 /// The plots that one entry can [want](World::want_plot). It is more than a tick generates.
 const WANTED_MAX: usize = 1024;
 /// The pause before a generator that has failed gets the same plot again.
@@ -48,8 +46,7 @@ impl Exploration {
         self.surrounded.clear();
     }
 
-    pub(super) fn end_entry(&mut self) {
-        self.view_radius_m = 0;
+    pub(super) fn forget_wanted(&mut self) {
         self.wanted.get_mut().unwrap_or_else(PoisonError::into_inner).clear();
     }
 
@@ -110,7 +107,7 @@ impl World {
     }
 
     /// Asks the running tick to explore a plot, with the work that is left after the characters' land. The request
-    /// ends with the entry, and is not rolled back.
+    /// ends with the entry, and is not rolled back. Between entries it has no effect.
     pub fn want_plot(&self, plot: Plot) {
         let mut wanted = self.cells.exploration.wanted();
         if wanted.len() < WANTED_MAX {
@@ -118,11 +115,14 @@ impl World {
         }
     }
 
-    /// Says why land is not being generated, for health checks.
+    /// Says why land is not being generated or taken over, for health checks.
     #[must_use]
     pub fn failed_generation(&self) -> Option<String> {
         if self.land_bytes() >= LAND_MAX_BYTES {
             return Some(format!("no more land is generated: {}", CellError::Full));
+        }
+        if let unread @ Some(_) = self.unread_land() {
+            return unread;
         }
         let failed = self.failed_plots()?.keys();
         let mut missing = failed.filter(|plot| self.holds(**plot) && !self.is_explored(**plot));
@@ -195,7 +195,8 @@ impl World {
         if self.is_pooled() && self.instance().is_none() {
             return;
         }
-        let reach = (libm::ceilf((self.view_radius_m() + MARGIN_M) / grid.plot_m()) as i32).min(REACH_MAX);
+        // A plot is wider than 16 m, so this is at most 64.
+        let reach = libm::ceilf((self.view_radius_m() + MARGIN_M) / grid.plot_m()) as i32;
         let mut plots = self.missing_near_characters(reach, grid, bounds);
         let wanted = std::mem::take(&mut *self.cells.exploration.wanted());
         plots.extend(wanted.into_iter().filter(|plot| grid.cells_of(*plot).intersection(bounds).area() > 0));

@@ -177,8 +177,9 @@ impl World {
         generated
     }
 
-    /// Like [`World::blocks_at`], but an unknown cell is taken to be as the generators would make it. Nothing is
+    /// Like [`World::blocks_at`], but an unexplored cell is taken to be as the generators would make it. Nothing is
     /// stored, and the running handler pays. `None` outside the map, and after [a failure](Context::take_cell_failure).
+    /// It fails for a cell that another region may have edited without this one's knowledge.
     #[must_use]
     pub fn foreseen_blocks_at(&self, cell: [i32; 2]) -> Option<u16> {
         let (plot, index) = self.locate(cell).ok()?;
@@ -188,6 +189,10 @@ impl World {
         let generation = &mut *self.generation();
         if !generation.foreseen.contains_key(&plot) {
             if generation.failure.is_some() {
+                return None;
+            }
+            if !self.would_have_chunks(plot) {
+                generation.failure = Some(CellError::Elsewhere { cell, plot });
                 return None;
             }
             let counted = generation.count_plot();

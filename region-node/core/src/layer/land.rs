@@ -136,7 +136,8 @@ impl Land {
         for (plot, chunks) in self.plots.iter() {
             out.u32(plot.x as u32);
             out.u32(plot.z as u32);
-            put_chunks(chunks.chunks(), out);
+            out.u16(chunks.chunks().len() as u16);
+            chunks.chunks().iter().for_each(|chunk| chunk.put(out));
         }
     }
 
@@ -162,7 +163,7 @@ impl Land {
             let chunks = take_chunks(grid, &mut input, |code, bytes, was_unreadable| match find(layers, code) {
                 Some(layer) if was_unreadable => Ok(land.values.load_or_keep(layer, bytes)),
                 Some(layer) => land.values.load(layer, bytes).map_err(LandError::Value),
-                None => Ok(land.values.keep(code, bytes)),
+                None => Ok(land.values.keep(code, bytes, was_unreadable)),
             })?;
             if chunks.is_empty() || previous >= Some(plot) {
                 return Err(CodecError::Invalid("a plot is empty or out of order").into());
@@ -187,18 +188,12 @@ impl Land {
     }
 }
 
-/// Appends some chunks of one plot. They must be in the order of their layers.
-pub(crate) fn put_chunks(chunks: &[Chunk], out: &mut Writer) {
-    out.u16(chunks.len() as u16);
-    chunks.iter().for_each(|chunk| chunk.put(out));
-}
-
-/// Reads what [`put_chunks`] wrote. See [`Chunk::take`].
-pub(super) fn take_chunks<E: From<CodecError>>(
+/// Reads the chunks of one plot. See [`Chunk::take`].
+fn take_chunks(
     grid: Grid,
     input: &mut Reader<'_>,
-    mut load: impl FnMut(u32, &[u8], bool) -> Result<Value, E>,
-) -> Result<Vec<Chunk>, E> {
+    mut load: impl FnMut(u32, &[u8], bool) -> Result<Value, LandError>,
+) -> Result<Vec<Chunk>, LandError> {
     let mut chunks = Vec::new();
     for _ in 0..input.u16()? {
         chunks.push(Chunk::take(grid.cells_per_plot(), input, &mut load)?);

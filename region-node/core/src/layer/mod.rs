@@ -29,7 +29,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_types::limits::LAYERS_MAX;
 
-pub(crate) use self::borders::{Holdings, PlotNeeds, Releases};
+pub(crate) use self::borders::{Holdings, PlotNeeds, Releases, Unread};
 pub use self::borders::{LOAN_WAIT_MAX_MS, layer_faults};
 pub use self::changes::ChunkChange;
 pub use self::chunk::Chunk;
@@ -37,7 +37,7 @@ pub use self::error::CellError;
 pub(crate) use self::explore::FailedPlots;
 pub use self::generate::Draft;
 pub use self::land::LAND_MAX_BYTES;
-pub(crate) use self::land::{Land, LandError, put_chunks};
+pub(crate) use self::land::{Land, LandError};
 pub(crate) use self::occupancy::Footprint;
 pub use self::plots::PlotChunks;
 pub(crate) use self::read::Cells;

@@ -82,7 +82,8 @@ impl World {
     pub(crate) fn free_cells(&mut self, entity: EntityId, cells: CellRect, plot: Plot) {
         // This also works while the rules have no layers, because a later patch can bring them back.
         let Some(grid) = self.state.land.grid else { return };
-        let free = self.load_value(OCCUPANCY, &[]).unwrap_or_else(|_| self.state.land.values.keep(OCCUPANCY, &[]));
+        let free =
+            self.load_value(OCCUPANCY, &[]).unwrap_or_else(|_| self.state.land.values.keep(OCCUPANCY, &[], false));
         for index in cells.intersection(grid.cells_of(plot)).cells().map(|cell| grid.index_of(cell)) {
             if self.chunk(plot, OCCUPANCY).is_some_and(|chunk| occupant_of(chunk.get(index)) == Some(entity)) {
                 self.put_cell(plot, OCCUPANCY, index, free.clone());

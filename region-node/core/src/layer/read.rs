@@ -152,7 +152,7 @@ impl World {
         let known = find(self.layers(), layer).ok_or(CellError::UnknownLayer(layer))?;
         let value = self.chunk(plot, layer).ok_or(CellError::Unexplored { cell })?.value(index);
         if value.is_unreadable() {
-            return Err(CellError::BadValue { layer: known.name, reason: "other rules have written it".to_owned() });
+            return Err(CellError::OtherRules { layer: known.name, cell });
         }
         Ok(value)
     }

@@ -121,10 +121,11 @@ impl Values {
         })
     }
 
-    /// A value of a layer that the rules do not have. It blocks nothing.
-    pub(super) fn keep(&mut self, layer: u32, bytes: &[u8]) -> Value {
+    /// A value of a layer that the rules do not have. It blocks nothing, and keeps its mark for rules that do.
+    pub(super) fn keep(&mut self, layer: u32, bytes: &[u8], is_unreadable: bool) -> Value {
         let table = self.layers.entry(layer).or_default();
-        table.get(bytes).unwrap_or_else(|| table.insert(bytes, Value::opaque(bytes, 0, false)))
+        let known = table.get(bytes).filter(|known| known.is_unreadable() == is_unreadable);
+        known.unwrap_or_else(|| table.insert(bytes, Value::opaque(bytes, 0, is_unreadable)))
     }
 }
 

@@ -5,10 +5,10 @@ use marchland_types::limits::CELL_WRITES_MAX;
 use marchland_types::{Era, Plot};
 
 use super::chunk::Versions;
-use super::land::{EDITED_LAND_MAX_BYTES, take_chunks};
+use super::land::EDITED_LAND_MAX_BYTES;
 use super::value::Value;
 use super::{CellError, CellValue, Chunk, ChunkChange, Land, find};
-use crate::codec::{CodecError, Reader, Writer};
+use crate::codec::{CodecError, Writer};
 use crate::context::Context;
 use crate::game::Game;
 use crate::world::{Undo, World};
@@ -79,23 +79,10 @@ impl World {
         }
     }
 
-    /// Reads chunks that another region has sent. Regions change their rules one at a time, so a value that these
-    /// rules cannot read is kept as it is.
-    pub(crate) fn take_plot(&mut self, input: &mut Reader<'_>) -> Result<Vec<Chunk>, CodecError> {
-        let Land { grid, values, .. } = &mut self.state.land;
-        let grid = grid.ok_or(CodecError::Invalid("chunks for a level"))?;
-        take_chunks(grid, input, |code, bytes, _| match find(&self.state.components.layers, code) {
-            Some(layer) => Ok(values.load_or_keep(layer, bytes)),
-            None => Ok(values.keep(code, bytes)),
-        })
-    }
-
-    /// Stores those of another region's chunks that are newer than this region's.
-    pub(crate) fn store_plot(&mut self, plot: Plot, chunks: Vec<Chunk>) {
-        for chunk in chunks {
-            if self.chunk(plot, chunk.layer()).is_none_or(|old| old.version() < chunk.version()) {
-                self.put_chunk(plot, chunk);
-            }
+    /// Stores another region's chunk if it is newer than this region's.
+    pub(super) fn store_chunk(&mut self, plot: Plot, chunk: Chunk) {
+        if self.chunk(plot, chunk.layer()).is_none_or(|old| old.version() < chunk.version()) {
+            self.put_chunk(plot, chunk);
         }
     }
 

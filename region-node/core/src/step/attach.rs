@@ -177,8 +177,10 @@ impl<G: Game> Region<G> {
     pub(crate) fn detach(&mut self, order: &DetachOrder, effects: &mut Effects<G>) {
         // Planted: an entry that can be proposed and not be applied.
         assert!(!planted!("panicking-entry"), "a client went away");
-        if let Some(slot) = self.end_named(order, effects) {
-            self.leave(slot, false, effects);
+        if let Some(slot) = self.end_named(order, effects)
+            && !self.try_leave(slot, false, effects)
+        {
+            self.cut_lingering_short(slot);
         }
     }
 

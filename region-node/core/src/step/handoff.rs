@@ -12,10 +12,12 @@ use marchland_types::{CharacterId, EntityId, GroupId, MoveNumber, RegionId, Sess
 
 use super::Failure;
 use crate::channel::Body as MessageBody;
+use crate::component::Component as _;
 use crate::doing::Handler;
 use crate::effects::{Effects, HandedOff};
 use crate::entity::Body;
 use crate::game::Game;
+use crate::layer::Footprint;
 use crate::record::Record;
 use crate::region::Region;
 use crate::session::Presence;
@@ -50,12 +52,6 @@ impl<G: Game> Region<G> {
             Ok::<_, std::convert::Infallible>(())
         });
         let slots = self.travellers(entity);
-        if position.is_some() {
-            // They leave for another map.
-            for slot in &slots {
-                self.world.vacate_at(*slot);
-            }
-        }
         let records: Vec<Bytes> =
             slots.iter().filter_map(|slot| self.departing(*slot, position)).map(|record| record.put()).collect();
         let (Some(first), Some(number)) = (records.first().cloned(), self.next_move(slot)) else { return false };
@@ -74,6 +70,9 @@ impl<G: Game> Region<G> {
             return false;
         }
         for slot in slots {
+            if position.is_some() {
+                self.world.vacate_at(slot);
+            }
             self.depart(slot, group, RegionId(to.region), effects);
         }
         true
@@ -109,6 +108,10 @@ impl<G: Game> Region<G> {
         if let Some(position) = position {
             let discontinuity = record.body.discontinuity.wrapping_add(1);
             record.body = Body { position, velocity: [0.0; 3], discontinuity, ..record.body };
+            // Its cells stay on this map.
+            if self.world.footprint_at(slot).is_some() {
+                record.components.retain(|(tag, _)| *tag != Footprint::TAG);
+            }
         }
         Some(record)
     }

@@ -69,6 +69,7 @@ impl<G: Game> Region<G> {
     fn can_settle(&self, message: &ChannelMessage) -> bool {
         let answers = match &message.body {
             Some(Body::Handoff(_)) => return self.can_settle_handoff(),
+            Some(Body::Plots(_)) => return self.world.can_settle_plots(),
             Some(Body::Admit(_) | Body::Game(_) | Body::Directive(_)) => 1,
             _ => 0,
         };

@@ -116,7 +116,7 @@ impl<G: Game> Region<G> {
             }
             let distance = speed * step_ms as f32 / 1000.0;
             let start = [body.position[0], body.position[2]];
-            let to = obstacles.walk(&ground, start, next.direction.map(|part| part * distance));
+            let to = obstacles.walk_on(&ground, start, next.direction.map(|part| part * distance));
             let [x, z] = reach.walked(&ground, start, to);
             body.position = [x, ground.height([x, z]), z];
             body.yaw = next.yaw;

@@ -7,6 +7,7 @@ use marchland_types::behaviour::Change;
 use marchland_types::limits::{CARRIED_MAX_BYTES, CHANNEL_MESSAGES_MAX, LINGER_MS, SESSIONS_PER_REGION_MAX};
 use marchland_types::{CharacterId, GroupId, MoveNumber, RegionId, SessionEpoch, planted, vault_of};
 
+use super::Failure;
 use crate::channel::Body as MessageBody;
 use crate::component::Component;
 use crate::context::Context;
@@ -16,6 +17,7 @@ use crate::effects::Effects;
 use crate::entity::Body;
 use crate::game::{Entrance, Game};
 use crate::ground::{Ground, WALKER_RADIUS_M};
+use crate::layer::LOAN_WAIT_MAX_MS;
 use crate::muted::Muted;
 use crate::record::Record;
 use crate::region::Region;
@@ -271,13 +273,37 @@ impl<G: Game> Region<G> {
         self.leave_quietly(slot, resumable, effects);
     }
 
+    /// Like [`Region::leave`], unless the game borrows land meanwhile. That is rolled back, and returns false.
+    pub(super) fn try_leave(&mut self, slot: u32, resumable: bool, effects: &mut Effects<G>) -> bool {
+        self.finish_flight(slot, effects);
+        let is_done = self.run_leaving(slot, true, effects);
+        if is_done {
+            self.leave_quietly(slot, resumable, effects);
+        }
+        is_done
+    }
+
+    /// Makes a character without a client due to leave.
+    pub(super) fn cut_lingering_short(&mut self, slot: u32) {
+        let Some(session) = self.world.state.sessions.get(slot).cloned() else { return };
+        let since_ms = self.world.now_ms().saturating_sub(self.game.linger_ms());
+        self.world.put_session(slot, Some(Session { presence: Presence::Away { since_ms }, ..session }));
+    }
+
     pub(super) fn say_leaving(&mut self, slot: u32, effects: &mut Effects<G>) {
-        let Some(view) = self.world.at_slot(slot) else { return };
+        self.run_leaving(slot, false, effects);
+    }
+
+    /// Returns false if the handler was rolled back to wait for land.
+    fn run_leaving(&mut self, slot: u32, can_wait: bool, effects: &mut Effects<G>) -> bool {
+        let Some(view) = self.world.at_slot(slot) else { return true };
         let entity = view.identity.entity;
-        let _ = self.handle(effects, Handler::Leaving(entity), |game, ctx| {
+        let before = self.world.plot_needs.borrow_count;
+        let result = self.handle(effects, Handler::Leaving(entity), |game, ctx| {
             game.leaving(ctx, entity);
-            Ok::<_, std::convert::Infallible>(())
+            if can_wait && ctx.world.plot_needs.borrow_count > before { Err(()) } else { Ok(()) }
         });
+        !matches!(result, Err(Failure::Refused(())))
     }
 
     /// [`Region::leave`] without a word to the game.
@@ -349,20 +375,18 @@ impl<G: Game> Region<G> {
         // The client of a new session may attach some ticks after the admission, however short the linger time is.
         let first_ms =
             if Change::AwaitedClients.is_in(self.world.behaviour()) { linger_ms.max(LINGER_MS) } else { linger_ms };
-        let over: Vec<u32> = self
-            .world
-            .state
-            .sessions
-            .iter()
-            .filter(|(_, session)| match session.presence {
-                Presence::Attached => false,
-                Presence::Away { since_ms } if session.attach.0 == 0 => since_ms.saturating_add(first_ms) <= now_ms,
-                Presence::Away { since_ms } => since_ms.saturating_add(linger_ms) <= now_ms,
-            })
-            .map(|(slot, _)| slot)
-            .collect();
-        for slot in over {
-            self.leave(slot, true, effects);
+        let due_ms = |session: &Session| match session.presence {
+            Presence::Attached => None,
+            Presence::Away { since_ms } if session.attach.0 == 0 => Some(since_ms.saturating_add(first_ms)),
+            Presence::Away { since_ms } => Some(since_ms.saturating_add(linger_ms)),
+        };
+        let away = self.world.state.sessions.iter().filter_map(|(slot, session)| Some((slot, due_ms(session)?)));
+        for (slot, due_ms) in Vec::from_iter(away.filter(|(_, due_ms)| *due_ms <= now_ms)) {
+            if now_ms - due_ms < LOAN_WAIT_MAX_MS {
+                self.try_leave(slot, true, effects);
+            } else {
+                self.leave(slot, true, effects);
+            }
         }
     }
 

@@ -69,6 +69,7 @@ impl<G: Game> Region<G> {
             self.check_not_outdated(self.world.state.core.rules(), 0)?;
         }
         effects.applied = Applied::Skipped;
+        self.world.forget_cell_queries();
         let core = &mut self.world.state.core;
         core.counters.skipped_entries += 1;
         if self.ground.is_some() {

@@ -40,6 +40,7 @@ impl<G: Game> Region<G> {
         self.world.key_upgrade();
         self.world.review_locked_out();
         self.world.hold_first_layer();
+        self.world.retry_unread_plots();
         self.wake_for_rules(barrier);
         // The new rules may want something at once.
         self.world.state.core.asleep_until_ms = None;

@@ -308,7 +308,7 @@ impl World {
     #[inline]
     pub(crate) fn walked(&self, ground: &impl Ground, slot: u32, from: [f32; 2], by: [f32; 2]) -> [f32; 2] {
         let ground = &self.ground_at(ground, slot);
-        self.reach.walked(ground, from, self.obstacles().walk(ground, from, by))
+        self.reach.walked(ground, from, self.obstacles().walk_on(ground, from, by))
     }
 
     /// An entity's record for edges.

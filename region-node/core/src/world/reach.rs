@@ -3,7 +3,7 @@
 use marchland_types::exact::Exact;
 
 use crate::entity::Body;
-use crate::ground::Ground;
+use crate::ground::{Ground, LayeredGround};
 
 /// Farthest that an entity may be from its region's ground, in metres: authority is not ground.
 pub const AUTHORITY_MAX_M: f32 = 30.0;
@@ -58,7 +58,7 @@ impl Reach {
 
     /// Where a walker comes to stand who was at `from` and whom the ground lets go `to`: the end of authority is a
     /// wall.
-    pub(crate) fn walked(self, ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> [f32; 2] {
+    pub(crate) fn walked(self, ground: &LayeredGround<'_, impl Ground>, from: [f32; 2], to: [f32; 2]) -> [f32; 2] {
         let within = self.nearest(from, to);
         if within == to || ground.is_free(within) { within } else { from }
     }
@@ -78,7 +78,8 @@ mod tests {
         let reach = Reach(Some([[100.0, 100.0], [200.0, 200.0]]));
         assert!(!reach.is_outside(&body(100.0, 199.9)) && reach.is_outside(&body(200.0, 150.0)));
         assert_eq!([reach.outside_by([150.0, 0.0, 100.0]), reach.outside_by([93.0, 0.0, 204.0])], [0.0, 7.0]);
-        let ground = OpenGround::new(1000.0);
+        let open = OpenGround::new(1000.0);
+        let ground = LayeredGround::plain(&open);
         assert_eq!(reach.walked(&ground, [229.0, 150.0], [240.0, 151.0]), [230.0, 151.0]);
         assert_eq!(reach.walked(&ground, [150.0, 150.0], [151.0, 151.0]), [151.0, 151.0]);
     }
@@ -86,7 +87,8 @@ mod tests {
     #[test]
     fn whoever_a_border_left_behind_far_out_goes_no_farther_and_need_not_come_back() {
         let reach = Reach(Some([[100.0, 100.0], [200.0, 200.0]]));
-        let ground = OpenGround::new(1000.0);
+        let open = OpenGround::new(1000.0);
+        let ground = LayeredGround::plain(&open);
         let walked = |from, to| reach.walked(&ground, from, to);
         assert_eq!(walked([290.0, 150.0], [288.0, 152.0]), [288.0, 152.0], "towards it");
         assert_eq!(walked([290.0, 150.0], [290.0, 158.0]), [290.0, 158.0], "along it");

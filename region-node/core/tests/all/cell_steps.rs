@@ -213,5 +213,6 @@ fn steps_end_outside_walls_and_are_those_that_the_clients_repeat() {
         std::fs::write(VECTORS, &recorded).unwrap();
     }
     let stored = std::fs::read_to_string(VECTORS).unwrap().replace('\r', "");
-    assert!(stored == recorded, "a step has changed, which breaks stored logs and clients' prediction");
+    let changed = stored.lines().zip(recorded.lines()).find(|(stored, recorded)| stored != recorded);
+    assert!(stored == recorded, "a step has changed, which breaks stored logs and clients' prediction: {changed:?}");
 }

@@ -15,6 +15,7 @@ use marchland_proto::storage::{ChannelMessage, EntityHandoff};
 use marchland_types::{CellRect, EntityId, Grid, GroupId, Plot};
 
 use super::area::{Area, EVERYWHERE};
+use super::batch::unpack;
 use super::coded::{Coded, coded_struct};
 use super::message::Message;
 use super::occupants::Release;
@@ -104,22 +105,25 @@ impl Share {
         }
     }
 
+    fn add_plots(&mut self, world: &mut World, grid: Grid, message: &Message) {
+        if let Message::Releases(releases) = message {
+            self.add_releases(releases);
+        }
+        if let Message::Deed { area, chunks, .. } = message {
+            self.area = self.area.union(area);
+            for (plot, chunk) in unpack(world, chunks).unwrap_or_default() {
+                self.add_occupants(grid, plot, &chunk);
+            }
+        }
+    }
+
     fn of_message(world: &mut World, grid: Grid, message: &ChannelMessage) -> Self {
         let mut share = Self::default();
         if let Some(Body::Handoff(handoff)) = &message.body {
             share.add_handoff(grid, handoff);
         }
-        let message = Message::of(message);
-        if let Some(Message::Releases(releases)) = &message {
-            share.add_releases(releases);
-        }
-        if let Some(Message::Deed { area, chunks, .. }) = message {
-            share.area = area;
-            for (plot, bytes) in chunks {
-                for chunk in world.take_plot(&mut Reader::new(&bytes)).unwrap_or_default() {
-                    share.add_occupants(grid, plot, &chunk);
-                }
-            }
+        if let Some(message) = Message::of(message) {
+            share.add_plots(world, grid, &message);
         }
         share
     }
@@ -152,6 +156,9 @@ impl Report {
         }
         world.state.set_aside.iter().for_each(|handoff| report.here.add_handoff(grid, handoff));
         report.here.add_releases(world.resource::<Releases>().map_or(&[], |releases| &releases.0));
+        for (_, message) in Vec::from_iter(world.unread()) {
+            report.here.add_plots(world, grid, &message);
+        }
         for (to, messages) in world.state.channels.clone().outboxes() {
             for message in messages {
                 let share = Share::of_message(world, grid, message);

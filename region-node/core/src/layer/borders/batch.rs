@@ -1,13 +1,14 @@
-//! Cuts an area into pieces whose chunks fit into one message.
+//! Cuts an area into pieces whose chunks fit into one message, and reads the chunks of such a message.
 
+use bytes::Bytes;
 use marchland_types::limits::{CHANNEL_MESSAGE_MAX_BYTES, PLOT_SIDE_MAX};
 use marchland_types::{Grid, Plot};
 
 use super::area::{Area, rect_contains};
 use super::message::Chunks;
-use crate::codec::Writer;
+use crate::codec::{CodecError, Reader, Writer};
 use crate::ground::boxes::Rect;
-use crate::layer::{Chunk, PlotChunks, put_chunks};
+use crate::layer::{Chunk, Land, PlotChunks, find};
 use crate::world::World;
 
 /// The [size](Chunk::size_bytes) of the chunks in one message. A receiver decodes them in a few milliseconds.
@@ -49,7 +50,7 @@ pub(super) fn first_piece(world: &World, grid: Grid, area: &Area) -> (Area, Vec<
 }
 
 /// Encodes chunks in their order, in as many messages as they need. There is always at least one.
-pub(super) fn pack<'a>(chunks: impl Iterator<Item = (Plot, &'a Chunk)>) -> Vec<Chunks> {
+pub(super) fn pack<'a>(grid: Grid, chunks: impl Iterator<Item = (Plot, &'a Chunk)>) -> Vec<Chunks> {
     let mut messages = Vec::new();
     let mut last = Chunks::new();
     let mut size_bytes = 0;
@@ -60,7 +61,8 @@ pub(super) fn pack<'a>(chunks: impl Iterator<Item = (Plot, &'a Chunk)>) -> Vec<C
             size_bytes = chunk.size_bytes();
         }
         let mut out = Writer::new();
-        put_chunks(std::slice::from_ref(chunk), &mut out);
+        out.f32(grid.cell_m);
+        chunk.put(&mut out);
         last.push((plot, out.into_vec().into()));
     }
     messages.push(last);
@@ -68,7 +70,29 @@ pub(super) fn pack<'a>(chunks: impl Iterator<Item = (Plot, &'a Chunk)>) -> Vec<C
 }
 
 /// Packs whole plots. Occupants come last, so that an audit finds them in the deed.
-pub(super) fn pack_plots(world: &World, plots: &[Plot]) -> Vec<Chunks> {
+pub(super) fn pack_plots(world: &World, grid: Grid, plots: &[Plot]) -> Vec<Chunks> {
     let stored = plots.iter().filter_map(|plot| Some((*plot, world.plot(*plot)?)));
-    pack(stored.flat_map(|(plot, stored)| stored.chunks().iter().rev().map(move |chunk| (plot, chunk))))
+    pack(grid, stored.flat_map(|(plot, stored)| stored.chunks().iter().rev().map(move |chunk| (plot, chunk))))
+}
+
+/// Reads the chunks of a message. Regions change their rules one at a time, so a value that these rules cannot read is
+/// kept as it is.
+pub(super) fn unpack(world: &mut World, chunks: &[(Plot, Bytes)]) -> Result<Vec<(Plot, Chunk)>, CodecError> {
+    let Land { grid, values, .. } = &mut world.state.land;
+    let layers = &world.state.components.layers;
+    let mut unpacked = Vec::new();
+    for (plot, bytes) in chunks {
+        let grid = grid.ok_or(CodecError::Invalid("chunks for a level"))?;
+        let mut input = Reader::new(bytes);
+        if input.f32()? != grid.cell_m {
+            return Err(CodecError::Invalid("chunks with another size of cells"));
+        }
+        let load = |code, bytes: &[u8], was_unreadable| match find(layers, code) {
+            Some(layer) => Ok::<_, CodecError>(values.load_or_keep(layer, bytes)),
+            None => Ok(values.keep(code, bytes, was_unreadable)),
+        };
+        unpacked.push((*plot, Chunk::take(grid.cells_per_plot(), &mut input, load)?));
+        input.finish()?;
+    }
+    Ok(unpacked)
 }

@@ -10,8 +10,8 @@ use marchland_types::limits::VIEW_RADIUS_M;
 use marchland_types::{Grid, GroupId, Plot};
 
 use super::Holdings;
-use super::area::Area;
-use super::batch::{BATCH_BYTES, first_piece, pack, pack_plots, plots_in};
+use super::area::{Area, rect_contains};
+use super::batch::{BATCH_BYTES, first_piece, pack, pack_plots, plots_in, unpack};
 use super::coded::coded_struct;
 use super::exchange::{Exchange, Urgency};
 use super::message::{Chunks, Message};
@@ -104,6 +104,18 @@ impl Copies {
 }
 
 impl World {
+    /// Whether the region would have the chunks of a plot if that were explored. A copy can be a few ticks late.
+    pub(crate) fn would_have_chunks(&self, plot: Plot) -> bool {
+        let (Some(holdings), Some(grid)) = (self.resource::<Holdings>(), self.grid()) else { return self.holds(plot) };
+        let center = grid.plot_center(plot);
+        if holdings.held.contains(center) {
+            return true;
+        }
+        // The chunks of its own home come with their deed, which can take long.
+        !holdings.routes.home.contains(center)
+            && holdings.copies.range(self, grid).is_some_and(|range| rect_contains(range, center))
+    }
+
     /// Widens the band of copies if a tick's players see farther than any before.
     pub(super) fn note_view_radius(&mut self) {
         let view_radius_m = self.view_radius_m() as u32;
@@ -135,9 +147,13 @@ impl Exchange<'_> {
         copies.is_outdated = true;
     }
 
-    pub(super) fn take_copies(&mut self, mut chunks: Chunks) -> Result<(), CodecError> {
-        chunks.retain(|(plot, _)| self.keeps_copy(*plot) && !self.holds(*plot));
-        self.store(chunks)
+    pub(super) fn take_copies(&mut self, chunks: &Chunks) -> Result<(), CodecError> {
+        for (plot, chunk) in unpack(self.world, chunks)? {
+            if self.keeps_copy(plot) && !self.holds(plot) {
+                self.world.store_chunk(plot, chunk);
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn note_changed_chunks(&mut self) {
@@ -218,7 +234,7 @@ impl Exchange<'_> {
             if !watcher.unsent.is_empty() && self.has_room(*to, Urgency::Bulk) {
                 let (piece, plots) = first_piece(self.world, self.grid, &watcher.unsent);
                 watcher.unsent = watcher.unsent.without(&piece);
-                messages.extend(pack_plots(self.world, &plots));
+                messages.extend(pack_plots(self.world, self.grid, &plots));
             }
             for chunks in messages.into_iter().filter(|chunks| !chunks.is_empty()) {
                 self.post(*to, &Message::Copies(chunks));
@@ -238,6 +254,6 @@ impl Exchange<'_> {
                 chunks.push((plot, chunk));
             }
         }
-        pack(chunks.into_iter())
+        pack(self.grid, chunks.into_iter())
     }
 }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use marchland_types::limits::{CHANNEL_MESSAGES_MAX, PLOT_MAX_M};
 use marchland_types::{Grid, GroupId, Plot};
 
@@ -80,12 +81,13 @@ impl Exchange<'_> {
         self.find_all_strays();
     }
 
+    /// It fails, without any change, if the message's chunks cannot be read.
     fn take(&mut self, from: GroupId, message: Message) -> Result<(), CodecError> {
         match message {
             Message::Watch { area, fresh } => self.holdings.copies.take_watch(from, area, &fresh),
-            Message::Copies(chunks) => self.take_copies(chunks)?,
-            Message::Part(chunks) => self.take_part(from, chunks)?,
-            Message::Deed { area, is_move, chunks } => self.take_deed(from, &area, is_move, chunks)?,
+            Message::Copies(chunks) => self.take_copies(&chunks)?,
+            Message::Part(chunks) => self.take_part(from, &chunks)?,
+            Message::Deed { area, is_move, chunks } => self.take_deed(from, &area, is_move, &chunks)?,
             Message::Coming(area) => self.note_away(from, &area),
             Message::Request(request) => self.take_request(&request),
             Message::Releases(releases) => self.take_releases(releases),
@@ -170,12 +172,17 @@ impl Exchange<'_> {
 
 impl World {
     /// Takes another region's message about plots. It works under any rules, also under those without layers.
-    pub(crate) fn take_plots_message(&mut self, from: GroupId, bytes: &[u8]) -> Result<(), CodecError> {
+    pub(crate) fn take_plots_message(&mut self, from: GroupId, bytes: &Bytes) -> Result<(), CodecError> {
         if self.is_pooled() {
             return Err(CodecError::Invalid("a pooled region has no neighbours"));
         }
         let message = Message::decode(bytes)?;
-        Exchange::run(self, |exchange| exchange.take(from, message))
+        if self.follows_unread_part(from, &message)
+            || Exchange::run(self, |exchange| exchange.take(from, message)).is_err()
+        {
+            self.keep_unread(from, bytes.clone());
+        }
+        Ok(())
     }
 
     /// Ends an entry. Only a tick sends anything.

@@ -97,6 +97,7 @@ impl<G: Game> Context<'_, G> {
         let near = Vec::from_iter(plots.iter().copied().filter(|plot| self.world.can_borrow(*plot)));
         let longest_ms = self.world.plot_needs.borrowed.entry(near).or_default();
         *longest_ms = lapse_ms.max(*longest_ms);
+        self.world.plot_needs.borrow_count += 1;
     }
 }
 

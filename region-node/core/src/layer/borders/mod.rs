@@ -9,6 +9,7 @@
 //! - `copies` keeps a region's copies of the chunks around it current.
 //! - `requests` finds the holder of a plot, for a loan or to have it explored.
 //! - `occupants` frees cells in other regions, and keeps entities with their cells.
+//! - `unread` keeps the chunks that a region cannot read yet.
 //! - `exchange` runs all of these in order, and `audit` checks the result.
 
 mod area;
@@ -23,6 +24,7 @@ mod occupants;
 mod requests;
 mod routes;
 mod transfers;
+mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,6 +41,7 @@ pub(crate) use self::occupants::Releases;
 use self::requests::Wishes;
 use self::routes::{Routes, group_at};
 use self::transfers::Transfers;
+pub(crate) use self::unread::Unread;
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
 use crate::world::World;
@@ -109,6 +112,8 @@ pub(crate) struct PlotNeeds {
     unknown: Vec<Plot>,
     /// The arguments of [`Context::borrow`](crate::Context::borrow).
     borrowed: BTreeMap<Vec<Plot>, u64>,
+    /// How often that was called.
+    pub(crate) borrow_count: u64,
 }
 
 impl World {

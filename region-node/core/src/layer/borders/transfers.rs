@@ -9,11 +9,11 @@ use marchland_types::{GroupId, Plot, planted};
 
 use super::Holdings;
 use super::area::Area;
-use super::batch::{first_piece, pack_plots};
+use super::batch::{first_piece, pack_plots, unpack};
 use super::coded::coded_struct;
 use super::exchange::{Exchange, Urgency};
 use super::message::{Chunks, Message};
-use crate::codec::{CodecError, Reader};
+use crate::codec::CodecError;
 use crate::world::World;
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -50,18 +50,18 @@ impl Transfers {
 }
 
 impl Exchange<'_> {
-    /// Stores those of the chunks that are newer than this region's.
-    pub(super) fn store(&mut self, chunks: Chunks) -> Result<(), CodecError> {
-        for (plot, bytes) in chunks {
-            let chunk = self.world.take_plot(&mut Reader::new(&bytes))?;
-            self.world.store_plot(plot, chunk);
+    /// Stores those of the chunks that are newer than this region's, or none if one cannot be read.
+    fn store(&mut self, chunks: &Chunks) -> Result<(), CodecError> {
+        for (plot, chunk) in unpack(self.world, chunks)? {
+            self.world.store_chunk(plot, chunk);
         }
         Ok(())
     }
 
-    pub(super) fn take_part(&mut self, from: GroupId, chunks: Chunks) -> Result<(), CodecError> {
+    pub(super) fn take_part(&mut self, from: GroupId, chunks: &Chunks) -> Result<(), CodecError> {
+        self.store(chunks)?;
         self.holdings.transfers.partial.insert(from);
-        self.store(chunks)
+        Ok(())
     }
 
     pub(super) fn take_deed(
@@ -69,10 +69,10 @@ impl Exchange<'_> {
         from: GroupId,
         area: &Area,
         is_move: bool,
-        chunks: Chunks,
+        chunks: &Chunks,
     ) -> Result<(), CodecError> {
-        self.holdings.transfers.partial.remove(&from);
         self.store(chunks)?;
+        self.holdings.transfers.partial.remove(&from);
         let Holdings { held, routes, transfers, .. } = &mut self.holdings;
         *held = held.union(area);
         transfers.change_away(|away| away.without(area));
@@ -101,7 +101,7 @@ impl Exchange<'_> {
         let (piece, plots) = first_piece(self.world, self.grid, area);
         // Planted: a new map moves the right to generate, but not the chunks.
         let is_bare = is_move && planted!("chunk-generated-again");
-        let mut parts = pack_plots(self.world, if is_bare { &[] } else { &plots });
+        let mut parts = pack_plots(self.world, self.grid, if is_bare { &[] } else { &plots });
         let chunks = parts.pop().unwrap_or_default();
         let mut messages =
             parts.into_iter().map(Message::Part).chain([Message::Deed { area: piece.clone(), is_move, chunks }]);

@@ -1,12 +1,13 @@
 //! Handlers read, write and occupy cells.
 
 use bytes::Bytes;
+use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::region_entry;
 use marchland_region_core::testing::Quarry;
-use marchland_region_core::{BLOCKS_ALL, BLOCKS_WALKER, ChunkChange, EntityId, OCCUPANCY, Plot};
+use marchland_region_core::{BLOCKS_ALL, BLOCKS_WALKER, ChunkChange, EntityId, OCCUPANCY, Plot, Record};
 use marchland_types::Era;
 
-use super::{MOVE_HUT, Mine, Play, SQUAT};
+use super::{MOVE_HUT, Mine, Play, SEND_HUTS, SQUAT};
 
 const GROUND: u32 = Quarry::GROUND;
 const SIGNS: u32 = Quarry::SIGNS;
@@ -123,6 +124,20 @@ fn an_entity_can_move_onto_its_own_cells_and_keeps_them_if_it_fails() {
     play.act(MOVE_HUT, vec![1]).unwrap();
     let occupied = Vec::from_iter(play.world().occupied_cells(Plot::default()));
     assert_eq!(occupied, [([1, 0], hut), ([2, 0], hut), ([4, 0], other)]);
+}
+
+#[test]
+fn an_entity_frees_its_cells_if_it_leaves_for_another_map_and_keeps_them_if_it_must_stay() {
+    let mut play = Play::new(Mine::new());
+    let [gone, kept] = [[0, 0], [4, 0]].map(|cell| build(&mut play, cell, [1, 1], b"solid").unwrap());
+    play.act(SEND_HUTS, "").unwrap();
+    assert_eq!(Vec::from_iter(play.world().occupied_cells(Plot::default())), [([4, 0], kept)]);
+    assert!(play.world().footprint(kept).is_some());
+    let posted = play.region.outbox().flat_map(|(_, messages)| messages);
+    let mut handoffs = posted.filter_map(|it| if let Some(Body::Handoff(it)) = &it.body { Some(it) } else { None });
+    let record = Record::take(&handoffs.next().unwrap().record).unwrap();
+    assert_eq!((record.entity(), record.components), (gone, Vec::new()));
+    play.region.check().unwrap();
 }
 
 #[test]

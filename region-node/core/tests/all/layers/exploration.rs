@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use marchland_region_core::testing::Quarry;
-use marchland_region_core::{BLOCKS_WALKER, CharacterId, Draft, Plot};
+use marchland_region_core::{BLOCKS_WALKER, Draft, Plot, TileGround, WALKER};
 
-use super::{Mine, Play};
+use super::{COUNT_STEPS, Mine, Play, WANT};
 
 fn square(first: i32, last: i32) -> BTreeSet<Plot> {
     Plot::between(Plot { x: first, z: first }, Plot { x: last, z: last }).collect()
@@ -49,10 +49,26 @@ fn a_character_that_lands_in_a_new_rock_is_moved_out_of_it() {
         Ok(())
     }));
     play.act(Quarry::JUMP, Quarry::edit(0, [200, 200], [1, 1], b"")).unwrap();
-    let world = play.world();
-    let [x, _, z] = world.position(world.entity_of(CharacterId(1)).unwrap()).unwrap();
-    let cell = world.grid().unwrap().cell_at([x, z]);
+    let cell = play.own_cell();
     assert_eq!((cell[0] - 200).abs().max((cell[1] - 200).abs()), 1, "{cell:?}");
+}
+
+#[test]
+fn a_character_without_a_free_cell_crosses_cells_like_its_own_and_leaves_once_there_is_one() {
+    let mut play = Play::new(with_generator(|draft| draft.fill(&[Quarry::ROCK, 0]).map_err(|error| error.to_string())));
+    let walk_east = |play: &mut Play| {
+        for _ in 0..20 {
+            play.script.walk(1, [1.0, 0.0]);
+            play.tick();
+        }
+    };
+    walk_east(&mut play);
+    assert_eq!(play.own_cell(), [26, 27]);
+    play.set(Quarry::GROUND, [26, 27], &[Quarry::WATER, 0]);
+    walk_east(&mut play);
+    assert_eq!(play.own_cell(), [26, 27], "rock blocks more than water");
+    play.set(Quarry::GROUND, [26, 40], &[Quarry::GRASS, 0]);
+    assert_eq!(play.own_cell(), [26, 40]);
 }
 
 #[test]
@@ -66,9 +82,27 @@ fn a_wider_view_explores_farther() {
 #[test]
 fn a_wanted_plot_is_explored_unless_it_is_beyond_the_map() {
     let mut play = Play::new(Mine::new());
-    [20, 32].into_iter().for_each(|x| play.world().want_plot(Plot { x, z: 20 }));
-    play.tick();
+    play.act(WANT, "").unwrap();
     assert_eq!(explored(&play), &square(1, 5) | &square(20, 20));
+}
+
+#[test]
+fn a_query_between_entries_explores_nothing() {
+    let mut play = Play::new(Mine::new());
+    let ground = TileGround::new(256, 4.0, vec![false; 256 * 256]).unwrap();
+    assert!(play.world().is_free_for(&ground, WALKER, [800.0; 2]));
+    play.tick();
+    assert_eq!(explored(&play), square(1, 5));
+}
+
+#[test]
+fn a_handler_pays_once_for_each_plot_that_it_generates_or_foresees() {
+    let layers = Quarry { generator_steps: 500, ..Quarry::default() }.layers().into();
+    let mut play = Play::new(Mine { layers, ..Mine::new() });
+    // Three chunks, the 64 cells of the one with a generator, and the generator's own steps.
+    let plot = 3 * 1000 + 64 * 64 + 500;
+    assert_eq!(play.act(COUNT_STEPS, ""), Ok(format!("[{plot}, 0, {plot}, 0]").into()));
+    assert_eq!(play.act(COUNT_STEPS, ""), Ok(format!("[{plot}, 0, 0, 0]").into()));
 }
 
 #[test]

@@ -8,11 +8,11 @@ mod stored;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use marchland_proto::storage::{RegionEntry, region_entry};
-use marchland_region_core::testing::{Quarry, Script};
+use marchland_proto::storage::{GameMessage, RegionEntry, region_entry};
+use marchland_region_core::testing::{Quarry, Script, WORLD};
 use marchland_region_core::{
-    Action, BadParameters, CellRect, CharacterId, Code, Context, Effects, EntityId, Game, Layer, LogIndex, Packed,
-    Refusal, Region, Registry, RulesId, Spawn, TileGround, World, order_rules,
+    Action, BadParameters, CellRect, CharacterId, Code, Context, Effects, EntityId, Game, GroupId, Layer, LogIndex,
+    Packed, Plot, Refusal, Region, RegionId, Registry, RulesId, Spawn, TileGround, World, order_rules,
 };
 use prost::Message as _;
 
@@ -26,6 +26,12 @@ const SET_AND_PANIC: u32 = 103;
 const MOVE_HUT: u32 = 104;
 /// Lets the character occupy cell (0, 0).
 const SQUAT: u32 = 105;
+/// Wants the plots (20, 20) and (32, 20).
+const WANT: u32 = 106;
+/// Foresees two cells of an unexplored plot, reads two of another, and replies with the steps that each has cost.
+const COUNT_STEPS: u32 = 107;
+/// Fills the channel to region 2 except for one place, and sends the occupants of (0, 0) and (4, 0) there.
+const SEND_HUTS: u32 = 108;
 
 /// The actions of [`Quarry`] with any layers, on a square of tiles that is 1,024 m wide.
 #[derive(Clone)]
@@ -116,6 +122,26 @@ impl Game for Mine {
                 let cells = CellRect::with_size([0, 0], [1, 1]);
                 ctx.occupy(who, cells, true).map_err(refusal)?;
             }
+            WANT => [20, 32].into_iter().for_each(|x| ctx.want_plot(Plot { x, z: 20 })),
+            COUNT_STEPS => {
+                let mut steps = Vec::new();
+                for cell in [[200, 200], [201, 200]] {
+                    ctx.foreseen_blocks_at(cell).unwrap();
+                    steps.push(ctx.take_generation_steps());
+                }
+                for cell in [[96, 200], [97, 200]] {
+                    ctx.cell(Quarry::GROUND, cell).unwrap();
+                    steps.push(ctx.take_generation_steps());
+                }
+                return Ok(format!("{steps:?}").into());
+            }
+            SEND_HUTS => {
+                while ctx.post(GroupId::region(WORLD, RegionId(2)), GameMessage::default()).is_ok() {}
+                for cell in [[0, 0], [4, 0]] {
+                    let hut = ctx.occupant(cell).unwrap().unwrap();
+                    ctx.send_away(hut, RegionId(2), [50.0, 0.0, 50.0]);
+                }
+            }
             _ => return Quarry::perform(ctx, who, action).map_err(refusal)?,
         }
         Ok(Bytes::new())
@@ -184,6 +210,13 @@ impl Play {
 
     fn stored(&self, layer: u32, cell: [i32; 2]) -> Vec<u8> {
         self.world().stored_cell(layer, cell).unwrap().stored.to_vec()
+    }
+
+    /// The cell in which character 1 stands.
+    fn own_cell(&self) -> [i32; 2] {
+        let world = self.world();
+        let [x, _, z] = world.position(world.entity_of(CharacterId(1)).unwrap()).unwrap();
+        world.grid().unwrap().cell_at([x, z])
     }
 
     /// The part of the state hash that covers the chunks.

@@ -3,6 +3,8 @@
 mod loans;
 mod moves;
 mod occupants;
+mod patches;
+mod queries;
 mod random;
 mod recovery;
 
@@ -15,7 +17,7 @@ use marchland_region_core::boxes::{Rect, around};
 use marchland_region_core::testing::{Country, Quarry, WORLD};
 use marchland_region_core::{
     Action, BadParameters, CellError, CellRect, CharacterId, Context, Draft, EntityId, Game, Grid, GroupId, Layer,
-    Order, OrderOutcome, Plot, Refusal, RegionId, Registry, Spawn, TileGround, World,
+    Order, OrderOutcome, Plot, Refusal, RegionId, Registry, Spawn, TileGround, WALKER, World,
 };
 use marchland_types::behaviour::LATEST;
 
@@ -23,6 +25,8 @@ const SIDE_M: f32 = 512.0;
 /// The refusal of an order that has asked for a loan.
 const WAITS: &str = "it waits for a loan";
 const SIGNS: u32 = Quarry::SIGNS;
+/// An order that replies whether a walker can stand in its first cell.
+const LOOK: u32 = 100;
 
 /// The actions of [`Quarry`], also as orders, which borrow the plots that they lack.
 #[derive(Clone)]
@@ -97,7 +101,11 @@ impl Game for Estate {
     /// The body is the plots that it has needed so far, and then the action's.
     fn order(&self, ctx: &mut Context<'_, Self>, order: Order<'_>) -> Result<Bytes, Refusal> {
         let (known, body) = order.body[1..].split_at(2 * usize::from(order.body[0]));
-        match Quarry::perform(ctx, EntityId(0), Action { code: order.code, body }) {
+        let result = match order.code {
+            LOOK => look(ctx, body).map(Ok),
+            code => Quarry::perform(ctx, EntityId(0), Action { code, body }),
+        };
+        match result {
             Err(CellError::Elsewhere { plot, .. }) if ctx.can_borrow(plot) => {
                 let known = known.chunks(2).map(|pair| Plot { x: pair[0].into(), z: pair[1].into() });
                 ctx.borrow(&Vec::from_iter(known.chain([plot])), 250);
@@ -106,6 +114,13 @@ impl Game for Estate {
             result => result.map_err(|error| Refusal::because(error.to_string()))?,
         }
     }
+}
+
+fn look(ctx: &mut Context<'_, Estate>, edit: &[u8]) -> Result<Bytes, CellError> {
+    let (numbers, _) = edit.as_chunks::<4>();
+    let at = ctx.grid().unwrap().cell_center([numbers[1], numbers[2]].map(i32::from_le_bytes));
+    let is_free = ctx.is_free_for(ctx.ground(), WALKER, at);
+    ctx.take_cell_failure().map_or(Ok(is_free.to_string().into()), Err)
 }
 
 /// An order that is given again in every tick while it waits for a loan.

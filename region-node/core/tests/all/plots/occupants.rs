@@ -29,7 +29,8 @@ fn a_cell_in_another_region_is_freed_even_if_its_plot_is_lent() {
     let mut shire = Shire::new(Estate::new(), 2, 2);
     let hut = build(&mut shire, 1, [31, 31]).unwrap();
     shire.settle();
-    assert!(build(&mut shire, 2, [32, 31]).unwrap_err().contains(&hut.to_string()));
+    assert_eq!(build(&mut shire, 2, [32, 31]), Err("cell [32, 31] is occupied".into()));
+    assert_eq!(Vec::from_iter(shire.world(2).occupied_cells(Plot { x: 8, z: 7 })), [([32, 31], hut)]);
 
     shire.write(4, [33, 30], [1, 1], b"lent");
     shire.perform(Work::new(1, Quarry::DEMOLISH, [31, 31], [1, 1], b"")).0.unwrap();
