@@ -106,7 +106,7 @@ impl Exchange<'_> {
         Ok(())
     }
 
-    fn end_entry(&mut self, PlotNeeds { unknown, borrowed }: PlotNeeds, is_tick: bool) {
+    fn end_entry(&mut self, PlotNeeds { unknown, borrowed, .. }: PlotNeeds, is_tick: bool) {
         self.note_wants(borrowed);
         self.note_footprints();
         if !is_tick {
