@@ -134,6 +134,10 @@ pub const SEAT_KEPT: Duration = Duration::from_secs(15);
 pub const MOVERS_MAX: usize = u16::BITS as usize - 2;
 /// The calls of one character that wait for another region's land, or behind such a call.
 pub const WAITING_CALLS_MAX: usize = 256;
+/// See [`App::keep_cell_history_for`](crate::App::keep_cell_history_for).
+pub const CELL_HISTORY_KEPT: Duration = Duration::from_hours(30 * 24);
+/// The cells on each side of the area of a revert.
+pub const REVERT_SIDE_MAX: i32 = 2048;
 
 /// No speed factor or dash makes an entity faster than this, in metres per second.
 pub const SPEED_MAX: f32 = 50.0;

@@ -29,6 +29,7 @@ impl App {
             announcement::register(&mut self.services);
             home::register(&mut self.services);
             outside::register(&mut self.services);
+            crate::layers::history::store::register(&mut self.services);
             self.services.add_reindexing();
         }
         self

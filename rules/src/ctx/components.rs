@@ -39,6 +39,7 @@ impl Ctx<'_> {
             let entity = ctx.raw.spawn(Spawn::new(codes[0]).at(at.into()));
             let entity =
                 entity.ok_or(Error::Limit { what: "the region's entities".into(), found: limit + 1, limit })?;
+            ctx.note_spawn(entity);
             ctx.add(entity, codes, put).map(|()| entity)
         })
     }
@@ -56,6 +57,7 @@ impl Ctx<'_> {
         self.local(entity)?;
         self.removals += 1;
         self.charge_footprint(entity);
+        self.note_despawn(entity);
         if self.raw.despawn(entity) { Ok(()) } else { Err(Error::IsACharacter(entity)) }
     }
 

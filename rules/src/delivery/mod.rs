@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `to_entity.rs` | the way of a message to an entity |
 //! | `to_service.rs`, `from_service.rs` | the way of a message to a service, and from one |
+//! | `batches.rs` | a region's records for the ledger and for the history of cells |
 //! | `to_region.rs` | messages to every region, and the resources of one that was merged away |
 //! | `mailbox.rs` | a character's calls to services, and its reports to its home |
 //! | `overdue.rs` | messages that wait for the steps of a later tick |
@@ -14,6 +15,7 @@
 //! | `kept.rs` | kept messages, and their retries |
 //! | `region.rs`, `service.rs` | the two carriers, and where each stores kept messages |
 
+pub(crate) mod batches;
 mod from_service;
 pub(crate) mod kept;
 pub(crate) mod mailbox;

@@ -165,9 +165,8 @@ impl Ctx<'_> {
             self.tend_kept();
         }
         self.retry_held();
-        if is_due || !self.gathers_lines() {
-            self.send_lines();
-        }
+        self.send_lines(is_due);
+        self.send_edits(is_due);
     }
 
     /// Gives the messages on which earlier rules have failed to these.

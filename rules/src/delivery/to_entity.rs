@@ -87,8 +87,8 @@ impl Ctx<'_> {
         let to = self.address(to).ok_or(Error::NoEntity(to))?;
         let fallback = self.fallback(self.subject, (kind == Kind::Message).then(|| (code, body.clone())), terms)?;
         let from = self.subject.and_then(|it| self.address(it));
-        let envelope =
-            Envelope { from, fallback: Some(fallback.for_neighbour()), ..Envelope::new(to, kind, code, body) };
+        let fallback = Some(fallback.for_neighbour());
+        let envelope = Envelope { from, fallback, author: self.author(), ..Envelope::new(to, kind, code, body) };
         if self.is_ghost(to.entity) {
             return self.raw.send(to.entity, FRAMEWORK_CODE, envelope.encode()).map_err(|_| Error::Congested);
         }
@@ -125,7 +125,7 @@ impl Ctx<'_> {
         }
         let handle = |ctx: &mut Self| ctx.handle(entity, code, body, kind == Kind::Returned);
         // Planted: a message whose handler fails is dropped.
-        if let Err(error) = self.opening(envelope.fallback.as_ref(), handle)
+        if let Err(error) = self.caused_by(envelope.author, |ctx| ctx.opening(envelope.fallback.as_ref(), handle))
             && !planted!("envelope-not-returned")
         {
             self.wait_or_fail(envelope, &error);

@@ -58,7 +58,7 @@ impl Post {
 }
 
 impl Envelope {
-    fn to_region(region: u32, step: Step, code: u32, body: Bytes, fallback: Fallback) -> Self {
+    pub(crate) fn to_region(region: u32, step: Step, code: u32, body: Bytes, fallback: Fallback) -> Self {
         let nobody = Address { entity: Entity(0), is_character: false, character: None, instance: None };
         let envelope = Self::new(nobody, Kind::Message, code, body);
         Self { to_region: Some(ToRegion { region, step }), fallback: Some(fallback), ..envelope }
@@ -152,6 +152,12 @@ impl Ctx<'_> {
                 return self.spread(&envelope, number);
             }
             Step::Spread { number } => return self.spread(&envelope, number),
+            Step::Revert => {
+                if let Some(rest) = self.take_revert(envelope) {
+                    self.wait_or_fail(rest, &Error::Elsewhere);
+                }
+                return;
+            }
             Step::Handle | Step::Merge if self.raw.is_spare() => {
                 // The region that has its area has got a new message too, but not one that has failed here before.
                 let was_kept = envelope.fallback.as_ref().is_some_and(|fallback| fallback.history.is_some());

@@ -2,17 +2,16 @@
 //! batches, so a tick never waits for the ledger.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use marchland_region_core::{Destruction, GoodsChange, Record, World};
 
 use super::holdings::Holdings;
 use super::ledger::filing;
-use super::line::{Append, Packed};
+use super::line::Append;
 use super::{AssetForm, LineClass};
 use crate::data::Stored;
+use crate::delivery::batches::{Batches, Packed};
 use crate::delivery::mailbox::Mailbox;
-use crate::delivery::to_service::Room;
 use crate::layers::postponed::Cause;
 use crate::mail::{Mail, Parcel};
 use crate::shipment::{Line, Party, Shipment};
@@ -20,9 +19,6 @@ use crate::{Ctx, Entity, Error, ItemId, Message, Result};
 
 /// With so many unsent messages, about 16,000 lines, the region refuses new movements.
 const UNSENT_MAX: usize = 256;
-/// A region that falls asleep is woken to send its lines.
-const SEND_WITHIN: Duration = Duration::from_secs(1);
-const BUSY_FROM_PLAYERS: usize = 8;
 
 #[derive(Message, Default)]
 #[message(name = "MarchlandJournal")]
@@ -47,6 +43,20 @@ impl Journal {
 
     pub(crate) fn check_room(world: &World) -> Result {
         if Self::of(world).is_some_and(|it| it.unsent.len() >= UNSENT_MAX) { Err(Error::Congested) } else { Ok(()) }
+    }
+}
+
+impl Batches for Journal {
+    fn batches(&self) -> &[Packed] {
+        &self.unsent
+    }
+
+    fn batches_mut(&mut self) -> &mut Vec<Packed> {
+        &mut self.unsent
+    }
+
+    fn mails(ctx: &Ctx<'_>, batch: &Packed) -> Vec<Mail> {
+        filing::mails(ctx.rules, ctx.layout(), batch.lines())
     }
 }
 
@@ -138,10 +148,6 @@ impl Ctx<'_> {
         all.arrive(&Party::Nowhere, self.last_order(), cause, self.now())
     }
 
-    fn journal_mut(&mut self) -> &mut Journal {
-        &mut self.raw.resource_mut(|| Stored(Journal::default())).expect("a game with assets registers it").0
-    }
-
     /// Stores the lines of one call from the engine, with one copy of the resource.
     pub(crate) fn store_lines(&mut self) {
         if self.moves.lines.is_empty() {
@@ -153,15 +159,10 @@ impl Ctx<'_> {
         for line in lines.iter().filter(|line| line.is_mint()) {
             self.note_minted(&line.lot.asset);
         }
-        let journal = self.journal_mut();
+        let journal = self.batches_mut::<Journal>();
         journal.order = order;
         Append::pack(&mut journal.unsent, lines);
-        // Neither kind of region keeps its timers.
-        if self.raw.is_spare() || self.raw.is_pooled() {
-            self.send_lines()
-        } else {
-            self.set_alarm(Some(self.now() + SEND_WITHIN))
-        }
+        self.send_batches_soon::<Journal>();
     }
 
     fn mark_purchases(&self, lines: &mut [Line]) {
@@ -176,27 +177,7 @@ impl Ctx<'_> {
         }
     }
 
-    /// A busy region waits for its alarm or a full batch, because each sending makes every service group commit.
-    pub(crate) fn gathers_lines(&self) -> bool {
-        self.raw.session_count() >= BUSY_FROM_PLAYERS
-            && Journal::of(&self.raw).is_some_and(|journal| journal.unsent.len() == 1)
-    }
-
-    pub(crate) fn send_lines(&mut self) {
-        let waiting = Journal::of(&self.raw).map_or(0, |journal| journal.unsent.len());
-        let sent = (0..waiting).take_while(|at| self.send_packed(*at)).count();
-        if sent > 0 {
-            self.journal_mut().unsent.drain(..sent);
-        }
-        self.set_alarm((sent < waiting).then(|| self.now() + SEND_WITHIN));
-    }
-
-    /// Sends all messages for one batch of lines, or none.
-    fn send_packed(&mut self, at: usize) -> bool {
-        let Some(packed) = Journal::of(&self.raw).map(|journal| &journal.unsent[at]) else { return false };
-        let mails = filing::mails(self.rules, self.layout(), packed.lines());
-        // The second limit is far enough above the first for all of them.
-        mails.iter().all(|mail| self.has_room_at(mail.hash(), Room::Kept))
-            && mails.iter().all(|mail| self.post_mail(mail, Room::Game).is_ok())
+    pub(crate) fn send_lines(&mut self, are_due: bool) {
+        self.send_batches::<Journal>(are_due);
     }
 }

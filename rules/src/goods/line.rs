@@ -1,12 +1,13 @@
 //! Names the holders in a line, and packs lines into messages to the ledger.
 
 use super::ledger::Ledger;
+use crate::delivery::batches::Packed;
 use crate::mail::{Address, Mail, Sender};
 use crate::shipment::{Line, Party};
 use crate::{CharacterId, Message, Rules};
 
 /// Each line takes the ledger up to two reads and eight writes.
-pub(super) const LINES_PER_MESSAGE: usize = 64;
+pub(super) const LINES_PER_MESSAGE: usize = Packed::RECORDS_MAX;
 
 impl Party {
     /// In words, without the slot.
@@ -63,21 +64,10 @@ pub(crate) struct Append {
 }
 
 impl Append {
-    /// A message that is kept must fit into a row.
-    pub(super) const MAX_BYTES: usize = 16 * 1024;
-
     /// The encoded bodies of as few messages as possible, each with its number of lines.
     pub(super) fn pack(bodies: &mut Vec<Packed>, lines: Vec<Line>) {
         for line in lines {
-            // Encoded lists can be concatenated.
-            let line = Self { lines: vec![line] }.encode();
-            match bodies
-                .last_mut()
-                .filter(|last| (last.lines as usize) < LINES_PER_MESSAGE && last.body.len() < Self::MAX_BYTES)
-            {
-                Some(last) => *last = Packed { lines: last.lines + 1, body: [&last.body[..], &line].concat().into() },
-                None => bodies.push(Packed { lines: 1, body: line.into() }),
-            }
+            Packed::add(bodies, &Self { lines: vec![line] }.encode());
         }
     }
 
@@ -88,13 +78,7 @@ impl Append {
     }
 }
 
-/// An encoded [`Append`].
-#[derive(Message)]
-pub(super) struct Packed {
-    lines: u32,
-    body: crate::Bytes,
-}
-
+/// For an encoded [`Append`].
 impl Packed {
     pub(super) fn lines(&self) -> Vec<Line> {
         Append::decode(&self.body).expect("the region has encoded it").lines

@@ -187,6 +187,9 @@ impl<'a> Ctx<'a> {
                 if self.can_park() {
                     self.hosted_mut().empty_since = None;
                 }
+                if self.hosts(serial) && self.take_relayed_revert(code, &body) {
+                    return;
+                }
                 if self.hosts(serial)
                     && self.is_further_map()
                     && self.rules.app.hooks.region_messages.contains_key(&code)

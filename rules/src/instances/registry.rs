@@ -180,6 +180,10 @@ pub(super) fn need(cx: &ServiceCtx<'_>, name: &Name) -> Result<Entry> {
     find(cx, name)?.or_refuse(format!("there is no instance {:?} of template {template}", name.id))
 }
 
+pub(crate) fn serial_of(cx: &ServiceCtx<'_>, name: &Name) -> Result<u64> {
+    Ok(need(cx, name)?.info.serial)
+}
+
 fn store(cx: &mut ServiceCtx<'_>, entry: &Entry) -> Result {
     cx.put_row((&entry.info.template, &entry.info.id), entry)
 }

@@ -118,6 +118,10 @@ impl Layers {
         })
     }
 
+    pub(super) fn with_code(&self, code: u32) -> Result<&LayerInfo> {
+        self.iter().find(|layer| layer.code == code).ok_or(Error::Misused("the game no longer has this layer"))
+    }
+
     /// Like [`Layers::named`], for a caller that has values of a Rust type.
     #[inline]
     pub(crate) fn of_type<V: crate::Message>(&self, name: &str) -> Result<&LayerInfo> {

@@ -8,7 +8,6 @@ use marchland_types::limits::CELL_WRITES_MAX;
 use super::IRect;
 use super::catalogue::{LayerInfo, WALKER};
 use super::chunk::check_size;
-use super::edits::Edit;
 use crate::effort::STEPS_PER_OCCUPIED_CELL;
 use crate::spelling::suggest;
 use crate::stored::{decode, encode};
@@ -80,13 +79,16 @@ impl Ctx<'_> {
             Bytes::copy_from_slice(stored)
         };
         check_size(layer.spec.name, &after)?;
+        self.check_history()?;
         let written = self.raw.set_cell(layer.code, cell.into(), &after);
         self.checked(written)?;
         let plot = self.grid()?.plot_of(cell.into());
         self.edits.handler.note_plot(plot);
-        if before != after {
-            let by = self.caller.or_else(|| self.character_id(self.edits.handler.subject?));
-            self.edits.made.push(Edit { layer: layer.code, cell, before, after, by });
+        if before != after
+            && let Some(by) = self.author()
+        {
+            let edit = self.edit(by, layer.code, cell, before, after);
+            self.edits.made.push(edit);
         }
         Ok(())
     }
@@ -112,7 +114,18 @@ impl Ctx<'_> {
                 self.edits.handler.note_plot(plot);
             }
         }
+        self.check_history()?;
+        let earlier_edits = self.edits.made.len();
+        let moves = self.raw.footprint(entity) != Some(cells);
+        if moves {
+            self.note_vacating(entity);
+        }
         let occupied = self.raw.occupy(entity, cells, solid);
+        if occupied.is_err() {
+            self.edits.made.truncate(earlier_edits);
+        } else if moves {
+            self.note_footprint(entity, cells, false);
+        }
         self.checked(occupied)
     }
 
@@ -132,6 +145,7 @@ impl Ctx<'_> {
     pub fn vacate(&mut self, entity: Entity) -> Result {
         self.local(entity)?;
         self.charge_footprint(entity);
+        self.note_vacating(entity);
         self.raw.vacate(entity);
         Ok(())
     }

@@ -3,33 +3,23 @@
 //! An error that depends on borders or limits fails the whole handler, even if the handler ignores it. Otherwise an
 //! explosion at a border would leave half a crater.
 
-use glam::IVec2;
 use marchland_types::grid::Plot;
 
-use crate::{Bytes, CharacterId, Ctx, Entity, Error, Result};
+use super::history::store::Edit;
+use crate::{CharacterId, Ctx, Entity, Error, Result};
 
 /// How long the engine keeps asking for land, or keeps it here, for work that is repeated in each tick.
 const LOAN_LAPSE_MS: u64 = 250;
 /// The same for work that a service or an operator's client repeats.
 const SLOW_LOAN_LAPSE_MS: u64 = 1000;
 
-/// A change of one cell.
-pub(crate) struct Edit {
-    /// The layer's code.
-    pub(crate) layer: u32,
-    pub(crate) cell: IVec2,
-    /// Both values are in their stored form, and differ.
-    pub(crate) before: Bytes,
-    pub(crate) after: Bytes,
-    /// The player whose call has led to it in this region, or else the character for which the handler ran.
-    pub(crate) by: Option<CharacterId>,
-}
-
 /// A part of [`Ctx`].
 #[derive(Default)]
 pub(crate) struct Edits {
-    /// Those of the committed transactions and of the open ones, in order.
+    /// Those that characters have caused, in the committed transactions and in the open ones.
     pub(super) made: Vec<Edit>,
+    /// See [`Ctx::caused_by`].
+    pub(super) cause: Option<CharacterId>,
     pub(super) handler: Handler,
     /// The plots of the handlers that have failed with [`Error::Elsewhere`].
     wanted: Vec<Plot>,
@@ -41,6 +31,8 @@ pub(super) struct Handler {
     pub(super) is_running: bool,
     /// The hooks that run within it have other subjects.
     pub(super) subject: Option<Entity>,
+    /// The character that was responsible for the subject, once that is despawned.
+    pub(super) despawned_author: Option<CharacterId>,
     /// The plots that it has written or missed, with repetitions.
     plots: Vec<Plot>,
     /// Why it must fail. Boxed, because that is rare.
@@ -76,6 +68,7 @@ impl Ctx<'_> {
         let is_nested = std::mem::replace(&mut handler.is_running, true);
         if !is_nested {
             handler.subject = self.subject;
+            handler.despawned_author = None;
             handler.plots.clear();
             if self.raw.grid().is_some() {
                 self.raw.renew_cell_limits();
@@ -144,13 +137,8 @@ impl Ctx<'_> {
             let plots = self.take_wanted_plots();
             self.borrow_plots(&plots);
         }
-        for edit in std::mem::take(&mut self.edits.made) {
-            self.record_edit(edit);
+        if !self.edits.made.is_empty() {
+            self.store_edits();
         }
-    }
-
-    /// Every committed edit passes here once, in order. What this writes to the state commits with the edit.
-    fn record_edit(&mut self, Edit { layer, cell, before, after, by }: Edit) {
-        tracing::trace!(target: "marchland_cells", layer, %cell, ?before, ?after, ?by, "a cell has changed");
     }
 }

@@ -13,6 +13,7 @@
 //! | `source.rs` | the first values of a chunk: from a generator, and from the map's tiles |
 //! | `ctx.rs` | what a handler can do with cells |
 //! | `edits.rs` | the edits of a transaction, and the land that it lacks |
+//! | `history/` | which player has changed a cell, and reverts |
 //! | `postponed.rs` | periodic systems and hooks that wait for land |
 //!
 //! Calls wait in `rules/waiting_calls.rs`. Timers, messages and tasks wait in their usual queues. `patch/layers.rs`
@@ -23,6 +24,7 @@ mod checks;
 pub(crate) mod chunk;
 mod ctx;
 pub(crate) mod edits;
+pub(crate) mod history;
 pub(crate) mod postponed;
 mod rect;
 mod setup;

@@ -36,6 +36,9 @@ impl App {
     /// For scripts: like [`App::layer`], with all calls of its builder.
     #[doc(hidden)]
     pub fn add_layer(&mut self, spec: LayerSpec) -> &mut Self {
+        if self.layers.is_empty() {
+            self.services().extend(super::history::add_commands);
+        }
         self.store_type(&spec.ty, Role::Message);
         let plugin = self.plugins.current();
         self.layers.0.push(LayerInfo { code: spec.code(), spec, plugin, drawn: Arc::default() });

@@ -41,6 +41,8 @@ pub(crate) struct Envelope {
     pub(crate) to_region: Option<ToRegion>,
     /// Set while its handler waits for another region's land: the time at which it gives up.
     pub(crate) awaits_land_until: Option<Time>,
+    /// In a game with layers: the character that is responsible for its handler's edits.
+    pub(crate) author: Option<CharacterId>,
 }
 
 /// A breadth-first search of regions, from the one in which an entity was last seen.
@@ -76,6 +78,7 @@ impl Envelope {
             search: None,
             to_region: None,
             awaits_land_until: None,
+            author: None,
         }
     }
 
@@ -103,4 +106,5 @@ pub(crate) enum Step {
     Spread { number: u64 },
     Handle,
     Merge,
+    Revert,
 }

@@ -25,6 +25,7 @@ use crate::instances::host::Hosted;
 use crate::instances::journey::{Journey, MovesHeld};
 use crate::instances::packing::ParkedTemplates;
 use crate::instances::visit::Visit;
+use crate::layers::history::journal::{Author, CellJournal};
 use crate::layers::postponed::AwaitingLand;
 use crate::map::areas::{Entered, Inside};
 use crate::patch::objects::Link;
@@ -86,6 +87,9 @@ impl Rules {
         registry.add::<Stored<AwaitingLand>>();
         registry.add_resource::<Stored<AwaitingLand>>();
         registry.omit_while_empty(&[WaitingCalls::NAME, AwaitingLand::NAME]);
+        registry.add::<Stored<Author>>();
+        registry.add_lasting_resource::<Stored<CellJournal>>();
+        registry.omit_while_empty(&[Author::NAME, CellJournal::NAME]);
         let added = self.app.extensions.codes.keys().filter_map(|code| self.app.components.get(code));
         for component in added {
             registry.omit_while_empty(&[component.ty.name]);

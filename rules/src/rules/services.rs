@@ -19,6 +19,7 @@ use crate::delivery::kept::{Index, Kept};
 use crate::goods::custody::Take;
 use crate::goods::ledger::{self, Part};
 use crate::goods::retired::{PluginRetired, ReturnSlots};
+use crate::layers::history;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::mail::{Address, Mail, Outcome, ReplyTo};
 use crate::outside::{self, Outside};
@@ -62,6 +63,7 @@ impl Services for Rules {
         let is_search = mail.to.service == Part::CODE && !matches!(mail.reply_to, ReplyTo::Nobody);
         // These take too long for the thread that runs raft.
         let slow = is_export.then_some("a character's export").or(is_search.then_some("a search of the ledger"));
+        let slow = slow.or(history::store::is_search(&mail).then_some("a search of the history of cells"));
         let placement = if matches!(job, Job::News(..)) { Placement::Everywhere } else { mail.placement() };
         Plan { handler: handler.map(|handler| handler.name).or(slow), reads, placement }
     }

@@ -138,7 +138,7 @@ impl ServiceCtx<'_> {
     }
 
     /// One page of those keys, and of the keys of any service that track the character.
-    pub(super) fn keys_knowing(
+    pub(crate) fn keys_knowing(
         &self,
         own: GroupId,
         id: CharacterId,

@@ -13,6 +13,7 @@ use crate::{Bytes, Change, CharacterId, Message, Result, Rules};
 /// The keys of one page share the reads of one handler.
 const PAGE_KEYS: usize = 8;
 const PERSONAL: &str = "personal ";
+const EDITS: &str = "edits ";
 
 type Export = Box<dyn Fn(&mut ServiceCtx<'_>, CharacterId) -> Result<Option<Json>> + Send + Sync>;
 
@@ -52,21 +53,27 @@ impl Rules {
         if let Some(ty) = self.app.codes.get(&code) {
             return ty.to_json(stored);
         }
-        let hex = String::from_iter(stored.iter().flat_map(|byte| [byte >> 4, byte & 15]).map(hex_digit));
-        Ok(json!({ "hex": hex, "text": String::from_utf8_lossy(stored) }))
+        Ok(unread_value(stored))
     }
 }
 
-fn hex_digit(value: u8) -> char {
-    b"0123456789abcdef"[usize::from(value)].into()
+pub(crate) fn unread_value(stored: &[u8]) -> Json {
+    json!({ "hex": hex::encode(stored), "text": String::from_utf8_lossy(stored) })
 }
 
-/// The pages of the hooks come first, and then those of the [personal keys](super::personal).
+/// The pages of the hooks come first, then those of the [personal keys](super::personal), and then the edits of cells.
 pub(crate) fn page(cx: &ServiceCtx<'_>, request: &CharacterExport) -> Result<ServiceReply> {
     let id = CharacterId(request.character);
-    let (parts, next) = match request.after.strip_prefix(PERSONAL) {
-        Some(from) => cx.export_personal(id, &Position::parse(from)?).map(|(parts, next)| (parts, next.map(cursor)))?,
-        None => of_hooks(cx, id, request)?,
+    let of_edits = |next: Option<String>| next.map(|next| format!("{EDITS}{next}"));
+    let (parts, next) = if let Some(from) = request.after.strip_prefix(EDITS) {
+        cx.export_edits(id, from).map(|(parts, next)| (parts, of_edits(next)))?
+    } else if let Some(from) = request.after.strip_prefix(PERSONAL) {
+        match cx.export_personal(id, &Position::parse(from)?)? {
+            (parts, Some(next)) => (parts, Some(cursor(next))),
+            (parts, None) => (parts, of_edits(cx.edits_to_export(id, "")?)),
+        }
+    } else {
+        of_hooks(cx, id, request)?
     };
     Ok(reply(ServiceOutcome::Done, json!({ "parts": parts, "next": next, "groups": cx.layout().count() })))
 }

@@ -9,7 +9,7 @@ use marchland_types::ServiceLayout;
 
 use super::holders::{self, Holder};
 use super::part::Part;
-use crate::goods::line::Append;
+use crate::delivery::batches::Packed;
 use crate::goods::supply::Totals;
 use crate::mail::Mail;
 use crate::shipment::{Line, LineClass};
@@ -93,7 +93,7 @@ impl Filings {
     fn with_room(&mut self, subject: Subject, bytes: usize) -> &mut Filing {
         let group = self.layout.group_of(subject.hash());
         let (filing, size_bytes) = self.open.entry(group).or_default();
-        if *size_bytes + bytes > Append::MAX_BYTES {
+        if *size_bytes + bytes > Packed::MAX_BYTES {
             self.full.push((group, std::mem::take(filing)));
             *size_bytes = 0;
         }
