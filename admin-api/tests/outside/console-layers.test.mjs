@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '../../../clients/web/index.js';
 import { launch } from '../../../clients/web/test/browser.mjs';
+import { until } from './cheat.mjs';
 import { binary, up } from './cluster.mjs';
 
 const RULES = `extends MarchlandRules
@@ -57,10 +58,13 @@ try {
   }
 
   const picture = async (query) => (await cluster.api(`layers/ground?${query}`)).json();
-  const near = await picture('min_x=31998&min_z=9000&max_x=32002&max_z=9002');
+  const rocksIn = ({ squares, palette, values }) => squares.filter((_, at) => palette[values[at]] === '0801');
+  // The node draws its own replicas, and a follower applies an edit after its reply.
+  const border = 'min_x=31998&min_z=9000&max_x=32002&max_z=9002';
+  await until(async () => rocksIn(await picture(border)).length === ROCKS.length);
+  const near = await picture(border);
   assert.deepEqual([near.x, near.z, near.step, near.width, near.regions], [31_998, 9000, 1, 4, [1, 2]]);
-  const rocks = near.squares.filter((_, at) => near.palette[near.values[at]] === '0801');
-  assert.deepEqual([near.squares.length, near.palette.length, rocks], [8, 2, [1, 6]], 'the ore is left out');
+  assert.deepEqual([near.squares.length, near.palette.length, rocksIn(near)], [8, 2, [1, 6]], 'the ore is left out');
   const far = await picture('');
   assert.deepEqual([far.step, far.width, far.height], [256, 250, 250]);
   assert.ok(far.squares.includes(35 * 250 + 124) && far.squares.length < 20, 'only explored land is drawn');
