@@ -2,7 +2,7 @@ extends SceneTree
 ## Two players on either side of a border try to build on the same 1,000 cells along it. Each cell
 ## must get one builder, who alone has paid. The argument is the world's ready file.
 
-const CELLS := Rect2i(118, 103, 20, 50)
+const CELLS := Rect2i(31990, 103, 20, 50)
 const GOLD := 1000
 
 var _failures := 0
@@ -16,8 +16,8 @@ func _initialize() -> void:
 	root.add_child(cluster)
 	await process_frame
 	var players: Array[Player] = [
-		await _join(cluster, "Ada", Vector2(108, 128), 0),
-		await _join(cluster, "Bo", Vector2(148, 128), 1),
+		await _join(cluster, "Ada", Vector2(31980, 128), 0),
+		await _join(cluster, "Bo", Vector2(32020, 128), 1),
 	]
 	await _until(func() -> bool: return players.all(_sees_all_cells))
 	_check(players[0].client.world.region != players[1].client.world.region, "two regions")
@@ -72,9 +72,8 @@ func _build(player: Player, cell: Vector2i) -> void:
 		_winners.get_or_add(cell, []).append(player.name)
 		_check(player.builder_of(cell) == player.name, "%s is shown before its reply" % cell)
 	else:
-		_check(
-			reply.reason() == "taken", "%s is refused as taken, not: %s" % [cell, reply.reason()]
-		)
+		var found := [player.name, cell, reply.reason()]
+		_check(reply.reason() == "taken", "%s is refused %s as taken, not: %s" % found)
 
 
 func _check_player(player: Player) -> void:

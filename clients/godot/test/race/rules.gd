@@ -1,17 +1,21 @@
 extends MarchlandRules
-## Open ground on which a wall costs one gold. In a grid of 2x1, the border is at x = 128.
+## Open ground on which a wall costs one gold. In a grid of 2x1, the border is at x = 32,000.
 
 
-class Wall:
+class Brick:
 	extends Message
 	## Empty for a free cell.
 	var builder: String
 
 
 func plugin(app: App) -> void:
-	app.open_ground(256).assets("content/assets.csv")
-	app.route("start", start).route("build", build)
-	app.layer("walls", Wall)
+	app.open_ground(64000).assets("content/assets.csv")
+	app.route("start", start).route("build", build).route("dig", dig)
+	app.layer("walls", Brick).blocks(is_built)
+
+
+func is_built(wall: Brick) -> bool:
+	return not wall.builder.is_empty()
 
 
 func start(ctx: Ctx, who: Entity, at: Vector2) -> void:
@@ -22,7 +26,11 @@ func start(ctx: Ctx, who: Entity, at: Vector2) -> void:
 func build(ctx: Ctx, who: Entity, cell: Vector2i) -> void:
 	# The payment comes first, so a refusal or a second run has to undo it.
 	ctx.burn(who, {"gold": 1}, "building")
-	var wall: Wall = ctx.cell("walls", cell)
+	var wall: Brick = ctx.cell("walls", cell)
 	require(wall.builder.is_empty(), "taken")
 	wall.builder = ctx.name(who)
 	ctx.set_cell("walls", cell, wall)
+
+
+func dig(ctx: Ctx, _who: Entity, cell: Vector2i) -> void:
+	ctx.set_cell("walls", cell, Brick.new())
