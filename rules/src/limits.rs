@@ -132,6 +132,8 @@ pub const SEAT_KEPT: Duration = Duration::from_secs(15);
 
 /// The kinds of movers besides `walker`. Like that and sight, each has a bit in a cell's mask.
 pub const MOVERS_MAX: usize = u16::BITS as usize - 2;
+/// How long a call, a message, a portal or a sign-out waits for another region's land.
+pub const LOAN_WAIT_MAX: Duration = Duration::from_millis(marchland_region_core::LOAN_WAIT_MAX_MS);
 /// The calls of one character that wait for another region's land, or behind such a call.
 pub const WAITING_CALLS_MAX: usize = 256;
 /// See [`App::keep_cell_history_for`](crate::App::keep_cell_history_for).

@@ -18,8 +18,7 @@ use marchland_types::{RegionId, planted};
 
 use super::Carrier;
 use crate::data::{Encoded, FRAMEWORK_CODE, Stored};
-use crate::layers::postponed::LOAN_WAIT_MAX;
-use crate::limits::{MESSAGE_MAX_BYTES, MESSAGES_MAX};
+use crate::limits::{LOAN_WAIT_MAX, MESSAGE_MAX_BYTES, MESSAGES_MAX};
 use crate::mail::envelope::{Address, Envelope, Kind};
 use crate::mail::{Fallback, Prepared, Sender};
 use crate::{Ctx, Entity, Error, Message, Result};

@@ -7,7 +7,6 @@ use marchland_region_core::{INVENTORY_MAX_ITEMS, Record};
 use super::waiting::Scan;
 use super::{AssetForm, Assets, BoundTo, Goods, Lot};
 use crate::data::Stored;
-use crate::layers::postponed::Cause;
 use crate::limits::HELD_ASSETS_MAX;
 use crate::{Component, Ctx, Entity, Error, Item, ItemId, Message, Result, SavedCharacter, refuse};
 
@@ -159,13 +158,13 @@ impl Ctx<'_> {
         self.record_engine_changes();
         let may_be_renamed = self.rename_holdings(entity);
         for hook in &self.rules.app.goods.conversions {
-            let convert = |ctx: &mut Self| ctx.run_or_postpone_step(entity, Cause::Goods, |it| (hook.run)(it, entity));
+            let convert = |ctx: &mut Self| ctx.run_or_postpone_goods(entity, |it| (hook.run)(it, entity));
             if let Err(error) = self.timed(hook.name, convert) {
                 self.list_failure(hook.name, Some(entity), &error);
             }
         }
         if may_be_renamed || self.rules.app.goods.is_on && self.character_id(entity).is_some() {
-            self.run_or_postpone_step(entity, Cause::Goods, |ctx| ctx.show_goods(entity))?;
+            self.run_or_postpone_goods(entity, |ctx| ctx.show_goods(entity))?;
         }
         Ok(())
     }

@@ -12,7 +12,6 @@ use super::{AssetForm, LineClass};
 use crate::data::Stored;
 use crate::delivery::batches::{Batches, Packed};
 use crate::delivery::mailbox::Mailbox;
-use crate::layers::postponed::Cause;
 use crate::mail::{Mail, Parcel};
 use crate::shipment::{Line, Party, Shipment};
 use crate::{Ctx, Entity, Error, ItemId, Message, Result};
@@ -103,7 +102,7 @@ impl Ctx<'_> {
                 self.record_change(change);
             }
             for entity in self.take_changed() {
-                let show = |ctx: &mut Self| ctx.run_or_postpone_step(entity, Cause::Goods, |it| it.show_goods(entity));
+                let show = |ctx: &mut Self| ctx.run_or_postpone_goods(entity, |it| it.show_goods(entity));
                 if let Err(error) = self.timed("showing goods", show) {
                     self.log_failure("showing goods", &error);
                 }

@@ -4,20 +4,17 @@
 //! the main map, so a character waits for them before it leaves that. If their land does not come in time, they run
 //! when it has returned.
 
-use std::time::Duration;
-
-use marchland_region_core::{LOAN_WAIT_MAX_MS, Lane, World};
+use marchland_region_core::{Lane, World};
 
 use crate::data::Stored;
 use crate::hook::Named;
 use crate::instances::journey::Journey;
+use crate::limits::LOAN_WAIT_MAX;
 use crate::map::areas::Passing;
 use crate::map::saved::SavedObject;
 use crate::work::tasks::HookName;
 use crate::{App, Ctx, Entity, Error, MapObject, Message, Result, Time};
 
-/// How long a player is kept waiting for land.
-pub(crate) const LOAN_WAIT_MAX: Duration = Duration::from_millis(LOAN_WAIT_MAX_MS);
 /// Of one entity or region. They pile up only while a neighbour is down.
 const HOOKS_MAX: usize = 32;
 
@@ -42,7 +39,7 @@ struct Hook {
 
 #[derive(Message, Clone)]
 #[message(name = "MarchlandAwaitingCause")]
-pub(crate) enum Cause {
+enum Cause {
     Area {
         passing: Passing,
         object: SavedObject,
@@ -176,16 +173,21 @@ impl Ctx<'_> {
 
     /// Runs a step of the framework as a transaction. If it lacks land, it is repeated later. Within a handler, that
     /// fails and runs again instead.
-    pub(crate) fn run_or_postpone_step(
-        &mut self,
-        entity: Entity,
-        cause: Cause,
-        step: impl FnOnce(&mut Self) -> Result,
-    ) -> Result {
+    fn run_or_postpone_step(&mut self, entity: Entity, cause: Cause, step: impl FnOnce(&mut Self) -> Result) -> Result {
         match self.attempt_as(Some(entity), step) {
             Err(Error::Elsewhere) if !self.edits.handler.is_running => self.postpone_hook(Some(entity), cause, 0),
             result => result,
         }
+    }
+
+    /// For a conversion to goods, or for showing them.
+    pub(crate) fn run_or_postpone_goods(&mut self, entity: Entity, step: impl FnOnce(&mut Self) -> Result) -> Result {
+        self.run_or_postpone_step(entity, Cause::Goods, step)
+    }
+
+    /// Lets an entity follow its map object.
+    pub(crate) fn follow_object_or_postpone(&mut self, entity: Entity) -> Result {
+        self.with_separate_handlers(|ctx| ctx.run_or_postpone_step(entity, Cause::Patch, |it| it.follow_object(entity)))
     }
 
     /// Runs a hook of an entity or of the region, or postpones it if it lacks land or an earlier one does.

@@ -30,7 +30,6 @@ pub(crate) mod values;
 use glam::{Vec3, Vec3Swizzles};
 use marchland_region_core::Lane;
 
-use crate::layers::postponed::Cause;
 use crate::{Ctx, Entity, Result};
 
 pub use marchland_proto::patch::{Patch, PatchChange, PatchItem, PatchSubject};
@@ -50,8 +49,7 @@ impl Ctx<'_> {
     pub(crate) fn follow_patch(&mut self, entity: Entity) -> Result {
         if self.plan().is_none_or(|plan| !plan.is_removed()) {
             // Outside a lane, the hooks of all objects would share the steps of one tick.
-            let follow = |ctx: &mut Self| ctx.run_or_postpone_step(entity, Cause::Patch, |it| it.follow_object(entity));
-            self.in_lane(Lane::Timers, |ctx| ctx.with_separate_handlers(follow))?;
+            self.in_lane(Lane::Timers, |ctx| ctx.follow_object_or_postpone(entity))?;
             self.keep_on_ground(entity);
         }
         Ok(())

@@ -12,8 +12,7 @@ use marchland_types::grid::Plot;
 use super::Rules;
 use super::calls::Outcome;
 use crate::data::Stored;
-use crate::layers::postponed::LOAN_WAIT_MAX;
-use crate::limits::WAITING_CALLS_MAX;
+use crate::limits::{LOAN_WAIT_MAX, WAITING_CALLS_MAX};
 use crate::{Ctx, Entity, Error, Message, Time};
 
 /// A call that needs more plots finds the others when it runs again.

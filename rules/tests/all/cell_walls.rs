@@ -1,6 +1,6 @@
 //! Cells that block movement, paths and sight, by the kind of mover.
 
-use marchland::Wall;
+use marchland::{Vec3, Wall};
 
 use super::*;
 

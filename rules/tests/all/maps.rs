@@ -7,7 +7,7 @@ use marchland::{Content, Wall};
 use super::*;
 
 /// An open map of 40 m, with one pixel for each metre. Characters appear at (5, 5).
-fn map(path: &str, objects: &[&str]) -> Content {
+pub fn map(path: &str, objects: &[&str]) -> Content {
     let objects = String::from_iter((2..).zip(objects).map(|(id, it)| format!("<object id='{id}' {it}</object>")));
     let text = format!(
         "<map width='40' height='40' tilewidth='1' tileheight='1'>\
@@ -19,7 +19,7 @@ fn map(path: &str, objects: &[&str]) -> Content {
 }
 
 /// A square of 2 m around (x, 5).
-fn portal(name: &str, x: i32, to_map: &str, to_point: &str) -> String {
+pub fn portal(name: &str, x: i32, to_map: &str, to_point: &str) -> String {
     format!(
         "name='{name}' type='portal' x='{}' y='4' width='2' height='2'><properties>\
          <property name='to_map' value='{to_map}'/><property name='to_point' value='{to_point}'/></properties>",

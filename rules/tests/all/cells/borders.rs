@@ -3,9 +3,9 @@
 use super::*;
 
 /// Beyond the border, as seen from region 1.
-const ACROSS: IVec2 = cell(165, 50);
+pub(super) const ACROSS: IVec2 = cell(165, 50);
 
-fn two_regions(more: fn(&mut App)) -> (TestWorld, Entity) {
+pub(super) fn two_regions(more: fn(&mut App)) -> (TestWorld, Entity) {
     let mut world = TestWorld::with_grid(|app: &mut App| _ = app.plugin(game).plugin(more), 2, 1);
     let ada = builder(&mut world, "Ada", [150.0, 50.0]);
     assert_eq!(world.region_of(ada), Some(1));
@@ -13,13 +13,13 @@ fn two_regions(more: fn(&mut App)) -> (TestWorld, Entity) {
 }
 
 /// Adds 1 to the ore of a cell, so that each run shows.
-fn count(ctx: &mut Ctx, at: IVec2) -> Result {
+pub(super) fn count(ctx: &mut Ctx, at: IVec2) -> Result {
     let ore = ctx.cell::<Ground>("ground", at)?.ore + 1;
     ctx.set_cell("ground", at, Ground { kind: GRASS, ore })
 }
 
 #[track_caller]
-fn runs(world: &mut TestWorld, at: IVec2) -> u32 {
+pub(super) fn runs(world: &mut TestWorld, at: IVec2) -> u32 {
     world.advance(SECOND);
     world.cell::<Ground>("ground", at).ore
 }
@@ -201,6 +201,50 @@ fn timers_and_messages_wait_for_the_land_and_run_once() {
     assert_eq!((runs(&mut world, ACROSS + 1), kind(&mut world, refund.cell)), (1, GRASS));
     world.run(ada, |ctx| ctx.send(To::regions(), Gold { gold: 0 })).unwrap();
     assert_eq!((runs(&mut world, ACROSS + 3), world.kept().len()), (2, 0));
+}
+
+#[test]
+fn messages_keep_their_order_behind_one_that_waits() {
+    let (mut world, ada) = two_regions(|app| {
+        app.on(|ctx, who, Gold { gold }| {
+            ctx.get_mut::<Purse>(who).map(|purse| purse.gold = purse.gold * 10 + gold)?;
+            if gold == 1 { count(ctx, ACROSS) } else { Ok(()) }
+        });
+    });
+    for gold in 1..=6 {
+        world.run(ada, move |ctx| ctx.send(ada, Gold { gold })).unwrap();
+    }
+    assert_eq!((runs(&mut world, ACROSS), world.get::<Purse>(ada).gold), (1, 123_456));
+}
+
+#[test]
+fn a_call_waits_until_its_region_can_read_what_newer_rules_have_written() {
+    let (mut world, ada) = two_regions(|app| {
+        app.route("read", |ctx, _, at: IVec2| ctx.cell::<Ground>("ground", at).map(drop));
+    });
+    let next = |app: &mut App| {
+        app.plugin(routes).layer::<patches::Named>("ground");
+        app.route("read", |ctx, _, at: IVec2| ctx.cell::<patches::Named>("ground", at).map(drop));
+        app.on_upgraded(|ctx| match ctx.area().is_some_and(|[low, _]| low.x > 0.0) {
+            true => ctx.set_cell("ground", ACROSS, patches::Named { name: "new".into() }),
+            false => Ok(()),
+        });
+    };
+    let mut call = None;
+    let between = |world: &mut TestWorld| {
+        world.advance(SECOND / 2);
+        call = Some(world.begin(ada, "read", ACROSS));
+        world.advance(SECOND / 2);
+    };
+    world.upgrade_in_steps(next, &[2, 1], between).unwrap();
+    world.outcome(call.unwrap()).unwrap();
+}
+
+#[test]
+fn a_query_of_land_that_is_out_of_reach_fails_instead_of_guessing() {
+    let (mut world, ada) = two_regions(|_| {});
+    world.set_cell("ground", cell(315, 50), ground(WALL));
+    assert_contains(world.run(ada, |ctx| Ok(ctx.is_free(Vec2::new(315.5, 50.5)))).unwrap_err(), "too far");
 }
 
 #[test]

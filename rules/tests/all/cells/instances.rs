@@ -6,8 +6,8 @@ use super::*;
 struct Plot;
 
 #[derive(Message)]
-struct Visit {
-    id: String,
+pub(super) struct Visit {
+    pub(super) id: String,
 }
 
 /// Homes persist, and any idle one is parked.

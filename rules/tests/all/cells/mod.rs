@@ -1,6 +1,8 @@
 //! Layers of cells: a small game of digging, building and farming, and what holds for it in one region.
 
 mod borders;
+mod history;
+mod hooks;
 mod instances;
 mod patches;
 mod setup;

@@ -8,8 +8,8 @@ const BUILT: IVec2 = cell(30, 30);
 /// The next version of [`Ground`].
 #[derive(Message, Default, Debug, PartialEq)]
 #[message(name = "Ground", from = GroundV1)]
-struct Named {
-    name: String,
+pub(super) struct Named {
+    pub(super) name: String,
 }
 
 #[derive(Message)]
@@ -144,6 +144,30 @@ fn a_new_generator_changes_only_unexplored_land_but_new_tests_apply_everywhere()
     assert_eq!([cell(31, 30), BUILT, cell(300, 30)].map(|at| kind(&mut world, at)), [GRASS, WALL, WHEAT]);
     assert!(is_free(&mut world, ada));
     assert_eq!(world.cell_seen_by(ada, "ground", cell(30, 10)), Some(Ground { kind: ROCK, ore: 7 }));
+}
+
+#[test]
+fn a_patch_with_a_broken_generator_is_refused_although_the_players_land_is_explored() {
+    let (mut world, _) = start(game);
+    type Generator = fn(&mut Chunk<Ground>) -> Result;
+    let generators: [(Generator, &str); 3] = [
+        (|_| refuse("no noise"), "layer `ground` cannot generate chunk"),
+        (|chunk| (chunk.cells().position.x < 288).or_refuse("off the table"), "off the table"),
+        (|chunk| panic!("no biome for {}", chunk.map()), "no biome for world"),
+    ];
+    for (generator, cause) in generators {
+        let broken = |app: &mut App| _ = app.plugin(routes).version(2).layer("ground").generate(generator);
+        assert_contains(world.publish(broken).unwrap_err(), cause);
+    }
+}
+
+#[test]
+fn a_first_layer_that_a_patch_adds_has_one_seed_in_all_regions() {
+    let mut world = TestWorld::with_grid(routes, 2, 1);
+    let seeded = |chunk: &mut Chunk<Ground>| chunk.fill(ground(chunk.seed() as u32));
+    world.upgrade(|app: &mut App| _ = app.plugin(routes).layer("ground").generate(seeded)).unwrap();
+    world.advance(SECOND);
+    assert_eq!(kind(&mut world, cell(0, 0)), kind(&mut world, cell(319, 0)));
 }
 
 #[test]

@@ -1,0 +1,317 @@
+//! A game master sees who has changed a cell, and reverts one player's edits.
+
+use serde_json::Value as Json;
+
+use super::instances::{leave, open_homes, visit};
+use super::patches::Named;
+use super::*;
+
+const FIELD: IVec2 = cell(30, 30);
+const DAY: Duration = Duration::from_hours(24);
+
+#[derive(Component)]
+struct Bomb;
+
+#[derive(Message)]
+struct Explode;
+
+fn fill(ctx: &mut Ctx, cells: IRect, kind: u32) -> Result {
+    cells.iter().try_for_each(|at| ctx.set_cell("ground", at, ground(kind)))
+}
+
+/// Turns its cell into rock, and sets off the bomb on the next cell.
+fn explode(ctx: &mut Ctx, bomb: Entity, _: Explode) -> Result {
+    let at = ctx.cell_at(ctx.position(bomb)?)?;
+    ctx.despawn(bomb)?;
+    fill(ctx, at.into(), ROCK)?;
+    ctx.occupant(at + IVec2::X)?.map_or(Ok(()), |next| ctx.send(next, Explode))
+}
+
+fn place_bomb(ctx: &mut Ctx, at: IVec2) -> Result<Entity> {
+    let bomb = ctx.spawn(ctx.cell_center(at)?, Bomb)?;
+    ctx.occupy(bomb, at, false).map(|()| bomb)
+}
+
+fn tools(app: &mut App) {
+    app.component::<Bomb>().on(explode);
+    app.route("paint", |ctx, _, order: Paint| paint(ctx, order));
+    app.route("sow", |ctx, _, cells: IRect| fill(ctx, cells, WHEAT));
+    app.route("store_bomb", |ctx, _, at: IVec2| place_bomb(ctx, at).map(drop));
+    app.route("light_bomb", |ctx, _, at: IVec2| {
+        let bomb = place_bomb(ctx, at)?;
+        ctx.after(SECOND, bomb, Explode)
+    });
+    app.route("push", |ctx, _, at: IVec2| {
+        let occupant = ctx.occupant(at)?.or_refuse("nothing is there")?;
+        ctx.occupy(occupant, at + cell(10, 0), true)
+    });
+}
+
+fn griefable(app: &mut App) {
+    app.plugin(game).plugin(tools);
+}
+
+fn start(game: impl Plugin) -> (TestWorld, Entity, Entity) {
+    let mut world = TestWorld::new(game);
+    let [ada, bob] = ["Ada", "Bob"].map(|name| builder(&mut world, name, [20.0, 20.0]));
+    (world, ada, bob)
+}
+
+fn set(world: &mut TestWorld, who: Entity, at: IVec2, kind: u32) {
+    world.act(who, "paint", Paint { cell: at, kind }).unwrap();
+}
+
+fn point(at: IVec2) -> Json {
+    json!({ "x": at.x, "y": at.y })
+}
+
+fn area(position: IVec2, size: IVec2) -> Json {
+    json!({ "area": { "position": point(position), "size": point(size) } })
+}
+
+fn everywhere() -> Json {
+    area(IVec2::ZERO, IVec2::splat(320))
+}
+
+#[track_caller]
+fn ask(world: &mut TestWorld, command: &str, key: &str, arguments: Json) -> Json {
+    world.advance(SECOND / 4);
+    world.service_command(command, key, arguments).unwrap()
+}
+
+/// The counts of a report, such as `2 Restored`.
+fn counts(report: &Json) -> Vec<String> {
+    let tallies = report["outcomes"].as_array().unwrap().iter();
+    let mut counts = Vec::from_iter(tallies.map(|it| format!("{} {}", it["count"], it["outcome"].as_str().unwrap())));
+    counts.sort();
+    counts
+}
+
+#[track_caller]
+fn revert(world: &mut TestWorld, name: &str, arguments: Json) -> Vec<String> {
+    counts(&ask(world, "cells.revert", name, arguments))
+}
+
+/// One field of each edit of a cell.
+#[track_caller]
+fn history(world: &mut TestWorld, at: IVec2, field: &str) -> Vec<Json> {
+    let page = ask(world, "cells.history", "", json!({ "cell": point(at) }));
+    page["edits"].as_array().unwrap().iter().map(|edit| edit[field].clone()).collect()
+}
+
+#[test]
+fn a_revert_has_a_preview_and_leaves_later_work_alone() {
+    let (mut world, ada, bob) = start(griefable);
+    let cells = [0, 1, 2, 3, 4, 5].map(|x| FIELD + cell(x, 0));
+    let [own, twice, overwritten, regrown, built_on, between] = cells;
+    set(&mut world, bob, own, WHEAT);
+    cells.into_iter().for_each(|at| set(&mut world, ada, at, WALL));
+    set(&mut world, ada, twice, ROCK);
+    set(&mut world, bob, overwritten, WHEAT);
+    set(&mut world, bob, overwritten, WALL);
+    world.set_cell("ground", regrown, ground(WHEAT));
+    world.act(bob, "store_bomb", built_on).unwrap();
+    world.set_cell("ground", between, ground(WHEAT));
+    set(&mut world, ada, between, ROCK);
+    let kinds = |world: &mut TestWorld| cells.map(|at| kind(world, at));
+
+    let preview = ask(&mut world, "cells.preview", "Ada", everywhere());
+    assert_eq!(counts(&preview), ["3 Restored", "4 ChangedLater"]);
+    assert_eq!(kinds(&mut world), [WALL, ROCK, WALL, WHEAT, WALL, ROCK]);
+    assert_eq!(ask(&mut world, "cells.revert", "Ada", everywhere()), preview);
+    assert_eq!(kinds(&mut world), [WHEAT, GRASS, WALL, WHEAT, WALL, WHEAT]);
+
+    assert_eq!(history(&mut world, own, "name"), ["Ada", "Ada", "Bob"]);
+    assert_eq!(history(&mut world, own, "is_revert"), [true, false, false]);
+    assert_eq!(history(&mut world, own, "before")[0], json!({ "kind": WALL, "ore": 0 }).to_string());
+    assert_eq!(revert(&mut world, "Ada", everywhere()), ["4 ChangedLater"]);
+    assert_eq!(kinds(&mut world), [WHEAT, GRASS, WALL, WHEAT, WALL, WHEAT]);
+
+    // Edits that were undone no longer protect their cells.
+    assert_eq!(revert(&mut world, "Bob", everywhere()), ["1 Removed", "1 Restored"]);
+    assert_eq!(revert(&mut world, "Ada", area(built_on, IVec2::ONE)), ["1 Restored"]);
+    assert_eq!([own, built_on].map(|at| kind(&mut world, at)), [GRASS; 2]);
+}
+
+#[test]
+fn a_revert_keeps_to_its_area_and_period() {
+    let (mut world, ada, _) = start(griefable);
+    let [early, inside, late, outside] = [0, 1, 2, 3].map(|x| FIELD + cell(x, 0));
+    [early, inside].into_iter().for_each(|at| set(&mut world, ada, at, WHEAT));
+    world.advance(SECOND);
+    let mut arguments = area(early, cell(3, 1));
+    arguments["from"] = json!(world.now().unix_ms());
+    [inside, outside].into_iter().for_each(|at| set(&mut world, ada, at, WALL));
+    arguments["until"] = json!(world.now().unix_ms());
+    world.advance(SECOND);
+    [inside, late].into_iter().for_each(|at| set(&mut world, ada, at, ROCK));
+    assert_eq!(revert(&mut world, "Ada", arguments), ["1 Restored"]);
+    assert_eq!([early, inside, late, outside].map(|at| kind(&mut world, at)), [WHEAT, WHEAT, ROCK, WALL]);
+
+    let mistakes = [
+        ("area", area(FIELD, cell(0, 5))["area"].clone(), "1 to 2048 cells"),
+        ("area", area(FIELD, cell(1, 2049))["area"].clone(), "1 to 2048 cells"),
+        ("from", json!(2), "ends before it starts"),
+        ("map", json!("cave"), "there is no map \"cave\""),
+        ("instance", json!("1"), "the template of the instance"),
+    ];
+    for (field, value, cause) in mistakes {
+        let mut arguments = everywhere();
+        arguments["until"] = json!(1);
+        arguments[field] = value;
+        assert_contains(world.service_command("cells.revert", "Ada", arguments).unwrap_err(), cause);
+    }
+    assert_contains(world.service_command("cells.revert", "Eve", everywhere()).unwrap_err(), "no character");
+    assert!(revert(&mut world, "Ada", area(IVec2::MAX, cell(9, 9))).is_empty());
+}
+
+#[test]
+fn an_explosion_is_credited_to_the_player_who_has_started_it() {
+    let mut world = TestWorld::with_grid(griefable, 2, 1);
+    let ada = builder(&mut world, "Ada", [150.0, 50.0]);
+    let bob = builder(&mut world, "Bob", [170.0, 50.0]);
+    let [lit, stored] = [cell(159, 60), cell(160, 60)];
+    world.act(bob, "store_bomb", stored).unwrap();
+    world.act(ada, "light_bomb", lit).unwrap();
+    world.leave(ada);
+    world.advance(2 * SECOND);
+    assert_eq!([lit, stored].map(|at| kind(&mut world, at)), [ROCK; 2]);
+    assert_eq!(history(&mut world, stored, "name"), ["Ada", "Bob", "Ada"]);
+    assert_eq!(history(&mut world, stored, "layer"), ["(entity)", "(entity)", "ground"]);
+    assert_eq!(revert(&mut world, "Ada", everywhere()), ["1 NotPutBack", "2 Restored"]);
+    assert_eq!([lit, stored].map(|at| kind(&mut world, at)), [GRASS; 2]);
+}
+
+#[test]
+fn placed_entities_are_removed_unless_they_hold_goods_and_no_goods_move() {
+    let (mut world, ada, bob) = start(griefable);
+    let [empty, filled, pushed] = [cell(30, 30), cell(40, 30), cell(50, 30)];
+    for (who, corner) in [(ada, empty), (ada, filled), (bob, pushed)] {
+        world.act(who, "house", corner).unwrap();
+    }
+    let [chest, foreign] = [filled, pushed].map(|at| world.occupant(at).unwrap().unwrap());
+    world.mint(chest, ("stone", 3));
+    world.act(ada, "push", pushed).unwrap();
+
+    // The area has only a corner of the first house.
+    let arguments = area(cell(33, 33), cell(1, 1));
+    assert_eq!(counts(&ask(&mut world, "cells.preview", "Ada", arguments.clone())), ["1 Removed"]);
+    assert_eq!(world.all::<House>().len(), 3);
+    assert_eq!(revert(&mut world, "Ada", arguments), ["1 Removed"]);
+    let report = ask(&mut world, "cells.revert", "Ada", everywhere());
+    assert_eq!(counts(&report), ["1 HoldsGoods", "2 NotPutBack"]);
+    let kept = report["outcomes"].as_array().unwrap().iter().find(|it| it["outcome"] == "HoldsGoods").unwrap();
+    assert_eq!(kept["first"], json!([{ "cell": point(filled), "layer": "(entity)", "entity": chest.to_string() }]));
+    assert_eq!(world.all::<House>(), [chest, foreign]);
+    assert_eq!([ada, chest].map(|who| world.balance(who, "stone")), [90, 3]);
+}
+
+#[test]
+fn a_revert_crosses_borders_in_small_steps_and_survives_restarts() {
+    let mut world = TestWorld::with_grid(griefable, 2, 2);
+    let ada = builder(&mut world, "Ada", [150.0, 150.0]);
+    let field = IRect::around(cell(160, 160), 10);
+    world.act(ada, "sow", field).unwrap();
+    world.act(ada, "house", cell(158, 158)).unwrap();
+    // It has more edits than a page.
+    (0..100).for_each(|step| _ = world.begin(ada, "paint", Paint { cell: cell(151, 151), kind: 4 + step }));
+    world.settle();
+    world.redraw(1, 2);
+    let first = ask(&mut world, "cells.history", "", json!({ "cell": point(cell(151, 151)) }));
+    let second =
+        ask(&mut world, "cells.history", "", json!({ "cell": point(cell(151, 151)), "before": first["next"] }));
+    assert_eq!(first["edits"][49]["before"], second["edits"][0]["after"]);
+
+    world.restart_after_each_tick(true);
+    assert_eq!(revert(&mut world, "Ada", everywhere()), ["1 Removed", "441 Restored"]);
+    world.restart_after_each_tick(false);
+    assert!(field.iter().all(|at| kind(&mut world, at) == GRASS));
+    assert_eq!(world.occupant(cell(161, 161)), Ok(None));
+    let [north, south] = [cell(150, 150), cell(150, 159)].map(|at| history(&mut world, at, "time")[0].clone());
+    assert!(north.as_u64() < south.as_u64(), "one region has undone both in one tick");
+}
+
+#[test]
+fn a_revert_wakes_a_parked_instance_and_changes_no_other_map() {
+    let (mut world, ada, _) = start(|app: &mut App| _ = app.plugin(griefable).plugin(open_homes));
+    set(&mut world, ada, FIELD, WALL);
+    for id in ["first", "second"] {
+        visit(&mut world, ada, id);
+        set(&mut world, ada, FIELD, WALL);
+        assert!(leave(&mut world, ada));
+    }
+    let mut arguments = everywhere();
+    arguments["map"] = json!("home");
+    arguments["instance"] = json!("first");
+    assert_eq!(revert(&mut world, "Ada", arguments), ["1 Restored"]);
+    assert_eq!(kind(&mut world, FIELD), WALL);
+    for (id, expected) in [("first", GRASS), ("second", WALL)] {
+        visit(&mut world, ada, id);
+        assert_eq!(world.cell_seen_by(ada, "ground", FIELD), Some(ground(expected)));
+        leave(&mut world, ada);
+    }
+}
+
+#[test]
+fn earlier_values_are_read_through_migrations() {
+    let (mut world, ada, _) = start(griefable);
+    let [before_patch, across_patch] = [cell(30, 10), cell(31, 10)];
+    [before_patch, across_patch].into_iter().for_each(|at| set(&mut world, ada, at, GRASS));
+    let patched = |app: &mut App| {
+        app.plugin(routes).plugin(tools).layer::<Named>("ground");
+        app.route("name", |ctx, _, at: IVec2| ctx.set_cell("ground", at, Named { name: "pit".into() }));
+    };
+    world.publish(patched).unwrap();
+    world.act(ada, "name", across_patch).unwrap();
+    assert_eq!(history(&mut world, before_patch, "before"), [r#"{"name":"kind 1*******"}"#]);
+    assert_eq!(revert(&mut world, "Ada", everywhere()), ["2 Restored"]);
+    for at in [before_patch, across_patch] {
+        assert_eq!(world.cell::<Named>("ground", at).name, "kind 1*******");
+    }
+}
+
+#[test]
+fn edits_are_exported_erased_and_deleted_when_they_expire() {
+    let (mut world, ada, bob) = start(|app: &mut App| _ = app.plugin(griefable).keep_cell_history_for(2 * DAY));
+    world.settle();
+    let records = world.service_records();
+    // They are in two blocks, and fill more batches than one handler deletes.
+    world.act(ada, "sow", IRect::new(FIELD, cell(40, 20))).unwrap();
+    set(&mut world, bob, FIELD, WALL);
+    world.settle();
+    let exported = |world: &mut TestWorld, who| {
+        let parts = world.export(who).into_iter().filter(|part| part["service"] == "cell_history");
+        Vec::from_iter(parts.flat_map(|part| part["data"]["edits"].as_array().unwrap().clone()))
+    };
+    let cells = Vec::from_iter(exported(&mut world, ada).iter().map(|edit| edit["cell"].to_string()));
+    assert_eq!((cells.len(), BTreeSet::from_iter(&cells).len()), (800, 800));
+    assert_eq!(exported(&mut world, bob)[0]["after"], json!({ "kind": WALL, "ore": 0 }));
+
+    world.erase(ada);
+    world.advance(SECOND);
+    assert_eq!(history(&mut world, FIELD, "name"), ["Bob"]);
+    assert!(history(&mut world, FIELD + cell(33, 19), "name").is_empty());
+
+    world.restart(DAY);
+    set(&mut world, bob, FIELD, ROCK);
+    assert_eq!(history(&mut world, FIELD, "name").len(), 2);
+    world.restart(DAY + SECOND);
+    assert_eq!(history(&mut world, FIELD, "name").len(), 1);
+    for left in [1, 0] {
+        world.restart(DAY / 2 + DAY / 10);
+        world.advance(SECOND);
+        assert_eq!(exported(&mut world, bob).len(), left);
+    }
+    assert!(world.service_records() <= records, "{} records, of {records}", world.service_records());
+}
+
+#[test]
+fn edits_wait_while_the_services_are_unreachable() {
+    let (mut world, ada, _) = start(griefable);
+    world.hold_messages(1, true);
+    set(&mut world, ada, FIELD, WALL);
+    assert!(history(&mut world, FIELD, "name").is_empty());
+    world.restart(SECOND);
+    world.hold_messages(1, false);
+    assert_eq!(history(&mut world, FIELD, "name"), ["Ada"]);
+}
