@@ -63,8 +63,14 @@ impl Binary {
 
     /// Chooses one of the games in `broken-services/main.rs`.
     #[must_use]
-    pub fn with_game(mut self, game: &str) -> Self {
-        self.environment.push((GAME_VARIABLE.into(), game.into()));
+    pub fn with_game(self, game: &str) -> Self {
+        self.with_variable(GAME_VARIABLE, game)
+    }
+
+    /// Sets a variable in the environment of each of its processes.
+    #[must_use]
+    pub fn with_variable(mut self, name: &str, value: &str) -> Self {
+        self.environment.push((name.into(), value.into()));
         self
     }
 

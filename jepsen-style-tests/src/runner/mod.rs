@@ -23,7 +23,7 @@ use serde_json::json;
 use self::rounds::Schedule;
 use crate::cluster::Binary;
 use crate::testbed::Setup;
-use crate::workload::{PLANT_VARIABLE, RULES_VARIABLE};
+use crate::workload::{LAYER_VARIABLE, PLANT_VARIABLE, RULES_VARIABLE};
 use crate::{nemesis, workload};
 
 /// Stands for every workload, or for every nemesis that the machine permits.
@@ -126,8 +126,10 @@ pub fn main() -> ExitCode {
             marchland_types::planted::install_in_process(bug);
         }
         let version = std::env::var(RULES_VARIABLE).ok().and_then(|version| version.parse().ok());
+        let has_layer = std::env::var_os(LAYER_VARIABLE).is_some();
         let game = move |app: &mut App| {
-            app.version(version.unwrap_or(1)).plugin(workload::game).plugin(nemesis::publish::plugin);
+            workload::game(app.version(version.unwrap_or(1)), has_layer);
+            app.plugin(nemesis::publish::plugin);
         };
         return App::publishable("jepsen", game).run();
     }
@@ -143,8 +145,13 @@ async fn run(args: RunArgs) -> anyhow::Result<ExitCode> {
     let is_chosen = |names: &[String], name: &str| names.iter().any(|chosen| chosen == name || chosen == ALL);
     let (seed, words) = (seed_or_time(args.seed), Vec::from_iter(std::env::args().skip(1)).join(" "));
     let program = std::env::current_exe()?;
+    let workloads = Vec::from_iter(workload::all().filter(|it| is_chosen(&args.workload, it.name)));
+    let mut binary = Binary::at(program.to_str().context("the program's path is not UTF-8")?)?;
+    if workloads.iter().any(|workload| workload.needs_layer()) {
+        binary = binary.with_variable(LAYER_VARIABLE, "1");
+    }
     let setup = Setup {
-        binary: Binary::at(program.to_str().context("the program's path is not UTF-8")?)?,
+        binary,
         nodes: args.nodes,
         grid: args.grid,
         plant: selftest::CASES.iter().map(|case| case.bug).find(|bug| args.plant.as_deref() == Some(*bug)),
@@ -157,7 +164,7 @@ async fn run(args: RunArgs) -> anyhow::Result<ExitCode> {
             if args.seed.is_some() { String::new() } else { format!(" --seed {seed}") }
         ),
         seed,
-        workloads: workload::all().filter(|it| is_chosen(&args.workload, it.name)).collect(),
+        workloads,
         clients: args.clients as usize,
         nemeses: nemesis::ALL.iter().filter(|it| is_chosen(&args.nemesis, it.name)).collect(),
         may_skip: args.nemesis.iter().any(|name| name == ALL),

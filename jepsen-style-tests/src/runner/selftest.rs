@@ -24,7 +24,7 @@ pub struct Case {
     kinds: &'static [Kind],
 }
 
-pub const CASES: [Case; 12] = [
+pub const CASES: [Case; 13] = [
     Case {
         name: "stale read",
         bug: "stale-service-read",
@@ -66,6 +66,13 @@ pub const CASES: [Case; 12] = [
         workload: "register",
         faults: "--nemesis degraded-move --rounds 2 --fault-seconds 10",
         kinds: &[Kind::Unavailable],
+    },
+    Case {
+        name: "a chunk that is generated again",
+        bug: "chunk-generated-again",
+        workload: "cell-register",
+        faults: "--nemesis split,merge --rounds 4",
+        kinds: &[Kind::NotLinearizable],
     },
     of_goods("a trade that duplicates goods", "trade-duplicates", &[Kind::Duplicated]),
     of_goods("a trade that loses goods", "trade-loses", &[Kind::Lost]),

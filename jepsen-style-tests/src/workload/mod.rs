@@ -28,6 +28,8 @@ pub use self::client::{Client, Course};
 pub const RULES_VARIABLE: &str = "MARCHLAND_JEPSEN_RULES";
 /// The planted bug that it runs with.
 pub const PLANT_VARIABLE: &str = "MARCHLAND_JEPSEN_PLANT";
+/// Set if its game has the layer of `cell-register`. Other runs do not pay for exploring and copying chunks.
+pub const LAYER_VARIABLE: &str = "MARCHLAND_JEPSEN_LAYER";
 const SIDE_M: f32 = 480.0;
 
 /// Those of the test game.
@@ -106,6 +108,10 @@ pub fn check(history: &History) -> Vec<Anomaly> {
 }
 
 impl Workload {
+    pub fn needs_layer(&self) -> bool {
+        self.name == register::IN_CELLS.name
+    }
+
     fn judge(&self, ops: &Ops<'_>) -> Vec<(Kind, String)> {
         let undecided = |error| vec![(Kind::Undecided, format!("the history cannot be decoded: {error:#}"))];
         let succeeded = BTreeSet::from_iter(ops.0.iter().filter(|op| op.outcome == Outcome::Ok).map(|op| &*op.name));
@@ -116,9 +122,9 @@ impl Workload {
 }
 
 /// The test game.
-pub fn game(app: &mut App) {
+pub fn game(app: &mut App, has_layer: bool) {
     app.open_ground(SIDE_M).max_speed(10.0).services().plugin(client::plugin);
-    all().for_each(|workload| (workload.rules)(app));
+    all().filter(|workload| has_layer || !workload.needs_layer()).for_each(|workload| (workload.rules)(app));
 }
 
 /// Spawns an entity wherever a site can be.
@@ -156,7 +162,7 @@ mod sample {
 
     #[test]
     fn an_empty_or_malformed_history_is_not_a_pass() {
-        App::new("test").plugin(game).build().unwrap();
+        App::new("test").plugin(|app: &mut App| game(app, true)).build().unwrap();
         for workload in all().chain([&demo::WORKLOAD]) {
             assert!(workload.judge(&Ops(Vec::new())).iter().any(|(kind, _)| *kind == Kind::NeverSucceeded));
             let malformed =
