@@ -20,6 +20,15 @@ pub(super) enum Next {
     Wait(String),
 }
 
+/// Fails unless one region can hold the land of two.
+fn check_land([one_bytes, other_bytes]: [u64; 2]) -> Result<(), String> {
+    let [found, most] = [one_bytes.saturating_add(other_bytes), LAND_MAX_BYTES].map(|bytes| bytes.div_ceil(1 << 20));
+    if found > most {
+        return Err(format!("{found} MiB of explored land do not fit: a region holds {most} MiB"));
+    }
+    Ok(())
+}
+
 impl<S: Seams> Operations<S> {
     pub(super) async fn next(&self, operation: &Operation, all: &DirectoryOperations) -> Next {
         let prepares = operation.state() == OperationState::Preparing;
@@ -114,9 +123,7 @@ impl<S: Seams> Operations<S> {
         if land_bytes == 0 {
             return Ok(None);
         }
-        let land_bytes = land_bytes.saturating_add(self.running(into).await?.land_bytes);
-        let [found, most] = [land_bytes, LAND_MAX_BYTES].map(|bytes| bytes.div_ceil(1 << 20));
-        Ok((found > most).then(|| format!("{found} MiB of explored land do not fit: a region holds {most} MiB")))
+        Ok(check_land([land_bytes, self.running(into).await?.land_bytes]).err())
     }
 
     async fn redraw(&self, [from, to]: [u32; 2]) -> Result<Step, String> {
@@ -137,5 +144,17 @@ impl<S: Seams> Operations<S> {
             0 => Ok(Step::Done(String::new())),
             left => Err(format!("region {from} has {left} entities to hand off")),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_regions_merge_only_if_their_land_fits_into_one() {
+        assert_eq!(check_land([600 << 20, 40 << 20]), Ok(()));
+        let refusal = check_land([600 << 20, (40 << 20) + 1]).unwrap_err();
+        assert_eq!(refusal, "641 MiB of explored land do not fit: a region holds 640 MiB");
     }
 }
