@@ -2,6 +2,7 @@
 //!
 //! `cargo run --release -p marchland-region-core --example layer_cost [CHUNKS..]` compares regions of 100,000 and of
 //! 1,000,000 chunks with one of 100. Each plot has a generated layer with seven values, and the layer of occupants.
+//! It also prints the memory for other numbers of values.
 
 #![allow(clippy::disallowed_methods, reason = "measures with the machine's clock")]
 
@@ -13,14 +14,15 @@ use std::time::Instant;
 use bytes::Bytes;
 use marchland_region_core::testing::{Quarry, Script};
 use marchland_region_core::{
-    Action, BadParameters, CharacterId, Context, Effects, EntityId, Game, LogIndex, OpenGround, Plot, Refusal, Region,
-    Registry, Spawn,
+    Action, BadParameters, CharacterId, Context, Draft, Effects, EntityId, Game, Layer, LogIndex, OpenGround, Plot,
+    Refusal, Region, Registry, Spawn, mix,
 };
 
 /// The regions take turns for this many rounds, so that a busy machine slows all of them alike.
 const ROUNDS: usize = 41;
 const TICKS_PER_ROUND: usize = 500;
 const PLAYERS: u64 = 10;
+const VALUES: u64 = 7;
 
 static ALLOCATED_BYTES: AtomicUsize = AtomicUsize::new(0);
 
@@ -52,6 +54,8 @@ static ALLOCATOR: Counting = Counting;
 /// A world of 64 km whose north-west corner is explored from the start.
 struct Explored {
     plots: usize,
+    /// The distinct values in each chunk.
+    values: u64,
 }
 
 impl Game for Explored {
@@ -66,8 +70,16 @@ impl Game for Explored {
     }
 
     fn components(&self, registry: &mut Registry) {
-        let [ground, _] = Quarry { has_rocks: true, ..Quarry::default() }.layers();
-        registry.add_layer(ground);
+        let values = self.values;
+        let generate = move |draft: &mut Draft<'_>| {
+            for cell @ [x, z] in draft.cells().cells() {
+                let ore = mix(x as u64, z as u64) % values;
+                draft.set(cell, &[Quarry::GRASS, ore as u8]).map_err(|error| error.to_string())?;
+            }
+            Ok(())
+        };
+        let [ground, _] = Quarry::default().layers();
+        registry.add_layer(Layer { generate: Some(Arc::new(generate)), ..ground });
     }
 
     fn ground(&self, _parameters: &[u8]) -> Result<OpenGround, BadParameters> {
@@ -99,8 +111,8 @@ struct Replica {
 }
 
 impl Replica {
-    fn new(chunks: usize) -> Self {
-        let game = Arc::new(Explored { plots: chunks / 2 });
+    fn new(chunks: usize, values: u64) -> Self {
+        let game = Arc::new(Explored { plots: chunks / 2, values });
         let mut script = Script::new(&*game, Vec::new());
         (1..=PLAYERS).for_each(|character| script.enter(character, "digger"));
         script.tick();
@@ -157,9 +169,13 @@ fn main() {
     if sizes.is_empty() {
         sizes = vec![100_000, 1_000_000];
     }
+    for values in [1, 4, 16, 32, 256] {
+        let bytes = Replica::new(4000, values).bytes_per_cell;
+        println!("{values:>3} values in each chunk: {bytes:.2} bytes for each explored cell");
+    }
     for chunks in sizes {
-        let mut small = Replica::new(100);
-        let mut large = Replica::new(chunks.max(100));
+        let mut small = Replica::new(100, VALUES);
+        let mut large = Replica::new(chunks.max(100), VALUES);
         println!("{} chunks, {PLAYERS} players", large.region.world().chunk_count());
         compare_ticks("idle tick", &mut small, &mut large, false);
         compare_ticks("tick with an edit", &mut small, &mut large, true);

@@ -1,4 +1,5 @@
-//! Random edits, huts, maps, rules and delays, compared with a plain map. `PROPTEST_CASES` sets the number of seeds.
+//! Random edits, huts, maps, rules, delays and skipped entries, compared with a plain map. `PROPTEST_CASES` sets the
+//! number of seeds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -106,6 +107,8 @@ impl Run {
             }
             20..25 => self.begin_work(Quarry::BUILD),
             25..29 => self.demolish(),
+            // A stopped region would skip the next upgrade instead of a tick.
+            29 if self.shire.country.effects.contains_key(&RegionId(region)) => self.shire.country.skip_next(region),
             _ => self.begin_work(Quarry::SET),
         }
     }
@@ -187,26 +190,31 @@ impl Run {
     }
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig {
-        cases: 3,
-        max_shrink_iters: 0,
-        failure_persistence: None,
-        rng_seed: RngSeed::Fixed(1),
-        ..ProptestConfig::default()
-    })]
-
-    #[test]
-    fn no_edit_is_undone_and_no_plot_is_generated_twice(seed: u64) {
-        let mut run = Run::new(seed);
-        for tick in 0..TICKS {
-            run.disturb();
-            run.tick();
-            if tick % 5 == 0 {
-                assert_eq!(run.shire.country.layer_faults(), [""; 0], "in tick {tick}");
-            }
+fn check_seed(seed: u64) {
+    let mut run = Run::new(seed);
+    for tick in 0..TICKS {
+        run.disturb();
+        run.tick();
+        if tick % 5 == 0 {
+            assert_eq!(run.shire.country.layer_faults(), [""; 0], "in tick {tick}");
         }
-        run.calm();
-        run.check_end();
     }
+    run.calm();
+    run.check_end();
+}
+
+fn config(cases: u32, first_seed: u64) -> ProptestConfig {
+    let rng_seed = RngSeed::Fixed(first_seed);
+    ProptestConfig { cases, max_shrink_iters: 0, failure_persistence: None, rng_seed, ..ProptestConfig::default() }
+}
+
+#[test]
+fn no_edit_is_undone_and_no_plot_is_generated_twice() {
+    proptest!(config(1, 1), |(seed: u64)| check_seed(seed));
+}
+
+#[test]
+#[ignore = "takes two minutes"]
+fn many_more_seeds_undo_no_edit_and_generate_no_plot_twice() {
+    proptest!(config(60, 2), |(seed: u64)| check_seed(seed));
 }
