@@ -51,12 +51,15 @@ const FIGURE_PX = 18;
 /** Room for a large sprite with its name, and for an entity that is drawn behind its newest position. */
 const MARGIN_M = 10;
 const DIMMED = 0.35;
+/** A field of crops would otherwise be covered with text. */
+const NAMED_THINGS_MAX = 32;
 const NAME_PX = 13;
 const LINE_PX = 15;
 const BUBBLE_PX = 190;
 const BUBBLE_LINES_MAX = 4;
 const [INK, PAPER, GOLD] = ['#2b2433', '#fdf6e3', '#f7d154'];
 const fontOf = (/** @type {number} */ size) => `600 ${size}px system-ui, sans-serif`;
+const isFigure = (/** @type {Shown} */ { sprite }) => Boolean(sprite && SPRITES[sprite][4] === FIGURE_FRAMES);
 
 export class Drawing {
   #canvas;
@@ -348,23 +351,28 @@ export class Drawing {
   }
 
   /**
-   * Where the names of figures would overlap, only the one nearest to the player is drawn.
+   * Where the names of two figures or of two other things would overlap, only the one nearest to the player is drawn.
    * @param {Scene} scene
    */
   #drawNames({ entities, centre }) {
     const distance = (/** @type {Shown} */ { x, z, own }) => (own ? -1 : Math.hypot(x - centre[0], z - centre[1]));
+    const named = entities.filter(({ name }) => name).sort((a, b) => distance(a) - distance(b));
+    this.#drawNamesOf(named.filter((entity) => !isFigure(entity)).slice(0, NAMED_THINGS_MAX));
+    this.#drawNamesOf(named.filter(isFigure));
+  }
+
+  /** @param {Shown[]} entities - nearest first */
+  #drawNamesOf(entities) {
     /** @type {number[][]} */
     const taken = [];
     this.#context.font = fontOf(NAME_PX);
-    for (const entity of entities.filter(({ name }) => name).sort((a, b) => distance(a) - distance(b))) {
+    for (const entity of entities) {
       const lines = String(entity.name).split('\n').reverse();
-      if (entity.sprite && SPRITES[entity.sprite][4] === FIGURE_FRAMES) {
-        const [x, y] = this.#toScreen(entity.x, this.#topOf(entity)).map((at) => at / this.#ratio);
-        const half = Math.max(...lines.map((line) => this.#context.measureText(line).width)) / 2 + 4;
-        const [left, top, right, bottom] = [x - half, y - lines.length * LINE_PX, x + half, y + 2];
-        if (taken.some((box) => left < box[2] && top < box[3] && right > box[0] && bottom > box[1])) continue;
-        taken.push([left, top, right, bottom]);
-      }
+      const [x, y] = this.#toScreen(entity.x, this.#topOf(entity)).map((at) => at / this.#ratio);
+      const half = Math.max(...lines.map((line) => this.#context.measureText(line).width)) / 2 + 4;
+      const [left, top, right, bottom] = [x - half, y - lines.length * LINE_PX, x + half, y + 2];
+      if (taken.some((box) => left < box[2] && top < box[3] && right > box[0] && bottom > box[1])) continue;
+      taken.push([left, top, right, bottom]);
       this.#moveAbove(entity);
       const colour = entity.sprite?.startsWith('villager') ? GOLD : PAPER;
       this.#context.globalAlpha = entity.isDimmed ? DIMMED : 1;

@@ -60,7 +60,8 @@ export function swatchOf(schema, type, value) {
   const words = wordsFor(schema, type, value).filter(({ word, isZero }) => !isZero || materialOf(word));
   if (words.length === 0) return undefined;
   const name = words.map(({ word }) => word).join(', ');
-  const material = materialOf(words[0].word);
+  // A later field usually lies on an earlier one, as a floor does on soil.
+  const material = words.map(({ word }) => materialOf(word)).findLast(Boolean);
   if (!material) return { name, colour: colourOf(name) };
   return { name, colour: words.length === 1 ? material : `color-mix(in srgb, ${material} 75%, ${colourOf(name)})` };
 }

@@ -88,7 +88,12 @@ test('entities and trees are drawn from north to south', () => {
 test('of names that would overlap, only the nearest is drawn', () => {
   const crowd = [{ name: 'Bo' }, { name: 'Di', x: 9.2 }, { name: 'Cy', x: 9 }, { name: 'Ada', own: true }];
   const texts = drawn([...crowd.map((one) => ({ sprite: 'player0', ...one })), { sprite: 'well', name: 'gold 5' }]);
-  assert.deepEqual(texts.filter((text) => !text.includes(':')), ['Ada', 'gold 5', 'Cy']);
+  assert.deepEqual(texts.filter((text) => !text.includes(':')), ['gold 5', 'Ada', 'Cy']);
+});
+
+test('in a field of crops, only the nearest have names, and those do not overlap', () => {
+  const crops = Array.from({ length: 100 }, (_, at) => ({ name: `crop ${at}`, x: 1 + 4 * Math.floor(at / 2) }));
+  assert.deepEqual(drawn(crops), Array.from({ length: 16 }, (_, pair) => `crop ${2 * pair}`));
 });
 
 test('the walls of an interior fill the window', () => {

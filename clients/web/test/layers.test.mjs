@@ -144,6 +144,9 @@ test('a value has the colour of its material, and an empty one has none', () => 
   assert.equal(swatchOf(SCHEMA, 'Ground', { kind: 'DEEP_WATER' }).colour, '#3b6fa8');
   assert.equal(swatchOf(SCHEMA, 'Soil', { tilled: false }), undefined);
   assert.equal(swatchOf(SCHEMA, 'Shape', { kind: 'Point', value: {} }), undefined);
+  const fields = [...SCHEMA.types.Ground.fields, { name: 'floor', number: 3, type: 'bool' }];
+  const floored = { types: { ...SCHEMA.types, Ground: { kind: 'struct', fields } } };
+  assert.match(swatchOf(floored, 'Ground', { kind: 'GRASS', floor: true }).colour, /#b98a55 75%/);
   const [one, two] = ['n1', 'n2'].map((name) => swatchOf(SCHEMA, 'Score', { name, gold: 0 }));
   assert.deepEqual([one.name, two.name, one.colour === two.colour], ['name n1', 'name n2', false]);
 });
