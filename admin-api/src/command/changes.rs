@@ -3,6 +3,7 @@
 use marchland_accounts::Action;
 
 use super::AdminCommand;
+use super::cells::CellsCommand;
 use super::instances::InstanceCommand;
 use super::ledger::LedgerCommand;
 use super::messages::MessageCommand;
@@ -33,6 +34,7 @@ impl AdminCommand {
                     | LedgerCommand::Supply { .. }
                     | LedgerCommand::Unclaimed
             ),
+            Self::Cells(it) => !matches!(it, CellsCommand::History { .. } | CellsCommand::Revert { dry_run: true, .. }),
             Self::Webhook(it) => !matches!(it, WebhookCommand::List),
             Self::Player(PlayerCommand::Compare(_)) => false,
             Self::Player(PlayerCommand::Restore(_)) => true,

@@ -6,6 +6,7 @@
 mod backup_store;
 mod backups;
 mod call;
+mod cells;
 mod changes;
 mod comparison;
 mod dashboard;
@@ -220,6 +221,9 @@ enum AdminCommand {
     /// Show where goods came from and went, and grant or confiscate some.
     #[command(subcommand, after_help = "Example:\n  marchland admin ledger statement Ada")]
     Ledger(ledger::LedgerCommand),
+    /// Show who has changed a cell of a layer, and undo a player's edits.
+    #[command(subcommand, after_help = "Example:\n  marchland admin cells history 102,40")]
+    Cells(cells::CellsCommand),
     /// List the webhooks, and skip or resend an event that a receiver refuses.
     #[command(subcommand, after_help = "Example:\n  marchland admin webhook skip analytics 17 --reason 'a test order'")]
     Webhook(webhooks::WebhookCommand),
@@ -421,6 +425,7 @@ impl AdminArgs {
             | AdminCommand::Message(_)
             | AdminCommand::Events(_)
             | AdminCommand::Ledger(_)
+            | AdminCommand::Cells(_)
             | AdminCommand::Webhook(_)
             | AdminCommand::Operation(_)
             | AdminCommand::Balancer(_)
@@ -445,6 +450,7 @@ impl AdminArgs {
             AdminCommand::Message(command) => terminal.message(command).await,
             AdminCommand::Events(command) => terminal.events(command).await,
             AdminCommand::Ledger(command) => terminal.ledger(command).await,
+            AdminCommand::Cells(command) => terminal.cells(command).await,
             AdminCommand::Webhook(command) => terminal.webhook(command).await,
             AdminCommand::Backup(args) => terminal.backup(args, &self.endpoint).await,
             AdminCommand::Operation(command) => terminal.operation(command).await,
