@@ -12,7 +12,7 @@ const WALL := 1
 
 
 ## The tiles of all layers with one name.
-class Part:
+class _Part:
 	## The [code]<tile>[/code] elements, and the position of each from 1.
 	var tiles: Dictionary[String, int] = {}
 	## The outline of each cell that has a tile, and the position of its element.
@@ -21,7 +21,7 @@ class Part:
 	var walls: Array[PackedVector2Array] = []
 
 
-var _parts: Dictionary[String, Part] = {}
+var _parts: Dictionary[String, _Part] = {}
 # The indexes of the drawing's walls that belong to a layer.
 var _claimed: Dictionary[int, bool] = {}
 
@@ -30,7 +30,7 @@ var _claimed: Dictionary[int, bool] = {}
 func add(
 	layer: TileMapLayer, transform: Transform2D, walls: Array[PackedVector2Array], first_wall: int
 ) -> void:
-	var part: Part = _parts.get_or_add(str(layer.name), Part.new())
+	var part: _Part = _parts.get_or_add(str(layer.name), _Part.new())
 	for index in range(first_wall, walls.size()):
 		part.walls.append(walls[index])
 		_claimed[index] = true
