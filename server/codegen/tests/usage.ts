@@ -12,6 +12,12 @@ export async function typed(containers: Containers): Promise<unknown[]> {
   game.onEvent('Purse', ({ gold }, at) => gold + (at?.x ?? 0));
   game.onOwn('State', (state) => state?.kind === 'Fighting' && state.value.hits.length);
   game.on('enter', ({ kind, components }) => kind === EntityKind.CharacterComponent && components.Node?.class);
+  const ground = game.mapLayers.get('ground', game.mapLayers.cellAt(game.position));
+  game.onCell('street_lamps_along_the_main_roads', (cell, lamp) => lamp?.kind === 'Lit' && [cell.x, lamp.value]);
+  // @ts-expect-error
+  game.onCell('grund', () => {});
+  // @ts-expect-error
+  game.onCell('ground', (_, soil) => soil?.ore);
   // @ts-expect-error
   await game.reload({ gold: '1' });
   // @ts-expect-error
@@ -21,7 +27,8 @@ export async function typed(containers: Containers): Promise<unknown[]> {
   // @ts-expect-error
   game.onOwn('Purse', (purse) => purse.gold);
   // @ts-expect-error
-  return [values, game.own.Secret];
+  game.own.Secret;
+  return [values, ground?.wetness === 'Damp'];
 }
 
 // Each route finds its schema and encodes its request, and only then notices that there is no session.

@@ -158,6 +158,26 @@ pub struct TemporaryInvulnerabilityShield {
 #[derive(Component)]
 pub struct Secret(u32);
 
+#[derive(Message, Default)]
+pub struct Soil {
+    wetness: Wetness,
+    ore: u32,
+}
+
+#[derive(Message, Default)]
+pub enum Wetness {
+    #[default]
+    Dry,
+    Damp,
+}
+
+#[derive(Message, Default)]
+pub enum Lamp {
+    #[default]
+    Out,
+    Lit(Colour),
+}
+
 fn echo<M: Message>(_: &mut Ctx, _: Entity, message: M) -> Result<M> {
     Ok(message)
 }
@@ -173,5 +193,7 @@ pub fn schema() -> String {
     app.route("new", echo::<Purse>).route("reload", echo::<Purse>).route("print", echo::<Purse>);
     app.route("shields.temporary.cast_on_myself", echo::<TemporaryInvulnerabilityShield>);
     app.notify("purse", |_: &mut Ctx, _: Entity, _: Purse| Ok(()));
+    app.layer::<Soil>("ground").server_only("ore");
+    app.layer::<Lamp>("street_lamps_along_the_main_roads");
     app.build().unwrap().schema().unwrap()
 }
