@@ -40,6 +40,42 @@ const MASKS = Array.from({ length: 256 }, (_, mask) => mask).filter((mask) =>
 /** @type {import('./terrain.mjs').Texture} */
 const furrows = (x, y, seed) => (y % 4 === 3 ? '6f492f' : speckled('U', '7a4e33', 'u', 1)(x, y, seed));
 
+/** @type {import('./terrain.mjs').Texture} */
+function boards(x, y, seed) {
+  const row = y >> 2;
+  if (y % 4 === 3 || (row % 2 === seed % 2 && x === (5 * row + 3) % CELL)) return 'u';
+  return noise(x >> 2, y, seed) < 0.12 ? 'c8975e' : row % 2 ? 't' : 'd8ab73';
+}
+
+/** The centres of the boulders in a cell of rock. The pattern continues in the next cell. */
+const BOULDERS = [[2, 2], [11, 5], [5, 11], [13, 13]].flatMap(([x, y]) =>
+  [-CELL, 0, CELL].flatMap((east) => [-CELL, 0, CELL].map((south) => [x + east, y + south])));
+
+/** @type {import('./terrain.mjs').Texture} */
+function boulders(x, y, seed) {
+  const found = BOULDERS.map(([east, south]) => ({ distance: Math.hypot(x - east, y - south), south }));
+  const [nearest, next] = found.sort((one, other) => one.distance - other.distance);
+  const gap = next.distance - nearest.distance;
+  if (gap < 0.9) return noise(x >> 2, y >> 2, seed) < 0.7 ? '7f7c8b' : '8d8a97';
+  if (gap < 2.4) return y < nearest.south ? 'a9a7b0' : '8d8a97';
+  return speckled('9997a2', '8d8a97', 'j')(x, y, seed);
+}
+
+/** @type {(x: number, up: number) => string} */
+function cliff(x, up) {
+  const column = (x + (up >> 2)) % CELL;
+  if (up === 0 || [0, 5, 9, 13].includes(column)) return '524f60';
+  return [1, 6, 10].includes(column) && up > 2 ? 'k' : up < 3 ? 'K' : '716e7e';
+}
+
+/** @type {(x: number, up: number) => string} */
+function masonry(x, up) {
+  const course = Math.floor(up / 3);
+  const along = (x + 4 * course) % CELL;
+  if (up % 3 === 0 || along % 8 === 7) return '7d6f68';
+  return ['b3a08a', 'c2b097', 'a89582'][Math.floor(3 * noise(along >> 3, course, 2))];
+}
+
 /** @type {Record<string, Terrain>} */
 const TERRAINS = {
   Beach: { material: { ...MATERIALS.sand, halo: 'dff3f7cc' }, colour: '0.93, 0.86, 0.65', inset: 1.5 },
@@ -50,16 +86,26 @@ const TERRAINS = {
     details: ['tuft', 'tuft', 'daisies', 'poppies', 'violets'],
   },
   Field: { material: { top: furrows, rim: 'b', isSquare: true }, colour: '0.53, 0.35, 0.21', inset: 0 },
-  Floor: { material: { ...MATERIALS.floor, rim: 'U' }, colour: '0.82, 0.64, 0.41', inset: 0 },
-  Rock: { material: MATERIALS.rock, colour: '0.65, 0.64, 0.67', inset: 1, details: ['pebbles'] },
-  Wall: { material: { ...MATERIALS.wall, top: grid('paving').repeated }, colour: '0.38, 0.37, 0.44', inset: 0 },
+  Floor: { material: { top: boards, rim: 'U', isSquare: true }, colour: '0.82, 0.64, 0.41', inset: 0 },
+  Rock: {
+    material: { top: boulders, rim: '403d4e', face: cliff, height: 7 },
+    colour: '0.65, 0.64, 0.67',
+    inset: 1,
+    details: ['pebbles', 'tuft'],
+  },
+  Wall: {
+    material: { top: MATERIALS.paving.top, rim: '4a3f45', isSquare: true, face: masonry, height: 9 },
+    colour: '0.7, 0.63, 0.54',
+    inset: 0,
+  },
 };
 
 /** @type {(terrain: Terrain, mask: number, seed: number) => Picture} */
 function tile({ material, inset }, mask, seed) {
   /** @type {(x: number, y: number) => boolean} */
   const isInside = (x, y) => {
-    const bit = BITS[Math.floor(y / CELL) + 1][Math.floor(x / CELL) + 1];
+    const [column, row] = [x, y].map((at) => Math.sign(Math.floor(at / CELL)) + 1);
+    const bit = BITS[row][column];
     return bit < 0 || has(mask, bit);
   };
   /** @type {(x: number, y: number) => boolean} */
@@ -156,7 +202,7 @@ function icons() {
     seeds: grid('sack').with(grid('wheat.1').recoloured({ l: 'G', m: 'f', G: 'F' }), -3),
     wheat: grid('sheaf'),
     gem: grid('crystal').recoloured({ c: '6fe0e0', C: '35a3bd' }),
-    wall: grid('wall.icon'),
+    wall: grid('wall.icon').recoloured({ i: 'cfc8b8', j: 'b3a08a', k: '7d6f68' }),
     floor: grid('plank'),
     chest: grid('chest'),
   };

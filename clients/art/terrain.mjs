@@ -14,6 +14,7 @@ const CELL = 16;
  * @property {string} rim - the colour of its outermost pixels
  * @property {boolean} [isSquare] - built things have straight edges
  * @property {(x: number, up: number) => string} [face] - the southern side of something tall, from the ground up
+ * @property {number} [height] - of that side, in pixels
  * @property {string} [halo] - the colour just outside it
  */
 
@@ -78,13 +79,13 @@ function ground(material, frame) {
  * @param {(x: number, y: number) => boolean} covers - whether it is at a pixel, which can be just outside the cell
  * @param {number} seed
  */
-export function painted({ top, rim, face, halo }, covers, seed) {
+export function painted({ top, rim, face, height = 5, halo }, covers, seed) {
   return new Picture(CELL, CELL, (x, y) => {
     const around = [covers(x - 1, y), covers(x + 1, y), covers(x, y - 1), covers(x, y + 1)];
     if (!covers(x, y)) return halo && (around.includes(true) || (face && covers(x, y - 2))) ? halo : '.';
     if (around.includes(false)) return rim;
-    const up = [2, 3, 4, 5, 6, 7].findIndex((below) => !covers(x, y + below));
-    if (face && up >= 0) return up === 5 ? 'i' : face(x, up);
+    const up = Array.from({ length: height + 1 }, (_, at) => covers(x, y + 2 + at)).indexOf(false);
+    if (face && up >= 0) return up === height ? 'i' : face(x, up);
     return top(x, y, seed);
   });
 }
