@@ -66,6 +66,12 @@ export class LayerImage {
       height * pixels);
   }
 
+  /** @type {(metres: number[]) => number[] | undefined} nothing while one sample stands for several cells */
+  cellAt(metres) {
+    const { cell_m: cellM, step } = this.picture;
+    return step === 1 ? metres.map((it) => Math.floor(it / cellM)) : undefined;
+  }
+
   /** @type {(metres: number[]) => string} the value at a position, or else nothing */
   describe(metres) {
     const { cell_m: cellM, x, z, step, width } = this.picture;

@@ -5,7 +5,8 @@ import { here, replace } from './location.js';
 import { paint } from './map-paint.js';
 
 /** @import { Camera, Line, Scene } from './map-paint.js' */
-/** @typedef {Scene & { choose: (region?: Region) => void, split?: (line: Line) => void }} Controls */
+/** @typedef {(region?: Region, metres?: number[]) => void} Choose */
+/** @typedef {Scene & { choose: Choose, split?: (line: Line) => void }} Controls */
 
 /** A pointer that moves less has clicked. */
 const CLICK_PX = 6;
@@ -133,7 +134,8 @@ export class MapView {
   /** @param {number[]} pixel */
   #choose(pixel) {
     const [x, z] = this.#metres(pixel);
-    this.scene.choose(this.scene.regions.find((it) => it.min_x <= x && x < it.max_x && it.min_z <= z && z < it.max_z));
+    const region = this.scene.regions.find((it) => it.min_x <= x && x < it.max_x && it.min_z <= z && z < it.max_z);
+    this.scene.choose(region, [x, z]);
   }
 
   /** @param {PointerEvent} event */

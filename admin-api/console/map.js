@@ -12,6 +12,7 @@ import { count, extent, micros, number } from './format.js';
 import { instances } from './game.js';
 import { watch } from './live.js';
 import { changed, go, replace } from './location.js';
+import { cellHistory } from './map-cell.js';
 import { gameSchema, watchLayer } from './map-layer.js';
 import { loadHue, ownerHue } from './map-paint.js';
 import { MapView } from './map-view.js';
@@ -95,7 +96,8 @@ async function loadGround() {
 }
 
 /** @type {(world: World, view: View) => Child} */
-function content({ regions, map_epoch: epoch }, { query, operator }) {
+function content({ regions, map_epoch: epoch }, view) {
+  const { query, operator } = view;
   // The ground is loaded again when the world has grown.
   const area = regions.reduce((sum, it) => sum + (it.max_x - it.min_x) * (it.max_z - it.min_z), 0);
   const ground = watch(`/play/map.json ${Math.round(area)}`, Infinity, loadGround);
@@ -109,7 +111,10 @@ function content({ regions, map_epoch: epoch }, { query, operator }) {
   /** @type {import('./map-view.js').Controls} */
   const scene = {
     regions, chosen, byLoad, ground: ground.data, layer: cells?.image,
-    choose: (region) => go({ region: region?.region, tool: '' }),
+    choose(region, metres) {
+      const cell = region && metres && cells?.image?.cellAt(metres)?.join();
+      go({ region: region?.region, tool: '', cell, before: '' });
+    },
     split: splitting && ((line) => split(splitting, line)),
   };
   // The canvas is in the document once the page has been drawn.
@@ -145,6 +150,7 @@ function content({ regions, map_epoch: epoch }, { query, operator }) {
         }),
       ]) : banner('', wanted ? `Region ${wanted} is not on the map. It may host an instance.`
         : `Select a region on the map.${operator.name ? '' : ' Sign in to see players.'}`),
+      cellHistory(view),
       card('Busiest regions', [
         table(busiest.slice(0, BUSIEST), {
           Region: (it) => link(changed({ region: it.region, tool: '' }), `Region ${it.region}`),

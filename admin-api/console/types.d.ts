@@ -17,6 +17,9 @@ interface LayerPicture {
   cell_m: number; x: number; z: number; step: number; width: number; height: number;
   palette: string[]; squares: number[]; values: number[]; regions: number[];
 }
+interface CellEdit {
+  time: number; character: number; name: string; layer: string; before: string; after: string; is_revert: boolean;
+}
 interface ListedWorld {
   id: number; name: string; online: boolean; players: number; maintenance: string | null; console: string;
   here: boolean;

@@ -84,6 +84,14 @@ try {
   await shows('.key', 'ROCK');
   await page.hover('canvas');
   assert.equal(await page.getAttribute('canvas', 'title'), 'Cell 31999, 9000: kind ROCK');
+  const history = { kind: 'service_command', name: 'cells.history', target: '', arguments: { cell: ROCKS[0] } };
+  await until(async () => {
+    const reply = await (await cluster.api('game/calls', { ...history, key: crypto.randomUUID() })).json();
+    assert.ok(reply.result, JSON.stringify(reply));
+    return reply.result.edits.length > 0;
+  });
+  await page.click('canvas');
+  await shows('.card', /Cell 31999, 9000.*Ada.*ground: .*Grass.* → .*Rock/);
   await screenshot('layer-near.png');
   assert.deepEqual(problems, []);
   console.log('the package and the console showed a layer');
