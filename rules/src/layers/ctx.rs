@@ -1,5 +1,7 @@
 //! What a handler can do with cells.
 
+use std::time::Duration;
+
 use glam::{IVec2, Vec2};
 use marchland_region_core::{CellError, HYSTERESIS_M};
 use marchland_types::grid::{CellRect, Grid};
@@ -9,11 +11,14 @@ use super::IRect;
 use super::catalogue::{LayerInfo, WALKER};
 use super::chunk::check_size;
 use crate::effort::STEPS_PER_OCCUPIED_CELL;
+use crate::limits::SEARCH_MAX_M;
 use crate::spelling::suggest;
 use crate::stored::{decode, encode};
 use crate::{Bytes, Ctx, Entity, Error, Message, Result, code_of};
 
 const NO_LAYERS: Error = Error::Misused("cells need a layer, and behaviour 7; call `app.layer`, and upgrade the world");
+/// How long a call waits for an occupant that its region does not see yet.
+const OCCUPANT_WAIT_MAX: Duration = Duration::from_millis(500);
 /// Stands for a handler when generators use the steps of systems.
 const GENERATORS: u32 = code_of("MarchlandGenerators");
 
@@ -132,7 +137,16 @@ impl Ctx<'_> {
     /// The entity that occupies a cell.
     pub fn occupant(&mut self, cell: IVec2) -> Result<Option<Entity>> {
         let found = self.raw.occupant(cell.into());
-        self.checked(found)
+        let found = self.checked(found)?;
+        // A new occupant at a border is handed over, or its ghost comes later than its cell. It would seem to have no
+        // components to the next call of its builder. The wait has an end, because an occupant can also be far away.
+        if found.is_some_and(|entity| !self.exists(entity))
+            && self.metres_beyond_area(self.cell_center(cell)?) < SEARCH_MAX_M
+            && self.edits.handler.subject.and_then(|who| self.call_age(who)).is_some_and(|age| age < OCCUPANT_WAIT_MAX)
+        {
+            return Err(self.edits.handler.fail(Error::Elsewhere));
+        }
+        Ok(found)
     }
 
     /// The cells that an entity of this region occupies.
@@ -229,8 +243,12 @@ impl Ctx<'_> {
 
     /// Whether the handler's entity is about to be handed to another region, after a teleport or a change of borders.
     fn is_in_transit(&self) -> bool {
-        let Some([low, high]) = self.area() else { return true };
         let position = self.began_at.or_else(|| self.position(self.edits.handler.subject?).ok());
-        position.is_some_and(|at| (low - at).max(at - high).max_element() >= HYSTERESIS_M)
+        self.area().is_none() || position.is_some_and(|at| self.metres_beyond_area(at) >= HYSTERESIS_M)
+    }
+
+    /// It is negative inside the region's area, and infinite if the region has none.
+    fn metres_beyond_area(&self, at: Vec2) -> f32 {
+        self.area().map_or(f32::INFINITY, |[low, high]| (low - at).max(at - high).max_element())
     }
 }

@@ -3,6 +3,8 @@
 //! The engine counts such a call as applied, and its character carries it until it has run. So it runs exactly once,
 //! also across a handoff or a failover. The character's later calls wait behind it, but its moves do not.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use glam::IVec2;
 use marchland_region_core::{Action, Code, Context, Lane, REPLY_MAX_BYTES, Refusal, World};
@@ -50,6 +52,13 @@ fn unavailable() -> Refusal {
 impl Ctx<'_> {
     pub(super) fn has_waiting_calls(&self, who: Entity) -> bool {
         WaitingCalls::of(&self.raw, who).is_some()
+    }
+
+    /// How long the character's running call has waited. `None` outside a route.
+    pub(crate) fn call_age(&self, who: Entity) -> Option<Duration> {
+        self.route?;
+        let waiting = WaitingCalls::of(&self.raw, who).and_then(|waiting| waiting.calls.first());
+        Some(waiting.map_or(Duration::ZERO, |call| self.now() + LOAN_WAIT_MAX - call.until))
     }
 
     fn waiting_calls_mut(&mut self, who: Entity) -> &mut WaitingCalls {
