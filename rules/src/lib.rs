@@ -22,6 +22,7 @@
 //! | 2 | [`schema`], `wire`, `data`, `stored`, `type_info` | a game's types, their description and their codec |
 //! | | `schedule`, `table`, `setup_error` | the schedules of timers, tables, and mistakes at startup |
 //! | 3 | `log`, `hook`, `plugin`, `bundle`, `record`, `saved_character` | what the features share |
+//! | | `land_wait` | how long work has waited for another region's cells |
 //! | | [`references`] | checks of names in tables and maps |
 //! | | `mail`, `shipment` | the stored forms of messages, of their addresses, and of goods on their way |
 //! | 4 | `service` | world-wide services, and what their handlers can do |
@@ -93,6 +94,8 @@ mod setup_error;
 mod log;
 
 mod hook;
+
+mod land_wait;
 
 mod plugin;
 

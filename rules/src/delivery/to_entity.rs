@@ -258,8 +258,12 @@ impl Ctx<'_> {
             return self.set_alarm(held.envelopes.iter().filter_map(|held| held.expires).min());
         }
         let mut waiting = Vec::new();
-        for envelope in std::mem::take(self.held_mut()) {
-            if envelope.awaits_land_until.is_some() {
+        for mut envelope in std::mem::take(self.held_mut()) {
+            if let Some(until) = &mut envelope.awaits_land_until {
+                // It has not waited for the time that the clock has skipped.
+                if self.raw.has_leapt() {
+                    *until = self.now() + LOAN_WAIT_MAX;
+                }
                 self.outbox.push_back(envelope);
             } else if envelope.expires <= now && self.raw.slot_of(envelope.to.entity).is_none() {
                 self.expire(envelope);

@@ -13,7 +13,8 @@ use super::travel::WORLD_CODE;
 use super::visit::Lead;
 use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::hook::Named;
-use crate::limits::{LOAN_WAIT_MAX, SEAT_KEPT};
+use crate::land_wait::LandWait;
+use crate::limits::SEAT_KEPT;
 use crate::mail::instance::Passage;
 use crate::map::portals::Destination;
 use crate::{App, Bytes, Ctx, Entity, Error, MapObject, Message, OrRefuse, Result, Time};
@@ -65,6 +66,8 @@ pub(crate) struct Journey {
     portal: u32,
     /// The answer of the map behind the portal.
     lead: Option<Lead>,
+    /// Set while `on_portal` waits.
+    land_wait: Option<LandWait>,
 }
 
 /// The character's moves are cancelled until its client has acknowledged the arrival.
@@ -164,10 +167,13 @@ impl<'a> Ctx<'a> {
         for who in Vec::from_iter(self.raw.with_wanted(is_ready).map(|(who, _)| who)) {
             // The handler for one character can send another one away.
             let journey = self.journey_of(who).filter(|it| it.stage == Stage::AtPortal && !self.is_leaving(who));
-            if let Some(journey) = journey {
+            if let Some(mut journey) = journey {
                 match self.attempt_guarded(who, |ctx| ctx.pass_portal(who, journey)) {
                     Ok(()) => {}
-                    Err(Error::Elsewhere) if self.now() < journey.began + LOAN_WAIT_MAX => continue,
+                    Err(Error::Elsewhere) if LandWait::extend(&mut journey.land_wait, &self.raw) => {
+                        self.set_journey(who, journey);
+                        continue;
+                    }
                     Err(error) => self.refuse_passage(who, &error),
                 }
             }

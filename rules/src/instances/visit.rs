@@ -10,6 +10,7 @@ use super::travel::WORLD_CODE;
 use super::{EntryRefused, InstanceChange};
 use crate::data::Stored;
 use crate::hook::{EntityHook, run_hooks};
+use crate::land_wait::LandWait;
 use crate::mail::instance::Passage;
 use crate::map::portals::Destination;
 use crate::{Change, CharacterId, Ctx, Entity, Error, Message, OrRefuse, Result, Time};
@@ -49,6 +50,8 @@ pub(crate) struct Visit {
     pub(super) stay: Option<Lead>,
     /// Where it goes from home, because its map was removed.
     onward: Option<Destination>,
+    /// Set while its departure from the main map is delayed.
+    land_wait: Option<LandWait>,
 }
 
 pub(super) fn ready(ctx: &mut Ctx<'_>, who: Entity, serial: u64) -> Result {
@@ -126,11 +129,8 @@ impl<'a> Ctx<'a> {
     pub(crate) fn send_visitors(&mut self) {
         let led = self.raw.with::<Stored<Visit>>().filter_map(|(who, visit)| Some((who, visit.0.lead?)));
         for (who, lead) in led.collect::<Vec<_>>() {
-            if !self.rules.app.layers.is_empty() {
-                self.leave_areas(who);
-                if self.awaits_hooks(who) {
-                    continue;
-                }
+            if !self.rules.app.layers.is_empty() && self.delay_departure(who) {
+                continue;
             }
             let (region, stay) = (self.raw.region().0, self.visit_mut(who).stay);
             let from = if stay.is_none() { lead.passage.and_then(|passage| passage.from) } else { None };
@@ -140,10 +140,20 @@ impl<'a> Ctx<'a> {
         }
     }
 
-    /// Whether a character is still on the main map only because its hooks wait for land.
+    /// Keeps a character here for a while if it has work left, which is meant for the cells of this map.
+    fn delay_departure(&mut self, who: Entity) -> bool {
+        self.leave_areas(who);
+        if !self.has_postponed_hooks(who) && !self.has_waiting_tasks(who) && !self.has_waiting_calls(who) {
+            return false;
+        }
+        let mut wait = self.visit_mut(who).land_wait;
+        let can_wait = LandWait::extend(&mut wait, &self.raw);
+        self.visit_mut(who).land_wait = wait;
+        can_wait
+    }
+
     pub(crate) fn waits_to_depart(&self, who: Entity) -> bool {
-        let is_led = |visit: &Visit| visit.lead.is_some() && visit.home_region == 0;
-        self.has_postponed_hooks(who) && self.visit(who).is_some_and(is_led)
+        self.visit(who).is_some_and(|visit| visit.lead.is_some() && visit.land_wait.is_some())
     }
 
     fn journey(&mut self, who: Entity, region: u32, to: Vec3) {

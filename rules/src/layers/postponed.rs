@@ -9,11 +9,10 @@ use marchland_region_core::{Lane, World};
 use crate::data::Stored;
 use crate::hook::Named;
 use crate::instances::journey::Journey;
-use crate::limits::LOAN_WAIT_MAX;
 use crate::map::areas::Passing;
 use crate::map::saved::SavedObject;
 use crate::work::tasks::HookName;
-use crate::{App, Ctx, Entity, Error, MapObject, Message, Result, Time};
+use crate::{App, Ctx, Entity, Error, MapObject, Message, Result};
 
 /// Of one entity or region. They pile up only while a neighbour is down.
 const HOOKS_MAX: usize = 32;
@@ -34,7 +33,6 @@ struct Hook {
     cause: Cause,
     /// Among those for its cause.
     name: HookName,
-    since: Time,
 }
 
 #[derive(Message, Clone)]
@@ -127,11 +125,6 @@ impl Ctx<'_> {
         !self.postponed_hooks(Some(who)).is_empty()
     }
 
-    /// Whether a character should stay on the main map for now.
-    pub(crate) fn awaits_hooks(&self, who: Entity) -> bool {
-        self.postponed_hooks(Some(who)).first().is_some_and(|hook| self.now() < hook.since + LOAN_WAIT_MAX)
-    }
-
     /// Runs a periodic system if it is due, or if its last turn has lacked land.
     pub(crate) fn run_periodic(
         &mut self,
@@ -164,7 +157,7 @@ impl Ctx<'_> {
         }
         let count = self.postponed_hooks(owner).len() + 1;
         Error::check_limit(count, HOOKS_MAX, || "the hooks that wait for another region's cells".into())?;
-        let hook = Hook { name: HookName::at(&cause.names(&self.rules.app), position), cause, since: self.now() };
+        let hook = Hook { name: HookName::at(&cause.names(&self.rules.app), position), cause };
         self.attempt(|ctx| {
             ctx.change_postponed(owner, |postponed| postponed.hooks.push(hook));
             owner.map_or(Ok(()), |who| ctx.settle_component::<AwaitingLand>(who))
@@ -264,7 +257,7 @@ impl Ctx<'_> {
         if self.raw.is_pooled() {
             return;
         }
-        while let Some(Hook { cause, name, .. }) = self.postponed_hooks(owner).first().cloned() {
+        while let Some(Hook { cause, name }) = self.postponed_hooks(owner).first().cloned() {
             let names = cause.names(&self.rules.app);
             let (name, result) = match name.position_in(&names) {
                 Some(at) => (names[at], self.in_lane(Lane::Tasks, |ctx| ctx.run_postponed(owner, cause, at))),

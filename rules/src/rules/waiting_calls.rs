@@ -14,8 +14,9 @@ use marchland_types::grid::Plot;
 use super::Rules;
 use super::calls::Outcome;
 use crate::data::Stored;
-use crate::limits::{LOAN_WAIT_MAX, WAITING_CALLS_MAX};
-use crate::{Ctx, Entity, Error, Message, Time};
+use crate::land_wait::LandWait;
+use crate::limits::WAITING_CALLS_MAX;
+use crate::{Ctx, Entity, Error, Message};
 
 /// A call that needs more plots finds the others when it runs again.
 const PLOTS_MAX: usize = 64;
@@ -36,7 +37,7 @@ struct WaitingCall {
     code: u32,
     /// With its shape, because the rules may change while it waits.
     body: Bytes,
-    until: Time,
+    wait: LandWait,
 }
 
 impl WaitingCalls {
@@ -50,7 +51,7 @@ fn unavailable() -> Refusal {
 }
 
 impl Ctx<'_> {
-    pub(super) fn has_waiting_calls(&self, who: Entity) -> bool {
+    pub(crate) fn has_waiting_calls(&self, who: Entity) -> bool {
         WaitingCalls::of(&self.raw, who).is_some()
     }
 
@@ -58,7 +59,7 @@ impl Ctx<'_> {
     pub(crate) fn call_age(&self, who: Entity) -> Option<Duration> {
         self.route?;
         let waiting = WaitingCalls::of(&self.raw, who).and_then(|waiting| waiting.calls.first());
-        Some(waiting.map_or(Duration::ZERO, |call| self.now() + LOAN_WAIT_MAX - call.until))
+        Some(waiting.map_or(Duration::ZERO, |call| call.wait.duration()))
     }
 
     fn waiting_calls_mut(&mut self, who: Entity) -> &mut WaitingCalls {
@@ -71,9 +72,9 @@ impl Ctx<'_> {
     /// Leaves the engine's running command unanswered, and puts it last among the character's waiting calls.
     pub(super) fn queue_call(&mut self, who: Entity, action: Action<'_>) -> Result<(), Refusal> {
         let seq = self.call_seq(who).ok_or(Error::NotACharacter(who))?;
-        let until = self.now() + LOAN_WAIT_MAX;
+        let wait = LandWait::begin(&self.raw);
         let calls = &mut self.waiting_calls_mut(who).calls;
-        calls.push(WaitingCall { seq, code: action.code, body: Bytes::copy_from_slice(action.body), until });
+        calls.push(WaitingCall { seq, code: action.code, body: Bytes::copy_from_slice(action.body), wait });
         // The engine rolls a refused command back.
         if calls.len() > WAITING_CALLS_MAX || self.settle_component::<WaitingCalls>(who).is_err() {
             return Err(unavailable());
@@ -90,6 +91,13 @@ impl Ctx<'_> {
         self.waiting_calls_mut(who).plots = plots.iter().map(|plot| IVec2::new(plot.x, plot.z)).collect();
     }
 
+    fn count_waiting_time(&mut self, who: Entity) {
+        let Some(waiting) = self.raw.get_mut::<Stored<WaitingCalls>>(who) else { return };
+        let mut calls = std::mem::take(&mut waiting.0.calls);
+        calls.iter_mut().for_each(|call| call.wait.count(&self.raw));
+        self.waiting_calls_mut(who).calls = calls;
+    }
+
     fn drop_first_call(&mut self, who: Entity) {
         let waiting = self.waiting_calls_mut(who);
         waiting.calls.remove(0);
@@ -104,6 +112,7 @@ impl Rules {
     /// Runs in each tick.
     pub(super) fn resume_calls(&self, raw: &mut Context<'_, Self>) {
         for who in Vec::from_iter(raw.with::<Stored<WaitingCalls>>().map(|(who, _)| who)) {
+            self.with_ctx(raw, |ctx| ctx.count_waiting_time(who));
             while self.resume_first_call(raw, who).is_some() {}
         }
     }
@@ -117,7 +126,7 @@ impl Rules {
         if !raw.session(character)?.has_room_for_event(REPLY_MAX_BYTES, 0, 0) {
             return None;
         }
-        let can_wait = raw.now_ms() < call.until.unix_ms();
+        let can_wait = !call.wait.is_over();
         if can_wait && plots.iter().any(|plot| !raw.holds(*plot) && raw.can_borrow(*plot)) {
             self.with_ctx(raw, |ctx| ctx.borrow_plots(&plots));
             return None;

@@ -37,22 +37,36 @@ impl Ctx<'_> {
         if !self.in_force(Change::OwedWork) {
             return run_hooks(self, hooks, who);
         }
-        self.repeat_sign_out(who);
-        HookName::all(hooks).for_each(|hook| self.run_left(who, hook));
-    }
-
-    /// Runs the hooks that have failed at an earlier sign-out, each once for all that it has missed.
-    pub(crate) fn repeat_sign_out(&mut self, who: Entity) {
-        if Owed::of(&self.raw, Some(who)).is_some() {
-            let hooks = self.change_owed(Some(who), |owed| std::mem::take(&mut owed.left));
-            hooks.into_iter().for_each(|hook| self.run_left(who, hook));
+        for hook in self.take_missed_sign_outs(who).into_iter().chain(HookName::all(hooks)) {
+            let _ = self.run_left(who, hook);
         }
     }
 
-    fn run_left(&mut self, who: Entity, hook: HookName) {
-        let Some(parts) = hook.find(&self.rules.app.hooks.left) else { return };
+    /// The hooks that have failed at an earlier sign-out, each once for all that it has missed.
+    fn take_missed_sign_outs(&mut self, who: Entity) -> Vec<HookName> {
+        if Owed::of(&self.raw, Some(who)).is_none() {
+            return Vec::new();
+        }
+        self.change_owed(Some(who), |owed| std::mem::take(&mut owed.left))
+    }
+
+    /// Runs those at a sign-in. One that lacks land keeps its place before `on_entered`.
+    pub(crate) fn repeat_sign_out(&mut self, who: Entity) {
+        for hook in self.take_missed_sign_outs(who) {
+            if self.run_left(who, hook.clone()) == Err(Error::Elsewhere) {
+                self.change_owed(Some(who), |owed| {
+                    owed.left.retain(|other| *other != hook);
+                    owed.waiting.push(Task::Left { hook });
+                });
+            }
+        }
+    }
+
+    /// Lists and keeps a failure, and also returns it.
+    fn run_left(&mut self, who: Entity, hook: HookName) -> Result {
+        let Some(parts) = hook.find(&self.rules.app.hooks.left) else { return Ok(()) };
         let (name, result) = self.run_hook(Some(who), parts, |ctx, part| (part.run)(ctx, who));
-        let Err(error) = result else { return };
+        let Err(error) = result else { return Ok(()) };
         // The character is about to leave, so only the region can show the failure.
         self.list_failure(name, None, &error);
         if error.leaves_work_owed() && !matches!(error, Error::NoEntity(_)) {
@@ -61,5 +75,6 @@ impl Ctx<'_> {
                 owed.left.push(hook);
             });
         }
+        Err(error)
     }
 }

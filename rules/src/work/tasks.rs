@@ -48,6 +48,10 @@ pub(crate) enum Task {
     Equip,
     /// Stands for hooks that have failed and [cannot run later](super::moments).
     Missed,
+    /// A hook of `on_left` that is repeated at a sign-in, and waits for land there.
+    Left {
+        hook: HookName,
+    },
 }
 
 /// Finds a hook again after a patch has added or reordered others.
@@ -103,7 +107,7 @@ impl HookName {
 #[derive(Message, Clone, Default)]
 #[message(name = "MarchlandOwed")]
 pub(crate) struct Owed {
-    waiting: Vec<Task>,
+    pub(super) waiting: Vec<Task>,
     failed: Vec<Task>,
     /// The [identity](crate::Rules::identity) of the rules that failed.
     failed_under: u64,
@@ -218,6 +222,10 @@ impl Ctx<'_> {
         self.store_owed(owner, owed);
     }
 
+    pub(crate) fn has_waiting_tasks(&self, who: Entity) -> bool {
+        Owed::of(&self.raw, Some(who)).is_some_and(|owed| !owed.waiting.is_empty())
+    }
+
     /// Runs the hooks for an entry. Those of an earlier one are of no use any more.
     pub(crate) fn start_visit_tasks(&mut self, who: Entity, serial: u64) {
         if let Some(mut owed) = Owed::of(&self.raw, Some(who)).cloned() {
@@ -306,6 +314,10 @@ impl Ctx<'_> {
             Task::Entered { hook } => match hook.find(&app.hooks.entered) {
                 Some(parts) => self.run_hook(owner, parts, for_character),
                 None => ("on_entered", Ok(())),
+            },
+            Task::Left { hook } => match hook.find(&app.hooks.left) {
+                Some(parts) => self.run_hook(owner, parts, for_character),
+                None => ("on_left", Ok(())),
             },
             Task::Visited { serial, hook } => match hook.find(self.entry_hooks()) {
                 Some(parts) if self.is_visiting(who, *serial) => self.run_hook(owner, parts, for_character),

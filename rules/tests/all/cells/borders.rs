@@ -189,16 +189,33 @@ struct Count {
     cell: IVec2,
 }
 
+const REFUND: Paint = Paint { cell: cell(140, 50), kind: WALL };
+
+fn refunded_count(app: &mut App) {
+    app.on(|ctx, _, Count { cell }| count(ctx, cell));
+    app.route("send", |ctx, who, cell: IVec2| ctx.send(who, Count { cell }.or_undo(REFUND)));
+}
+
+#[test]
+fn a_leap_of_the_clock_ends_no_wait_for_land() {
+    let (mut world, ada) = two_regions(refunded_count);
+    world.act(ada, "send", ACROSS + 1).unwrap();
+    let call = world.begin(ada, "build", ACROSS);
+    world.tick();
+    world.restart(60 * SECOND);
+    world.outcome(call).unwrap();
+    assert_eq!((runs(&mut world, ACROSS + 1), kind(&mut world, REFUND.cell)), (1, GRASS));
+}
+
 #[test]
 fn timers_and_messages_wait_for_the_land_and_run_once() {
     let (mut world, ada) = two_regions(|app| {
-        app.on(|ctx, _, Count { cell }| count(ctx, cell)).on_region(|ctx, Gold { .. }| count(ctx, ACROSS + 3));
+        app.plugin(refunded_count).on_region(|ctx, Gold { .. }| count(ctx, ACROSS + 3));
     });
     world.run(ada, move |ctx| ctx.after(Duration::ZERO, ada, Count { cell: ACROSS })).unwrap();
     assert_eq!(runs(&mut world, ACROSS), 1);
-    let refund = Paint { cell: cell(140, 50), kind: WALL };
-    world.run(ada, move |ctx| ctx.send(ada, Count { cell: ACROSS + 1 }.or_undo(refund))).unwrap();
-    assert_eq!((runs(&mut world, ACROSS + 1), kind(&mut world, refund.cell)), (1, GRASS));
+    world.act(ada, "send", ACROSS + 1).unwrap();
+    assert_eq!((runs(&mut world, ACROSS + 1), kind(&mut world, REFUND.cell)), (1, GRASS));
     world.run(ada, |ctx| ctx.send(To::regions(), Gold { gold: 0 })).unwrap();
     assert_eq!((runs(&mut world, ACROSS + 3), world.kept().len()), (2, 0));
 }
@@ -249,13 +266,12 @@ fn a_query_of_land_that_is_out_of_reach_fails_instead_of_guessing() {
 
 #[test]
 fn a_message_that_gets_no_land_in_time_is_refunded() {
-    let (mut world, ada) = two_regions(|app| _ = app.on(|ctx, _, Count { cell }| count(ctx, cell)));
+    let (mut world, ada) = two_regions(refunded_count);
     world.pause_region(2, true);
-    let refund = Paint { cell: cell(140, 50), kind: WALL };
-    world.run(ada, move |ctx| ctx.send(ada, Count { cell: ACROSS }.or_undo(refund))).unwrap();
+    world.act(ada, "send", ACROSS).unwrap();
     world.advance(6 * SECOND);
     world.pause_region(2, false);
-    assert_eq!((runs(&mut world, ACROSS), kind(&mut world, refund.cell)), (0, WALL));
+    assert_eq!((runs(&mut world, ACROSS), kind(&mut world, REFUND.cell)), (0, WALL));
 }
 
 #[test]

@@ -145,7 +145,7 @@ fn the_components_and_goods_that_a_patch_gives_a_character_wait_for_the_land() {
     let (mut world, ada) = two_regions(|_| {});
     world.insert(ada, Crop);
     let next = |app: &mut App| {
-        app.plugin(game).convert_to_goods(|Crop| ("stone", 1));
+        app.plugin(game).version(2).convert_to_goods(|Crop| ("stone", 1));
         app.on_goods_changed(|ctx, who| {
             paint(ctx, Paint { cell: ACROSS + 1, kind: ctx.goods(who)?.count("stone") as u32 })
         });

@@ -10,7 +10,7 @@ pub(super) fn quarry(path: &'static str, tile_m: f32) -> Content {
         "<map width='4' height='2' tilewidth='2' tileheight='2'><properties>\
          <property name='tile_m' type='float' value='{tile_m}'/></properties>\
          <tileset firstgid='1' name='land' tilewidth='2' tileheight='2' tilecount='2' columns='2'>\
-         <tile id='1'><properties><property name='solid' type='bool' value='true'/>\
+         <tile id='0'/><tile id='1'><properties><property name='solid' type='bool' value='true'/>\
          <property name='ore' value='9'/></properties></tile></tileset>\
          <layer name='Floor' width='4' height='2'><data encoding='csv'>1,1,1,1,1,1,1,1</data></layer>\
          <layer name='Rocks' width='4' height='2'><data encoding='csv'>0,0,2,0,0,0,0,0</data></layer>\
