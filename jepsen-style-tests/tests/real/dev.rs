@@ -1,22 +1,63 @@
 //! `marchland dev` on a game in GDScript.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{ReadyFile, free_base_port, signal};
+use tokio::process::Child;
 
 use crate::scene::{Outcome, Scene};
 
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 
-pub async fn saved_during_an_outage(scene: &Scene) -> anyhow::Result<Outcome> {
+const POSTS: &str = "extends MarchlandRules
+
+func plugin(app: App) -> void:
+	app.component(Wall).on_character_created(fence)
+
+func fence(ctx: Ctx, who: Entity) -> void:
+	for i in 300:
+		var post := Wall.new()
+		post.size = Vector2(0.1, 0.1)
+		ctx.spawn(ctx.position(who) + Vector2(i * 0.01, 1), post)
+";
+
+/// Returns the game's folder.
+async fn new_game(scene: &Scene) -> anyhow::Result<PathBuf> {
     let created =
         scene.binary.command().args(["new", "game", "--gdscript"]).current_dir(&scene.folder).output().await?;
     ensure!(created.status.success(), "{created:?}");
-    let (game, output) = (scene.folder.join("game"), scene.folder.join("dev.log"));
+    Ok(scene.folder.join("game"))
+}
+
+fn start(scene: &Scene, game: &Path, output: &Path, options: &[&str]) -> anyhow::Result<Child> {
     let mut dev = scene.binary.command();
-    dev.args(["dev", "--data", "..", "--", "--base-port", &free_base_port()?.to_string()]);
-    let mut dev = dev.current_dir(&game).stdout(std::fs::File::create(&output)?).spawn()?;
+    dev.args(["dev", "--data", "..", "--", "--base-port", &free_base_port()?.to_string()]).args(options);
+    Ok(dev.current_dir(game).stdout(std::fs::File::create(output)?).spawn()?)
+}
+
+async fn stop(mut dev: Child) -> anyhow::Result<()> {
+    signal(dev.id().context("dev has exited")?, libc::SIGTERM)?;
+    ensure!(tokio::time::timeout(STOPPED_WITHIN, dev.wait()).await??.success(), "dev did not stop cleanly");
+    Ok(())
+}
+
+pub async fn cut_view(scene: &Scene) -> anyhow::Result<Outcome> {
+    let (game, output) = (new_game(scene).await?, scene.folder.join("dev.log"));
+    std::fs::write(game.join("rules/posts.gd"), POSTS)?;
+    let dev = start(scene, &game, &output, &["--bots", "1"])?;
+    let has_warned = async || Ok(std::fs::read_to_string(&output)?.contains("warning: a player has more than 256"));
+    scene.cluster(&[])?.until("dev warns of the placed walls", has_warned).await?;
+    stop(dev).await?;
+    let printed = std::fs::read_to_string(&output)?;
+    ensure!(!printed.contains("visible_max"), "still entities have cut the view: {printed}");
+    Ok(Outcome::Shown("300 placed walls were reported, and did not count as moving entities".into()))
+}
+
+pub async fn saved_during_an_outage(scene: &Scene) -> anyhow::Result<Outcome> {
+    let (game, output) = (new_game(scene).await?, scene.folder.join("dev.log"));
+    let dev = start(scene, &game, &output, &[])?;
 
     // Only its ready file and its patience are used.
     let cluster = scene.cluster(&[])?;
@@ -32,7 +73,6 @@ pub async fn saved_during_an_outage(scene: &Scene) -> anyhow::Result<Outcome> {
     retried?;
     cluster.until("the change is in force", async || has_printed("reloaded")).await?;
 
-    signal(dev.id().context("dev has exited")?, libc::SIGTERM)?;
-    ensure!(tokio::time::timeout(STOPPED_WITHIN, dev.wait()).await??.success(), "dev did not stop cleanly");
+    stop(dev).await?;
     Ok(Outcome::Shown("a script that was saved while the node was down took effect".into()))
 }
