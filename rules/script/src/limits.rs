@@ -19,8 +19,9 @@ pub const REGION_ENTITIES_MAX: usize = 32_768;
 pub const ARRIVED_ENTITIES_MAX: usize = 2 * REGION_ENTITIES_MAX;
 /// The steps of a test, without those of the handlers that it causes.
 pub const TEST_STEPS_MAX: u64 = 100 * STEPS_MAX;
-/// The steps of a test of what a cell blocks. Its result is kept for each value, so no handler pays for them.
-pub const CELL_TEST_STEPS_MAX: u64 = 10_000;
+/// The steps of a test of what a cell blocks. Its result is kept for each value, so no handler pays for them. The
+/// limit keeps them within ten times the price of the write that has caused the test.
+pub const CELL_TEST_STEPS_MAX: u64 = 2_000;
 /// Stored classes within stored classes, and the versions of one class.
 pub const CLASS_NESTING_MAX: usize = 32;
 /// The lines that one run of a handler prints. Further ones are dropped.

@@ -132,12 +132,22 @@ pub(crate) fn missing_plugin(item: &str) -> Option<String> {
     Some(format!("this needs a call of `app.{method}` in `plugin`"))
 }
 
+fn declarations_of_layer(name: &str) -> Vec<String> {
+    ["layer", "stored_as"].iter().flat_map(|call| [format!("{call}(\"{name}\""), format!("{call}('{name}'")]).collect()
+}
+
 /// `App` knows no lines, so each error is shown at a line that has the name that it is about.
 pub(crate) fn locate(SetupErrors(errors): SetupErrors, sources: &[Source]) -> Mistakes {
     let mut all = Vec::new();
     for error in errors {
         let mut problem = error.to_string();
         let spellings = match &error {
+            // Handlers name a layer too.
+            SetupError::Layer { layer, .. } => declarations_of_layer(layer),
+            SetupError::Duplicate { what: "layer", name, .. } => {
+                problem = format!("layer `{name}` is added twice");
+                declarations_of_layer(name)
+            }
             // Two scripts add one of Marchland's plugins, as the copy of a script does.
             SetupError::Duplicate { first, second, .. } if first == second && first.starts_with("marchland") => {
                 vec![format!(".{}(", snake_case(first.rsplit("::").next().unwrap_or(first)))]
@@ -148,7 +158,6 @@ pub(crate) fn locate(SetupErrors(errors): SetupErrors, sources: &[Source]) -> Mi
             | SetupError::UnusedFilter(name)
             | SetupError::NoCommand(name)
             | SetupError::NoMap(name)
-            | SetupError::Layer { layer: name, .. }
             | SetupError::UnusedSelector { selector: name, .. } => vec![format!("\"{name}\""), format!("'{name}'")],
             SetupError::SecondTable { file, .. } => {
                 // A script may have written the path from `res://`.

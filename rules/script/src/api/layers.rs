@@ -6,6 +6,7 @@
 use std::fmt::Display;
 use std::str::FromStr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use marchland::dynamic::{Blocked, EncodedChunk, LayerSpec, ValueNumber};
 use marchland::layers::Tile;
@@ -157,6 +158,8 @@ pub(super) const APP: &[Function] = functions! {
         layers.push((LayerSpec::new(name, r#type.ty.clone(), initial), r#type));
         Open(layers.len() - 1)
     }
+    /// Sets how long the history of cells keeps an edit, which is 30 days by default.
+    fn keep_cell_history_for(e, seconds: Duration) { e.app()?.keep_cell_history_for(seconds); }
 };
 
 pub(super) const LAYER: &[Function] = functions! {

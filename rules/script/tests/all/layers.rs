@@ -25,7 +25,7 @@ func plugin(app: App) -> void:
 	app.layer('ground', Ground).generate(make_ridge).blocks_mover('walker', is_rock).server_only('ore')
 	app.layer('hedges', Ground).blocks_sight(is_rock).blocks_mover('cart', is_rock)
 	app.route('dig', dig).route('blast', blast).route('unknown', unknown).route('wrong', wrong)
-	app.invariant('no gold', no_gold)
+	app.route('furnish', furnish).invariant('no gold', no_gold)
 func make_ridge(chunk: MarchlandChunk) -> void:
 	assert(chunk.map == 'world' and chunk.cells.size == Vector2i(32, 32))
 	for y in range(chunk.cells.position.y, chunk.cells.end.y):
@@ -45,6 +45,10 @@ func unknown(ctx: Ctx, _who: Entity) -> void:
 	ctx.attempt(func() -> void: ctx.cell('grund', Vector2i.ZERO))
 func wrong(ctx: Ctx, _who: Entity) -> void:
 	ctx.set_cell('ground', Vector2i(100, 100), Chest.new())
+func furnish(ctx: Ctx, _who: Entity, cell: Vector2i) -> bool:
+	if ctx.has(ctx.occupant(cell), Chest): return true
+	ctx.occupy(ctx.spawn(ctx.cell_center(cell), Chest.new()), cell)
+	return false
 func no_gold(world: Snapshot) -> void:
 	for ground: Ground in world.cell_counts('ground'):
 		require(ground.ore != 777, 'gold was found')
@@ -112,6 +116,16 @@ func test_an_edit_across_a_border_is_whole(world: TestWorld) -> void:
 	world.act(ada, 'blast', {'area': Rect2i(94, 104, 12, 1), 'times': 1})
 	for x in range(94, 106):
 		expect_equal(world.cell('ground', Vector2i(x, 104)), rock(1))
+func test_an_occupant_across_a_border_has_its_components_at_once(world: TestWorld) -> void:
+	world.use_grid(2, 1)
+	var ada := world.join('Ada')
+	for y in range(100, 104):
+		world.place(ada, Vector2(y - 10, 100))
+		expect_equal([1, 2].map(func(_i): return world.act(ada, 'furnish', {'cell': Vector2i(100, y)})), [false, true])
+	var far := world.occupant(Vector2i(100, 100))
+	world.place(far, Vector2(190, 100))
+	world.advance(1.0)
+	expect_equal(world.refusal(ada, 'furnish', {'cell': Vector2i(100, 100)}), 'that place is taken')
 func test_invariants(world: TestWorld) -> void:
 	world.join('Ada')
 	world.check_invariants()
@@ -176,10 +190,12 @@ fn mistakes_in_a_layer_stop_the_start_at_their_line() {
         ("blocks(func(it: Other) -> bool: return true)", ["are Ground, not Other", "main.gd:15"]),
         ("blocks(func(it: Ground) -> bool: return 1 / it.ore > 0)", ["division by zero", "main.gd:15"]),
         ("generate(func(ctx: Ctx) -> void: pass)", ["func(chunk: MarchlandChunk)", "main.gd:15"]),
+        ("blocks(spin)\nfunc spin(_it: Ground):\n\tfor i in 2000: pass", ["too many steps", "main.gd:17"]),
+        ("stored_as('soil')\n\tapp.layer('soil', Other)", ["layer `soil` is added twice", "main.gd:16"]),
         ("from_tiles('Rocks', func(_tile): return rock())", ["no map has the tile layer `Rocks`", "main.gd:15"]),
     ] {
         let script = format!(
-            "{START}{GROUND}class Other extends Message:\n\tvar count: int\n\
+            "{START}{GROUND}class Other extends Message:\n\tvar layer := 'ground'\n\
              func plugin(app: App) -> void:\n\tapp.layer('ground', Ground).{calls}"
         );
         let refusal = refusal(script.as_bytes());
@@ -227,7 +243,9 @@ fn a_publish_migrates_cells_and_keeps_those_of_a_renamed_layer() {
     let generator = ".generate(func(chunk):\n\t\tvar soil := Soil.new()\n\t\tsoil.depth = 7\n\t\tchunk.fill(soil))";
     let mut world = TestWorld::new(game(NUMBER, "soil", generator));
     let ada = world.join("Ada");
-    let read = |world: &mut TestWorld| world.call::<Text>(ada, "read", ()).unwrap().value;
+    let read = |world: &mut TestWorld| {
+        Text::decode(&world.call_code(ada, marchland::code_of("read"), Vec::new()).unwrap()).unwrap().value
+    };
     assert_eq!(read(&mut world), "7");
 
     let refusal = world.publish(game(TEXT, "soil", "")).unwrap_err().to_string();
