@@ -1,19 +1,19 @@
 //! Players dig and build around the middle of a world while machines fail and operators publish patches. Regions split
 //! and merge, or their borders move, or an operator verifies the world all the time.
 //!
+//! The patches add the first layer in some seeds, then a second one, and then migrate the class of the first.
 //! Each dig deepens its cells by one, so a history of edits is easy to check:
 //!
 //! - No acknowledged edit is undone: no two replies name the same depth of a cell, and in the end it has the greatest.
-//! - No chunk exists twice: whichever regions hold it, one version has one content.
+//! - No chunk exists twice: one region at a time holds it, its version never falls, and one version has one content.
 //! - Goods balance, and holders, copies and occupants agree, by `verify`.
 //! - In the end, every client shows the cells that their holders have.
 
 use std::cell::Cell;
-use std::collections::btree_map::Entry;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
-use marchland_proto::chunks::ChunkStore;
-use marchland_region_core::{Chunk as StoredChunk, Grid, Plot, Writer, hash};
+use marchland_proto::chunks::{ChunkKey, ChunkStore};
+use marchland_region_core::{CellValue, Chunk as StoredChunk, Grid, Plot, RegionId, Tick, hash, mix};
 use marchland_rules::prelude::*;
 use marchland_rules::{Content, Publishable, Rules, code_of};
 use rand::RngExt;
@@ -44,8 +44,11 @@ const DIG: &str = "dig";
 const BUILD: &str = "build";
 const DEMOLISH: &str = "demolish";
 const COMPARED: &str = "chunks compared with clients";
+const MIGRATED: &str = "worlds whose cells were migrated";
 /// Four plots meet here, and at first also four regions.
 const CORNER: i32 = 96;
+/// How the stored form of a class's second version begins.
+const VERSION_2: [u8; 2] = [0, 2];
 
 #[derive(Clone, Copy)]
 enum Setting {
@@ -65,7 +68,7 @@ impl Setting {
 }
 
 thread_local! {
-    /// The edition that has the game's first layer. The one after it adds a second.
+    /// The edition that has the game's first layer.
     static FIRST_WITH_LAYERS: Cell<u64> = const { Cell::new(0) };
 }
 
@@ -81,15 +84,81 @@ fn run(seed: Seed, plan: Plan, outcome: &mut Outcome) -> Result<(), Violation> {
 
 fn expects() -> Vec<Expected> {
     let operations = ["regions split", "regions merged", "borders moved", "patches published", "verified"];
-    let play = [DIG, BUILD, DEMOLISH, COMPARED, "borders crossed", "goods counted"];
+    let play = [DIG, BUILD, DEMOLISH, COMPARED, MIGRATED, "borders crossed", "goods counted"];
     operations.into_iter().chain(play).map(|name| expected(name, 40)).collect()
 }
 
+/// A version of the class of the layer [`GROUND`].
+trait Soil: Message + Default {
+    fn generated(edition: u64) -> Self;
+
+    /// Returns the new depth in metres.
+    fn deepen(&mut self) -> u64;
+}
+
 #[derive(Message, Default)]
-struct Ground {
-    depth: u64,
+#[message(name = "Ground")]
+struct GroundV1 {
+    depth_m: u64,
     /// The edition that has generated it.
     stratum: u64,
+}
+
+#[derive(Message, Default)]
+#[message(name = "Ground", from = GroundV1)]
+struct GroundV2 {
+    #[field(number = 3)]
+    depth_cm: u64,
+    #[field(number = 4)]
+    origin: u64,
+}
+
+/// Reads a stored cell of either version, whichever rules its holder has.
+#[derive(Message)]
+struct AnyGround {
+    depth_m: u64,
+    stratum: u64,
+    depth_cm: u64,
+    origin: u64,
+}
+
+impl From<GroundV1> for GroundV2 {
+    fn from(old: GroundV1) -> Self {
+        Self { depth_cm: 100 * old.depth_m, origin: old.stratum }
+    }
+}
+
+impl Soil for GroundV1 {
+    fn generated(edition: u64) -> Self {
+        Self { depth_m: 0, stratum: edition }
+    }
+
+    fn deepen(&mut self) -> u64 {
+        self.depth_m += 1;
+        self.depth_m
+    }
+}
+
+impl Soil for GroundV2 {
+    fn generated(edition: u64) -> Self {
+        GroundV1::generated(edition).into()
+    }
+
+    fn deepen(&mut self) -> u64 {
+        self.depth_cm += 100;
+        self.depth_cm / 100
+    }
+}
+
+impl AnyGround {
+    fn of(value: &CellValue) -> Self {
+        let fields = value.stored.strip_prefix(&VERSION_2).unwrap_or(&value.stored);
+        Self::decode(fields).expect("a cell of the ground has one of the two versions")
+    }
+
+    fn depth(&self) -> u64 {
+        self.depth_m + self.depth_cm / 100
+    }
 }
 
 #[derive(Message, Default)]
@@ -123,13 +192,12 @@ fn check_layers(ctx: &Ctx<'_>) -> Result {
     ctx.cell_bounds().is_ok().or_refuse("this edition has no layers")
 }
 
-fn dig(ctx: &mut Ctx, who: Entity, site: Site) -> Result<Pit> {
+fn dig<G: Soil>(ctx: &mut Ctx, who: Entity, site: Site) -> Result<Pit> {
     check_layers(ctx)?;
     let mut pit = Pit { cells: site.cells().iter().collect(), depths: Vec::new() };
     for cell in &pit.cells {
-        let mut ground: Ground = ctx.cell(GROUND, *cell)?;
-        ground.depth += 1;
-        pit.depths.push(ground.depth);
+        let mut ground: G = ctx.cell(GROUND, *cell)?;
+        pit.depths.push(ground.deepen());
         ctx.set_cell(GROUND, *cell, ground)?;
     }
     ctx.mint(who, ("stone", pit.cells.len() as u64), "digging")?;
@@ -150,13 +218,21 @@ fn demolish(ctx: &mut Ctx, who: Entity, site: Site) -> Result {
     ctx.mint(who, ("stone", 2), "demolishing")
 }
 
+fn add_ground<G: Soil>(app: &mut App, edition: u64) {
+    app.route(DIG, dig::<G>).layer::<G>(GROUND).generate(move |chunk| chunk.fill(G::generated(edition)));
+}
+
 fn set_up(first_with_layers: u64, Patch { edition, price }: Patch) -> App {
     let mut app = App::new("diggings");
     app.open_ground(rebalance::SIDE_M).service_groups(2).version(edition).track_setting("price", price);
     app.assets(Content { path: "assets.csv", bytes: b"id,form\nstone,currency\n" }).component::<Hut>();
-    app.route(DIG, dig).route(BUILD, build).route(DEMOLISH, demolish);
-    if edition >= first_with_layers {
-        app.layer::<Ground>(GROUND).generate(move |chunk| chunk.fill(Ground { depth: 0, stratum: edition }));
+    app.route(BUILD, build).route(DEMOLISH, demolish);
+    if edition < first_with_layers {
+        app.route(DIG, dig::<GroundV1>);
+    } else if edition < first_with_layers + 2 {
+        add_ground::<GroundV1>(&mut app, edition);
+    } else {
+        add_ground::<GroundV2>(&mut app, edition);
     }
     if edition > first_with_layers {
         app.layer::<Paint>("paint").generate(move |chunk| chunk.fill(Paint { colour: edition }));
@@ -169,12 +245,35 @@ fn set_up(first_with_layers: u64, Patch { edition, price }: Patch) -> App {
 struct History {
     /// The cells and depths in replies.
     acknowledged: BTreeSet<([i32; 2], u64)>,
-    /// The hash of each version of each chunk, by plot and layer.
-    contents: BTreeMap<((Plot, u32), u64), u64>,
-    newest: BTreeMap<(Plot, u32), StoredChunk>,
+    /// The last tick of each region that any replica has applied.
+    ticks: BTreeMap<RegionId, Tick>,
+    /// Whether the rules of the newest tick have any.
+    has_layers: bool,
+    chunks: BTreeMap<ChunkKey, Tracked>,
     /// The position and the chunks of each player.
     views: BTreeMap<u64, ([f32; 2], ChunkStore)>,
     counts: BTreeMap<&'static str, u64>,
+}
+
+/// A chunk as its last holder had it.
+struct Tracked {
+    holder: RegionId,
+    is_in_channel: bool,
+    chunk: StoredChunk,
+}
+
+/// A hash of each cell that a migration does not change.
+fn content_of(chunk: &StoredChunk) -> Vec<u64> {
+    let (values, cells) = chunk.palette();
+    let hash_of = |value: &CellValue| {
+        if chunk.layer() != code_of(GROUND) {
+            return hash(0, &value.stored);
+        }
+        let ground = AnyGround::of(value);
+        mix(ground.depth(), ground.stratum + ground.origin)
+    };
+    let hashes = Vec::from_iter(values.into_iter().map(hash_of));
+    cells.into_iter().map(|at| hashes[usize::from(at)]).collect()
 }
 
 /// Each seed runs in its own process.
@@ -184,12 +283,32 @@ fn history() -> MutexGuard<'static, History> {
 }
 
 impl History {
-    fn check_edits(&self) -> Result<(), String> {
+    /// Notes that a region holds a chunk, after a tick that no replica has applied before.
+    fn note_held(&mut self, region: RegionId, plot: Plot, chunk: &StoredChunk) -> Result<(), String> {
+        let now = Tracked { holder: region, is_in_channel: false, chunk: chunk.clone() };
+        let Some(before) = self.chunks.insert((plot, chunk.layer()), now) else { return Ok(()) };
+        let (old, new) = (before.chunk.version(), chunk.version());
+        let problem = if !before.is_in_channel {
+            format!("is held by regions {} and {region}", before.holder)
+        } else if new < old {
+            format!("has gone back from version {old} to {new}")
+        } else if new == old && before.holder != region && content_of(&before.chunk) != content_of(chunk) {
+            format!("has had version {new} twice")
+        } else {
+            return Ok(());
+        };
+        Err(format!("chunk {plot} of layer {} {problem}", chunk.layer()))
+    }
+
+    fn ground_at(&self, cell: [i32; 2]) -> Option<AnyGround> {
         let grid = Grid::new(1.0);
+        let tracked = self.chunks.get(&(grid.plot_of(cell), code_of(GROUND)))?;
+        Some(AnyGround::of(tracked.chunk.get(grid.index_of(cell))))
+    }
+
+    fn check_edits(&self) -> Result<(), String> {
         for (cell, depth) in &self.acknowledged {
-            let chunk = self.newest.get(&(grid.plot_of(*cell), code_of(GROUND)));
-            let ground = chunk.and_then(|chunk| Ground::decode(&chunk.get(grid.index_of(*cell)).shown).ok());
-            let found = ground.map(|ground| ground.depth);
+            let found = self.ground_at(*cell).map(|ground| ground.depth());
             if found < Some(*depth) {
                 return Err(format!("cell {cell:?} was acknowledged at depth {depth}, and its holder has {found:?}"));
             }
@@ -201,19 +320,18 @@ impl History {
     fn check_views(&self) -> Result<u64, String> {
         let mut compared = 0;
         for (player, (position, store)) in &self.views {
-            let Some(grid) = store.grid() else { continue };
-            if !store.has_all_around(*position, 40.0) {
+            if self.has_layers && !store.has_all_around(*position, 40.0) {
                 return Err(format!("player {player} lacks chunks around {position:?}"));
             }
             for shown in store.chunks() {
                 let (plot, layer) = shown.key();
                 let is_equal = |held: &StoredChunk| {
-                    (0..grid.cells_per_plot()).all(|index| {
+                    (0..held.len()).all(|index| {
                         let (theirs, ours) = (shown.value(index), held.get(index));
                         theirs.shown == ours.shown && theirs.blocks == u32::from(ours.blocks)
                     })
                 };
-                if !self.newest.get(&(plot, layer)).is_some_and(is_equal) {
+                if !self.chunks.get(&(plot, layer)).is_some_and(|tracked| is_equal(&tracked.chunk)) {
                     return Err(format!("player {player} and the holder differ in chunk {plot} of layer {layer}"));
                 }
                 compared += 1;
@@ -223,34 +341,26 @@ impl History {
     }
 }
 
-/// The version of each chunk when this replica last held it.
-#[derive(Default)]
-struct ChunksOnce(BTreeMap<(Plot, u32), u64>);
+struct ChunksOnce;
 
 impl RegionInvariant<Rules> for ChunksOnce {
     fn name(&self) -> &'static str {
         "chunks-once"
     }
 
+    /// Only the first replica to apply a tick counts, so that the history has causes before their effects.
     fn look(&mut self, seen: &Seen<'_, Rules>) -> Result<(), String> {
-        let held = seen.world.plots().filter(|(plot, _)| seen.world.holds(*plot));
-        for (plot, chunk) in held.flat_map(|(plot, stored)| stored.chunks().iter().map(move |chunk| (plot, chunk))) {
-            let (key, version) = ((plot, chunk.layer()), chunk.version());
-            let before = self.0.insert(key, version);
-            if before == Some(version) {
-                continue;
-            }
-            let mut content = Writer::new();
-            chunk.put(&mut content);
-            let content = hash(0, content.as_slice());
-            let mut history = history();
-            if before > Some(version) || *history.contents.entry((key, version)).or_insert(content) != content {
-                return Err(format!("chunk {plot} of layer {} has had version {version} twice", chunk.layer()));
-            }
-            match history.newest.entry(key) {
-                Entry::Occupied(newest) if newest.get().version() >= version => {}
-                entry => _ = entry.insert_entry(chunk.clone()),
-            }
+        let (mut history, region) = (history(), seen.world.region());
+        if history.ticks.get(&region) >= Some(&seen.tick) {
+            return Ok(());
+        }
+        history.ticks.insert(region, seen.tick);
+        history.has_layers = !seen.world.layers().is_empty();
+        for tracked in history.chunks.values_mut().filter(|tracked| tracked.holder == region) {
+            tracked.is_in_channel = true;
+        }
+        for (plot, stored) in seen.world.plots().filter(|(plot, _)| seen.world.holds(*plot)) {
+            stored.chunks().iter().try_for_each(|chunk| history.note_held(region, plot, chunk))?;
         }
         Ok(())
     }
@@ -272,27 +382,27 @@ impl Studio for Diggings {
     }
 
     fn invariants() -> Vec<Box<dyn RegionInvariant<Rules>>> {
-        vec![Box::<ChunksOnce>::default()]
+        vec![Box::new(ChunksOnce)]
     }
 
     fn player(number: u64) -> Digger {
         let walker =
             Wayfarer::going(Duration::from_secs(3), |_, random| [0, 1].map(|_| random.random_range(80.0..120.0)));
-        Digger { number, walker, versions: Vec::new() }
+        Digger { number, walker }
     }
 
     fn conclude() -> Result<Vec<(&'static str, u64)>, String> {
         let history = history();
         history.check_edits()?;
-        Ok(history.counts.clone().into_iter().chain([(COMPARED, history.check_views()?)]).collect())
+        let is_migrated = history.ground_at([CORNER; 2]).is_some_and(|ground| ground.origin > 0);
+        let found = [(COMPARED, history.check_views()?), (MIGRATED, is_migrated.into())];
+        Ok(history.counts.clone().into_iter().chain(found).collect())
     }
 }
 
 struct Digger {
     number: u64,
     walker: Wayfarer,
-    /// Those of the chunks in the history's copy of its view.
-    versions: Vec<((Plot, u32), u64)>,
 }
 
 impl Player for Digger {
@@ -313,14 +423,7 @@ impl Player for Digger {
     }
 
     fn saw(&mut self, view: &PlayerView) {
-        let mut history = history();
-        let (position, store) = history.views.entry(self.number).or_default();
-        *position = [view.own().x, view.own().z];
-        let versions = Vec::from_iter(view.chunks().chunks().map(|chunk| (chunk.key(), chunk.version)));
-        if versions != self.versions || store.layers() != view.chunks().layers() {
-            self.versions = versions;
-            store.clone_from(view.chunks());
-        }
+        history().views.insert(self.number, ([view.own().x, view.own().z], view.chunks().clone()));
     }
 
     fn told(&mut self, code: Option<u32>, reply: &Reply) -> Result<Vec<ItemId>, String> {

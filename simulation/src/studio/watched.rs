@@ -1,5 +1,6 @@
 //! Wraps a game to check invariants after every tick. Handlers, version and hashes are those of the game.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
@@ -24,6 +25,8 @@ pub(crate) struct Watched<G: Game> {
     invariants: Mutex<Invariants<G>>,
     /// For each version that is published.
     new_invariants: fn() -> Invariants<G>,
+    /// A trial of new rules plans the upgrade of a region's copy, and then ticks it once. No replica has that tick.
+    is_on_trial: AtomicBool,
 }
 
 impl<G: Game> Watched<G> {
@@ -36,7 +39,7 @@ impl<G: Game> Watched<G> {
     fn new(game: Arc<G>, new_invariants: fn() -> Invariants<G>) -> Self {
         let mut invariants = new_invariants();
         invariants.push(Box::<SteadyTime>::default());
-        Self { game, invariants: Mutex::new(invariants), new_invariants }
+        Self { game, invariants: Mutex::new(invariants), new_invariants, is_on_trial: false.into() }
     }
 
     fn publishable(&self) -> &dyn Rebuild<G> {
@@ -85,7 +88,7 @@ impl<G: Game> Game for Watched<G> {
 
     fn ticked(&self, world: &World, ground: &G::Ground) {
         self.game.ticked(world, ground);
-        if machine::is_ghost() {
+        if self.is_on_trial.swap(false, Ordering::Relaxed) || machine::is_ghost() {
             return;
         }
         let seen = Seen { tick: world.tick(), world, ground };
@@ -171,7 +174,9 @@ impl<G: Game> Game for Watched<G> {
         from: RulesId,
         running: Option<&Self>,
     ) -> Result<Vec<marchland_proto::patch::PatchItem>, String> {
-        self.game.plan_upgrade(world, from, running.map(|it| &*it.game))
+        let plan = self.game.plan_upgrade(world, from, running.map(|it| &*it.game))?;
+        self.is_on_trial.store(true, Ordering::Relaxed);
+        Ok(plan)
     }
 
     fn components(&self, registry: &mut Registry) {
