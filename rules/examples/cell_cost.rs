@@ -18,6 +18,7 @@ use marchland::engine::testing::Script;
 use marchland::engine::{Effects, LogIndex, Region};
 use marchland::prelude::*;
 use marchland::{Rules, code_of};
+use marchland_proto::storage::ChannelAck;
 
 const SIDE: u32 = 256;
 /// The players enter and explore in these, which are not timed.
@@ -73,8 +74,10 @@ impl Run {
         script.tick();
         (1..=players).for_each(|who| script.enter(who, "player"));
         (0..FIRST_TICKS).for_each(|_| script.tick());
+        let mut rehearsal = Self::of(rules, Vec::new());
         for tick in 0..TICKS as i32 {
             script.tick();
+            rehearsal.acknowledge_messages(&mut script);
             for who in 1..=players {
                 script.acknowledge(who, u64::MAX);
                 if let Some(route) = route {
@@ -82,8 +85,23 @@ impl Run {
                 }
             }
         }
-        let log = script.log().to_vec();
+        Self::of(rules, script.log().to_vec())
+    }
+
+    fn of(rules: &Arc<Rules>, log: Vec<Vec<u8>>) -> Self {
         Self { region: Region::new(rules.clone()), log, effects: Effects::default(), spent: Duration::ZERO, calls: 0 }
+    }
+
+    /// Catches up with a script, and answers for the services, which take the history of cells.
+    fn acknowledge_messages(&mut self, script: &mut Script) {
+        for entry in &script.log()[self.log.len()..] {
+            self.log.push(entry.clone());
+            self.region.apply_into(LogIndex(self.log.len() as u64), entry, &mut self.effects).expect("a valid entry");
+        }
+        for (to, messages) in self.region.outbox() {
+            let ack = messages.last().map(|last| ChannelAck { from_group: to.0, seq: last.seq, cut: 0 });
+            script.pending().acks.extend(ack);
+        }
     }
 
     fn apply(&mut self, at: usize) {

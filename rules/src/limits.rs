@@ -138,8 +138,6 @@ pub const LOAN_WAIT_MAX: Duration = Duration::from_millis(marchland_region_core:
 pub const WAITING_CALLS_MAX: usize = 256;
 /// See [`App::keep_cell_history_for`](crate::App::keep_cell_history_for).
 pub const CELL_HISTORY_KEPT: Duration = Duration::from_hours(30 * 24);
-/// The cells on each side of the area of a revert.
-pub const REVERT_SIDE_MAX: i32 = 2048;
 
 /// No speed factor or dash makes an entity faster than this, in metres per second.
 pub const SPEED_MAX: f32 = 50.0;

@@ -18,7 +18,7 @@ use super::{CommandError, Outcome};
 use crate::backup::{parse_time, timestamp};
 use crate::operations::OperateError;
 
-/// Each takes a quarter of a minute. A revert of the largest area can need minutes.
+/// Each takes a quarter of a minute. A revert of many edits can need minutes.
 const WAITS_MAX: usize = 40;
 
 #[derive(Clone, Debug, Subcommand)]

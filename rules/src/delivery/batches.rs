@@ -27,11 +27,15 @@ impl Packed {
     /// A message that is kept must fit into a row.
     pub(crate) const MAX_BYTES: usize = 16 * 1024;
 
+    pub(crate) fn is_full(&self) -> bool {
+        self.records as usize >= Self::RECORDS_MAX || self.body.len() >= Self::MAX_BYTES
+    }
+
     /// Adds an encoded list of one record to the last batch, or to a new one.
     pub(crate) fn add(batches: &mut Vec<Self>, record: &[u8]) {
         match batches.last_mut() {
             // Encoded lists can be concatenated.
-            Some(last) if (last.records as usize) < Self::RECORDS_MAX && last.body.len() < Self::MAX_BYTES => {
+            Some(last) if !last.is_full() => {
                 *last = Self { records: last.records + 1, body: [&last.body[..], record].concat().into() };
             }
             Some(_) | None => batches.push(Self { records: 1, body: Bytes::copy_from_slice(record) }),

@@ -261,6 +261,17 @@ impl<'a> ServiceCtx<'a> {
         result
     }
 
+    /// Like [`ServiceCtx::read_as`], but its writes and messages become this handler's.
+    pub(crate) fn write_as<T>(&mut self, mail: &Mail, work: impl FnOnce(&mut ServiceCtx<'_>) -> T) -> T {
+        let earlier = std::mem::take(&mut self.out);
+        let (result, out) = self.read_as(mail, |other| {
+            other.out = earlier;
+            (work(other), std::mem::take(&mut other.out))
+        });
+        self.out = out;
+        result
+    }
+
     /// A part of the ledger bounds its own work, and is exempt from the limits on reads and writes.
     pub(crate) fn is_ledger_part(&self) -> bool {
         self.mail.to.service == LEDGER_PART

@@ -1,15 +1,13 @@
 //! A region's side of the history: which character is responsible for an edit, and the edits that are not sent yet.
 
-use std::collections::BTreeMap;
-
 use glam::IVec2;
-use marchland_region_core::OCCUPANCY;
+use marchland_region_core::{OCCUPANCY, hash};
 use marchland_types::grid::CellRect;
 
-use super::store::{Batch, Edit, History, block_of, key_of};
+use super::store::{Batch, Edit, History};
 use crate::data::Stored;
 use crate::delivery::batches::{Batches, Packed};
-use crate::mail::Mail;
+use crate::mail::{Address, Mail};
 use crate::wire::Field;
 use crate::{Bytes, CharacterId, Ctx, Entity, Error, Message, Result};
 
@@ -40,15 +38,9 @@ impl Batches for CellJournal {
     }
 
     fn mails(_: &Ctx<'_>, batch: &Packed) -> Vec<Mail> {
-        let mut parts = BTreeMap::<_, Vec<_>>::new();
-        for edit in Batch::decode(&batch.body).expect("the region has encoded it").edits {
-            parts.entry((edit.map, block_of(edit.cell).to_array(), edit.by)).or_default().push(edit);
-        }
-        let mut mails = Vec::new();
-        for ((map, block, _), edits) in parts {
-            mails.push(Mail::new::<History, _>(key_of(map, block.into()), &Batch { edits }));
-        }
-        mails
+        // Any group sorts the edits by block, which saves the tick that work. The hash spreads it over all of them.
+        let mail = Mail::encoded(Address::of::<History>(""), Batch::CODE, batch.body.clone());
+        vec![mail.placed_by(hash(0, &batch.body))]
     }
 }
 
@@ -138,7 +130,12 @@ impl Ctx<'_> {
             edit.write_field(Batch::EDITS_FIELD, true, &mut record);
             Packed::add(&mut journal.unsent, &record);
         }
-        self.send_batches_soon::<CellJournal>();
+        // Each edit copies the list of batches, so full ones leave at once.
+        if journal.unsent.len() > 1 || journal.unsent.iter().any(Packed::is_full) {
+            self.send_edits(true);
+        } else {
+            self.send_batches_soon::<CellJournal>();
+        }
     }
 
     pub(crate) fn send_edits(&mut self, are_due: bool) {

@@ -1,18 +1,15 @@
 //! Reads the history: that of one cell for staff, and that of one character for its export.
 
-use std::collections::BTreeSet;
-
 use glam::IVec2;
 use marchland_region_core::OCCUPANCY;
-use marchland_types::GroupId;
 use serde_json::{Value as Json, json};
 
-use super::store::{Batch, Edit, History, Position, block_of, entity_in, key_of};
+use super::store::{Batch, Edit, History, Position, entity_in, key_of, keys_with, to_block};
 use super::{Site, kept_since};
 use crate::instances::registry::Registry;
 use crate::limits::MESSAGE_MAX_BYTES;
-use crate::mail::{Address, Draft, Mail};
-use crate::{App, Bytes, CharacterId, Forward, Message, OrRefuse, Result, Rules, ServiceCtx, Staff, Time};
+use crate::mail::Draft;
+use crate::{App, CharacterId, Forward, Message, OrRefuse, Result, Rules, ServiceCtx, Staff, Time};
 
 const PAGE_MAX: usize = 50;
 /// A page of an export ends with the batch that reaches this many edits.
@@ -73,7 +70,7 @@ fn find_block(cx: &mut ServiceCtx<'_>, _: &mut Registry, request: CellsHistory) 
         Some(cursor) => Position { cell, ..parse::<Position>(&cursor).or_refuse("`before` is not from a page")? },
         None => Position::first_of(cell),
     };
-    Ok(Forward::to(Draft::to_key::<History, _>(key_of(site.serial, block_of(cell)), &Read { from })))
+    Ok(Forward::to(Draft::to_key::<History, _>(key_of(site.serial, cell), &Read { from })))
 }
 
 fn parse<M: Message>(cursor: &str) -> Option<M> {
@@ -140,9 +137,7 @@ struct Cursor {
 impl ServiceCtx<'_> {
     /// The cursor at this group's first block after a key in which a character has edits.
     pub(crate) fn edits_to_export(&self, id: CharacterId, after: &str) -> Result<Option<String>> {
-        let own = GroupId::service(self.conditions.world, self.conditions.group);
-        let next = self.keys_knowing(own, id, &BTreeSet::new(), Some(Address::of::<History>(after)), 1)?.pop();
-        let Some(Address { service: History::CODE, key }) = next else { return Ok(None) };
+        let Some(key) = keys_with(self, id, after, 1)?.pop() else { return Ok(None) };
         let cursor = Cursor { key, time: Time::default(), position: Position::first_of(IVec2::MIN) };
         Ok(Some(hex::encode(cursor.encode())))
     }
@@ -150,7 +145,7 @@ impl ServiceCtx<'_> {
     /// One page of an export, and the cursor of the next.
     pub(crate) fn export_edits(&self, id: CharacterId, cursor: &str) -> Result<(Vec<Json>, Option<String>)> {
         let Cursor { key, time, position } = parse::<Cursor>(cursor).or_refuse("the cursor is not from a page")?;
-        let block = Mail::encoded(Address::of::<History>(&key), 0, Bytes::new());
+        let block = to_block(&key);
         let batches = self.read_as(&block, |cx| cx.rows::<Batch>((id, time, position), EXPORTED_AT_ONCE + 1))?;
         let mut edits = Vec::new();
         let mut next = None;

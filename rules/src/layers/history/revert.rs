@@ -1,24 +1,24 @@
 //! A revert is one message that reads the history of an area page by page, and takes what it finds to the regions:
 //!
 //! ```text
-//! command ─▶ registry of instances ─▶ a block's key ─▶ the regions of its cells ─▶ the next page or block … ─▶ reply
+//! command ─▶ registry of instances ─▶ a service group ─▶ the regions of a page ─▶ the next page or group … ─▶ reply
 //! ```
 //!
-//! So a region gets at most one page of it in a tick. Each undone cell gets an edit that cancels the player's, which
-//! makes it safe to repeat a revert.
+//! So a region gets at most one page of it in a tick. It reads only the blocks in which the player has edits. Each
+//! undone cell gets an edit that cancels the player's, which makes it safe to repeat a revert.
 
 use glam::IVec2;
 use marchland_region_core::OCCUPANCY;
 use marchland_types::grid::CellRect;
 
 use super::report::{Outcome, Report};
-use super::store::{BLOCK_SIDE, Edit, History, Position, block_of, entity_in, key_of};
+use super::store::{Edit, History, Position, block_of, entity_in, keys_with, to_block};
 use super::undo::Undo;
 use super::{Site, kept_since};
 use crate::delivery::Carrier;
 use crate::instances::registry::Registry;
 use crate::layers::IRect;
-use crate::limits::REVERT_SIDE_MAX;
+use crate::limits::ROWS_READ_MAX;
 use crate::mail::envelope::{Envelope, Search, Step};
 use crate::mail::instance::Relay;
 use crate::mail::{Draft, Fallback, Mail, ReplyTo};
@@ -64,8 +64,12 @@ pub(super) struct Revert {
     area: IRect,
     from: Time,
     until: Time,
-    block: IVec2,
-    /// `None` at the start of the block.
+    /// The number of the service group that it is reading, and the most that any has known.
+    group: u32,
+    groups: u32,
+    /// The key of the last block that it has looked at there.
+    block: String,
+    /// `None` once that is read.
     next: Option<Position>,
     /// Of the cell that is being read, one for each layer.
     trails: Vec<Trail>,
@@ -102,7 +106,7 @@ struct Run {
 pub(super) fn register(app: &mut App) {
     app.added_command(Staff::Viewer, "cells.preview", preview);
     app.added_command(Staff::GameMaster, "cells.revert", revert);
-    app.services.built_in(begin).built_in(read_page);
+    app.services.built_in(begin).built_in(step);
 }
 
 fn preview(cx: &mut ServiceCtx<'_>, _: &mut Preview, request: CellsRevert) -> Result<Forward<Report>> {
@@ -119,9 +123,7 @@ fn pass_on(begin: Begin) -> Result<Forward<Report>> {
 
 fn begin(cx: &mut ServiceCtx<'_>, _: &mut Registry, Begin { player, is_preview, request }: Begin) -> Result {
     let CellsRevert { area, from, until, map, instance } = request;
-    if area.size.min_element() < 1 || area.size.max_element() > REVERT_SIDE_MAX {
-        return refuse(format!("each side of the area must have 1 to {REVERT_SIDE_MAX} cells"));
-    }
+    (area.size.min_element() > 0).or_refuse("the area has no cells")?;
     let from = from.unwrap_or_default();
     let until = until.unwrap_or(Time::from_unix_ms(u64::MAX));
     (from <= until).or_refuse("the period ends before it starts")?;
@@ -135,7 +137,9 @@ fn begin(cx: &mut ServiceCtx<'_>, _: &mut Registry, Begin { player, is_preview, 
         area,
         from: from.max(kept_since(cx)),
         until,
-        block: block_of(area.position),
+        group: 1,
+        groups: 1,
+        block: String::new(),
         next: None,
         trails: Vec::new(),
         undos: Vec::new(),
@@ -146,31 +150,18 @@ fn begin(cx: &mut ServiceCtx<'_>, _: &mut Registry, Begin { player, is_preview, 
     Ok(())
 }
 
-fn read_page(cx: &mut ServiceCtx<'_>, _: &mut History, mut revert: Revert) -> Result {
-    let area = CellRect::from(revert.area);
-    let last_block = block_of(area.last.into());
-    if revert.block.y > last_block.y {
+fn step(cx: &mut ServiceCtx<'_>, _: &mut History, mut revert: Revert) -> Result {
+    revert.groups = revert.groups.max(cx.layout().count());
+    if revert.next.is_none() {
+        revert.find_block(cx)?;
+    }
+    if revert.group > revert.groups {
         cx.reply(&revert.reply_to(), Ok(revert.report.encode().into()));
         return Ok(());
     }
-    let part = area.intersection(IRect::new(revert.block * BLOCK_SIDE, IVec2::splat(BLOCK_SIDE)).into());
-    let edits = cx.rows::<Edit>(revert.next.unwrap_or(Position::first_of(part.first.into())), PAGE_EDITS)?;
-    revert.next = match edits.get(PAGE_EDITS - 1) {
-        Some(last) if last.cell.y <= part.last[1] => {
-            let needs_older = last.time >= revert.from && part.contains(last.cell.into());
-            Some(Position { order: if needs_older { last.order - 1 } else { 0 }, ..last.position() })
-        }
-        Some(_) | None => None,
-    };
-    for edit in edits.into_iter().filter(|edit| part.contains(edit.cell.into())) {
-        revert.read(cx.rules, edit);
-    }
-    if revert.next.is_none() {
-        revert.finish_cell(cx.rules);
-        revert.block.x += 1;
-        if revert.block.x > last_block.x {
-            revert.block = IVec2::new(block_of(revert.area.position).x, revert.block.y + 1);
-        }
+    if let Some((from, part)) = revert.next.zip(revert.part_of(&revert.block)) {
+        let page = cx.read_as(&to_block(&revert.block), |cx| cx.rows::<Edit>(from, PAGE_EDITS))?;
+        revert.read_page(cx.rules, part, page);
     }
     match revert.site.name.clone() {
         _ if revert.undos.is_empty() => cx.pass(revert.mail()),
@@ -190,12 +181,54 @@ impl Revert {
     }
 
     pub(super) fn mail(&self) -> Mail {
-        Mail::new::<History, _>(key_of(self.site.serial, self.block), self)
+        // A split can move the block to another group.
+        let mail = Mail::new::<History, _>(&self.block, self);
+        if self.next.is_some() { mail } else { mail.in_group(self.group) }
     }
 
     pub(super) fn envelope(&self, region: u32) -> Envelope {
         let envelope = Envelope::to_region(region, Step::Revert, Self::CODE, self.encode().into(), Fallback::default());
         Envelope { search: Some(Search::from(region)), ..envelope }
+    }
+
+    /// The cells of a block that are in the area.
+    fn part_of(&self, key: &str) -> Option<CellRect> {
+        let (map, cells) = block_of(key)?;
+        let part = CellRect::from(self.area).intersection(cells.into());
+        (map == self.site.serial && part.area() > 0).then_some(part)
+    }
+
+    /// Moves on to the next block with edits of the player in the area, or towards it.
+    fn find_block(&mut self, cx: &ServiceCtx<'_>) -> Result {
+        let keys = keys_with(cx, self.player, &self.block, ROWS_READ_MAX)?;
+        for key in &keys {
+            self.block.clone_from(key);
+            if let Some(part) = self.part_of(key) {
+                self.next = Some(Position::first_of(part.first.into()));
+                return Ok(());
+            }
+        }
+        if keys.len() < ROWS_READ_MAX {
+            self.group += 1;
+            self.block.clear();
+        }
+        Ok(())
+    }
+
+    fn read_page(&mut self, rules: &Rules, part: CellRect, page: Vec<Edit>) {
+        self.next = match page.get(PAGE_EDITS - 1) {
+            Some(last) if last.cell.y <= part.last[1] => {
+                let needs_older = last.time >= self.from && part.contains(last.cell.into());
+                Some(Position { order: if needs_older { last.order - 1 } else { 0 }, ..last.position() })
+            }
+            Some(_) | None => None,
+        };
+        for edit in page.into_iter().filter(|edit| part.contains(edit.cell.into())) {
+            self.read(rules, edit);
+        }
+        if self.next.is_none() {
+            self.finish_cell(rules);
+        }
     }
 
     fn read(&mut self, rules: &Rules, edit: Edit) {

@@ -4,16 +4,18 @@
 //! batches lead to the edits that expire, and to those of a character that is exported or erased.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use glam::IVec2;
+use marchland_types::GroupId;
 
 use super::kept_since;
 use crate::layers::IRect;
-use crate::mail::Mail;
+use crate::mail::{Address, Mail};
 use crate::service::Catalogue;
 use crate::{Bytes, CharacterEvent, CharacterId, Entity, Fate, Message, Result, RowKey, Schedule, ServiceCtx, Time};
 
-pub(super) const BLOCK_SIDE: i32 = 64;
+const BLOCK_SIDE: i32 = 64;
 /// Their edits stay below the limit on a handler's writes.
 const TRIMMED_AT_ONCE: usize = 8;
 /// An edit is deleted this fraction of the retention late, together with those that have expired meanwhile.
@@ -23,12 +25,25 @@ const LATE_FRACTION: u32 = 32;
 #[message(name = "MarchlandCellHistory")]
 pub(super) struct History;
 
-pub(super) fn block_of(cell: IVec2) -> IVec2 {
-    cell.div_euclid(IVec2::splat(BLOCK_SIDE))
+/// The key of the block that has a cell.
+pub(super) fn key_of(map: u64, cell: IVec2) -> String {
+    let block = cell.div_euclid(IVec2::splat(BLOCK_SIDE));
+    format!("{map} {} {}", block.x, block.y)
 }
 
-pub(super) fn key_of(map: u64, block: IVec2) -> String {
-    format!("{map} {} {}", block.x, block.y)
+/// The map and the cells of a block.
+pub(super) fn block_of(key: &str) -> Option<(u64, IRect)> {
+    let mut parts = key.split(' ');
+    let map = parts.next()?.parse().ok()?;
+    let block = IVec2::new(parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+    Some((map, IRect::new(block * BLOCK_SIDE, IVec2::splat(BLOCK_SIDE))))
+}
+
+/// This group's first keys after another one in which a character has edits.
+pub(super) fn keys_with(cx: &ServiceCtx<'_>, author: CharacterId, after: &str, limit: usize) -> Result<Vec<String>> {
+    let own = GroupId::service(cx.conditions.world, cx.conditions.group);
+    let keys = cx.keys_knowing(own, author, &BTreeSet::new(), Some(Address::of::<History>(after)), limit)?;
+    Ok(keys.into_iter().take_while(|address| address.service == History::CODE).map(|address| address.key).collect())
 }
 
 /// A change of one cell in one layer.
@@ -86,7 +101,7 @@ impl RowKey for Position {
     }
 }
 
-/// As a message and as a row, it has at least one edit, and all have the same author and block.
+/// As a row, it has at least one edit, and all have the same author.
 #[derive(Message)]
 #[message(name = "MarchlandCellEdits")]
 pub(super) struct Batch {
@@ -97,7 +112,7 @@ impl Batch {
     pub(super) const EDITS_FIELD: u32 = 1;
 
     pub(super) fn last(&self) -> &Edit {
-        self.edits.last().expect("a region sends no empty batch")
+        self.edits.last().expect("no empty batch is stored")
     }
 
     fn row_key(&self) -> (CharacterId, Time, Position) {
@@ -124,9 +139,37 @@ pub(crate) fn is_search(mail: &Mail) -> bool {
     mail.to.service == History::CODE && ![Batch::CODE, Trim::CODE, CharacterEvent::CODE].contains(&mail.code)
 }
 
+/// Stores the edits of all blocks that this group has, and passes the others on in one message for each group.
 fn file(cx: &mut ServiceCtx<'_>, _: &mut History, batch: Batch) -> Result {
+    let mut own = BTreeMap::<_, Vec<_>>::new();
+    let mut others = BTreeMap::new();
+    for edit in batch.edits {
+        let block = Address::of::<History>(key_of(edit.map, edit.cell));
+        let group = cx.layout().group_of(block.hash());
+        if group == cx.conditions.group || block == cx.mail.to {
+            own.entry((block.key, edit.by)).or_default().push(edit);
+        } else {
+            others.entry(group).or_insert((block.key, Vec::new())).1.push(edit);
+        }
+    }
+    for (key, edits) in others.into_values() {
+        cx.post_always(&Mail::new::<History, _>(key, &Batch { edits }));
+    }
+    // All reads come before the first error, so that few runs are enough.
+    let mut results = Vec::new();
+    for ((key, _), edits) in own {
+        results.push(cx.write_as(&to_block(&key), |cx| store(cx, Batch { edits })));
+    }
+    results.into_iter().collect()
+}
+
+/// Lets a handler of another key use the rows of a block.
+pub(super) fn to_block(key: &str) -> Mail {
+    Mail::encoded(Address::of::<History>(key), 0, Bytes::new())
+}
+
+fn store(cx: &mut ServiceCtx<'_>, batch: Batch) -> Result {
     let Edit { by: author, time, .. } = *batch.last();
-    // Both reads come before the first error, so that one more run is enough.
     let timer = cx.timer::<Trim>(author);
     cx.track(author)?;
     if timer?.is_none() {

@@ -36,6 +36,7 @@ fn tools(app: &mut App) {
     app.component::<Bomb>().on(explode);
     app.route("paint", |ctx, _, order: Paint| paint(ctx, order));
     app.route("sow", |ctx, _, cells: IRect| fill(ctx, cells, WHEAT));
+    app.route("flood", |ctx, _, Paint { cell, kind }: Paint| fill(ctx, IRect::new(cell, IVec2::splat(64)), kind));
     app.route("store_bomb", |ctx, _, at: IVec2| place_bomb(ctx, at).map(drop));
     app.route("light_bomb", |ctx, _, at: IVec2| {
         let bomb = place_bomb(ctx, at)?;
@@ -70,7 +71,7 @@ fn area(position: IVec2, size: IVec2) -> Json {
 }
 
 fn everywhere() -> Json {
-    area(IVec2::ZERO, IVec2::splat(320))
+    area(IVec2::ZERO, IVec2::MAX)
 }
 
 #[track_caller]
@@ -149,8 +150,7 @@ fn a_revert_keeps_to_its_area_and_period() {
     assert_eq!([early, inside, late, outside].map(|at| kind(&mut world, at)), [WHEAT, WHEAT, ROCK, WALL]);
 
     let mistakes = [
-        ("area", area(FIELD, cell(0, 5))["area"].clone(), "1 to 2048 cells"),
-        ("area", area(FIELD, cell(1, 2049))["area"].clone(), "1 to 2048 cells"),
+        ("area", area(FIELD, cell(0, 5))["area"].clone(), "the area has no cells"),
         ("from", json!(2), "ends before it starts"),
         ("map", json!("cave"), "there is no map \"cave\""),
         ("instance", json!("1"), "the template of the instance"),
@@ -235,21 +235,32 @@ fn a_revert_crosses_borders_in_small_steps_and_survives_restarts() {
 fn a_revert_wakes_a_parked_instance_and_changes_no_other_map() {
     let (mut world, ada, _) = start(|app: &mut App| _ = app.plugin(griefable).plugin(open_homes));
     set(&mut world, ada, FIELD, WALL);
-    for id in ["first", "second"] {
-        visit(&mut world, ada, id);
-        set(&mut world, ada, FIELD, WALL);
-        assert!(leave(&mut world, ada));
-    }
+    visit(&mut world, ada, "first");
+    set(&mut world, ada, FIELD, WALL);
+    assert!(leave(&mut world, ada));
     let mut arguments = everywhere();
     arguments["map"] = json!("home");
     arguments["instance"] = json!("first");
     assert_eq!(revert(&mut world, "Ada", arguments), ["1 Restored"]);
     assert_eq!(kind(&mut world, FIELD), WALL);
-    for (id, expected) in [("first", GRASS), ("second", WALL)] {
-        visit(&mut world, ada, id);
-        assert_eq!(world.cell_seen_by(ada, "ground", FIELD), Some(ground(expected)));
-        leave(&mut world, ada);
-    }
+    visit(&mut world, ada, "first");
+    assert_eq!(world.cell_seen_by(ada, "ground", FIELD), Some(ground(GRASS)));
+}
+
+#[test]
+fn a_further_map_has_a_history_of_its_own() {
+    let mut world = TestWorld::new(|app: &mut App| _ = app.plugin(griefable).maps([setup::quarry("cave.tmx", 4.0)]));
+    let ada = world.join("Ada");
+    crate::maps::travel(&mut world, ada, "cave", None);
+    let at = cell(3, 1);
+    set(&mut world, ada, at, WHEAT);
+    assert!(history(&mut world, at, "name").is_empty());
+    let page = ask(&mut world, "cells.history", "", json!({ "cell": point(at), "map": "cave" }));
+    assert_eq!(page["edits"][0]["name"], "Ada");
+    let mut arguments = everywhere();
+    arguments["map"] = json!("cave");
+    assert_eq!(revert(&mut world, "Ada", arguments), ["1 Restored"]);
+    assert_eq!(world.cell_seen_by(ada, "ground", at), Some(ground(GRASS)));
 }
 
 #[test]
@@ -273,8 +284,6 @@ fn earlier_values_are_read_through_migrations() {
 #[test]
 fn edits_are_exported_erased_and_deleted_when_they_expire() {
     let (mut world, ada, bob) = start(|app: &mut App| _ = app.plugin(griefable).keep_cell_history_for(2 * DAY));
-    world.settle();
-    let records = world.service_records();
     // They are in two blocks, and fill more batches than one handler deletes.
     world.act(ada, "sow", IRect::new(FIELD, cell(40, 20))).unwrap();
     set(&mut world, bob, FIELD, WALL);
@@ -302,7 +311,9 @@ fn edits_are_exported_erased_and_deleted_when_they_expire() {
         world.advance(SECOND);
         assert_eq!(exported(&mut world, bob).len(), left);
     }
-    assert!(world.service_records() <= records, "{} records, of {records}", world.service_records());
+    let service = marchland::code_of("MarchlandCellHistory").to_be_bytes();
+    let keys = world.stored_records().values().flat_map(BTreeMap::keys);
+    assert_eq!(keys.filter(|key| key.windows(4).any(|part| part == service)).count(), 0);
 }
 
 #[test]
@@ -314,4 +325,19 @@ fn edits_wait_while_the_services_are_unreachable() {
     world.restart(SECOND);
     world.hold_messages(1, false);
     assert_eq!(history(&mut world, FIELD, "name"), ["Ada"]);
+}
+
+#[test]
+fn a_region_with_too_many_unsent_edits_refuses_those_of_players() {
+    let (mut world, ada, _) = start(griefable);
+    world.hold_messages(1, true);
+    let plot = IRect::new(FIELD, IVec2::splat(64));
+    let refused = (4..60).find_map(|kind| {
+        world.act(ada, "flood", Paint { cell: plot.position, kind }).err().map(|refusal| (kind, refusal))
+    });
+    let (refused_kind, refusal) = refused.expect("the edits are bounded");
+    assert_contains(refusal, &marchland::Error::Congested.to_string());
+    assert!(refused_kind - 4 >= 16, "only {} calls have succeeded", refused_kind - 4);
+    assert!(plot.iter().all(|at| kind(&mut world, at) == refused_kind - 1));
+    world.set_cell("ground", FIELD, ground(WALL));
 }

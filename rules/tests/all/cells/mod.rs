@@ -7,6 +7,8 @@ mod instances;
 mod patches;
 mod setup;
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use marchland::{Content, json};
 
 use crate::*;
@@ -250,6 +252,8 @@ fn a_generator_that_fails_is_reported_and_stores_nothing() {
 #[test]
 fn random_players_build_at_a_corner_and_every_stone_is_somewhere() {
     const STONES: u64 = 20;
+    // Blasts can remove all walls again.
+    static HAS_BUILT: AtomicBool = AtomicBool::new(false);
     let mut world = TestWorld::with_grid(
         |app: &mut App| {
             app.plugin(game).on_character_created(|ctx, who| ctx.mint(who, ("stone", STONES), "starter"));
@@ -258,8 +262,11 @@ fn random_players_build_at_a_corner_and_every_stone_is_somewhere() {
                 let walls: u64 = walls.map(|(_, cells)| cells).sum();
                 let held: u64 = world.goods().map(|(_, goods)| goods.count("stone")).sum();
                 let houses = world.all::<House>().count() as u64;
-                (walls > 0).or_refuse("no random call has built a wall")?;
                 (walls + held + 5 * houses == 6 * STONES).or_refuse(format!("{walls} walls and {held} stones"))
+            });
+            app.after("build", |_, _, _| {
+                HAS_BUILT.store(true, Ordering::Relaxed);
+                Ok(())
             });
             // Wheat would replace a wall that is built on a crop.
             app.before("plant", |_, _, _| refuse("it is winter"));
@@ -268,6 +275,7 @@ fn random_players_build_at_a_corner_and_every_stone_is_somewhere() {
         2,
     );
     world.play_randomly(1, 3 * SECOND, |_| {});
+    assert!(HAS_BUILT.load(Ordering::Relaxed), "no random call has built a wall");
     world.advance(2 * SECOND);
     world.check_invariants().unwrap();
 }
