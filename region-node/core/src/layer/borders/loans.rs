@@ -23,7 +23,7 @@ use crate::world::World;
 pub const LOAN_WAIT_MAX_MS: u64 = 5_000;
 /// How long a wanted plot stays against any claim, so that the handler can run again.
 const STAY_MIN_MS: u64 = 150;
-/// How long it stays against a younger claim, or away from its home.
+/// How long it stays against a younger claim, or away from its home for a handler that makes no progress.
 const STAY_MAX_MS: u64 = 2_000;
 
 const _: () = assert!(2 * STAY_MAX_MS < LOAN_WAIT_MAX_MS, "a call outlasts a claim that is stuck");
@@ -104,7 +104,7 @@ impl<G: Game> Context<'_, G> {
 impl Exchange<'_> {
     pub(super) fn note_wants(&mut self, borrowed: BTreeMap<Vec<Plot>, u64>) {
         let now_ms = self.world.now_ms();
-        let wants = &mut self.holdings.loans.wants;
+        let Loans { wants, asks } = &mut self.holdings.loans;
         for (plots, lapse_ms) in borrowed {
             let new = plots.iter().filter(|plot| !wants.contains_key(plot)).count();
             if !wants.is_empty() && wants.len() + new > PLOTS_MAX.max(wants.len()) {
@@ -116,6 +116,10 @@ impl Exchange<'_> {
             for plot in plots {
                 let want = wants.entry(plot).or_insert(Want { since_ms, until_ms: 0, held_ms: None, ask_at_ms: 0 });
                 want.since_ms = since_ms;
+                // Otherwise the first plots of a large edit would leave before the last ones arrive.
+                if new > 0 && !asks.contains_key(&plot) {
+                    want.held_ms = None;
+                }
                 want.until_ms = want.until_ms.max(now_ms.saturating_add(lapse_ms));
             }
         }

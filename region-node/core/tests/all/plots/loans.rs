@@ -21,6 +21,15 @@ fn an_edit_on_a_corner_is_one_transaction_and_its_plots_go_home() {
 }
 
 #[test]
+fn an_edit_keeps_its_first_plots_for_as_long_as_it_finds_more() {
+    let mut shire = Shire::new(Estate::new(), 2, 1);
+    shire.settle();
+    assert_eq!(shire.write(1, [32, 0], [8, 64], b"moat"), 65, "two ticks for each of 32 loans");
+    shire.settle();
+    assert_eq!([[32, 0], [39, 63]].map(|cell| shire.sign(2, cell)), [Some(&b"moat"[..]); 2]);
+}
+
+#[test]
 fn four_regions_that_keep_wanting_the_same_plots_all_get_their_turns() {
     let mut shire = quarters();
     let work = |region: u32| Work::new(region, Quarry::SET, CORNER, [2, 2], &[region as u8]);

@@ -292,7 +292,12 @@ impl Shire {
     fn is_quiet(&self) -> bool {
         let is_idle = |region: &marchland_region_core::Region<Estate>| {
             let has_messages = region.outbox().any(|(_, mut messages)| messages.next().is_some());
-            region.world().map().0.0 == self.map_epoch && !has_messages && (region.sees_life() || !region.is_busy())
+            // A region keeps the land around a character that a map has left behind, until a neighbour takes that.
+            let has_leavers = region.census().unwrap().leaving > 0;
+            region.world().map().0.0 == self.map_epoch
+                && !has_messages
+                && !has_leavers
+                && (region.sees_life() || !region.is_busy())
         };
         self.waiting.is_empty() && self.country.regions().all(is_idle)
     }
