@@ -144,7 +144,7 @@ impl Viewer {
                 at += 1;
                 continue;
             }
-            self.still.remove_part(&views[part.view], part.still);
+            self.still.remove_part(&views[part.view], part);
             views[part.view].unfollow();
             self.parts.remove(at);
             self.renumber(|part| if part > at { part - 1 } else { part });

@@ -4,8 +4,8 @@
 //! cell that the viewer takes or gives back, and a step of the viewer that moves the rim of its range across it.
 //! [`send`] then compares each queued entity with what the client has, so it does no harm to queue too many.
 //!
-//! Invariant: an entity that the client has, and that is neither due nor awaited, is still, in a held cell, and in
-//! range of `centre`. Its next change is therefore logged at a position in that range.
+//! Invariant: an entity that the client has, and that is not due, settling or awaited, is still, in a held cell,
+//! and in range of `centre`. Its next change is therefore logged at a position in that range.
 
 mod send;
 
@@ -45,8 +45,10 @@ pub(super) struct Still {
     due: BTreeSet<u64>,
     /// They take turns from this id on, so that entities that keep changing cannot delay the others for ever.
     next_due: u64,
-    /// Known entities that are between two regions or have just arrived, and the ticks until they are due.
+    /// Known entities that are between two regions, and the ticks until they are due.
     awaited: BTreeMap<u64, u32>,
+    /// Known entities that are new in their region. No search finds them yet, so they are due in every frame.
+    settling: Vec<u64>,
     /// Candidates, by the bits of their squared distance.
     entering: BinaryHeap<Reverse<(u32, u64)>>,
     /// Bytes for candidates in the next frame.
@@ -140,11 +142,9 @@ impl Still {
         }
     }
 
-    /// The viewer is about to stop following a region, and will not read the rest of its log.
-    pub(super) fn remove_part(&mut self, view: &RegionView, progress: Progress) {
-        if progress.next_change != view.still_logged() {
-            self.compare_all();
-        }
+    /// The viewer is about to stop following a region. The rest of its log may have the handoffs of a merge.
+    pub(super) fn remove_part(&mut self, view: &RegionView, part: &Part) {
+        self.read_log(view, part, true, &mut Vec::new());
     }
 
     /// Returns whether the client has it.
@@ -212,6 +212,9 @@ impl Still {
     fn pass_time(&mut self, ticks: u32) {
         self.survey_in = self.survey_in.saturating_sub(ticks);
         self.filling = self.filling.map(|left| left.saturating_sub(ticks));
+        if !self.settling.is_empty() {
+            self.due.extend(std::mem::take(&mut self.settling));
+        }
         if self.awaited.is_empty() {
             return;
         }

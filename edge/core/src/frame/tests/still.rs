@@ -228,6 +228,18 @@ fn a_new_owner_causes_no_bytes_even_if_it_has_other_slots() {
 }
 
 #[test]
+fn an_entity_that_is_removed_just_after_it_got_another_slot_leaves_at_once() {
+    let mut scene = Scene::with_still(STILL_MAX);
+    scene.plant(3);
+    scene.frames(8);
+    scene.step(Step::FailOver(1));
+    scene.frames(1);
+    let picked = scene.id(0);
+    scene.owner.despawn(0);
+    assert_eq!(scene.frames(1)[0].still_leaves, [picked]);
+}
+
+#[test]
 fn a_client_that_stalls_for_longer_than_the_log_is_sent_only_the_difference() {
     let mut scene = Scene::with_still(STILL_MAX);
     let slots = scene.plant(20);

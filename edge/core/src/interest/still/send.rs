@@ -23,8 +23,6 @@ const ENTERING_MAX_BYTES: usize = 16 * 1024;
 const ENTERING_MIN_BYTES: usize = 1024;
 /// Each of the two rations ends with the entity that exceeds it.
 const RATIONED_MAX_BYTES: usize = CHANGES_BYTES + ENTERING_MAX_BYTES + 2 * ENTITY_MAX_BYTES;
-/// A new entity is still or moving after one tick of its region.
-const SETTLING_TICKS: u32 = 2;
 /// A queue with room for more candidates is freed when it is empty.
 const ENTERING_KEPT: usize = 256;
 
@@ -79,10 +77,9 @@ impl Still {
         if self.known.insert(facts.entity, facts.fingerprint) != Some(facts.fingerprint) {
             put_enter(out, 19, view, slot, 0);
         }
+        self.awaited.remove(&facts.entity);
         if view.rest(slot) == Rest::New {
-            self.awaited.insert(facts.entity, SETTLING_TICKS);
-        } else {
-            self.awaited.remove(&facts.entity);
+            self.settling.push(facts.entity);
         }
     }
 
