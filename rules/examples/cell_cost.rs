@@ -85,6 +85,7 @@ impl Run {
                 }
             }
         }
+        script.tick();
         Self::of(rules, script.log().to_vec())
     }
 
