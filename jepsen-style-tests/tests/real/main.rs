@@ -31,6 +31,7 @@ mod instances;
 mod kept;
 mod kill_all;
 mod launcher;
+mod layers;
 mod level;
 mod lost_folder;
 mod lost_mounts;
@@ -218,6 +219,9 @@ const TESTS: &[Test] = &[
     alone(Soak, "seasons_stored: a released world takes the same patch", |scene| Box::pin(seasons::stored(scene))),
     shared(Gate, "seasons_patched: a stored world keeps its patch", |scene| Box::pin(seasons::patched(scene))),
     shared(Gate, "level: a jump survives a kill, and a storey survives a restore", |scene| Box::pin(level::run(scene))),
+    shared(Soak, "layer_edits: cells survive a kill, a split, a merge and a restore", |scene| {
+        Box::pin(layers::run(scene))
+    }),
     shared(Gate, "stored_maps: a stored world keeps its doors, and who is in the inn", |scene| {
         Box::pin(stored::maps(scene))
     }),
@@ -362,6 +366,7 @@ const TESTS: &[Test] = &[
     shared(Gate, "dev_outage: `dev` loads a script that was saved while its node was down", |scene| {
         Box::pin(dev::saved_during_an_outage(scene))
     }),
+    shared(Soak, "dev_cut_view: `dev` warns of a limit that cuts a view", |scene| Box::pin(dev::cut_view(scene))),
     shared(Gate, "kept_in_services: a failed message is retried after a fix", |scene| {
         Box::pin(kept::run(scene, "gifts"))
     }),
