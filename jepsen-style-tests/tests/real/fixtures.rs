@@ -50,6 +50,7 @@ pub const PUBLISHED: Stored = Stored { name: "cluster-published", regions: 1, ch
 pub const RELEASE_0_2: Stored = Stored { name: "cluster-0.2.0", regions: 3, characters: 9, items: 6, operations: 4 };
 pub const SWEPT: Stored = Stored { name: "cluster-swept", regions: 2, characters: 4, items: 0, operations: 2 };
 pub const TOOLBOX: Stored = Stored { name: "cluster-toolbox", regions: 1, characters: 1, items: 0, operations: 0 };
+pub const LAYERS: Stored = Stored { name: "cluster-layers", regions: 2, characters: 2, items: 0, operations: 1 };
 
 impl Stored {
     /// See [`unpack_cluster`].

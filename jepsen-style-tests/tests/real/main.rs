@@ -246,6 +246,9 @@ const TESTS: &[Test] = &[
     shared(Gate, "stored_swept: a swept world with a link to Steam replays, opens and is restored", |scene| {
         Box::pin(stored::swept(scene))
     }),
+    shared(Gate, "stored_cells: a world with layers replays, opens and is restored", |scene| {
+        Box::pin(stored::layers(scene))
+    }),
     shared(Gate, "stored_aged: parked homes wake, and a near limit is reported", |scene| Box::pin(stored::aged(scene))),
     shared(Gate, "stored_ancestry: a stored world keeps its identity", |scene| Box::pin(stored::ancestry(scene))),
     shared(Gate, "stored_scheduled: a backup with deltas is restored", |scene| Box::pin(stored::scheduled(scene))),

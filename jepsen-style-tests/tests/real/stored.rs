@@ -13,7 +13,7 @@ use crate::accounts::serve_site;
 use crate::desk::Desk;
 use crate::failover::{all_here, end_bots};
 use crate::fixtures::{
-    ACCOUNTS, AGED, ANCESTRY, ECONOMY, GROUPS, GROWN, INSTANCES, MAINTENANCE, MAPS, MUTES, PLACED, PUBLISHED,
+    ACCOUNTS, AGED, ANCESTRY, ECONOMY, GROUPS, GROWN, INSTANCES, LAYERS, MAINTENANCE, MAPS, MUTES, PLACED, PUBLISHED,
     RELEASE_0_2, REPORTS, RESTORED, SCRIPTS, SERVICES, SWEPT, Stored, TOOLBOX, V1, nodes_in, unpack,
 };
 use crate::moving_borders::judge;
@@ -275,6 +275,24 @@ pub async fn swept(scene: &Scene) -> anyhow::Result<Outcome> {
     };
     replay_open_and_restore(scene, &SWEPT, &[89, 117], check).await?;
     Ok(Outcome::Shown("a link to Steam, a renamed character and a mute".into()))
+}
+
+/// The sample has the answers of the build that wrote it. The survey includes land that was still unexplored, which
+/// must follow from the stored seed.
+pub async fn layers(demo: &Scene) -> anyhow::Result<Outcome> {
+    let sample = demo.folder.join("sample");
+    unpack("cluster-layers", &sample)?;
+    let answers: Value = serde_json::from_slice(&std::fs::read(sample.join("answers.json"))?)?;
+    let hashes: [u32; 2] = serde_json::from_value(answers["hashes"].clone())?;
+    let check = async |desk: &Desk<'_>, _: &Cluster| {
+        for order in ["call survey --region 1", "cells history 129,127"] {
+            let answer = desk.admin(order).await?;
+            ensure!(answer == answers[order], "{order}: {answer} instead of {}", answers[order]);
+        }
+        desk.refuses("call build --region 2", "that place is taken").await
+    };
+    replay_open_and_restore(&with_server_of(demo, &sample.join("game")).await?, &LAYERS, &hashes, check).await?;
+    Ok(Outcome::Shown("a pit and a hut across a border, their history, and the seed of the land".into()))
 }
 
 /// Replays each region to its number of `hashes`. Then checks the world of the data folders, and that of their backup.
