@@ -8,7 +8,7 @@ use crate::desk::Desk;
 use crate::scene::{Outcome, Scene};
 use crate::stored::with_server_of;
 
-/// Each cell has a long value of its own, so 20 chunks exceed the size from which backups cut a state by content.
+/// Each cell has a long value of its own, so 80 chunks exceed the size from which backups cut a state by content.
 const RULES: &str = r#"extends MarchlandRules
 
 class Ground extends Message:
@@ -43,7 +43,7 @@ func survey(ctx: Ctx, x: int, y: int) -> String:
 	return "depth %d, hut %s, ore %s" % [ground.depth, ctx.occupant(Vector2i(x, y)) != null, ground.ore]
 "#;
 /// Region 1 digs along these. Its border is at 256 m.
-const COLUMNS: [u32; 2] = [16, 48];
+const COLUMNS: [u32; 5] = [16, 48, 80, 112, 144];
 
 async fn call(desk: &Desk<'_>, region: u32, command: &str) -> anyhow::Result<Value> {
     Ok(desk.admin(&format!("call {command} --region {region}")).await?["results"][0]["result"]["value"].take())
