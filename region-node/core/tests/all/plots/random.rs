@@ -214,7 +214,7 @@ fn no_edit_is_undone_and_no_plot_is_generated_twice() {
 }
 
 #[test]
-#[ignore = "takes two minutes"]
+#[ignore = "slow"]
 fn many_more_seeds_undo_no_edit_and_generate_no_plot_twice() {
     // A spare region still has a character long after its last message.
     check_seed(18_443_204_345_158_788_096);
