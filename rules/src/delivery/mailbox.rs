@@ -42,6 +42,8 @@ pub(crate) struct Mailbox {
     reported: u64,
     /// Since when the next letter has failed for a reason that may pass.
     pub(crate) blocked_since: Option<Time>,
+    /// When it has last failed like that. Only games with layers record it.
+    pub(crate) blocked_at: Option<Time>,
 }
 
 /// The last reports of characters that left while the channel to their home was full.

@@ -109,6 +109,10 @@ impl<'a> Ctx<'a> {
 
     /// Sends a character to a map by a decision of the rules.
     pub(crate) fn go(&mut self, who: Entity, to: Destination) -> Result {
+        // Only calls are refused, because a waiting hook may itself send the character away.
+        if self.route.is_some() && self.has_full_hook_queue(who) {
+            return Err(Error::Congested);
+        }
         self.set_out(who, to, None)?;
         self.set_journey(who, self.new_journey(Stage::Sent, to));
         if to.map == self.map_code() {

@@ -3,6 +3,11 @@
 //! An entity carries its hooks, so they follow it across borders, and run in the order of their causes. They concern
 //! the main map, so a character waits for them before it leaves that. If their land does not come in time, they run
 //! when it has returned.
+//!
+//! A character whose queue is full stops at the edges of areas, and cannot travel. A hook that the rules no longer have
+//! becomes a failed [task](crate::work::tasks).
+
+use std::mem::discriminant;
 
 use marchland_region_core::{Lane, World};
 
@@ -11,11 +16,14 @@ use crate::hook::Named;
 use crate::instances::journey::Journey;
 use crate::map::areas::Passing;
 use crate::map::saved::SavedObject;
-use crate::work::tasks::HookName;
+use crate::work::tasks::{HookName, Task};
 use crate::{App, Ctx, Entity, Error, MapObject, Message, Result};
 
-/// Of one entity or region. They pile up only while a neighbour is down.
+/// A queue of this length is full, which happens only while a neighbour is down. It still takes the hooks whose causes
+/// cannot be held back, as long as they fit into their entity.
 const HOOKS_MAX: usize = 32;
+/// Names a hook that the rules no longer have, in logs and in `health`.
+pub(crate) const MISSING_HOOK: &str = "a hook that has waited for land";
 
 /// An entity's component, and a region's resource.
 #[derive(Message, Clone, Default)]
@@ -29,7 +37,7 @@ pub(crate) struct AwaitingLand {
 
 #[derive(Message, Clone)]
 #[message(name = "MarchlandAwaitingHook")]
-struct Hook {
+pub(crate) struct Hook {
     cause: Cause,
     /// Among those for its cause.
     name: HookName,
@@ -58,6 +66,14 @@ fn names<F: ?Sized>(hooks: &[Named<F>]) -> Vec<&'static str> {
 }
 
 impl Cause {
+    /// Whether its hook acts on the present state, so that one run can stand for several.
+    fn is_repeatable(&self) -> bool {
+        match self {
+            Self::Area { .. } | Self::Arrival { .. } | Self::Upgrade => false,
+            Self::Redraw | Self::ObjectChange | Self::Patch | Self::Goods => true,
+        }
+    }
+
     /// Those of its hooks.
     fn names(&self, app: &App) -> Vec<&'static str> {
         match self {
@@ -125,6 +141,11 @@ impl Ctx<'_> {
         !self.postponed_hooks(Some(who)).is_empty()
     }
 
+    /// Whether a character must not cause further hooks for now.
+    pub(crate) fn has_full_hook_queue(&self, who: Entity) -> bool {
+        !self.raw.is_pooled() && self.postponed_hooks(Some(who)).len() >= HOOKS_MAX
+    }
+
     /// Runs a periodic system if it is due, or if its last turn has lacked land.
     pub(crate) fn run_periodic(
         &mut self,
@@ -155,9 +176,30 @@ impl Ctx<'_> {
         if owner.is_none() && self.raw.is_spare() {
             return Ok(());
         }
-        let count = self.postponed_hooks(owner).len() + 1;
-        Error::check_limit(count, HOOKS_MAX, || "the hooks that wait for another region's cells".into())?;
-        let hook = Hook { name: HookName::at(&cause.names(&self.rules.app), position), cause };
+        let name = HookName::at(&cause.names(&self.rules.app), position);
+        let waiting = self.postponed_hooks(owner);
+        if let Cause::Upgrade = cause {
+            // This refuses the patch.
+            Error::check_limit(waiting.len() + 1, HOOKS_MAX, || {
+                "the hooks that wait for another region's cells".into()
+            })?;
+        }
+        let is_same = |other: &Hook| other.name == name && discriminant(&other.cause) == discriminant(&cause);
+        if waiting.len() >= HOOKS_MAX && cause.is_repeatable() && waiting.iter().any(is_same) {
+            return Ok(());
+        }
+        self.queue_hook(owner, Hook { cause, name })
+    }
+
+    /// Lets a hook wait again if these rules have it.
+    pub(crate) fn retry_missing_hook(&mut self, owner: Option<Entity>, hook: &Hook) -> Result {
+        match hook.name.position_in(&hook.cause.names(&self.rules.app)) {
+            Some(_) => self.queue_hook(owner, hook.clone()),
+            None => Err(hook.name.missing()),
+        }
+    }
+
+    fn queue_hook(&mut self, owner: Option<Entity>, hook: Hook) -> Result {
         self.attempt(|ctx| {
             ctx.change_postponed(owner, |postponed| postponed.hooks.push(hook));
             owner.map_or(Ok(()), |who| ctx.settle_component::<AwaitingLand>(who))
@@ -257,17 +299,19 @@ impl Ctx<'_> {
         if self.raw.is_pooled() {
             return;
         }
-        while let Some(Hook { cause, name }) = self.postponed_hooks(owner).first().cloned() {
-            let names = cause.names(&self.rules.app);
-            let (name, result) = match name.position_in(&names) {
-                Some(at) => (names[at], self.in_lane(Lane::Tasks, |ctx| ctx.run_postponed(owner, cause, at))),
-                // Its character was offline during the patch.
-                None => ("a hook that has waited for land", Err(name.missing())),
-            };
-            match result {
-                Err(Error::Elsewhere) => return,
-                Err(error) => self.list_failure(name, owner, &error),
-                Ok(()) => {}
+        while let Some(hook) = self.postponed_hooks(owner).first().cloned() {
+            let names = hook.cause.names(&self.rules.app);
+            if let Some(at) = hook.name.position_in(&names) {
+                match self.in_lane(Lane::Tasks, |ctx| ctx.run_postponed(owner, hook.cause, at)) {
+                    Err(Error::Congested | Error::Elsewhere) => return,
+                    Err(error) => self.list_failure(names[at], owner, &error),
+                    Ok(()) => {}
+                }
+            } else {
+                // Its entity was offline or between regions during the patch.
+                let error = hook.name.missing();
+                self.log_failure(MISSING_HOOK, &error);
+                self.owe(owner, Task::MissingHook { hook }, MISSING_HOOK, &error);
             }
             // The hook may have despawned its entity.
             if AwaitingLand::of(&self.raw, owner).is_some() {

@@ -193,6 +193,14 @@ impl Ctx<'_> {
         let areas = &self.land().areas;
         let was = self.inside(who).cloned().unwrap_or_default();
         let (entered, ids) = (touched - &was.ids, areas.touched([to; 2]));
+        if self.has_full_hook_queue(who) {
+            // A teleport is not undone. Its hooks run once there is room.
+            let has_walked = from != to && self.position_3d(who) == Ok(to);
+            if has_walked && (!entered.is_empty() || ids != was.ids) {
+                self.raw.jump(who, from.into());
+            }
+            return;
+        }
         self.run_area_hooks(Passing::Out, who, &(&was.ids - &ids));
         self.run_area_hooks(Passing::In, who, &entered);
         self.run_area_hooks(Passing::Out, who, &(&entered - &ids));

@@ -16,6 +16,9 @@ use crate::{CharacterId, Ctx, Entity, Error, Message, Result};
 
 /// How long a mailbox waits for a full channel, for land or for its region's upgrade, to keep its letters in order.
 const BLOCKED_MAX: Duration = Duration::from_secs(3);
+/// A blocked letter comes again several times a second. After a longer gap, the clock has leapt or the character was
+/// away, and the land that the letter has asked for is gone again.
+const ATTEMPT_GAP_MAX: Duration = Duration::from_secs(1);
 
 impl Ctx<'_> {
     /// Takes a letter if its character is here and it is the next one.
@@ -51,13 +54,13 @@ impl Ctx<'_> {
 
     /// Returns false, without an effect, if the letter must come again.
     fn open_letter(&mut self, who: Entity, character: CharacterId, letter: Letter) -> bool {
-        let (result, now) = (self.apply_letter(who, &letter), self.now());
+        let result = self.apply_letter(who, &letter);
         self.borrow_for_slow_retry();
-        let blocked_since = &mut self.mailbox_mut(who).blocked_since;
-        // It stays set while letters keep failing, so that a row of them shares one wait.
         if !result.as_ref().is_err_and(Error::is_temporary) {
-            *blocked_since = None;
-        } else if now - *blocked_since.get_or_insert(now) < BLOCKED_MAX {
+            let mailbox = self.mailbox_mut(who);
+            mailbox.blocked_since = None;
+            mailbox.blocked_at = None;
+        } else if self.extend_letter_wait(who) {
             return false;
         }
         // Planted: a letter that fails is dropped.
@@ -67,6 +70,17 @@ impl Ctx<'_> {
             self.fail(letter.resent(character), &error);
         }
         true
+    }
+
+    /// Begins or continues a wait, which a row of failing letters shares. Returns whether it can go on.
+    fn extend_letter_wait(&mut self, who: Entity) -> bool {
+        let now = self.now();
+        let has_layers = !self.rules.app.layers.is_empty();
+        let mailbox = self.mailbox_mut(who);
+        if has_layers && mailbox.blocked_at.replace(now).is_some_and(|last| now - last > ATTEMPT_GAP_MAX) {
+            mailbox.blocked_since = None;
+        }
+        now - *mailbox.blocked_since.get_or_insert(now) < BLOCKED_MAX
     }
 
     fn is_in_session(&self, who: Entity, epoch: u64) -> bool {

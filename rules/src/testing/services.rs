@@ -328,6 +328,12 @@ impl TestWorld {
         self.call_from_outside(name, Target::Character(character.to_owned()), Some(arguments), Some(idempotency_key))
     }
 
+    /// The calls that staff can make, each with the role that the admin API demands for it.
+    #[doc(hidden)]
+    pub fn staff_calls(&mut self) -> Json {
+        self.request(What::List(true)).expect("cannot list the calls").unwrap_or_default()
+    }
+
     /// Runs a character query.
     pub fn query(&mut self, name: &str, character: &str) -> Result<Json, Refused> {
         self.call_from_outside(name, Target::Character(character.to_owned()), None, None).map(Option::unwrap_or_default)

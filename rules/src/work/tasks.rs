@@ -12,6 +12,7 @@ use marchland_region_core::{Lane, World};
 use crate::data::Stored;
 use crate::effort::has_steps;
 use crate::hook::{EntityHook, Named};
+use crate::layers::postponed::{Hook, MISSING_HOOK};
 use crate::work::timers::Pending;
 use crate::{Change, Ctx, Entity, Error, Message, Result};
 
@@ -51,6 +52,10 @@ pub(crate) enum Task {
     /// A hook of `on_left` that is repeated at a sign-in, and waits for land there.
     Left {
         hook: HookName,
+    },
+    /// A hook that a patch has renamed or removed while it waited for land.
+    MissingHook {
+        hook: Hook,
     },
 }
 
@@ -255,7 +260,9 @@ impl Ctx<'_> {
                 owed.retry_failed();
             }
             owed.note_failure(name, error, rules);
-            if !owed.failed.iter().any(|other| discriminant(other) == discriminant(&task)) {
+            // The other tasks each stand for all work of their kind.
+            let is_single = matches!(task, Task::MissingHook { .. });
+            if is_single || !owed.failed.iter().any(|other| discriminant(other) == discriminant(&task)) {
                 owed.failed.push(task);
             }
         });
@@ -323,6 +330,7 @@ impl Ctx<'_> {
                 Some(parts) if self.is_visiting(who, *serial) => self.run_hook(owner, parts, for_character),
                 Some(_) | None => ("on_entered", Ok(())),
             },
+            Task::MissingHook { hook } => (MISSING_HOOK, self.retry_missing_hook(owner, hook)),
             Task::Patch | Task::Missed => ("a patch", Ok(())),
             Task::Timers => {
                 self.restart_failed_timers(who);

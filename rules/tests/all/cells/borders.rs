@@ -288,6 +288,33 @@ fn commands_and_letters_wait_for_the_land_and_run_once() {
 }
 
 #[test]
+fn a_letter_has_its_whole_wait_after_a_leap_of_the_clock_and_after_an_earlier_outage() {
+    for has_expired in [false, true] {
+        let (mut world, ada) = two_regions(|app| _ = app.plugin(refunded_count).service_groups(1));
+        let id = world.character_id(ada);
+        let send = |world: &mut TestWorld| {
+            world.run(ada, move |ctx| ctx.send(id, Count { cell: ACROSS }.or_undo(REFUND))).unwrap();
+        };
+        world.pause_region(2, true);
+        send(&mut world);
+        if has_expired {
+            world.advance(6 * SECOND);
+            world.pause_region(2, false);
+            assert_eq!(kind(&mut world, REFUND.cell), WALL);
+            world.set_cell("ground", REFUND.cell, ground(GRASS));
+            world.advance(3 * SECOND);
+            send(&mut world);
+        } else {
+            world.advance(SECOND / 2);
+            world.restart(60 * SECOND);
+            world.advance(SECOND / 2);
+            world.pause_region(2, false);
+        }
+        assert_eq!((runs(&mut world, ACROSS), kind(&mut world, REFUND.cell)), (1, GRASS), "{has_expired}");
+    }
+}
+
+#[test]
 fn systems_wait_for_the_land_and_run_once() {
     let (mut world, _) = two_regions(|app| {
         app.each::<Sign>(|ctx, sign| count(ctx, ACROSS).and_then(|()| ctx.despawn(sign)));

@@ -341,3 +341,10 @@ fn a_region_with_too_many_unsent_edits_refuses_those_of_players() {
     assert!(plot.iter().all(|at| kind(&mut world, at) == refused_kind - 1));
     world.set_cell("ground", FIELD, ground(WALL));
 }
+
+#[test]
+fn a_viewer_can_read_and_preview_but_only_a_game_master_can_revert() {
+    let calls = TestWorld::new(game).staff_calls();
+    let role = |name: &str| calls.as_array().unwrap().iter().find(|call| call["name"] == name).unwrap()["role"].clone();
+    assert_eq!(["cells.history", "cells.preview", "cells.revert"].map(role), ["viewer", "viewer", "game_master"]);
+}

@@ -29,6 +29,10 @@ fn step_on_plate(world: &mut TestWorld, who: Entity) {
     world.run(who, move |ctx| ctx.teleport(who, PLATE)).unwrap();
 }
 
+fn step_off_plate(world: &mut TestWorld, who: Entity) {
+    world.run(who, move |ctx| ctx.teleport(who, PLATE - Vec2::X * 5.0)).unwrap();
+}
+
 #[test]
 fn a_sign_out_waits_for_the_land_of_its_hooks() {
     let (mut world, ada) = two_regions(|app| {
@@ -110,6 +114,92 @@ fn a_waiting_hook_is_found_after_a_patch_and_one_that_lacks_it_is_refused() {
     assert_contains(world.upgrade(without).unwrap_err(), "a hook waits for another region's land");
     world.upgrade(|app: &mut App| _ = app.plugin(without).on_area_entered("plate", press)).unwrap();
     assert_eq!(presses_and_releases(&mut world), [1, 0]);
+}
+
+#[test]
+fn the_hooks_of_an_offline_character_are_kept_until_a_patch_has_them_again() {
+    let (mut world, ada) =
+        two_regions(|app| _ = app.plugin(plate).on_area_entered("plate", press).on_area_left("plate", release));
+    world.pause_region(2, true);
+    step_on_plate(&mut world, ada);
+    world.leave(ada);
+    world.advance(5 * SECOND);
+    world.pause_region(2, false);
+    world.upgrade(|app: &mut App| _ = app.plugin(game).version(2)).unwrap();
+    world.allow_failures();
+    world.join("Ada");
+    assert_eq!(presses_and_releases(&mut world), [0, 0]);
+    assert_contains(world.failed_work().concat(), "release; give its replacement that name");
+    assert_contains(world.failed_work().concat(), "1 more have failed");
+
+    step_off_plate(&mut world, ada);
+    world.restart(SECOND);
+    let restored = |app: &mut App| {
+        app.plugin(game).plugin(plate).on_area_entered("plate", press).on_area_left("plate", release).version(3);
+    };
+    world.upgrade(restored).unwrap();
+    assert_eq!((presses_and_releases(&mut world), world.failed_work()), ([1, 1], vec![]));
+}
+
+#[test]
+fn a_character_with_too_many_waiting_hooks_stops_at_the_next_area_and_loses_none() {
+    let (mut world, ada) = two_regions(|app| {
+        app.plugin(plate).on_area_entered("plate", press).on_area_left("plate", release);
+        app.route("recall", |ctx, who, ()| ctx.travel(who, "world", None));
+    });
+    world.pause_region(2, true);
+    for _ in 0..16 {
+        step_on_plate(&mut world, ada);
+        step_off_plate(&mut world, ada);
+    }
+    let start = world.position(ada);
+    world.walk_for(ada, Vec2::X, 2 * SECOND);
+    assert!((start.x + 1.0..PLATE.x).contains(&world.position(ada).x), "{}", world.position(ada));
+    assert_contains(world.act(ada, "recall", ()).unwrap_err(), &marchland::Error::Congested.to_string());
+    step_on_plate(&mut world, ada);
+    world.pause_region(2, false);
+    assert_eq!(presses_and_releases(&mut world), [17, 16]);
+    world.walk_for(ada, Vec2::X, SECOND);
+    assert_eq!(presses_and_releases(&mut world), [17, 17]);
+}
+
+#[test]
+fn hooks_whose_causes_cannot_be_held_back_wait_in_a_full_queue() {
+    let (mut world, ada) = two_regions(|app| {
+        app.plugin(plate);
+        for _ in 0..4 {
+            app.on_area_entered("plate", press);
+        }
+        app.on_area_left("plate", release);
+    });
+    world.pause_region(2, true);
+    for _ in 0..6 {
+        step_on_plate(&mut world, ada);
+        step_off_plate(&mut world, ada);
+    }
+    step_on_plate(&mut world, ada);
+    world.leave(ada);
+    world.advance(5 * SECOND);
+    world.pause_region(2, false);
+    world.join("Ada");
+    assert_eq!(presses_and_releases(&mut world), [8 * 4, 7]);
+}
+
+#[test]
+fn a_region_is_not_merged_away_while_its_own_hook_waits() {
+    let mark = |ctx: &mut Ctx| {
+        let is_east = ctx.area().is_some_and(|[low, _]| low.x > 0.0);
+        if is_east { count(ctx, cell(150, 50)) } else { Ok(()) }
+    };
+    let mut world = TestWorld::with_grid(game, 2, 1);
+    let next = move |app: &mut App| _ = app.plugin(game).version(2).on_upgraded(mark);
+    world.upgrade_in_steps(next, &[1, 2], |world| world.pause_region(1, true)).unwrap();
+    let refusal = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| world.redraw(1, 1))).unwrap_err();
+    assert_eq!(refusal.downcast_ref::<String>().unwrap(), "region 2 has a hook that waits for another region's land");
+    world.pause_region(1, false);
+    assert_eq!(runs(&mut world, cell(150, 50)), 1);
+    world.redraw(1, 1);
+    assert_eq!(runs(&mut world, cell(150, 50)), 1);
 }
 
 #[test]
