@@ -19,8 +19,8 @@ pub const REGION_ENTITIES_MAX: usize = 32_768;
 pub const ARRIVED_ENTITIES_MAX: usize = 2 * REGION_ENTITIES_MAX;
 /// The steps of a test, without those of the handlers that it causes.
 pub const TEST_STEPS_MAX: u64 = 100 * STEPS_MAX;
-/// The steps of a test of what a cell blocks. Its result is kept for each value, so no handler pays for them. The
-/// limit keeps them within ten times the price of the write that has caused the test.
+/// The steps of a test of what a cell blocks. A handler or a generator pays them once for each distinct value that it
+/// writes. No handler pays when a region loads a checkpoint, which is why they are few.
 pub const CELL_TEST_STEPS_MAX: u64 = 2_000;
 /// Stored classes within stored classes, and the versions of one class.
 pub const CLASS_NESTING_MAX: usize = 32;

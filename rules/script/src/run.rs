@@ -9,6 +9,7 @@ use std::fmt;
 use std::sync::{Mutex, PoisonError};
 
 use marchland::drill::{Bot, Snapshot};
+use marchland::dynamic::Tables;
 use marchland::engine::World;
 use marchland::wire::DecodeError;
 use marchland::{App, Change, Ctx, Entity, Error, Pcg, SavedCharacter, ServiceCtx};
@@ -156,13 +157,15 @@ pub(crate) enum Scope<'s, 'w> {
     Test(&'s mut Trial),
     /// The generator of a layer.
     Chunk(&'s mut Generation<'w>),
+    /// A test of what a cell blocks.
+    CellTest(&'s Tables),
 }
 
 impl<'w> Scope<'_, 'w> {
     /// The class of a handler's first parameter.
     pub(crate) fn class_name(&self) -> Option<&'static str> {
         match self {
-            Self::None | Self::Setup(..) | Self::Test(_) | Self::Chunk(_) => None,
+            Self::None | Self::Setup(..) | Self::Test(_) | Self::Chunk(_) | Self::CellTest(_) => None,
             Self::Region(_) | Self::View(_) => Some("Ctx"),
             Self::Service(_) => Some("ServiceCtx"),
             Self::Saved(_) => Some("SavedCharacter"),
@@ -199,7 +202,7 @@ impl<'w> Scope<'_, 'w> {
             Self::Bot(bot) => Some(bot.random()),
             Self::Chunk(generation) => Some(&mut generation.random),
             Self::None | Self::Setup(..) | Self::View(_) | Self::Saved(_) | Self::Rules(_) => None,
-            Self::Snapshot(_) | Self::Test(_) => None,
+            Self::Snapshot(_) | Self::Test(_) | Self::CellTest(_) => None,
         }
     }
 

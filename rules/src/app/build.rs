@@ -201,7 +201,7 @@ impl App {
                     .filter(|component| self.is_hashed(component.ty.name))
                     .map(|component| component.seen_by as u64 | u64::from(component.on_ghosts) << 8),
             )
-            .chain(self.tables.iter().map(|(_, hash)| *hash))
+            .chain(self.tables.all.iter().map(|(_, hash)| *hash))
             .chain(map_entities.iter().map(|entity| entity.key))
             .chain(self.max_speed.map(|speed| speed.to_bits().into()))
             .chain(self.linger.map(crate::time::millis))

@@ -35,7 +35,7 @@ use crate::rules::Dispatch;
 use crate::rules::registered::{ComponentInfo, ResourceInfo};
 use crate::schema::{Role, StoredType};
 use crate::service::Catalogue;
-use crate::table::AnyTable;
+use crate::table::Tables;
 use crate::type_info::TypeInfo;
 use crate::{Bundle, Component, Content, Ctx, MapObject, Message, Resource, Result, SetupError};
 
@@ -83,10 +83,7 @@ pub struct App {
     pub(crate) name_checks: Vec<characters::NameCheck>,
     pub(crate) query_results: BTreeMap<&'static str, TypeInfo>,
     pub(crate) retired: Vec<&'static str>,
-    /// Each with its hash.
-    pub(crate) tables: Vec<(Box<dyn AnyTable>, u64)>,
-    /// Their indexes, by the codes of their rows.
-    pub(crate) tables_by_code: BTreeMap<u32, Vec<usize>>,
+    pub(crate) tables: Arc<Tables>,
     pub(crate) table_warnings: Vec<crate::TableError>,
     /// The columns whose headers resemble a field.
     pub(crate) misspelt: Vec<crate::TableError>,

@@ -1,10 +1,12 @@
 //! Loads a game's tables.
 
+use std::sync::Arc;
+
 use marchland_region_core::mix;
 
 use super::App;
 use crate::content::is_same_path;
-use crate::table::{AnyTable, Table, TableSource};
+use crate::table::{AnyTable, Table, TableSource, Tables};
 use crate::{Content, Message, SetupError, TableError};
 
 impl App {
@@ -57,17 +59,18 @@ impl App {
     /// Several plugins may each load the same file.
     pub(crate) fn add_any_table(&mut self, table: Box<dyn AnyTable>, hash: u64) {
         let row = table.row_type();
-        let same_code = self.tables_by_code.entry(row.code).or_default();
-        let Some(at) = same_code.iter().copied().find(|at| self.tables[*at].0.row_type().can_be(&row)) else {
-            same_code.push(self.tables.len());
-            return self.tables.push((table, hash));
+        let Tables { all, by_code } = Arc::make_mut(&mut self.tables);
+        let same_code = by_code.entry(row.code).or_default();
+        let Some(at) = same_code.iter().copied().find(|at| all[*at].0.row_type().can_be(&row)) else {
+            same_code.push(all.len());
+            return all.push((table.into(), hash));
         };
-        let (first, first_hash) = &mut self.tables[at];
+        let (first, first_hash) = &mut all[at];
         if !is_same_path(first.file(), table.file()) || *first_hash != hash {
             self.errors.push(SetupError::second_table(&row, first.file(), table.file()));
         } else if row.id().is_some() {
             // Scripts can read a table of a Rust type, but not the other way round.
-            *first = table;
+            *first = table.into();
         }
     }
 }

@@ -22,6 +22,9 @@ impl Ctx<'_> {
 
     /// `stored` must be a value of [the layer's type](Rules::layer_type).
     pub fn set_encoded_cell(&mut self, layer: &str, cell: IVec2, stored: &[u8]) -> Result {
-        self.write_cell(self.rules.app.layers.named(layer)?, cell, stored)
+        let layer = self.rules.app.layers.named(layer)?;
+        self.write_cell(layer, cell, stored)?;
+        self.charge_cell_value(layer.code, cell);
+        Ok(())
     }
 }

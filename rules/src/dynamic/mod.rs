@@ -28,7 +28,7 @@ pub use crate::layers::catalogue::{Blocked, ConvertTile, Generate, LayerSpec, Te
 pub use crate::layers::chunk::{EncodedChunk, ValueNumber};
 pub use crate::log::{add_details, set_load_failure, take_details, with_details};
 pub use crate::mail::Key;
-pub use crate::table::{ShownClasses, ShownRow, StaleProperty, TableSource, TextCell, TextField, TextRow};
+pub use crate::table::{ShownClasses, ShownRow, StaleProperty, TableSource, Tables, TextCell, TextField, TextRow};
 pub use crate::type_info::{Description, TypeInfo};
 
 /// Decodes a value of a Rust type from its stored form.

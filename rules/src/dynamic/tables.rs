@@ -2,11 +2,11 @@
 
 use crate::schema::JsonError;
 use crate::table::{
-    AnyTable, Keys, RowType, ShownClasses, ShownRow, ShownTable, Table, TableError, TableSource, TextField, TextRow,
-    text,
+    AnyTable, Keys, RowType, ShownClasses, ShownRow, ShownTable, Table, TableError, TableSource, Tables, TextField,
+    TextRow, text,
 };
 use crate::type_info::TypeInfo;
-use crate::{App, Bytes, Error, Message, Result, Rules, SetupError};
+use crate::{App, Bytes, Message, Rules, SetupError};
 
 /// A table whose rows have no Rust type.
 struct EncodedTable(TypeInfo, Table<Bytes>);
@@ -88,17 +88,8 @@ impl App {
 
 #[doc(hidden)]
 impl Rules {
-    fn any_table(&self, row: &TypeInfo) -> Result<&dyn AnyTable> {
-        let found = self.app.tables_by_code.get(&row.code).and_then(|indexes| indexes.first());
-        found.map(|at| &*self.app.tables[*at].0).ok_or(Error::NotRegistered { name: row.name, method: "table" })
-    }
-
-    /// As plain protobuf.
-    pub fn encoded_rows(&self, row: &TypeInfo) -> Result<Vec<Bytes>> {
-        Ok(self.any_table(row)?.encoded_rows())
-    }
-
-    pub fn encoded_row(&self, row: &TypeInfo, id: &str) -> Result<Option<Bytes>> {
-        Ok(self.any_table(row)?.encoded_row(id))
+    #[must_use]
+    pub fn tables(&self) -> &Tables {
+        &self.app.tables
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::chunk::{EncodedChunk, Tile};
 use crate::spelling::suggest;
+use crate::table::Tables;
 use crate::type_info::TypeInfo;
 use crate::{Bytes, Error, Result, code_of};
 
@@ -16,9 +17,9 @@ pub type Generate = Arc<dyn Fn(&mut EncodedChunk) -> Result + Send + Sync>;
 /// Returns a stored value.
 #[doc(hidden)]
 pub type ConvertTile = Arc<dyn Fn(&Tile) -> Result<Bytes> + Send + Sync>;
-/// Gets a stored value of the current version.
+/// Gets a stored value of the current version. Returns whether that passes, and the steps of a script.
 #[doc(hidden)]
-pub type TestCell = Arc<dyn Fn(&[u8]) -> Result<bool> + Send + Sync>;
+pub type TestCell = Arc<dyn Fn(&[u8], &Tables) -> Result<(bool, u64)> + Send + Sync>;
 
 /// What a cell blocks if it passes a test.
 #[doc(hidden)]

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::marker::PhantomData;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use glam::IVec2;
 use marchland_region_core::{Pcg, mix};
@@ -12,7 +13,8 @@ use marchland_types::limits::CELL_VALUE_MAX_BYTES;
 use super::IRect;
 use crate::data::codec::write_stored;
 use crate::map::{property, property_or};
-use crate::{Bytes, Error, Message, Result};
+use crate::table::Tables;
+use crate::{Bytes, Error, Message, Result, Table};
 
 /// The cells of a new chunk, in their stored form.
 #[doc(hidden)]
@@ -22,6 +24,7 @@ pub struct EncodedChunk {
     pub map: &'static str,
     /// What a script has spent on it, also if it fails. A handler that has caused the generation pays for them.
     pub steps: u64,
+    pub tables: Arc<Tables>,
     layer: &'static str,
     /// It stays when the layer is renamed.
     layer_code: u32,
@@ -44,6 +47,7 @@ impl EncodedChunk {
         cells: IRect,
         seed: u64,
         map: &'static str,
+        tables: Arc<Tables>,
     ) -> Self {
         let first = ValueNumber(0);
         Self {
@@ -51,6 +55,7 @@ impl EncodedChunk {
             seed,
             map,
             steps: 0,
+            tables,
             layer,
             layer_code,
             palette: vec![initial.clone()],
@@ -103,6 +108,7 @@ impl EncodedChunk {
             palette: take(&mut self.palette),
             numbers: take(&mut self.numbers),
             values: take(&mut self.values),
+            tables: self.tables.clone(),
             ..*self
         }
     }
@@ -152,6 +158,11 @@ impl<V: Message> Chunk<V> {
     #[must_use]
     pub fn random(&self) -> Pcg {
         self.encoded.random()
+    }
+
+    /// The table that [`App::table`](crate::App::table) loaded.
+    pub fn table<R: Message>(&self) -> Result<Arc<Table<R>>> {
+        self.encoded.tables.share()
     }
 
     /// Sets a cell. One of another chunk is ignored, so that several chunks can each draw their part of a shape.

@@ -3,10 +3,13 @@
 //! An error that depends on borders or limits fails the whole handler, even if the handler ignores it. Otherwise an
 //! explosion at a border would leave half a crater.
 
+use std::collections::BTreeSet;
+
+use glam::IVec2;
 use marchland_types::grid::Plot;
 
 use super::history::store::Edit;
-use crate::{CharacterId, Ctx, Entity, Error, Result};
+use crate::{Bytes, CharacterId, Ctx, Entity, Error, Result};
 
 /// How long the engine keeps asking for land, or keeps it here, for work that is repeated in each tick.
 const LOAN_LAPSE_MS: u64 = 250;
@@ -35,6 +38,8 @@ pub(super) struct Handler {
     pub(super) despawned_author: Option<CharacterId>,
     /// The plots that it has written or missed, with repetitions.
     plots: Vec<Plot>,
+    /// The values that it has paid for, each with its layer.
+    paid_values: BTreeSet<(u32, Bytes)>,
     /// Why it must fail. Boxed, because that is rare.
     failure: Option<Box<Error>>,
 }
@@ -71,6 +76,7 @@ impl Ctx<'_> {
             handler.despawned_author = None;
             handler.plots.clear();
             if self.raw.grid().is_some() {
+                handler.paid_values.clear();
                 self.raw.renew_cell_limits();
             }
         }
@@ -93,6 +99,16 @@ impl Ctx<'_> {
             }
         }
         Err(failure)
+    }
+
+    /// Charges a script for loading the value that it has written to a cell, once in each handler. Replicas differ in
+    /// the values that they have loaded already, so the price cannot depend on that.
+    pub(crate) fn charge_cell_value(&mut self, layer: u32, cell: IVec2) {
+        if let Ok(value) = self.raw.stored_cell(layer, cell.into())
+            && self.edits.handler.paid_values.insert((layer, value.stored.clone()))
+        {
+            self.effort.add(value.steps as usize);
+        }
     }
 
     /// It was rolled back.

@@ -8,6 +8,7 @@ use super::chunk::{Chunk, EncodedChunk, Tile};
 use crate::schema::Role;
 use crate::spelling::suggest;
 use crate::stored::{decode, encode};
+use crate::table::Tables;
 use crate::type_info::TypeInfo;
 use crate::{App, Message, Result, SetupError};
 
@@ -101,7 +102,8 @@ impl<V: Message> Layer<'_, V> {
     }
 
     fn add_test(&mut self, blocked: Blocked, test: impl Fn(&V) -> bool + Send + Sync + 'static) -> &mut Self {
-        self.info().spec.blocks.push((blocked, Arc::new(move |stored: &[u8]| Ok(test(&decode(stored)?)))));
+        let test = Arc::new(move |stored: &[u8], _: &Tables| Ok((test(&decode(stored)?), 0)));
+        self.info().spec.blocks.push((blocked, test));
         self
     }
 

@@ -14,6 +14,7 @@ use crate::instances::travel::{Atlas, WORLD, WORLD_CODE};
 use crate::log::with_details;
 use crate::map::{Land, Map};
 use crate::spelling::suggest;
+use crate::table::Tables;
 use crate::{App, Bytes, Result, Rules, SetupError};
 
 /// The regions of a test world each have their own seed if it began without layers, but their land must fit together.
@@ -85,6 +86,7 @@ struct Source {
     maps: BTreeMap<&'static str, &'static str>,
     /// Replaces the world's.
     fixed_seed: Option<u64>,
+    tables: Arc<Tables>,
 }
 
 impl Source {
@@ -97,7 +99,7 @@ impl Source {
     fn new_chunk(&self, cells: CellRect, map: &'static str, world_seed: u64, serial: u64) -> EncodedChunk {
         let spec = &self.spec;
         let seed = mix(self.fixed_seed.unwrap_or(world_seed), serial);
-        EncodedChunk::new((spec.name, spec.code()), &spec.initial, cells.into(), seed, map)
+        EncodedChunk::new((spec.name, spec.code()), &spec.initial, cells.into(), seed, map, self.tables.clone())
     }
 
     fn fill(&self, draft: &mut Draft<'_>) -> Result<(), String> {
@@ -126,7 +128,13 @@ impl Rules {
         let plans = self.app.templates.plans.values();
         let maps = plans.flat_map(|plan| plan.names().map(|name| (name, plan.name))).collect();
         let fixed_seed = self.is_under_test.then_some(TEST_SEED);
-        Source { spec: layer.spec.clone(), drawn: layer.drawn.clone(), maps, fixed_seed }
+        Source {
+            spec: layer.spec.clone(),
+            drawn: layer.drawn.clone(),
+            maps,
+            fixed_seed,
+            tables: self.app.tables.clone(),
+        }
     }
 
     /// `None` for a layer that starts empty.

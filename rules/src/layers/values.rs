@@ -7,10 +7,11 @@ use marchland_region_core::{BLOCKS_ALL, BLOCKS_SIGHT, BLOCKS_WALKER, CellValue, 
 
 use super::catalogue::{Blocked, LayerInfo, LayerSpec, Layers, TestCell};
 use super::chunk::check_size;
+use crate::effort::STEPS_PER_CELL_LOAD;
 use crate::log::{take_load_failure, with_details};
 use crate::protobuf::{DecodeError, EMPTY_MARK, Input, Source};
 use crate::schema::Types;
-use crate::schema::sent::Marks;
+use crate::table::Tables;
 use crate::type_info::TypeInfo;
 use crate::{Error, Rules, SetupError, code_of};
 
@@ -47,16 +48,19 @@ pub(crate) struct Loader {
     /// See [`Mark::prefix`](crate::schema::sent::Mark::prefix).
     prefix: Vec<u8>,
     tests: Vec<(u16, TestCell)>,
+    tables: Arc<Tables>,
 }
 
 impl Loader {
-    fn new(layers: &Layers, LayerInfo { spec, code, .. }: &LayerInfo, marks: &Marks) -> Self {
+    fn new(rules: &Rules, LayerInfo { spec, code, .. }: &LayerInfo) -> Self {
+        let layers = &rules.app.layers;
         Self {
             layer: spec.name,
             ty: spec.ty.clone(),
             shown_fields: spec.shown_types().definitions[spec.ty.name].fields.iter().map(|it| it.tag()).collect(),
-            prefix: marks.of(*code).1.to_vec(),
+            prefix: rules.inherited.marks.of(*code).1.to_vec(),
             tests: spec.blocks.iter().map(|(blocked, test)| (layers.mask(*blocked), test.clone())).collect(),
+            tables: rules.app.tables.clone(),
         }
     }
 
@@ -66,13 +70,17 @@ impl Loader {
         let stored = self.ty.to_stored(&plain);
         check_size(self.layer, &stored).map_err(|error| error.to_string())?;
         let mut blocks = 0;
+        let mut steps = STEPS_PER_CELL_LOAD;
         for (mask, test) in &self.tests {
-            if test(&stored).map_err(|error| format!("a test of what it blocks failed: {}", with_details(&error)))? {
+            let (passes, test_steps) = test(&stored, &self.tables)
+                .map_err(|error| format!("a test of what it blocks failed: {}", with_details(&error)))?;
+            steps += STEPS_PER_CELL_LOAD + test_steps;
+            if passes {
                 blocks |= mask;
             }
         }
         let shown = self.shown(&plain).map_err(|error| Error::Unreadable { name: self.ty.name, error }.to_string())?;
-        Ok(CellValue { stored: stored.into(), shown: shown.into(), blocks })
+        Ok(CellValue { stored: stored.into(), shown: shown.into(), blocks, steps })
     }
 
     fn shown(&self, plain: &[u8]) -> Result<Vec<u8>, DecodeError> {
@@ -92,7 +100,7 @@ impl Loader {
 
 impl Rules {
     pub(crate) fn cell_loader(&self, layer: &LayerInfo) -> Loader {
-        Loader::new(&self.app.layers, layer, &self.inherited.marks)
+        Loader::new(self, layer)
     }
 
     pub(crate) fn register_layers(&self, registry: &mut Registry) {

@@ -177,7 +177,7 @@ impl Rules {
         let mut items =
             Vec::from_iter(gone.map(|it| item(Subject::Row, format!("* of {it}"), Change::Removed, Vec::new())));
         let empty = SavedTable::default();
-        for (table, _) in &self.app.tables {
+        for (table, _) in &self.app.tables.all {
             let ty = table.row_type();
             let [was, is] = [old, new].map(|manifest| manifest.tables.get(ty.name).unwrap_or(&empty));
             if was.hash == is.hash {

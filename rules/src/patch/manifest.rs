@@ -66,7 +66,7 @@ fn fit<T>(room: &mut usize, list: &mut Vec<T>, size: impl Fn(&T) -> usize) -> bo
 
 fn tables(rules: &Rules, mut room: usize) -> BTreeMap<String, SavedTable> {
     let mut tables = BTreeMap::new();
-    for (table, hash) in &rules.app.tables {
+    for (table, hash) in &rules.app.tables.all {
         let mut rows = table.encoded_rows();
         let mut ids = table.outer_ids();
         let is_too_large = fit(&mut room, &mut rows, Bytes::len) | fit(&mut room, &mut ids, String::len);

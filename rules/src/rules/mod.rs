@@ -161,8 +161,7 @@ impl Rules {
 
     /// See [`Ctx::table`].
     pub fn table<R: Message>(&self) -> Result<&Table<R>> {
-        let table = self.app.tables.iter().find_map(|(table, _)| (&**table as &dyn Any).downcast_ref());
-        table.ok_or(Error::NotRegistered { name: R::NAME, method: "table" })
+        self.app.tables.get()
     }
 
     /// See [`Ctx::setting`].

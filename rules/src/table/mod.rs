@@ -4,6 +4,7 @@ mod cell;
 mod csv;
 mod json;
 mod keys;
+mod set;
 mod shown;
 mod source;
 pub(crate) mod text;
@@ -16,6 +17,7 @@ use marchland_region_core::hash;
 use serde_json::Value as Json;
 
 pub(crate) use self::keys::Keys;
+pub use self::set::Tables;
 pub(crate) use self::shown::ShownTable;
 pub use self::shown::{ShownClasses, ShownRow, StaleProperty};
 pub use self::source::TableSource;

@@ -151,7 +151,9 @@ impl World {
             let result = guarded(|| generator(&mut draft));
             *steps = steps.saturating_add(draft.steps);
             result.map_err(|reason| CellError::Generator { layer: layer.name, plot, reason })?;
-            chunks.push(Chunk::new(layer.code, &draft.cells, 0..len as u16));
+            let chunk = Chunk::new(layer.code, &draft.cells, 0..len as u16);
+            *steps = chunk.values().fold(*steps, |sum, value| sum.saturating_add(value.steps));
+            chunks.push(chunk);
         }
         Ok(chunks)
     }

@@ -62,6 +62,8 @@ pub struct CellValue {
     pub shown: Bytes,
     /// What cannot pass the cell. See [`BLOCKS_SIGHT`].
     pub blocks: u16,
+    /// The work of loading it. A generator pays that for each value of its chunk, even if the region has it loaded.
+    pub steps: u64,
 }
 
 /// Reads stored bytes, which earlier rules may have written. It must be pure: a region calls it once for each distinct

@@ -49,7 +49,7 @@ fn load(stored: &[u8]) -> Result<CellValue, String> {
         [_, _, _, _, _, _, _, _, 1] => BLOCKS_ALL,
         _ => return Err("it names no occupant".to_owned()),
     };
-    Ok(CellValue { stored: Bytes::copy_from_slice(stored), shown: Bytes::new(), blocks })
+    Ok(CellValue { stored: Bytes::copy_from_slice(stored), blocks, ..CellValue::default() })
 }
 
 pub(super) fn occupant_of(value: &CellValue) -> Option<EntityId> {

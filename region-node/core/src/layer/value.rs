@@ -35,7 +35,7 @@ impl Value {
 
     /// A value that the rules cannot load, kept as its bytes.
     fn opaque(stored: &[u8], blocks: u16, is_unreadable: bool) -> Self {
-        Self::new(CellValue { stored: Bytes::copy_from_slice(stored), shown: Bytes::new(), blocks }, is_unreadable)
+        Self::new(CellValue { stored: Bytes::copy_from_slice(stored), blocks, ..CellValue::default() }, is_unreadable)
     }
 
     pub(super) fn hash(&self) -> u64 {

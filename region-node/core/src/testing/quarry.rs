@@ -161,12 +161,12 @@ fn load_ground(stored: &[u8]) -> Result<CellValue, String> {
         _ => 0,
     };
     let stored = Bytes::copy_from_slice(stored);
-    Ok(CellValue { shown: stored.slice(..1), stored, blocks })
+    Ok(CellValue { shown: stored.slice(..1), stored, blocks, steps: 0 })
 }
 
 fn load_sign(stored: &[u8]) -> Result<CellValue, String> {
     let stored = Bytes::copy_from_slice(stored);
-    Ok(CellValue { shown: stored.clone(), stored, blocks: 0 })
+    Ok(CellValue { shown: stored.clone(), stored, blocks: 0, steps: 0 })
 }
 
 impl Game for Quarry {

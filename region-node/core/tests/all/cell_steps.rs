@@ -66,7 +66,7 @@ impl<G: Ground + Clone + 'static> Game for Course<G> {
     fn components(&self, registry: &mut Registry) {
         let pattern = self.pattern;
         let load = |stored: &[u8]| {
-            Ok(CellValue { stored: Bytes::copy_from_slice(stored), shown: Bytes::new(), blocks: mask(stored[0]) })
+            Ok(CellValue { stored: Bytes::copy_from_slice(stored), blocks: mask(stored[0]), ..CellValue::default() })
         };
         let generate = move |draft: &mut Draft<'_>| {
             for cell in draft.cells().cells() {

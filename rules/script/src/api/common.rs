@@ -24,7 +24,9 @@ impl Env<'_, '_, '_> {
             Scope::Bot(bot) => Ok(bot.rules()),
             Scope::Snapshot(snapshot) => Ok(snapshot.rules()),
             Scope::Test(trial) => Ok(trial.world().rules()),
-            Scope::None | Scope::Setup(..) | Scope::Chunk(_) => misuse("the game's tables cannot be read here"),
+            Scope::None | Scope::Setup(..) | Scope::Chunk(_) | Scope::CellTest(_) => {
+                misuse("the game's tables cannot be read here")
+            }
         }
     }
 

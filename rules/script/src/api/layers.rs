@@ -8,7 +8,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use marchland::dynamic::{Blocked, EncodedChunk, LayerSpec, ValueNumber};
+use marchland::dynamic::{Blocked, EncodedChunk, LayerSpec, Tables, ValueNumber};
 use marchland::layers::Tile;
 use marchland::references::suggest;
 use marchland::{Bytes, IVec2, Pcg};
@@ -25,6 +25,7 @@ use crate::run::{Env, Outcome, Scope, misuse};
 pub(super) const LAYER_CLASS: &str = "MarchlandLayer";
 pub(super) const CHUNK_CLASS: &str = "MarchlandChunk";
 pub(super) const TILE_CLASS: &str = "MarchlandTile";
+pub(super) const TABLES_CLASS: &str = "MarchlandTables";
 
 /// For the call, and for finding the value among those of the chunk.
 const CHUNK_CALL_STEPS: usize = 20;
@@ -51,7 +52,29 @@ var solid: bool";
 signatures! {
     Generator: "func(chunk: MarchlandChunk)";
     FromTile: "func(tile: MarchlandTile) -> YourClass";
-    CellTest: "func(cell: *) -> bool";
+    TestAlone: "func(cell: *) -> bool";
+    TestWithTables: "func(cell: *, tables: MarchlandTables) -> bool";
+}
+
+/// A test of what a cell blocks.
+struct CellTest {
+    handler: Handler,
+    takes_tables: bool,
+}
+
+impl Argument for CellTest {
+    const SIGNATURE: &str = TestAlone::SIGNATURE;
+
+    fn name() -> String {
+        TestAlone::name()
+    }
+
+    fn take(e: &mut Env<'_, '_, '_>, value: Value) -> Outcome<Self> {
+        let function = e.values.function(value);
+        let takes_tables = function.is_some_and(|it| it.parameters.get(1).is_some_and(|second| !second.has_value));
+        let handler = if takes_tables { TestWithTables::take(e, value)?.0 } else { TestAlone::take(e, value)?.0 };
+        Ok(Self { handler, takes_tables })
+    }
 }
 
 /// A layer that is being set up, by its position among the game's.
@@ -70,7 +93,7 @@ answers! {
 
 /// What a generator can reach.
 pub(crate) struct Generation<'a> {
-    chunk: &'a mut EncodedChunk,
+    pub(super) chunk: &'a mut EncodedChunk,
     class: &'a MessageClass,
     pub(crate) random: Pcg,
 }
@@ -99,12 +122,18 @@ fn convert_tile(convert: &Handler, class: &MessageClass, tile: &Tile) -> marchla
     })
 }
 
-fn test_cell(test: &Handler, stored: &[u8]) -> marchland::Result<bool> {
-    let (result, _) = test.run_alone(Scope::None, CELL_TEST_STEPS_MAX, |e| {
-        let passes = test.call_in(e, (Stored(test.classes[0].clone(), stored),))?;
-        bool::take(e, passes).map_err(|failure| failure.about(&format!("the result of {}", test.name)))
+/// Also returns the steps that it has taken.
+fn test_cell(test: &CellTest, stored: &[u8], tables: &Tables) -> marchland::Result<(bool, u64)> {
+    let handler = &test.handler;
+    let (result, steps) = handler.run_alone(Scope::CellTest(tables), CELL_TEST_STEPS_MAX, |e| {
+        let mut arguments = vec![Stored(handler.classes[0].clone(), stored).give(e)?];
+        if test.takes_tables {
+            arguments.push(e.handle(TABLES_CLASS)?);
+        }
+        let passes = handler.call_in(e, arguments)?;
+        bool::take(e, passes).map_err(|failure| failure.about(&format!("the result of {}", handler.name)))
     });
-    result
+    Ok((result?, steps))
 }
 
 impl<'w> Env<'_, '_, 'w> {
@@ -114,13 +143,13 @@ impl<'w> Env<'_, '_, 'w> {
         Ok((spec, class))
     }
 
-    fn add_cell_test(&mut self, blocked: Blocked, CellTest(test): CellTest) -> Outcome<()> {
+    fn add_cell_test(&mut self, blocked: Blocked, test: CellTest) -> Outcome<()> {
         let (spec, class) = self.open_layer()?;
-        let own = &test.classes[0];
+        let own = &test.handler.classes[0];
         if own.layout.class != class.layout.class {
             return misuse(format!("the cells of layer `{}` are {}, not {}", spec.name, class.ty.name, own.ty.name));
         }
-        spec.blocks.push((blocked, Arc::new(move |stored: &[u8]| test_cell(&test, stored))));
+        spec.blocks.push((blocked, Arc::new(move |stored: &[u8], tables: &Tables| test_cell(&test, stored, tables))));
         Ok(())
     }
 

@@ -244,13 +244,17 @@ pub(crate) const CLASSES: &[ApiClass] = &[
     },
     ApiClass {
         members: layers::CHUNK_MEMBERS,
-        methods: &[layers::CHUNK],
+        methods: &[layers::CHUNK, tables::ROWS],
         ..ApiClass::new(layers::CHUNK_CLASS, "A square of a layer that is about to be explored.")
     },
     ApiClass {
         members: layers::TILE_MEMBERS,
         methods: &[layers::TILE],
         ..ApiClass::new(layers::TILE_CLASS, "A tile from which cells start.")
+    },
+    ApiClass {
+        methods: &[tables::ROWS],
+        ..ApiClass::new(layers::TABLES_CLASS, "The tables. A test of what a cell blocks can take them after the cell.")
     },
     ApiClass { methods: &[instances::TEMPLATE], chains: true, ..ApiClass::held("Template", "A kind of instance.") },
     ApiClass { statics: instances::INSTANCES, ..ApiClass::new("Instances", "Opens, finds and closes instances.") },

@@ -1,7 +1,7 @@
 //! Chooses between the two kinds of tables: rows that are decoded for each use, and resources.
 
 use marchland::Change;
-use marchland::dynamic::{Key, TableSource};
+use marchland::dynamic::{Key, TableSource, Tables};
 use marchland_gdscript::{ClassId, Plain, Type, Value};
 
 use super::convert::{Assigned, MessageClass, Sent, answers, arguments};
@@ -11,7 +11,7 @@ use crate::layout::{Form, Item};
 use crate::names::keep;
 use crate::project::has_extension;
 use crate::resources::{Row, is_resource_path};
-use crate::run::{Env, Outcome, misuse};
+use crate::run::{Env, Outcome, Scope, misuse};
 
 /// The class of a table's rows.
 pub(super) enum RowClass {
@@ -121,10 +121,18 @@ impl Env<'_, '_, '_> {
         Ok(())
     }
 
+    fn tables(&mut self) -> Outcome<&Tables> {
+        match self.host.scope {
+            Scope::Chunk(ref generation) => Ok(&generation.chunk.tables),
+            Scope::CellTest(tables) => Ok(tables),
+            _ => Ok(self.rules()?.tables()),
+        }
+    }
+
     fn rows(&mut self, class: RowClass) -> Outcome<Value> {
         match class {
             RowClass::Message(class) => {
-                let rows = self.rules()?.encoded_rows(&class.ty)?.into_iter();
+                let rows = self.tables()?.encoded_rows(&class.ty)?.into_iter();
                 Vec::from_iter(rows.map(|row| Assigned(class.clone(), row))).give(self)
             }
             RowClass::Resource(class) => {
@@ -143,7 +151,7 @@ impl Env<'_, '_, '_> {
                     }
                     Some(_) | None => id,
                 };
-                self.rules()?.encoded_row(&class.ty, id)?.map(|row| Assigned(class, row)).give(self)
+                self.tables()?.encoded_row(&class.ty, id)?.map(|row| Assigned(class, row)).give(self)
             }
             RowClass::Resource(class) => Ok(self.resource_row(class, id)?.unwrap_or_default()),
         }

@@ -272,3 +272,79 @@ fn a_game_can_have_its_own_chunk_layer_and_tile() {
     let pack = Pack::compile("test", [("rules/main.gd", main.as_bytes()), ("rules/chunk.gd", &chunk[..])]).unwrap();
     assert_eq!(failures(&pack), [""; 0]);
 }
+
+/// Its test of a cell takes more than 1,500 steps.
+const SLOW_TEST: &str = "func plugin(app: App) -> void:
+	app.route('write', write).layer('ground', Ground).blocks(is_slow)
+func is_slow(_ground: Ground) -> bool:
+	for i in 800: pass
+	return false
+func write(ctx: Ctx, _who: Entity, value: int) -> void:
+	for i in 4000:
+		ctx.set_cell('ground', Vector2i(70 + i % 64, 70 + i / 64), rock(i % value))
+";
+
+#[test]
+fn a_handler_pays_once_for_the_tests_of_each_value_even_if_its_region_has_that_loaded() {
+    let tests = "func test_few_values(world: TestWorld) -> void:
+	world.act(world.join('Ada'), 'write', {'value': 10})
+func test_loaded_values(world: TestWorld) -> void:
+	var ada := world.join('Ada')
+	for start in range(0, 4000, 500):
+		world.run(ada, func(ctx: Ctx) -> void:
+			for i in range(start, start + 500):
+				ctx.set_cell('ground', Vector2i(70 + i % 64, 70 + i / 64), rock(i)))
+	world.act(ada, 'write', {'value': 4000})";
+    let failures = failures(&pack(&format!("{GROUND}{SLOW_TEST}{tests}")));
+    assert!(failures.len() == 1 && failures[0].contains("too many steps"), "{failures:#?}");
+    assert!(failures[0].contains("in write"), "{failures:#?}");
+}
+
+/// Generates granite, which blocks according to its row in a table of resources, or in one of messages.
+fn quarry(is_solid: bool, ore: u32) -> Pack {
+    let main = format!(
+        "{START}{GROUND}class Vein extends Message:\n\tvar id: String\n\tvar ore: int\n\tvar is_opaque: bool
+func plugin(app: App) -> void:
+	app.layer('ground', Ground).generate(make).blocks_mover('walker', stops).blocks_sight(hides)
+	app.route('look', look).table(Stone, 'res://stones').table(Vein, 'content/veins.csv')
+func make(chunk: MarchlandChunk) -> void:
+	var vein: Vein = chunk.table(Vein)[0]
+	var stone: Stone = chunk.table_row(Stone, vein.id)
+	chunk.set_cell(chunk.cells.position, rock(vein.ore * stone.richness * load('res://stones/granite.tres').richness))
+func stops(ground: Ground, tables: MarchlandTables) -> bool:
+	return ground.is_rock and tables.table_row(Stone, 'granite').is_solid
+func hides(ground: Ground, tables: MarchlandTables) -> bool:
+	return ground.is_rock and tables.table_row(Vein, 'granite').is_opaque
+func look(ctx: Ctx, _who: Entity, value: int) -> String:
+	var ore: int = ctx.cell('ground', Vector2i(value, 0)).ore
+	var at := ctx.cell_center(Vector2i(value, 0))
+	return str([ore, ctx.is_free(at), ctx.line_of_sight(at + Vector2.LEFT, at + Vector2.RIGHT)])"
+    );
+    let stone = "class_name Stone\nextends Resource\n@export var richness := 2\n@export var is_solid := false\n";
+    let files = [
+        ("rules/main.gd", main),
+        ("rules/stone.gd", stone.into()),
+        ("rules/stones/granite.tres", crate::resources::file("stone", &format!("is_solid = {is_solid}"))),
+        ("content/veins.csv", format!("id,ore,is_opaque\ngranite,{ore},{}\n", ore > 1)),
+    ];
+    Pack::compile("test", files.iter().map(|(path, text)| (*path, text.as_bytes()))).unwrap_or_else(|it| panic!("{it}"))
+}
+
+#[test]
+fn generators_and_tests_read_tables_and_follow_a_patch_of_only_those() {
+    #[derive(Message)]
+    struct Number {
+        value: i64,
+    }
+    let mut world = TestWorld::new(quarry(false, 1));
+    let ada = world.join("Ada");
+    let look = |world: &mut TestWorld, value| {
+        let reply = world.call_code(ada, marchland::code_of("look"), Number { value }.encode());
+        Text::decode(&reply.unwrap()).unwrap().value
+    };
+    assert_eq!(look(&mut world, 32), "[4, true, true]");
+    world.publish(quarry(true, 1)).unwrap();
+    assert_eq!(look(&mut world, 32), "[4, false, true]");
+    world.publish(quarry(true, 3)).unwrap();
+    assert_eq!([look(&mut world, 32), look(&mut world, 160)], ["[4, false, false]", "[12, false, false]"]);
+}

@@ -25,7 +25,7 @@ func test_rows(world: TestWorld) -> void:
 \texpect_equal(world.table_row(Weapon, 'bow').ammunition == load('uid://arrow'), true)
 ";
 
-fn file(script: &str, properties: &str) -> String {
+pub(crate) fn file(script: &str, properties: &str) -> String {
     format!(
         "[gd_resource type=\"Resource\" format=3]\n[ext_resource type=\"Script\" path=\"res://{script}.gd\" id=\"1\"]\n\
          [resource]\nscript = ExtResource(\"1\")\n{properties}\n"

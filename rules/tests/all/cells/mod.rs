@@ -279,3 +279,20 @@ fn random_players_build_at_a_corner_and_every_stone_is_somewhere() {
     world.advance(2 * SECOND);
     world.check_invariants().unwrap();
 }
+
+#[test]
+fn a_generator_reads_a_table() {
+    #[derive(Message)]
+    struct Vein {
+        id: String,
+        ore: u32,
+    }
+    let mut world = TestWorld::new(|app: &mut App| {
+        app.layer::<Ground>("ground").generate(|chunk| {
+            let veins = chunk.table::<Vein>()?;
+            chunk.fill(Ground { kind: GRASS, ore: veins.by_id("iron").or_refuse("there is no iron")?.ore })
+        });
+        app.table::<Vein>(Content { path: "veins.csv", bytes: b"id,ore\ntin,2\niron,5" });
+    });
+    assert_eq!(world.cell::<Ground>("ground", cell(1, 1)).ore, 5);
+}

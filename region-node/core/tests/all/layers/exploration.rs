@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use marchland_region_core::testing::Quarry;
-use marchland_region_core::{BLOCKS_WALKER, Draft, Plot, TileGround, WALKER};
+use marchland_region_core::{BLOCKS_WALKER, CellRect, CellValue, Draft, Plot, TileGround, WALKER};
 
 use super::{COUNT_STEPS, Mine, Play, WANT};
 
@@ -103,6 +103,18 @@ fn a_handler_pays_once_for_each_plot_that_it_generates_or_foresees() {
     let plot = 3 * 1000 + 64 * 64 + 500;
     assert_eq!(play.act(COUNT_STEPS, ""), Ok(format!("[{plot}, 0, {plot}, 0]").into()));
     assert_eq!(play.act(COUNT_STEPS, ""), Ok(format!("[{plot}, 0, 0, 0]").into()));
+}
+
+#[test]
+fn a_generator_pays_for_each_value_of_its_chunk_even_if_the_region_has_loaded_it() {
+    let mut game = with_generator(|draft| {
+        let CellRect { first, last } = draft.cells();
+        [first, last].into_iter().try_for_each(|cell| draft.set(cell, &[Quarry::WATER, 0])).map_err(|it| it.to_string())
+    });
+    let load = game.layers[0].load.clone();
+    game.layers[0].load = Arc::new(move |stored: &[u8]| Ok(CellValue { steps: 700, ..load(stored)? }));
+    let plot = 3 * 1000 + 64 * 64 + 2 * 700;
+    assert_eq!(Play::new(game).act(COUNT_STEPS, ""), Ok(format!("[{plot}, 0, {plot}, 0]").into()));
 }
 
 #[test]

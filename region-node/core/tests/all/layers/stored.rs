@@ -86,7 +86,7 @@ fn a_patch_migrates_every_value_and_merges_those_that_become_equal() {
     play.upgrade(game.patched(|game| {
         game.layers[1].load = Arc::new(|stored: &[u8]| {
             let blocks = if stored.is_empty() { 0 } else { BLOCKS_ALL };
-            Ok(CellValue { stored: stored.to_ascii_uppercase().into(), shown: Bytes::new(), blocks })
+            Ok(CellValue { stored: stored.to_ascii_uppercase().into(), shown: Bytes::new(), blocks, steps: 0 })
         });
     }));
     let signs = Vec::from_iter(play.world().cell_counts().into_iter().filter(|(layer, ..)| *layer == SIGNS));
