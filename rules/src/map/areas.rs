@@ -197,7 +197,7 @@ impl Ctx<'_> {
             // A teleport is not undone. Its hooks run once there is room.
             let has_walked = from != to && self.position_3d(who) == Ok(to);
             if has_walked && (!entered.is_empty() || ids != was.ids) {
-                self.raw.jump(who, from.into());
+                let _ = self.raw.jump(who, from.into());
             }
             return;
         }
