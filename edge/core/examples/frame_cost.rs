@@ -1,7 +1,8 @@
 //! What a client's frame costs, in microseconds per client and tick, in the crowd workload: a square with 40 others
 //! within 50 m, 5 m/s, the 32 nearest shown, all clients on one edge. A denser crowd, with 400 others within 50 m,
 //! then compares the limits of `edge.visible_max`. The second table adds still entities, and compares each case with
-//! the same one without them.
+//! the same one without them. A viewer there `stands`, `walks` through a field that reaches farther than it sees, or
+//! walks about at `home`, in a base that fills the square and of which it has seen every part.
 //!
 //! `cargo run --release -p marchland-edge-core --example frame_cost`
 //!
@@ -24,6 +25,8 @@ use prost::Message;
 /// Long enough for all still entities to arrive.
 const WARM_TICKS: u64 = 120;
 const TICKS: u64 = WARM_TICKS + 400;
+/// Clients begin with a quick tour of a base, in a circle around its centre.
+const TOUR_TICKS: u64 = 80;
 /// Cases of still entities have this many clients, in a square of 99 m.
 const FARMERS: usize = 50;
 
@@ -33,10 +36,12 @@ struct Case {
     /// Other clients within 50 m.
     near: u16,
     visible_max: usize,
-    /// Still entities within 50 m of any place in the square.
+    /// Still entities within 50 m of any place in the square, or as densely in a base.
     still: usize,
     /// Whether clients see from where their characters walk, or from where those began.
     travels: bool,
+    /// Whether the still entities end with the square, and clients have seen them all.
+    is_base: bool,
 }
 
 /// Times are in microseconds. All figures are for one client and tick.
@@ -100,7 +105,7 @@ fn main() {
         "{:>6} {:>6} {:>6} {:>10} {:>12} {:>10} {:>12} {:>10}",
         "N", "near", "shown", "ingest us", "pick+write", "frame us", "bytes/frame", "baseline"
     );
-    let crowd = Case { clients: FARMERS, near: 40, visible_max: 32, still: 0, travels: true };
+    let crowd = Case { clients: FARMERS, near: 40, visible_max: 32, still: 0, travels: true, is_base: false };
     for (n, near, shown) in [(500, 40, 32), (1000, 40, 32), (1000, 400, 32), (1000, 400, 64), (1000, 400, 256)] {
         let [Cost { ingest, frames, copies, bytes, .. }] =
             measure([Case { clients: n, near, visible_max: shown, ..crowd }]);
@@ -111,9 +116,10 @@ fn main() {
         "\n{:>8} {:>6} {:>10} {:>8} {:>12} {:>8} {:>15}",
         "viewer", "still", "frame us", "ratio", "bytes/frame", "ratio", "enters+leaves"
     );
-    for (name, travels) in [("stands", false), ("walks", true)] {
+    for (name, travels, is_base) in [("stands", false, false), ("walks", true, false), ("home", true, true)] {
+        let empty = Case { travels, is_base, ..crowd };
         for still in [4_000, 40_000] {
-            let [none, cost] = measure([Case { travels, ..crowd }, Case { travels, still, ..crowd }]);
+            let [none, cost] = measure([empty, Case { still, ..empty }]);
             let (time, Cost { bytes, turnover, .. }) = (cost.ingest + cost.frames, cost);
             let (slower, larger) = (time / (none.ingest + none.frames), bytes / none.bytes);
             println!("{name:>8} {still:>6} {time:>10.3} {slower:>8.2} {bytes:>12.1} {larger:>8.2} {turnover:>15.1}");
@@ -220,7 +226,10 @@ impl Run {
 
     fn take_own_states(&mut self, tick: u64) {
         for (i, (client, walker)) in self.clients.iter_mut().zip(&self.walkers).enumerate() {
-            if self.case.travels {
+            if self.case.is_base && tick < TOUR_TICKS {
+                let (sin, cos) = (tick as f32 / TOUR_TICKS as f32 * std::f32::consts::TAU).sin_cos();
+                client.at = [cos, sin].map(|along| (0.5 + 0.3 * along) * self.side);
+            } else if self.case.travels {
                 client.at = walker.at;
             }
             let (sin, cos) = walker.heading.sin_cos();
@@ -261,13 +270,14 @@ impl Run {
     }
 }
 
-/// Spreads still entities over the square and as far around it as clients see.
+/// Spreads still entities over the square and, unless they are a base, as far around it as clients see.
 fn field(case: Case, side: f32) -> BTreeMap<u32, Vec<EntityRecord>> {
-    let width = side + 2.0 * VIEW_RADIUS_M;
+    let margin = if case.is_base { 0.0 } else { VIEW_RADIUS_M };
+    let width = side + 2.0 * margin;
     let count = case.still as f32 * width * width / (std::f32::consts::PI * VIEW_RADIUS_M * VIEW_RADIUS_M);
     let (mut field, mut seed) = (BTreeMap::<u32, Vec<_>>::new(), 11);
     for slot in (case.clients as u32..).take(count as usize) {
-        let [x, z] = [(); 2].map(|()| next(&mut seed) * width - VIEW_RADIUS_M);
+        let [x, z] = [(); 2].map(|()| next(&mut seed) * width - margin);
         field.entry(CellId::of(x, z).pack()).or_default().push(EntityRecord {
             slot,
             entity: 1 << 32 | u64::from(slot),

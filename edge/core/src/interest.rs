@@ -24,8 +24,9 @@ use marchland_types::limits::{QUANTA_PER_M, VIEW_RADIUS_M, VISIBLE_DEFAULT, VISI
 use marchland_types::prefetch::prefetch;
 
 use crate::chunks::ChunkStream;
-use crate::view::{RegionView, Rest};
+use crate::view::Rest;
 use crate::views::{ViewId, Views};
+use cells::Held;
 use crossing::Limbo;
 pub use cuts::Cut;
 use freshness::Freshness;
@@ -121,7 +122,7 @@ struct Name {
 pub(crate) struct Part {
     pub(crate) view: ViewId,
     /// Cells that are held in that view.
-    cells: Vec<u32>,
+    cells: Vec<Held>,
     /// Revision that the client was sent last.
     pub(crate) sent: Option<u32>,
     freshness: Freshness,
@@ -396,13 +397,13 @@ impl Viewer {
         let mut counts_still = false;
         for (i, part) in self.parts.iter().enumerate() {
             let (view, base) = (&views[part.view], bases[i]);
-            let own_slot = self.own_slot(view, own.slot);
+            let own_slot = view.slot_with_hint(self.entity, own.slot).unwrap_or(NO_SLOT);
             let enter = if part.freshness == Freshness::Current { radius * radius } else { f32::NEG_INFINITY };
-            let slots_in = |&cell: &u32| if skips_still { view.moving_in(cell) } else { view.slots_in(cell) };
-            part.cells.iter().map(slots_in).for_each(prefetch);
+            let slots_in = |cell: u32| if skips_still { view.moving_in(cell) } else { view.slots_in(cell) };
+            part.near_cells().map(slots_in).for_each(prefetch);
             // About half are in range, so a branch here would often be mispredicted.
             let mut count = 0;
-            for slots in part.cells.iter().map(slots_in) {
+            for slots in part.near_cells().map(slots_in) {
                 if near.len() < count + slots.len() {
                     near.resize(count + slots.len(), (0.0, 0));
                 }
@@ -506,14 +507,6 @@ impl Viewer {
             self.names[usize::from(alias)] = Name { entity: facts.entity, move_number: facts.move_number };
             self.seen.push(Seen { part: part as u8, slot, generation: hot.generation, alias });
         }
-    }
-}
-
-impl Viewer {
-    /// Its own character's slot in a view. `hint` is where it should be.
-    fn own_slot(&self, view: &RegionView, hint: u32) -> u32 {
-        let is_there = view.facts.get(hint as usize).is_some_and(|facts| facts.entity == self.entity);
-        if is_there { hint } else { view.slot_of(self.entity).unwrap_or(NO_SLOT) }
     }
 }
 

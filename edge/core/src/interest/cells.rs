@@ -3,15 +3,32 @@
 //! In its own region a viewer needs all surrounding cells. In other regions it needs the nearby cells where they may
 //! hold entities. Invariants: a region is one of a viewer's parts if the viewer holds one of its cells or sees one of
 //! its entities, and a part follows its view.
+//!
+//! A cell with still entities is held for longer than the others, so that a client is not sent its base again whenever
+//! the player turns round.
+
+use std::f32::consts::SQRT_2;
 
 use marchland_types::CellId;
-use marchland_types::limits::CELL_SIZE_M;
+use marchland_types::limits::{CELL_SIZE_M, VIEW_RADIUS_M};
 
-use super::still::{Progress, Still};
+use super::still::{Progress, STEP_M, Still};
 use super::{Freshness, InterestConfig, PARTS_MAX, Part, Viewer};
 use crate::map::{AUTHORITY_MAX_M, RegionMap};
 use crate::view::RegionView;
 use crate::views::{ViewId, Views};
+
+/// A cell that a viewer keeps subscribed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Held {
+    /// Its handle in the region's view.
+    pub(super) cell: u32,
+    id: CellId,
+    /// False if it is held only for the still entities that the client has.
+    is_near: bool,
+    /// A bit for each patch in which the client has, or is about to get, all the still entities that it may see.
+    pub(super) complete: u64,
+}
 
 /// Cells within a distance.
 #[derive(Clone, Copy)]
@@ -19,6 +36,34 @@ struct Around {
     x_m: f32,
     z_m: f32,
     wanted_m: f32,
+}
+
+impl InterestConfig {
+    /// No still entity stays in view beyond this distance, in metres.
+    #[must_use]
+    pub fn still_reach_m(&self) -> f32 {
+        self.still_kept_m() + SQRT_2 * (CELL_SIZE_M + self.slack_m()) + STEP_M
+    }
+
+    /// How far a viewer moves along an axis before its cells are chosen again.
+    fn slack_m(&self) -> f32 {
+        (self.hysteresis_m * 0.5).clamp(1.0, 5.0)
+    }
+
+    /// A viewer takes the cells within this distance.
+    fn wanted_m(&self) -> f32 {
+        self.radius_m + self.hysteresis_m + self.slack_m()
+    }
+
+    /// It gives them back beyond this one.
+    fn kept_m(&self) -> f32 {
+        self.wanted_m() + self.hysteresis_m.max(5.0)
+    }
+
+    /// The same for cells with still entities. A base that is in view from its centre then stays from any part of it.
+    fn still_kept_m(&self) -> f32 {
+        self.kept_m().max(self.radius_m + self.radius_m.min(VIEW_RADIUS_M))
+    }
 }
 
 impl Viewer {
@@ -74,12 +119,11 @@ impl Viewer {
     }
 
     /// Keeps the cells around a position subscribed: those within the radius and the hysteresis, and those held already
-    /// until they are one hysteresis (at least 5 m) farther. Does nothing while the position has not moved by a few
-    /// metres.
+    /// until they are one hysteresis (at least 5 m) farther, or more if they have still entities. Does nothing while
+    /// the position has not moved by a few metres.
     pub fn hold_cells(&mut self, views: &mut Views, map: &RegionMap, config: &InterestConfig, x_m: f32, z_m: f32) {
-        let slack = (config.hysteresis_m * 0.5).clamp(1.0, 5.0);
         if let Some(([x, z], version)) = self.cells_at
-            && (x - x_m).abs().max((z - z_m).abs()) < slack
+            && (x - x_m).abs().max((z - z_m).abs()) < config.slack_m()
             && version == map.version()
         {
             // What was seen of a region that is far now went out of view only with a later pick.
@@ -91,21 +135,25 @@ impl Viewer {
         let Some(own) = self.parts.first().map(|part| views[part.view].group()) else { return };
         let knew_map = self.cells_at.is_some_and(|(_, version)| version == map.version()) && !map.is_empty();
         self.cells_at = Some(([x_m, z_m], map.version()));
-        let wanted_m = config.radius_m + config.hysteresis_m + slack;
-        let kept_m = wanted_m + config.hysteresis_m.max(5.0);
+        let (wanted_m, kept_m) = (config.wanted_m(), config.kept_m());
+        // What lies behind the viewer must not take the place of an entity or a region that is near.
+        let has_room = self.still.has_room() && self.parts.len() < PARTS_MAX;
+        let still_kept_m = if has_room { config.still_kept_m() } else { kept_m };
         for part in &mut self.parts {
             let view = &mut views[part.view];
             // A merged region is let go some steps later, when it has handed off what is seen of it.
             let is_merged = knew_map && view.group() != own && map.get(view.group()).is_none();
             let mut i = 0;
-            while let Some(&cell) = part.cells.get(i) {
-                let is_spent = is_merged && !(self.still.is_wanted() && view.has_still_in(cell));
-                if is_spent || distance_m(CellId::unpack(view.cell_id(cell)), x_m, z_m) > kept_m {
+            while let Some(held) = part.cells.get_mut(i) {
+                let (cell, distance_m) = (held.cell, distance_m(held.id, x_m, z_m));
+                held.is_near = distance_m <= kept_m;
+                let has_still = || self.still.is_wanted() && view.has_still_in(cell);
+                if (held.is_near && !is_merged) || (distance_m <= still_kept_m && has_still()) {
+                    i += 1;
+                } else {
                     part.cells.swap_remove(i);
                     self.still.remove_cell(view, cell);
                     view.release(cell);
-                } else {
-                    i += 1;
                 }
             }
         }
@@ -128,7 +176,13 @@ impl Viewer {
                     self.parts.push(Part::new(views, view, freshness));
                     self.parts.len() - 1
                 }
-                None => continue,
+                None => {
+                    if has_room {
+                        // The next frame gives back what lies behind, and tries again.
+                        self.cells_at = None;
+                    }
+                    continue;
+                }
             };
             let part = &mut self.parts[at];
             part.hold(&mut views[part.view], &mut self.still, around, |cell| region.may_hold(cell));
@@ -139,7 +193,7 @@ impl Viewer {
     /// Lets go of other regions that it holds no cell of and is shown nothing of.
     fn drop_parts(&mut self, views: &mut Views) {
         let mut at = 1;
-        while let Some(part) = self.parts.get(at) {
+        while let Some(part) = self.parts.get_mut(at) {
             if !part.cells.is_empty() || self.seen.iter().any(|seen| usize::from(seen.part) == at) {
                 at += 1;
                 continue;
@@ -167,10 +221,15 @@ impl Part {
         Self { view, cells: Vec::new(), sent: None, freshness, still: Progress::of(&views[view]) }
     }
 
+    /// The held cells in which an entity may be in range.
+    pub(super) fn near_cells(&self) -> impl Iterator<Item = u32> {
+        self.cells.iter().filter(|held| held.is_near).map(|held| held.cell)
+    }
+
     fn release(self, views: &mut Views) {
         let view = &mut views[self.view];
-        for cell in self.cells {
-            view.release(cell);
+        for held in self.cells {
+            view.release(held.cell);
         }
         view.unfollow();
     }
@@ -182,15 +241,13 @@ impl Part {
         for x in low.x..=high.x {
             for z in low.z..=high.z {
                 let id = CellId { x, z };
-                if distance_m(id, x_m, z_m) > wanted_m
-                    || self.cells.iter().any(|&held| view.cell_id(held) == id.pack())
-                    || !wanted(id)
-                {
+                if distance_m(id, x_m, z_m) > wanted_m || self.cells.iter().any(|held| held.id == id) || !wanted(id) {
                     continue;
                 }
                 if let Some(cell) = view.retain(id.pack()) {
-                    self.cells.push(cell);
-                    still.add_cell(view, self.still, cell);
+                    let mut held = Held { cell, id, is_near: true, complete: 0 };
+                    still.add_cell(view, self.still, &mut held);
+                    self.cells.push(held);
                 }
             }
         }

@@ -138,5 +138,5 @@ fn a_client_that_goes_to_another_region_keeps_what_it_sees_of_the_first() {
     assert!([own, other, third].into_iter().all(|view| views[view].is_followed()));
     viewer.hold_cells(&mut views, &map, &config, -500.0, 500.0);
     assert_eq!(parts(&viewer).len(), 1);
-    assert!(CellId::unpack(views[third].cell_id(viewer.parts[0].cells[0])).x < -17);
+    assert!(CellId::unpack(views[third].cell_id(viewer.parts[0].cells[0].cell)).x < -17);
 }

@@ -16,7 +16,9 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use marchland_types::CellId;
 use marchland_types::limits::{CELL_SIZE_M, QUANTA_PER_M};
+use marchland_types::prefetch::prefetch;
 
+use super::entities::NOWHERE;
 use super::{RegionView, SLOTS_MAX};
 
 /// Three seconds. A shorter pause of a monster or a cart does not make it still.
@@ -43,6 +45,8 @@ pub(crate) struct StillChange {
     pub(crate) entity: u64,
     /// East and south, in quanta.
     pub(crate) at: [f32; 2],
+    /// Its cell and the bit of its patch, unless it was removed.
+    pub(crate) patch: Option<(u32, u64)>,
     pub(crate) starts_moving: bool,
     revision: u32,
 }
@@ -50,9 +54,19 @@ pub(crate) struct StillChange {
 /// A still entity in its patch.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Spot {
+    pub(crate) entity: u64,
     pub(crate) slot: u32,
     /// East and south, in quanta.
     pub(crate) at: [f32; 2],
+}
+
+/// One of the 64 squares of a cell, with its still entities.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Patch<'a> {
+    /// Stands for it in a set of its cell's patches.
+    pub(crate) bit: u64,
+    pub(crate) square: Square,
+    pub(crate) spots: &'a [Spot],
 }
 
 /// A part of a cell, in quanta.
@@ -106,22 +120,23 @@ impl Square {
 }
 
 impl Lists {
-    /// Visits the `count` patches from `first` on, which make up `square`.
+    /// Visits those of the `count` patches from `first` on that are in the set `among`. They make up `square`.
     fn search(
         &self,
+        among: u64,
         (first, count): (usize, usize),
         square: Square,
         is_wanted: &impl Fn(Square) -> bool,
-        visit: &mut impl FnMut(Spot),
+        visit: &mut impl FnMut(Patch<'_>),
     ) {
-        if (self.occupied >> first) & (u64::MAX >> (PATCHES - count)) == 0 || !is_wanted(square) {
+        if (among >> first) & (u64::MAX >> (PATCHES - count)) == 0 || !is_wanted(square) {
             return;
         }
         if count == 1 {
-            return self.patches[first].iter().copied().for_each(visit);
+            return visit(Patch { bit: 1 << first, square, spots: &self.patches[first] });
         }
         for index in 0..4 {
-            self.search((first + index * count / 4, count / 4), square.quarter(index), is_wanted, visit);
+            self.search(among, (first + index * count / 4, count / 4), square.quarter(index), is_wanted, visit);
         }
     }
 }
@@ -155,11 +170,33 @@ impl RegionView {
         [x as f32, z as f32]
     }
 
-    /// Visits a cell's still entities, but skips the squares that are not wanted.
-    pub(crate) fn search_still(&self, cell: u32, is_wanted: impl Fn(Square) -> bool, mut visit: impl FnMut(Spot)) {
+    /// Visits a cell's patches that have still entities, except those in the set `skipped` and in unwanted squares.
+    #[inline]
+    pub(crate) fn search_still(
+        &self,
+        cell: u32,
+        skipped: u64,
+        is_wanted: impl Fn(Square) -> bool,
+        mut visit: impl FnMut(Patch<'_>),
+    ) {
         let cell = &self.cells[cell as usize];
-        let square = Square { corner: corner_of(cell.id).map(|it| it as f32), side: CELL_QUANTA as f32 };
-        cell.lists.search((0, PATCHES), square, &is_wanted, &mut visit);
+        let among = cell.lists.occupied & !skipped;
+        if among != 0 {
+            let square = Square { corner: corner_of(cell.id).map(|it| it as f32), side: CELL_QUANTA as f32 };
+            cell.lists.search(among, (0, PATCHES), square, &is_wanted, &mut visit);
+        }
+    }
+
+    /// Starts loading what is read of an entity when it comes into view, so that the cache misses of many overlap.
+    pub(crate) fn prefetch_entity(&self, slot: u32) {
+        prefetch(&self.facts[slot as usize]);
+        prefetch(&self.hot[slot as usize]);
+        prefetch(&self.places[slot as usize]);
+    }
+
+    /// All still entities of a cell.
+    pub(crate) fn still_in(&self, cell: u32) -> impl Iterator<Item = &Spot> {
+        self.cells[cell as usize].lists.patches.iter().flatten()
     }
 
     /// The number of the next change of a still entity.
@@ -241,7 +278,7 @@ impl RegionView {
 
     /// Adds an entity to the right list of its cell.
     pub(super) fn list(&mut self, slot: u32) {
-        let (rest, spot) = (self.rest(slot), Spot { slot, at: self.ground_position(slot) });
+        let (rest, at) = (self.rest(slot), self.ground_position(slot));
         let place = &mut self.places[slot as usize];
         let cell = &mut self.cells[place.cell as usize];
         let lists = &mut cell.lists;
@@ -249,7 +286,7 @@ impl RegionView {
             let patch = patch_of(cell.id, self.hot[slot as usize].at);
             lists.patches.resize(PATCHES, Vec::new());
             place.listed = lists.patches[patch].len() as u32;
-            lists.patches[patch].push(spot);
+            lists.patches[patch].push(Spot { entity: self.facts[slot as usize].entity, slot, at });
             lists.occupied |= 1 << patch;
         } else {
             place.listed = lists.moving.len() as u32;
@@ -283,11 +320,14 @@ impl RegionView {
     pub(super) fn check_lists(&self, cell: u32) {
         let mut listed = self.moving_in(cell).to_vec();
         assert!(listed.iter().all(|&slot| self.rest(slot) != Rest::Still));
-        let visit = |spot: Spot| {
-            assert_eq!((self.rest(spot.slot), self.ground_position(spot.slot)), (Rest::Still, spot.at));
-            listed.push(spot.slot);
+        let visit = |patch: Patch<'_>| {
+            for spot in patch.spots {
+                assert_eq!((self.rest(spot.slot), self.ground_position(spot.slot)), (Rest::Still, spot.at));
+                assert_eq!(self.facts[spot.slot as usize].entity, spot.entity);
+                listed.push(spot.slot);
+            }
         };
-        self.search_still(cell, |_| true, visit);
+        self.search_still(cell, 0, |_| true, visit);
         assert_eq!(listed.len(), self.slots_in(cell).len());
         assert!(listed.iter().all(|&slot| self.cell_of(slot) == cell));
     }
@@ -322,11 +362,13 @@ impl RegionView {
 
     fn log_change(&mut self, slot: u32, starts_moving: bool) {
         let (entity, at) = (self.facts[slot as usize].entity, self.ground_position(slot));
+        let cell = self.cell_of(slot);
+        let patch = (cell != NOWHERE).then(|| (cell, 1 << patch_of(self.cell_id(cell), self.hot[slot as usize].at)));
         let Stillness { log, logged, .. } = &mut self.stillness;
         if log.len() >= SLOTS_MAX {
             log.pop_front();
         }
-        log.push_back(StillChange { entity, at, starts_moving, revision: self.revision });
+        log.push_back(StillChange { entity, at, patch, starts_moving, revision: self.revision });
         *logged += 1;
     }
 }

@@ -1,8 +1,11 @@
 //! The tables against rubbish, late batches and slots that change hands.
 
-use marchland_types::{RegionId, WorldId};
+use marchland_proto::cluster::{EntityRecord, HandedOff};
+use marchland_types::limits::{LOOK_MAX_BYTES, NAME_MAX_BYTES};
+use marchland_types::{EntityId, RegionId, WorldId};
 use proptest::prelude::*;
 
+use super::recent::HANDED_TICKS;
 use super::*;
 use crate::test_owner::{Owner, cell_of};
 

@@ -22,6 +22,7 @@ fn rule(regions: usize) -> Rule {
     let ticks = u64::from(interest.repick_every_ticks) + u64::from(regions > 1);
     Rule {
         radius_m: interest.radius_m,
+        still_reach_m: interest.still_reach_m(),
         visible_max: interest.visible_max,
         slack_m: interest.hysteresis_m + CLOSING_M_S * (ticks * TICK_MS) as f32 / 1000.0,
         off_m: 0.1,

@@ -16,9 +16,6 @@ use serde::Serialize;
 
 use super::track::{Snapshot, Track};
 
-/// The range of still entities follows a player in steps of two metres. In quanta.
-const STILL_LAG: f32 = 2.0 * marchland_types::limits::QUANTA_PER_M;
-
 /// The world as committed, over the last ticks.
 #[derive(Default)]
 pub struct World {
@@ -33,6 +30,8 @@ pub struct World {
 pub(super) struct Rule {
     /// Radius of view.
     pub(super) radius_m: f32,
+    /// Farthest that a still entity stays in view.
+    pub(super) still_reach_m: f32,
     /// Most that are shown.
     pub(super) visible_max: usize,
     /// Around the border of the set, entities may be in or out: what hysteresis and the interval between two picks
@@ -138,7 +137,8 @@ impl World {
             let there = around.iter().find_map(|region| region.now.position(*entity));
             let d = distance(there.unwrap_or(*at));
             // Who is on the way is let go of when it has arrived, not when it is far.
-            if there.is_some() && d > if is_still(entity) { radius + slack + STILL_LAG } else { border + slack } {
+            if there.is_some() && d > if is_still(entity) { quanta(rule.still_reach_m) + slack } else { border + slack }
+            {
                 return Err(Wrong::Extra);
             }
             found += usize::from(there.is_some() && d < border - slack && !is_still(entity));
@@ -180,7 +180,7 @@ mod tests {
     use super::*;
     use marchland_proto::cluster::{CellPart, EntityRecord, HandedOff};
 
-    const RULE: Rule = Rule { radius_m: 50.0, visible_max: 2, slack_m: 1.0, off_m: 0.1 };
+    const RULE: Rule = Rule { radius_m: 50.0, still_reach_m: 140.0, visible_max: 2, slack_m: 1.0, off_m: 0.1 };
 
     /// Players on a line, ten metres apart, in two ticks; the last one moves by a metre.
     fn world() -> World {

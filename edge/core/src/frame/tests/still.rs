@@ -49,23 +49,43 @@ impl Scene {
         self.owner.ent(slot).unwrap().at[0] += east;
     }
 
+    /// Goes east or west to `x_m`, 1.5 m in a tick, and waits there. Returns the frames.
+    fn walk_to(&mut self, x_m: i32) -> Vec<Frame> {
+        let mut frames = Vec::new();
+        loop {
+            let left = x_m * M - self.owner.ent(self.me).unwrap().at[0];
+            if left == 0 {
+                break;
+            }
+            self.walk(self.me, left.clamp(-3 * M / 2, 3 * M / 2));
+            frames.extend(self.frames(1));
+        }
+        frames.extend(self.frames(6));
+        frames
+    }
+
     fn cuts(&self) -> Vec<Cut> {
         self.viewer.cuts().collect()
     }
 
-    /// The client has every entity within 50 m that it may see, and no other beyond 52 m.
+    /// The client has every entity within 50 m that it may see, and no other beyond 52 m, or 140 m if it is still.
     fn check_complete(&self, groups: &[u64]) {
         self.check_truth();
         let me = self.owner.slots[self.me as usize].as_ref().unwrap();
         for ent in self.owner.slots.iter().flatten() {
-            let distance = f64::from(ent.at[0] - me.at[0]).hypot(f64::from(ent.at[2] - me.at[2])) / 64.0;
+            let distance = distance_m(ent.at, me.at);
             let is_named = |ids: &Vec<u64>| ids.iter().any(|id| *id == 1 || groups.contains(id));
             let may = ent.entity != me.entity && ent.audience.as_ref().is_none_or(is_named);
+            let reach = if self.client.still.contains_key(&ent.entity) { 140.0 } else { 52.01 };
             let is_right =
-                if self.client.sees(ent.entity) { may && distance < 52.01 } else { !may || distance > 49.99 };
+                if self.client.sees(ent.entity) { may && distance < reach } else { !may || distance > 49.99 };
             assert!(is_right, "{ent:?} at {distance} m");
         }
     }
+}
+
+fn distance_m(a: [i32; 3], b: [i32; 3]) -> f64 {
+    f64::from(a[0] - b[0]).hypot(f64::from(a[2] - b[2])) / 64.0
 }
 
 fn is_quiet(frame: &Frame) -> bool {
@@ -112,6 +132,65 @@ fn a_walker_is_sent_each_entity_once() {
     scene.check_complete(&[]);
     let sent = Vec::from_iter(frames.iter().flat_map(|frame| &frame.still).map(|enter| enter.entity));
     assert!(sent.len() > 180 && BTreeSet::from_iter(&sent).len() == sent.len(), "{sent:?}");
+}
+
+#[test]
+fn a_walk_about_a_base_sends_nothing_again() {
+    let mut scene = Scene::with_still(STILL_MAX);
+    (-49..50).for_each(|x| _ = scene.owner.spawn([x * M, 0, 0]));
+    scene.frames(8);
+    for x_m in [50, -50, 0] {
+        assert!(scene.walk_to(x_m).iter().all(is_quiet));
+    }
+    assert_eq!(scene.client.still.len(), 99);
+}
+
+#[test]
+fn an_entity_enters_at_the_radius_and_stays_true_until_its_cell_is_twice_as_far() {
+    let mut scene = Scene::with_still(STILL_MAX);
+    let [near, far] = [24, 51].map(|x| scene.owner.spawn([x * M, 0, 0]));
+    scene.frames(8);
+    assert!(scene.sees(near) && !scene.sees(far));
+    scene.walk_to(-99);
+    scene.owner.repaint(near);
+    assert_eq!(scene.frames(1)[0].still.len(), 1);
+    scene.walk_to(-102);
+    assert!(!scene.sees(near));
+    assert_eq!(CONFIG.still_reach_m().ceil() as u32, 139);
+}
+
+#[test]
+fn what_is_hidden_or_built_behind_a_viewer_is_not_shown_until_it_returns() {
+    let mut scene = Scene::with_still(STILL_MAX);
+    let [cache, post] = [1, 10].map(|x| scene.owner.spawn([x * M, 0, M]));
+    let hide = |scene: &mut Scene, audience| {
+        let ent = scene.owner.ent(cache).unwrap();
+        (ent.audience, ent.looked) = (audience, true);
+        scene.frames(1);
+    };
+    scene.frames(8);
+    scene.walk_to(-80);
+    hide(&mut scene, Some(vec![2]));
+    assert!(scene.sees(post) && !scene.sees(cache));
+    hide(&mut scene, None);
+    let gate = scene.owner.spawn([11 * M, 0, M]);
+    assert!(scene.frames(8).iter().all(is_quiet));
+    scene.walk_to(0);
+    assert!(scene.sees(cache) && scene.sees(gate));
+}
+
+#[test]
+fn entities_behind_a_viewer_make_room_and_are_no_cut() {
+    let mut scene = Scene::with_still(12);
+    (0..30).for_each(|i| _ = scene.owner.spawn([i * 10 * M, 0, 0]));
+    scene.frames(8);
+    for _ in 0..200 {
+        scene.walk(scene.me, M / 2);
+        scene.frames(1);
+        assert!(scene.client.still.len() <= 12 && scene.cuts().is_empty());
+    }
+    scene.frames(24);
+    scene.check_complete(&[]);
 }
 
 #[test]
@@ -334,15 +413,48 @@ fn still_step() -> impl Strategy<Value = StillStep> {
     ]
 }
 
+/// Entities and the viewer share a few places in a row, so that changes fall into patches that the client has had.
+fn street_step() -> impl Strategy<Value = Step> {
+    let place = || (-4..4, 0..3).prop_map(|(house, offset)| [(house * 22 + offset) * M, 0, M]);
+    prop_oneof![
+        6 => place().prop_map(Step::Spawn),
+        4 => place().prop_map(|at| Step::Jump(0, at)),
+        1 => (1..20u32).prop_map(Step::Despawn),
+        10 => prop::bool::weighted(0.9).prop_map(|writable| Step::Tick { writable, backwards: false }),
+    ]
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
+    #[test]
+    fn still_entities_are_there_when_a_viewer_returns(
+        still_max in 4..40usize,
+        steps in proptest::collection::vec(street_step(), 1..120),
+    ) {
+        let mut scene = Scene::with_still(still_max);
+        for step in steps {
+            scene.step(step);
+            prop_assert!(scene.client.still.len() <= still_max);
+        }
+        scene.frames(45);
+        if scene.cuts().is_empty() {
+            scene.check_complete(&[]);
+        } else {
+            let me = scene.owner.ent(scene.me).unwrap().at;
+            let in_range = scene.client.still.values().filter(|shown| distance_m(shown.at, me) < 52.01);
+            prop_assert_eq!(in_range.count(), still_max);
+        }
+    }
+
     /// With enough aliases, every frame is the truth, nothing near leaves, and in the end everything is in view.
     #[test]
     fn still_entities_are_the_truth_whatever_happens(steps in proptest::collection::vec(still_step(), 1..120)) {
         let mut scene = Scene::with_still(STILL_MAX);
         scene.config.visible_max = 64;
         let mut groups = Vec::new();
+        let (mut pinned, mut stood_at) = (BTreeSet::new(), [0; 3]);
         for step in steps {
+            let (had, tick) = (BTreeSet::from_iter(scene.client.all().map(|shown| shown.entity)), scene.client.tick);
             let before = Vec::from_iter(scene.client.still.keys().copied());
             let is_frame = matches!(step, StillStep::Common(Step::Tick { writable: true, .. }));
             match step {
@@ -352,7 +464,11 @@ proptest! {
                     *at = [at[0] + i32::from(x), at[1], at[2] + i32::from(z)];
                 }
                 StillStep::Repaint(slot) => scene.owner.repaint(slot),
-                StillStep::Pin(slot) => scene.viewer.pin(scene.owner.ent(slot).map(|ent| ent.entity).as_slice()),
+                StillStep::Pin(slot) => {
+                    let entity = scene.owner.ent(slot).map(|ent| ent.entity);
+                    scene.viewer.pin(entity.as_slice());
+                    pinned.extend(entity);
+                }
                 StillStep::Join(joins) => {
                     groups = if joins { vec![RED] } else { Vec::new() };
                     scene.viewer.set_groups(&groups);
@@ -363,11 +479,18 @@ proptest! {
             }
             let truth = scene.owner.by_entity();
             let me = scene.owner.ent(scene.me).unwrap().at;
+            for shown in scene.client.all().filter(|it| !had.contains(&it.entity) && !pinned.contains(&it.entity)) {
+                let distance = distance_m(shown.at, me).min(distance_m(shown.at, stood_at));
+                prop_assert!(distance < 52.01, "{shown:?} has entered");
+            }
+            if scene.client.tick != tick {
+                stood_at = me;
+            }
             for entity in before.iter().filter(|entity| is_frame && !scene.client.sees(**entity)) {
                 // An entity that jumps to a cell that the edge does not have yet is gone for a tick.
                 let view = scene.views.find(group()).unwrap();
                 let Some(ent) = truth.get(entity).filter(|ent| ent.audience.is_none()) else { continue };
-                let distance = f64::from(ent.at[0] - me[0]).hypot(f64::from(ent.at[2] - me[2])) / 64.0;
+                let distance = distance_m(ent.at, me);
                 prop_assert!(distance > 50.0 || scene.views[view].slot_of(*entity).is_none(), "{ent:?} has left");
             }
         }

@@ -8,9 +8,9 @@ use std::collections::BinaryHeap;
 
 use marchland_types::limits::WIDE_MESSAGE_MAX_BYTES;
 
-use super::Still;
+use super::{Candidate, Still};
 use crate::frame::{ENTITY_MAX_BYTES, put_enter};
-use crate::interest::{Changes, Freshness, Viewer};
+use crate::interest::{Changes, Freshness, NO_SLOT, Viewer};
 use crate::view::{RegionView, Rest};
 use crate::views::Views;
 use crate::wire::{put_bytes, put_uint, put_varint};
@@ -38,8 +38,8 @@ pub(crate) struct SendScratch {
 /// How an entity stands to a viewer.
 enum Found<'a> {
     /// It is not moving, and the client may have it.
-    Visible { view: &'a RegionView, slot: u32, may_enter: bool },
-    /// It is moving, hidden or out of range.
+    Visible { view: &'a RegionView, slot: u32 },
+    /// It is moving, hidden or in a cell that the viewer does not hold.
     Excluded,
     /// No region that is up to date has it.
     Absent,
@@ -87,14 +87,14 @@ impl Still {
     fn hide(&mut self, entity: u64, leaves: &mut Vec<u8>) {
         if self.known.remove(&entity).is_some() {
             self.awaited.remove(&entity);
-            self.needs_survey |= self.is_cut;
+            self.needs_survey |= self.lacks_room;
             put_varint(leaves, entity);
         }
     }
 
     /// An entity in range has found no room.
-    fn cut(&mut self) {
-        self.is_cut = true;
+    fn ask_for_room(&mut self) {
+        self.lacks_room = true;
         self.needs_survey = true;
     }
 }
@@ -127,12 +127,12 @@ impl Viewer {
     fn put_stopped(&mut self, views: &Views, aliases: &[u8], out: &mut Vec<u8>) {
         for &alias in aliases {
             let entity = self.names[usize::from(alias)].entity;
-            let Found::Visible { view, slot, .. } = self.find_still(views, entity) else { continue };
+            let Found::Visible { view, slot } = self.find_still(views, entity, NO_SLOT) else { continue };
             if self.aliased().any(|other| other == entity) {
                 continue;
             }
             if self.still.is_full() {
-                self.still.cut();
+                self.still.ask_for_room();
             } else {
                 self.still.show(view, slot, out);
             }
@@ -147,8 +147,8 @@ impl Viewer {
             if !self.still.known.contains_key(&entity) {
                 continue;
             }
-            match self.find_still(views, entity) {
-                Found::Visible { view, slot, .. } => self.still.show(view, slot, out),
+            match self.find_still(views, entity, NO_SLOT) {
+                Found::Visible { view, slot } => self.still.show(view, slot, out),
                 Found::Absent if self.still.awaited.contains_key(&entity) => {}
                 Found::Absent | Found::Excluded => self.still.hide(entity, leaves),
             }
@@ -178,14 +178,15 @@ impl Viewer {
         let end = out.len() + self.still.entering_bytes;
         while out.len() < end
             && !(self.still.is_full() && self.still.has_changes())
-            && let Some(Reverse((_, entity))) = self.still.entering.pop()
+            && let Some(Reverse(Candidate { entity, slot: hint, .. })) = self.still.entering.pop()
         {
-            let Found::Visible { view, slot, may_enter: true } = self.find_still(views, entity) else { continue };
-            if self.still.known.contains_key(&entity) || aliased.binary_search(&entity).is_ok() {
+            let Found::Visible { view, slot } = self.find_still(views, entity, hint) else { continue };
+            let is_shown = self.still.known.contains_key(&entity) || aliased.binary_search(&entity).is_ok();
+            if is_shown || view.rest(slot) == Rest::New {
                 continue;
             }
             if self.still.is_full() {
-                self.still.cut();
+                self.still.ask_for_room();
                 self.still.entering.clear();
             } else {
                 self.still.show(view, slot, out);
@@ -196,26 +197,24 @@ impl Viewer {
         }
     }
 
-    fn find_still<'a>(&self, views: &'a Views, entity: u64) -> Found<'a> {
-        let (Some(range), Some((index, slot))) = (self.still.range, self.find(views, entity, 0)) else {
-            return Found::Absent;
+    /// `hint` is the slot in which it may be.
+    fn find_still<'a>(&self, views: &'a Views, entity: u64, hint: u32) -> Found<'a> {
+        let found = match &self.parts[..] {
+            [own] => views[own.view].slot_with_hint(entity, hint).map(|slot| (0, slot)),
+            _ => self.find(views, entity, 0),
         };
+        let Some((index, slot)) = found else { return Found::Absent };
         let part = &self.parts[index];
         let view = &views[part.view];
         if part.freshness != Freshness::Current || self.is_elsewhere(views, entity, index, slot) {
             return Found::Absent;
         }
-        let (rest, distance2) = (view.rest(slot), range.distance2(view.ground_position(slot)));
-        let is_visible = rest != Rest::Moving
+        let cell = view.cell_of(slot);
+        let is_visible = view.rest(slot) != Rest::Moving
             && entity != self.entity
-            && distance2 <= range.stay2
-            && part.cells.contains(&view.cell_of(slot))
+            && part.cells.iter().any(|held| held.cell == cell)
             && self.is_in(view.facts[slot as usize].audience.as_deref());
-        if !is_visible {
-            return Found::Excluded;
-        }
-        let may_enter = rest == Rest::Still && distance2 <= range.enter2;
-        Found::Visible { view, slot, may_enter }
+        if is_visible { Found::Visible { view, slot } } else { Found::Excluded }
     }
 
     fn aliased(&self) -> impl Iterator<Item = u64> {
@@ -228,7 +227,7 @@ impl Viewer {
         let mut parts = self.parts.iter();
         let has_come = self.arriving == 0
             && parts.all(|part| {
-                part.freshness == Freshness::Current && part.cells.iter().all(|&cell| views[part.view].is_settled(cell))
+                part.freshness == Freshness::Current && part.near_cells().all(|cell| views[part.view].is_settled(cell))
             });
         self.still.entering.is_empty() && (has_come || ticks_left == 0)
     }

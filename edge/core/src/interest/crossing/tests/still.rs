@@ -94,6 +94,37 @@ fn a_teleport_leaves_nothing_behind_although_a_neighbour_has_unread_changes() {
 }
 
 #[test]
+fn a_base_across_a_border_stays_while_the_viewer_walks_away_and_back() {
+    let (mut corner, _) = farm();
+    for step in [-64, 64] {
+        for _ in 0..85 {
+            corner.ent(corner.me).at[0] += step;
+            stays_quiet(&mut corner, 1);
+        }
+    }
+}
+
+#[test]
+fn regions_behind_a_viewer_give_their_place_to_near_ones() {
+    let (mut corner, crops) = farm();
+    corner.hand_over(crops[0], 1, 1);
+    stays_quiet(&mut corner, 8);
+    let follows = |corner: &mut Corner, region| {
+        corner.viewer.hold_cells(&mut corner.views, &corner.map, &CONFIG, -120.0, -10.0);
+        corner.viewer.parts.iter().any(|part| corner.views[part.view].group() == group(region))
+    };
+    assert_eq!([0, 1, 2, 3].map(|region| follows(&mut corner, region)), [true, true, true, false]);
+    let strip = |i: usize| {
+        let min = [-140.0 + i as f32, -20.0];
+        MapRegion { group: group(i), region: RegionId(i as u32 + 1), min, max: [min[0] + 1.0, 0.0] }
+    };
+    let known = (0..4).map(|region| *corner.map.get(group(region)).unwrap());
+    let regions = known.chain((4..18).map(strip)).collect();
+    corner.map.learn(2, regions, 52.0);
+    assert_eq!([17, 17, 1].map(|region| follows(&mut corner, region)), [false, true, false]);
+}
+
+#[test]
 fn a_stale_neighbour_is_shown_only_once_it_has_caught_up() {
     let (mut corner, beacon) = reconnected_to_a_stale_neighbour(30);
     corner.viewer.accept_still(STILL_MAX as u32);
@@ -190,7 +221,7 @@ proptest! {
             let ent = corner.ent(entity);
             let distance = f64::from(ent.at[0] - me[0]).hypot(f64::from(ent.at[2] - me[2])) / 64.0;
             let is_right = match shown {
-                Some(shown) => shown == (ent.at, ent.look) && distance < 52.01,
+                Some(shown) => shown == (ent.at, ent.look) && distance < 140.0,
                 None => distance > 49.99,
             };
             prop_assert!(is_right, "{ent:?} at {distance} m is shown as {shown:?}");
