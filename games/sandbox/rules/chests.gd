@@ -22,22 +22,27 @@ static func place(ctx: Ctx, who: Entity, cell: Vector2i) -> void:
 	ctx.occupy(ctx.spawn(ctx.cell_center(cell), chest), cell, true)
 
 
+## Any player can take a chest down, or four of them would be a prison. Its wood and contents go to its builder.
 static func take_down(ctx: Ctx, who: Entity, entity: Entity) -> void:
-	require(open(ctx, who, entity).contents.is_empty(), "empty the chest first")
+	var chest := open(ctx, entity)
+	if chest.builder == ctx.character_id(who):
+		require(chest.contents.is_empty(), "empty the chest first")
+		Work.refund(ctx, who, "chest")
+	else:
+		Work.refund(ctx, entity, "chest")
+		ctx.give(entity, chest.builder, ctx.goods(entity), "taking down")
 	ctx.despawn(entity)
 
 
-static func open(ctx: Ctx, who: Entity, entity: Entity) -> Chest:
+static func open(ctx: Ctx, entity: Entity) -> Chest:
 	require(ctx.has(entity, Chest), "there is no chest")
-	var chest: Chest = ctx.component(entity, Chest)
-	require(chest.builder == ctx.character_id(who), "this chest is another player's")
-	return chest
+	return ctx.component(entity, Chest)
 
 
 func find(ctx: Ctx, who: Entity, cell: Vector2i) -> Entity:
 	Work.check_reach(ctx, who, cell)
 	var entity := ctx.occupant(cell)
-	open(ctx, who, entity)
+	require(open(ctx, entity).builder == ctx.character_id(who), "this chest is another player's")
 	return entity
 
 

@@ -22,7 +22,6 @@ func dig(ctx: Ctx, who: Entity, cell: Vector2i) -> void:
 		Crops.harvest(ctx, who, occupant)
 	elif occupant != null:
 		Chests.take_down(ctx, who, occupant)
-		refund(ctx, who, "chest")
 	elif Land.is_solid(block):
 		ctx.set_cell("blocks", cell, Land.Block.new())
 		break_up(ctx, who, block)
@@ -45,13 +44,12 @@ func uncover(ctx: Ctx, who: Entity, cell: Vector2i) -> void:
 	require(ground.cover != Land.Cover.NONE, "there is nothing to dig")
 	if ground.cover == Land.Cover.FLOOR:
 		refund(ctx, who, "floor")
+	# A player who falls into the water is put ashore, which is the way off a broken bridge.
 	ground.cover = Land.Cover.NONE
-	if Land.is_deep(ground):
-		check_nobody_on(ctx, cell)
 	ctx.set_cell("ground", cell, ground)
 
 
-func refund(ctx: Ctx, who: Entity, id: String) -> void:
+static func refund(ctx: Ctx, who: Entity, id: String) -> void:
 	var plan: Plan = ctx.table_row(Plan, id)
 	ctx.mint(who, plan.cost, "taking down")
 

@@ -51,3 +51,27 @@ func test_a_chest_keeps_its_builders_goods(world: TestWorld) -> void:
 	world.act(ada, "work.dig", {"cell": CELL})
 	expect_equal([world.balance(ada, "stone"), world.balance(ada, "wood")], [20, 30])
 	world.check_invariants()
+
+
+func test_a_chest_that_another_player_takes_down_returns_to_its_builder(world: TestWorld) -> void:
+	var ada := world.join("Ada")
+	var bob := world.join("Bob")
+	world.act(ada, "work.build", {"cell": CELL, "id": "chest"})
+	world.act(ada, "chest.put", {"cell": CELL, "item": "stone", "count": 5})
+	world.act(bob, "work.dig", {"cell": CELL})
+	world.advance(1.0)
+	expect_equal(world.occupant(CELL), null)
+	for who: Entity in [ada, bob]:
+		expect_equal([world.balance(who, "stone"), world.balance(who, "wood")], [20, 30])
+
+
+func test_a_player_can_leave_a_broken_bridge(world: TestWorld) -> void:
+	var ada := world.join("Ada")
+	var bridge := Land.Ground.new()
+	bridge.soil = Land.Soil.WATER
+	bridge.cover = Land.Cover.FLOOR
+	world.set_cell("ground", CELL, bridge)
+	world.place(ada, Vector2(CELL) + Vector2(0.5, 0.5))
+	world.act(ada, "work.dig", {"cell": CELL})
+	world.tick()
+	assert(Vector2i(world.position(ada)) != CELL)

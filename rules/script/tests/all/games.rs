@@ -53,7 +53,7 @@ fn the_template_in_3d() {
 
 #[test]
 fn the_sandbox_template() {
-    passes_its_tests("../../games/sandbox", 4);
+    passes_its_tests("../../games/sandbox", 6);
 }
 
 #[test]
