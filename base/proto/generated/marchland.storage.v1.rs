@@ -6,7 +6,7 @@ pub struct RegionEntry {
     /// 1
     #[prost(uint32, tag = "1")]
     pub format: u32,
-    #[prost(oneof = "region_entry::Body", tags = "2, 3, 4, 5, 6, 7, 8")]
+    #[prost(oneof = "region_entry::Body", tags = "2, 3, 4, 5, 6, 7, 8, 10")]
     pub body: ::core::option::Option<region_entry::Body>,
 }
 /// Nested message and enum types in `RegionEntry`.
@@ -28,6 +28,9 @@ pub mod region_entry {
         /// written by restore, recover and fork
         #[prost(uint64, tag = "8")]
         Era(u64),
+        /// follows `era` if the groups have no common cut: the highest number of a region
+        #[prost(uint32, tag = "10")]
+        Recovery(u32),
     }
 }
 /// A second view of the bytes of a RegionEntry: the state hashes that a replica checks before it applies the entry.
@@ -329,6 +332,9 @@ pub struct Barrier {
     /// as in TickEntry
     #[prost(uint64, optional, tag = "6")]
     pub downtime_ms: ::core::option::Option<u64>,
+    /// with `activate`: replaces the default seed if the rules have layers; 0 is unknown
+    #[prost(uint64, tag = "7")]
+    pub seed: u64,
 }
 /// Taken by the receiver at last + 1 only.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -44,7 +44,6 @@ pub use self::players::{BuiltInConfig, CharactersConfig, SteamConfig};
 pub use self::realm::{RealmAddress, RealmConfig};
 pub use self::telemetry::{LogFormat, TelemetryConfig};
 pub use self::website::{ApiKeyConfig, WebhookConfig, WebsiteConfig};
-pub(crate) use self::world::DEFAULT_SEED;
 pub use self::world::{DEFAULT_VAULTS, DemoEdition, GroundConfig, Reader, WorldConfig, check_replicas};
 
 /// Why a configuration cannot be used.

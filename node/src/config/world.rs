@@ -8,6 +8,7 @@ use clap::ValueEnum;
 use marchland_admin::backup::Manifest;
 pub use marchland_maps::Reader;
 use marchland_proto::storage::ReplicaCount;
+use marchland_region_core::DEFAULT_SEED;
 use marchland_router_core::placement::{Misplaced, check_count};
 use serde::{Deserialize, Serialize};
 
@@ -76,9 +77,6 @@ pub struct WorldConfig {
     #[serde(default)]
     pub exists: bool,
 }
-
-/// With this seed, each world gets land of its own.
-pub(crate) const DEFAULT_SEED: u64 = 1;
 
 const fn default_seed() -> u64 {
     DEFAULT_SEED

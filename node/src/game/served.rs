@@ -112,7 +112,7 @@ pub trait AnyGame<S: Seams>: Send + Sync {
     ///
     /// # Errors
     /// These rules cannot take the state over.
-    fn upgrade_state(&self, _state: &[u8]) -> Result<Vec<u8>, Untaken> {
+    fn upgrade_state(&self, _state: &[u8], _seed: u64) -> Result<Vec<u8>, Untaken> {
         Err(Untaken("they upgrade only running regions".into()))
     }
     /// See [`migrate_state`].
@@ -253,8 +253,8 @@ impl<G: Game, S: Seams> AnyGame<S> for Typed<G> {
         Region::decode(self.0.clone(), state).map(|region| region.state_hash())
     }
 
-    fn upgrade_state(&self, state: &[u8]) -> Result<Vec<u8>, Untaken> {
-        upgrade_state(&self.0, state)
+    fn upgrade_state(&self, state: &[u8], seed: u64) -> Result<Vec<u8>, Untaken> {
+        upgrade_state(&self.0, state, seed)
     }
 
     fn migrate_state(&self, state: &[u8]) -> Result<Vec<u8>, Untaken> {

@@ -64,14 +64,21 @@ pub(crate) async fn open_with_state(
 }
 
 impl<T: Transport> Keeper<T> {
-    /// Runs until the group stops on this node. The region proposes nothing before it is `seeded`.
-    pub(crate) async fn run(self, group: Group, seeded: BoxFuture<'static, ()>) {
+    /// Runs until the group stops on this node. The region proposes nothing before it is `seeded`, and takes no
+    /// new rules before `patches_seeded`.
+    pub(crate) async fn run(
+        self,
+        group: Group,
+        seeded: BoxFuture<'static, ()>,
+        patches_seeded: BoxFuture<'static, ()>,
+    ) {
         let Self { raft, machine, peers, members, overload, delivery, fatal, mut stopping } = self;
         let mut work = JoinSet::new();
         let ticker = run_ticker(machine.clone(), group.clone(), move || overload.level().tick());
         let copied = until_copied(group.clone(), members.clone());
         work.spawn(seeded.then(|()| copied).then(|()| ticker));
-        work.spawn(run_switch(machine.clone(), group.clone()));
+        let switch = run_switch(machine.clone(), group.clone());
+        work.spawn(patches_seeded.then(|()| switch));
         let outbox = Arc::new(RegionOutbox::new(machine.clone(), machine.posted()));
         let pump = ChannelPump::new(group.id(), outbox, delivery, PumpOptions::default());
         let roles = machine.roles();

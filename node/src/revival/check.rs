@@ -167,13 +167,16 @@ pub(super) fn region_to_install(
 ) -> anyhow::Result<RegionToInstall> {
     let bytes = whole(shelf, state)?;
     let facts = state_facts(&bytes)?;
+    // As in a running world, the land of a first layer follows from the world's identity.
+    let identity = backup.identity.as_deref().map(|identity| u64::from_str_radix(identity, 16));
+    let seed = identity.transpose().context("the backup's identity is damaged")?.unwrap_or(0);
     let changed = match needed(served, &facts, upgrades) {
         Needed::Nothing => return Ok(RegionToInstall { state: state.clone(), bytes, game: None }),
         Needed::Migration => served.game.migrate_state(&bytes).context("cannot migrate it from an earlier release")?,
         Needed::Upgrade if upgrades => {
-            served.game.upgrade_state(&bytes).context("this build's rules cannot take it over")?
+            served.game.upgrade_state(&bytes, seed).context("this build's rules cannot take it over")?
         }
-        Needed::Upgrade => match served.game.upgrade_state(&bytes) {
+        Needed::Upgrade => match served.game.upgrade_state(&bytes, seed) {
             Ok(upgraded) => upgraded,
             Err(untaken) => {
                 let game = earlier_game(served, (shelf, backup), facts.rules)?.ok_or(untaken).context(

@@ -87,6 +87,8 @@ struct Restart {
     last_era: Era,
     nodes: Vec<RosterNode>,
     is_copy: bool,
+    /// Whether all groups come from one cut, as those of a backup do.
+    is_consistent: bool,
     /// What a restore knows of the fork. The data folder supplies the rest.
     fork: Fork,
     /// The directory applies these before any player can sign in.
@@ -180,7 +182,7 @@ impl<S: Seams> Stopped<S> {
     /// Harmless to repeat, also after a crash.
     async fn revive(&self, restart: Restart, copied: &[(GroupId, &Self)]) -> anyhow::Result<()> {
         let Self { settings, storage, members, .. } = self;
-        let Restart { own, floor, last_era, nodes, is_copy, fork, entries } = restart;
+        let Restart { own, floor, last_era, nodes, is_copy, is_consistent, fork, entries } = restart;
         let placed = self.directory().operations().await?.placement.is_some();
         let seat = |RosterNode { node, realm, state }| {
             let is_own = NodeId(node) == own.node();
@@ -207,24 +209,26 @@ impl<S: Seams> Stopped<S> {
             token_key: Bytes::copy_from_slice(&settings.token_key),
             ancestry: Some(self.ancestry_with(fork).await?),
         };
+        let for_region = |body| Bytes::from(RegionEntry { format: ERA_ENTRY_FORMAT, body: Some(body) }.encode_to_vec());
         let command = |group: GroupId| match group.kind()? {
             GroupKind::Directory => Some(encode_entry(0, Body::Revival(revival.clone()))),
             GroupKind::Realm => Some(encode_realm_entry(0, realm_entry::Body::Era(era))),
-            GroupKind::Region => Some(
-                RegionEntry { format: ERA_ENTRY_FORMAT, body: Some(region_entry::Body::Era(era)) }
-                    .encode_to_vec()
-                    .into(),
-            ),
+            GroupKind::Region => Some(for_region(region_entry::Body::Era(era))),
             // The leader of a service group takes the era from the roster.
             GroupKind::Service | GroupKind::Vault | GroupKind::Bench => None,
         };
         let mut groups: BTreeSet<_> =
             storage.log.groups().into_iter().filter(|group| group.world() == settings.world).collect();
         groups.extend(members.own_the_realm().then(GroupId::realm));
+        let is_region = |group: &&GroupId| group.kind() == Some(GroupKind::Region);
+        let regions = groups.iter().filter(is_region).map(|group| group.serial()).max().unwrap_or(0);
         let alone = async |group: &GroupId| {
             let mut commands = Vec::from_iter(command(*group));
             if group.kind() == Some(GroupKind::Directory) {
                 commands.extend(entries.iter().map(|entry| encode_entry(0, entry.clone())));
+            }
+            if is_region(&group) && !is_consistent {
+                commands.push(for_region(region_entry::Body::Recovery(regions)));
             }
             for op in go_on_alone(&storage.log.state(*group), own, commands.iter().map(|it| &it[..]))? {
                 self.log(*group, op).await?;

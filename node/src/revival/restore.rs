@@ -196,7 +196,7 @@ async fn fill(
     // First, so that new service groups hear of the orders too.
     let mut entries = if plan.upgrades { stopped.upgrade(served, own).await? } else { Vec::new() };
     entries.extend(orders.into_iter().map(Body::Characters));
-    let restart = Restart { own, floor, last_era, nodes, is_copy: plan.is_copy, fork, entries };
+    let restart = Restart { own, floor, last_era, nodes, is_copy: plan.is_copy, is_consistent: true, fork, entries };
     stopped.revive(restart, &[]).await?;
     stopped.storage.folder.set_incarnation(own.incarnation())?;
     RealDisk.remove(&data.join(UNFINISHED))?;

@@ -7,6 +7,7 @@ use crate::component::{Component, OnGhosts, Registry};
 use crate::context::{PathWanted, PathWork, Route, SearchLanes, Searches};
 use crate::downtime::{Downtime, SleptSince};
 use crate::game::Game;
+use crate::layer::borders::Repair;
 use crate::layer::{FailedPlots, Footprint, Holdings, Releases, Unread};
 use crate::locked_out::LockedOut;
 use crate::mover_kind::MoverKind;
@@ -14,7 +15,7 @@ use crate::muted::Muted;
 use crate::step::{Dash, Flight};
 use crate::wall::{ForeignWalls, Solid};
 
-const OPTIONAL: [&str; 21] = [
+const OPTIONAL: [&str; 22] = [
     Muted::NAME,
     Dash::NAME,
     Solid::NAME,
@@ -36,6 +37,7 @@ const OPTIONAL: [&str; 21] = [
     Holdings::NAME,
     Releases::NAME,
     Unread::NAME,
+    Repair::NAME,
 ];
 
 impl Registry {
@@ -70,6 +72,7 @@ impl Registry {
         registry.add_resource_if_free::<Holdings>();
         registry.add_resource_if_free::<Releases>();
         registry.add_resource_if_free::<Unread>();
+        registry.add_resource_if_free::<Repair>();
         registry
     }
 

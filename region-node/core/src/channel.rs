@@ -1,7 +1,8 @@
 //! Both ends of the ordered channels between groups: what was taken from whom, and what waits for whom.
 //!
 //! Invariants: a message is taken at last + 1 only, and stays in the outbox until its receiver acknowledged it; an
-//! outbox never exceeds [`CHANNEL_MESSAGES_MAX`], because a post is refused before that.
+//! outbox never exceeds [`CHANNEL_MESSAGES_MAX`], because a post is refused before that. Only the repair of layers
+//! after a recovery skips numbers.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -137,6 +138,28 @@ impl Channels {
             outbox.messages.retain(|posted| posted.message.seq > up_to);
         }
         trims
+    }
+
+    /// Puts a message before those that wait for each of some receivers, with the last acknowledged number.
+    pub(crate) fn prepend(&mut self, from: GroupId, body: &Body, is_for: impl Fn(GroupId) -> bool) {
+        for (to, outbox) in Arc::make_mut(&mut self.outboxes) {
+            let seq = outbox.last.saturating_sub(outbox.messages.len() as u64);
+            if is_for(*to) && seq > 0 && outbox.messages.len() < CHANNEL_MESSAGES_MAX {
+                let message =
+                    ChannelMessage { from_group: from.0, seq, cut: 0, map_epoch: 0, body: Some(body.clone()) };
+                outbox.messages.push_front(Posted::new(*to, message));
+            }
+        }
+    }
+
+    /// Continues after the last number that a receiver has taken, if that was never given out. The receiver takes the
+    /// waiting messages for repeated ones, so they are dropped.
+    pub(crate) fn catch_up(&mut self, to: GroupId, taken: u64) -> bool {
+        let is_behind = self.outboxes.get(&to).is_some_and(|outbox| outbox.last < taken);
+        if is_behind {
+            Arc::make_mut(&mut self.outboxes).insert(to, Outbox { last: taken, messages: VecDeque::new() });
+        }
+        is_behind
     }
 
     /// Changes the messages that wait, and hashes them again.

@@ -294,21 +294,34 @@ impl State {
 impl<G: Game> Region<G> {
     /// Restores what [`RegionView::encode`] wrote. The bytes may be anything.
     pub fn decode(game: Arc<G>, bytes: &[u8]) -> Result<Self, DecodeError> {
-        Self::decode_as(game, bytes, false)
+        Self::decode_as(game, bytes, false, None)
     }
 
     /// The same for a state that may have any rules, if the next entry has it wait for the game's.
     pub fn decode_to_upgrade(game: Arc<G>, bytes: &[u8]) -> Result<Self, DecodeError> {
-        Self::decode_as(game, bytes, true)
+        Self::decode_as(game, bytes, true, None)
+    }
+
+    /// Like [`Region::decode_to_upgrade`] for this region's state, but it shares the chunks that the game leaves as
+    /// they are. Encoding a million of them would stall the region for seconds.
+    pub(crate) fn reloaded(&self, game: Arc<G>) -> Result<Self, DecodeError> {
+        let mut view = self.view();
+        let land = std::mem::take(&mut view.state.land);
+        let mut next = Self::decode_as(game, &view.encode(), true, Some(&land))?;
+        next.world.count_entries_after(&self.world);
+        Ok(next)
     }
 
     #[inline(never)]
-    fn decode_as(game: Arc<G>, bytes: &[u8], any_rules: bool) -> Result<Self, DecodeError> {
+    fn decode_as(game: Arc<G>, bytes: &[u8], any_rules: bool, land: Option<&Land>) -> Result<Self, DecodeError> {
         let _running = Running::enter(StoredState(bytes).behaviour());
-        let state = State::decode(
+        let mut state = State::decode(
             Registry { unchanged: game.unchanged_types(StoredState(bytes)), ..Registry::of(&*game) },
             bytes,
         )?;
+        if let Some(land) = land {
+            state.land = land.reloaded(&state.components.layers).map_err(DecodeError::Cell)?;
+        }
         let mut ground = None;
         if let Some(genesis) = &state.genesis {
             let (wanted, found) = (state.core.rules(), RulesId::of(&*game));

@@ -500,8 +500,8 @@ pub trait Game: Send + Sync + Sized + 'static {
     /// An entity has landed in a [level](Ground::level), at this downward speed in metres per second.
     fn landed(&self, _ctx: &mut Context<'_, Self>, _who: EntityId, _speed: f32) {}
 
-    /// An entity has fallen to the bottom of a level. By default a character is put where [`Game::enter`] says, and any
-    /// other entity is removed.
+    /// An entity has fallen to the bottom of a level, or a character is walled in by cells with no free one near. By
+    /// default a character is put where [`Game::enter`] says, and any other entity is removed.
     fn fell_out(&self, ctx: &mut Context<'_, Self>, who: EntityId) {
         let Some(character) = ctx.character_of(who) else {
             ctx.despawn(who);

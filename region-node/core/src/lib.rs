@@ -117,8 +117,8 @@ pub use crate::stub::Stub;
 pub use crate::template::{NoTemplate, character_template};
 pub use crate::timer::{TIMERS_MAX, Timer, TimerId};
 pub use crate::upgrade::{
-    RulesId, StateFacts, Untaken, activate_rules, activate_rules_at, asks_for_rules, order_rules, preview_publish,
-    preview_rules, rules_given_by, state_facts, try_rules, upgrade_state,
+    DEFAULT_SEED, RulesId, StateFacts, Untaken, activate_rules, activate_rules_at, asks_for_rules, order_rules,
+    preview_publish, preview_rules, rules_given_by, state_facts, try_rules, upgrade_state,
 };
 pub use crate::view::RegionView;
 pub use crate::wall::{WALL_SIDE_MAX_M, WALLS_MAX};

@@ -62,6 +62,7 @@ impl OutdatedLog {
                 region_entry::Body::Genesis(_)
                 | region_entry::Body::Cut(_)
                 | region_entry::Body::Era(_)
+                | region_entry::Body::Recovery(_)
                 | region_entry::Body::Sleep(_)
                 | region_entry::Body::Skip(_) => {}
             }

@@ -212,7 +212,7 @@ impl<G: Game> Region<G> {
     /// That game cannot read the state. The region is then unchanged.
     pub fn change_game(&mut self, game: Arc<G>) -> Result<(), DecodeError> {
         let mut next = match self.ground {
-            Some(_) => Self::decode_to_upgrade(game, &self.view().encode())?,
+            Some(_) => self.reloaded(game)?,
             None => Self::new(game),
         };
         next.doing = self.doing.clone();
@@ -248,7 +248,7 @@ impl<G: Game> Region<G> {
         let body = entry.body.ok_or(ApplyFault::UnknownBody { index })?;
         self.check_order(index)?;
         // A recovered region may not have begun. Its genesis will carry the era.
-        if self.ground.is_none() && matches!(body, region_entry::Body::Era(_)) {
+        if self.ground.is_none() && matches!(body, region_entry::Body::Era(_) | region_entry::Body::Recovery(_)) {
             return Ok(());
         }
         let _running = Running::enter(self.world.behaviour());
@@ -271,6 +271,7 @@ impl<G: Game> Region<G> {
                     self.revoke_sessions();
                 }
             }
+            region_entry::Body::Recovery(regions) => self.world.begin_repair(regions),
             region_entry::Body::Sleep(sleep) => self.sleep(&sleep, effects),
             region_entry::Body::Skip(order) => self.skip_ordered(index, &order, effects)?,
             region_entry::Body::Barrier(barrier) => self.barrier(index, &barrier, effects)?,

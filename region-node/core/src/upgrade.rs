@@ -31,6 +31,9 @@ const BARRIER_PREFIX: [u8; 3] = [0x08, ENTRY_FORMAT as u8, 0x32];
 /// What follows the format in a genesis.
 const GENESIS_TAG: u8 = 0x3a;
 
+/// The seed of a world that has none configured. A world with layers replaces it, so that it gets land of its own.
+pub const DEFAULT_SEED: u64 = 1;
+
 /// Names a game's rules and content: two builds with the same ones can run the same region.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RulesId {
@@ -93,13 +96,14 @@ pub fn order_rules(rules: RulesId, activate: bool) -> Vec<u8> {
 /// The entry that gives a region these rules, and at least this [behaviour](Game::behaviour).
 #[must_use]
 pub fn activate_rules(rules: RulesId, behaviour: u32) -> Vec<u8> {
-    activate_rules_at(rules, behaviour, 0, None)
+    activate_rules_at(rules, behaviour, 0, None, 0)
 }
 
 /// Like [`activate_rules`], with the world's time and the sum of its outages, by which a sleeping region wakes.
+/// Unless it is 0, `seed` replaces [`DEFAULT_SEED`] if the rules have layers. All regions must get the same one.
 #[must_use]
-pub fn activate_rules_at(rules: RulesId, behaviour: u32, now_ms: u64, downtime_ms: Option<u64>) -> Vec<u8> {
-    barrier_entry(rules, Barrier { activate: true, behaviour, now_ms, downtime_ms, ..Barrier::default() })
+pub fn activate_rules_at(rules: RulesId, behaviour: u32, now_ms: u64, downtime_ms: Option<u64>, seed: u64) -> Vec<u8> {
+    barrier_entry(rules, Barrier { activate: true, behaviour, now_ms, downtime_ms, seed, ..Barrier::default() })
 }
 
 fn barrier_entry(RulesId { rules_version, content_hash }: RulesId, rest: Barrier) -> Vec<u8> {
@@ -182,7 +186,7 @@ pub fn try_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
 /// The rules cannot take the state over.
 pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
     catch_panic(|| {
-        let (region, plan) = take_over(game, None, state, game.behaviour())?;
+        let (region, plan) = take_over(game, None, state, game.behaviour(), 0)?;
         try_tick(region).map(|()| plan)
     })
 }
@@ -193,7 +197,7 @@ pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchIt
 /// The rules cannot take the state over.
 pub fn preview_publish<G: Game>(game: &Arc<G>, running: &G, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
     catch_panic(|| {
-        let (region, plan) = take_over(game, Some(running), state, game.oldest_behaviour())?;
+        let (region, plan) = take_over(game, Some(running), state, game.oldest_behaviour(), 0)?;
         if let Some((new, running)) = game.succession().zip(running.succession()) {
             new.try_unread(running, &region.world).map_err(Untaken)?;
         }
@@ -201,13 +205,14 @@ pub fn preview_publish<G: Game>(game: &Arc<G>, running: &G, state: &[u8]) -> Res
     })
 }
 
-/// Like [`try_rules`], but returns the state as it is before that tick. It has applied two more entries.
+/// Like [`try_rules`], but returns the state as it is before that tick. It has applied two more entries. See
+/// [`activate_rules_at`] for `seed`.
 ///
 /// # Errors
 /// The rules cannot take the state over.
-pub fn upgrade_state<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<u8>, Untaken> {
+pub fn upgrade_state<G: Game>(game: &Arc<G>, state: &[u8], seed: u64) -> Result<Vec<u8>, Untaken> {
     catch_panic(|| {
-        let (region, _) = take_over(game, None, state, game.behaviour())?;
+        let (region, _) = take_over(game, None, state, game.behaviour(), seed)?;
         let upgraded = region.view().encode();
         try_tick(region).map(|()| upgraded)
     })
@@ -225,6 +230,7 @@ fn take_over<G: Game>(
     running: Option<&G>,
     state: &[u8],
     behaviour_min: u32,
+    seed: u64,
 ) -> Result<(Region<G>, Vec<PatchItem>), Untaken> {
     game.accepts(StoredState(state)).map_err(Untaken)?;
     let read = Region::decode_to_upgrade(game.clone(), state);
@@ -235,7 +241,7 @@ fn take_over<G: Game>(
     let mut region = read.map_err(|error| Untaken(format!("they cannot read the world: {}", why(error))))?;
     let plan = game.plan_upgrade(&region.world, region.world.state.core.rules(), running).map_err(Untaken)?;
     let own = RulesId::of(&**game);
-    for entry in [order_rules(own, false), activate_rules(own, behaviour_min)] {
+    for entry in [order_rules(own, false), activate_rules_at(own, behaviour_min, 0, None, seed)] {
         apply_whole(&mut region, &entry)?;
     }
     region.check().map_err(|wrong| Untaken(format!("the world is not one of theirs: {wrong}")))?;

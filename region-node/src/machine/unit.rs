@@ -39,7 +39,8 @@ impl<G: Game, D: Disk, X: Executor> RegionUnit for RegionMachine<G, D, X> {
         let game = self.game();
         // An outdated region can leave a barrier only by its migration.
         let behaviour = if rules.fits(&*game) { behaviour.max(game.oldest_behaviour()) } else { behaviour };
-        activate_rules_at(rules, behaviour, clock_ms.unwrap_or(0), (self.options.downtime)()).into()
+        let seed = self.patch_seed.get().copied().unwrap_or(0);
+        activate_rules_at(rules, behaviour, clock_ms.unwrap_or(0), (self.options.downtime)(), seed).into()
     }
 
     fn ownership(&self) -> watch::Receiver<Ownership> {
@@ -101,6 +102,10 @@ impl<G: Game, D: Disk, X: Executor> RegionUnit for RegionMachine<G, D, X> {
 
     fn use_seed(&self, seed: u64) {
         self.post(move |replica| replica.use_seed(seed));
+    }
+
+    fn use_seed_in_patches(&self, seed: u64) {
+        self.patch_seed.get_or_init(|| seed);
     }
 
     fn use_library(&self, library: Arc<dyn RulesLibrary>) {

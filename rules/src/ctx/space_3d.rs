@@ -232,8 +232,11 @@ impl Ctx<'_> {
         }
     }
 
-    /// Returns whether the hooks have left it at the bottom.
+    /// Returns whether the hooks have left it at the bottom. They do not run for a character that cells have walled in.
     pub(crate) fn run_fell_out(&mut self, who: Entity) -> bool {
+        if self.raw.level().is_none() {
+            return true;
+        }
         run_hooks(self, &self.rules.app.hooks.fell_out, who);
         self.raw.pose(who).zip(self.raw.level()).is_some_and(|(pose, level)| level.is_out(pose.position))
     }

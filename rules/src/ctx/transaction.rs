@@ -101,7 +101,7 @@ impl Ctx<'_> {
         let outer_search = self.failed_search.take();
         let outer_writes = std::mem::replace(&mut self.writes_before, self.raw.write_count());
         let edits = self.begin_edits();
-        let mut result = work(self);
+        let mut result = self.run_edits(edits, work);
         if let Some(error) = self.failed_search.replace(outer_search) {
             result = Err(*error);
         }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use glam::{IVec2, Vec2};
-use marchland_region_core::{CellError, HYSTERESIS_M};
+use marchland_region_core::{CellError, Context, HYSTERESIS_M};
 use marchland_types::grid::{CellRect, Grid};
 use marchland_types::limits::CELL_WRITES_MAX;
 
@@ -14,7 +14,7 @@ use crate::effort::STEPS_PER_OCCUPIED_CELL;
 use crate::limits::SEARCH_MAX_M;
 use crate::spelling::suggest;
 use crate::stored::{decode, encode};
-use crate::{Bytes, Ctx, Entity, Error, Message, Result, code_of};
+use crate::{Bytes, Ctx, Entity, Error, Message, Result, Rules, code_of};
 
 const NO_LAYERS: Error = Error::Misused("cells need a layer, and behaviour 7; call `app.layer`, and upgrade the world");
 /// How long a call waits for an occupant that its region does not see yet.
@@ -49,7 +49,7 @@ impl Ctx<'_> {
     /// writes it always gets the present value.
     pub fn cell<V: Message>(&mut self, layer: &str, cell: IVec2) -> Result<V> {
         let code = self.rules.app.layers.of_type::<V>(layer)?.code;
-        let read = self.raw.cell(code, cell.into()).map(|value| decode(&value.stored));
+        let read = self.on_land(|raw| raw.cell(code, cell.into()).map(|value| decode(&value.stored)));
         self.checked(read)?
     }
 
@@ -71,7 +71,7 @@ impl Ctx<'_> {
 
     /// A cell's value in its stored form.
     pub(crate) fn read_cell(&mut self, layer: &LayerInfo, cell: IVec2) -> Result<Bytes> {
-        let read = self.raw.cell(layer.code, cell.into()).map(|value| value.stored.clone());
+        let read = self.on_land(|raw| raw.cell(layer.code, cell.into()).map(|value| value.stored.clone()));
         self.checked(read)
     }
 
@@ -85,7 +85,7 @@ impl Ctx<'_> {
         };
         check_size(layer.spec.name, &after)?;
         self.check_history()?;
-        let written = self.raw.set_cell(layer.code, cell.into(), &after);
+        let written = self.on_land(|raw| raw.set_cell(layer.code, cell.into(), &after));
         self.checked(written)?;
         let plot = self.grid()?.plot_of(cell.into());
         self.edits.handler.note_plot(plot);
@@ -125,7 +125,7 @@ impl Ctx<'_> {
         if moves {
             self.note_vacating(entity);
         }
-        let occupied = self.raw.occupy(entity, cells, solid);
+        let occupied = self.on_land(|raw| raw.occupy(entity, cells, solid));
         if occupied.is_err() {
             self.edits.made.truncate(earlier_edits);
         } else if moves {
@@ -136,7 +136,7 @@ impl Ctx<'_> {
 
     /// The entity that occupies a cell.
     pub fn occupant(&mut self, cell: IVec2) -> Result<Option<Entity>> {
-        let found = self.raw.occupant(cell.into());
+        let found = self.on_land(|raw| raw.occupant(cell.into()));
         let found = self.checked(found)?;
         // A new occupant at a border is handed over, or its ghost comes later than its cell. It would seem to have no
         // components to the next call of its builder. The wait has an end, because an occupant can also be far away.
@@ -189,6 +189,22 @@ impl Ctx<'_> {
         self.local(entity)?;
         let code = self.raw.mover(entity);
         Ok(self.rules.app.layers.movers().into_iter().find(|name| code_of(name) == code).unwrap_or(WALKER))
+    }
+
+    /// Runs an operation on cells. Within a handler it also works on another region's plot, which makes the rest of
+    /// that handler a rehearsal. Otherwise each plot would take a round trip of its own.
+    #[inline]
+    fn on_land<T>(&mut self, operation: impl FnOnce(&mut Context<'_, Rules>) -> T) -> T {
+        let handler = &mut self.edits.handler;
+        if !handler.is_running {
+            return operation(&mut self.raw);
+        }
+        let (result, plots) = self.raw.rehearse(operation);
+        for plot in plots {
+            handler.note_plot(plot);
+            handler.is_rehearsal = true;
+        }
+        result
     }
 
     /// Converts the error of an operation on cells.

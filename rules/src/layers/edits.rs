@@ -4,6 +4,7 @@
 //! explosion at a border would leave half a crater.
 
 use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use glam::IVec2;
 use marchland_types::grid::Plot;
@@ -40,6 +41,8 @@ pub(super) struct Handler {
     plots: Vec<Plot>,
     /// The values that it has paid for, each with its layer.
     paid_values: BTreeSet<(u32, Bytes)>,
+    /// Whether it has used copies of other regions' plots. It continues, to find the others, and fails at its end.
+    pub(super) is_rehearsal: bool,
     /// Why it must fail. Boxed, because that is rare.
     failure: Option<Box<Error>>,
 }
@@ -83,6 +86,23 @@ impl Ctx<'_> {
         Savepoint { made: self.edits.made.len(), is_nested }
     }
 
+    /// Runs its work. A rehearsal sees copies that can be late, so a panic there only ends it early.
+    #[inline]
+    pub(crate) fn run_edits<T>(
+        &mut self,
+        savepoint: Savepoint,
+        work: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
+        if savepoint.is_nested || self.raw.grid().is_none() {
+            return work(self);
+        }
+        match catch_unwind(AssertUnwindSafe(|| work(self))) {
+            Ok(result) => result,
+            Err(_) if self.is_rehearsal() => Err(Error::Elsewhere),
+            Err(panic) => resume_unwind(panic),
+        }
+    }
+
     /// Its work has returned. The result is an error if the transaction must fail.
     #[inline]
     pub(crate) fn end_edits(&mut self, savepoint: Savepoint) -> Result {
@@ -91,6 +111,9 @@ impl Ctx<'_> {
         }
         let Edits { handler, wanted, .. } = &mut self.edits;
         handler.is_running = savepoint.is_nested;
+        if !savepoint.is_nested && std::mem::take(&mut handler.is_rehearsal) {
+            handler.failure = Some(Error::Elsewhere.into());
+        }
         let Some(failure) = handler.failure.as_deref().cloned() else { return Ok(()) };
         if !savepoint.is_nested {
             handler.failure = None;
@@ -109,6 +132,13 @@ impl Ctx<'_> {
         {
             self.effort.add(value.steps as usize);
         }
+    }
+
+    /// Whether the running handler will be rolled back and run again, whatever it returns, because it lacks land.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_rehearsal(&self) -> bool {
+        self.edits.handler.is_rehearsal
     }
 
     /// It was rolled back.

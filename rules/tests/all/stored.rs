@@ -89,7 +89,7 @@ fn checkpoints_of_behaviour_1_are_upgraded_whole() {
         assert_eq!(region.state_hash(), raised_hash);
         assert_eq!(contents(&region), stored);
 
-        let latest = Region::decode(rules.clone(), &upgrade_state(&rules, state).unwrap()).unwrap();
+        let latest = Region::decode(rules.clone(), &upgrade_state(&rules, state, 0).unwrap()).unwrap();
         assert_eq!(latest.world().behaviour(), marchland::BEHAVIOUR);
         assert_eq!(contents(&latest), stored);
     }

@@ -120,7 +120,7 @@ fn it_takes_over_the_world_of_the_plain_game() {
     country.tick();
 
     let rules = Arc::new(App::new("game").plugin(wrapped).build().unwrap());
-    let upgraded = engine::upgrade_state(&rules, &country.region(1).view().encode()).unwrap();
+    let upgraded = engine::upgrade_state(&rules, &country.region(1).view().encode(), 0).unwrap();
     let region = Region::decode(rules.clone(), &upgraded).unwrap();
     let world = region.world();
     let ada = world.entity_of(CharacterId(1)).unwrap();

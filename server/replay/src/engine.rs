@@ -419,6 +419,7 @@ fn kind_of(body: Option<&region_entry::Body>) -> &'static str {
         Some(region_entry::Body::Tick(_)) => "tick",
         Some(region_entry::Body::Cut(_)) => "cut",
         Some(region_entry::Body::Era(_)) => "restore",
+        Some(region_entry::Body::Recovery(_)) => "recovery",
         Some(region_entry::Body::Sleep(_)) => "sleep",
         Some(region_entry::Body::Skip(_)) => "order to skip",
         Some(region_entry::Body::Barrier(_)) => "barrier",

@@ -18,13 +18,12 @@ use marchland_proto::codes::Code;
 use marchland_proto::storage::{Cut, DirectoryOperations, Genesis, RegionEntry, region_entry};
 use marchland_raft::{BoxFuture, ProposeError, RaftNode};
 use marchland_region::{Provenance, RegionMachineOptions, RegionPort, RegionUnit, RegionsService, Secrets};
-use marchland_region_core::{ENTRY_FORMAT, RulesId};
+use marchland_region_core::{DEFAULT_SEED, ENTRY_FORMAT, RulesId};
 use marchland_router::Audited;
 use marchland_types::{CutNumber, GroupId, NodeId, RegionId, ReplicaId, point};
 use prost::Message;
 
 use super::region_pieces;
-use crate::config::DEFAULT_SEED;
 use crate::error::NodeError;
 use crate::host::founding::found_later;
 use crate::host::keeper::{Keeper, open_with_state};
@@ -53,17 +52,35 @@ fn wire_rules(rules: RulesId) -> cluster::RulesId {
     cluster::RulesId { rules_version: rules.rules_version, content_hash: rules.content_hash }
 }
 
-/// Unless a seed is configured, a new world's land follows from the world's identity. That is random, and the same on
-/// every node. Later regions inherit the seed with the rest of their genesis.
+/// It is random, and the same on every node. `None` while this node's directory has not recorded the world.
+async fn world_identity<S: Seams>(context: &Context<S>) -> Option<u64> {
+    let directory = context.front.directories().get(context.settings.world)?;
+    let world = directory.view().world().await.ok()??;
+    Some(world.ancestry.unwrap_or_default().identity)
+}
+
+/// Unless a seed is configured, a new world's land follows from the world's identity. Later regions inherit the seed
+/// with the rest of their genesis.
 async fn seed_land<S: Seams>(context: Arc<Context<S>>, machine: Arc<dyn RegionUnit>, is_from_split: bool) {
     if is_from_split || context.settings.seed != DEFAULT_SEED {
         return;
     }
     while matches!(machine.needs_seed().await, Ok(true)) {
-        if let Some(directory) = context.front.directories().get(context.settings.world)
-            && let Ok(Some(world)) = directory.view().world().await
-        {
-            return machine.use_seed(world.ancestry.unwrap_or_default().identity);
+        if let Some(identity) = world_identity(&context).await {
+            return machine.use_seed(identity);
+        }
+        tokio::time::sleep(SEED_PAUSE).await;
+    }
+}
+
+/// The same for a world that gains its first layer by a patch. It returns once the region waits for any new rules.
+async fn seed_patches<S: Seams>(context: Arc<Context<S>>, machine: Arc<dyn RegionUnit>) {
+    if machine.rules().wait_for(|rules| rules.awaited.is_some()).await.is_err() {
+        return;
+    }
+    loop {
+        if let Some(identity) = world_identity(&context).await {
+            return machine.use_seed_in_patches(identity);
         }
         tokio::time::sleep(SEED_PAUSE).await;
     }
@@ -141,6 +158,7 @@ impl<S: Seams> Kind for Regions<S> {
                 tasks.spawn(found_later(group.clone(), founders, context.raft.replica(), owner, permits));
             }
             let seeded = Box::pin(seed_land(context.clone(), machine.clone(), is_from_split));
+            let patches_seeded = Box::pin(seed_patches(context.clone(), machine.clone()));
             let keeper = Keeper {
                 raft: context.raft.clone(),
                 machine,
@@ -151,7 +169,7 @@ impl<S: Seams> Kind for Regions<S> {
                 fatal: context.fatal.clone(),
                 stopping: context.stopping.subscribe(),
             };
-            tasks.spawn(keeper.run(group, seeded));
+            tasks.spawn(keeper.run(group, seeded, patches_seeded));
         })))
     }
 }

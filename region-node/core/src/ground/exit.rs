@@ -27,10 +27,15 @@ pub(crate) struct Exit {
     pub(crate) place: [f32; 2],
 }
 
+#[derive(Default)]
 pub(crate) struct Searched {
     pub(crate) exit: Option<Exit>,
     /// Whether a longer search, or more explored land, would find nothing either.
     is_enclosed: bool,
+    /// Whether it has met unexplored land.
+    is_incomplete: bool,
+    /// Whether the mover cannot walk away, and no cell within the distance is free.
+    pub(crate) is_trapped: bool,
     pub(crate) visited: usize,
 }
 
@@ -51,7 +56,8 @@ impl<G: Ground> ExitSearch<'_, G> {
             return walked;
         }
         let lifted = self.spread(|_, _| true, is_allowed);
-        Searched { visited: walked.visited + lifted.visited, ..lifted }
+        let is_trapped = lifted.exit.is_none() && !lifted.is_incomplete;
+        Searched { is_trapped, visited: walked.visited + lifted.visited, ..lifted }
     }
 
     fn spread(&self, can_step: impl Fn([i32; 2], [i32; 2]) -> bool, is_allowed: impl Fn([f32; 2]) -> bool) -> Searched {
@@ -67,15 +73,15 @@ impl<G: Ground> ExitSearch<'_, G> {
         // It is never iterated.
         let mut seen = FxHashSet::from_iter([start]);
         let mut open = VecDeque::from([(start, None, 0)]);
-        let mut is_enclosed = true;
+        let mut searched = Searched { is_enclosed: true, ..Searched::default() };
         while let Some((cell, waypoint, steps)) = open.pop_front() {
             let place = cells.nearest_in(cell, at);
             if !cells.blocks(cell) && ground.is_free(place) && obstacles.is_free(place) && is_allowed(place) {
                 let exit = Some(Exit { waypoint: waypoint.unwrap_or(place), place });
-                return Searched { exit, is_enclosed: false, visited: seen.len() };
+                return Searched { exit, is_enclosed: false, visited: seen.len(), ..searched };
             }
             if steps == steps_max {
-                is_enclosed = false;
+                searched.is_enclosed = false;
                 continue;
             }
             for next in sides.map(|[x, z]| [cell[0] + x, cell[1] + z]) {
@@ -84,13 +90,14 @@ impl<G: Ground> ExitSearch<'_, G> {
                     continue;
                 }
                 if cells.mask(next).is_none() {
-                    is_enclosed = false;
+                    searched.is_enclosed = false;
+                    searched.is_incomplete = true;
                 } else if can_step(cell, next) {
                     seen.insert(next);
                     open.push_back((next, waypoint.or(Some(middle)), steps + 1));
                 }
             }
         }
-        Searched { exit: None, is_enclosed, visited: seen.len() }
+        Searched { visited: seen.len(), ..searched }
     }
 }

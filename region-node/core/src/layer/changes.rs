@@ -97,6 +97,11 @@ impl World {
         self.cells.generation = Default::default();
     }
 
+    /// For a world that shares chunks with an earlier one, because those remember the entry of their last change.
+    pub(crate) fn count_entries_after(&mut self, earlier: &Self) {
+        self.cells.changes.finished_entries = earlier.cells.changes.entry();
+    }
+
     /// Ends an entry.
     pub(crate) fn settle_cells(&mut self) {
         let finished_entries = self.cells.changes.entry();

@@ -131,6 +131,16 @@ impl Chunk {
         chunk
     }
 
+    /// The same cells and versions, with each value replaced.
+    pub(super) fn mapped(&self, replace: impl Fn(&Value) -> Value) -> Self {
+        let palette = Vec::from_iter(self.palette.iter().map(replace));
+        if palette != self.palette {
+            return Self { versions: self.versions, ..Self::new(self.layer, &palette, self.indexes.iter()) };
+        }
+        let may_block = palette.iter().fold(0, |mask, value| mask | value.blocks);
+        Self { palette, may_block, ..self.clone() }
+    }
+
     /// The code of its layer.
     #[must_use]
     pub fn layer(&self) -> u32 {

@@ -121,8 +121,8 @@ impl World {
         if self.land_bytes() >= LAND_MAX_BYTES {
             return Some(format!("no more land is generated: {}", CellError::Full));
         }
-        if let unread @ Some(_) = self.unread_land() {
-            return unread;
+        if let cause @ Some(_) = self.unread_land().or_else(|| self.overdue_repair()) {
+            return cause;
         }
         let failed = self.failed_plots()?.keys();
         let mut missing = failed.filter(|plot| self.holds(**plot) && !self.is_explored(**plot));

@@ -5,12 +5,15 @@
 //! chunks u16 · then each:  layer u32 · version u64 · shown version u64 · values u16 · (length u8 · bytes)… · indexes
 //! ```
 
+use std::collections::hash_map::Entry;
+
 use marchland_types::{Grid, Plot};
+use rustc_hash::FxHashMap;
 
 use super::chunk::Versions;
 use super::plots::Plots;
 use super::value::{Value, Values};
-use super::{CellError, Chunk, Layer, find};
+use super::{CellError, CellValue, Chunk, Layer, find};
 use crate::codec::{CodecError, Reader, Writer};
 use crate::hash::mix;
 
@@ -160,10 +163,8 @@ impl Land {
         let mut previous = None;
         for _ in 0..count {
             let plot = Plot { x: input.u32()? as i32, z: input.u32()? as i32 };
-            let chunks = take_chunks(grid, &mut input, |code, bytes, was_unreadable| match find(layers, code) {
-                Some(layer) if was_unreadable => Ok(land.values.load_or_keep(layer, bytes)),
-                Some(layer) => land.values.load(layer, bytes).map_err(LandError::Value),
-                None => Ok(land.values.keep(code, bytes, was_unreadable)),
+            let chunks = take_chunks(grid, &mut input, |code, bytes, was_unreadable| {
+                Ok(land.load_stored(layers, code, bytes, was_unreadable)?)
             })?;
             if chunks.is_empty() || previous >= Some(plot) {
                 return Err(CodecError::Invalid("a plot is empty or out of order").into());
@@ -173,6 +174,53 @@ impl Land {
             land.plots.set(plot, chunks);
         }
         input.finish()?;
+        Ok(land)
+    }
+
+    fn load_stored(
+        &mut self,
+        layers: &[Layer],
+        code: u32,
+        bytes: &[u8],
+        was_unreadable: bool,
+    ) -> Result<Value, CellError> {
+        match find(layers, code) {
+            Some(layer) if was_unreadable => Ok(self.values.load_or_keep(layer, bytes)),
+            Some(layer) => self.values.load(layer, bytes),
+            None => Ok(self.values.keep(code, bytes, was_unreadable)),
+        }
+    }
+
+    /// What [`Land::take`] would make of this land. It shares the plots in which these layers change no value.
+    pub(crate) fn reloaded(&self, layers: &[Layer]) -> Result<Self, CellError> {
+        let mut land = self.share();
+        // By the address of a value, its replacement if it has one. It is never iterated.
+        let mut replacements = FxHashMap::<*const CellValue, Option<Value>>::default();
+        let address = |value: &Value| std::ptr::from_ref::<CellValue>(value);
+        for (plot, stored) in self.plots.iter() {
+            let mut is_changed = false;
+            for chunk in stored.chunks() {
+                for old in chunk.values() {
+                    let replacement = match replacements.entry(address(old)) {
+                        Entry::Occupied(known) => known.into_mut(),
+                        Entry::Vacant(unknown) => {
+                            let new = land.load_stored(layers, chunk.layer(), &old.stored, old.is_unreadable())?;
+                            let differs = *new != **old || new.is_unreadable() != old.is_unreadable();
+                            unknown.insert(differs.then_some(new))
+                        }
+                    };
+                    is_changed |= replacement.is_some();
+                }
+            }
+            if is_changed {
+                let replace =
+                    |old: &Value| replacements.get(&address(old)).and_then(Option::as_ref).unwrap_or(old).clone();
+                let chunks = Vec::from_iter(stored.chunks().iter().map(|chunk| chunk.mapped(replace)));
+                stored.chunks().iter().for_each(|chunk| land.totals.subtract(plot, chunk));
+                chunks.iter().for_each(|chunk| land.totals.add(plot, chunk, false));
+                land.plots.set(plot, chunks);
+            }
+        }
         Ok(land)
     }
 

@@ -25,6 +25,8 @@ pub(crate) struct Cells {
     pub(super) changes: Changes,
     /// By the running handler. A rollback does not refund them.
     pub(super) written_cells: u64,
+    /// Present within [`Context::rehearse`](crate::Context::rehearse), which returns it.
+    pub(super) rehearsed: Option<Vec<Plot>>,
     pub(super) generation: Mutex<Generation>,
     pub(super) exploration: Exploration,
 }

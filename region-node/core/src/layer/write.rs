@@ -23,6 +23,7 @@ impl World {
     /// Begins a handler's count of cells and plots.
     pub(crate) fn begin_cell_use(&mut self) {
         self.cells.written_cells = 0;
+        self.cells.rehearsed = None;
         if self.cells.map.is_some() {
             self.generation().begin_handler();
         }
@@ -136,7 +137,7 @@ impl World {
     /// Makes sure that the running handler can write a cell. Returns its plot and its index.
     pub(super) fn prepare(&mut self, layer: u32, cell: [i32; 2]) -> Result<(Plot, usize), CellError> {
         let (plot, index) = self.locate(cell)?;
-        if !self.holds(plot) {
+        if !self.holds(plot) && !self.rehearse_on(plot) {
             return Err(CellError::Elsewhere { cell, plot });
         }
         if self.chunk(plot, layer).is_none() {

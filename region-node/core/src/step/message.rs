@@ -38,9 +38,12 @@ impl<G: Game> Region<G> {
     /// content.
     pub(crate) fn receive(&mut self, message: &ChannelMessage, effects: &mut Effects<G>) -> bool {
         let from = GroupId(message.from_group);
-        let inbox = self.world.state.channels.inbox(from);
+        let mut inbox = self.world.state.channels.inbox(from);
         if message.seq <= inbox.taken {
             return false;
+        }
+        if message.seq > inbox.taken + 1 && World::resumes_channel(message.body.as_ref()) {
+            inbox.taken = message.seq - 1;
         }
         // Planted: what is missing is passed over.
         if message.seq != inbox.taken + 1 && !planted!("gap-accepted") {
@@ -123,7 +126,11 @@ impl<G: Game> Region<G> {
     /// it had them.
     pub(crate) fn take_ack(&mut self, ack: &ChannelAck, effects: &mut Effects<G>) {
         self.take_cut(CutNumber(ack.cut), effects);
-        let trimmed = self.world.state.channels.acknowledge(GroupId(ack.from_group), ack.seq);
+        let receiver = GroupId(ack.from_group);
+        if receiver.kind() == Some(GroupKind::Region) && self.world.is_repairing() {
+            self.world.channels_changed |= self.world.state.channels.catch_up(receiver, ack.seq);
+        }
+        let trimmed = self.world.state.channels.acknowledge(receiver, ack.seq);
         self.world.channels_changed |= trimmed;
     }
 

@@ -116,15 +116,19 @@ impl<G: Game> Region<G> {
         self.world.explore();
         let before = self.watched_positions();
         let mut flights = Vec::new();
+        let mut trapped = None;
         if self.world.level.is_some() {
             flights = self.move_in_level();
         } else {
-            self.move_all();
+            trapped = self.move_all();
         }
         if !before.is_empty() {
             self.run_for_tick(index, effects, |game, ctx| game.moved(ctx, &before))?;
         }
         flights.into_iter().for_each(|ended| self.end_flight(ended, effects));
+        if let Some(who) = trapped {
+            self.rescue(who, effects);
+        }
         self.cross_borders(effects);
         self.retry_set_aside(effects);
         self.end_lingering(effects);

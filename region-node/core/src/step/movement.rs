@@ -8,6 +8,8 @@
 use marchland_types::EntityId;
 use marchland_types::limits::TICK_MS;
 
+use crate::doing::Handler;
+use crate::effects::Effects;
 use crate::entity::Body;
 use crate::game::Game;
 use crate::ground::{Exit, ExitSearch, Ground, Obstacles};
@@ -20,8 +22,9 @@ pub(crate) const BACKLOG_KEPT_MS: u32 = 100;
 const PUSH_MAX_M: f32 = 3.0;
 
 impl<G: Game> Region<G> {
-    pub(crate) fn move_all(&mut self) {
-        self.leave_cells();
+    /// Returns a character that is trapped in blocking cells, if it has found one.
+    pub(crate) fn move_all(&mut self) -> Option<EntityId> {
+        let trapped = self.leave_cells();
         self.leave_obstacles();
         let dashed = self.run_dashes();
         let obstacles = self.world.obstacles().clone();
@@ -36,25 +39,33 @@ impl<G: Game> Region<G> {
             self.move_one(slot, &obstacles);
         }
         self.walking = walking;
+        trapped
     }
 
     /// Moves the characters that are in blocking cells to the nearest free place. One that is far from any can cross
-    /// those cells meanwhile.
-    fn leave_cells(&mut self) {
+    /// those cells meanwhile. Returns one that can do neither.
+    fn leave_cells(&mut self) -> Option<EntityId> {
         let world = &self.world;
-        let (Some(ground), Some(_)) = (self.ground.as_deref(), world.grid()) else { return };
+        let (Some(ground), Some(_)) = (self.ground.as_deref(), world.grid()) else { return None };
         let stuck = Vec::from_iter(world.state.movers.iter().filter_map(|(slot, _)| {
             let (body, cells) = (world.state.bodies.get(slot)?, world.ground_at(ground, slot).cells?);
             cells.is_in_wall([body.position[0], body.position[2]]).then_some((slot, *body, cells))
         }));
         let mut freed = Vec::new();
+        let mut trapped = None;
         for (rank, (slot, body, cells)) in stuck.iter().enumerate() {
             // They take turns at the long search.
-            let within_m = if world.tick().0 % stuck.len() as u64 == rank as u64 { EXIT_FAR_M } else { EXIT_NEAR_M };
+            let has_turn = world.tick().0 % stuck.len() as u64 == rank as u64;
+            let within_m = if has_turn { EXIT_FAR_M } else { EXIT_NEAR_M };
             let at = [body.position[0], body.position[2]];
             let search = ExitSearch { ground, cells, obstacles: world.obstacles(), at, within_m };
             let is_in_reach = |place| world.reach().nearest(at, place) == place;
-            let Some(Exit { place: [x, z], .. }) = search.by_any_means(is_in_reach).exit else { continue };
+            let searched = search.by_any_means(is_in_reach);
+            // A character that is about to be handed off may find a free cell in its next region.
+            if has_turn && searched.is_trapped && !world.is_spare() && !world.reach().is_far_out(body) {
+                trapped = world.at_slot(*slot).map(|view| view.identity.entity);
+            }
+            let Some(Exit { place: [x, z], .. }) = searched.exit else { continue };
             let is_jump = (x - at[0]).abs() + (z - at[1]).abs() > PUSH_MAX_M;
             let discontinuity = body.discontinuity.wrapping_add(is_jump.into());
             freed.push((*slot, Body { position: [x, ground.height([x, z]), z], discontinuity, ..*body }));
@@ -62,6 +73,23 @@ impl<G: Game> Region<G> {
         for (slot, body) in freed {
             self.world.put_body(slot, Some(body));
         }
+        trapped
+    }
+
+    /// Lets the game move a character that has no other way out of blocking cells. It stays if the new place has none
+    /// either.
+    pub(super) fn rescue(&mut self, who: EntityId, effects: &mut Effects<G>) {
+        let _ = self.handle(effects, Handler::Tick, |game, ctx| {
+            // An earlier handler may have removed it.
+            ctx.own(who).ok_or(())?;
+            game.fell_out(ctx, who);
+            let (world, ground) = (&*ctx.world, ctx.ground());
+            let Some(view) = world.own(who) else { return Ok(()) };
+            let at = [view.body.position[0], view.body.position[2]];
+            let Some(cells) = world.ground_at(ground, view.slot).cells else { return Ok(()) };
+            let search = ExitSearch { ground, cells: &cells, obstacles: world.obstacles(), at, within_m: EXIT_FAR_M };
+            if cells.is_in_wall(at) && search.by_any_means(|_| true).exit.is_none() { Err(()) } else { Ok(()) }
+        });
     }
 
     /// Moves the characters on whom a door has closed to its nearer side.

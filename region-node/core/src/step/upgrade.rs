@@ -4,6 +4,7 @@
 //! component types are already those of the new build.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 
 use marchland_proto::storage::Barrier;
 use marchland_types::{LogIndex, planted};
@@ -17,7 +18,7 @@ use crate::game::Game;
 use crate::ground::Ground as _;
 use crate::level::distance;
 use crate::region::{ApplyFault, Region};
-use crate::upgrade::RulesId;
+use crate::upgrade::{DEFAULT_SEED, RulesId};
 
 impl<G: Game> Region<G> {
     /// Lifts the barrier. Nothing else happens if the region keeps its rules and its behaviour.
@@ -39,6 +40,7 @@ impl<G: Game> Region<G> {
         (core.rules_version, core.content_hash) = (to.rules_version, to.content_hash);
         self.world.key_upgrade();
         self.world.review_locked_out();
+        self.seed_first_layer(barrier.seed);
         self.world.hold_first_layer();
         self.world.retry_unread_plots();
         self.wake_for_rules(barrier);
@@ -54,6 +56,17 @@ impl<G: Game> Region<G> {
         match upgraded {
             Err(Failure::Panicked) => Err(ApplyFault::Panicked { index, handler: Handler::Upgraded }),
             Ok(()) | Err(Failure::Refused(_)) => Ok(()),
+        }
+    }
+
+    fn seed_first_layer(&mut self, seed: u64) {
+        if seed != 0
+            && !self.world.layers().is_empty()
+            && let Some(genesis) = &mut self.world.state.genesis
+            && genesis.seed == DEFAULT_SEED
+        {
+            Arc::make_mut(genesis).seed = seed;
+            self.world.map_changed = true;
         }
     }
 }

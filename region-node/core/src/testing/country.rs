@@ -258,8 +258,15 @@ impl<G: Game> Country<G> {
         }
     }
 
-    /// Begins an era, as `recover` does. The regions in `behind` go back to their state in an `earlier` copy.
+    /// Does what `recover` does. The regions in `behind` go back to their state in an `earlier` copy.
     pub fn recover(&mut self, earlier: Self, behind: &[u32]) {
+        self.begin_era(earlier, behind);
+        let recovery = entry(region_entry::Body::Recovery(self.parts.len() as u32));
+        self.parts.values_mut().for_each(|part| drop(part.apply(&recovery)));
+    }
+
+    /// Like [`Country::recover`], but without the repair of layers.
+    pub fn begin_era(&mut self, earlier: Self, behind: &[u32]) {
         self.parts.extend(earlier.parts.into_iter().filter(|(number, _)| behind.contains(&number.0)));
         let era = entry(region_entry::Body::Era(self.now_ms - BEGIN_MS));
         for part in self.parts.values_mut() {
@@ -322,7 +329,8 @@ impl<G: Game> Country<G> {
             let load = || Region::decode(game.clone(), &state).map_err(|error| Untaken(error.to_string()));
             part.region = load()?;
             part.replica = part.replica.as_ref().map(|_| load()).transpose()?;
-            part.apply(&activate_rules_at(RulesId::of(&**game), game.behaviour(), self.now_ms, Some(self.downtime_ms)));
+            let downtime_ms = Some(self.downtime_ms);
+            part.apply(&activate_rules_at(RulesId::of(&**game), game.behaviour(), self.now_ms, downtime_ms, 0));
         }
         Ok(())
     }

@@ -77,6 +77,67 @@ fn an_explosion_on_a_border_or_a_corner_is_one_transaction() {
 }
 
 #[test]
+fn a_call_borrows_all_of_its_plots_at_once_and_its_first_run_leaves_nothing() {
+    let mut world = TestWorld::with_grid(
+        |app: &mut App| {
+            app.plugin(game).route("survey", |ctx, who, first: IVec2| {
+                for at in IRect::new(IVec2::ZERO, cell(3, 8)).iter().map(|plot| first + plot * 32) {
+                    count(ctx, at)?;
+                    let ore = ctx.cell::<Ground>("ground", at)?.ore;
+                    ctx.mint(who, ("stone", u64::from(ore)), "surveying")?;
+                }
+                Ok(())
+            });
+        },
+        2,
+        2,
+    );
+    let ada = builder(&mut world, "Ada", [150.0, 150.0]);
+    world.advance(SECOND);
+    let began = world.now();
+    world.act(ada, "survey", cell(165, 5)).unwrap();
+    let took_ms = world.now().unix_ms() - began.unix_ms();
+    assert!(took_ms <= 250, "24 plots of two regions took {took_ms} ms");
+    assert_eq!([cell(165, 5), cell(229, 229)].map(|at| runs(&mut world, at)), [1, 1]);
+    assert_eq!(world.balance(ada, "stone"), 124);
+}
+
+#[test]
+fn a_panic_on_a_late_copy_does_not_fail_the_call() {
+    let (mut world, ada) = two_regions(|app| {
+        app.route("fussy", |ctx, _, at: IVec2| {
+            count(ctx, at)?;
+            if ctx.is_rehearsal() {
+                // Unlike `panic!`, this prints nothing.
+                std::panic::resume_unwind(Box::new("the copy is late"));
+            }
+            Ok(())
+        });
+    });
+    world.act(ada, "fussy", ACROSS).unwrap();
+    assert_eq!(runs(&mut world, ACROSS), 1);
+}
+
+#[test]
+fn a_character_that_is_walled_in_far_from_any_free_cell_goes_to_the_spawn_point() {
+    let mut world = TestWorld::new(|app: &mut App| {
+        let make_chunk = |chunk: &mut Chunk<Ground>| match chunk.cells().position.x < 128 {
+            true => chunk.fill(ground(ROCK)),
+            false => Ok(()),
+        };
+        let mut layer = app.plugin(routes).layer::<Ground>("ground");
+        layer.generate(make_chunk).blocks(|it| it.kind == ROCK).blocks_mover("walker", |it| it.kind == WALL);
+    });
+    let ada = world.join("Ada");
+    let spawn = world.position(ada);
+    world.set_cell("ground", cell(20, 20), ground(GRASS));
+    world.place(ada, Vec2::new(20.5, 20.5));
+    world.set_cell("ground", cell(20, 20), ground(WALL));
+    world.advance(SECOND);
+    assert_eq!(world.position(ada), spawn);
+}
+
+#[test]
 fn of_four_houses_on_a_corner_one_is_built_and_its_cells_are_freed_with_it() {
     let mut world = TestWorld::with_grid(game, 2, 2);
     let places = [("Ada", [150.0, 150.0]), ("Bob", [170.0, 150.0]), ("Cid", [150.0, 170.0]), ("Dan", [170.0, 170.0])];
@@ -290,11 +351,13 @@ fn commands_and_letters_wait_for_the_land_and_run_once() {
 #[test]
 fn a_letter_has_its_whole_wait_after_a_leap_of_the_clock_and_after_an_earlier_outage() {
     for has_expired in [false, true] {
-        let (mut world, ada) = two_regions(|app| _ = app.plugin(refunded_count).service_groups(1));
-        let id = world.character_id(ada);
-        let send = |world: &mut TestWorld| {
-            world.run(ada, move |ctx| ctx.send(id, Count { cell: ACROSS }.or_undo(REFUND))).unwrap();
-        };
+        let (mut world, ada) = two_regions(|app| {
+            app.plugin(refunded_count).service_groups(1).route("write", |ctx, who, cell: IVec2| {
+                let id = ctx.character(who)?.id;
+                ctx.send(id, Count { cell }.or_undo(REFUND))
+            });
+        });
+        let send = |world: &mut TestWorld| world.act(ada, "write", ACROSS).unwrap();
         world.pause_region(2, true);
         send(&mut world);
         if has_expired {

@@ -48,6 +48,7 @@ type Digests = BTreeMap<(Plot, u32), (u64, u64)>;
 struct Report {
     /// Whether this region knows that all ground has been given out.
     is_founder: bool,
+    is_repairing: bool,
     /// A migration changes a chunk's hash but not its version, so hashes compare only under equal rules.
     rules: (u64, u64),
     cell_m: f32,
@@ -61,7 +62,7 @@ struct Report {
 }
 
 coded_struct!(Share { area, balances, releases });
-coded_struct!(Report { is_founder, rules, cell_m, here, posted, watched, originals, copies });
+coded_struct!(Report { is_founder, is_repairing, rules, cell_m, here, posted, watched, originals, copies });
 
 fn hash_of([x, z]: [i32; 2]) -> u64 {
     mix(mix(0x6365_6c6c, x as u64), z as u64)
@@ -134,6 +135,7 @@ impl Report {
         let holdings = world.resource::<Holdings>().cloned().unwrap_or_default();
         let mut report = Self {
             is_founder: holdings.is_founded && world.region() == FOUNDER,
+            is_repairing: world.is_repairing(),
             rules: world.state.core.rules().into(),
             cell_m: grid.cell_m,
             watched: holdings.copies.watched().intersection(&holdings.held),
@@ -199,6 +201,10 @@ pub fn layer_faults<'a>(
             Ok(report) => reports.push((group, report)),
             Err(error) => faults.push(format!("the report of {group} on its layers cannot be read: {error}")),
         }
+    }
+    if reports.iter().any(|(_, report)| report.is_repairing) {
+        faults.push("the land is still being repaired after a recovery: verify again in a few seconds".to_owned());
+        return faults;
     }
     let mut shares = Vec::new();
     for (group, report) in &reports {

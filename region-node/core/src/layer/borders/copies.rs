@@ -73,6 +73,11 @@ impl Copies {
         self.is_distrusted = true;
     }
 
+    /// For a recovery, after which a watcher may not know of its watch. Each one watches again when it distrusts.
+    pub(super) fn forget_watchers(&mut self) {
+        self.watchers.clear();
+    }
+
     pub(super) fn is_watched(&self) -> bool {
         !self.watchers.is_empty()
     }
@@ -107,6 +112,9 @@ impl World {
     /// Whether the region would have the chunks of a plot if that were explored. A copy can be a few ticks late.
     pub(crate) fn would_have_chunks(&self, plot: Plot) -> bool {
         let (Some(holdings), Some(grid)) = (self.resource::<Holdings>(), self.grid()) else { return self.holds(plot) };
+        if self.is_repairing() {
+            return false;
+        }
         let center = grid.plot_center(plot);
         if holdings.held.contains(center) {
             return true;
@@ -135,8 +143,9 @@ impl World {
 }
 
 impl Exchange<'_> {
+    /// A repair can replace the original of a copy by an older chunk, so there are no copies until it has ended.
     pub(super) fn keeps_copy(&self, plot: Plot) -> bool {
-        self.holdings.copies.kept.contains(self.grid.plot_center(plot))
+        self.holdings.copies.kept.contains(self.grid.plot_center(plot)) && self.repair.is_none()
     }
 
     pub(super) fn watch_new_map(&mut self) {

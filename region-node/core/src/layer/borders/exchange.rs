@@ -14,7 +14,7 @@ use super::batch::BATCH_BYTES;
 use super::coded::Coded as _;
 use super::message::Message;
 use super::routes::Routes;
-use super::{Holdings, PlotNeeds};
+use super::{Holdings, PlotNeeds, Repair};
 use crate::channel::Body;
 use crate::codec::CodecError;
 use crate::component::{Cell, RESOURCE_SLOT};
@@ -48,6 +48,7 @@ impl Urgency {
 pub(super) struct Exchange<'a> {
     pub(super) world: &'a mut World,
     pub(super) holdings: Holdings,
+    pub(super) repair: Option<Repair>,
     pub(super) grid: Grid,
     /// The groups that would have got a message if their channel had been proven.
     doubted: BTreeSet<GroupId>,
@@ -60,16 +61,28 @@ impl Exchange<'_> {
         let is_new = stored.is_none();
         // A level has no chunks, so any grid will do.
         let grid = world.state.land.grid.unwrap_or(Grid::new(PLOT_MAX_M));
-        let mut exchange = Exchange { world, holdings: stored.unwrap_or_default(), grid, doubted: BTreeSet::new() };
+        let repair = world.resource::<Repair>().cloned();
+        let was_repairing = repair.is_some();
+        let holdings = stored.unwrap_or_default();
+        let mut exchange = Exchange { world, holdings, repair, grid, doubted: BTreeSet::new() };
         if is_new {
             exchange.follow_map();
         }
         let result = work(&mut exchange);
         for group in std::mem::take(&mut exchange.doubted) {
-            exchange.post(group, &Message::Probe(exchange.holdings.era));
+            exchange.post(group, &exchange.probe());
         }
-        if let Some(table) = exchange.world.state.components.resource_mut::<Holdings>() {
-            table.replace(RESOURCE_SLOT, Some(Cell(exchange.holdings)));
+        let Exchange { world, holdings, repair, .. } = exchange;
+        if let Some(table) = world.state.components.resource_mut::<Holdings>() {
+            table.replace(RESOURCE_SLOT, Some(Cell(holdings)));
+        }
+        if (was_repairing || repair.is_some())
+            && let Some(table) = world.state.components.resource_mut::<Repair>()
+        {
+            table.replace(RESOURCE_SLOT, repair.map(Cell));
+        }
+        if was_repairing && !world.is_repairing() {
+            world.drop_lost_footprints();
         }
         result
     }
@@ -91,19 +104,26 @@ impl Exchange<'_> {
             Message::Coming(area) => self.note_away(from, &area),
             Message::Request(request) => self.take_request(&request),
             Message::Releases(releases) => self.take_releases(releases),
-            Message::Probe(era) => {
-                // Without room, a later probe gets the answer.
-                if self.fits(from, Urgency::Prompt) {
-                    self.post(from, &Message::Echo(era));
-                }
-            }
+            Message::Probe(era) => self.echo(from, era),
             Message::Echo(era) => {
                 if era == self.holdings.era {
                     self.holdings.proven.insert(from);
                 }
             }
+            Message::Resume => {}
+            Message::Notice { era, regions } => self.take_notice(from, era, regions),
+            Message::Poll { era, round } => self.take_poll(from, era, round),
+            Message::Idle(idle) => self.take_idle(from, idle),
+            Message::Repaired(era) => self.end_repair(era),
         }
         Ok(())
+    }
+
+    /// Without room, a later probe gets the answer.
+    pub(super) fn echo(&mut self, to: GroupId, era: u64) {
+        if self.world.fits_plots(to, Urgency::Prompt) {
+            self.post(to, &Message::Echo(era));
+        }
     }
 
     fn end_entry(&mut self, PlotNeeds { unknown, borrowed, .. }: PlotNeeds, is_tick: bool) {
@@ -111,6 +131,9 @@ impl Exchange<'_> {
         self.note_footprints();
         if !is_tick {
             return self.note_changed_chunks();
+        }
+        if self.repair.is_some() {
+            return self.tick_repair();
         }
         self.free_released_cells();
         self.send_releases();
@@ -125,7 +148,7 @@ impl Exchange<'_> {
     }
 
     pub(super) fn holds(&self, plot: Plot) -> bool {
-        self.holdings.held.contains(self.grid.plot_center(plot))
+        self.holdings.held.contains(self.grid.plot_center(plot)) && self.repair.is_none()
     }
 
     pub(super) fn is_home(&self, plot: Plot) -> bool {
@@ -139,7 +162,7 @@ impl Exchange<'_> {
 
     /// Whether a message may be posted to a group now.
     pub(super) fn has_room(&mut self, to: GroupId, urgency: Urgency) -> bool {
-        if !self.fits(to, urgency) {
+        if !self.world.fits_plots(to, urgency) {
             return false;
         }
         if self.holdings.era != 0 && !self.holdings.proven.contains(&to) {
@@ -149,8 +172,16 @@ impl Exchange<'_> {
         true
     }
 
-    fn fits(&self, to: GroupId, urgency: Urgency) -> bool {
-        let channels = &self.world.state.channels;
+    /// Returns false if the message is too large, or the channel is full.
+    pub(super) fn post(&mut self, to: GroupId, message: &Message) -> bool {
+        self.world.post_message(to, Body::Plots(message.encode()))
+    }
+}
+
+impl World {
+    /// Whether a channel has room for a message about plots. It may not be proven yet.
+    pub(super) fn fits_plots(&self, to: GroupId, urgency: Urgency) -> bool {
+        let channels = &self.state.channels;
         let waiting = channels.outboxes().filter(|(group, _)| *group == to).flat_map(|(_, messages)| messages);
         let (mut count, mut size_bytes) = (0, 0);
         for message in waiting {
@@ -164,22 +195,23 @@ impl Exchange<'_> {
             && channels.waiting(to) + FREE_MIN < CHANNEL_MESSAGES_MAX
     }
 
-    /// Returns false if the message is too large, or the channel is full.
-    pub(super) fn post(&mut self, to: GroupId, message: &Message) -> bool {
-        self.world.post_message(to, Body::Plots(message.encode()))
-    }
-}
-
-impl World {
     /// Takes another region's message about plots. It works under any rules, also under those without layers.
     pub(crate) fn take_plots_message(&mut self, from: GroupId, bytes: &Bytes) -> Result<(), CodecError> {
+        let message = Message::decode(bytes);
         if self.is_pooled() {
-            return Err(CodecError::Invalid("a pooled region has no neighbours"));
+            let message = message?;
+            if let Message::Poll { era, round } = message {
+                self.answer_poll(from, era, round);
+            } else if !matches!(message, Message::Resume | Message::Repaired(_)) {
+                return Err(CodecError::Invalid("a pooled region has no neighbours"));
+            }
+            return Ok(());
         }
-        let message = Message::decode(bytes)?;
-        if self.follows_unread_part(from, &message)
-            || Exchange::run(self, |exchange| exchange.take(from, message)).is_err()
-        {
+        let is_taken = message.is_ok_and(|message| {
+            !self.follows_unread_part(from, &message)
+                && Exchange::run(self, |exchange| exchange.take(from, message)).is_ok()
+        });
+        if !is_taken {
             self.keep_unread(from, bytes.clone());
         }
         Ok(())

@@ -86,6 +86,21 @@ impl World {
             || holdings.copies.range(self, grid).is_none_or(|range| rect_contains(range, center))
             || outside.any(|body| self.reach().is_far_out(body))
     }
+
+    /// Notes a plot of another region for [`Context::rehearse`]. Returns false if it cannot be used like that.
+    pub(in crate::layer) fn rehearse_on(&mut self, plot: Plot) -> bool {
+        // Work that waits for a loan is repeated in every tick, and has found its plots already.
+        let is_wanted = self.resource::<Holdings>().is_some_and(|holdings| holdings.loans.wants.contains_key(&plot));
+        let is_usable =
+            !is_wanted && self.can_borrow(plot) && (self.plot(plot).is_some() || self.would_have_chunks(plot));
+        match &mut self.cells.rehearsed {
+            Some(rehearsed) if is_usable => {
+                rehearsed.push(plot);
+                true
+            }
+            Some(_) | None => false,
+        }
+    }
 }
 
 impl<G: Game> Context<'_, G> {
@@ -99,6 +114,14 @@ impl<G: Game> Context<'_, G> {
         *longest_ms = lapse_ms.max(*longest_ms);
         self.world.plot_needs.borrow_count += 1;
     }
+
+    /// Lets `work` write and generate this region's copies of other regions' plots, so that a handler finds all that
+    /// it must [borrow](Context::borrow) in one run. Returns those plots. If there are any, the caller must roll back.
+    pub fn rehearse<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> (T, Vec<Plot>) {
+        self.world.cells.rehearsed = Some(Vec::new());
+        let result = work(self);
+        (result, self.world.cells.rehearsed.take().unwrap_or_default())
+    }
 }
 
 impl Exchange<'_> {
@@ -110,7 +133,7 @@ impl Exchange<'_> {
             if !wants.is_empty() && wants.len() + new > PLOTS_MAX.max(wants.len()) {
                 continue;
             }
-            // A handler finds its plots one at a time, and keeps its place in the order.
+            // A handler can find more plots when it runs again, and keeps its place in the order.
             let since_ms = plots.iter().filter_map(|plot| wants.get(plot)).map(|want| want.since_ms).max();
             let since_ms = since_ms.unwrap_or(now_ms);
             for plot in plots {

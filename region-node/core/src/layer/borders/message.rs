@@ -7,6 +7,7 @@ use marchland_types::Plot;
 use super::area::Area;
 use super::coded::Coded;
 use super::occupants::Release;
+use super::repair::Idle;
 use super::requests::Request;
 use crate::channel::Body;
 use crate::codec::{CodecError, Reader, Writer};
@@ -37,6 +38,21 @@ pub(super) enum Message {
     /// Tests a channel in this era. The receiver answers with an echo.
     Probe(u64),
     Echo(u64),
+    /// The messages before this one are gone. A receiver that lacks some continues without them.
+    Resume,
+    /// A probe from a region that is being repaired. `regions` is the highest number of one that takes part.
+    Notice {
+        era: u64,
+        regions: u32,
+    },
+    /// The founder asks whether the receiver has done its part of a repair.
+    Poll {
+        era: u64,
+        round: u64,
+    },
+    Idle(Idle),
+    /// The repair of this era has ended.
+    Repaired(u64),
 }
 
 impl Message {
@@ -89,6 +105,25 @@ impl Coded for Message {
                 out.u8(9);
                 era.write(out);
             }
+            Self::Resume => out.u8(10),
+            Self::Notice { era, regions } => {
+                out.u8(11);
+                era.write(out);
+                regions.write(out);
+            }
+            Self::Poll { era, round } => {
+                out.u8(12);
+                era.write(out);
+                round.write(out);
+            }
+            Self::Idle(idle) => {
+                out.u8(13);
+                idle.write(out);
+            }
+            Self::Repaired(era) => {
+                out.u8(14);
+                era.write(out);
+            }
         }
     }
 
@@ -103,6 +138,11 @@ impl Coded for Message {
             7 => Self::Releases(Coded::read(input)?),
             8 => Self::Probe(Coded::read(input)?),
             9 => Self::Echo(Coded::read(input)?),
+            10 => Self::Resume,
+            11 => Self::Notice { era: Coded::read(input)?, regions: Coded::read(input)? },
+            12 => Self::Poll { era: Coded::read(input)?, round: Coded::read(input)? },
+            13 => Self::Idle(Coded::read(input)?),
+            14 => Self::Repaired(Coded::read(input)?),
             _ => return Err(CodecError::Invalid("an unknown kind of message about plots")),
         })
     }

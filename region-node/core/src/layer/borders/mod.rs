@@ -10,6 +10,7 @@
 //! - `requests` finds the holder of a plot, for a loan or to have it explored.
 //! - `occupants` frees cells in other regions, and keeps entities with their cells.
 //! - `unread` keeps the chunks that a region cannot read yet.
+//! - `repair` gives all ground one holder again after a recovery.
 //! - `exchange` runs all of these in order, and `audit` checks the result.
 
 mod area;
@@ -21,6 +22,7 @@ mod exchange;
 mod loans;
 mod message;
 mod occupants;
+mod repair;
 mod requests;
 mod routes;
 mod transfers;
@@ -38,6 +40,7 @@ use self::exchange::Exchange;
 pub use self::loans::LOAN_WAIT_MAX_MS;
 use self::loans::Loans;
 pub(crate) use self::occupants::Releases;
+pub(crate) use self::repair::Repair;
 use self::requests::Wishes;
 use self::routes::{Routes, group_at};
 use self::transfers::Transfers;
@@ -121,7 +124,7 @@ impl World {
     #[must_use]
     pub fn holds(&self, plot: Plot) -> bool {
         match (self.resource::<Holdings>(), self.state.land.grid) {
-            (Some(holdings), Some(grid)) => holdings.held.contains(grid.plot_center(plot)),
+            (Some(holdings), Some(grid)) => holdings.held.contains(grid.plot_center(plot)) && !self.is_repairing(),
             _ => self.is_pooled(),
         }
     }
@@ -134,7 +137,8 @@ impl World {
 
     /// Whether the next tick has something to do about plots.
     pub(crate) fn has_plot_work(&self) -> bool {
-        self.resource::<Holdings>().is_some_and(|holdings| holdings.has_work() || self.resource::<Releases>().is_some())
+        self.resource::<Holdings>()
+            .is_some_and(|holdings| holdings.has_work() || self.resource::<Releases>().is_some() || self.is_repairing())
     }
 
     /// Gives a new region its home. The first regions of a world have the same map, and later ones begin as spares.

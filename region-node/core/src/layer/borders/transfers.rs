@@ -73,6 +73,9 @@ impl Exchange<'_> {
     ) -> Result<(), CodecError> {
         self.store(chunks)?;
         self.holdings.transfers.partial.remove(&from);
+        if let Some(repair) = &mut self.repair {
+            repair.deeds += 1;
+        }
         let Holdings { held, routes, transfers, .. } = &mut self.holdings;
         *held = held.union(area);
         transfers.change_away(|away| away.without(area));

@@ -1,4 +1,4 @@
-//! Sets aside the messages whose chunks a region cannot read, and tries them again whenever it gets new rules.
+//! Sets aside the messages that a region cannot read, and tries them again whenever it gets new rules.
 //!
 //! That happens when a patch adds layers and changes the size of the tiles, and the sender has that patch first. The
 //! ground of such a deed has no holder meanwhile, so it is neither written nor generated again.
@@ -37,7 +37,7 @@ fn is_transfer(message: &Message) -> bool {
 }
 
 impl World {
-    pub(super) fn unread(&self) -> impl DoubleEndedIterator<Item = (GroupId, Message)> {
+    pub(super) fn unread(&self) -> impl Iterator<Item = (GroupId, Message)> {
         let unread = self.resource::<Unread>().into_iter().flat_map(|unread| &unread.0);
         unread.filter_map(|(from, bytes)| Some((*from, Message::decode(bytes).ok()?)))
     }
@@ -47,10 +47,12 @@ impl World {
         self.resource::<Unread>().is_none_or(|unread| unread.0.len() < UNREAD_MAX)
     }
 
-    /// Whether a message continues a deed of which a part is set aside.
+    /// Whether a message continues a deed of which a part is set aside. One that does not decode may be such a part.
     pub(super) fn follows_unread_part(&self, from: GroupId, message: &Message) -> bool {
-        let last = self.unread().rfind(|(sender, earlier)| *sender == from && is_transfer(earlier));
-        is_transfer(message) && matches!(last, Some((_, Message::Part(_))))
+        let unread = self.resource::<Unread>().into_iter().flat_map(|unread| &unread.0);
+        let mut earlier = unread.filter(|(sender, _)| *sender == from).map(|(_, bytes)| Message::decode(bytes).ok());
+        let last = earlier.rfind(|earlier| earlier.as_ref().is_none_or(is_transfer));
+        is_transfer(message) && matches!(last, Some(None | Some(Message::Part(_))))
     }
 
     pub(super) fn keep_unread(&mut self, from: GroupId, bytes: Bytes) {
@@ -74,6 +76,6 @@ impl World {
     /// Says whose land is set aside, for health checks.
     pub(crate) fn unread_land(&self) -> Option<String> {
         let (from, _) = self.resource::<Unread>()?.0.first()?;
-        Some(format!("land from {from} is set aside, because these rules cannot read its chunks; finish the upgrade"))
+        Some(format!("land from {from} is set aside, because these rules cannot read it; finish the upgrade"))
     }
 }

@@ -1,7 +1,9 @@
 //! Layers in one region: edits, exploration, stored states and instances.
 
 mod edits;
+mod exits;
 mod exploration;
+mod patches;
 mod properties;
 mod stored;
 

@@ -78,3 +78,20 @@ fn a_deed_with_a_damaged_part_is_set_aside_whole_and_its_channel_continues() {
     assert!(shire.world(2).failed_generation().unwrap().contains("is set aside"));
     assert!(!shire.country.region(1).census().unwrap().sends_land);
 }
+
+#[test]
+fn a_message_that_does_not_decode_is_set_aside_with_the_deed_that_follows_it() {
+    let mut shire = Shire::new(Estate::new(), 2, 1);
+    shire.write(1, [3, 3], [1, 1], b"sign");
+    shire.settle();
+    shire.strips(&[(2, SIDE_M)]);
+    shire.country.tick();
+    // It replaces the first message, which tells region 2 what to send.
+    let first = shire.country.pending(2).messages.iter_mut().find(|it| matches!(it.body, Some(Body::Plots(_))));
+    first.unwrap().body = Some(Body::Plots(Bytes::from_static(&[0xff])));
+
+    shire.country.ticks(10);
+    shire.country.restore(2);
+    assert_eq!((shire.holder(Plot::default()), shire.world(2).counters().messages_refused), (None, 0));
+    assert!(shire.world(2).failed_generation().unwrap().contains("is set aside"));
+}

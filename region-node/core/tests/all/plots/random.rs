@@ -27,13 +27,13 @@ struct Run {
 }
 
 impl Run {
-    fn new(seed: u64) -> Self {
+    fn new(seed: u64, characters: u64) -> Self {
         let mut random = Pcg::new(seed, 0);
         let games = [Estate::new().with_ballast(2), Estate::without_layers()].map(Arc::new);
         let mut shire = Shire::new(Estate::clone(&games[usize::from(random.below(3) == 0)]), 2, 2);
         (4..REGIONS).for_each(|_| shire.country.add_spare());
         shire.country.add_replicas();
-        for character in 1..=CHARACTERS {
+        for character in 1..=characters {
             shire.country.enter(1, character, "200 200");
         }
         let mut run =
@@ -191,7 +191,7 @@ impl Run {
 }
 
 fn check_seed(seed: u64) {
-    let mut run = Run::new(seed);
+    let mut run = Run::new(seed, CHARACTERS);
     for tick in 0..TICKS {
         run.disturb();
         run.tick();
@@ -201,6 +201,57 @@ fn check_seed(seed: u64) {
     }
     run.calm();
     run.check_end();
+}
+
+/// Recovers each region from one of three moments, without entities, which a recovery can lose or duplicate.
+fn check_recovery(seed: u64) {
+    let mut run = Run::new(seed, 0);
+    run.calm();
+    let mut moments = Vec::new();
+    for _ in 0..3 {
+        for _ in 0..run.random.below(12) {
+            run.begin_work(Quarry::SET);
+            run.tick();
+        }
+        // The directory's channels are not repaired, so all regions have taken the last map.
+        if moments.is_empty() {
+            run.redraw();
+            run.tick();
+        }
+        moments.push(run.shire.country.copy());
+    }
+    for earlier in moments {
+        let behind = [(); 2].map(|()| run.any_region());
+        run.shire.country.begin_era(earlier, &behind);
+    }
+    let now = run.shire.country.copy();
+    let mut newest = BTreeMap::new();
+    for (plot, stored) in now.regions().flat_map(|region| region.world().plots()) {
+        let version = stored.chunk(SIGNS).map(|chunk| chunk.version());
+        newest.entry(plot).and_modify(|highest| *highest = version.max(*highest)).or_insert(version);
+    }
+    run.shire.waiting.clear();
+    run.shire.country.recover(now, &[]);
+    for _ in 0..200 {
+        match run.random.below(40) {
+            0 => run.redraw(),
+            1..8 => {
+                let (from, to) = (run.any_region(), run.any_region());
+                run.shire.country.delay(group(from), to, run.random.below(3) == 0);
+            }
+            _ => {}
+        }
+        run.shire.tick();
+        for (plot, version) in &newest {
+            if let Some(holder) = run.shire.holder(*plot) {
+                let found = run.shire.world(holder).chunk(*plot, SIGNS).map(|chunk| chunk.version());
+                assert!(found >= *version, "chunk {plot} in region {holder}");
+            }
+        }
+    }
+    run.signs.clear();
+    run.versions.clear();
+    run.calm();
 }
 
 fn config(cases: u32, first_seed: u64) -> ProptestConfig {
@@ -219,4 +270,10 @@ fn many_more_seeds_undo_no_edit_and_generate_no_plot_twice() {
     // A spare region still has a character long after its last message.
     check_seed(18_443_204_345_158_788_096);
     proptest!(config(60, 2), |(seed: u64)| check_seed(seed));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_recovery_from_any_moments_leaves_one_holder_with_the_newest_chunks() {
+    proptest!(config(30, 3), |(seed: u64)| check_recovery(seed));
 }
