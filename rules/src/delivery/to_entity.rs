@@ -77,7 +77,7 @@ impl Ctx<'_> {
         terms.refunds.iter().try_for_each(|refund| self.check_room_to_keep(refund.code, refund.name))?;
         let address = from.and_then(|entity| self.address(entity));
         let from = address.map(|address| Sender::Entity { address, region: Some(self.raw.region().0) });
-        self.rules.fallback(from, payload, terms)
+        Ok(Fallback { author: self.author(), ..self.rules.fallback(from, payload, terms)? })
     }
 
     pub(crate) fn post(&mut self, to: Entity, kind: Kind, code: u32, body: Bytes, terms: Prepared) -> Result {
@@ -87,7 +87,7 @@ impl Ctx<'_> {
         let fallback = self.fallback(self.subject, (kind == Kind::Message).then(|| (code, body.clone())), terms)?;
         let from = self.subject.and_then(|it| self.address(it));
         let fallback = Some(fallback.for_neighbour());
-        let envelope = Envelope { from, fallback, author: self.author(), ..Envelope::new(to, kind, code, body) };
+        let envelope = Envelope { from, fallback, ..Envelope::new(to, kind, code, body) };
         if self.is_ghost(to.entity) {
             return self.raw.send(to.entity, FRAMEWORK_CODE, envelope.encode()).map_err(|_| Error::Congested);
         }
@@ -124,7 +124,7 @@ impl Ctx<'_> {
         }
         let handle = |ctx: &mut Self| ctx.handle(entity, code, body, kind == Kind::Returned);
         // Planted: a message whose handler fails is dropped.
-        if let Err(error) = self.caused_by(envelope.author, |ctx| ctx.opening(envelope.fallback.as_ref(), handle))
+        if let Err(error) = self.opening(envelope.fallback.as_ref(), handle)
             && !planted!("envelope-not-returned")
         {
             self.wait_or_fail(envelope, &error);

@@ -200,7 +200,8 @@ impl Ctx<'_> {
         self.moves.enclosed.extend(
             Some(Enclosures::of(fallback, &self.rules.app.goods.assets)).filter(|enclosed| !enclosed.is_empty()),
         );
-        let (result, rest) = (handle(self), self.moves.enclosed());
+        let result = self.caused_by(fallback.and_then(|fallback| fallback.author), handle);
+        let rest = self.moves.enclosed();
         self.moves.enclosed.clear();
         result.map(|()| rest.send_back(self))
     }

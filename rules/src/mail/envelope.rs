@@ -41,8 +41,6 @@ pub(crate) struct Envelope {
     pub(crate) to_region: Option<ToRegion>,
     /// Set while its handler waits for another region's land: the time at which it gives up.
     pub(crate) awaits_land_until: Option<Time>,
-    /// In a game with layers: the character that is responsible for its handler's edits.
-    pub(crate) author: Option<CharacterId>,
 }
 
 /// A breadth-first search of regions, from the one in which an entity was last seen.
@@ -78,7 +76,6 @@ impl Envelope {
             search: None,
             to_region: None,
             awaits_land_until: None,
-            author: None,
         }
     }
 

@@ -8,7 +8,7 @@ use super::parcel::Parcel;
 use super::to_key::{Mail, returned};
 use crate::data::{Encoded, Terms};
 use crate::limits::REFUNDS_MAX_BYTES;
-use crate::{Error, Message, Result, Time};
+use crate::{CharacterId, Error, Message, Result, Time};
 
 /// The entity or key that sent a message.
 #[derive(Message, Clone)]
@@ -47,6 +47,8 @@ pub(crate) struct Fallback {
     pub(crate) is_unattended: bool,
     /// Set once it has been kept.
     pub(crate) history: Option<History>,
+    /// In a game with layers: the character that is responsible for its handler's edits.
+    pub(crate) author: Option<CharacterId>,
 }
 
 #[derive(Message, Clone, Copy, Default)]

@@ -20,7 +20,7 @@ use crate::mail::check_key;
 use crate::mail::envelope::{Envelope, Kind};
 use crate::schedule::{Running, SHELVED_TIMER_EVERY};
 use crate::time::millis;
-use crate::{Change, Ctx, Entity, Error, Message, Result, Schedule, Time};
+use crate::{Change, CharacterId, Ctx, Entity, Error, Message, Result, Schedule, Time};
 
 /// The top byte of a timer's argument is this, or else the length of the message in the other bytes.
 const KEYED: u64 = 0xff << 56;
@@ -47,6 +47,8 @@ struct Entry {
     running: Option<Running>,
     /// Whether its last run is owed.
     has_failed: bool,
+    /// In a game with layers: the character that has started it, if that is not responsible for its entity.
+    author: Option<CharacterId>,
 }
 
 impl Pending {
@@ -92,7 +94,7 @@ impl Ctx<'_> {
         self.attempt(|ctx| {
             ctx.stop_any_timers(entity, message.code, Some(&running.key))?;
             let delay = running.due - ctx.now();
-            let entry = Entry { body, at: Some(running.due), running: Some(running), has_failed: false };
+            let entry = Entry { body, at: Some(running.due), running: Some(running), ..Entry::default() };
             ctx.add_timer(entity, message.code, delay, entry)
         })
     }
@@ -115,12 +117,13 @@ impl Ctx<'_> {
         Error::check_limit(self.raw.timer_count(entity) + 1, ENTITY_TIMERS_MAX, || {
             format!("the timers of entity {entity}")
         })?;
+        let entry = Entry { author: self.other_author_than(entity), ..entry };
         let start = |ctx: &mut Self, argument| {
             let started = ctx.raw.after(millis(delay), Timer { entity: Some(entity), code, argument });
             let (found, limit) = (TIMERS_MAX + 1, TIMERS_MAX);
             started.map(drop).ok_or(Error::Limit { what: "the region's timers".into(), found, limit })
         };
-        if let Entry { body, at: None, .. } = &entry
+        if let Entry { body, at: None, author: None, .. } = &entry
             && body.len() < 8
         {
             let mut argument = [body.len() as u8; 8];
@@ -177,8 +180,14 @@ impl Ctx<'_> {
         let Some(body) = Pending::body(self.raw.get::<Stored<Pending>>(entity).map(|it| &it.0), timer) else { return };
         self.charge_lane(self.timer_steps(entity));
         let running = self.entry(timer).and_then(|entry| entry.running.clone());
+        let author = self.entry(timer).and_then(|entry| entry.author);
         if self.rules.inherited.keeps_type(timer.code) {
-            return self.put_back(entity, timer, Entry { body, running, ..Entry::default() }, SHELVED_TIMER_EVERY);
+            return self.put_back(
+                entity,
+                timer,
+                Entry { body, running, author, ..Entry::default() },
+                SHELVED_TIMER_EVERY,
+            );
         }
         // Before the handler, which may stop or replace it.
         let next_run = self.repeat(timer);
@@ -187,7 +196,7 @@ impl Ctx<'_> {
         }
         // This run makes up for an earlier one that has failed.
         self.review_owed(entity);
-        let Err(error) = self.handle(entity, timer.code, &body, false) else { return };
+        let Err(error) = self.caused_by(author, |ctx| ctx.handle(entity, timer.code, &body, false)) else { return };
         // Planted: the message of a timer whose handler fails is dropped.
         if planted!("timer-not-kept") {
             return;
@@ -195,7 +204,7 @@ impl Ctx<'_> {
         let keeps_work = self.in_force(Change::OwedWork);
         // A handler that has hung could halt its region again, so only an operator retries it.
         let needs_fix = error.leaves_work_owed() && !matches!(error, Error::Skipped | Error::Hung | Error::NoHandler);
-        let entry = Entry { body, at: None, running, has_failed: false };
+        let entry = Entry { body, at: None, running, has_failed: false, author };
         match error {
             Error::Congested | Error::Unseen | Error::Crossing | Error::Elsewhere if keeps_work => {
                 if let Some(id) = next_run {

@@ -52,6 +52,11 @@ impl Ctx<'_> {
         self.edits.cause.or(self.caller).or(handler.despawned_author).or_else(|| self.author_of(handler.subject?))
     }
 
+    /// The responsible character, unless an entity's handlers are credited to that one anyway.
+    pub(crate) fn other_author_than(&self, entity: Entity) -> Option<CharacterId> {
+        self.author().filter(|author| self.author_of(entity) != Some(*author))
+    }
+
     pub(super) fn author_of(&self, entity: Entity) -> Option<CharacterId> {
         self.character_id(entity).or_else(|| Some(self.raw.get::<Stored<Author>>(entity)?.0.character))
     }
