@@ -16,10 +16,10 @@ pub(crate) const CHECKED_BYTES_PER_STEP: usize = 16;
 pub(crate) const MAP_OBJECTS_PER_STEP: usize = 4;
 /// Keeping a message copies the region's store of them.
 pub(crate) const STEPS_PER_KEPT: usize = 8;
-/// For each cell of a footprint that is taken or freed.
-pub(crate) const STEPS_PER_OCCUPIED_CELL: usize = 16;
+/// For each cell of a footprint that is taken or freed, and for its edit in the history.
+pub(crate) const STEPS_PER_OCCUPIED_CELL: usize = 192;
 /// For loading a value of a cell, and again for starting each test of what it blocks.
-pub(crate) const STEPS_PER_CELL_LOAD: u64 = 100;
+pub(crate) const STEPS_PER_CELL_LOAD: u64 = 200;
 /// For each cell of a revert, so that many at once still share the steps of messages.
 pub(crate) const STEPS_PER_UNDO: usize = 5000;
 
