@@ -7,6 +7,7 @@ use serde_json::{Value as Json, json};
 use super::store::{Batch, Edit, History, Position, entity_in, key_of, keys_with, to_block};
 use super::{Site, kept_since};
 use crate::instances::registry::Registry;
+use crate::layers::catalogue::LayerInfo;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::mail::Draft;
 use crate::{App, CharacterId, Forward, Message, OrRefuse, Result, Rules, ServiceCtx, Staff, Time};
@@ -123,6 +124,13 @@ impl Rules {
         let json = self.app.layers.with_code(layer).and_then(|layer| layer.spec.ty.to_json(stored));
         json.unwrap_or_else(|_| crate::service::export::unread_value(stored))
     }
+
+    /// Players read their own exports, so these lack the fields that stay on the server, such as hidden ore.
+    fn exported_cell_json(&self, layer: u32, stored: &[u8]) -> Json {
+        let Ok(LayerInfo { spec, .. }) = self.app.layers.with_code(layer) else { return self.cell_json(layer, stored) };
+        let Ok(plain) = spec.ty.to_plain(stored) else { return Json::Null };
+        spec.shown_types().to_json(spec.ty.name, &plain).unwrap_or_default()
+    }
 }
 
 /// Where an export continues.
@@ -160,8 +168,8 @@ impl ServiceCtx<'_> {
                     "time": edit.time.unix_ms(),
                     "cell": { "x": edit.cell.x, "y": edit.cell.y },
                     "layer": self.rules.layer_name(edit.layer),
-                    "before": self.rules.cell_json(edit.layer, &edit.before),
-                    "after": self.rules.cell_json(edit.layer, &edit.after),
+                    "before": self.rules.exported_cell_json(edit.layer, &edit.before),
+                    "after": self.rules.exported_cell_json(edit.layer, &edit.after),
                     "is_revert": edit.undoes > 0,
                 })
             }));

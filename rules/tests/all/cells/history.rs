@@ -183,6 +183,24 @@ fn an_explosion_is_credited_to_the_player_who_has_started_it() {
 }
 
 #[test]
+fn a_player_is_credited_with_its_letters_and_with_its_timers_on_the_entities_of_others() {
+    let (mut world, ada, bob) = start(|app: &mut App| {
+        app.plugin(griefable).route("provoke", |ctx, _, ()| {
+            ctx.send("Bob", Paint { cell: FIELD + 1, kind: WALL })?;
+            let bomb = ctx.occupant(FIELD)?.or_refuse("there is no bomb")?;
+            ctx.after(SECOND, bomb, Explode)
+        });
+    });
+    world.act(bob, "store_bomb", FIELD).unwrap();
+    world.act(ada, "provoke", ()).unwrap();
+    world.restart(SECOND);
+    world.advance(2 * SECOND);
+    assert_eq!([FIELD, FIELD + 1].map(|at| kind(&mut world, at)), [ROCK, WALL]);
+    assert_eq!(revert(&mut world, "Ada", everywhere()), ["1 NotPutBack", "2 Restored"]);
+    assert_eq!([FIELD, FIELD + 1].map(|at| kind(&mut world, at)), [GRASS; 2]);
+}
+
+#[test]
 fn placed_entities_are_removed_unless_they_hold_goods_and_no_goods_move() {
     let (mut world, ada, bob) = start(griefable);
     let [empty, filled, pushed] = [cell(30, 30), cell(40, 30), cell(50, 30)];
@@ -294,7 +312,9 @@ fn edits_are_exported_erased_and_deleted_when_they_expire() {
     };
     let cells = Vec::from_iter(exported(&mut world, ada).iter().map(|edit| edit["cell"].to_string()));
     assert_eq!((cells.len(), BTreeSet::from_iter(&cells).len()), (800, 800));
-    assert_eq!(exported(&mut world, bob)[0]["after"], json!({ "kind": WALL, "ore": 0 }));
+    // The field `ore` stays on the server.
+    let edit = exported(&mut world, bob).remove(0);
+    assert_eq!([&edit["before"], &edit["after"]], [&json!({ "kind": WHEAT }), &json!({ "kind": WALL })]);
 
     world.erase(ada);
     world.advance(SECOND);
