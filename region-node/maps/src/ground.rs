@@ -284,7 +284,10 @@ impl<'a> Drawing<'a, '_, '_> {
                 let is_replaced = !layer.makes_walls && mark != Some(Mark::Floor);
                 let (mark, shapes) = if is_outlined || is_replaced { (None, None) } else { (mark, shapes) };
                 if let Some(cell) = ground.cell(at) {
-                    (cell.drawn, cell.class) = (true, tile.class.or(cell.class));
+                    cell.drawn = true;
+                    if !layer.is_secret {
+                        cell.class = tile.class.or(cell.class);
+                    }
                     mark.into_iter().for_each(|mark| cell.mark(mark));
                 }
                 if shapes.is_some() || matches!(mark, Some(Mark::Wall(cause)) if !cause.is_guess()) {

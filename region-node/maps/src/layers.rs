@@ -25,6 +25,8 @@ pub(crate) struct Layer<'a> {
     pub(crate) is_one_way: bool,
     /// False if the game's layer of cells replaces the walls of its tiles.
     pub(crate) makes_walls: bool,
+    /// Whether the classes of its tiles stay out of the map's.
+    pub(crate) is_secret: bool,
 }
 
 /// The tile and object layers, in the order in which they are drawn.
@@ -37,8 +39,15 @@ pub(crate) struct Layers<'a> {
 impl<'a> Layers<'a> {
     pub(crate) fn of(map: Source<'a>, reading: &mut Reading<'_>) -> Self {
         let mut layers = Self::default();
-        let root =
-            Layer { node: map.root, name: "", shift_px: [0.0; 2], mark: None, is_one_way: false, makes_walls: true };
+        let root = Layer {
+            node: map.root,
+            name: "",
+            shift_px: [0.0; 2],
+            mark: None,
+            is_one_way: false,
+            makes_walls: true,
+            is_secret: false,
+        };
         layers.gather(map, &root, 0, reading);
         layers
     }
@@ -60,7 +69,7 @@ impl<'a> Layers<'a> {
             let own = marks.of(node, || "the layer".to_owned()).map_err(&mut report).unwrap_or(None);
             let mark = Mark::first_certain([own, marks.of_layer_name(node), group.mark]);
             let is_one_way = group.is_one_way || side_view.is_some() && is_one_way(&properties(node));
-            let layer = Layer { node, name, shift_px, mark, is_one_way, makes_walls: true };
+            let layer = Layer { node, name, shift_px, mark, is_one_way, makes_walls: true, is_secret: false };
             match kind {
                 "group" if depth == NESTED_MAX => report(Lack::Nested(NESTED_MAX)),
                 "group" => self.gather(map, &layer, depth + 1, reading),

@@ -207,7 +207,10 @@ fn read_map(
     let is_side_view = reading.side_view.is_some();
     let mut classes = Classes::default();
     let tilesets = Tilesets::read(map, &mut classes, reading);
-    let layers = Layers::of(map, reading);
+    let mut layers = Layers::of(map, reading);
+    for layer in &mut layers.tiles {
+        layer.is_secret = wanted.iter().any(|wanted| wanted.is_secret && wanted.is(layer.name));
+    }
     let [Some(width), Some(height)] = sides else { return None };
     let tile_px = [width, height].map(|side| f64::from(side.get()));
     let mut drawing = Drawing { map, tile_px, tilesets: &tilesets, reading };

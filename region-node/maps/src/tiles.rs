@@ -19,6 +19,8 @@ pub struct Wanted<'a> {
     pub layer: &'a str,
     /// Whether the game decides which of its cells block. Its tiles then make no permanent walls.
     pub replaces_walls: bool,
+    /// Whether the game hides a part of its cells. The map's classes, which clients get, then ignore its tiles.
+    pub is_secret: bool,
 }
 
 impl Wanted<'_> {

@@ -26,7 +26,7 @@ impl Layers {
         let wanted = |spec: &LayerSpec| {
             let (layer, _) = spec.from_tiles.as_ref()?;
             let replaces_walls = spec.blocks.iter().any(|(blocked, _)| *blocked != Blocked::Sight);
-            Some(Wanted { layer, replaces_walls })
+            Some(Wanted { layer, replaces_walls, is_secret: !spec.server_only.is_empty() })
         };
         self.iter().filter_map(|layer| wanted(&layer.spec)).collect()
     }

@@ -26,7 +26,7 @@ fn map(properties: &str, layers: &[(&str, &str)]) -> String {
 }
 
 fn load_by(reader: Reader, text: &str, layer: &str, replaces_walls: bool) -> Result<Loaded, MapError> {
-    let wanted = [Wanted { layer, replaces_walls }];
+    let wanted = [Wanted { layer, replaces_walls, is_secret: false }];
     reader.load_with_tiles("map.tmx", &PLACES, &wanted, &mut |_: &Path| Ok(text.into()))
 }
 
@@ -53,6 +53,20 @@ fn a_layer_has_its_topmost_tiles_with_their_ids_classes_and_properties() {
     assert_eq!(cells.map(|cell| rocks.index_at(cell)), [None, Some(0), Some(1), Some(0), None, None, None]);
     assert_eq!(loaded.map, text_by(Reader::LATEST, &text).unwrap().map);
     assert_eq!(load(&text, "Trees", true).tile_layers, []);
+}
+
+#[test]
+fn the_classes_of_the_map_do_not_show_where_the_tiles_of_a_secret_layer_are() {
+    let text = map("", &[("Ore", "0,0,0,0,0,0,0,6")]);
+    for (is_secret, last) in [(false, "granite"), (true, "")] {
+        let wanted = [Wanted { layer: "ore", replaces_walls: true, is_secret }];
+        let loaded =
+            Reader::LATEST.load_with_tiles("map.tmx", &PLACES, &wanted, &mut |_: &Path| Ok(text.as_str().into()));
+        let Loaded { map, tile_layers, .. } = loaded.unwrap();
+        let classes = Vec::from_iter(map.classes.iter().map(|class| map.class_names[usize::from(*class)].as_str()));
+        assert_eq!(classes, ["", "", "", "", "", "", "", last]);
+        assert_eq!(tile(&tile_layers[0], [3, 1]).unwrap().class, "granite");
+    }
 }
 
 #[test]
