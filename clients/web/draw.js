@@ -249,8 +249,18 @@ export class Drawing {
   /** @param {import('./layer-view.js').LayerView} layers */
   #drawLayers(layers) {
     const { clientWidth, clientHeight } = this.#canvas;
+    const context = this.#context;
+    context.save();
+    if (this.#terrain) {
+      // A chunk at the edge of the map also has cells beyond it.
+      const { leftPx, topPx, rightPx, bottomPx } = this.#terrain;
+      context.beginPath();
+      context.rect(leftPx, topPx, rightPx - leftPx, bottomPx - topPx);
+      context.clip();
+    }
     this.#moveTo(0, 0, this.#scale * this.#pixelsPerM);
-    layers.draw(this.#context, this.toWorld(0, 0), this.toWorld(clientWidth, clientHeight));
+    layers.draw(context, this.toWorld(0, 0), this.toWorld(clientWidth, clientHeight));
+    context.restore();
   }
 
   /** @param {import('./index.js').Obstacle & { isDimmed?: boolean }} obstacle */

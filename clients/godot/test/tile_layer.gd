@@ -20,6 +20,7 @@ func _initialize() -> void:
 			_only_one_of_two_terrains_draws_their_transition,
 			_variants_follow_their_probability,
 			_unloading_removes_tiles,
+			_tiles_end_at_the_edge_of_the_map,
 			_the_nearest_tiles_come_first,
 			_a_subclass_chooses_tiles,
 			_mistakes_are_named,
@@ -162,6 +163,20 @@ func _unloading_removes_tiles() -> void:
 	_view.client = null
 	_kinds.clear()
 	await _check_all("without a client")
+
+
+func _tiles_end_at_the_edge_of_the_map() -> void:
+	await _load_plots()
+	var walls := _client.walls
+	for tiles: Rect2i in [Rect2i(-3, -2, 8, 11), Rect2i(-9, -2, 15, 12), Rect2i(0, 0, 4, 4)]:
+		walls.first = tiles.position
+		walls.size = tiles.size
+		await _settle()
+		_check(_view.get_used_rect() == tiles, "%s is %s" % [_view.get_used_rect(), tiles])
+	walls.size = Vector2i.ONE
+	walls.tile_m = 5.5
+	await _settle()
+	_check(_view.get_used_rect() == Rect2i(0, 0, 6, 6), "open ground ends with its last cell")
 
 
 func _the_nearest_tiles_come_first() -> void:

@@ -105,6 +105,17 @@ test('the walls of an interior fill the window', () => {
   for (const corner of ['-256,-256', '0,-256', '-256,0', '0,0']) assert.ok(corners.includes(`${corner} 256x256`));
 });
 
+test('layers end at the edge of the map', () => {
+  const [element, calls] = [canvas(), []];
+  for (const name of ['rect', 'clip', 'restore']) {
+    element.getContext()[name] = (...values) => calls.push([name, ...values]);
+  }
+  const drawing = new Drawing(element, 'sheet');
+  drawing.show(ground(['...', '...'], { first_column: -1 }));
+  drawing.draw({ centre: [1, 1], entities: [], now: 0, layers: { draw: () => calls.push(['layers']) } });
+  assert.deepEqual(calls, [['rect', -16, 0, 48, 32], ['clip'], ['layers'], ['restore']]);
+});
+
 test('a map that has grown is drawn from its first tile', () => {
   const on = ground(['T=', '..'], { first_column: -40, first_row: -3 });
   assert.deepEqual([-40, -39].map((x) => new Terrain(on).at(x, -3)), ['tree', 'path']);

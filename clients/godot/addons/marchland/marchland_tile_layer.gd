@@ -14,6 +14,8 @@ extends TileMapLayer
 
 ## The share of a tile by which it may differ from a cell.
 const _FIT_TOLERANCE := 0.001
+## More cells than any map has.
+const _EVERYWHERE := Rect2i(-1_000_000, -1_000_000, 2_000_000, 2_000_000)
 
 ## The client whose cells are drawn. It can be set at any time, for example to an autoload.
 @export var client: MarchlandClient:
@@ -62,6 +64,7 @@ var _watched: MarchlandChunks
 var _tile_set: TileSet
 var _cells_to_scene := Transform2D.IDENTITY
 var _cell_m := 0.0
+var _bounds := _EVERYWHERE
 var _is_stale := true
 
 
@@ -133,6 +136,8 @@ func _update() -> void:
 		_is_stale = _is_stale or _watched != null
 	elif layers.cell_m != _cell_m or layers.cells_to_scene() != _cells_to_scene:
 		_is_stale = true
+	elif _map_cells() != _bounds:
+		_is_stale = true
 	if _is_stale or tile_set != _tile_set:
 		_restart(layers)
 	if _painter != null and not _painter.is_done():
@@ -151,11 +156,22 @@ func _restart(layers: MarchlandLayers) -> void:
 		_watched.cleared.connect(_on_cleared)
 		_cell_m = layers.cell_m
 		_cells_to_scene = layers.cells_to_scene()
+		_bounds = _map_cells()
 		if _cell_m > 0.0:
 			_start_painter()
 	if _painter == null or not _painter.take_over(before):
 		clear()
 	_is_stale = false
+
+
+## A chunk at the edge of a map also has cells beyond it, where no character can go.
+func _map_cells() -> Rect2i:
+	var walls := client.walls
+	if walls.size == Vector2i.ZERO or _cell_m == 0.0:
+		return _EVERYWHERE
+	# Open ground is one large tile.
+	var cells_per_tile := walls.tile_m / _cell_m
+	return Rect2i(walls.first * cells_per_tile, (walls.size * cells_per_tile).ceil())
 
 
 func _on_cleared() -> void:
@@ -178,7 +194,9 @@ func _start_painter() -> void:
 	if obstacles.is_empty():
 		_field = MarchlandCellField.new(game, layer, field)
 		_choices = MarchlandTileChoices.new(tile_set)
-		_painter = MarchlandTilePainter.new(self, _watched, layer, cells_to_local, _choose_for)
+		_painter = MarchlandTilePainter.new(
+			self, _watched, layer, cells_to_local, _bounds, _choose_for
+		)
 
 
 func _choose_for(shown: PackedByteArray) -> Variant:

@@ -18,6 +18,7 @@ var _target: TileMapLayer
 var _chunks: MarchlandChunks
 var _layer: String
 var _cells_to_local: Transform2D
+var _bounds: Rect2i
 var _choose: Callable
 var _picker: MarchlandTerrainPicker
 var _choices: MarchlandTileChoices
@@ -29,18 +30,20 @@ var _stale: Dictionary[Vector2i, Rect2i] = {}
 
 
 ## [param choose] takes the bytes of a value, and returns what
-## [method MarchlandTileLayer._choose_tile] does.
+## [method MarchlandTileLayer._choose_tile] does. Cells outside [param bounds] get no tile.
 func _init(
 	target: TileMapLayer,
 	chunks: MarchlandChunks,
 	layer: String,
 	cells_to_local: Transform2D,
+	bounds: Rect2i,
 	choose: Callable
 ) -> void:
 	_target = target
 	_chunks = chunks
 	_layer = layer
 	_cells_to_local = cells_to_local
+	_bounds = bounds
 	_choose = choose
 	_picker = MarchlandTerrainPicker.new(target, cells_to_local)
 	_choices = MarchlandTileChoices.new(target.tile_set)
@@ -59,7 +62,8 @@ func take_over(other: MarchlandTilePainter) -> bool:
 		return false
 	for cells: Rect2i in other._stale.values():
 		_on_chunk(_layer, cells)
-	return other._layer == _layer and other._choices.tile_set == _choices.tile_set
+	var has_same_cells := other._layer == _layer and _bounds.encloses(other._bounds)
+	return has_same_cells and other._choices.tile_set == _choices.tile_set
 
 
 func is_done() -> bool:
@@ -106,6 +110,9 @@ func _on_chunk(layer: String, cells: Rect2i) -> void:
 		return
 	if not _choices.terrains.is_empty():
 		cells = cells.grow(1)
+	cells = cells.intersection(_bounds)
+	if not cells.has_area():
+		return
 	var last := cells.end - Vector2i.ONE
 	for y in range(cells.position.y >> _BLOCK_SHIFT, (last.y >> _BLOCK_SHIFT) + 1):
 		for x in range(cells.position.x >> _BLOCK_SHIFT, (last.x >> _BLOCK_SHIFT) + 1):
