@@ -6,14 +6,16 @@
 //!
 //! - No acknowledged edit is undone: no two replies name the same depth of a cell, and in the end it has the greatest.
 //! - No chunk exists twice: one region at a time holds it, its version never falls, and one version has one content.
-//! - Goods balance, and holders, copies and occupants agree, by `verify`.
+//! - Goods balance, and holders, copies and occupants agree, by `verify`. The ledger has minted one stone for each
+//!   metre of depth, and every hut was paid for once.
 //! - In the end, every client shows the cells that their holders have.
 
 use std::cell::Cell;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
+use marchland_admin::verify::{AssetReport, Total};
 use marchland_proto::chunks::{ChunkKey, ChunkStore};
-use marchland_region_core::{CellValue, Chunk as StoredChunk, Grid, Plot, RegionId, Tick, hash, mix};
+use marchland_region_core::{CellValue, Chunk as StoredChunk, Grid, OCCUPANCY, Plot, RegionId, Tick, hash, mix};
 use marchland_rules::prelude::*;
 use marchland_rules::{Content, Publishable, Rules, code_of};
 use rand::RngExt;
@@ -43,6 +45,9 @@ const GROUND: &str = "ground";
 const DIG: &str = "dig";
 const BUILD: &str = "build";
 const DEMOLISH: &str = "demolish";
+const STONE: &str = "stone";
+const HUT_PRICE: u64 = 3;
+const HUT_REFUND: u64 = 2;
 const COMPARED: &str = "chunks compared with clients";
 const MIGRATED: &str = "worlds whose cells were migrated";
 /// Four plots meet here, and at first also four regions.
@@ -200,13 +205,13 @@ fn dig<G: Soil>(ctx: &mut Ctx, who: Entity, site: Site) -> Result<Pit> {
         pit.depths.push(ground.deepen());
         ctx.set_cell(GROUND, *cell, ground)?;
     }
-    ctx.mint(who, ("stone", pit.cells.len() as u64), "digging")?;
+    ctx.mint(who, (STONE, pit.cells.len() as u64), DIG)?;
     Ok(pit)
 }
 
 fn build(ctx: &mut Ctx, who: Entity, site: Site) -> Result {
     check_layers(ctx)?;
-    ctx.burn(who, ("stone", 3), "building")?;
+    ctx.burn(who, (STONE, HUT_PRICE), BUILD)?;
     let hut = ctx.spawn(ctx.cell_center(site.first)?, Hut)?;
     ctx.occupy(hut, site.cells(), true)
 }
@@ -215,7 +220,7 @@ fn demolish(ctx: &mut Ctx, who: Entity, site: Site) -> Result {
     check_layers(ctx)?;
     let occupants = site.cells().iter().map(|cell| ctx.occupant(cell)).collect::<Result<Vec<_>>>()?;
     ctx.despawn(occupants.into_iter().flatten().next().or_refuse("there is no hut")?)?;
-    ctx.mint(who, ("stone", 2), "demolishing")
+    ctx.mint(who, (STONE, HUT_REFUND), DEMOLISH)
 }
 
 fn add_ground<G: Soil>(app: &mut App, edition: u64) {
@@ -226,6 +231,8 @@ fn set_up(first_with_layers: u64, Patch { edition, price }: Patch) -> App {
     let mut app = App::new("diggings");
     app.open_ground(rebalance::SIDE_M).service_groups(2).version(edition).track_setting("price", price);
     app.assets(Content { path: "assets.csv", bytes: b"id,form\nstone,currency\n" }).component::<Hut>();
+    // `verify` has goods to count even if no patch brings the first layer.
+    app.on_character_created(|ctx, who| ctx.mint(who, (STONE, HUT_PRICE), "starter kit"));
     app.route(BUILD, build).route(DEMOLISH, demolish);
     if edition < first_with_layers {
         app.route(DIG, dig::<GroundV1>);
@@ -276,6 +283,14 @@ fn content_of(chunk: &StoredChunk) -> Vec<u64> {
     cells.into_iter().map(|at| hashes[usize::from(at)]).collect()
 }
 
+fn total(by_cause: &BTreeMap<String, Total>, cause: &str) -> u64 {
+    match by_cause.get(cause) {
+        None => 0,
+        Some(Total::Number(sum)) => *sum,
+        Some(Total::Digits(_)) => u64::MAX,
+    }
+}
+
 /// Each seed runs in its own process.
 fn history() -> MutexGuard<'static, History> {
     static HISTORY: LazyLock<Mutex<History>> = LazyLock::new(Mutex::default);
@@ -311,6 +326,35 @@ impl History {
             let found = self.ground_at(*cell).map(|ground| ground.depth());
             if found < Some(*depth) {
                 return Err(format!("cell {cell:?} was acknowledged at depth {depth}, and its holder has {found:?}"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Every cell of a layer, as its last holder had it.
+    fn cells(&self, layer: u32) -> impl Iterator<Item = &CellValue> {
+        let chunks = self.chunks.values().map(|tracked| &tracked.chunk).filter(move |chunk| chunk.layer() == layer);
+        chunks.flat_map(|chunk| (0..chunk.len()).map(move |index| chunk.get(index)))
+    }
+
+    /// Finds an edit without its payment, or a payment without its edit, even if no player got the reply.
+    fn check_goods(&self, stone: &AssetReport) -> Result<(), String> {
+        let dug = total(&stone.minted_by_cause, DIG);
+        let depth: u64 = self.cells(code_of(GROUND)).map(|value| AnyGround::of(value).depth()).sum();
+        if depth != dug {
+            return Err(format!("digging has minted {dug} stones, and the depths of all cells add up to {depth}"));
+        }
+        let built = total(&stone.burned_by_cause, BUILD) / HUT_PRICE;
+        let demolished = total(&stone.minted_by_cause, DEMOLISH) / HUT_REFUND;
+        let occupants = self.cells(OCCUPANCY).map(|value| &value.stored).filter(|stored| !stored.is_empty());
+        let standing = BTreeSet::from_iter(occupants).len() as u64;
+        if built != demolished + standing {
+            return Err(format!("{built} huts were paid for and {demolished} refunded, but {standing} occupy cells"));
+        }
+        for (route, paid) in [(BUILD, built), (DEMOLISH, demolished)] {
+            let acknowledged = self.counts.get(route).copied().unwrap_or(0);
+            if paid < acknowledged {
+                return Err(format!("{acknowledged} calls of {route} were acknowledged, and the ledger has {paid}"));
             }
         }
         Ok(())
@@ -397,6 +441,10 @@ impl Studio for Diggings {
         let is_migrated = history.ground_at([CORNER; 2]).is_some_and(|ground| ground.origin > 0);
         let found = [(COMPARED, history.check_views()?), (MIGRATED, is_migrated.into())];
         Ok(history.counts.clone().into_iter().chain(found).collect())
+    }
+
+    fn audit(assets: &[AssetReport]) -> Result<(), String> {
+        history().check_goods(assets.iter().find(|it| it.asset == STONE).ok_or("the ledger has no stone")?)
     }
 }
 

@@ -13,6 +13,7 @@ mod watched;
 
 use std::time::Duration;
 
+use marchland_admin::verify::AssetReport;
 use marchland_region_core::{Game, ItemId, Tick, World};
 use rand_pcg::Pcg64Mcg;
 
@@ -59,6 +60,12 @@ pub trait Studio: 'static {
     /// What is wrong. It is asked again for some seconds, because events may still be on their way.
     fn conclude() -> Result<Vec<(&'static str, u64)>, String> {
         Ok(Vec::new())
+    }
+
+    /// Compares the ledger's totals with the world, after [`Studio::conclude`] and in the same way.
+    #[doc(hidden)]
+    fn audit(_assets: &[AssetReport]) -> Result<(), String> {
+        Ok(())
     }
 }
 

@@ -173,15 +173,18 @@ pub(super) fn conclude<S: Studio>(world: &mut World, stage: &Stage) -> Result<()
     Ok(())
 }
 
-/// Has `verify` check that every asset balances.
-pub(super) fn count_goods(world: &mut World, stage: &Rc<Stage>) -> Result<(), Violation> {
+/// Has `verify` check that every asset balances, and the game that the totals are the right ones.
+pub(super) fn count_goods<S: Studio>(world: &mut World, stage: &Rc<Stage>) -> Result<(), Violation> {
     if !stage.has_trade.get() {
         return Ok(());
     }
     let own = stage.clone();
     world.add("auditor", move |boot| super::operator::count_goods(boot, own.clone()));
     let uncounted = || Violation::new("verify-sound", "the goods could not be counted".to_owned());
-    until(world, 2 * CONCLUDE_WITHIN_MS, || stage.happened.borrow().contains_key("goods counted"), uncounted)
+    until(world, 2 * CONCLUDE_WITHIN_MS, || stage.happened.borrow().contains_key("goods counted"), uncounted)?;
+    let audit = || S::audit(&stage.assets.borrow());
+    let violated = || Violation::new("goods-match", audit().err().unwrap_or_default());
+    until(world, CONCLUDE_WITHIN_MS, || audit().is_ok(), violated)
 }
 
 /// Waits until every host has told what it held at the last cut. No node has the whole world, so it is put together

@@ -348,7 +348,7 @@ pub(super) fn run_game<S: Studio>(
         }
         drive::drive(&mut world, plan, &stage, &notes, drive::Turns { wrong, for_good }, variation.phases, &mut fired)?;
         drive::conclude::<S>(&mut world, &stage)?;
-        drive::count_goods(&mut world, &stage)
+        drive::count_goods::<S>(&mut world, &stage)
     });
     outcome.simulated_ms = world.elapsed().as_millis() as u64;
     outcome.fired = fired;

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use marchland_admin::verify::AssetReport;
 use marchland_admin::{AdminBackend, AdminToken};
 use marchland_edge::{EdgeLimits, InterestConfig, Proxies};
 use marchland_node::config::GridConfig;
@@ -102,6 +103,8 @@ pub(super) struct Stage {
     pub(super) operating: Cell<bool>,
     /// Players can move items into services.
     pub(super) has_trade: Cell<bool>,
+    /// The totals of the last `verify`, in the quiet world.
+    pub(super) assets: RefCell<Vec<AssetReport>>,
     /// Patrons have not made their last checks yet.
     pub(super) has_patrons: Cell<bool>,
     /// The game master's last call has not ended yet.

@@ -81,6 +81,7 @@ pub(super) async fn count_goods(boot: Boot, stage: Rc<Stage>) -> anyhow::Result<
                 oracle::report(Violation::new("verify-sound", what));
             }
             happened.insert("goods counted", 1);
+            stage.assets.replace(report.assets);
         }
         other => oracle::report(Violation::new("verify-sound", format!("{other:?}"))),
     }
