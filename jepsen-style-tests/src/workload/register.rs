@@ -123,7 +123,10 @@ fn in_cells(ctx: &mut Ctx, who: Entity, access: Access) -> Result<Register> {
         ctx.set_cell(LAYER, *cell, stored)?;
         copies.push(stored);
     }
-    assert!(copies.iter().all(|stored| *stored == copies[0]), "the cells of key {} differ", access.key);
+    // A run that lacks a plot can see an old copy. It is rolled back and repeated, but a panic would be logged.
+    if copies.iter().any(|stored| *stored != copies[0]) {
+        return Err(Error::Misused("the cells of a key differ"));
+    }
     (copies[0].key <= access.key).or_refuse("the key is too old")?;
     let mut value = if copies[0].key == access.key { copies[0].value } else { 0 };
     let before = apply(&mut value, &access)?;
