@@ -74,6 +74,28 @@ impl Masks for Foreseen<'_> {
     }
 }
 
+/// Cells without the solid occupants at the ends of a way or of a line of sight, which must not block those.
+pub(crate) struct Cleared<'a, M> {
+    pub(crate) world: &'a World,
+    pub(crate) masks: &'a M,
+    pub(crate) occupants: [Option<EntityId>; 2],
+}
+
+impl<M: Masks> Masks for Cleared<'_, M> {
+    #[inline]
+    fn blocks_at(&self, cell: [i32; 2]) -> Option<u16> {
+        let mask = self.masks.blocks_at(cell)?;
+        if mask == 0 || self.occupants == [None; 2] {
+            return Some(mask);
+        }
+        Some(self.world.blocks_under(cell, self.occupants).unwrap_or(mask))
+    }
+
+    fn want(&self, plot: Plot) {
+        self.masks.want(plot);
+    }
+}
+
 impl World {
     /// The code of an entity's kind of mover.
     #[must_use]
@@ -92,7 +114,18 @@ impl World {
     /// The ground for the entity in a slot.
     #[inline]
     pub(crate) fn ground_at<'a, G: Ground>(&'a self, ground: &'a G, slot: u32) -> LayeredGround<'a, G> {
-        let cells = self.grid().map(|grid| CellWalls::new(self, grid, ground.bounds(), self.mover_mask_at(slot)));
+        self.ground_with(self, ground, slot)
+    }
+
+    /// The same with other cells.
+    #[inline]
+    pub(crate) fn ground_with<'a, G: Ground>(
+        &self,
+        masks: &'a dyn Masks,
+        ground: &'a G,
+        slot: u32,
+    ) -> LayeredGround<'a, G> {
+        let cells = self.grid().map(|grid| CellWalls::new(masks, grid, ground.bounds(), self.mover_mask_at(slot)));
         LayeredGround { ground, cells }
     }
 
@@ -114,10 +147,20 @@ impl World {
         self.cell_walls(self, ground, mover).is_some_and(|cells| cells.is_in_wall(at))
     }
 
-    /// Like [`Ground::sight`], among tiles, cells and placed walls.
+    /// Like [`Ground::sight`], among tiles, cells and placed walls. It passes a solid occupant in which it begins.
     #[must_use]
     pub fn sight_on(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> f32 {
-        let masks = Foreseen(self);
+        self.sight_past(ground, from, to, None)
+    }
+
+    /// Whether the line between two places is clear. A solid occupant does not hide a place within itself.
+    #[must_use]
+    pub fn sees(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2]) -> bool {
+        self.sight_past(ground, from, to, self.solid_occupant_at(to)) >= 1.0
+    }
+
+    fn sight_past(&self, ground: &impl Ground, from: [f32; 2], to: [f32; 2], target: Option<EntityId>) -> f32 {
+        let masks = Cleared { world: self, masks: &Foreseen(self), occupants: [self.solid_occupant_at(from), target] };
         let share = LayeredGround { ground, cells: self.cell_walls(&masks, ground, WALKER) }.sight(from, to);
         let placed = self.obstacles().sight(from, to);
         if placed < share { placed } else { share }

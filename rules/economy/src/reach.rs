@@ -23,7 +23,9 @@ pub(crate) fn is_in_sight(ctx: &Ctx<'_>, who: Entity, target: Entity) -> bool {
         Ok(wall) => offset.cmple(wall.size / 2.0 + 0.1).all(),
         Err(_) => offset.length() <= EMBEDDED_MAX_M && is_solid_between(ctx, hit, to),
     };
-    is_own_surface || ctx.settings::<IgnoresWalls>().any(|hook| hook.0(ctx, who, target))
+    // Only layers have solid occupants, whose own cells `has_sight_of` ignores.
+    let is_own_cell = || ctx.cell_bounds().is_ok() && ctx.has_sight_of(who, target) == Ok(true);
+    is_own_surface || is_own_cell() || ctx.settings::<IgnoresWalls>().any(|hook| hook.0(ctx, who, target))
 }
 
 /// A gap means that the hit was on another obstacle than the target's own.

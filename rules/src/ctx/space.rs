@@ -104,9 +104,7 @@ impl<'a> Ctx<'a> {
         if self.raw.level().is_some() {
             return self.line_of_sight_3d(self.at_chest(from), self.at_chest(to));
         }
-        self.is_on_map(from)
-            && self.is_on_map(to)
-            && self.raw.sight_on(self.raw.ground(), from.into(), to.into()) >= 1.0
+        self.is_on_map(from) && self.is_on_map(to) && self.raw.sees(self.raw.ground(), from.into(), to.into())
     }
 
     /// Moves an entity at once to a free position anywhere in the world, or anywhere in its instance.

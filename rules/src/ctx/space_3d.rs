@@ -153,7 +153,11 @@ impl Ctx<'_> {
 
     /// Whether nothing is between the [chests](Ctx::chest) of two entities or ghosts.
     pub fn has_sight_of(&self, a: Entity, b: Entity) -> Result<bool> {
-        Ok(self.line_of_sight_3d(self.chest(a)?, self.chest(b)?))
+        let [from, to] = [self.chest(a)?, self.chest(b)?];
+        if self.raw.grid().is_some() {
+            return Ok(self.line_of_sight(from.xz(), to.xz()));
+        }
+        Ok(self.line_of_sight_3d(from, to))
     }
 
     /// Like [`Ctx::teleport`]. A character falls from a position in the air.

@@ -194,8 +194,26 @@ fn sight_and_rays_pass_over_water_and_end_at_hedges_and_solid_occupants() {
     fill(&mut world, ada, [15, 10], [1, 1], GRASS);
     let hut = world.spawn(Vec2::new(15.5, 10.5), Sign::default());
     world.run(hut, move |ctx| ctx.occupy(hut, IRect::around(IVec2::new(15, 10), 1), true)).unwrap();
-    assert_eq!(world.run(post, look), Ok((false, vec![])));
+    assert_eq!(world.run(post, look), Ok((false, vec![hut])));
     assert_eq!(world.run(post, |ctx| Ok(ctx.is_free(Vec2::new(16.5, 11.5)))), Ok(false));
+
+    let sights = move |ctx: &mut Ctx<'_>| Ok([ctx.has_sight_of(hut, post)?, ctx.has_sight_of(post, hut)?]);
+    assert_eq!(world.run(post, sights), Ok([true; 2]), "a hut does not hide itself");
+    fill(&mut world, ada, [16, 10], [1, 1], HEDGE);
+    assert_eq!(world.run(post, sights), Ok([false; 2]));
+}
+
+#[test]
+fn a_path_to_a_solid_occupant_ends_at_a_side_that_can_be_reached() {
+    let (mut world, ada) = meadow();
+    let hut = world.spawn(Vec2::new(15.5, 10.5), Sign::default());
+    world.run(hut, move |ctx| ctx.occupy(hut, IRect::around(IVec2::new(15, 10), 1), true)).unwrap();
+    fill(&mut world, ada, [17, 8], [1, 8], ROCK);
+    let wolf = world.spawn(Vec2::new(20.5, 10.5), seeker(15.5, 10.5));
+    world.advance(3 * SECOND);
+    let step = world.run(wolf, move |ctx| ctx.walk_towards(wolf, Vec2::new(15.5, 10.5), 5.0));
+    let at = world.position(wolf);
+    assert!(step == Ok(Walk::Arrived) && at.x < 17.0 && (8.6..8.71).contains(&at.y), "{step:?} at {at}");
 }
 
 #[test]

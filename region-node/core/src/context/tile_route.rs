@@ -11,9 +11,9 @@ use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
 use crate::game::Game;
 use crate::ground::way::{Found, Order, Way};
-use crate::ground::{CellWalls, ExitSearch};
+use crate::ground::{CellWalls, ExitSearch, WALKER_RADIUS_M};
 use crate::level::distance;
-use crate::mover_kind::EXIT_NEAR_M;
+use crate::mover_kind::{Cleared, EXIT_NEAR_M};
 use crate::world::GHOST_SLOT;
 
 /// No search begins in a lane that has visited this many tiles in a tick.
@@ -22,6 +22,8 @@ const LANE_TILES: u32 = 8_192;
 const QUICK_TILES: u32 = 256;
 /// The pause after a search grows with its work, to about a second.
 const TILES_PER_MS: u32 = 10;
+/// How far from its centre a walker touches a cell. It includes the gap that it leaves before a wall.
+const TOUCH_M: f32 = WALKER_RADIUS_M + 0.05;
 
 /// Each has its own budget, so that hopeless searches cannot hold up a chase, and no entity waits for ever.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -71,13 +73,20 @@ impl<G: Game> Context<'_, G> {
     ///
     /// # Errors
     /// The entity must stay where it is: [`Walk::NoPath`], or [`Walk::Walking`] while its search is postponed,
-    /// or the land on its way is being explored.
+    /// or the land on its way is being explored. [`Walk::Arrived`] means that it touches a solid occupant of `to`.
     pub fn next_waypoint(&mut self, entity: EntityId, to: [f32; 2], within_m: f32) -> Result<[f32; 2], Walk> {
         let [x, _, z] = self.position(entity).ok_or(Walk::NoPath)?;
         let from = [x, z];
         let ground = self.ground();
         let obstacles = self.obstacles();
-        let layered = self.ground_at(ground, self.slot_of(entity).unwrap_or(GHOST_SLOT));
+        let building = self.solid_occupant_at(to).filter(|building| *building != entity);
+        let corners = [[-TOUCH_M, -TOUCH_M], [-TOUCH_M, TOUCH_M], [TOUCH_M, -TOUCH_M], [TOUCH_M, TOUCH_M]];
+        if building.is_some() && corners.iter().any(|by| self.solid_occupant_at([x + by[0], z + by[1]]) == building) {
+            return Err(Walk::Arrived);
+        }
+        let world = &*self.world;
+        let masks = Cleared { world, masks: world, occupants: [building, None] };
+        let layered = world.ground_with(&masks, ground, self.slot_of(entity).unwrap_or(GHOST_SLOT));
         let cells = layered.cells.as_ref();
         // The land has been asked for, and the answer may be different once it is there.
         let awaits_land = || cells.is_some_and(CellWalls::has_met_unknown);

@@ -78,6 +78,23 @@ impl World {
         })
     }
 
+    /// The solid occupant of the cell at a place, if that cell is known here.
+    pub(crate) fn solid_occupant_at(&self, at: [f32; 2]) -> Option<EntityId> {
+        let grid = self.grid()?;
+        let cell = grid.cell_at(at);
+        let value = self.chunk(grid.plot_of(cell), OCCUPANCY)?.get(grid.index_of(cell));
+        if value.blocks == 0 { None } else { occupant_of(value) }
+    }
+
+    /// What the game's layers block in a cell, if one of these entities occupies it.
+    pub(crate) fn blocks_under(&self, cell: [i32; 2], occupants: [Option<EntityId>; 2]) -> Option<u16> {
+        let grid = self.grid()?;
+        let (stored, index) = (self.plot(grid.plot_of(cell))?, grid.index_of(cell));
+        let occupant = occupant_of(stored.chunk(OCCUPANCY)?.get(index))?;
+        let layers = stored.chunks().iter().filter(|chunk| chunk.layer() != OCCUPANCY);
+        occupants.contains(&Some(occupant)).then(|| layers.fold(0, |mask, chunk| mask | chunk.get(index).blocks))
+    }
+
     /// Frees those of these cells in one plot that the entity occupies. The region must hold the plot.
     pub(crate) fn free_cells(&mut self, entity: EntityId, cells: CellRect, plot: Plot) {
         // This also works while the rules have no layers, because a later patch can bring them back.

@@ -10,6 +10,9 @@ use crate::ground::Ground;
 use crate::level::{THROUGH_FLOOR_M, distance};
 use crate::step::HYSTERESIS_M;
 
+/// How far past its end a ray looks for the solid occupant that has stopped it. Positions are 4 mm apart at 64 km.
+const INTO_CELL_M: f32 = 0.02;
+
 /// An entity found around a place.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Near {
@@ -209,7 +212,8 @@ impl World {
             let chest = level.chest(from);
             return self.along_ray_3d(chest, [end[0], chest[1], end[1]], radius_m);
         }
-        let length_m = length_m * self.sight_on(ground, start, end);
+        let share = self.sight_on(ground, start, end);
+        let length_m = length_m * share;
         let half = length_m * 0.5;
         let middle = [start[0] + unit[0] * half, 0.0, start[1] + unit[1] * half];
         let mut hits = Vec::new();
@@ -222,6 +226,14 @@ impl World {
                 hits.push((near.slot, RayHit { entity: near.entity, distance_m: along }));
             }
         });
+        if share < 1.0
+            && let Some(entity) =
+                self.solid_occupant_at([0, 1].map(|it| start[it] + unit[it] * (length_m + INTO_CELL_M)))
+            && self.position(entity).is_some()
+            && hits.iter().all(|(_, hit)| hit.entity != entity)
+        {
+            hits.push((self.slot_of(entity).unwrap_or(GHOST_SLOT), RayHit { entity, distance_m: length_m }));
+        }
         let key = |slot: u32, hit: &RayHit| self.tie_break(slot, hit.entity);
         hits.sort_by(|(slot_a, a), (slot_b, b)| {
             a.distance_m.total_cmp(&b.distance_m).then_with(|| key(*slot_a, a).cmp(&key(*slot_b, b)))

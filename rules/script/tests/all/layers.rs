@@ -97,6 +97,14 @@ func test_movers_and_sight(world: TestWorld) -> void:
 		expect_equal([ctx.mover(ada), places.map(is_free)], ['walker', [true, false]])
 		ctx.set_mover(ada, 'cart')
 		expect_equal([ctx.mover(ada), places.map(is_free)], ['cart', [false, true]]))
+func test_a_solid_occupant_is_in_reach(world: TestWorld) -> void:
+	var ada := world.join('Ada')
+	var shop := world.spawn(Vector2(103.5, 100.5), Chest.new())
+	world.run(ada, func(ctx: Ctx) -> void:
+		ctx.occupy(shop, Rect2i(102, 99, 3, 3), true)
+		assert(ctx.can_reach(ada, shop, 5.0))
+		ctx.set_cell('hedges', Vector2i(101, 100), rock())
+		assert(not ctx.can_reach(ada, shop, 5.0)))
 func test_occupying(world: TestWorld) -> void:
 	var ada := world.join('Ada')
 	var chest := world.spawn(Vector2(103.5, 103.5), Chest.new())
