@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Display;
+use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::cluster::outside_call::Target;
@@ -14,17 +15,18 @@ use marchland_proto::storage::{
     channel_message,
 };
 use marchland_region_core::service::{
-    Conditions, Job, MESSAGE_CODE, Output, Pairs, Query, Reads, Services, due_ms, group_of_request, subscriptions_key,
-    timers_until,
+    Conditions, Job, MESSAGE_CODE, Output, Pairs, Placement, Query, Reads, Services, due_ms, group_of_request,
+    subscriptions_key, timers_until,
 };
 use marchland_region_core::{WholeWorld, mix};
-use marchland_types::{GroupId, GroupKind, WorldId};
+use marchland_types::{GroupId, GroupKind, ServiceLayout, WorldId};
 use serde_json::Value as Json;
 
 use super::client::Client;
 use super::{PATIENCE_TICKS, Refused, TestWorld};
 use crate::mail::Address;
 use crate::service::behaviour;
+use crate::service::sharing::placement_of;
 use crate::{CharacterId, Entity, LoggedEvent, Message};
 
 pub(super) type Records = BTreeMap<Bytes, Bytes>;
@@ -40,6 +42,9 @@ pub(super) struct ServiceGroups {
     channels: BTreeMap<(GroupId, u32), (u64, u64)>,
     /// Regions whose messages do not arrive.
     held: BTreeSet<u32>,
+    /// How many groups there are, once they have doubled.
+    doubled: Option<u32>,
+    doubles_at_ms: Option<u64>,
     calls: u64,
     /// Seeds their random numbers.
     jobs: u64,
@@ -94,6 +99,9 @@ impl TestWorld {
     /// Handles the regions' messages and the due timers, and all that follows from them.
     pub(super) fn run_services(&mut self) {
         self.services.sent.clear();
+        if self.services.doubles_at_ms.take_if(|at_ms| *at_ms <= self.country.now_ms()).is_some() {
+            self.double_service_groups();
+        }
         for region in (1..=self.regions).filter(|region| !self.services.held.contains(region)).collect::<Vec<_>>() {
             let outbox = self.country.region(region).outbox().filter(|(to, _)| to.kind() == Some(GroupKind::Service));
             let posted: Vec<_> = outbox.flat_map(|(to, all)| all.map(move |message| (to, message.clone()))).collect();
@@ -116,15 +124,46 @@ impl TestWorld {
         }
     }
 
+    /// Splits every service group after a delay, which can end during a command. It works once.
+    #[doc(hidden)]
+    pub fn double_service_groups_in(&mut self, delay: Duration) {
+        self.services.doubles_at_ms = Some((self.now() + delay).unix_ms());
+    }
+
+    fn double_service_groups(&mut self) {
+        let first = self.rules.groups();
+        self.services.doubled = Some(2 * first);
+        for (parent, records) in std::mem::take(&mut self.services.records) {
+            let child = GroupId::service(self.world_id(), parent.serial() + first);
+            for (key, value) in records {
+                let placement = placement_of(&key);
+                if placement == Placement::Everywhere {
+                    self.services.records.entry(child).or_default().insert(key.clone(), value.clone());
+                }
+                let group = self.heir_of(parent, placement);
+                self.services.records.entry(group).or_default().insert(key, value);
+            }
+        }
+    }
+
+    /// The group that now has a job or a record of another.
+    fn heir_of(&self, group: GroupId, placement: Placement) -> GroupId {
+        let (Some(count), Placement::Hashed(hash)) = (self.services.doubled, placement) else { return group };
+        GroupId::service(self.world_id(), ServiceLayout::new(self.rules.groups(), count).group_of(hash))
+    }
+
     fn run_job(&mut self, group: GroupId, job: &Job) -> Output {
+        let plan = self.rules.plan(job);
+        let group = self.heir_of(group, plan.placement);
         let conditions = Conditions {
             world: self.world_id(),
             group: group.serial(),
+            groups: self.services.doubled.unwrap_or_default(),
             now_ms: self.country.now_ms(),
             ..Conditions::default()
         };
         self.services.jobs += 1;
-        let (mut reads, mut wanted) = (Reads::new(), self.rules.plan(job).reads);
+        let (mut reads, mut wanted) = (Reads::new(), plan.reads);
         let mut output = loop {
             reads.extend(wanted.into_iter().map(|query| (query.clone(), self.answer(group, query))));
             match self.rules.run(job, &conditions, &reads) {

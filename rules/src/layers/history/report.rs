@@ -48,6 +48,11 @@ struct CellListed {
 }
 
 impl Report {
+    /// Keeps only what was undone, which a second pass does not find again.
+    pub(super) fn forget_skipped(&mut self) {
+        self.outcomes.retain(|tally| matches!(tally.outcome, Outcome::Restored | Outcome::Removed));
+    }
+
     pub(super) fn note(&mut self, rules: &Rules, outcome: Outcome, cell: IVec2, layer: u32, entity: Option<Entity>) {
         let at = self.outcomes.iter().position(|tally| tally.outcome == outcome).unwrap_or(self.outcomes.len());
         if at == self.outcomes.len() {

@@ -138,7 +138,7 @@ fn begin(cx: &mut ServiceCtx<'_>, _: &mut Registry, Begin { player, is_preview, 
         from: from.max(kept_since(cx)),
         until,
         group: 1,
-        groups: 1,
+        groups: cx.layout().count(),
         block: String::new(),
         next: None,
         trails: Vec::new(),
@@ -151,7 +151,11 @@ fn begin(cx: &mut ServiceCtx<'_>, _: &mut Registry, Begin { player, is_preview, 
 }
 
 fn step(cx: &mut ServiceCtx<'_>, _: &mut History, mut revert: Revert) -> Result {
-    revert.groups = revert.groups.max(cx.layout().count());
+    if cx.layout().count() > revert.groups {
+        revert.start_again(cx.layout().count());
+        cx.pass(revert.mail());
+        return Ok(());
+    }
     if revert.next.is_none() {
         revert.find_block(cx)?;
     }
@@ -176,6 +180,20 @@ fn step(cx: &mut ServiceCtx<'_>, _: &mut History, mut revert: Revert) -> Result 
 }
 
 impl Revert {
+    /// A new service group has some of the blocks that were read already, and those must not count twice.
+    fn start_again(&mut self, groups: u32) {
+        self.groups = groups;
+        self.group = 1;
+        self.block.clear();
+        self.next = None;
+        self.trails.clear();
+        if self.is_preview {
+            self.report = Report::default();
+        } else {
+            self.report.forget_skipped();
+        }
+    }
+
     fn reply_to(&self) -> ReplyTo {
         ReplyTo::Outside { key: self.caller.clone() }
     }

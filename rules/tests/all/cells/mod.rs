@@ -1,6 +1,7 @@
 //! Layers of cells: a small game of digging, building and farming, and what holds for it in one region.
 
 mod borders;
+mod growth;
 mod history;
 mod hooks;
 mod instances;
