@@ -20,6 +20,8 @@ pub type Job = Box<dyn FnOnce() + Send>;
 /// Jobs that may wait for one worker. A region has at most a handful under way (an apply, a tick, messages of each
 /// edge), so this is room for thousands that a node opens at once; a full queue means that the worker hangs.
 const JOBS_MAX: usize = 65_536;
+/// Background threads that may still run an abandoned job. Each can hold a copy of a region.
+const ABANDONED_MAX: usize = 4;
 
 /// A job was not taken: the worker has gone, or its queue is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -46,6 +48,9 @@ pub trait Executor: Clone + Send + Sync + 'static {
 
     /// That job will not end. Whatever runs it gets the least that there is.
     fn leave_behind(&self, _group: GroupId) {}
+
+    /// Lets the other background jobs pass the running one, whose result is no longer needed.
+    fn abandon_background(&self) {}
 }
 
 /// Runs every job at once, on the caller: for the simulator, which has no threads.
@@ -110,6 +115,12 @@ impl Worker {
     fn spawn(&self, number: u64) -> std::io::Result<()> {
         let (waiting, turn) = (self.waiting.clone(), self.turn.clone());
         std::thread::Builder::new().name(self.name.clone()).spawn(move || work(&waiting, &turn, number)).map(drop)
+    }
+
+    /// The number of replaced threads that have not finished their job.
+    fn replaced_threads(&self) -> usize {
+        // This worker and its current thread also share the turn.
+        Arc::strong_count(&self.turn).saturating_sub(2)
     }
 
     /// Returns the system's id of the thread that is busy.
@@ -208,6 +219,14 @@ impl Executor for ThreadExecutor {
 
     fn leave_behind(&self, group: GroupId) {
         if let Some(busy) = self.busy.lock().unwrap_or_else(PoisonError::into_inner).remove(&group) {
+            yield_to_all(busy);
+        }
+    }
+
+    fn abandon_background(&self) {
+        if self.background.replaced_threads() < ABANDONED_MAX
+            && let Some(busy) = self.background.replace()
+        {
             yield_to_all(busy);
         }
     }

@@ -3,6 +3,7 @@
 //! Such a state is stored exactly as received. If this build re-encoded it, the build with the matching rules might be
 //! unable to read it. It is loaded only when the region waits for this build, and only after a trial on a copy.
 
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -172,6 +173,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         self.run_trial(bytes.len(), move || preview_rules(&game, &bytes))
     }
 
+    /// Checkpoints and later trials share the background worker, so a trial that has timed out must not occupy it.
     pub(super) fn run_trial(
         &self,
         state_bytes: usize,
@@ -179,19 +181,33 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
     ) -> BoxFuture<'static, Result<Vec<PatchItem>, String>> {
         let within = TRY_WITHIN + Duration::from_secs((state_bytes / TRIED_BYTES_PER_SECOND) as u64);
         let (done, result) = oneshot::channel();
-        let submitted = self.executor.submit_background(
-            self.group,
-            Box::new(move || {
+        let is_running = Arc::new(Mutex::new(false));
+        let job = {
+            let is_running = is_running.clone();
+            move || {
+                if done.is_closed() {
+                    return;
+                }
+                *lock(&is_running) = true;
+                let tried = trial().map_err(|untaken| untaken.0);
+                *lock(&is_running) = false;
                 // The caller may have given up.
-                let _ = done.send(trial().map_err(|untaken| untaken.0));
-            }),
-        );
+                let _ = done.send(tried);
+            }
+        };
+        let submitted = self.executor.submit_background(self.group, Box::new(job));
+        let executor = self.executor.clone();
         Box::pin(async move {
             submitted.map_err(|error| error.to_string())?;
-            match tokio::time::timeout(within, result).await {
-                Ok(tried) => tried.unwrap_or_else(|_| Err("the new rules crashed their trial thread".into())),
-                Err(_) => Err(format!("the trial of the new rules did not finish within {} s", within.as_secs())),
+            if let Ok(tried) = tokio::time::timeout(within, result).await {
+                return tried.unwrap_or_else(|_| Err("the new rules crashed their trial thread".into()));
             }
+            // The lock keeps the worker from starting another job, which would be abandoned instead.
+            let is_running = lock(&is_running);
+            if *is_running {
+                executor.abandon_background();
+            }
+            Err(format!("the trial of the new rules did not finish within {} s", within.as_secs()))
         })
     }
 

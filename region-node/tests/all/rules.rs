@@ -2,14 +2,16 @@
 //! nothing away that the old build could not read.
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Barrier};
 use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_proto::storage::Genesis;
 use marchland_raft::{Entry, Fit, Machine, Payload, Role};
 use marchland_region::{
-    GhostPosts, Misfit, Next, RegionMachine, RegionMachineOptions, RegionPort, RegionUnit, StepBudget, ThreadExecutor,
+    Executor, GhostPosts, Misfit, Next, RegionMachine, RegionMachineOptions, RegionPort, RegionUnit, StepBudget,
+    ThreadExecutor,
 };
 use marchland_region_core::testing::Script;
 use marchland_region_core::{
@@ -24,6 +26,12 @@ use marchland_types::{GroupId, Incarnation, LogIndex, NodeId, Position, RegionId
 
 /// Rules of this version cannot take over a region.
 const BAD: u64 = 13;
+/// Rules of this version count their takeovers in [`TAKEOVERS`].
+const COUNTED: u64 = 14;
+static TAKEOVERS: AtomicUsize = AtomicUsize::new(0);
+/// A takeover by rules of this version waits at [`GATE`] twice: when it begins, and before it ends.
+const SLOW: u64 = 15;
+static GATE: Barrier = Barrier::new(2);
 
 /// The version of its rules, and the only behaviour that it runs.
 struct Hamlet(u64, u32);
@@ -55,6 +63,13 @@ impl Game for Hamlet {
 
     fn upgraded(&self, ctx: &mut Context<'_, Self>, _: RulesId) {
         assert!(self.0 != BAD, "planted");
+        if self.0 == COUNTED {
+            TAKEOVERS.fetch_add(1, Ordering::Relaxed);
+        }
+        if self.0 == SLOW {
+            GATE.wait();
+            GATE.wait();
+        }
         ctx.spawn(Spawn::new(1).at([5.0, 0.0, 5.0]));
     }
 
@@ -87,6 +102,10 @@ fn replica(disk: &SimDisk, rules: u64) -> Arc<Replica> {
 }
 
 fn replica_of(disk: &SimDisk, game: Hamlet) -> Arc<Replica> {
+    replica_on(disk, game, ThreadExecutor::start(1).unwrap())
+}
+
+fn replica_on(disk: &SimDisk, game: Hamlet, executor: ThreadExecutor) -> Arc<Replica> {
     Arc::new(RegionMachine::new(
         Arc::new(game),
         RegionMachineOptions {
@@ -96,7 +115,7 @@ fn replica_of(disk: &SimDisk, game: Hamlet) -> Arc<Replica> {
             genesis: Genesis::default(),
             checkpoints: Checkpoints::open(disk.clone(), Path::new("/checkpoints"), CheckpointOptions::default())
                 .unwrap(),
-            executor: ThreadExecutor::start(1).unwrap(),
+            executor,
             clock: Still,
             build: "test".into(),
             budget: StepBudget::default(),
@@ -204,6 +223,51 @@ async fn a_state_that_it_cannot_take_over_goes_on_with_its_own_rules() {
     let tick = old.facts().tick;
     old.apply(log.next(Script::tick)).await.unwrap();
     assert_eq!((old.facts().tick, old.fit()), (tick.next(), Fit::Fits));
+}
+
+/// A replica of a build with these rules, whose checkpoint has the first ones.
+async fn upgraded_replica(rules: u64, executor: &ThreadExecutor) -> Arc<Replica> {
+    let disk = SimDisk::new(1);
+    let old = replica(&disk, 1);
+    old.restored().await.unwrap();
+    old.apply(Log::new().entries(1)).await.unwrap();
+    old.persist().await.unwrap();
+    let new = replica_on(&disk, Hamlet(rules, BARE), executor.clone());
+    new.restored().await.unwrap();
+    new
+}
+
+#[tokio::test]
+async fn a_trial_that_runs_too_long_delays_no_other_background_job() {
+    let executor = ThreadExecutor::start(1).unwrap();
+    let mut trial = upgraded_replica(SLOW, &executor).await.try_rules(None);
+    assert!(futures::poll!(&mut trial).is_pending());
+    GATE.wait();
+    tokio::time::pause();
+    assert_eq!(trial.await.unwrap_err(), "the trial of the new rules did not finish within 4 s");
+
+    let (done, result) = std::sync::mpsc::sync_channel(1);
+    let next_job = Box::new(move || done.send(()).unwrap());
+    executor.submit_background(GroupId::region(WorldId(1), RegionId(2)), next_job).unwrap();
+    assert_eq!(result.recv_timeout(Duration::from_secs(60)), Ok(()));
+    GATE.wait();
+}
+
+#[tokio::test]
+async fn a_trial_that_times_out_in_the_queue_never_runs() {
+    let executor = ThreadExecutor::start(1).unwrap();
+    let new = upgraded_replica(COUNTED, &executor).await;
+    let (release, released) = std::sync::mpsc::sync_channel(1);
+    let slow_job = Box::new(move || released.recv().unwrap());
+    executor.submit_background(GroupId::region(WorldId(1), RegionId(2)), slow_job).unwrap();
+    tokio::time::pause();
+    let reason = new.clone().try_rules(None).await.unwrap_err();
+    assert_eq!(reason, "the trial of the new rules did not finish within 4 s");
+    tokio::time::resume();
+
+    release.send(()).unwrap();
+    new.try_rules(None).await.unwrap();
+    assert_eq!(TAKEOVERS.load(Ordering::Relaxed), 1);
 }
 
 #[tokio::test]
