@@ -20,6 +20,8 @@ use crate::operations::OperateError;
 
 /// Each takes a quarter of a minute. A revert of many edits can need minutes.
 const WAITS_MAX: usize = 40;
+/// The corners of an area are clamped to this, so that its size fits an `i32`. No map comes near it.
+const CORNER_MAX: i32 = i32::MAX / 2;
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum CellsCommand {
@@ -91,8 +93,10 @@ fn cell(text: &str) -> Result<Cell, &'static str> {
 
 fn area(text: &str) -> Result<Area, &'static str> {
     let (first, second) = text.split_once(':').ok_or("expected two corners such as 90,90:140,120")?;
-    let (first, second) = (cell(first)?, cell(second)?);
-    let side = |a: i32, b: i32| i32::try_from(u64::from(a.abs_diff(b)) + 1).unwrap_or(i32::MAX);
+    let clamp = |coordinate: i32| coordinate.clamp(-CORNER_MAX, CORNER_MAX);
+    let corner = |text: &str| cell(text).map(|Cell { x, y }| Cell { x: clamp(x), y: clamp(y) });
+    let (first, second) = (corner(first)?, corner(second)?);
+    let side = |a: i32, b: i32| (a - b).abs() + 1;
     Ok(Area {
         position: Cell { x: first.x.min(second.x), y: first.y.min(second.y) },
         size: Cell { x: side(first.x, second.x), y: side(first.y, second.y) },
@@ -234,7 +238,7 @@ fn describe_report(Report { outcomes, dry_run }: &Report) -> String {
             "HoldsGoods" => "entities kept, because they hold goods",
             "NotPutBack" => "entities that the player removed or moved, which are not put back",
             "Unavailable" => "skipped, because their land was busy (repeat the command)",
-            "Failed" => "cells skipped, because the rules lack their layer or refuse their earlier value",
+            "Failed" => "cells skipped, because the rules lack their layer or place, or refuse their earlier value",
             other => other,
         };
         lines.push(format!("{meaning}: {count}"));
@@ -265,5 +269,12 @@ mod tests {
         assert_eq!(["-2,5:10,5", "10, 5:-2, 5"].map(area), [Ok(expected); 2]);
         assert_eq!(area("-2147483648,0:2147483647,0").unwrap().size.x, i32::MAX);
         assert!(["1,2", "1,2:3", "1,2:3,4,5", "1.5,2:3,4"].iter().all(|text| area(text).is_err()));
+    }
+
+    #[test]
+    fn the_largest_area_still_covers_the_map() {
+        let Area { position, size } = area("-2147483648,0:2147483647,2147483647").unwrap();
+        assert_eq!((position.x, position.x + size.x - 1), (-1_073_741_823, 1_073_741_823));
+        assert_eq!((position.y, position.y + size.y - 1), (0, 1_073_741_823));
     }
 }
