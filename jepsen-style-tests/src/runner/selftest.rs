@@ -71,7 +71,7 @@ pub const CASES: [Case; 13] = [
         name: "a chunk that is generated again",
         bug: "chunk-generated-again",
         workload: "cell-register",
-        faults: "--nemesis split,merge --rounds 4",
+        faults: "--nemesis split,merge --rounds 14",
         kinds: &[Kind::NotLinearizable],
     },
     of_goods("a trade that duplicates goods", "trade-duplicates", &[Kind::Duplicated]),
