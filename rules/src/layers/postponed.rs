@@ -16,14 +16,13 @@ use crate::hook::Named;
 use crate::instances::journey::Journey;
 use crate::map::areas::Passing;
 use crate::map::saved::SavedObject;
-use crate::work::tasks::{HookName, Task};
+use crate::stored::{decode, encode};
+use crate::work::tasks::{HookName, MISSING_HOOK, Task};
 use crate::{App, Ctx, Entity, Error, MapObject, Message, Result};
 
 /// A queue of this length is full, which happens only while a neighbour is down. It still takes the hooks whose causes
 /// cannot be held back, as long as they fit into their entity.
 const HOOKS_MAX: usize = 32;
-/// Names a hook that the rules no longer have, in logs and in `health`.
-pub(crate) const MISSING_HOOK: &str = "a hook that has waited for land";
 
 /// An entity's component, and a region's resource.
 #[derive(Message, Clone, Default)]
@@ -37,7 +36,7 @@ pub(crate) struct AwaitingLand {
 
 #[derive(Message, Clone)]
 #[message(name = "MarchlandAwaitingHook")]
-pub(crate) struct Hook {
+struct Hook {
     cause: Cause,
     /// Among those for its cause.
     name: HookName,
@@ -192,9 +191,10 @@ impl Ctx<'_> {
     }
 
     /// Lets a hook wait again if these rules have it.
-    pub(crate) fn retry_missing_hook(&mut self, owner: Option<Entity>, hook: &Hook) -> Result {
+    pub(crate) fn retry_missing_hook(&mut self, owner: Option<Entity>, stored: &[u8]) -> Result {
+        let hook: Hook = decode(stored)?;
         match hook.name.position_in(&hook.cause.names(&self.rules.app)) {
-            Some(_) => self.queue_hook(owner, hook.clone()),
+            Some(_) => self.queue_hook(owner, hook),
             None => Err(hook.name.missing()),
         }
     }
@@ -311,7 +311,7 @@ impl Ctx<'_> {
                 // Its entity was offline or between regions during the patch.
                 let error = hook.name.missing();
                 self.log_failure(MISSING_HOOK, &error);
-                self.owe(owner, Task::MissingHook { hook }, MISSING_HOOK, &error);
+                self.owe(owner, Task::MissingHook { hook: encode(&hook).into() }, MISSING_HOOK, &error);
             }
             // The hook may have despawned its entity.
             if AwaitingLand::of(&self.raw, owner).is_some() {

@@ -12,10 +12,11 @@ use marchland_region_core::{Lane, World};
 use crate::data::Stored;
 use crate::effort::has_steps;
 use crate::hook::{EntityHook, Named};
-use crate::layers::postponed::{Hook, MISSING_HOOK};
 use crate::work::timers::Pending;
-use crate::{Change, Ctx, Entity, Error, Message, Result};
+use crate::{Bytes, Change, Ctx, Entity, Error, Message, Result};
 
+/// Names a [`Task::MissingHook`] in logs and in `health`.
+pub(crate) const MISSING_HOOK: &str = "a hook that has waited for land";
 /// The stored reason is for people, so its start is enough.
 const REASON_MAX_BYTES: usize = 256;
 
@@ -55,7 +56,8 @@ pub(crate) enum Task {
     },
     /// A hook that a patch has renamed or removed while it waited for land.
     MissingHook {
-        hook: Hook,
+        /// With its cause, in its stored form.
+        hook: Bytes,
     },
 }
 
