@@ -105,7 +105,7 @@ fn a_move_whose_deeds_are_lost_is_repaired_with_a_spare_and_a_pooled_region() {
     shire.country.add_pooled();
     shire.write(3, [44, 5], [1, 1], b"copied");
     shire.country.ticks(10);
-    // Region 2 stands still with the new map, while region 3 gives it all ground.
+    // Region 2 is paused with the new map, while region 3 gives it all ground.
     shire.strips(&[(1, 170.0), (2, SIDE_M)]);
     shire.country.tick();
     let earlier = shire.country.copy();
