@@ -62,10 +62,14 @@ impl Site {
     /// `map` names a template if `instance` is given. It must run in the registry of instances.
     fn find(cx: &ServiceCtx<'_>, map: Option<&str>, instance: Option<&str>) -> Result<Self> {
         let atlas = cx.rules.atlas();
+        let is_template = |name| atlas.templates.named(name).is_ok_and(|(_, plan)| !plan.is_map);
         let name = match (map, instance) {
             (None, None) => return Ok(Self::default()),
             (None, Some(_)) => return crate::refuse("give the template of the instance as `map`"),
             (Some(template), Some(id)) => Name { template: atlas.templates.named(template)?.0, id: id.to_owned() },
+            (Some(map), None) if atlas.code(map).is_err() && is_template(map) => {
+                return crate::refuse(format!("{map} is a template, so give the id of an instance too (`--instance`)"));
+            }
             (Some(map), None) => match atlas.code(map)? {
                 WORLD_CODE => return Ok(Self::default()),
                 template => Name { template, id: atlas.map(template).0.to_owned() },

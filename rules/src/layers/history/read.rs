@@ -125,9 +125,13 @@ impl Rules {
         json.unwrap_or_else(|_| crate::service::export::unread_value(stored))
     }
 
-    /// Players read their own exports, so these lack the fields that stay on the server, such as hidden ore.
+    /// Players read their own exports, so these lack the fields that stay on the server, such as hidden ore. In a
+    /// layer that a patch has removed, that can be any field.
     fn exported_cell_json(&self, layer: u32, stored: &[u8]) -> Json {
-        let Ok(LayerInfo { spec, .. }) = self.app.layers.with_code(layer) else { return self.cell_json(layer, stored) };
+        if layer == OCCUPANCY {
+            return self.cell_json(layer, stored);
+        }
+        let Ok(LayerInfo { spec, .. }) = self.app.layers.with_code(layer) else { return Json::Null };
         let Ok(plain) = spec.ty.to_plain(stored) else { return Json::Null };
         spec.shown_types().to_json(spec.ty.name, &plain).unwrap_or_default()
     }

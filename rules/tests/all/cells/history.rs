@@ -337,6 +337,25 @@ fn edits_are_exported_erased_and_deleted_when_they_expire() {
 }
 
 #[test]
+fn an_export_has_no_value_of_a_layer_that_a_patch_has_removed() {
+    let (mut world, ada, _) = start(griefable);
+    world.set_cell("ground", FIELD, Ground { kind: ROCK, ore: 77 });
+    set(&mut world, ada, FIELD, WALL);
+    world.settle();
+    world.publish(|app: &mut App| _ = app.plugin(routes).plugin(tools).retire("ground")).unwrap();
+    let part = world.export(ada).into_iter().find(|part| part["service"] == "cell_history").unwrap();
+    let edit = &part["data"]["edits"][0];
+    assert_eq!(json!([edit["layer"], edit["before"], edit["after"]]), json!(["ground", null, null]));
+}
+
+#[test]
+fn a_template_without_an_instance_is_not_called_an_unknown_map() {
+    let (mut world, ..) = start(|app: &mut App| _ = app.plugin(griefable).plugin(open_homes));
+    let refusal = world.service_command("cells.history", "", json!({ "cell": point(FIELD), "map": "home" }));
+    assert_contains(refusal.unwrap_err(), "home is a template, so give the id of an instance too");
+}
+
+#[test]
 fn edits_wait_while_the_services_are_unreachable() {
     let (mut world, ada, _) = start(griefable);
     world.hold_messages(1, true);
