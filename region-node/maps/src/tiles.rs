@@ -24,7 +24,9 @@ pub struct Wanted<'a> {
 }
 
 impl Wanted<'_> {
-    pub(crate) fn is(&self, name: &str) -> bool {
+    /// Whether it is the tile layer with this name.
+    #[must_use]
+    pub fn is(&self, name: &str) -> bool {
         self.layer.trim().eq_ignore_ascii_case(name.trim())
     }
 

@@ -20,15 +20,18 @@ use crate::{App, Bytes, Result, Rules, SetupError};
 /// The regions of a test world each have their own seed if it began without layers, but their land must fit together.
 const TEST_SEED: u64 = 1;
 
+impl LayerSpec {
+    pub(crate) fn wanted_tiles(&self) -> Option<Wanted<'static>> {
+        let (layer, _) = self.from_tiles.as_ref()?;
+        let replaces_walls = self.blocks.iter().any(|(blocked, _)| *blocked != Blocked::Sight);
+        Some(Wanted { layer, replaces_walls, is_secret: !self.server_only.is_empty() })
+    }
+}
+
 impl Layers {
     /// What the map reader must provide.
     pub(crate) fn wanted_tiles(&self) -> Vec<Wanted<'static>> {
-        let wanted = |spec: &LayerSpec| {
-            let (layer, _) = spec.from_tiles.as_ref()?;
-            let replaces_walls = spec.blocks.iter().any(|(blocked, _)| *blocked != Blocked::Sight);
-            Some(Wanted { layer, replaces_walls, is_secret: !spec.server_only.is_empty() })
-        };
-        self.iter().filter_map(|layer| wanted(&layer.spec)).collect()
+        self.iter().filter_map(|layer| layer.spec.wanted_tiles()).collect()
     }
 }
 

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use marchland_maps::Wanted;
+
 use super::changes::item;
 use super::{PatchChange, PatchItem, PatchSubject};
 use crate::layers::catalogue::{Blocked, LayerInfo, Layers};
-use crate::{Bytes, Message};
+use crate::{Bytes, Message, Rules};
 
 const EXPLORED_STAYS: &str = "explored land keeps its cells";
 
@@ -21,6 +23,8 @@ pub(super) struct SavedLayer {
     tiles: BTreeMap<String, u64>,
     blocks: BTreeSet<String>,
     server_only: BTreeSet<u32>,
+    /// The tile layer that it starts from, if clients do not get its tiles.
+    secret_tiles: Option<String>,
 }
 
 /// By their stored names.
@@ -41,6 +45,7 @@ impl SavedLayer {
             tiles: layer.tile_hashes().map(|(map, hash)| (map.to_owned(), hash)).collect(),
             blocks: blocked.collect(),
             server_only: layer.spec.server_only.clone(),
+            secret_tiles: layer.spec.wanted_tiles().filter(|wanted| wanted.is_secret).map(|it| it.layer.to_owned()),
         }
     }
 
@@ -91,6 +96,27 @@ pub(super) fn layer_changes(old: &SavedLayers, new: &SavedLayers) -> Vec<PatchIt
     let added = new.iter().filter(|(stored_name, _)| !old.contains_key(*stored_name));
     items.extend(added.map(|(_, is)| listed(is, PatchChange::Added, Vec::new())));
     items
+}
+
+impl Rules {
+    /// Why these rules would show clients the hidden tiles of a layer that they retire. They would become a part of the
+    /// main map, which every client can fetch. Going back needs no check, because clients have had that map before.
+    pub(super) fn revealed_tiles(&self, old: &SavedLayers) -> Vec<String> {
+        let drawn = self.atlas().world.map.as_ref().map_or(&[][..], |map| &map.tile_layer_names);
+        let wanted = self.app.layers.wanted_tiles();
+        let check = |(name, was): (&String, &SavedLayer)| {
+            let secret = Wanted { layer: was.secret_tiles.as_deref()?, replaces_walls: false, is_secret: true };
+            let tiles = drawn.iter().find(|tiles| secret.is(tiles))?;
+            let is_revealed = self.app.retired.contains(&name.as_str()) && !wanted.iter().any(|other| other.is(tiles));
+            is_revealed.then(|| {
+                format!(
+                    "without layer {name}, clients would get the tile layer `{tiles}`, which it has kept on the \
+                     server. Delete that tile layer from the map, or rename it to show it"
+                )
+            })
+        };
+        old.iter().filter_map(check).collect()
+    }
 }
 
 impl Layers {

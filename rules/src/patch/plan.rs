@@ -109,6 +109,7 @@ impl Planner<'_> {
         }
         self.check_time_zones(&old, &new);
         self.check_parked_cells(&old);
+        self.refusals.extend(rules.revealed_tiles(&old.layers));
         self.refusals.extend(rules.app.shown_classes.lost_values(&old.variables));
         let mut heirs = BTreeMap::new();
         for (name, was) in &old.maps {

@@ -24,6 +24,19 @@ fn rock(tile: &Tile) -> Result<Ground> {
 }
 
 #[test]
+fn a_layer_cannot_be_retired_while_the_map_has_its_hidden_tiles() {
+    let map = quarry("main.tmx", 2.0);
+    let mut world = TestWorld::new(move |app: &mut App| {
+        app.map(map).layer::<Ground>("ground").from_tiles("rocks", rock).server_only("ore");
+    });
+    let retired = |map: Content| move |app: &mut App| _ = app.map(map).retire("ground");
+    assert_contains(world.publish(retired(map)).unwrap_err(), "clients would get the tile layer `Rocks`");
+    assert_contains(world.upgrade(retired(map)).unwrap_err(), "clients would get the tile layer `Rocks`");
+    let renamed = str::from_utf8(map.bytes).unwrap().replace("Rocks", "Scenery");
+    world.publish(retired(Content { bytes: renamed.leak().as_bytes(), ..map })).unwrap();
+}
+
+#[test]
 fn tiles_lie_on_generated_land_on_each_map_and_can_be_dug_away() {
     let mut world = TestWorld::new(|app: &mut App| {
         app.plugin(routes).map(quarry("main.tmx", 2.0)).maps([quarry("cave.tmx", 4.0)]);
