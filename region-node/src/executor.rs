@@ -4,7 +4,8 @@
 //! submission and its state never moves between cores. A worker whose job takes long is replaced by a fresh one, which
 //! goes on with the jobs that wait; when it does not end at all, the thread is left behind at the lowest priority, for
 //! a thread cannot be ended from outside. Work that may take long without the region's state (encoding and writing a
-//! checkpoint) goes to a background worker, so that it never delays a tick.
+//! checkpoint) goes to a background worker, so that it never delays a tick. Trials of new rules have another, because a
+//! region waits for them.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI32, Ordering};
@@ -20,7 +21,7 @@ pub type Job = Box<dyn FnOnce() + Send>;
 /// Jobs that may wait for one worker. A region has at most a handful under way (an apply, a tick, messages of each
 /// edge), so this is room for thousands that a node opens at once; a full queue means that the worker hangs.
 const JOBS_MAX: usize = 65_536;
-/// Background threads that may still run an abandoned job. Each can hold a copy of a region.
+/// Threads that may still run an abandoned trial. Each can hold a copy of a region.
 const ABANDONED_MAX: usize = 4;
 
 /// A job was not taken: the worker has gone, or its queue is full.
@@ -42,6 +43,11 @@ pub trait Executor: Clone + Send + Sync + 'static {
     /// Runs a job that touches no region's state, in order with others of the same group, aside from the ticks.
     fn submit_background(&self, group: GroupId, job: Job) -> Result<(), ExecutorError>;
 
+    /// Like [`Executor::submit_background`], for a trial of new rules. Neither kind has to wait for the other.
+    fn submit_trial(&self, group: GroupId, job: Job) -> Result<(), ExecutorError> {
+        self.submit_background(group, job)
+    }
+
     /// The job of this group that runs now takes long: others, which wait for the same worker, must not wait for it any
     /// longer.
     fn replace(&self, _group: GroupId) {}
@@ -49,8 +55,8 @@ pub trait Executor: Clone + Send + Sync + 'static {
     /// That job will not end. Whatever runs it gets the least that there is.
     fn leave_behind(&self, _group: GroupId) {}
 
-    /// Lets the other background jobs pass the running one, whose result is no longer needed.
-    fn abandon_background(&self) {}
+    /// Lets the other trials pass the running one, whose result is no longer needed.
+    fn abandon_trial(&self) {}
 }
 
 /// Runs every job at once, on the caller: for the simulator, which has no threads.
@@ -76,6 +82,7 @@ pub struct ThreadExecutor {
     /// Runs the handlers of all service groups, so that a slow one delays no tick.
     services: Arc<Worker>,
     background: Arc<Worker>,
+    trials: Arc<Worker>,
     /// Threads that were replaced, by the group that kept them busy; the last one of each.
     busy: Arc<Mutex<BTreeMap<GroupId, i32>>>,
 }
@@ -154,12 +161,13 @@ fn yield_to_all(thread: i32) {
 }
 
 impl ThreadExecutor {
-    /// Starts `workers` threads for regions, one for services and one for background work.
+    /// Starts `workers` threads for regions, and one each for services, background work and trials.
     pub fn start(workers: usize) -> std::io::Result<Self> {
         Ok(Self {
             workers: (0..workers.max(1)).map(|i| Worker::start(format!("region-{i}"))).collect::<Result<_, _>>()?,
             services: Arc::new(Worker::start("services".to_owned())?),
             background: Arc::new(Worker::start("checkpoint".to_owned())?),
+            trials: Arc::new(Worker::start("trials".to_owned())?),
             busy: Arc::default(),
         })
     }
@@ -211,6 +219,10 @@ impl Executor for ThreadExecutor {
         send(&self.background, job)
     }
 
+    fn submit_trial(&self, _group: GroupId, job: Job) -> Result<(), ExecutorError> {
+        send(&self.trials, job)
+    }
+
     fn replace(&self, group: GroupId) {
         if let Some(busy) = self.worker(group).replace() {
             self.busy.lock().unwrap_or_else(PoisonError::into_inner).insert(group, busy);
@@ -223,9 +235,9 @@ impl Executor for ThreadExecutor {
         }
     }
 
-    fn abandon_background(&self) {
-        if self.background.replaced_threads() < ABANDONED_MAX
-            && let Some(busy) = self.background.replace()
+    fn abandon_trial(&self) {
+        if self.trials.replaced_threads() < ABANDONED_MAX
+            && let Some(busy) = self.trials.replace()
         {
             yield_to_all(busy);
         }

@@ -224,7 +224,30 @@ impl State {
     }
 }
 
+/// A region's state for other rules to load in the same process. They share the chunks that they leave as they are,
+/// because encoding and decoding a million would stall the region for seconds.
+pub struct SharedState {
+    /// Everything except the land.
+    pub(crate) encoded: Vec<u8>,
+    pub(crate) land: Land,
+}
+
+impl SharedState {
+    /// At least the length of the whole state's encoding.
+    #[must_use]
+    pub fn size_bytes(&self) -> usize {
+        self.encoded.len() + self.land.size_bytes() as usize
+    }
+}
+
 impl<G: Game> RegionView<G> {
+    /// Encodes everything except the land.
+    #[must_use]
+    pub fn into_shared(mut self) -> SharedState {
+        let land = std::mem::take(&mut self.state.land);
+        SharedState { encoded: self.encode(), land }
+    }
+
     /// The state as bytes. Equal states give equal bytes.
     #[must_use]
     #[inline(never)]
@@ -302,18 +325,21 @@ impl<G: Game> Region<G> {
         Self::decode_as(game, bytes, true, None)
     }
 
-    /// Like [`Region::decode_to_upgrade`] for this region's state, but it shares the chunks that the game leaves as
-    /// they are. Encoding a million of them would stall the region for seconds.
+    /// Like [`Region::decode_to_upgrade`] for this region's state. See [`SharedState`].
     pub(crate) fn reloaded(&self, game: Arc<G>) -> Result<Self, DecodeError> {
-        let mut view = self.view();
-        let land = std::mem::take(&mut view.state.land);
-        let mut next = Self::decode_as(game, &view.encode(), true, Some(&land))?;
+        let SharedState { encoded, land } = self.view().into_shared();
+        let mut next = Self::decode_as(game, &encoded, true, Some(&land))?;
         next.world.count_entries_after(&self.world);
         Ok(next)
     }
 
     #[inline(never)]
-    fn decode_as(game: Arc<G>, bytes: &[u8], any_rules: bool, land: Option<&Land>) -> Result<Self, DecodeError> {
+    pub(crate) fn decode_as(
+        game: Arc<G>,
+        bytes: &[u8],
+        any_rules: bool,
+        land: Option<&Land>,
+    ) -> Result<Self, DecodeError> {
         let _running = Running::enter(StoredState(bytes).behaviour());
         let mut state = State::decode(
             Registry { unchanged: game.unchanged_types(StoredState(bytes)), ..Registry::of(&*game) },
@@ -359,12 +385,22 @@ impl<'a> StoredState<'a> {
         Self(bytes)
     }
 
+    fn section(&self, wanted: u64) -> Option<&'a [u8]> {
+        let mut input = Reader::new(self.0.get(MAGIC.len() + size_of_val(&FORMAT) + size_of::<u32>()..)?);
+        let mut sections = std::iter::from_fn(|| next_section(&mut input).ok());
+        sections.find(|(section, _, _)| *section == wanted).map(|(_, _, bytes)| bytes)
+    }
+
+    /// The rules in force, or `None` if they cannot be decoded. It reads only the first section.
+    #[must_use]
+    pub fn rules(&self) -> Option<RulesId> {
+        Some(Core::take(&mut Reader::new(self.section(SECTIONS[0])?)).ok()?.rules())
+    }
+
     /// A resource, or `None` if it is absent or cannot be decoded.
     #[must_use]
     pub fn resource<R: Component>(&self) -> Option<R> {
-        let mut input = Reader::new(self.0.get(MAGIC.len() + size_of_val(&FORMAT) + size_of::<u32>()..)?);
-        let mut sections = std::iter::from_fn(|| next_section(&mut input).ok());
-        let (_, _, bytes) = sections.find(|(section, _, _)| *section == RESOURCES + u64::from(R::TAG))?;
+        let bytes = self.section(RESOURCES + u64::from(R::TAG))?;
         let mut registry = Registry::default();
         registry.add_resource::<R>();
         registry.resource_column(R::TAG).take(RESOURCE_SLOT + 1, false, &mut Reader::new(bytes)).ok()?;

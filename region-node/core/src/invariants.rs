@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_types::{CharacterId, EntityId, ItemId, RegionId, era};
 
 use crate::game::Game;
+use crate::layer::Land;
 use crate::record::{Record, items_of};
 use crate::region::Region;
 use crate::world::state::State;
@@ -189,10 +190,22 @@ fn check_counters(state: &State, entities: &BTreeSet<EntityId>) -> Result<(), In
 impl<G: Game> Region<G> {
     /// Checks everything that always holds between two entries, the game's own rules included.
     pub fn check(&self) -> Result<(), InvariantViolation> {
+        self.check_hashing(&self.world.state)
+    }
+
+    /// Like [`Region::check`], but it does not hash every cell again. No rules can affect that hash.
+    pub(crate) fn check_except_cells(&self) -> Result<(), InvariantViolation> {
+        // The land is the last part of the hashes, and is left out when it is empty.
+        let mut hashed = self.world.state.share();
+        hashed.land = Land::default();
+        self.check_hashing(&hashed)
+    }
+
+    fn check_hashing(&self, hashed: &State) -> Result<(), InvariantViolation> {
         check_rows(&self.world.state)?;
         self.world.check_footprints()?;
         let mut scratch = crate::codec::Writer::new();
-        let full = self.world.state.hashes(true, &mut scratch);
+        let full = hashed.hashes(true, &mut scratch);
         for ((part, incremental), (_, full)) in self.component_hashes().into_iter().zip(full) {
             if incremental != full {
                 return Err(InvariantViolation::Hash { part, incremental, full });

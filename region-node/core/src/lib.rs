@@ -72,7 +72,7 @@ pub use crate::behaviour::{NewerBehaviour, entry_format};
 pub use crate::census::Census;
 pub use crate::chance::SECRET_BYTES;
 pub use crate::channel::PostError;
-pub use crate::checkpoint::{DecodeError, StoredState};
+pub use crate::checkpoint::{DecodeError, SharedState, StoredState};
 pub use crate::codec::{CodecError, Reader, Row, Writer};
 pub use crate::component::{Component, Loader, OnGhosts, Registry};
 pub use crate::context::packing::Packed;
@@ -87,9 +87,7 @@ pub use crate::effects::{
 };
 pub use crate::entity::{AUDIENCE_MAX, Audience, Body, ENTITIES_MAX, Identity, LOOK_MAX_BYTES, POSITION_MAX_M, Spawn};
 pub use crate::game::{Action, ActionName, BadParameters, Entrance, Game, LINGER_DEFAULT_MS, Letter, Order, Refusal};
-pub use crate::ghost::{
-    GHOST_BAND_M, GHOSTS_MAX_BYTES, Ghost, LoggedGhosts, NEIGHBOUR_SILENT_MS, shrink_ghosts, whole_ghosts,
-};
+pub use crate::ghost::{GHOST_BAND_M, GHOSTS_MAX_BYTES, Ghost, LoggedGhosts, NEIGHBOUR_SILENT_MS, WholeBatch};
 pub use crate::goods::{Destruction, GoodsChange, GoodsCounter};
 pub use crate::ground::{Ground, Obstacles, OpenGround, TileGround, WALKER_RADIUS_M, boxes};
 pub use crate::guide::{ActionGuide, EventGuide, Field, Form, Guide, KindGuide, OwnGuide};

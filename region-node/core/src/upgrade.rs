@@ -17,12 +17,13 @@ use marchland_types::limits::TICK_MS;
 use marchland_types::{LogIndex, Tick};
 use prost::Message as _;
 
-use crate::checkpoint::{DecodeError, StoredState};
+use crate::checkpoint::{DecodeError, SharedState, StoredState};
 use crate::codec::Writer;
 use crate::component::Registry;
 use crate::downtime::Downtime;
 use crate::game::Game;
 use crate::invariants;
+use crate::layer::Land;
 use crate::region::{ENTRY_FORMAT, Region};
 use crate::world::state::State;
 
@@ -186,7 +187,7 @@ pub fn try_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<(), Untaken> {
 /// The rules cannot take the state over.
 pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
     catch_panic(|| {
-        let (region, plan) = take_over(game, None, state, game.behaviour(), 0)?;
+        let (region, plan) = take_over(game, None, state, None, game.behaviour(), 0)?;
         try_tick(region).map(|()| plan)
     })
 }
@@ -195,9 +196,10 @@ pub fn preview_rules<G: Game>(game: &Arc<G>, state: &[u8]) -> Result<Vec<PatchIt
 ///
 /// # Errors
 /// The rules cannot take the state over.
-pub fn preview_publish<G: Game>(game: &Arc<G>, running: &G, state: &[u8]) -> Result<Vec<PatchItem>, Untaken> {
+pub fn preview_publish<G: Game>(game: &Arc<G>, running: &G, state: &SharedState) -> Result<Vec<PatchItem>, Untaken> {
+    let SharedState { encoded, land } = state;
     catch_panic(|| {
-        let (region, plan) = take_over(game, Some(running), state, game.oldest_behaviour(), 0)?;
+        let (region, plan) = take_over(game, Some(running), encoded, Some(land), game.oldest_behaviour(), 0)?;
         if let Some((new, running)) = game.succession().zip(running.succession()) {
             new.try_unread(running, &region.world).map_err(Untaken)?;
         }
@@ -212,7 +214,7 @@ pub fn preview_publish<G: Game>(game: &Arc<G>, running: &G, state: &[u8]) -> Res
 /// The rules cannot take the state over.
 pub fn upgrade_state<G: Game>(game: &Arc<G>, state: &[u8], seed: u64) -> Result<Vec<u8>, Untaken> {
     catch_panic(|| {
-        let (region, _) = take_over(game, None, state, game.behaviour(), seed)?;
+        let (region, _) = take_over(game, None, state, None, game.behaviour(), seed)?;
         let upgraded = region.view().encode();
         try_tick(region).map(|()| upgraded)
     })
@@ -229,11 +231,12 @@ fn take_over<G: Game>(
     game: &Arc<G>,
     running: Option<&G>,
     state: &[u8],
+    shared_land: Option<&Land>,
     behaviour_min: u32,
     seed: u64,
 ) -> Result<(Region<G>, Vec<PatchItem>), Untaken> {
     game.accepts(StoredState(state)).map_err(Untaken)?;
-    let read = Region::decode_to_upgrade(game.clone(), state);
+    let read = Region::decode_as(game.clone(), state, true, shared_land);
     if let Err(DecodeError::Parameters(reason)) = read {
         return Err(Untaken(reason.0));
     }
@@ -244,7 +247,7 @@ fn take_over<G: Game>(
     for entry in [order_rules(own, false), activate_rules_at(own, behaviour_min, 0, None, seed)] {
         apply_whole(&mut region, &entry)?;
     }
-    region.check().map_err(|wrong| Untaken(format!("the world is not one of theirs: {wrong}")))?;
+    region.check_except_cells().map_err(|wrong| Untaken(format!("the world is not one of theirs: {wrong}")))?;
     Ok((region, plan))
 }
 

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use marchland_proto::patch::PatchItem;
 use marchland_raft::{Entry, Payload};
 use marchland_region_core::{Game, RulesId, preview_publish, rules_given_by};
@@ -69,10 +68,10 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         let game = library.loaded(rules)?.downcast::<G>().ok()?;
         let state = async {
             let (view, _) = self.run(|replica| replica.view()).await?;
-            self.in_background(move || Bytes::from(view.encode())).await
+            self.run_aside(X::submit_trial, move || view.into_shared()).await
         };
         Some(match state.await {
-            Ok(state) => self.run_trial(state.len(), move || preview_publish(&game, &running, &state)).await,
+            Ok(state) => self.run_trial(state.size_bytes(), move || preview_publish(&game, &running, &state)).await,
             Err(fault) => Err(fault.reason),
         })
     }

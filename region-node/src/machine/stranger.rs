@@ -136,7 +136,9 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
             self.outlets.rules.send_modify(|rules| rules.refused = Some(reason.clone()));
             return Err(self.fault(reason));
         }
-        let region = Region::decode_to_upgrade(self.game(), &bytes).map_err(|error| self.fault(error))?;
+        let game = self.game();
+        let region = self.decode(&bytes, move |bytes| Region::decode_to_upgrade(game, bytes)).await?;
+        let region = region.map_err(|error| self.fault(error))?;
         self.run(move |replica| replica.supersede(region, applied)).await
     }
 
@@ -156,7 +158,9 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         if let Err(reason) = self.tries(bytes.clone()).await {
             return self.leave_off(facts.rules, applied, Some(reason)).await;
         }
-        let region = Region::decode(self.game(), &bytes).map_err(|error| self.fault(error))?;
+        let game = self.game();
+        let region = self.decode(&bytes, move |bytes| Region::decode(game, bytes)).await?;
+        let region = region.map_err(|error| self.fault(error))?;
         *lock(&self.halted) = None;
         self.run(move |replica| replica.supersede(region, applied)).await
     }
@@ -173,7 +177,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
         self.run_trial(bytes.len(), move || preview_rules(&game, &bytes))
     }
 
-    /// Checkpoints and later trials share the background worker, so a trial that has timed out must not occupy it.
+    /// All trials share one worker, so a trial that has timed out must not occupy it.
     pub(super) fn run_trial(
         &self,
         state_bytes: usize,
@@ -195,7 +199,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
                 let _ = done.send(tried);
             }
         };
-        let submitted = self.executor.submit_background(self.group, Box::new(job));
+        let submitted = self.executor.submit_trial(self.group, Box::new(job));
         let executor = self.executor.clone();
         Box::pin(async move {
             submitted.map_err(|error| error.to_string())?;
@@ -205,7 +209,7 @@ impl<G: Game, D: Disk, X: Executor> RegionMachine<G, D, X> {
             // The lock keeps the worker from starting another job, which would be abandoned instead.
             let is_running = lock(&is_running);
             if *is_running {
-                executor.abandon_background();
+                executor.abandon_trial();
             }
             Err(format!("the trial of the new rules did not finish within {} s", within.as_secs()))
         })

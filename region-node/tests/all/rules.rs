@@ -32,6 +32,8 @@ static TAKEOVERS: AtomicUsize = AtomicUsize::new(0);
 /// A takeover by rules of this version waits at [`GATE`] twice: when it begins, and before it ends.
 const SLOW: u64 = 15;
 static GATE: Barrier = Barrier::new(2);
+/// Rules of this version panic if they load a state on a thread of the runtime.
+const WATCHED: u64 = 16;
 
 /// The version of its rules, and the only behaviour that it runs.
 struct Hamlet(u64, u32);
@@ -58,6 +60,7 @@ impl Game for Hamlet {
     fn components(&self, _: &mut Registry) {}
 
     fn ground(&self, _: &[u8]) -> Result<OpenGround, BadParameters> {
+        assert!(self.0 != WATCHED || tokio::runtime::Handle::try_current().is_err(), "it blocks the runtime");
         Ok(OpenGround::new(100.0))
     }
 
@@ -238,7 +241,7 @@ async fn upgraded_replica(rules: u64, executor: &ThreadExecutor) -> Arc<Replica>
 }
 
 #[tokio::test]
-async fn a_trial_that_runs_too_long_delays_no_other_background_job() {
+async fn a_trial_that_runs_too_long_delays_no_later_one() {
     let executor = ThreadExecutor::start(1).unwrap();
     let mut trial = upgraded_replica(SLOW, &executor).await.try_rules(None);
     assert!(futures::poll!(&mut trial).is_pending());
@@ -248,7 +251,7 @@ async fn a_trial_that_runs_too_long_delays_no_other_background_job() {
 
     let (done, result) = std::sync::mpsc::sync_channel(1);
     let next_job = Box::new(move || done.send(()).unwrap());
-    executor.submit_background(GroupId::region(WorldId(1), RegionId(2)), next_job).unwrap();
+    executor.submit_trial(GroupId::region(WorldId(1), RegionId(2)), next_job).unwrap();
     assert_eq!(result.recv_timeout(Duration::from_secs(60)), Ok(()));
     GATE.wait();
 }
@@ -259,7 +262,7 @@ async fn a_trial_that_times_out_in_the_queue_never_runs() {
     let new = upgraded_replica(COUNTED, &executor).await;
     let (release, released) = std::sync::mpsc::sync_channel(1);
     let slow_job = Box::new(move || released.recv().unwrap());
-    executor.submit_background(GroupId::region(WorldId(1), RegionId(2)), slow_job).unwrap();
+    executor.submit_trial(GroupId::region(WorldId(1), RegionId(2)), slow_job).unwrap();
     tokio::time::pause();
     let reason = new.clone().try_rules(None).await.unwrap_err();
     assert_eq!(reason, "the trial of the new rules did not finish within 4 s");
@@ -268,6 +271,33 @@ async fn a_trial_that_times_out_in_the_queue_never_runs() {
     release.send(()).unwrap();
     new.try_rules(None).await.unwrap();
     assert_eq!(TAKEOVERS.load(Ordering::Relaxed), 1);
+}
+
+#[tokio::test]
+async fn a_trial_does_not_wait_for_a_checkpoint() {
+    let executor = ThreadExecutor::start(1).unwrap();
+    let new = upgraded_replica(2, &executor).await;
+    let (release, released) = std::sync::mpsc::sync_channel(1);
+    let checkpoint = Box::new(move || released.recv().unwrap());
+    executor.submit_background(GroupId::region(WorldId(1), RegionId(2)), checkpoint).unwrap();
+    new.try_rules(None).await.unwrap();
+    release.send(()).unwrap();
+}
+
+#[tokio::test]
+async fn no_state_is_decoded_on_the_runtime() {
+    let (mut log, disk) = (Log::new(), SimDisk::new(1));
+    let old = replica(&SimDisk::new(2), 1);
+    old.restored().await.unwrap();
+    old.apply(log.entries(1)).await.unwrap();
+    old.apply(log.order(WATCHED, false)).await.unwrap();
+    let new = replica(&disk, WATCHED);
+    new.install(old.snapshot().await.unwrap()).await.unwrap();
+    new.apply(log.order(WATCHED, true)).await.unwrap();
+    let peer = replica(&disk, WATCHED);
+    peer.restored().await.unwrap();
+    peer.install(new.snapshot().await.unwrap()).await.unwrap();
+    assert_eq!((peer.fit(), state(&peer)), (Fit::Fits, Some(WATCHED)));
 }
 
 #[tokio::test]

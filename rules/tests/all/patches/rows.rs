@@ -24,7 +24,7 @@ fn a_publish_compares_a_table_that_is_too_large_to_be_recorded() {
     };
     let running = rules("old");
     let country = Country::with_behaviour(running.clone(), &[], [1, 1], [[0.0; 2], [200.0; 2]], running.behaviour());
-    let items = preview_publish(&rules("new"), &running, &country.region(1).view().encode()).unwrap();
+    let items = preview_publish(&rules("new"), &running, &country.region(1).view().into_shared()).unwrap();
     let before = "a".repeat(40);
     let expected = format!("row 7 of tales.csv: changed\n    text: …{before}old -> …{before}new\n");
     assert_eq!(Patch::from_iter(items).to_string(), expected);

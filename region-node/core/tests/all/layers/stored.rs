@@ -5,7 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_region_core::testing::Quarry;
 use marchland_region_core::{
-    BLOCKS_ALL, CellError, CellValue, DecodeError, Layer, OCCUPANCY, Packed, Plot, Region, state_facts, try_rules,
+    BLOCKS_ALL, CellError, CellValue, DecodeError, Layer, OCCUPANCY, Packed, Plot, Region, RulesId, StoredState,
+    preview_publish, state_facts, try_rules,
 };
 
 use super::{Mine, OPEN, PARK, Play};
@@ -109,8 +110,23 @@ fn a_patch_that_rejects_a_stored_value_is_refused_until_no_cell_has_it() {
     let refused = Region::decode_to_upgrade(strict.clone(), &play.region.view().encode()).err();
     let cause = CellError::BadValue { layer: "signs", reason: "signs must be blank".into() };
     assert_eq!(refused, Some(DecodeError::Cell(cause)));
+    let publish = |play: &Play| preview_publish(&strict, play.region.game(), &play.region.view().into_shared());
+    assert!(publish(&play).unwrap_err().0.contains("signs must be blank"));
     play.set(SIGNS, [16, 16], b"");
     assert_eq!(try_rules(&strict, &play.region.view().encode()), Ok(()));
+    assert_eq!(publish(&play), Ok(Vec::new()));
+}
+
+#[test]
+fn the_trial_of_a_publish_leaves_the_shared_land_as_it_is() {
+    let game = Mine::new();
+    let blanking = Arc::new(game.patched(|game| game.layers[1].load = Arc::new(|_: &[u8]| Ok(CellValue::default()))));
+    let mut play = Play::new(game.clone());
+    play.set(SIGNS, [16, 16], b"hut");
+    let before = play.region.view().encode();
+    assert_eq!(StoredState::new(&before).rules(), Some(RulesId::of(&game)));
+    assert_eq!(preview_publish(&blanking, &game, &play.region.view().into_shared()), Ok(Vec::new()));
+    assert_eq!((play.stored(SIGNS, [16, 16]), play.region.view().encode()), (b"hut".to_vec(), before));
 }
 
 #[test]
@@ -122,6 +138,7 @@ fn a_patch_cannot_change_the_grid_of_stored_chunks() {
     play.tick();
     let refused = try_rules(&finer, &play.region.view().encode()).unwrap_err();
     assert_eq!(refused.0, "the map has stored layers with cells of 4 m, so its cells cannot change to 2 m");
+    assert_eq!(preview_publish(&finer, play.region.game(), &play.region.view().into_shared()), Err(refused));
 }
 
 #[test]
