@@ -9,7 +9,7 @@ use marchland_proto::cluster::{
     NodeToEdge,
 };
 use marchland_proto::patch::PatchItem;
-use marchland_proto::storage::{AdminOrder, Area, ChannelAck, ChannelMessage, GhostBatch};
+use marchland_proto::storage::{AdminOrder, Area, ChannelAck, ChannelMessage};
 use marchland_raft::{BoxFuture, MachineFault, Snapshot};
 use marchland_region_core::service::KeptCounts;
 use marchland_region_core::{Census, RulesId};
@@ -82,6 +82,8 @@ pub struct RegionFacts {
     pub failed_work: Option<String>,
     /// Describes the characters that could not be loaded here.
     pub locked_out: Option<String>,
+    /// The region for which the read-only land waits after a recovery.
+    pub awaited_by_repair: Option<GroupId>,
 }
 
 /// An entry that was skipped, as every replica remembers it.
@@ -162,7 +164,7 @@ pub trait RegionPort: Send + Sync + 'static {
 
     /// What a neighbour shows: goes into the next tick, unless a newer one comes before. `players`: who plays there. An
     /// error: this node does not own the region, and who does as far as is known.
-    fn shown(&self, ghosts: GhostBatch, players: Vec<EdgePlayers>) -> Result<(), Option<ReplicaId>>;
+    fn shown(&self, ghosts: crate::ReceivedGhosts, players: Vec<EdgePlayers>) -> Result<(), Option<ReplicaId>>;
 
     /// Runs an admin command, and resolves when its tick is committed. Without `since`, it only returns the tick to
     /// pass there. `None` if this replica is not the owner or the commit takes too long: the command may still run, and

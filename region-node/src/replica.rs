@@ -359,6 +359,7 @@ impl<G: Game> Replica<G> {
             kept: self.region.game().kept(world),
             failed_work: self.region.game().failed_work(world).or_else(|| world.failed_generation()),
             locked_out: world.describe_locked_out(),
+            awaited_by_repair: world.awaited_by_repair(),
             tick: world.tick(),
             ticked_at: self.ticked_at,
             ticks: self.results.ticks.count(),

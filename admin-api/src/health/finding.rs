@@ -436,6 +436,11 @@ pub enum Finding {
         /// What has failed in the first of them, and why.
         detail: String,
     },
+    /// No cell can be changed or generated, because the repair after a recovery has not ended.
+    LandReadOnly {
+        /// The name of the region that has not done its part.
+        waits_for: String,
+    },
     /// A handler of the game keeps failing.
     HandlerFails {
         /// Its last failure, with its name, and for a script the file and the line.
@@ -579,6 +584,7 @@ impl Finding {
             | Self::ServicesLackRules { .. }
             | Self::MessagesFailed { .. }
             | Self::WorkFailed { .. }
+            | Self::LandReadOnly { .. }
             | Self::HandlerFails { .. }
             | Self::LockedOut { .. }
             | Self::UnclaimedGoods

@@ -125,6 +125,7 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::WorkFailed => Some(Finding::WorkFailed { groups: trouble.name, detail: trouble.detail }),
         TroubleKind::HandlerFails => Some(Finding::HandlerFails { subject: trouble.name, detail: trouble.detail }),
         TroubleKind::LockedOut => Some(Finding::LockedOut { groups: trouble.name, detail: trouble.detail }),
+        TroubleKind::LandReadOnly => Some(Finding::LandReadOnly { waits_for: trouble.detail }),
         TroubleKind::UnclaimedGoods => Some(Finding::UnclaimedGoods),
         TroubleKind::TaskFails => Some(Finding::TaskFails { task: trouble.name, reason: trouble.detail }),
         TroubleKind::Backup => Some(Finding::BackupFails { reason: trouble.detail }),

@@ -106,6 +106,16 @@ fn a_cut_view_is_one_notice_for_each_limit_and_the_world_is_well() {
 }
 
 #[test]
+fn read_only_land_is_a_risk_that_names_the_region_that_it_waits_for() {
+    let (kind, detail) = (TroubleKind::LandReadOnly.into(), "region(1,4)".to_owned());
+    let found =
+        health(|node| node.troubles = vec![Trouble { kind, name: "region(1,1)".into(), detail: detail.clone() }]);
+    let [finding] = &found.findings[..] else { panic!("{found:?}") };
+    assert!(!found.well && finding.cause.starts_with("all land is read-only until region(1,4) "), "{found:?}");
+    assert!(finding.remedy.starts_with("Get region(1,4) running"), "{found:?}");
+}
+
+#[test]
 fn edges_and_operators_are_judged_by_what_the_nodes_have_seen() {
     let edge = |run, ago_s, is_last| {
         let facts = NodeFacts { groups: Vec::new(), ..well(1000) };

@@ -3530,6 +3530,8 @@ pub enum TroubleKind {
     ErasedDataRemains = 20,
     /// a limit keeps entities or walls from players
     ViewCut = 21,
+    /// the repair of the land after a recovery waits for a region
+    LandReadOnly = 22,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3560,6 +3562,7 @@ impl TroubleKind {
             Self::NotRenewed => "TROUBLE_KIND_NOT_RENEWED",
             Self::ErasedDataRemains => "TROUBLE_KIND_ERASED_DATA_REMAINS",
             Self::ViewCut => "TROUBLE_KIND_VIEW_CUT",
+            Self::LandReadOnly => "TROUBLE_KIND_LAND_READ_ONLY",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3587,6 +3590,7 @@ impl TroubleKind {
             "TROUBLE_KIND_NOT_RENEWED" => Some(Self::NotRenewed),
             "TROUBLE_KIND_ERASED_DATA_REMAINS" => Some(Self::ErasedDataRemains),
             "TROUBLE_KIND_VIEW_CUT" => Some(Self::ViewCut),
+            "TROUBLE_KIND_LAND_READ_ONLY" => Some(Self::LandReadOnly),
             _ => None,
         }
     }

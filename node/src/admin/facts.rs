@@ -99,6 +99,8 @@ impl<C: Clock> NodeAdmin<C> {
         let mut all = self.failures.troubles();
         all.extend(self.in_led_regions(groups, TroubleKind::WorkFailed, |facts| facts.failed_work));
         all.extend(self.in_led_regions(groups, TroubleKind::LockedOut, |facts| facts.locked_out));
+        let awaited = |facts: RegionFacts| facts.awaited_by_repair.map(|group| group.to_string());
+        all.extend(self.in_led_regions(groups, TroubleKind::LandReadOnly, awaited));
         if self.services.with_unclaimed_goods().into_iter().any(|id| leads(groups, id)) {
             all.push(Trouble { kind: TroubleKind::UnclaimedGoods.into(), ..Trouble::default() });
         }

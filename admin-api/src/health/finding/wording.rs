@@ -80,6 +80,7 @@ impl Finding {
             Self::MixedRules { .. } => "regions run different rules".into(),
             Self::ServicesLackRules { groups } => format!("no node has the rules of {groups}"),
             Self::WorkFailed { .. } => "failed hooks, timers or map objects are waiting for a fix".into(),
+            Self::LandReadOnly { .. } => "the land is read-only".into(),
             Self::HandlerFails { .. } => "a handler keeps failing".into(),
             Self::LockedOut { .. } => "characters cannot be loaded".into(),
             Self::UnclaimedGoods => "goods are unclaimed".into(),
@@ -219,6 +220,9 @@ impl Finding {
             }
             Self::WorkFailed { groups, detail } | Self::LockedOut { groups, detail } => {
                 format!("in {groups}, {detail}")
+            }
+            Self::LandReadOnly { waits_for } => {
+                format!("all land is read-only until {waits_for} has done its part of the repair after a recovery")
             }
             Self::HandlerFails { detail, .. } => detail.clone(),
             Self::UnclaimedGoods => "a patch has removed the entity or the plugin that held some goods".into(),
@@ -455,6 +459,10 @@ impl Finding {
                  world. The work then runs again by itself, except for hooks that belong to their moment."
                     .into()
             }
+            Self::LandReadOnly { waits_for } => format!(
+                "Get {waits_for} running: this report lists its problem too, such as a halt. The repair then ends by \
+                 itself. If the region cannot be resumed, restore a backup."
+            ),
             Self::HandlerFails { .. } => {
                 "Fix the rule, and publish it or upgrade the world. If the failure is expected, refuse instead.".into()
             }

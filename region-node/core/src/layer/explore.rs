@@ -121,7 +121,7 @@ impl World {
         if self.land_bytes() >= LAND_MAX_BYTES {
             return Some(format!("no more land is generated: {}", CellError::Full));
         }
-        if let cause @ Some(_) = self.unread_land().or_else(|| self.overdue_repair()) {
+        if let cause @ Some(_) = self.unread_land() {
             return cause;
         }
         let failed = self.failed_plots()?.keys();

@@ -27,6 +27,8 @@ use crate::world::World;
 const REPEAT_TICKS: u64 = 5;
 /// Health checks report a repair that takes longer.
 const OVERDUE_TICKS: u64 = 200;
+/// The notices of about five seconds.
+const SILENT_AFTER_MESSAGES: usize = 20;
 
 /// A resource, which exists until the repair has ended. The region writes and generates nothing meanwhile.
 #[derive(Clone, Default)]
@@ -160,14 +162,23 @@ impl World {
         }
     }
 
-    /// Says what an overdue repair waits for, for health checks.
-    pub(crate) fn overdue_repair(&self) -> Option<String> {
+    /// The region that keeps the land read-only after a recovery, once that has lasted too long. For health checks.
+    #[must_use]
+    pub fn awaited_by_repair(&self) -> Option<GroupId> {
         let repair = self.resource::<Repair>()?;
-        if self.region() != FOUNDER || repair.ticks < OVERDUE_TICKS {
+        if repair.ticks < OVERDUE_TICKS {
             return None;
         }
-        let awaited = repair.awaited().next()?;
-        Some(format!("all land is read-only until region {awaited} has done its part of the repair after a recovery"))
+        let group_of = |region| GroupId::region(self.world(), RegionId(region));
+        let unacknowledged = |group: &GroupId| self.state.channels.waiting(*group);
+        if self.region() == FOUNDER {
+            // The others may only be waiting to give their ground to the one that takes no polls.
+            return repair.awaited().map(group_of).max_by_key(unacknowledged);
+        }
+        // A founder that runs knows better which region is late.
+        let founder = group_of(FOUNDER.0);
+        let is_silent = unacknowledged(&founder) >= SILENT_AFTER_MESSAGES || !self.fits_plots(founder, Urgency::Prompt);
+        is_silent.then_some(founder)
     }
 }
 

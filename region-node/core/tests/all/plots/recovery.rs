@@ -99,6 +99,25 @@ fn a_copy_replaces_an_older_original_and_a_channel_that_is_far_ahead_continues()
     assert_eq!(shire.sign(2, BORDER), Some(&[139][..]));
 }
 
+fn awaited(shire: &Shire) -> [Option<GroupId>; 3] {
+    [1, 2, 3].map(|region| shire.world(region).awaited_by_repair())
+}
+
+#[test]
+fn an_overdue_repair_names_the_region_that_has_stopped() {
+    let [one, two, three] = [1, 2, 3].map(|region| Some(group(region)));
+    for (stopped, expected) in [(1, [None, one, one]), (2, [two, None, None]), (3, [three, None, None])] {
+        let mut shire = Shire::new(Estate::new(), 3, 1);
+        let earlier = shire.country.copy();
+        shire.country.recover(earlier, &[]);
+        shire.country.stop(stopped, true);
+        shire.country.ticks(190);
+        assert_eq!(awaited(&shire), [None; 3]);
+        shire.country.ticks(20);
+        assert_eq!(awaited(&shire), expected);
+    }
+}
+
 #[test]
 fn a_move_whose_deeds_are_lost_is_repaired_with_a_spare_and_a_pooled_region() {
     let mut shire = Shire::new(Estate::new(), 3, 1);
@@ -116,12 +135,12 @@ fn a_move_whose_deeds_are_lost_is_repaired_with_a_spare_and_a_pooled_region() {
 
     shire.country.stop(4, true);
     shire.country.ticks(200);
-    assert!(shire.world(1).failed_generation().unwrap().contains("until region 4 has done its part"));
+    assert_eq!(awaited(&shire), [Some(group(4)), None, None]);
     assert!((1..=3).all(|region| !shire.world(region).holds(Plot { x: 11, z: 1 })));
     shire.country.stop(4, false);
     shire.country.ticks(20);
     assert_eq!(shire.country.layer_faults(), [""; 0]);
-    assert_eq!((shire.world(1).failed_generation(), shire.sign(2, [44, 5])), (None, Some(&b"copied"[..])));
+    assert_eq!((awaited(&shire), shire.sign(2, [44, 5])), ([None; 3], Some(&b"copied"[..])));
     assert_eq!(shire.write(2, [60, 60], [1, 1], b"unexplored"), 1);
 }
 
