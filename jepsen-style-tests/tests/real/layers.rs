@@ -64,12 +64,33 @@ async fn is_unchanged(desk: &Desk<'_>, cluster: &Cluster, cells: &[String; 2], a
     Ok(())
 }
 
-pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
+async fn with_pits(demo: &Scene) -> anyhow::Result<Scene> {
     let game = demo.folder.join("pits");
     std::fs::create_dir_all(game.join("rules"))?;
     std::fs::write(game.join("marchland.toml"), "name = \"pits\"\n")?;
     std::fs::write(game.join("rules/main.gd"), RULES)?;
-    let scene = &with_server_of(demo, &game).await?;
+    with_server_of(demo, &game).await
+}
+
+/// Digs and builds across the border, and returns the two cells of the survey. `fresh` is how they were before.
+async fn edit_border(desk: &Desk<'_>, cluster: &Cluster, fresh: &[String; 2]) -> anyhow::Result<[String; 2]> {
+    call(desk, 1, r#"dig {"x":257,"y":80,"length":32}"#).await?;
+    call(desk, 1, r#"build {"x":254,"y":100}"#).await?;
+    let cells = [
+        fresh[0].replace("depth 0, hut false", "depth 1, hut false"),
+        fresh[1].replace("depth 0, hut false", "depth 1, hut true"),
+    ];
+    cluster.until("the loan has returned", async || Ok(survey(desk).await? == cells)).await?;
+    Ok(cells)
+}
+
+async fn border_is_editable(desk: &Desk<'_>) -> anyhow::Result<()> {
+    call(desk, 1, r#"dig {"x":257,"y":100,"length":1}"#).await?;
+    desk.refuses(r#"call build {"x":257,"y":102} --region 2"#, "that place is taken").await
+}
+
+pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
+    let scene = &with_pits(demo).await?;
     let mut cluster = scene.cluster(&["--grid", "2x1"])?;
     let desk = Desk::of(scene, &cluster);
     cluster.start().await?;
@@ -86,13 +107,7 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
             call(&desk, 1, &format!(r#"dig {{"x":{x},"y":{y},"length":64}}"#)).await?;
         }
     }
-    call(&desk, 1, r#"dig {"x":257,"y":80,"length":32}"#).await?;
-    call(&desk, 1, r#"build {"x":254,"y":100}"#).await?;
-    let cells = [
-        fresh[0].replace("depth 0, hut false", "depth 1, hut false"),
-        fresh[1].replace("depth 0, hut false", "depth 1, hut true"),
-    ];
-    cluster.until("the loan has returned", async || Ok(survey(&desk).await? == cells)).await?;
+    let cells = edit_border(&desk, &cluster, &fresh).await?;
     let first = desk.admin("backup --out ~/backups").await?;
 
     let leader = cluster.leader(REGION).await?;
@@ -116,8 +131,31 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
     desk.run("restore --from ~/backups --data ~/cluster").await?;
     cluster.start().await?;
     is_unchanged(&desk, &cluster, &cells, "a restore").await?;
-    call(&desk, 1, r#"dig {"x":257,"y":100,"length":1}"#).await?;
-    desk.refuses(r#"call build {"x":257,"y":102} --region 2"#, "that place is taken").await?;
+    border_is_editable(&desk).await?;
     cluster.stop().await?;
     Ok(Outcome::Shown(format!("pits and a hut across a border; {new_bytes} of {bytes} bytes of a backup were new")))
+}
+
+pub async fn recover(demo: &Scene) -> anyhow::Result<Outcome> {
+    let scene = &with_pits(demo).await?;
+    let mut cluster = scene.cluster(&["--grid", "2x1"])?;
+    let desk = Desk::of(scene, &cluster);
+    cluster.start_by_hand().await?;
+    let fresh = survey(&desk).await?;
+    call(&desk, 1, r#"dig {"x":48,"y":100,"length":1}"#).await?;
+    let cells = edit_border(&desk, &cluster, &fresh).await?;
+    // A sound verdict shows that the survivor has all edits.
+    is_unchanged(&desk, &cluster, &cells, "the edits").await?;
+    for node in [2, 3, 1] {
+        cluster.kill_node(node).await?;
+    }
+    desk.run("recover --config ~/cluster/node-1/node.toml --accept-loss").await?;
+    cluster.start_node(1)?;
+    desk.until_well(&cluster, 1).await?;
+    let is_repaired = async || Ok(cluster.verify().await.is_ok_and(|verdict| verdict.sound()));
+    cluster.until("the land is repaired", is_repaired).await?;
+    is_unchanged(&desk, &cluster, &cells, "a recovery").await?;
+    border_is_editable(&desk).await?;
+    cluster.stop_node(1).await?;
+    Ok(Outcome::Shown("a pit and a hut across a border, whose land can be edited again".into()))
 }

@@ -222,6 +222,9 @@ const TESTS: &[Test] = &[
     shared(Soak, "layer_edits: cells survive a kill, a split, a merge and a restore", |scene| {
         Box::pin(layers::run(scene))
     }),
+    shared(Soak, "layer_recovery: the land is repaired after a recovery from one node", |scene| {
+        Box::pin(layers::recover(scene))
+    }),
     shared(Gate, "stored_maps: a stored world keeps its doors, and who is in the inn", |scene| {
         Box::pin(stored::maps(scene))
     }),
