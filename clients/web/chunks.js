@@ -115,17 +115,36 @@ export class ChunkStore {
       throw new Error(`the grid has ${side} cells of ${cellM} m in a plot`);
     }
     const before = this.#layout;
-    if (!before || identityOf(before) !== identityOf(layout)) {
+    const names = new Map(layers.map(({ code, name }) => [code, name]));
+    if (!before || before.id !== layout.id || before.side !== side || before.cell_m !== cellM) {
       this.clear();
       this.blocksRevision++;
     } else if (before.revision !== layout.revision) {
-      for (const chunk of this.#plots.values().flatMap(({ chunks }) => chunks.values())) chunk.version = 0;
+      this.#revise(names);
+      this.blocksRevision++;
     }
     this.#layout = layout;
-    this.#names = new Map(layers.map(({ code, name }) => [code, name]));
+    this.#names = names;
     this.codes = new Map(layers.filter(({ code }) => code !== OCCUPANCY).map(({ code, name }) => [name, code]));
     this.cellM = cellM;
     this.side = side;
+  }
+
+  /**
+   * Unloads the layers that a patch has removed or renamed. Any version replaces the other chunks.
+   * @param {Map<number, string>} names
+   */
+  #revise(names) {
+    for (const plot of this.#plots.values()) {
+      for (const [code, chunk] of plot.chunks) {
+        if (names.get(code) === this.#names.get(code)) {
+          chunk.version = 0;
+        } else {
+          plot.chunks.delete(code);
+          this.#noteChunk('chunkUnloaded', plot, code);
+        }
+      }
+    }
   }
 
   /** @param {client_PlotWindow} window */
@@ -187,9 +206,6 @@ export class ChunkStore {
 }
 
 const keyOf = (/** @type {{ x: number, z: number }} */ { x, z }) => z * KEY_STRIDE + x;
-
-/** @type {(layout: client_LayerLayout) => string} chunks of one layout fit another with the same result */
-const identityOf = ({ id, side, cell_m: cellM, layers }) => JSON.stringify([id, side, cellM, layers]);
 
 /** @type {(value: client_CellValue) => client_CellValue} a view of the frame's bytes would keep all of them alive */
 const kept = ({ shown, blocks }) => ({ shown: shown.slice(), blocks });

@@ -20,6 +20,7 @@ func _initialize() -> void:
 			_only_one_of_two_terrains_draws_their_transition,
 			_variants_follow_their_probability,
 			_unloading_removes_tiles,
+			_a_publish_with_other_layers_keeps_the_tiles,
 			_tiles_end_at_the_edge_of_the_map,
 			_the_nearest_tiles_come_first,
 			_a_subclass_chooses_tiles,
@@ -163,6 +164,23 @@ func _unloading_removes_tiles() -> void:
 	_view.client = null
 	_kinds.clear()
 	await _check_all("without a client")
+
+
+func _a_publish_with_other_layers_keeps_the_tiles() -> void:
+	await _load_plots()
+	var chunks := _client.world.layers.chunks
+	var with_fog := Quarry.layout(SIDE, 1, 2)
+	with_fog.layout.layers.append(MarchlandMessages.LayerNameMessage.new())
+	with_fog.layout.layers[-1].code = 99
+	with_fog.layout.layers[-1].name = "fog"
+	chunks.apply(with_fog)
+	_check(_view.is_up_to_date(), "no tile is painted again")
+	chunks.apply(Quarry.chunk(Vector2i.ZERO, SIDE, func(_cell: Vector2i) -> int: return 0, 1, 99))
+	await _check_all("with a new layer")
+	var fog := chunks.rectangles(99)
+	chunks.apply(Quarry.layout(SIDE, 1, 3))
+	_check(fog.size() == 1 and chunks.rectangles(99).is_empty(), "a removed layer is unloaded")
+	await _check_all("without that layer")
 
 
 func _tiles_end_at_the_edge_of_the_map() -> void:

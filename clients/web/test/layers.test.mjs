@@ -75,6 +75,18 @@ test('a publish keeps the cells, and another map does not', () => {
   assert.equal(store.cellM, 0);
 });
 
+test('a publish that adds or removes a layer keeps the cells of the others', () => {
+  const { store, apply } = storeWith();
+  apply({ chunks: [uniform(0, 0, 'ROCK', 9), uniform(0, 0, 'GRASS', 1, SOIL), uniform(0, 0, 'GRASS', 1, 0)] });
+  const withFog = layout({ revision: 2 });
+  withFog.layers.push({ code: 99, name: 'fog' });
+  assert.deepEqual(apply({ layout: withFog }), []);
+  assert.equal(store.blocksAt(0, 0), -1);
+  assert.deepEqual(apply({ chunks: [uniform(0, 0, 'GRASS', 1, 99)] }), ['chunk fog 0 0']);
+  assert.deepEqual(apply({ layout: layout({ revision: 3 }) }), ['chunkUnloaded fog 0 0']);
+  assert.deepEqual([store.valueAt('ground', 0, 0), store.blocksAt(0, 0)], [ground('ROCK'), ground('ROCK').blocks]);
+});
+
 test('a mask is known once all layers have arrived', () => {
   const { store, apply } = storeWith();
   apply({ chunks: [uniform(0, -1, 'GRASS', 1), uniform(0, -1, 'GRASS', 1, SOIL)] });

@@ -29,9 +29,9 @@ impl<G: Game> Land for Source<'_, G> {
         });
         let layers = Vec::from_iter(layers);
         // All regions of a map agree on both numbers, so that a client keeps its chunks when it crosses a border.
-        let map = mix(world.instance().map_or(0, |instance| instance.serial), grid.cell_m.to_bits().into());
-        let id = layers.iter().fold(map, |id, layer| hash(mix(id, layer.code.into()), layer.name.as_bytes()));
-        let revision = mix(self.0.rules_version(), self.0.content_hash());
+        let id = mix(world.instance().map_or(0, |instance| instance.serial), grid.cell_m.to_bits().into());
+        let rules = mix(self.0.rules_version(), self.0.content_hash());
+        let revision = layers.iter().fold(rules, |sum, layer| hash(mix(sum, layer.code.into()), layer.name.as_bytes()));
         LayerLayout { id: id as u32, revision: revision as u32, cell_m: grid.cell_m, side: grid.side, layers }
     }
 

@@ -112,6 +112,7 @@ impl ChunkStore {
         if layout.id != self.layout.id || layout.grid() != self.grid {
             *self = Self::default();
         } else if layout.revision != self.layout.revision {
+            self.chunks.retain(|(_, code), _| layout.layers.iter().any(|layer| layer.code == *code));
             self.chunks.values_mut().for_each(|chunk| chunk.version = 0);
         }
         self.grid = layout.grid();

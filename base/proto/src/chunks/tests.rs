@@ -110,6 +110,18 @@ fn a_cell_is_known_with_all_layers_and_until_the_window_leaves_it() {
 }
 
 #[test]
+fn a_patch_discards_only_the_chunks_of_the_layers_that_it_removes() {
+    let mut store = store();
+    let mut with_fog = layout(1, 2);
+    with_fog.layout.as_mut().unwrap().layers.push(LayerName { code: 9, name: "fog".into() });
+    store.apply(false, Some(with_fog)).unwrap();
+    store.apply(false, uniform((KEY.0, 9), 1, 1)).unwrap();
+    assert_eq!(store.chunks().count(), 2);
+    store.apply(false, Some(layout(1, 3))).unwrap();
+    assert_eq!(Vec::from_iter(store.chunks().map(Chunk::key)), [KEY]);
+}
+
+#[test]
 fn malformed_chunks_are_refused() {
     let good = packed(KEY, 9, &Vec::from_iter((0..1024).map(|cell| cell % 3)));
     let bad = [

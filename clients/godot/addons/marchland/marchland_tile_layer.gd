@@ -64,6 +64,7 @@ var _watched: MarchlandChunks
 var _tile_set: TileSet
 var _cells_to_scene := Transform2D.IDENTITY
 var _cell_m := 0.0
+var _code := -1
 var _bounds := _EVERYWHERE
 var _is_stale := true
 
@@ -136,7 +137,7 @@ func _update() -> void:
 		_is_stale = _is_stale or _watched != null
 	elif layers.cell_m != _cell_m or layers.cells_to_scene() != _cells_to_scene:
 		_is_stale = true
-	elif _map_cells() != _bounds:
+	elif _map_cells() != _bounds or layers.chunks.code_of(layer) != _code:
 		_is_stale = true
 	if _is_stale or tile_set != _tile_set:
 		_restart(layers)
@@ -155,6 +156,7 @@ func _restart(layers: MarchlandLayers) -> void:
 	if layers != null:
 		_watched.cleared.connect(_on_cleared)
 		_cell_m = layers.cell_m
+		_code = _watched.code_of(layer)
 		_cells_to_scene = layers.cells_to_scene()
 		_bounds = _map_cells()
 		if _cell_m > 0.0:

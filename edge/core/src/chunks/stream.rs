@@ -159,6 +159,7 @@ impl ChunkStream {
             self.held.clear();
             self.window = None;
         } else if new != old {
+            self.held.retain(|(_, code), _| layout.layers.iter().any(|layer| layer.code == *code));
             self.held.values_mut().for_each(|held| held.is_outdated = true);
         }
         let is_news = if is_full { new.is_some() } else { new != old };

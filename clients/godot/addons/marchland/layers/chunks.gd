@@ -134,15 +134,15 @@ func _take_layout(layout: MarchlandMessages.LayerLayoutMessage) -> bool:
 	var names: Dictionary[int, String] = {}
 	for layer in layout.layers:
 		names[layer.code] = layer.name
-	if layout.id != _layout.id or layout.side != side or layout.cell_m != cell_m or names != _names:
+	if layout.id != _layout.id or layout.side != side or layout.cell_m != cell_m:
 		clear()
-		blocks_revision += 1
 	elif layout.revision != _layout.revision:
-		for at in _plots:
-			for chunk: _Chunk in _plots[at].chunks.values():
-				chunk.version = 0
+		_revise(names)
+	if names != _names:
+		blocks_revision += 1
 	_layout = layout
 	_names = names
+	_codes.clear()
 	for code in names:
 		if code != OCCUPANCY:
 			_codes[names[code]] = code
@@ -152,6 +152,18 @@ func _take_layout(layout: MarchlandMessages.LayerLayoutMessage) -> bool:
 	while 1 << _shift < side:
 		_shift += 1
 	return true
+
+
+## Unloads the layers that a patch has removed or renamed. Any version replaces the other chunks.
+func _revise(names: Dictionary[int, String]) -> void:
+	for at in _plots:
+		var chunks := _plots[at].chunks
+		for code: int in chunks.keys():
+			if code in names and names[code] == _names[code]:
+				chunks[code].version = 0
+			else:
+				chunks.erase(code)
+				unloaded.emit(_names[code], _cells_of(at))
 
 
 func _keep(window: Rect2i) -> void:
