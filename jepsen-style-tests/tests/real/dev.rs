@@ -4,7 +4,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use marchland_admin::client::ask_all;
+use marchland_admin::health::Finding;
 use marchland_jepsen::cluster::{ReadyFile, free_base_port, signal};
+use marchland_region_core::Pcg;
 use tokio::process::Child;
 
 use crate::scene::{Outcome, Scene};
@@ -22,6 +25,19 @@ func fence(ctx: Ctx, who: Entity) -> void:
 		post.size = Vector2(0.1, 0.1)
 		ctx.spawn(ctx.position(who) + Vector2(i * 0.01, 1), post)
 ";
+
+/// A map of random walls. They take 148 KiB, and cannot be compressed.
+fn maze() -> String {
+    const SIDE: u32 = 1100;
+    let mut random = Pcg::new(1, 0);
+    let tiles = Vec::from_iter((0..SIDE * SIDE).map(|_| ["0", "1"][random.below(2) as usize])).join(",");
+    format!(
+        r#"<map orientation="orthogonal" width="{SIDE}" height="{SIDE}" tilewidth="16" tileheight="16">
+ <tileset firstgid="1" name="rock" tilewidth="16" tileheight="16" tilecount="1" columns="0"><tile id="0"/></tileset>
+ <layer name="solid" width="{SIDE}" height="{SIDE}"><data encoding="csv">{tiles}</data></layer>
+</map>"#
+    )
+}
 
 /// Returns the game's folder.
 async fn new_game(scene: &Scene) -> anyhow::Result<PathBuf> {
@@ -46,13 +62,21 @@ async fn stop(mut dev: Child) -> anyhow::Result<()> {
 pub async fn cut_view(scene: &Scene) -> anyhow::Result<Outcome> {
     let (game, output) = (new_game(scene).await?, scene.folder.join("dev.log"));
     std::fs::write(game.join("rules/posts.gd"), POSTS)?;
+    std::fs::write(game.join("content/maze.tmx"), maze())?;
     let dev = start(scene, &game, &output, &["--bots", "1"])?;
-    let has_warned = async || Ok(std::fs::read_to_string(&output)?.contains("warning: a player has more than 256"));
-    scene.cluster(&[])?.until("dev warns of the placed walls", has_warned).await?;
+    let cluster = scene.cluster(&[])?;
+    for warning in ["warning: a player has more than 256", "warning: the walls of \"maze\" exceed 128 KiB"] {
+        let has_warned = async || Ok(std::fs::read_to_string(&output)?.contains(warning));
+        cluster.until(&format!("dev prints {warning:?}"), has_warned).await?;
+    }
+    let notices = ask_all(&cluster.admin()?).await.health().notices;
+    let maps =
+        notices.iter().filter(|it| matches!(&it.finding, Finding::ViewCut { limit, .. } if limit == "map_walls"));
+    ensure!(maps.count() == 1, "`health` must name the maze, and no other map: {notices:?}");
     stop(dev).await?;
     let printed = std::fs::read_to_string(&output)?;
     ensure!(!printed.contains("visible_max"), "still entities have cut the view: {printed}");
-    Ok(Outcome::Shown("300 placed walls were reported, and did not count as moving entities".into()))
+    Ok(Outcome::Shown("300 placed walls and a maze were reported, and no limit of moving entities".into()))
 }
 
 pub async fn saved_during_an_outage(scene: &Scene) -> anyhow::Result<Outcome> {
