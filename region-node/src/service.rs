@@ -25,6 +25,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::RoutesBuilder;
 use tonic::{Request, Response, Status, Streaming};
 
+use crate::ghosts::ReceivedGhosts;
 use crate::hub::EDGE_BATCHES_MAX;
 use crate::port::{DeliverOutcome, EdgeId, RegionPort};
 
@@ -192,7 +193,7 @@ impl RegionsService {
             return Err(Status::permission_denied(format!("{peer} is not a shard of world {}", group.world())));
         }
         let shown = match (self.region(group), post.batch) {
-            (Some(region), Some(batch)) => region.shown(batch, post.players),
+            (Some(region), Some(batch)) => region.shown(ReceivedGhosts::Remote(batch), post.players),
             (None, _) => Err(self.host_of(group)),
             (Some(_), None) => return Err(Status::invalid_argument("the post has no ghost batch")),
         };

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use futures::{Stream, StreamExt};
 use marchland_proto::cluster::regions_client::RegionsClient;
-use marchland_proto::cluster::{GhostAnswer, GhostPost, GhostRequest};
+use marchland_proto::cluster::{GhostAnswer, GhostRequest};
 use marchland_proto::net::{ClusterClient, Transport};
 use marchland_raft::{AddressBook, RaftNode};
-use marchland_region::{GhostPosts, RegionsService, SentGhosts};
+use marchland_region::{GhostPosts, ReceivedGhosts, RegionsService, SentGhosts, WholePost};
 use marchland_router::Peers;
 use marchland_types::{GroupId, NodeId, ReplicaId};
 use tokio::sync::mpsc;
@@ -46,7 +46,7 @@ impl<T: Transport> Neighbours<T> {
         // Who owns a group that has no replica here, as others said.
         let mut told: BTreeMap<GroupId, NodeId> = BTreeMap::new();
         let mut under_way: JoinSet<(NodeId, Option<GhostAnswer>)> = JoinSet::new();
-        let mut calls: BTreeMap<NodeId, mpsc::Sender<GhostRequest>> = BTreeMap::new();
+        let mut calls: BTreeMap<NodeId, mpsc::Sender<Vec<WholePost>>> = BTreeMap::new();
         let mut takes_many = BTreeSet::new();
         let mut sent: BTreeMap<NodeId, Arc<Mutex<SentGhosts>>> = BTreeMap::new();
         loop {
@@ -73,7 +73,7 @@ impl<T: Transport> Neighbours<T> {
                 }
             }
             sleep(GATHER).await;
-            let mut by_node: BTreeMap<NodeId, Vec<GhostPost>> = BTreeMap::new();
+            let mut by_node: BTreeMap<NodeId, Vec<WholePost>> = BTreeMap::new();
             for post in this.posts.take() {
                 if let Some(node) = this.show_here(&post, &mut told) {
                     by_node.entry(node).or_default().push(post);
@@ -83,16 +83,15 @@ impl<T: Transport> Neighbours<T> {
                 let Some(address) = this.members.address(node) else { continue };
                 if let Some(call) = calls.get(&node) {
                     // A node that is slow to read or to answer gets the next ones.
-                    drop(call.try_send(GhostRequest { posts }));
+                    drop(call.try_send(posts));
                     continue;
                 }
                 let ((call, later), this) = (mpsc::channel(1), this.clone());
-                let requests = requests(GhostRequest { posts }, later, takes_many.remove(&node));
+                let requests = requests(posts, later, takes_many.remove(&node));
                 // Within the stream, because a request that still waits when the call ends is never sent.
                 let sent = sent.entry(node).or_default().clone();
-                let requests = requests.map(move |mut request| {
-                    sent.lock().unwrap_or_else(PoisonError::into_inner).shrink(&mut request.posts);
-                    request
+                let requests = requests.map(move |posts| GhostRequest {
+                    posts: sent.lock().unwrap_or_else(PoisonError::into_inner).shrink(posts),
                 });
                 calls.insert(node, call);
                 under_way.spawn(async move { (node, this.send(node, &address, requests).await) });
@@ -101,11 +100,10 @@ impl<T: Transport> Neighbours<T> {
     }
 
     /// Shows it to the owner if that is here; else tells which node to try.
-    fn show_here(&self, post: &GhostPost, told: &mut BTreeMap<GroupId, NodeId>) -> Option<NodeId> {
+    fn show_here(&self, post: &WholePost, told: &mut BTreeMap<GroupId, NodeId>) -> Option<NodeId> {
         let group = GroupId(post.to_group);
-        let batch = post.batch.clone()?;
         if let Some(region) = self.regions.region(group) {
-            let leader = region.shown(batch, post.players.clone()).err()?;
+            let leader = region.shown(ReceivedGhosts::Local(post.ghosts.clone()), post.players.clone()).err()?;
             // The raft group knows best. A replica that is just joining it knows nothing yet.
             if let Some(leader) = leader.or_else(|| self.raft.group(group).and_then(|group| group.status().leader)) {
                 return Some(leader.node()).filter(|node| *node != self.raft.replica().node());
@@ -136,10 +134,10 @@ impl<T: Transport> Neighbours<T> {
 
 /// The messages of one call. Until a node has answered, it gets one message, so that its redirections come at once.
 fn requests(
-    first: GhostRequest,
-    later: mpsc::Receiver<GhostRequest>,
+    first: Vec<WholePost>,
+    later: mpsc::Receiver<Vec<WholePost>>,
     takes_many: bool,
-) -> impl Stream<Item = GhostRequest> {
+) -> impl Stream<Item = Vec<WholePost>> {
     let later = ReceiverStream::new(later).take(if takes_many { usize::MAX } else { 0 });
     tokio_stream::once(first).chain(later.take_until(sleep(OPEN_FOR)))
 }
@@ -154,8 +152,8 @@ mod tests {
     async fn a_call_stays_open_only_to_a_node_that_takes_many_messages() {
         for (takes_many, expected) in [(false, (1, Duration::ZERO)), (true, (2, OPEN_FOR))] {
             let ((call, later), began) = (mpsc::channel(1), Instant::now());
-            call.try_send(GhostRequest::default()).unwrap();
-            let sent = requests(GhostRequest::default(), later, takes_many).count().await;
+            call.try_send(Vec::new()).unwrap();
+            let sent = requests(Vec::new(), later, takes_many).count().await;
             assert_eq!((sent, began.elapsed()), expected);
         }
     }

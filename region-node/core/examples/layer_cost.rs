@@ -2,7 +2,8 @@
 //!
 //! `cargo run --release -p marchland-region-core --example layer_cost [CHUNKS..]` compares regions of 100,000 and of
 //! 1,000,000 chunks with one of 100. Each plot has a generated layer with seven values, and the layer of occupants.
-//! It also prints the memory for other numbers of values.
+//! It also prints the memory for other numbers of values, and compares still entities at a border with as many
+//! elsewhere.
 
 #![allow(clippy::disallowed_methods, reason = "measures with the machine's clock")]
 
@@ -12,17 +13,23 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 use bytes::Bytes;
-use marchland_region_core::testing::{Quarry, Script};
+use marchland_proto::storage::{RegionEntry, TickEntry, region_entry};
+use marchland_region_core::testing::{Country, Farm, Quarry, Script};
 use marchland_region_core::{
-    Action, BadParameters, CharacterId, Context, Draft, Effects, EntityId, Game, Layer, LogIndex, OpenGround, Plot,
-    Refusal, Region, Registry, Spawn, mix,
+    Action, BadParameters, CharacterId, Context, Draft, ENTRY_FORMAT, Effects, EntityId, Game, Layer, LogIndex,
+    LoggedGhosts, OpenGround, Plot, Refusal, Region, Registry, Spawn, mix,
 };
+use marchland_types::behaviour::LATEST;
+use marchland_types::limits::TICK_MS;
+use prost::Message as _;
 
 /// The regions take turns for this many rounds, so that a busy machine slows all of them alike.
 const ROUNDS: usize = 41;
 const TICKS_PER_ROUND: usize = 500;
 const PLAYERS: u64 = 10;
 const VALUES: u64 = 7;
+/// The character that plants crops.
+const FARMER: u64 = 100;
 
 static ALLOCATED_BYTES: AtomicUsize = AtomicUsize::new(0);
 
@@ -145,6 +152,53 @@ impl Replica {
     }
 }
 
+/// Two regions whose border is at 200 m. Both have players near it, and the western one has crops.
+struct Border {
+    regions: [Region<Farm>; 2],
+    logged: [LoggedGhosts; 2],
+}
+
+impl Border {
+    fn new(crops: u32, crops_east_m: u32) -> Self {
+        let mut country = Country::with_behaviour(Arc::new(Farm), &[], [2, 1], [[0.0; 2], [200.0; 2]], LATEST);
+        country.enter(1, FARMER, &format!("{crops_east_m} 100"));
+        for player in 1..=PLAYERS {
+            country.enter(1, player, "190 100");
+            country.enter(2, PLAYERS + player, "210 100");
+        }
+        country.tick();
+        country.act(FARMER, Farm::PLANT, crops.to_le_bytes().to_vec());
+        country.ticks(20);
+        let copy = |number| Region::decode(Arc::new(Farm), &country.region(number).view().encode()).expect("a state");
+        Self { regions: [1, 2].map(copy), logged: Default::default() }
+    }
+
+    /// Both regions show their ghosts, log those of the other, and apply the tick.
+    fn tick(&mut self) {
+        let shown = self.regions.each_ref().map(|region| region.neighbours().find_map(|to| region.ghosts_for(to)));
+        for ((region, logged), batch) in self.regions.iter_mut().zip(&mut self.logged).zip(shown.into_iter().rev()) {
+            let now_ms = region.now_ms() + TICK_MS;
+            let ghosts = logged.shrink(region.world(), now_ms, Vec::from_iter(batch));
+            let body = region_entry::Body::Tick(TickEntry { now_ms, ghosts, ..TickEntry::default() });
+            let entry = RegionEntry { format: ENTRY_FORMAT, body: Some(body) }.encode_to_vec();
+            region.apply(LogIndex(region.applied().0 + 1), &entry).expect("an entry that applies");
+        }
+    }
+
+    /// The mean time of a tick in one round, in microseconds.
+    fn time_round(&mut self) -> f64 {
+        timed(|| (0..TICKS_PER_ROUND).for_each(|_| self.tick())).1 * 1000.0 / TICKS_PER_ROUND as f64
+    }
+}
+
+fn compare_borders(crops: u32) {
+    let mut far = Border::new(crops, 100);
+    let mut near = Border::new(crops, 180);
+    let rounds = Vec::from_iter((0..ROUNDS).map(|_| (far.time_round(), near.time_round())));
+    let (ratio, baseline) = ratio_and_baseline(&rounds);
+    println!("{crops} still entities at a border: a tick takes {ratio:.2} times the {baseline:.2} µs with them inland");
+}
+
 /// The result, and the time in milliseconds.
 fn timed<T>(run: impl FnOnce() -> T) -> (T, f64) {
     let start = Instant::now();
@@ -157,10 +211,15 @@ fn median(mut values: Vec<f64>) -> f64 {
     values[values.len() / 2]
 }
 
+/// The medians of rounds that each have a baseline and a time to compare with it.
+fn ratio_and_baseline(rounds: &[(f64, f64)]) -> (f64, f64) {
+    let ratio = median(rounds.iter().map(|(baseline, other)| other / baseline).collect());
+    (ratio, median(rounds.iter().map(|(baseline, _)| *baseline).collect()))
+}
+
 fn compare_ticks(name: &str, small: &mut Replica, large: &mut Replica, edits: bool) {
     let rounds = Vec::from_iter((0..ROUNDS).map(|_| (small.time_round(edits), large.time_round(edits))));
-    let ratio = median(rounds.iter().map(|(small, large)| large / small).collect());
-    let baseline = median(rounds.iter().map(|(small, _)| *small).collect());
+    let (ratio, baseline) = ratio_and_baseline(&rounds);
     println!("  {name:<20} {ratio:.2} times the {baseline:.2} µs with 100 chunks");
 }
 
@@ -172,6 +231,9 @@ fn main() {
     for values in [1, 4, 16, 32, 256] {
         let bytes = Replica::new(4000, values).bytes_per_cell;
         println!("{values:>3} values in each chunk: {bytes:.2} bytes for each explored cell");
+    }
+    for crops in [4_000, 40_000] {
+        compare_borders(crops);
     }
     for chunks in sizes {
         let mut small = Replica::new(100, VALUES);

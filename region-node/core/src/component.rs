@@ -143,6 +143,8 @@ pub(crate) trait Column: Send + Sync {
     fn shift_whole(&mut self, slot: u32, later_ms: i64);
     fn remove(&mut self, slot: u32) -> OldRow;
     fn restore(&mut self, slot: u32, old: OldRow);
+    /// See [`Table::dirty`].
+    fn dirty(&self) -> &[u32];
     fn settle(&mut self, scratch: &mut Writer);
     fn sum(&self) -> u64;
     fn full_sum(&self) -> u64;
@@ -261,6 +263,10 @@ impl<T: Row> Column for Typed<T> {
     fn restore(&mut self, slot: u32, old: OldRow) {
         let old = old.map(|old| *old.downcast::<T>().expect("a row goes back to the column that it came from"));
         self.table.replace(slot, old);
+    }
+
+    fn dirty(&self) -> &[u32] {
+        self.table.dirty()
     }
 
     fn settle(&mut self, scratch: &mut Writer) {

@@ -21,6 +21,7 @@ use crate::arrivals::Arrival;
 use crate::backlog::BacklogGauge;
 use crate::divergence::Mismatch;
 use crate::executor::Executor;
+use crate::ghosts::ReceivedGhosts;
 use crate::port::{DeliverOutcome, EdgeId, RegionFacts, RegionPort, RulesFacts};
 use crate::replica::Replica;
 
@@ -101,11 +102,14 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
         self.outlets.demand.notify_one();
     }
 
-    fn shown(&self, ghosts: GhostBatch, players: Vec<EdgePlayers>) -> Result<(), Option<ReplicaId>> {
+    fn shown(&self, ghosts: ReceivedGhosts, players: Vec<EdgePlayers>) -> Result<(), Option<ReplicaId>> {
         if self.outlets.ownership.borrow().owner {
-            // The refusal ends the call, so the sender starts again with a whole batch.
-            let ghosts = self.outlets.ghosts.restore(ghosts).ok_or(None)?;
-            let GhostBatch { from_group, lively, asks, .. } = ghosts;
+            let ghosts = match ghosts {
+                ReceivedGhosts::Local(whole) => whole,
+                // The refusal ends the call, so the sender starts again with a whole batch.
+                ReceivedGhosts::Remote(batch) => self.outlets.ghosts.restore(&batch).ok_or(None)?,
+            };
+            let GhostBatch { from_group, lively, asks, .. } = ghosts.batch;
             self.outlets.ghosts.put(ghosts, players);
             if asks {
                 self.post(move |replica| replica.answer_neighbour(from_group));

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use marchland_proto::cluster::GhostPost;
-use marchland_proto::storage::{GhostBatch, Neighbour};
-use marchland_region_core::{Game, Region};
+use marchland_proto::storage::Neighbour;
+use marchland_region_core::{Game, Region, WholeBatch};
 use marchland_types::limits::TICK_MS;
 
 use super::Replica;
 use super::publish::Source;
+use crate::ghosts::WholePost;
 
 /// Ticks between two showings of ghosts.
 const SHOW_EVERY_TICKS: u64 = 2;
@@ -33,12 +33,12 @@ impl<G: Game> Replica<G> {
         });
     }
 
-    fn post_ghosts(&mut self, batch_for: impl Fn(&Region<G>, &Neighbour) -> Option<GhostBatch>) {
+    fn post_ghosts(&mut self, batch_for: impl Fn(&Region<G>, &Neighbour) -> Option<WholeBatch>) {
         let mut players = None;
         for neighbour in self.region.neighbours() {
-            if let Some(batch) = batch_for(&self.region, neighbour) {
+            if let Some(ghosts) = batch_for(&self.region, neighbour) {
                 let players = players.get_or_insert_with(|| self.hub.players(&Source(&self.region))).clone();
-                self.ghosts.put(GhostPost { to_group: neighbour.group, batch: Some(batch), players });
+                self.ghosts.put(WholePost { to_group: neighbour.group, ghosts, players });
             }
         }
     }
@@ -61,7 +61,11 @@ impl<G: Game> Replica<G> {
         let is_unknown = |neighbour: &Neighbour| self.region.asks(neighbour, u64::MAX);
         if self.asked_at.is_none() && self.region.neighbours().any(is_unknown) {
             self.outlets.ghosts.await_answers();
-            self.post_ghosts(|region, neighbour| Some(GhostBatch { asks: true, ..region.answer_to(neighbour) }));
+            self.post_ghosts(|region, neighbour| {
+                let mut whole = region.answer_to(neighbour);
+                whole.batch.asks = true;
+                Some(whole)
+            });
             self.asked_at = Some(now);
         }
         self.asked_at.is_none_or(|at| now >= at + ANSWERS_WITHIN)

@@ -135,8 +135,7 @@ impl<G: Game> Replica<G> {
         }
         tick.secret = self.secret(behaviour);
         tick.view_radius_m = self.hub.view_radius_m();
-        tick.ghosts = self.outlets.ghosts.take();
-        self.logged_ghosts.shrink(self.region.world(), &mut tick);
+        tick.ghosts = self.logged_ghosts.shrink(self.region.world(), tick.now_ms, self.outlets.ghosts.take());
         // The hash after that tick, not of now: a cut may have come since. None is remembered after a restart: then 0,
         // unchecked.
         tick.build = self.provenance.build;

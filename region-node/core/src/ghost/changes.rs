@@ -1,10 +1,8 @@
-//! Encodes a batch of ghosts as its changes against an earlier one, so that still entities take no space.
+//! Encodes a list of ghosts as its changes against an earlier one, so that still entities take no space.
 //!
 //! The format is the base's hash, followed by edits. An edit has three varints: the bytes of the base to skip, the
-//! bytes to copy, and the number of new bytes, which follow. Applying them restores the batch exactly.
+//! bytes to copy, and the number of new bytes, which follow. Applying them restores the list exactly.
 
-use bytes::Bytes;
-use marchland_proto::storage::GhostBatch;
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use prost::encoding::{decode_varint, encode_varint};
 
@@ -15,22 +13,22 @@ use crate::hash::hash;
 /// A shorter match would save no more than its edit costs.
 const MATCH_MIN_BYTES: usize = 4;
 
-/// Replaces a batch's ghosts by their changes, if those are smaller.
-pub fn shrink_ghosts(batch: &mut GhostBatch, base: &[u8]) {
-    let changes = between(base, &batch.ghosts);
-    if changes.len() < batch.ghosts.len() {
-        batch.changes = changes.into();
-        batch.ghosts = Bytes::new();
+/// The changes of a list, if they are smaller than it is.
+pub(super) fn if_smaller(base: &[u8], list: &[u8]) -> Option<Vec<u8>> {
+    if base.is_empty() {
+        return None;
     }
+    Some(between(base, list)).filter(|changes| changes.len() < list.len())
 }
 
-/// All ghosts of a batch. `None` if it has changes against another base, or malformed ones.
-#[must_use]
-pub fn whole_ghosts(batch: &GhostBatch, mut base: &[u8]) -> Option<Bytes> {
-    if batch.changes.is_empty() {
-        return Some(batch.ghosts.clone());
-    }
-    let mut edits = batch.changes.strip_prefix(&name_of(base))?;
+/// The size of the ghosts in a list that the base lacks.
+pub(super) fn added_bytes(base: &[u8], list: &[u8]) -> usize {
+    pairs(base, list).filter(|(old, _)| old.is_none()).map(|(_, new)| new.bytes.len()).sum()
+}
+
+/// `None` if the changes are against another base, or malformed.
+pub(super) fn apply(changes: &[u8], mut base: &[u8]) -> Option<Vec<u8>> {
+    let mut edits = changes.strip_prefix(&name_of(base))?;
     let mut whole = Vec::with_capacity(base.len() + edits.len());
     while !edits.is_empty() {
         let [skipped, copied, added] = [(); 3].map(|()| usize::try_from(decode_varint(&mut edits).ok()?).ok());
@@ -38,7 +36,7 @@ pub fn whole_ghosts(batch: &GhostBatch, mut base: &[u8]) -> Option<Bytes> {
         whole.extend_from_slice(base.split_off(..copied?)?);
         whole.extend_from_slice(edits.split_off(..added?)?);
     }
-    (whole.len() <= CLUSTER_MESSAGE_MAX_BYTES).then(|| whole.into())
+    (whole.len() <= CLUSTER_MESSAGE_MAX_BYTES).then_some(whole)
 }
 
 fn name_of(base: &[u8]) -> [u8; 8] {
@@ -65,6 +63,15 @@ fn records(batch: &[u8]) -> impl Iterator<Item = Record<'_>> {
     })
 }
 
+/// Each ghost of a list, and the same entity in the base.
+fn pairs<'a>(base: &'a [u8], list: &'a [u8]) -> impl Iterator<Item = (Option<Record<'a>>, Record<'a>)> {
+    let mut earlier = records(base).peekable();
+    records(list).map(move |new| {
+        while earlier.next_if(|old| old.entity < new.entity).is_some() {}
+        (earlier.next_if(|old| old.entity == new.entity), new)
+    })
+}
+
 /// Bytes that both batches have, by their offsets.
 #[derive(Clone, Copy, Default)]
 struct Match {
@@ -83,10 +90,8 @@ fn matches(base: &[u8], batch: &[u8]) -> Vec<Match> {
     if base.starts_with(&DETAILED) && batch.starts_with(&DETAILED) {
         add(0, 0, DETAILED.len());
     }
-    let mut earlier = records(base).peekable();
-    for new in records(batch) {
-        while earlier.next_if(|old| old.entity < new.entity).is_some() {}
-        let Some(old) = earlier.next_if(|old| old.entity == new.entity) else { continue };
+    for (old, new) in pairs(base, batch) {
+        let Some(old) = old else { continue };
         if old.bytes == new.bytes {
             add(old.offset, new.offset, new.bytes.len());
             continue;
@@ -117,17 +122,26 @@ fn between(base: &[u8], batch: &[u8]) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
+    use marchland_proto::storage::GhostBatch;
     use proptest::collection::{btree_map, vec};
     use proptest::prelude::*;
 
     use super::*;
     use crate::codec::Writer;
+    use crate::ghost::WholeBatch;
     use crate::ghost::tests::packed;
 
+    fn whole(ghosts: &[u8]) -> WholeBatch {
+        GhostBatch { ghosts: ghosts.to_vec().into(), ..GhostBatch::default() }.into()
+    }
+
     fn shrunk(ghosts: &[u8], base: &[u8]) -> GhostBatch {
-        let mut batch = GhostBatch { ghosts: ghosts.to_vec().into(), ..GhostBatch::default() };
-        shrink_ghosts(&mut batch, base);
-        batch
+        whole(ghosts).encode(&whole(base))
+    }
+
+    fn whole_ghosts(batch: &GhostBatch, base: &[u8]) -> Option<Bytes> {
+        WholeBatch::decode(batch, &whole(base)).map(|decoded| decoded.batch.ghosts)
     }
 
     /// Plain or detailed, and sometimes with a malformed end.

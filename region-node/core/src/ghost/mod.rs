@@ -6,28 +6,38 @@
 //!
 //! A batch is a list of ghosts of a fixed size. If the game shows components on ghosts, the batch starts with
 //! [`DETAILED`], and each ghost is followed by its [`Details`]. A batch that is too large ends with [`TRUNCATED`].
+//! From behaviour 7, a batch with many still ghosts lists only the lively ones, and has the others in [`Pages`].
 
+mod band;
 mod changes;
 mod details;
+mod list;
 mod logged;
+mod pages;
 mod showing;
 mod shown;
+mod whole;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
+use marchland_proto::storage::GhostBatch;
 use marchland_types::behaviour::Change;
 use marchland_types::limits::LOG_ENTRY_MAX_BYTES;
 use marchland_types::{CharacterId, EntityId, GroupId};
 
-pub use self::changes::{shrink_ghosts, whole_ghosts};
+pub(crate) use self::band::Bands;
 use self::details::Details;
+use self::list::List;
 pub use self::logged::LoggedGhosts;
+use self::pages::Pages;
 use self::shown::Shown;
+pub use self::whole::WholeBatch;
 use crate::codec::{CodecError, Reader, Row as _, Writer};
 use crate::component::Registry;
 use crate::entity::{Body, Identity};
-use crate::hash::{hash, mix};
+use crate::hash::mix;
 use crate::world::EntityView;
 
 /// How far from a neighbour's ground an entity is shown to it, in metres.
@@ -50,7 +60,7 @@ const TRUNCATED: [u8; 1] = [0];
 /// Before behaviour 7, once a batch has this size, further ghosts show which components they have but not the values.
 const VALUES_MAX_BYTES: usize = 512 * 1024;
 
-/// Encodes a batch. `entities` must be in the order of their ids.
+/// Encodes a list. `entities` must be in the order of their ids.
 pub(crate) fn pack(mut entities: &[EntityView<'_>], components: &Registry) -> Bytes {
     let shows_all = Change::AllGhosts.is_in(components.behaviour());
     if !shows_all {
@@ -111,32 +121,35 @@ impl Ghosts {
         self.0.is_empty()
     }
 
-    /// Takes a batch unless a newer one was taken. The bytes may be anything.
-    pub(crate) fn show(&mut self, from: GroupId, tick: u64, now_ms: u64, bytes: &[u8]) -> Result<(), CodecError> {
-        if !self.is_new(from, tick) {
+    /// Takes a batch unless a newer one was taken. Its list may be any bytes.
+    pub(crate) fn show(&mut self, whole: WholeBatch, now_ms: u64) -> Result<(), CodecError> {
+        let WholeBatch { batch, pages } = whole;
+        let from = GroupId(batch.from_group);
+        if !self.is_new(from, batch.tick) {
             return Ok(());
         }
-        match self.0.get_mut(&from) {
+        let list = match self.0.get(&from) {
             // That keeps what rules have decoded.
-            Some(shown) if shown.bytes == bytes => {
-                shown.tick = tick;
-                shown.heard_ms = now_ms;
-            }
-            Some(_) | None => drop(self.0.insert(from, Shown::read(tick, now_ms, bytes)?)),
-        }
+            Some(shown) if shown.list.bytes == batch.ghosts => shown.list.clone(),
+            Some(_) | None => Arc::new(List::read(&batch.ghosts)?),
+        };
+        self.0.insert(from, Shown { tick: batch.tick, heard_ms: now_ms, list, pages });
         Ok(())
     }
 
     /// The base of a neighbour's next changes.
-    pub(crate) fn bytes(&self, from: GroupId) -> &[u8] {
-        self.0.get(&from).map_or(&[], |shown| &shown.bytes)
+    pub(crate) fn base(&self, from: GroupId) -> WholeBatch {
+        let Some(shown) = self.0.get(&from) else { return WholeBatch::default() };
+        let batch = GhostBatch { ghosts: shown.list.bytes.clone(), ..GhostBatch::default() };
+        WholeBatch { batch, pages: shown.pages.clone() }
     }
 
     /// A neighbour that was silent for too long shows nothing.
     pub(crate) fn expire(&mut self, now_ms: u64) {
         for shown in self.0.values_mut() {
-            if shown.count > 0 && is_silent(shown, now_ms) {
-                *shown = Shown::new(shown.tick, shown.heard_ms, Bytes::new());
+            if (shown.count() > 0 || shown.pages.is_some()) && is_silent(shown, now_ms) {
+                shown.list = Arc::default();
+                shown.pages = None;
             }
         }
     }
@@ -170,19 +183,24 @@ impl Ghosts {
         self.0.get(&from).is_some_and(|shown| !is_silent(shown, now_ms))
     }
 
-    /// Whether any neighbour shows a character, or something that moves.
+    /// Whether any neighbour shows a character, or something that moves. Pieces count too, because they need ticks.
     pub(crate) fn are_lively(&self) -> bool {
-        self.0.values().any(|shown| shown.is_lively)
+        self.0.values().any(|shown| shown.list.is_lively || shown.is_arriving())
+    }
+
+    /// Whether a neighbour's still ghosts have arrived only in part.
+    pub(crate) fn is_arriving(&self, from: GroupId) -> bool {
+        self.0.get(&from).is_some_and(Shown::is_arriving)
     }
 
     /// Whether a neighbour has more near the border than it can show.
     pub(crate) fn is_truncated(&self, from: GroupId) -> bool {
-        self.0.get(&from).is_some_and(|shown| shown.is_truncated)
+        self.0.get(&from).is_some_and(Shown::is_truncated)
     }
 
     /// Whether a neighbour shows anything.
     pub(crate) fn shows(&self, from: GroupId) -> bool {
-        self.0.get(&from).is_some_and(|shown| shown.count > 0)
+        self.0.get(&from).is_some_and(|shown| shown.count() > 0)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (GroupId, &Shown)> {
@@ -191,7 +209,7 @@ impl Ghosts {
 
     /// The newest copy of an entity, and whose it is.
     pub(crate) fn find(&self, entity: EntityId) -> Option<(GroupId, &Ghost)> {
-        let found = self.iter().filter_map(|(from, shown)| Some((from, shown.find(entity)?)));
+        let found = self.iter().filter_map(|(from, shown)| Some((from, shown.list_of(entity).find(entity)?)));
         // Of several, the one that moved last; of equal ones, the first.
         found.fold(None, |best: Option<(GroupId, &Ghost)>, (from, ghost)| match best {
             Some((_, known)) if known.identity.move_number >= ghost.identity.move_number => best,
@@ -201,23 +219,23 @@ impl Ghosts {
 
     /// The components on the newest copy of an entity.
     pub(crate) fn details(&self, entity: EntityId) -> Option<&Details> {
-        self.0.get(&self.find(entity)?.0)?.details(entity)
+        self.0.get(&self.find(entity)?.0)?.list_of(entity).details(entity)
     }
 
     /// 0 while nobody ever showed anything.
     pub(crate) fn sum(&self, state: u64) -> u64 {
-        self.0.iter().fold(state, |state, (from, shown)| {
-            mix(mix(mix(state, from.0), mix(shown.tick, shown.heard_ms)), mix(shown.count as u64, shown.sum))
-        })
+        self.sum_with(state, Shown::sum)
     }
 
-    /// The same with every ghost hashed anew.
+    /// The same with every ghost hashed again.
     pub(crate) fn full_sum(&self, state: u64) -> u64 {
-        let mut copy = self.clone();
-        for shown in copy.0.values_mut() {
-            shown.sum = hash(20, &shown.bytes);
-        }
-        copy.sum(state)
+        self.sum_with(state, Shown::full_sum)
+    }
+
+    fn sum_with(&self, state: u64, sum: impl Fn(&Shown) -> u64) -> u64 {
+        self.0.iter().fold(state, |state, (from, shown)| {
+            mix(mix(mix(state, from.0), mix(shown.tick, shown.heard_ms)), mix(shown.count() as u64, sum(shown)))
+        })
     }
 
     pub(crate) fn put(&self, out: &mut Writer) {
@@ -226,7 +244,12 @@ impl Ghosts {
             out.u64(from.0);
             out.u64(shown.tick);
             out.u64(shown.heard_ms);
-            out.bytes(&shown.bytes);
+            out.nested(|out| {
+                if let Some(pages) = &shown.pages {
+                    pages.put(None, out);
+                }
+                out.as_mut_vec().extend_from_slice(&shown.list.bytes);
+            });
         }
     }
 
@@ -235,7 +258,8 @@ impl Ghosts {
         for _ in 0..input.count(28)? {
             let from = GroupId(input.u64()?);
             let (tick, heard_ms) = (input.u64()?, input.u64()?);
-            ghosts.0.insert(from, Shown::read(tick, heard_ms, input.bytes()?)?);
+            let (pages, list) = Pages::split(input.bytes()?, None).ok_or(CodecError::Invalid("pages of ghosts"))?;
+            ghosts.0.insert(from, Shown { tick, heard_ms, list: Arc::new(List::read(list)?), pages });
         }
         Ok(ghosts)
     }
@@ -269,13 +293,18 @@ mod tests {
         out.into_vec()
     }
 
+    fn show(ghosts: &mut Ghosts, from: GroupId, tick: u64, now_ms: u64, list: &[u8]) -> Result<(), CodecError> {
+        let batch = GhostBatch { from_group: from.0, tick, ghosts: list.to_vec().into(), ..GhostBatch::default() };
+        ghosts.show(batch.into(), now_ms)
+    }
+
     #[test]
     fn the_newest_batch_counts_until_its_region_is_silent() {
         let (mut ghosts, from) = (Ghosts::default(), GroupId(7));
-        ghosts.show(from, 10, 1_000, &packed(&[(1, 2.0, 1)])).unwrap();
-        ghosts.show(from, 9, 1_100, &packed(&[(2, 2.0, 1)])).unwrap();
+        show(&mut ghosts, from, 10, 1_000, &packed(&[(1, 2.0, 1)])).unwrap();
+        show(&mut ghosts, from, 9, 1_100, &packed(&[(2, 2.0, 1)])).unwrap();
         assert!(ghosts.find(EntityId(1)).is_some() && ghosts.find(EntityId(2)).is_none());
-        ghosts.show(from, 11, 1_100, &packed(&[(2, 2.0, 1), (5, 2.0, 1)])).unwrap();
+        show(&mut ghosts, from, 11, 1_100, &packed(&[(2, 2.0, 1), (5, 2.0, 1)])).unwrap();
         assert!(ghosts.find(EntityId(1)).is_none() && ghosts.find(EntityId(5)).is_some());
         assert!(ghosts.is_heard(from, 2_599) && !ghosts.is_heard(from, 2_600) && !ghosts.is_heard(GroupId(8), 0));
         ghosts.expire(2_599);
@@ -287,7 +316,7 @@ mod tests {
     #[test]
     fn what_only_stands_near_a_border_is_no_reason_to_be_awake() {
         let mut ghosts = Ghosts::default();
-        ghosts.show(GroupId(7), 1, 0, &packed(&[(1, 2.0, 1), (2, 3.0, 1)])).unwrap();
+        show(&mut ghosts, GroupId(7), 1, 0, &packed(&[(1, 2.0, 1), (2, 3.0, 1)])).unwrap();
         assert!(ghosts.shows(GroupId(7)) && !ghosts.are_lively());
         let stands = Body::default();
         let stone = ghosts.find(EntityId(1)).unwrap().1.identity.character;
@@ -299,7 +328,7 @@ mod tests {
     fn of_two_copies_the_one_that_moved_last_counts() {
         let mut ghosts = Ghosts::default();
         for (from, move_number) in [(1, 4), (2, 6), (3, 5)] {
-            ghosts.show(GroupId(from), 1, 0, &packed(&[(9, 0.0, move_number)])).unwrap();
+            show(&mut ghosts, GroupId(from), 1, 0, &packed(&[(9, 0.0, move_number)])).unwrap();
         }
         assert_eq!(ghosts.find(EntityId(9)).map(|(from, _)| from), Some(GroupId(2)));
     }
@@ -308,19 +337,19 @@ mod tests {
     fn they_survive_a_checkpoint_and_rubbish_is_refused() {
         let mut ghosts = Ghosts::default();
         assert_eq!(ghosts.sum(0), 0);
-        ghosts.show(GroupId(1), 3, 50, &packed(&[(4, 1.0, 2), (5, -1.0, 2)])).unwrap();
-        ghosts.show(GroupId(2), 4, 60, &[]).unwrap();
+        show(&mut ghosts, GroupId(1), 3, 50, &packed(&[(4, 1.0, 2), (5, -1.0, 2)])).unwrap();
+        show(&mut ghosts, GroupId(2), 4, 60, &[]).unwrap();
         assert_eq!(ghosts.sum(1), ghosts.full_sum(1));
         let mut out = Writer::new();
         ghosts.put(&mut out);
         let copy = Ghosts::take(&mut Reader::new(out.as_slice())).unwrap();
         assert_eq!(copy.sum(1), ghosts.sum(1));
         let good = packed(&[(4, 1.0, 2)]);
-        assert!(ghosts.show(GroupId(1), 9, 0, &good[1..]).is_err());
-        assert!(ghosts.show(GroupId(1), 9, 0, &[0; GHOST_BYTES * 3]).is_err());
-        assert!(ghosts.show(GroupId(1), 9, 0, &packed(&[(5, 1.0, 2), (4, 1.0, 2)])).is_err());
+        assert!(show(&mut ghosts, GroupId(1), 9, 0, &good[1..]).is_err());
+        assert!(show(&mut ghosts, GroupId(1), 9, 0, &[0; GHOST_BYTES * 3]).is_err());
+        assert!(show(&mut ghosts, GroupId(1), 9, 0, &packed(&[(5, 1.0, 2), (4, 1.0, 2)])).is_err());
         let far = packed(&[(4, f32::NAN, 2)]);
-        assert!(ghosts.show(GroupId(1), 9, 0, &far).is_err());
+        assert!(show(&mut ghosts, GroupId(1), 9, 0, &far).is_err());
         assert_eq!(ghosts.sum(1), copy.sum(1));
     }
 }

@@ -19,7 +19,7 @@ use marchland_types::{EntityId, GroupId, planted};
 
 use crate::effects::Effects;
 use crate::game::Game;
-use crate::ghost;
+use crate::ghost::WholeBatch;
 use crate::region::Region;
 use crate::step::presence::free_place;
 use crate::world::{AUTHORITY_MAX_M, EntityView, World};
@@ -37,6 +37,11 @@ impl World {
     /// Whether entities may go to a neighbour: it was heard recently, and it accepts what is posted to it.
     pub(crate) fn is_open(&self, to: GroupId) -> bool {
         self.state.borders.ghosts.is_heard(to, self.now_ms()) && self.state.channels.waiting(to) < BORDER_MESSAGES_MAX
+    }
+
+    /// The slots of the entities that may belong elsewhere.
+    pub(crate) fn may_leave(&self) -> impl Iterator<Item = u32> {
+        self.outside().iter().copied().chain(self.strays())
     }
 
     /// Whether the entity in a slot is far enough out to be handed off, or occupies cells that have another home.
@@ -63,8 +68,9 @@ impl<G: Game> Region<G> {
             self.world.take_walls(from, &batch.walls);
         }
         // Changes against a lost batch are lost too.
-        let Some(ghosts) = ghost::whole_ghosts(batch, self.world.state.borders.ghosts.bytes(from)) else { return };
-        if self.world.state.borders.ghosts.show(from, batch.tick, now_ms, &ghosts).is_err() {
+        let ghosts = &mut self.world.state.borders.ghosts;
+        let Some(whole) = WholeBatch::decode(batch, &ghosts.base(from)) else { return };
+        if ghosts.show(whole, now_ms).is_err() {
             self.world.state.core.counters.messages_refused += 1;
         }
     }
@@ -84,7 +90,11 @@ impl<G: Game> Region<G> {
         if self.world.is_spare() {
             return self.hand_off_all(effects);
         }
-        let outside: Vec<u32> = self.world.outside().iter().copied().chain(self.world.strays()).collect();
+        let mut outside = Vec::from_iter(self.world.may_leave());
+        if outside.len() > HANDOFFS_PER_TICK_MAX && Change::AllGhosts.is_in(self.world.behaviour()) {
+            // A player must not wait behind a field of crops.
+            outside.sort_by_key(|slot| self.world.state.sessions.get(*slot).is_none());
+        }
         let mut left = HANDOFFS_PER_TICK_MAX;
         for slot in outside {
             let Some(view) = self.world.at_slot(slot) else { continue };

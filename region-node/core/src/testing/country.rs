@@ -10,9 +10,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_proto::patch::Patch;
 use marchland_proto::storage::{
-    Admit, AttachOrder, ChannelAck, ChannelMessage, Genesis, GhostBatch, MapChange, Neighbour, RegionEntry,
-    SessionInputs, Sleep, StoredAction, StoredInput, StoredMove, TickEntry, channel_message, region_entry,
-    stored_input,
+    Admit, AttachOrder, ChannelAck, ChannelMessage, Genesis, MapChange, Neighbour, RegionEntry, SessionInputs, Sleep,
+    StoredAction, StoredInput, StoredMove, TickEntry, channel_message, region_entry, stored_input,
 };
 use marchland_types::exact::Exact;
 use marchland_types::limits::{NEIGHBOURS_WITHIN_M, TICK_MS};
@@ -24,6 +23,7 @@ use crate::component::Registry;
 use crate::doing::Handler;
 use crate::effects::Effects;
 use crate::game::Game;
+use crate::ghost::{LoggedGhosts, WholeBatch};
 use crate::region::{ENTRY_FORMAT, Region};
 use crate::upgrade::{RulesId, Untaken, activate_rules_at, order_rules, preview_rules};
 
@@ -479,7 +479,6 @@ impl<G: Game> Country<G> {
             part.next.messages = tick.messages.extract_if(.., is_delayed).collect();
             tick.now_ms = self.now_ms;
             tick.downtime_ms = Some(self.downtime_ms);
-            crate::LoggedGhosts::default().shrink(part.region.world(), &mut tick);
             self.effects.insert(*number, part.apply(&entry(region_entry::Body::Tick(tick))));
             if self.checks_each_tick {
                 part.region.check().unwrap_or_else(|violation| panic!("region {number}: {violation}"));
@@ -557,17 +556,17 @@ impl<G: Game> Country<G> {
                 if let Some(other) = self.parts.get(&RegionId(asked.region)).filter(|other| !other.stopped)
                     && let Some(asker) = other.region.neighbours().find(|it| it.region == number.0)
                 {
-                    answers.push((number.0, other.region.answer_to(asker)));
+                    answers.push((*number, other.region.answer_to(asker)));
                 }
             }
         }
         for (number, batch) in answers {
-            self.pending(number).ghosts.push(batch);
+            self.pass_ghosts(number, batch);
         }
     }
 
     fn show(&mut self) {
-        let mut shown: Vec<(RegionId, GhostBatch)> = Vec::new();
+        let mut shown: Vec<(RegionId, WholeBatch)> = Vec::new();
         for (number, part) in
             self.parts.iter().filter(|(_, part)| !part.stopped && part.region.tick().0.is_multiple_of(2))
         {
@@ -576,10 +575,15 @@ impl<G: Game> Country<G> {
             }
         }
         for (to, batch) in shown {
-            if let Some(part) = self.parts.get_mut(&to).filter(|part| !part.stopped) {
-                part.next.ghosts.retain(|waiting| waiting.from_group != batch.from_group);
-                part.next.ghosts.push(batch);
-            }
+            self.pass_ghosts(to, batch);
+        }
+    }
+
+    /// Adds a batch to a region's next tick, in place of an earlier one from the same sender.
+    fn pass_ghosts(&mut self, to: RegionId, whole: WholeBatch) {
+        if let Some(part) = self.parts.get_mut(&to).filter(|part| !part.stopped) {
+            part.next.ghosts.retain(|waiting| waiting.from_group != whole.batch.from_group);
+            part.next.ghosts.extend(LoggedGhosts::default().shrink(part.region.world(), self.now_ms, vec![whole]));
         }
     }
 

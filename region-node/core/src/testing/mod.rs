@@ -7,6 +7,7 @@
 //! it, and skip it. [`Script`] writes such logs. [`Country`] has several regions side by side, and what borders do.
 
 mod country;
+mod farm;
 mod quarry;
 mod script;
 
@@ -22,6 +23,7 @@ use crate::view::RegionView;
 use crate::world::state::FIXED_PARTS;
 
 pub use self::country::Country;
+pub use self::farm::{Crop, Farm};
 pub use self::quarry::Quarry;
 pub use self::script::{BEGIN_MS, Script, WORLD, secret_of};
 

@@ -7,12 +7,13 @@
 //! - A region that hands a wall off keeps showing it, until the new owner has had time to do so.
 
 use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
 
 use bytes::Bytes;
 use marchland_proto::storage::{GameMessage, Neighbour};
 use marchland_types::{EntityId, GroupId};
 
-use super::{Placed, WALLS_MAX};
+use super::{Placed, Solid, WALLS_MAX};
 use crate::channel::Body;
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
@@ -69,6 +70,15 @@ impl Component for ForeignWalls {
     }
 }
 
+/// Saves the work for walls that do not change. It is not part of the state.
+#[derive(Default)]
+pub(crate) struct WallCache {
+    /// Every foreign wall is in its owner's area and none is still shown, so the passing of time affects none.
+    is_at_rest: bool,
+    /// The results of [`World::walls_for`].
+    reports: Mutex<Vec<(Neighbour, Option<Bytes>)>>,
+}
+
 fn area(region: &Neighbour, margin_m: f32) -> Rect {
     around([[region.min_x, region.min_z], [region.max_x, region.max_z]], margin_m)
 }
@@ -82,8 +92,41 @@ impl World {
         self.resource_mut(ForeignWalls::default).map(|walls| change(&mut walls.0)).unwrap_or_default();
     }
 
+    /// It changes whenever the foreign walls do.
+    pub(crate) fn foreign_walls_sum(&self) -> u64 {
+        self.state.components.resources.get(&ForeignWalls::TAG).map_or(0, |column| column.sum())
+    }
+
+    /// Whether the foreign walls were at rest, and the running entry has changed neither them nor the map.
+    fn are_walls_at_rest(&self) -> bool {
+        let column = self.state.components.resources.get(&ForeignWalls::TAG);
+        self.wall_cache.is_at_rest && !self.map_changed && column.is_none_or(|column| column.dirty().is_empty())
+    }
+
+    /// Drops what the running entry has made out of date.
+    pub(crate) fn settle_walls(&mut self) {
+        self.wall_cache.is_at_rest = self.are_walls_at_rest();
+        let own_changed = self.state.components.typed::<Solid>().is_some_and(|walls| {
+            let is_wall = |slot: &u32| walls.get(*slot).is_some();
+            !walls.dirty().is_empty() || (walls.len() > 0 && self.state.bodies.dirty().iter().any(is_wall))
+        });
+        if own_changed || !self.wall_cache.is_at_rest {
+            self.wall_cache.reports.get_mut().unwrap_or_else(PoisonError::into_inner).clear();
+        }
+    }
+
     /// A rectangle around a neighbour, and all walls in it. `None` if this region has never had or seen any.
     pub(crate) fn walls_for(&self, neighbour: &Neighbour) -> Option<Bytes> {
+        let mut reports = self.wall_cache.reports.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, report)) = reports.iter().find(|(to, _)| to == neighbour) {
+            return report.clone();
+        }
+        let report = self.report_walls(neighbour);
+        reports.push((*neighbour, report.clone()));
+        report
+    }
+
+    fn report_walls(&self, neighbour: &Neighbour) -> Option<Bytes> {
         // The receiver has the wall once it has acknowledged it.
         let is_shown = |it: &&Foreign| it.is_sent && (it.owner.0 != neighbour.group || it.sure_at_ms == self.now_ms());
         let sent = self.resource::<ForeignWalls>()?.0.iter().filter(is_shown).map(|it| it.wall);
@@ -152,7 +195,8 @@ impl World {
 
     /// Notes which handoffs have arrived, and forgets the walls that their region will never report again.
     pub(crate) fn tend_foreign_walls(&mut self) {
-        if self.foreign_walls().is_empty() {
+        if self.foreign_walls().is_empty() || self.are_walls_at_rest() {
+            self.wall_cache.is_at_rest = true;
             return;
         }
         let (now_ms, messages) = (self.now_ms(), self.state.channels.outboxes().flat_map(|(_, messages)| messages));
@@ -160,17 +204,19 @@ impl World {
             Some(Body::Handoff(handoff)) => Some(EntityId(handoff.entity)),
             _ => None,
         }));
+        let mut is_at_rest = true;
         let tended = Vec::from_iter(self.foreign_walls().iter().filter_map(|it| {
             let sure_at_ms = if it.is_sent && in_flight.contains(&it.wall.entity) { now_ms } else { it.sure_at_ms };
             let is_sent = it.is_sent && sure_at_ms + SHOWN_AFTER_MS > now_ms;
             let is_home =
                 |region: &Neighbour| region.group == it.owner.0 && overlap(it.wall.rect(), area(region, HYSTERESIS_M));
             let since_ms = now_ms.saturating_sub(STRAYS_KEPT_MS);
-            let is_kept = self.state.map.iter().any(is_home)
-                || sure_at_ms > since_ms
-                || self.state.borders.ghosts.is_heard(it.owner, since_ms);
+            let is_at_home = self.state.map.iter().any(is_home);
+            is_at_rest &= is_at_home && !it.is_sent;
+            let is_kept = is_at_home || sure_at_ms > since_ms || self.state.borders.ghosts.is_heard(it.owner, since_ms);
             is_kept.then_some(Foreign { is_sent, sure_at_ms, ..*it })
         }));
+        self.wall_cache.is_at_rest = is_at_rest;
         if tended != self.foreign_walls() {
             self.change_foreign_walls(|walls| *walls = tended);
         }

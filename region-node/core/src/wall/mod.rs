@@ -8,7 +8,7 @@ use marchland_proto::records::{metres, quantize};
 use marchland_types::EntityId;
 use marchland_types::exact::Exact;
 
-pub(crate) use self::foreign::{ForeignWalls, WALLS_CODE};
+pub(crate) use self::foreign::{ForeignWalls, WALLS_CODE, WallCache};
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
 use crate::context::Context;

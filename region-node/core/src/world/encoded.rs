@@ -77,7 +77,7 @@ impl World {
     /// The most entities and ghosts that a search around a place looks at. All replicas get the same number.
     #[must_use]
     pub fn search_size(&self, [x, z]: [f32; 2], radius_m: f32) -> usize {
-        let mut count = self.state.borders.ghosts.iter().map(|(_, shown)| shown.count).sum::<usize>();
+        let mut count = self.state.borders.ghosts.iter().map(|(_, shown)| shown.count()).sum::<usize>();
         let [low, high] = [-radius_m, radius_m].map(|offset| CellId::of(x + offset, z + offset));
         self.index.in_rectangle(low, high, |_| count += 1);
         count

@@ -81,6 +81,9 @@ pub struct World {
     pub(crate) reported: BTreeSet<u32>,
     /// Derived from the state on first use, and dropped by every write that affects it.
     pub(crate) obstacles: OnceLock<Arc<Obstacles>>,
+    pub(crate) wall_cache: crate::wall::WallCache,
+    /// Updated when a neighbour is shown ghosts, which otherwise only reads the world.
+    pub(crate) bands: std::sync::Mutex<crate::ghost::Bands>,
     /// That of the region's ground.
     pub(crate) level: Option<Arc<crate::level::Level>>,
     pub(crate) cells: crate::layer::Cells,
@@ -177,6 +180,8 @@ impl World {
             jumped: BTreeSet::new(),
             reported: BTreeSet::new(),
             obstacles: OnceLock::new(),
+            wall_cache: Default::default(),
+            bands: Default::default(),
             level: None,
             cells: Default::default(),
             plot_needs: Default::default(),

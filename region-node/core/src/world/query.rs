@@ -49,7 +49,7 @@ fn all() -> Among<impl Fn(u32) -> bool> {
 pub enum Sight {
     /// It has all of them.
     Whole,
-    /// A neighbour that may have some has not been heard lately.
+    /// A neighbour that may have some has not been heard lately, or its ghosts are still arriving.
     Unheard,
     /// Its neighbours do not show that much.
     OutOfRange,
@@ -82,6 +82,9 @@ impl World {
             }
             if ghosts.is_truncated(GroupId(neighbour.group)) {
                 return Sight::OutOfRange;
+            }
+            if ghosts.is_arriving(GroupId(neighbour.group)) {
+                return Sight::Unheard;
             }
         }
         Sight::Whole
@@ -142,16 +145,12 @@ impl World {
             }
         });
         for (from, shown) in self.state.borders.ghosts.iter() {
-            if !shown.may_reach(center, radius_m) {
-                continue;
-            }
-            for &(entity, [x, z]) in shown.places(among.tag) {
-                let distance_sq = (x - center[0]) * (x - center[0]) + (z - center[2]) * (z - center[2]);
+            shown.each_near(among.tag, center, radius_m, |(entity, distance_sq)| {
                 // What has come here since, or is another neighbour's by now, is no ghost of this one.
-                if distance_sq <= radius_m * radius_m && self.ghost_of(entity) == Some(from) {
+                if self.ghost_of(entity) == Some(from) {
                     each(Near { entity, slot: GHOST_SLOT, distance_sq });
                 }
-            }
+            });
         }
     }
 

@@ -1,6 +1,8 @@
 //! The only writes to the state. While a handler of the game runs, each leaves in the journal what it wrote over, so
 //! that a handler that panics is undone exactly, newest write first.
 
+use std::sync::PoisonError;
+
 use bytes::Bytes;
 use marchland_types::behaviour::{Change, is_bare};
 use marchland_types::headroom::{Headroom, Limited};
@@ -423,6 +425,8 @@ impl World {
         self.work = Default::default();
         self.quick_shifts = 0;
         self.settle_cells();
+        self.settle_walls();
+        self.bands.get_mut().unwrap_or_else(PoisonError::into_inner).note_writes(&self.state, self.map_changed);
         let (channels, map) = (std::mem::take(&mut self.channels_changed), std::mem::take(&mut self.map_changed));
         self.state.settle(channels, map, &mut self.scratch);
     }

@@ -41,9 +41,9 @@ fn watch(behaviour: u32, seed: u64, loses_tick: Option<u32>) -> (Vec<String>, us
             country.redraw([2, 1], [0.0; 2], [SIDE_M - 20.0, SIDE_M]);
         }
         let batch = if number >= silent_until { country.region(1).ghosts_for(&country.map()[1]) } else { None };
-        let mut next =
-            TickEntry { now_ms: country.now_ms() + 100, ghosts: Vec::from_iter(batch), ..TickEntry::default() };
-        logged.shrink(country.region(2).world(), &mut next);
+        let now_ms = country.now_ms() + 100;
+        let ghosts = logged.shrink(country.region(2).world(), now_ms, Vec::from_iter(batch));
+        let next = TickEntry { now_ms, ghosts, ..TickEntry::default() };
         size_bytes += next.encoded_len();
         let applied = std::mem::replace(&mut in_flight, next).ghosts;
         country.pending(2).ghosts = if loses_tick == Some(number) { Vec::new() } else { applied };

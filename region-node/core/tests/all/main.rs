@@ -17,6 +17,7 @@ mod plots;
 mod restore_midway;
 mod revoke;
 mod sessions;
+mod still_ghosts;
 mod template;
 mod time;
 mod upgrade;
