@@ -107,6 +107,11 @@ impl World {
         self.state.components.movers.get(&code).copied().unwrap_or(BLOCKS_WALKER)
     }
 
+    /// The bits of all of the game's kinds of movers.
+    pub(crate) fn mask_of_all_movers(&self) -> u16 {
+        self.state.components.movers.values().fold(BLOCKS_WALKER, |all, mask| all | mask)
+    }
+
     pub(crate) fn mover_mask_at(&self, slot: u32) -> u16 {
         self.get_at::<MoverKind>(slot).map_or(BLOCKS_WALKER, |kind| self.mask_of_mover(kind.0))
     }
@@ -141,10 +146,12 @@ impl World {
             && self.obstacles().is_free(at)
     }
 
-    /// Whether a [kind of mover](World::mover) at a place on the map overlaps a cell that is known here to block it.
+    /// Whether an entity would overlap a cell that is known here to block it, at a place on the map. It does not block
+    /// itself by occupying a cell.
     #[must_use]
-    pub fn is_in_blocking_cell(&self, ground: &impl Ground, mover: u32, at: [f32; 2]) -> bool {
-        self.cell_walls(self, ground, mover).is_some_and(|cells| cells.is_in_wall(at))
+    pub fn is_in_blocking_cell(&self, ground: &impl Ground, entity: EntityId, at: [f32; 2]) -> bool {
+        let masks = Cleared { world: self, masks: self, occupants: [Some(entity), None] };
+        self.cell_walls(&masks, ground, self.mover(entity)).is_some_and(|cells| cells.is_in_wall(at))
     }
 
     /// Like [`Ground::sight`], among tiles, cells and placed walls. It passes a solid occupant in which it begins.
@@ -166,16 +173,16 @@ impl World {
         if placed < share { placed } else { share }
     }
 
-    /// A place on the map, or the nearest free one within 64 m if cells block a walker there. Also returns the number
-    /// of cells that were searched.
+    /// A place on the map, or the nearest free one within 64 m if cells block a walker there. If all of those are in
+    /// closed rooms, it is in the largest. Also returns the number of cells that were searched.
     #[must_use]
     pub fn beside_blocking_cells(&self, ground: &impl Ground, at: [f32; 2]) -> ([f32; 2], usize) {
         let Some(cells) = self.cell_walls(self, ground, WALKER).filter(|cells| cells.is_in_wall(at)) else {
             return (at, 0);
         };
         let search = ExitSearch { ground, cells: &cells, obstacles: self.obstacles(), at, within_m: EXIT_FAR_M };
-        let searched = search.by_any_means(|_| true);
-        (searched.exit.map_or(at, |exit| exit.place), searched.visited)
+        let searched = search.by_any_means(self.mask_of_all_movers(), |_| true);
+        (searched.exit.map(|exit| exit.place).or(searched.closed_room).unwrap_or(at), searched.visited)
     }
 }
 

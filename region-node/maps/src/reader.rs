@@ -141,11 +141,12 @@ impl Reader {
         places: &[Places<'_>],
         read: &mut dyn FnMut(&Path) -> io::Result<Vec<u8>>,
     ) -> Result<Loaded, MapError> {
-        self.load_with_tiles(path, places, &[], read)
+        self.load_with_tiles(path, places, &[], false, read)
     }
 
     /// Like [`Reader::load_with`], and also reads the tiles of some layers. `places` are checked against all walls,
-    /// including those that the game replaces.
+    /// including those that the game replaces. If the game `generates_land`, a cell without a tile is walkable, unless
+    /// the map's `walk_on_empty` is unchecked.
     ///
     /// # Errors
     /// Everything that is wrong with the map. A layer that the map does not have is no error.
@@ -154,11 +155,13 @@ impl Reader {
         path: impl AsRef<Path>,
         places: &[Places<'_>],
         wanted: &[Wanted<'_>],
+        generates_land: bool,
         read: &mut dyn FnMut(&Path) -> io::Result<Vec<u8>>,
     ) -> Result<Loaded, MapError> {
         let path = path.as_ref();
         if self == Self::Unrecorded {
-            let [first, second] = [Self::V1, Self::V2].map(|reader| reader.load_with_tiles(path, places, wanted, read));
+            let [first, second] =
+                [Self::V1, Self::V2].map(|reader| reader.load_with_tiles(path, places, wanted, generates_land, read));
             let Ok(mut first) = first else { return second };
             match second {
                 Ok(Loaded { map, report, .. }) if map.ground != first.map.ground => {
@@ -178,7 +181,8 @@ impl Reader {
             side_view: None,
             tilesets: BTreeMap::new(),
         };
-        let loaded = reading.with_file(path, "map", |map, reading| Ok(read_map(map, places, wanted, reading)));
+        let loaded =
+            reading.with_file(path, "map", |map, reading| Ok(read_map(map, places, wanted, generates_land, reading)));
         reading.faults.or(loaded.flatten())
     }
 }
@@ -187,6 +191,7 @@ fn read_map(
     map: Source<'_>,
     places: &[Places<'_>],
     wanted: &[Wanted<'_>],
+    generates_land: bool,
     reading: &mut Reading<'_>,
 ) -> Option<Loaded> {
     let is_first = reading.marks.is_first_reader;
@@ -224,7 +229,7 @@ fn read_map(
     let walks_on_empty = property(map.root, "walk_on_empty")
         .and_then(|value| answer(&value))
         .filter(|_| !is_side_view)
-        .or(is_side_view.then_some(true));
+        .or((is_side_view || generates_land).then_some(true));
     let shapes = placed.iter().filter(|object| !is_first && place_of(object).is_none());
     let cells = cells.and_then(|cells| drawing.finish(cells, shapes.clone(), walks_on_empty));
     let mut sources = Sources::default();

@@ -34,6 +34,7 @@ extern crate marchland_rules as marchland;
 
 mod api;
 mod built_in;
+mod cell_copies;
 mod codec;
 mod families;
 mod game;

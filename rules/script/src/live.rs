@@ -11,6 +11,7 @@ use marchland::{Bytes, Ctx, Entity, Error};
 use marchland_gdscript::{Value, WATCHER_ALL};
 use rustc_hash::FxHashMap;
 
+use crate::cell_copies::CellCopies;
 use crate::game::{Class, Role};
 use crate::limits::WORK_STEPS;
 use crate::merge::Stray;
@@ -28,6 +29,7 @@ pub(crate) struct Live {
     /// It exists while an attempt runs.
     undo: Option<Vec<Undo>>,
     pub(crate) strays: Vec<Stray>,
+    pub(crate) cells: CellCopies,
 }
 
 /// A change of an entry, by its index.
@@ -53,6 +55,7 @@ impl Live {
         self.mark = None;
         self.undo = None;
         self.strays.clear();
+        self.cells.clear();
     }
 
     fn record(&mut self, change: Undo) {
@@ -120,7 +123,12 @@ impl<'w> Env<'_, '_, 'w> {
     }
 
     fn watching<T>(&mut self, at: usize, work: impl FnOnce(&mut Self) -> T) -> T {
-        let outer = std::mem::replace(&mut self.host.session.live.watcher, at as u32 + 1);
+        self.watching_as(at as u32 + 1, work)
+    }
+
+    /// Gives a watcher to the values that `work` encodes or decodes.
+    pub(crate) fn watching_as<T>(&mut self, watcher: u32, work: impl FnOnce(&mut Self) -> T) -> T {
+        let outer = std::mem::replace(&mut self.host.session.live.watcher, watcher);
         let result = work(self);
         self.host.session.live.watcher = outer;
         result
@@ -169,6 +177,7 @@ impl<'w> Env<'_, '_, 'w> {
         if changed.is_empty() {
             return Ok(());
         }
+        self.host.session.live.cells.take_writes(&mut changed);
         self.check_strays()?;
         if changed.contains(&WATCHER_ALL) {
             changed = (1..=self.host.session.live.entries.len() as u32).collect();

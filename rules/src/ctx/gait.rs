@@ -130,6 +130,7 @@ impl Ctx<'_> {
     /// dash or a teleport ends it.
     pub fn dash(&mut self, entity: Entity, by: Vec2, duration: Duration) -> Result {
         self.local(entity)?;
+        self.check_mobile(entity)?;
         if !by.is_finite() {
             return Err(Error::Blocked(by));
         }

@@ -129,6 +129,7 @@ impl<'a> Ctx<'a> {
     /// Moves an entity by an offset. It stops at walls, and slides along them. In a level it climbs and falls.
     #[inline]
     pub fn walk(&mut self, entity: Entity, by: Vec2) -> Result {
+        self.check_mobile(entity)?;
         if by.is_finite() && self.raw.amble(entity, by.into()) {
             return Ok(());
         }

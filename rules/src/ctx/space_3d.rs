@@ -172,7 +172,11 @@ impl Ctx<'_> {
         if self.subject == Some(entity) && self.began_at.is_none() {
             self.began_at = self.position(entity).ok();
         }
-        if !self.admits(entity, to) || !self.raw.jump(entity, fitted) {
+        if !self.admits(entity, to) {
+            return Err(Error::Blocked(to.xz()));
+        }
+        self.carry_cells(entity, to.xz())?;
+        if !self.raw.jump(entity, fitted) {
             return Err(Error::Blocked(to.xz()));
         }
         self.cancel_portal(entity);
@@ -186,9 +190,7 @@ impl Ctx<'_> {
             return self.is_free_3d(to);
         }
         let (ground, at) = (self.raw.ground(), to.xz().into());
-        ground.is_free(at)
-            && self.raw.obstacles().is_free(at)
-            && !self.raw.is_in_blocking_cell(ground, self.raw.mover(entity), at)
+        ground.is_free(at) && self.raw.obstacles().is_free(at) && !self.raw.is_in_blocking_cell(ground, entity, at)
     }
 
     /// Like [`Ctx::walk_towards`], to the floor below a target. A path takes slopes and stairs, but no jump or fall.
@@ -199,6 +201,7 @@ impl Ctx<'_> {
             return Err(Error::Misused("a closed Wall blocks its own path; move it with `walk` or `dash`"));
         }
         if self.raw.level().is_none() {
+            self.check_mobile(entity)?;
             return self.walk_on_map(entity, target.xz(), reach);
         }
         self.local(entity)?;
@@ -213,6 +216,7 @@ impl Ctx<'_> {
         if self.character_id(entity).is_some() {
             return Err(Error::Misused("a character cannot `fly`; use `launch`, `dash` or `teleport_3d`"));
         }
+        self.check_mobile(entity)?;
         let from = self.position_3d(entity)?;
         let hit = self.first_hit(from, from + by + by.normalize_or_zero() * SHORT_M);
         let to = self.on_map(hit.unwrap_or(from + by));

@@ -123,7 +123,8 @@ impl App {
         let (files, reader) =
             ([further, self.map_files.clone()].concat(), self.map_reader.unwrap_or(crate::MapReader::LATEST));
         let wanted = self.layers.wanted_tiles();
-        let load = |map| Map::load(map, &files, &published, reader, &wanted).map_err(SetupError::Map);
+        let generates_land = self.layers.generates_land();
+        let load = |map| Map::load(map, &files, &published, reader, &wanted, generates_land).map_err(SetupError::Map);
         let map = self.map.and_then(|map| load(map).map_err(|error| self.errors.push(error)).ok());
         self.errors.extend(self.templates.load_maps(load));
         let mut world = map.map_or_else(|| Land::open(self.open_side_m.unwrap_or(OPEN_SIDE_M)), Land::drawn);

@@ -206,6 +206,7 @@ impl<'a> Ctx<'a> {
         if !self.is_walkable(place.into()) {
             place = self.raw.free_place(self.land().spawn_points[0].into());
         }
+        self.carry_cells_now_or_later(who, [place[0], place[2]].into());
         let _ = self.raw.jump(who, place);
     }
 

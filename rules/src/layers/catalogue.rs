@@ -103,6 +103,15 @@ impl LayerInfo {
 pub(crate) struct Layers(pub(super) Vec<LayerInfo>);
 
 impl Layers {
+    /// Whether a generator makes ground, so that a map needs no tile there. One whose layer neither blocks a mover nor
+    /// has tiles only adds data to the ground, such as ore.
+    pub(crate) fn generates_land(&self) -> bool {
+        self.iter().any(|LayerInfo { spec, .. }| {
+            let blocks_movers = spec.blocks.iter().any(|(blocked, _)| *blocked != Blocked::Sight);
+            spec.generate.is_some() && (blocks_movers || spec.from_tiles.is_some())
+        })
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

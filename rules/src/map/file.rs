@@ -33,13 +33,14 @@ impl Map {
         published: &Files,
         reader: Reader,
         wanted: &[Wanted<'_>],
+        generates_land: bool,
     ) -> Result<Self, MapError> {
         let refuse = |error| MapError::of_level(file.path, error);
         let bytes = file.read(published);
         let map = if LevelFile::is_one(file.path, &bytes) {
             Self::of_level(file, bytes).map_err(refuse)?
         } else {
-            Self::of_tiles(file, files, published, reader, wanted)?
+            Self::of_tiles(file, files, published, reader, wanted, generates_land)?
         };
         let place = |spawn: &MapObject| match &map.level {
             Some(level) => level.spawn_point(spawn.name(), spawn.position_3d().into()).map(Vec3::from).map_err(refuse),
@@ -80,6 +81,7 @@ impl Map {
         published: &Files,
         reader: Reader,
         wanted: &[Wanted<'_>],
+        generates_land: bool,
     ) -> Result<Self, MapError> {
         let mut read = |path: &Path| {
             let wanted = normalised(path);
@@ -88,8 +90,9 @@ impl Map {
                 || io::Error::other("the game does not include it; check its path, or add it with `app.map_file`");
             file.map(|file| file.read(published).to_vec()).ok_or_else(missing)
         };
+        let places = [Places { layer: SPAWN_LAYER, needed: true }];
         let Loaded { map: drawn, ids, shapes, report, level, tile_layers, tile_layer_names, .. } =
-            reader.load_with_tiles(map.path, &[Places { layer: SPAWN_LAYER, needed: true }], wanted, &mut read)?;
+            reader.load_with_tiles(map.path, &places, wanted, generates_land, &mut read)?;
         let object = |((drawn, id), shape): ((&marchland_maps::MapObject, u32), Shape)| MapObject {
             id,
             shape,

@@ -185,6 +185,7 @@ impl<'a> Ctx<'a> {
 
     pub(crate) fn move_to_object(&mut self, entity: Entity, wanted: &MapEntity) -> Result {
         let to = wanted.place_on_ground(self)?;
+        self.carry_cells_now_or_later(entity, to.xz());
         self.raw.jump(entity, to.into()).then_some(()).ok_or(Error::Blocked(to.xz()))
     }
 

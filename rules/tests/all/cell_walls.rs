@@ -133,6 +133,44 @@ fn a_character_leaves_a_cell_that_is_built_on_it_but_not_through_a_wall() {
 }
 
 #[test]
+fn a_character_that_is_walled_in_comes_out_on_open_ground_and_never_in_a_closed_room() {
+    // It walks through rock, but is lifted out of water.
+    for under in [ROCK, WATER] {
+        let (mut world, ada) = meadow();
+        world.place(ada, Vec2::new(20.5, 20.5));
+        fill(&mut world, ada, [10, 10], [10, 21], ROCK);
+        fill(&mut world, ada, [16, 19], [3, 3], GRASS);
+        let bury = move |ctx: &mut Ctx<'_>| {
+            let mut cells = IRect::new(IVec2::new(20, 10), IVec2::new(5, 21)).iter();
+            cells.try_for_each(|cell| ctx.set_cell("land", cell, Land { kind: ROCK }))?;
+            ctx.set_cell("land", IVec2::splat(20), Land { kind: under })
+        };
+        world.run(ada, bury).unwrap();
+        assert_near(world.position(ada), [25.3, 20.5]);
+    }
+}
+
+#[test]
+fn characters_that_are_buried_between_closed_rooms_cannot_walk_in_and_go_to_the_spawn_point() {
+    // The vault begins at x = 22.
+    let mountain = |cell: IVec2| {
+        let is_dug = (17..21).contains(&cell.x) || (22..25).contains(&cell.x);
+        if cell.x >= 120 || (is_dug && cell.y == 20) { GRASS } else { ROCK }
+    };
+    let (mut world, ada) = world_of(256.0, mountain);
+    let spawn = world.position(ada);
+    let players = [ada, world.join("Bo"), world.join("Cy"), world.join("Di")];
+    players.into_iter().for_each(|who| world.place(who, Vec2::new(20.6, 20.5)));
+    let bury = move |ctx: &mut Ctx<'_>| {
+        (17..21).try_for_each(|x| ctx.set_cell("land", IVec2::new(x, 20), Land { kind: ROCK }))?;
+        players.into_iter().try_for_each(|who| ctx.dash(who, Vec2::X * 2.0, Duration::ZERO))
+    };
+    world.run(ada, bury).unwrap();
+    world.advance(SECOND);
+    assert_eq!(players.map(|who| world.position(who)), [spawn; 4]);
+}
+
+#[test]
 fn a_sailor_lands_on_the_shore_that_it_can_reach_unless_there_is_none() {
     for (western_end, landing) in [(GRASS, 15.7), (ROCK, 22.3)] {
         let (mut world, ada) = meadow();

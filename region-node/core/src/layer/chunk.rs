@@ -1,7 +1,7 @@
 //! One layer's cells in one plot: a palette of values, and an index for each cell.
 //!
 //! The order of the palette in memory depends on the history of writes, and differs between replicas. The hash, the
-//! size and the encoding depend only on the cells' values and on the versions.
+//! size and the encoding depend only on the cells' values and marks, and on the versions.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +9,7 @@ use marchland_types::limits::{CELL_VALUE_MAX_BYTES, PLOT_SIDE_MAX};
 
 use super::CellValue;
 use super::indexes::{Indexes, bits_for, packed_bytes};
+use super::marks::Marks;
 use super::value::Value;
 use crate::codec::{CodecError, Reader, Writer};
 use crate::hash::mix;
@@ -19,6 +20,9 @@ const VERSION_MAX: u64 = 1 << 53;
 /// Marks the stored length of a value that the rules could not read when it arrived.
 const UNREADABLE: u8 = 0x80;
 const _: () = assert!(CELL_VALUE_MAX_BYTES < UNREADABLE as usize);
+/// Added to the stored number of values if [`Marks`] follow the indexes.
+const HAS_MARKS: u16 = 0x8000;
+const _: () = assert!(CELLS_MAX < HAS_MARKS as usize);
 
 /// The parts of [`Chunk::size_bytes`] for the chunk itself, and for each value besides its bytes.
 const CHUNK_OVERHEAD_BYTES: usize = 64;
@@ -59,6 +63,7 @@ pub struct Chunk {
     pub(super) versions: Versions,
     palette: Vec<Value>,
     indexes: Indexes,
+    pub(super) marks: Marks,
     /// Present once a cell has been written. Until then, the palette is in the order of [`Chunk::palette`].
     uses: Option<Box<Uses>>,
     /// The weighted sum of the hashes of all cells' values.
@@ -124,6 +129,7 @@ impl Chunk {
             may_block: palette.iter().fold(0, |mask, value| mask | value.blocks),
             palette,
             indexes,
+            marks: Marks::default(),
             uses: None,
             sum: 0,
         };
@@ -131,11 +137,12 @@ impl Chunk {
         chunk
     }
 
-    /// The same cells and versions, with each value replaced.
+    /// The same cells, marks and versions, with each value replaced.
     pub(super) fn mapped(&self, replace: impl Fn(&Value) -> Value) -> Self {
         let palette = Vec::from_iter(self.palette.iter().map(replace));
         if palette != self.palette {
-            return Self { versions: self.versions, ..Self::new(self.layer, &palette, self.indexes.iter()) };
+            let chunk = Self::new(self.layer, &palette, self.indexes.iter());
+            return Self { versions: self.versions, marks: self.marks.clone(), ..chunk };
         }
         let may_block = palette.iter().fold(0, |mask, value| mask | value.blocks);
         Self { palette, may_block, ..self.clone() }
@@ -173,6 +180,12 @@ impl Chunk {
         self.value(index)
     }
 
+    /// Whether the last change of a cell has [marked](crate::Context::set_marked_cell) it.
+    #[must_use]
+    pub fn is_marked(&self, index: usize) -> bool {
+        self.marks.get(index)
+    }
+
     #[inline]
     pub(super) fn value(&self, index: usize) -> &Value {
         &self.palette[usize::from(self.indexes.get(index))]
@@ -207,7 +220,7 @@ impl Chunk {
     pub fn size_bytes(&self) -> usize {
         let distinct = usize::from(self.distinct);
         let values = distinct * VALUE_OVERHEAD_BYTES + self.distinct_bytes as usize;
-        CHUNK_OVERHEAD_BYTES + values + packed_bytes(self.len(), bits_for(distinct))
+        CHUNK_OVERHEAD_BYTES + values + packed_bytes(self.len(), bits_for(distinct)) + self.marks.size_bytes()
     }
 
     /// Replaces the value of a cell, and returns the old one.
@@ -255,7 +268,7 @@ impl Chunk {
     /// `full` computes it from the cells, instead of from the sum that writes have kept.
     pub(super) fn hash(&self, full: bool) -> u64 {
         let sum = if full { self.full_sum() } else { self.sum };
-        mix(mix(self.layer.into(), sum), mix(self.versions.stored, self.versions.shown))
+        mix(mix(self.layer.into(), sum ^ self.marks.hash(full)), mix(self.versions.stored, self.versions.shown))
     }
 
     /// Appends the chunk. Equal chunks give equal bytes.
@@ -263,14 +276,15 @@ impl Chunk {
         out.u32(self.layer);
         out.u64(self.versions.stored);
         out.u64(self.versions.shown);
+        out.u16(self.distinct | if self.marks.is_empty() { 0 } else { HAS_MARKS });
         match self.uses {
             None => self.put_cells(out),
             Some(_) => Self::new(self.layer, &self.palette, self.indexes.iter()).put_cells(out),
         }
+        self.marks.put(self.len(), out);
     }
 
     fn put_cells(&self, out: &mut Writer) {
-        out.u16(self.distinct);
         for value in &self.palette {
             out.u8(value.stored.len() as u8 | if value.is_unreadable() { UNREADABLE } else { 0 });
             out.as_mut_vec().extend_from_slice(&value.stored);
@@ -289,7 +303,8 @@ impl Chunk {
         if ![versions.stored, versions.shown].iter().all(|version| (1..VERSION_MAX).contains(version)) {
             return Err(CodecError::Invalid("a chunk's version is out of range").into());
         }
-        let palette_len = usize::from(input.u16()?);
+        let flagged_len = input.u16()?;
+        let palette_len = usize::from(flagged_len & !HAS_MARKS);
         if !(1..=len).contains(&palette_len) {
             return Err(CodecError::Invalid("a chunk has no values, or more values than cells").into());
         }
@@ -311,6 +326,7 @@ impl Chunk {
             // A migration can have made two values equal.
             _ => Self::new(layer, &palette, indexes.iter()),
         };
-        Ok(Self { versions, ..chunk })
+        let marks = if flagged_len & HAS_MARKS == 0 { Marks::default() } else { Marks::take(len, input)? };
+        Ok(Self { versions, marks, ..chunk })
     }
 }

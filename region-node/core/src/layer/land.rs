@@ -4,6 +4,8 @@
 //! version floor u64 · plots u32 · if there are any: cell_m f32 · side u32 · then each:  x i32 · z i32 · its chunks
 //! chunks u16 · then each:  layer u32 · version u64 · shown version u64 · values u16 · (length u8 · bytes)… · indexes
 //! ```
+//!
+//! If the top bit of `values` is set, a bitmap of the marked cells follows the indexes.
 
 use std::collections::hash_map::Entry;
 
@@ -120,10 +122,19 @@ impl Land {
     }
 
     /// Writes one cell of a stored chunk, and returns its old value.
-    pub(super) fn set(&mut self, plot: Plot, layer: u32, index: usize, value: Value, versions: Versions) -> Value {
+    pub(super) fn set(
+        &mut self,
+        plot: Plot,
+        layer: u32,
+        index: usize,
+        value: Value,
+        is_marked: bool,
+        versions: Versions,
+    ) -> Value {
         let chunk = self.plots.chunk_mut(plot, layer).expect("only cells of stored chunks are written");
         self.totals.subtract(plot, chunk);
         let old = chunk.set(index, value);
+        chunk.marks.set(index, is_marked);
         chunk.versions = versions;
         self.totals.add(plot, chunk, false);
         old

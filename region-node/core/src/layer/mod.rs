@@ -4,7 +4,7 @@
 //! "unknown", never "empty". The state has only the stored bytes of each value. The rest of a [`CellValue`] follows
 //! from them and from the rules.
 //!
-//! - `value`, `indexes`, `chunk`, `plots` and `land` are the state, from its smallest part to the whole.
+//! - `value`, `indexes`, `marks`, `chunk`, `plots` and `land` are the state, from its smallest part to the whole.
 //! - `read` and `write` are the methods of a world and of a handler, and `changes` lists an entry's writes.
 //! - `generate` makes new chunks, and `explore` chooses their plots.
 //! - `occupancy` is the built-in layer.
@@ -18,6 +18,7 @@ mod explore;
 mod generate;
 mod indexes;
 mod land;
+mod marks;
 mod occupancy;
 mod plots;
 mod read;

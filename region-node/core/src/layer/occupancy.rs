@@ -69,6 +69,14 @@ impl World {
         self.get_at::<Footprint>(slot).map(|footprint| footprint.0)
     }
 
+    /// Whether an entity of this region occupies cells that block. It is false if its first one is unknown here.
+    #[must_use]
+    pub fn is_solid_occupant(&self, entity: EntityId) -> bool {
+        let Some(grid) = self.grid() else { return false };
+        self.footprint(entity)
+            .is_some_and(|cells| self.solid_occupant_at(grid.cell_center(cells.first)) == Some(entity))
+    }
+
     /// The occupied cells of a stored plot, row by row, each with its occupant.
     pub fn occupied_cells(&self, plot: Plot) -> impl Iterator<Item = ([i32; 2], EntityId)> {
         let stored = self.state.land.grid.zip(self.chunk(plot, OCCUPANCY));
@@ -103,7 +111,7 @@ impl World {
             self.load_value(OCCUPANCY, &[]).unwrap_or_else(|_| self.state.land.values.keep(OCCUPANCY, &[], false));
         for index in cells.intersection(grid.cells_of(plot)).cells().map(|cell| grid.index_of(cell)) {
             if self.chunk(plot, OCCUPANCY).is_some_and(|chunk| occupant_of(chunk.get(index)) == Some(entity)) {
-                self.put_cell(plot, OCCUPANCY, index, free.clone());
+                self.put_cell(plot, OCCUPANCY, index, free.clone(), false);
             }
         }
     }
@@ -173,7 +181,7 @@ impl<G: Game> Context<'_, G> {
         }
         self.vacate(entity);
         for cell in cells.cells() {
-            self.world.put_cell(grid.plot_of(cell), OCCUPANCY, grid.index_of(cell), value.clone());
+            self.world.put_cell(grid.plot_of(cell), OCCUPANCY, grid.index_of(cell), value.clone(), false);
         }
         self.set(entity, Footprint(cells));
         Ok(())

@@ -15,7 +15,7 @@ use crate::world::{Undo, World};
 
 /// What a write to the land has replaced.
 pub(crate) enum LandUndo {
-    Cell { plot: Plot, layer: u32, index: usize, value: Value, versions: Versions },
+    Cell { plot: Plot, layer: u32, index: usize, value: Value, is_marked: bool, versions: Versions },
     Chunk { plot: Plot, layer: u32, chunk: Option<Box<Chunk>> },
 }
 
@@ -29,12 +29,13 @@ impl World {
         }
     }
 
-    /// Writes a cell of a stored chunk.
-    pub(super) fn put_cell(&mut self, plot: Plot, layer: u32, index: usize, value: Value) {
-        let Some(chunk) = self.chunk(plot, layer) else { return };
+    /// Writes a cell of a stored chunk. Returns whether that has replaced a marked value.
+    pub(super) fn put_cell(&mut self, plot: Plot, layer: u32, index: usize, value: Value, is_marked: bool) -> bool {
+        let Some(chunk) = self.chunk(plot, layer) else { return false };
         if *chunk.value(index) == value {
-            return;
+            return false;
         }
+        let was_marked = chunk.is_marked(index);
         let is_visible = !chunk.value(index).looks_like(&value);
         let floor = self.state.land.version_floor;
         let entry = self.cells.changes.entry();
@@ -44,10 +45,11 @@ impl World {
             after.shown = floor.max(before.shown + 1);
             after.shown_in = entry;
         }
-        let value = self.state.land.set(plot, layer, index, value, after);
+        let value = self.state.land.set(plot, layer, index, value, is_marked, after);
         let cells = if is_visible { vec![index as u16] } else { Vec::new() };
         self.cells.changes.writes.push(ChunkChange { plot, layer, shown_before: before.shown, cells: Some(cells) });
-        self.note(|| Undo::Land(LandUndo::Cell { plot, layer, index, value, versions: before }));
+        self.note(|| Undo::Land(LandUndo::Cell { plot, layer, index, value, is_marked: was_marked, versions: before }));
+        was_marked
     }
 
     /// Adds or replaces a chunk, with the versions that it has.
@@ -70,8 +72,8 @@ impl World {
     pub(crate) fn undo_land(&mut self, undo: LandUndo) {
         self.cells.changes.writes.pop();
         match undo {
-            LandUndo::Cell { plot, layer, index, value, versions } => {
-                self.state.land.set(plot, layer, index, value, versions);
+            LandUndo::Cell { plot, layer, index, value, is_marked, versions } => {
+                self.state.land.set(plot, layer, index, value, is_marked, versions);
             }
             LandUndo::Chunk { plot, layer, chunk } => {
                 self.state.land.replace(plot, layer, chunk.map(|chunk| *chunk));
@@ -170,6 +172,18 @@ impl<G: Game> Context<'_, G> {
 
     /// Gives a cell the value with these stored bytes. Unexplored land is generated first.
     pub fn set_cell(&mut self, layer: u32, cell: [i32; 2], stored: &[u8]) -> Result<(), CellError> {
+        self.set_marked_cell(layer, cell, stored, false).map(drop)
+    }
+
+    /// Like [`Context::set_cell`], which clears the cell's [mark](Chunk::is_marked). If the cell has this value
+    /// already, its mark stays as it is. Returns whether a marked value was replaced.
+    pub fn set_marked_cell(
+        &mut self,
+        layer: u32,
+        cell: [i32; 2],
+        stored: &[u8],
+        is_marked: bool,
+    ) -> Result<bool, CellError> {
         self.world.locate(cell)?;
         if layer == super::OCCUPANCY {
             return Err(CellError::UnknownLayer(layer));
@@ -178,8 +192,7 @@ impl<G: Game> Context<'_, G> {
         let value = self.world.load_value(layer, stored)?;
         let (plot, index) = self.world.prepare(layer, cell)?;
         self.world.check_room(plot, layer, &value)?;
-        self.world.put_cell(plot, layer, index, value);
-        Ok(())
+        Ok(self.world.put_cell(plot, layer, index, value, is_marked))
     }
 
     /// Generates a plot now, unless it is explored.

@@ -21,10 +21,19 @@ pub(crate) const BACKLOG_KEPT_MS: u32 = 100;
 /// A longer way out of blocking cells is shown as a teleport.
 const PUSH_MAX_M: f32 = 3.0;
 
+/// The characters that are still in blocking cells.
+#[derive(Default)]
+struct Stuck {
+    /// One that has no way out.
+    trapped: Option<EntityId>,
+    /// Those that could walk through the walls into a closed room, by slot. They stay where they are.
+    held: Vec<(u32, Body)>,
+}
+
 impl<G: Game> Region<G> {
     /// Returns a character that is trapped in blocking cells, if it has found one.
     pub(crate) fn move_all(&mut self) -> Option<EntityId> {
-        let trapped = self.leave_cells();
+        let Stuck { trapped, held } = self.leave_cells();
         self.leave_obstacles();
         let dashed = self.run_dashes();
         let obstacles = self.world.obstacles().clone();
@@ -39,20 +48,24 @@ impl<G: Game> Region<G> {
             self.move_one(slot, &obstacles);
         }
         self.walking = walking;
+        for (slot, body) in held {
+            self.world.put_body(slot, Some(Body { velocity: [0.0; 3], ..body }));
+        }
         trapped
     }
 
     /// Moves the characters that are in blocking cells to the nearest free place. One that is far from any can cross
-    /// those cells meanwhile. Returns one that can do neither.
-    fn leave_cells(&mut self) -> Option<EntityId> {
+    /// those cells meanwhile.
+    fn leave_cells(&mut self) -> Stuck {
         let world = &self.world;
-        let (Some(ground), Some(_)) = (self.ground.as_deref(), world.grid()) else { return None };
+        let (Some(ground), Some(_)) = (self.ground.as_deref(), world.grid()) else { return Stuck::default() };
         let stuck = Vec::from_iter(world.state.movers.iter().filter_map(|(slot, _)| {
             let (body, cells) = (world.state.bodies.get(slot)?, world.ground_at(ground, slot).cells?);
             cells.is_in_wall([body.position[0], body.position[2]]).then_some((slot, *body, cells))
         }));
         let mut freed = Vec::new();
         let mut trapped = None;
+        let mut held = Vec::new();
         for (rank, (slot, body, cells)) in stuck.iter().enumerate() {
             // They take turns at the long search.
             let has_turn = world.tick().0 % stuck.len() as u64 == rank as u64;
@@ -60,12 +73,17 @@ impl<G: Game> Region<G> {
             let at = [body.position[0], body.position[2]];
             let search = ExitSearch { ground, cells, obstacles: world.obstacles(), at, within_m };
             let is_in_reach = |place| world.reach().nearest(at, place) == place;
-            let searched = search.by_any_means(is_in_reach);
+            let searched = search.by_any_means(world.mask_of_all_movers(), is_in_reach);
             // A character that is about to be handed off may find a free cell in its next region.
             if has_turn && searched.is_trapped && !world.is_spare() && !world.reach().is_far_out(body) {
                 trapped = world.at_slot(*slot).map(|view| view.identity.entity);
             }
-            let Some(Exit { place: [x, z], .. }) = searched.exit else { continue };
+            let Some(Exit { place: [x, z], .. }) = searched.exit else {
+                if searched.closed_room.is_some() {
+                    held.push((*slot, *body));
+                }
+                continue;
+            };
             let is_jump = (x - at[0]).abs() + (z - at[1]).abs() > PUSH_MAX_M;
             let discontinuity = body.discontinuity.wrapping_add(is_jump.into());
             freed.push((*slot, Body { position: [x, ground.height([x, z]), z], discontinuity, ..*body }));
@@ -73,7 +91,7 @@ impl<G: Game> Region<G> {
         for (slot, body) in freed {
             self.world.put_body(slot, Some(body));
         }
-        trapped
+        Stuck { trapped, held }
     }
 
     /// Lets the game move a character that has no other way out of blocking cells. It stays if the new place has none
@@ -88,7 +106,8 @@ impl<G: Game> Region<G> {
             let at = [view.body.position[0], view.body.position[2]];
             let Some(cells) = world.ground_at(ground, view.slot).cells else { return Ok(()) };
             let search = ExitSearch { ground, cells: &cells, obstacles: world.obstacles(), at, within_m: EXIT_FAR_M };
-            if cells.is_in_wall(at) && search.by_any_means(|_| true).exit.is_none() { Err(()) } else { Ok(()) }
+            let has_exit = || search.by_any_means(world.mask_of_all_movers(), |_| true).exit.is_some();
+            if cells.is_in_wall(at) && !has_exit() { Err(()) } else { Ok(()) }
         });
     }
 

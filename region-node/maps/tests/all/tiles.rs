@@ -27,7 +27,7 @@ fn map(properties: &str, layers: &[(&str, &str)]) -> String {
 
 fn load_by(reader: Reader, text: &str, layer: &str, replaces_walls: bool) -> Result<Loaded, MapError> {
     let wanted = [Wanted { layer, replaces_walls, is_secret: false }];
-    reader.load_with_tiles("map.tmx", &PLACES, &wanted, &mut |_: &Path| Ok(text.into()))
+    reader.load_with_tiles("map.tmx", &PLACES, &wanted, false, &mut |_: &Path| Ok(text.into()))
 }
 
 fn load(text: &str, layer: &str, replaces_walls: bool) -> Loaded {
@@ -60,8 +60,8 @@ fn the_classes_of_the_map_do_not_show_where_the_tiles_of_a_secret_layer_are() {
     let text = map("", &[("Ore", "0,0,0,0,0,0,0,6")]);
     for (is_secret, last) in [(false, "granite"), (true, "")] {
         let wanted = [Wanted { layer: "ore", replaces_walls: true, is_secret }];
-        let loaded =
-            Reader::LATEST.load_with_tiles("map.tmx", &PLACES, &wanted, &mut |_: &Path| Ok(text.as_str().into()));
+        let loaded = Reader::LATEST
+            .load_with_tiles("map.tmx", &PLACES, &wanted, false, &mut |_: &Path| Ok(text.as_str().into()));
         let Loaded { map, tile_layers, .. } = loaded.unwrap();
         let classes = Vec::from_iter(map.classes.iter().map(|class| map.class_names[usize::from(*class)].as_str()));
         assert_eq!(classes, ["", "", "", "", "", "", "", last]);
@@ -123,4 +123,15 @@ fn damaged_tiles_are_errors_only_for_a_game_that_reads_them() {
     let without_tile = QUARRY.lines().filter(|line| !line.contains("Granite")).collect::<String>();
     assert_eq!(lack(Reader::LATEST, &without_tile), Lack::Data("there is no tile 2".into()));
     assert_eq!(lack(Reader::V1, QUARRY), Lack::TilesInFirstReader);
+}
+
+#[test]
+fn cells_without_a_tile_are_walkable_on_generated_land_unless_the_map_says_otherwise() {
+    let unchecked = r#"<properties><property name="walk_on_empty" type="bool" value="false"/></properties>"#;
+    for (properties, generates_land, expected) in [("", false, "..##"), ("", true, "..#."), (unchecked, true, "..##")] {
+        let text = map(properties, &[]).replace("5,5,5,5,5,5,5,5", "5,5,6,0,5,5,5,5");
+        let read = &mut |_: &Path| Ok(text.as_str().into());
+        let loaded = Reader::LATEST.load_with_tiles("map.tmx", &PLACES, &[], generates_land, read).unwrap();
+        assert_eq!(rows(&loaded.map), [expected, "...."]);
+    }
 }

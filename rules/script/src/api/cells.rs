@@ -74,14 +74,17 @@ pub(super) const CTX: &[Function] = functions! {
     /// The cells of this map.
     fn cell_bounds(e) -> IRect { e.view()?.cell_bounds()? }
     /// A copy of a cell's object. To change the cell, pass it to `set_cell`.
-    fn cell(e, layer: Text, cell: IVec2) -> Stored {
+    fn cell(e, layer: Text, cell: IVec2) -> Value {
         let class = e.charge_object(0)?.cell_class(&layer)?;
-        Stored(class, e.land(LOOKUP_STEPS)?.encoded_cell(&layer, cell)?)
+        let read = e.land(LOOKUP_STEPS)?.encoded_cell(&layer, cell)?;
+        e.copy_cell(&layer, cell, class, read)?
     }
     /// Sets a cell to a copy of an object of its layer's class.
     fn set_cell(e, layer: Text, cell: IVec2, value: Value) {
         let stored = e.encode_cell(&layer, value)?;
-        e.land(WORK_STEPS + OBJECT_STEPS)?.set_encoded_cell(&layer, cell, &stored)?;
+        let written = e.land(WORK_STEPS + OBJECT_STEPS)?.set_encoded_cell(&layer, cell, &stored);
+        e.host.session.live.cells.note_stored(&layer, cell, value, stored);
+        written?;
     }
     /// Lets an entity occupy a `Vector2i` or a `Rect2i` of cells, instead of those that it has. It is refused if
     /// another entity has one of them. `solid` cells block all movers, and sight.

@@ -80,7 +80,6 @@ func test_a_cell_is_a_copy(world: TestWorld) -> void:
 		var ground := rock(1)
 		ctx.set_cell('ground', cell, ground)
 		ground.ore = 2
-		ctx.cell('ground', cell).ore = 3
 		var undone := func() -> void:
 			ctx.set_cell('ground', cell, rock(4))
 			refuse('no')
@@ -132,8 +131,9 @@ func test_an_occupant_across_a_border_has_its_components_at_once(world: TestWorl
 		expect_equal([1, 2].map(func(_i): return world.act(ada, 'furnish', {'cell': Vector2i(100, y)})), [false, true])
 	var far := world.occupant(Vector2i(100, 100))
 	world.place(far, Vector2(190, 100))
+	world.run(far, func(ctx: Ctx) -> void: ctx.occupy(far, Vector2i(100, 100)))
 	world.advance(1.0)
-	expect_equal(world.refusal(ada, 'furnish', {'cell': Vector2i(100, 100)}), 'that place is taken')
+	expect_equal(world.act(ada, 'furnish', {'cell': Vector2i(100, 100)}), true)
 func test_invariants(world: TestWorld) -> void:
 	world.join('Ada')
 	world.check_invariants()
@@ -154,6 +154,74 @@ fn a_bad_edit_fails_its_handler_with_the_cause_and_the_line() {
         let test = format!("func test_it(world: TestWorld) -> void:\n\tworld.act(world.join('Ada'), {call})");
         let failures = failures(&ridge(&test)).concat();
         assert!(causes.iter().all(|cause| failures.contains(cause)), "{call}: {failures}");
+    }
+}
+
+/// Runs a handler in which `vein` is a copy of the cell `A`, and then expects this ore in `A` and `B`.
+fn with_copy(body: &str, ores: [u32; 2]) -> String {
+    format!(
+        "(world: TestWorld) -> void:
+	const A := Vector2i(110, 100)
+	const B := Vector2i(110, 101)
+	world.run(world.join('Ada'), func(ctx: Ctx) -> void:
+		var vein: Ground = ctx.cell('ground', A)
+		{body}
+		pass)
+	expect_equal([world.cell('ground', A).ore, world.cell('ground', B).ore], {ores:?})\n"
+    )
+}
+
+#[test]
+fn a_changed_copy_of_a_cell_must_be_stored_and_can_be_a_template() {
+    let accepted = [
+        ("vein.ore = 1; ctx.set_cell('ground', A, vein)", [1, 101]),
+        ("vein.ore = 1; ctx.is_free(Vector2.ONE); ctx.set_cell('ground', B, vein)", [100, 1]),
+        ("vein.ore -= 100; ctx.set_cell('ground', A, Ground.new())", [0, 101]),
+        ("vein.is_rock = true", [100, 101]),
+        ("ctx.attempt(func() -> void: vein.ore = 1; ctx.is_free(Vector2.ONE); refuse('no'))", [100, 101]),
+        ("vein.ore = 1; ctx.attempt(func() -> void: ctx.set_cell('ground', A, vein); refuse('no'))", [100, 101]),
+    ];
+    let dropped = [
+        "vein.ore = 0",
+        "ctx.set_cell('ground', A, vein); vein.ore = 0",
+        "vein.ore = 0; ctx.set_cell('ground', B, Ground.new())",
+        "vein.ore = 0; ctx.set_cell('ground', A, ctx.cell('ground', A))",
+    ];
+    let accepted = accepted.map(|(body, ores)| ("accepted", with_copy(body, ores)));
+    let dropped = dropped.map(|body| ("dropped", with_copy(body, [100, 101])));
+    let tests = accepted.iter().chain(&dropped).enumerate();
+    let tests = Vec::from_iter(tests.map(|(number, (kind, test))| format!("func test_{kind}_{number}{test}")));
+    let failures = failures(&ridge(&tests.concat()));
+    let is_expected = |failure: &String| {
+        failure.contains("test_dropped")
+            && failure.contains("the Ground of cell (110, 100) was changed, but not stored")
+    };
+    assert!(failures.len() == dropped.len() && failures.iter().all(is_expected), "{failures:#?}");
+}
+
+#[test]
+fn generated_land_around_the_drawn_tiles_is_walkable() {
+    let map = "<map width='3' height='1' tilewidth='2' tileheight='2'>\
+        <tileset firstgid='1' name='land' tilewidth='2' tileheight='2' tilecount='1' columns='1'>\
+        <tile id='0'/></tileset>\
+        <layer name='Island' width='3' height='1'><data encoding='csv'>1,0,0</data></layer>\
+        <objectgroup name='spawn'><object id='1' x='1' y='1'/></objectgroup></map>";
+    for (options, is_free) in [
+        (".generate(make).blocks(is_rock)", true),
+        (".generate(make).from_tiles('Island', func(_tile): return rock())", true),
+        (".generate(make)", false),
+        (".blocks(is_rock)", false),
+    ] {
+        let script = format!(
+            "{START}{GROUND}func plugin(app: App) -> void:
+	app.map('content/map.tmx').layer('ground', Ground){options}
+func make(chunk: MarchlandChunk) -> void:
+	chunk.fill(Ground.new())
+func test_it(world: TestWorld) -> void:
+	expect_equal(world.run(world.join('Ada'), func(ctx: Ctx) -> bool: return ctx.is_free(Vector2(2.5, 0.5))), {is_free})"
+        );
+        let files = [("rules/main.gd", script.as_bytes()), ("content/map.tmx", map.as_bytes())];
+        assert_eq!(failures(&Pack::compile("test", files).unwrap()), [""; 0], "{options}");
     }
 }
 

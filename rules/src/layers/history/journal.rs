@@ -4,7 +4,7 @@ use glam::IVec2;
 use marchland_region_core::{OCCUPANCY, hash};
 use marchland_types::grid::CellRect;
 
-use super::store::{Batch, Edit, History};
+use super::store::{ANONYMOUS, Batch, Edit, History};
 use crate::data::Stored;
 use crate::delivery::batches::{Batches, Packed};
 use crate::mail::{Address, Mail};
@@ -114,7 +114,28 @@ impl Ctx<'_> {
     ) -> Edit {
         let chunk = self.raw.grid().and_then(|grid| self.raw.chunk(grid.plot_of(cell.into()), layer));
         let order = 2 * chunk.map_or(1, |chunk| chunk.version());
-        Edit { map: self.serial(), layer, cell, order, time: self.now(), by, before, after, footprint: None, undoes: 0 }
+        Edit {
+            map: self.serial(),
+            layer,
+            cell,
+            order,
+            time: self.now(),
+            by,
+            before,
+            after,
+            footprint: None,
+            undoes: 0,
+            is_by_game: false,
+        }
+    }
+
+    /// The game has just overwritten a player's edit. If the history has no room for that, the cell's cleared mark
+    /// still protects it until a player edits it again.
+    pub(in crate::layers) fn note_overwriting(&mut self, layer: u32, cell: IVec2) {
+        if CellJournal::waiting(&self.raw).len() < UNSENT_MAX {
+            let edit = self.edit(ANONYMOUS, layer, cell, Bytes::new(), Bytes::new());
+            self.edits.made.push(Edit { is_by_game: true, ..edit });
+        }
     }
 
     /// Fails the handler if the history has no room for a player's edit.

@@ -1,6 +1,8 @@
 //! The history of the cells that players have changed, and the reverts of game masters.
 //!
-//! An edit that no character has caused is not recorded. It still protects its cell, because a revert compares values.
+//! A player's edit marks its cell in the chunk. An edit that no character has caused is recorded only if it replaces a
+//! marked value, so the game's own work adds at most one row for each edit of a player. That row has no author and no
+//! values, and neither have those of an erased player. They only protect their cells from a revert.
 //!
 //! | File | Job |
 //! |---|---|

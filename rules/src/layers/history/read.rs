@@ -4,7 +4,7 @@ use glam::IVec2;
 use marchland_region_core::OCCUPANCY;
 use serde_json::{Value as Json, json};
 
-use super::store::{Batch, Edit, History, Position, entity_in, key_of, keys_with, to_block};
+use super::store::{ANONYMOUS, Batch, Edit, History, Position, entity_in, key_of, keys_with, to_block};
 use super::{Site, kept_since};
 use crate::instances::registry::Registry;
 use crate::layers::catalogue::LayerInfo;
@@ -82,10 +82,16 @@ fn read(cx: &mut ServiceCtx<'_>, _: &mut History, Read { from }: Read) -> Result
     let mut edits = cx.rows::<Edit>(from, PAGE_MAX + 1)?;
     edits.retain(|edit| edit.cell == from.cell);
     // All reads come before the first error, so that one more run is enough.
-    let names = Vec::from_iter(edits.iter().map(|edit| cx.display_name(edit.by)));
+    let names = Vec::from_iter(edits.iter().map(|edit| (edit.by != ANONYMOUS).then(|| cx.display_name(edit.by))));
     let mut page = CellPage::default();
     let mut size_bytes = 128;
     for (number, (edit, name)) in edits.iter().zip(names).enumerate() {
+        let Some(name) = name else {
+            if number == PAGE_MAX {
+                page.next = Some(hex::encode(edit.position().encode()));
+            }
+            continue;
+        };
         let change = CellChange {
             time: edit.time,
             character: edit.by,

@@ -257,7 +257,9 @@ impl Revert {
             self.trails.push(Trail { cell: edit.cell, layer: edit.layer, ..Trail::default() });
         }
         let trail = self.trails.last_mut().expect("it has just been added");
-        if edit.undoes > 0 {
+        if edit.is_by_game {
+            trail.is_interrupted = true;
+        } else if edit.undoes > 0 {
             trail.cancelled += edit.undoes;
         } else if trail.cancelled > 0 {
             trail.cancelled -= 1;

@@ -15,6 +15,8 @@ use crate::mail::{Address, Mail};
 use crate::service::Catalogue;
 use crate::{Bytes, CharacterEvent, CharacterId, Entity, Fate, Message, Result, RowKey, Schedule, ServiceCtx, Time};
 
+/// The author of the game's own edits, and of those of erased characters. No character has this id.
+pub(super) const ANONYMOUS: CharacterId = CharacterId(0);
 const BLOCK_SIDE: i32 = 64;
 /// Their edits stay below the limit on a handler's writes.
 const TRIMMED_AT_ONCE: usize = 8;
@@ -67,11 +69,18 @@ pub(crate) struct Edit {
     pub(super) footprint: Option<IRect>,
     /// For a revert: how many of the author's previous edits it cancels.
     pub(super) undoes: u32,
+    /// Whether no character has caused it.
+    pub(super) is_by_game: bool,
 }
 
 impl Edit {
     pub(super) fn position(&self) -> Position {
         Position { cell: self.cell, layer: self.layer, order: self.order }
+    }
+
+    /// Keeps only that the cell was changed, and when.
+    fn anonymized(&self) -> Self {
+        Self { by: ANONYMOUS, before: Bytes::new(), after: Bytes::new(), footprint: None, ..*self }
     }
 }
 
@@ -171,14 +180,20 @@ pub(super) fn to_block(key: &str) -> Mail {
 fn store(cx: &mut ServiceCtx<'_>, batch: Batch) -> Result {
     let Edit { by: author, time, .. } = *batch.last();
     let timer = cx.timer::<Trim>(author);
-    cx.track(author)?;
+    if author != ANONYMOUS {
+        cx.track(author)?;
+    }
     if timer?.is_none() {
         trim_after(cx, author, time)?;
     }
+    put_rows(cx, &batch)
+}
+
+fn put_rows(cx: &mut ServiceCtx<'_>, batch: &Batch) -> Result {
     for edit in &batch.edits {
         cx.put_row(edit.position(), edit)?;
     }
-    cx.put_row(batch.row_key(), &batch)
+    cx.put_row(batch.row_key(), batch)
 }
 
 fn trim_after(cx: &mut ServiceCtx<'_>, author: CharacterId, oldest: Time) -> Result {
@@ -197,6 +212,10 @@ fn trim(cx: &mut ServiceCtx<'_>, _: &mut History, Trim { author, is_erased }: Tr
     if batches.is_empty() {
         return Ok(());
     }
+    if is_erased {
+        // The edits that stay without their author may be older than those for which this timer is set.
+        cx.start_timer(trim, ANONYMOUS, Schedule::at(cx.now()), Trim { author: ANONYMOUS, is_erased: false })?;
+    }
     for (number, batch) in batches.iter().enumerate() {
         if !is_erased && batch.last().time >= kept_since(cx) {
             return trim_after(cx, author, batch.last().time);
@@ -204,8 +223,10 @@ fn trim(cx: &mut ServiceCtx<'_>, _: &mut History, Trim { author, is_erased }: Tr
         if number == TRIMMED_AT_ONCE {
             return cx.start_timer(trim, author, Schedule::at(cx.now()), Trim { author, is_erased });
         }
-        for edit in &batch.edits {
-            cx.remove_row::<Edit>(edit.position())?;
+        if is_erased {
+            put_rows(cx, &Batch { edits: batch.edits.iter().map(Edit::anonymized).collect() })?;
+        } else {
+            batch.edits.iter().try_for_each(|edit| cx.remove_row::<Edit>(edit.position()))?;
         }
         cx.remove_row::<Batch>(batch.row_key())?;
     }

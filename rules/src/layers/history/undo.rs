@@ -114,7 +114,12 @@ impl Ctx<'_> {
         if found == earlier {
             return Ok(None);
         }
-        if found != rules.migrated_cell(undo.layer, &undo.present)? {
+        // The game may have changed the cell and changed it back, too recently for the history.
+        let is_marked = self.raw.grid().is_some_and(|grid| {
+            let chunk = self.raw.chunk(grid.plot_of(undo.cell.into()), undo.layer);
+            chunk.is_some_and(|chunk| chunk.is_marked(grid.index_of(undo.cell.into())))
+        });
+        if !is_marked || found != rules.migrated_cell(undo.layer, &undo.present)? {
             return Ok(Some(Outcome::ChangedLater));
         }
         if !revert.is_preview {

@@ -135,6 +135,36 @@ fn a_revert_has_a_preview_and_leaves_later_work_alone() {
 }
 
 #[test]
+fn a_cell_that_the_game_or_an_erased_player_has_changed_and_changed_back_is_left_alone() {
+    let (mut world, ada, bob) = start(griefable);
+    let cells = [0, 1, 2, 3].map(|x| FIELD + cell(x, 0));
+    let [by_game, by_bob, by_both, untouched] = cells;
+    cells.into_iter().for_each(|at| set(&mut world, ada, at, WALL));
+    for kind in [WHEAT, WALL] {
+        [by_game, by_both].into_iter().for_each(|at| world.set_cell("ground", at, ground(kind)));
+        set(&mut world, bob, by_bob, kind);
+    }
+    set(&mut world, bob, by_both, ROCK);
+    assert_eq!(revert(&mut world, "Bob", area(by_both, IVec2::ONE)), ["1 Restored"]);
+    world.advance(SECOND);
+    world.erase(bob);
+    world.restart(SECOND);
+    assert_eq!(revert(&mut world, "Ada", everywhere()), ["1 Restored", "3 ChangedLater"]);
+    assert_eq!(cells.map(|at| kind(&mut world, at)), [WALL, WALL, WALL, GRASS]);
+    assert_eq!([by_game, by_bob].map(|at| history(&mut world, at, "name")), [["Ada"]; 2]);
+
+    set(&mut world, ada, untouched, WALL);
+    world.advance(SECOND);
+    let rows = |world: &mut TestWorld| world.stored_records().values().map(BTreeMap::len).sum::<usize>();
+    world.set_cell("ground", untouched, ground(WHEAT));
+    world.advance(SECOND);
+    let before = rows(&mut world);
+    (4..20).for_each(|kind| world.set_cell("ground", untouched, ground(kind)));
+    world.advance(SECOND);
+    assert_eq!(rows(&mut world), before, "only the game's first change after a player's is recorded");
+}
+
+#[test]
 fn a_revert_keeps_to_its_area_and_period() {
     let (mut world, ada, _) = start(griefable);
     let [early, inside, late, outside] = [0, 1, 2, 3].map(|x| FIELD + cell(x, 0));

@@ -245,3 +245,22 @@ fn the_components_and_goods_that_a_patch_gives_a_character_wait_for_the_land() {
     assert_eq!((runs(&mut world, ACROSS), kind(&mut world, ACROSS + 1)), (1, 101));
     assert_eq!((world.balance(ada, "stone"), world.failed_work()), (101, vec![]));
 }
+
+#[test]
+fn a_waiting_hook_runs_although_its_character_has_been_moved_far_from_the_land() {
+    const EAST: IVec2 = cell(250, 50);
+    let with_plate = |app: &mut App| {
+        app.plugin(game).plugin(plate).on_area_entered("plate", |ctx, _, _| count(ctx, EAST));
+        app.on_area_left("plate", |ctx, _, _| count(ctx, EAST));
+    };
+    let mut world = TestWorld::with_grid(with_plate, 4, 1);
+    let ada = builder(&mut world, "Ada", [150.0, 50.0]);
+    world.pause_region(4, true);
+    step_on_plate(&mut world, ada);
+    world.place(ada, Vec2::new(5.0, 50.0));
+    world.advance(SECOND);
+    assert_eq!(world.region_of(ada), Some(1));
+    world.pause_region(4, false);
+    world.advance(SECOND);
+    assert_eq!((runs(&mut world, EAST), world.failed_work()), (2, vec![]));
+}

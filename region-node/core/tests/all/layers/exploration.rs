@@ -68,6 +68,8 @@ fn a_character_without_a_free_cell_crosses_cells_like_its_own_and_leaves_once_th
     walk_east(&mut play);
     assert_eq!(play.own_cell(), [26, 27], "rock blocks more than water");
     play.set(Quarry::GROUND, [26, 40], &[Quarry::GRASS, 0]);
+    assert_eq!(play.own_cell(), [26, 27], "that cell is a closed room");
+    play.act(Quarry::SET, Quarry::edit(Quarry::GROUND, [24, 40], [64, 64], &[Quarry::GRASS, 0])).unwrap();
     assert_eq!(play.own_cell(), [26, 40]);
 }
 
