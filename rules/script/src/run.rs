@@ -446,11 +446,12 @@ impl Env<'_, '_, '_> {
 
     /// Ends a run, and writes back the components that it has changed.
     pub(crate) fn finish<T>(&mut self, result: Outcome<T>) -> Result<T, Box<Stop>> {
-        let result = result.and_then(|value| self.write_back().map(|()| value)).map_err(|failure| self.stop(failure));
-        let is_rehearsal = matches!(&self.host.scope, Scope::Region(ctx) if ctx.is_rehearsal());
+        let result = result.and_then(|value| self.write_back().and_then(|()| self.check_cell_copies()).map(|()| value));
+        let result = result.map_err(|failure| self.stop(failure));
+        let lacks_land = matches!(&self.host.scope, Scope::Region(ctx) if ctx.lacks_land(result.is_ok()));
         match result.as_ref().map_err(|stop| &stop.error) {
             // The handler runs again, and prints again.
-            _ if is_rehearsal => self.host.session.printed.clear(),
+            _ if lacks_land => self.host.session.printed.clear(),
             Err(Error::NotLoaded | Error::Elsewhere) => {}
             // A call usually runs again across the border. A test shows both runs, because the second may not come.
             Err(Error::Remote(_)) if matches!(self.host.game.output, Output::Log(_)) => {}

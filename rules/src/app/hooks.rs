@@ -200,7 +200,7 @@ impl App {
         let family = Vec::from_iter(own.into_iter().chain(subclasses));
         let run = move |ctx: &mut Ctx<'_>| {
             let codes = if has_subclasses && ctx.in_force(Change::Subclasses) { &family } else { own.as_slice() };
-            ctx.with_separate_handlers(|ctx| ctx.take_turns((name, number), codes, &system));
+            ctx.as_system(|ctx| ctx.take_turns((name, number), codes, &system));
             Ok(())
         };
         self.hooks.systems.push(System { name, run: Box::new(run) });

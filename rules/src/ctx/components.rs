@@ -56,7 +56,7 @@ impl Ctx<'_> {
     pub fn despawn(&mut self, entity: Entity) -> Result {
         self.local(entity)?;
         self.removals += 1;
-        self.charge_footprint(entity);
+        self.prepare_to_vacate(entity);
         self.note_despawn(entity);
         if self.raw.despawn(entity) { Ok(()) } else { Err(Error::IsACharacter(entity)) }
     }

@@ -105,7 +105,7 @@ impl Ctx<'_> {
         if let Some(error) = self.failed_search.replace(outer_search) {
             result = Err(*error);
         }
-        if let Err(error) = self.end_edits(edits) {
+        if let Err(error) = self.end_edits(edits, result.is_ok()) {
             result = Err(error);
         }
         if self.touched.len() > touched && result.is_ok() {

@@ -1,9 +1,7 @@
 //! What a handler can do with cells.
 
-use std::time::Duration;
-
 use glam::{IVec2, Vec2};
-use marchland_region_core::{CellError, Context, HYSTERESIS_M};
+use marchland_region_core::{CellError, Context, OCCUPANCY};
 use marchland_types::grid::{CellRect, Grid};
 use marchland_types::limits::CELL_WRITES_MAX;
 
@@ -17,8 +15,8 @@ use crate::stored::{decode, encode};
 use crate::{Bytes, Ctx, Entity, Error, Message, Result, Rules, code_of};
 
 const NO_LAYERS: Error = Error::Misused("cells need a layer, and behaviour 7; call `app.layer`, and upgrade the world");
-/// How long a call waits for an occupant that its region does not see yet.
-const OCCUPANT_WAIT_MAX: Duration = Duration::from_millis(500);
+/// The ticks for which a call waits for an occupant that its region does not see yet.
+const OCCUPANT_WAITS_MAX: u32 = 20;
 /// Stands for a handler when generators use the steps of systems.
 const GENERATORS: u32 = code_of("MarchlandGenerators");
 
@@ -45,12 +43,11 @@ impl Ctx<'_> {
         Ok(self.raw.cell_bounds().ok_or(NO_LAYERS)?.into())
     }
 
-    /// A copy of a cell's value. Like a ghost, a cell of another region can be about 150 ms late. A handler that also
-    /// writes it always gets the present value.
+    /// A copy of a cell's value. Like a ghost, a cell of another region can be about 150 ms late. A handler that
+    /// changes any cell always gets the present value. So does one that moves goods, unless it is a system.
     pub fn cell<V: Message>(&mut self, layer: &str, cell: IVec2) -> Result<V> {
         let code = self.rules.app.layers.of_type::<V>(layer)?.code;
-        let read = self.on_land(|raw| raw.cell(code, cell.into()).map(|value| decode(&value.stored)));
-        self.checked(read)?
+        self.read_land(cell, |raw| raw.cell(code, cell.into()).map(|value| decode(&value.stored)))?
     }
 
     /// Replaces a cell's value. If another region holds the cell, the handler is rolled back and runs again.
@@ -71,8 +68,7 @@ impl Ctx<'_> {
 
     /// A cell's value in its stored form.
     pub(crate) fn read_cell(&mut self, layer: &LayerInfo, cell: IVec2) -> Result<Bytes> {
-        let read = self.on_land(|raw| raw.cell(layer.code, cell.into()).map(|value| value.stored.clone()));
-        self.checked(read)
+        self.read_land(cell, |raw| raw.cell(layer.code, cell.into()).map(|value| value.stored.clone()))
     }
 
     pub(crate) fn write_cell(&mut self, layer: &LayerInfo, cell: IVec2, stored: &[u8]) -> Result {
@@ -85,21 +81,26 @@ impl Ctx<'_> {
         };
         check_size(layer.spec.name, &after)?;
         self.check_history()?;
-        let written = self.on_land(|raw| raw.set_cell(layer.code, cell.into(), &after));
-        self.checked(written)?;
+        let author = self.author();
+        let written = self.on_land(|raw| raw.set_marked_cell(layer.code, cell.into(), &after, author.is_some()));
+        let was_marked = self.checked(written)?;
+        if before == after {
+            return Ok(());
+        }
         let plot = self.grid()?.plot_of(cell.into());
-        self.edits.handler.note_plot(plot);
-        if before != after
-            && let Some(by) = self.author()
-        {
+        self.edits.handler.note_change(plot, layer.code);
+        if let Some(by) = author {
             let edit = self.edit(by, layer.code, cell, before, after);
             self.edits.made.push(edit);
+        } else if was_marked {
+            self.note_overwriting(layer.code, cell);
         }
         Ok(())
     }
 
     /// Lets an entity occupy a cell or a rectangle, instead of the cells that it has. It is refused if another entity
-    /// has one of them. `solid` cells block all movers, and sight. A despawn frees them.
+    /// has one of them. `solid` cells block all movers, and sight. A despawn frees them, and a teleport takes
+    /// them along. A solid occupant cannot walk, dash or fly.
     ///
     /// ```
     /// # use marchland_rules::examples::*;
@@ -121,7 +122,8 @@ impl Ctx<'_> {
         }
         self.check_history()?;
         let earlier_edits = self.edits.made.len();
-        let moves = self.raw.footprint(entity) != Some(cells);
+        let former = self.raw.footprint(entity);
+        let moves = former != Some(cells);
         if moves {
             self.note_vacating(entity);
         }
@@ -131,22 +133,27 @@ impl Ctx<'_> {
         } else if moves {
             self.note_footprint(entity, cells, false);
         }
-        self.checked(occupied)
+        self.checked(occupied)?;
+        former.into_iter().chain([cells]).for_each(|cells| self.note_occupancy_change(cells));
+        self.note_occupying(entity, solid);
+        Ok(())
     }
 
     /// The entity that occupies a cell.
     pub fn occupant(&mut self, cell: IVec2) -> Result<Option<Entity>> {
-        let found = self.on_land(|raw| raw.occupant(cell.into()));
-        let found = self.checked(found)?;
+        let Some(found) = self.read_land(cell, |raw| raw.occupant(cell.into()))? else { return Ok(None) };
+        let Some(caller) = self.calling_character() else { return Ok(Some(found)) };
         // A new occupant at a border is handed over, or its ghost comes later than its cell. It would seem to have no
         // components to the next call of its builder. The wait has an end, because an occupant can also be far away.
-        if found.is_some_and(|entity| !self.exists(entity))
+        if !self.exists(found)
             && self.metres_beyond_area(self.cell_center(cell)?) < SEARCH_MAX_M
-            && self.edits.handler.subject.and_then(|who| self.call_age(who)).is_some_and(|age| age < OCCUPANT_WAIT_MAX)
+            && self.occupant_waits(caller) < OCCUPANT_WAITS_MAX
         {
+            self.edits.handler.awaits_occupant = true;
             return Err(self.edits.handler.fail(Error::Elsewhere));
         }
-        Ok(found)
+        self.edits.handler.note_occupant(found);
+        Ok(Some(found))
     }
 
     /// The cells that an entity of this region occupies.
@@ -158,16 +165,30 @@ impl Ctx<'_> {
     /// Frees the cells that an entity occupies, if it has any.
     pub fn vacate(&mut self, entity: Entity) -> Result {
         self.local(entity)?;
-        self.charge_footprint(entity);
+        self.prepare_to_vacate(entity);
         self.note_vacating(entity);
+        self.forget_awaited_cells(entity);
         self.raw.vacate(entity);
         Ok(())
     }
 
-    /// For freeing an entity's cells.
-    pub(crate) fn charge_footprint(&self, entity: Entity) {
+    /// Pays for freeing an entity's cells, and counts that as a change.
+    pub(crate) fn prepare_to_vacate(&mut self, entity: Entity) {
         if let Some(cells) = self.raw.footprint(entity) {
             self.effort.add(cells.area() as usize * STEPS_PER_OCCUPIED_CELL);
+            self.note_occupancy_change(cells);
+        }
+    }
+
+    /// A call must hold all of these cells, so that its player finds them changed after the reply. Other handlers can
+    /// leave it to a message to free those of another region.
+    fn note_occupancy_change(&mut self, cells: CellRect) {
+        let Some(grid) = self.raw.grid() else { return };
+        for plot in grid.plots_of(cells) {
+            self.edits.handler.note_change(plot, OCCUPANCY);
+            if self.route.is_some() {
+                self.edits.handler.note_plot(plot);
+            }
         }
     }
 
@@ -207,6 +228,20 @@ impl Ctx<'_> {
         result
     }
 
+    /// Runs an operation that reads one cell.
+    #[inline]
+    fn read_land<T>(
+        &mut self,
+        cell: IVec2,
+        read: impl FnOnce(&mut Context<'_, Rules>) -> Result<T, CellError>,
+    ) -> Result<T> {
+        let result = self.on_land(read);
+        let value = self.checked(result)?;
+        let plot = self.grid()?.plot_of(cell.into());
+        self.edits.handler.note_plot(plot);
+        Ok(value)
+    }
+
     /// Converts the error of an operation on cells.
     #[inline]
     fn checked<T>(&mut self, result: Result<T, CellError>) -> Result<T> {
@@ -239,28 +274,16 @@ impl Ctx<'_> {
             | CellError::BadValue { .. }
             | CellError::Character(_)
             | CellError::NotInChunk { .. } => return Error::Layer(error.to_string()),
-            &CellError::Elsewhere { cell, plot } if !self.raw.can_borrow(plot) => {
-                return self.convert(&CellError::TooFar { cell });
-            }
             CellError::Elsewhere { plot, .. } => {
                 self.edits.handler.note_plot(*plot);
                 Error::Elsewhere
             }
             // It ends when the patch has reached this region.
             CellError::OtherRules { .. } => Error::Elsewhere,
-            CellError::TooFar { .. } if self.is_in_transit() => Error::Elsewhere,
-            CellError::TooFar { .. } | CellError::TooManyWrites | CellError::TooMuchExploring => {
-                Error::Invalid(error.to_string().into())
-            }
+            CellError::TooManyWrites | CellError::TooMuchExploring => Error::Invalid(error.to_string().into()),
             CellError::Full | CellError::Generator { .. } => Error::Layer(error.to_string()),
         };
         self.edits.handler.fail(fatal)
-    }
-
-    /// Whether the handler's entity is about to be handed to another region, after a teleport or a change of borders.
-    fn is_in_transit(&self) -> bool {
-        let position = self.began_at.or_else(|| self.position(self.edits.handler.subject?).ok());
-        self.area().is_none() || position.is_some_and(|at| self.metres_beyond_area(at) >= HYSTERESIS_M)
     }
 
     /// It is negative inside the region's area, and infinite if the region has none.

@@ -13,7 +13,7 @@ use super::history::store::Edit;
 use crate::{Bytes, CharacterId, Ctx, Entity, Error, Result};
 
 /// How long the engine keeps asking for land, or keeps it here, for work that is repeated in each tick.
-const LOAN_LAPSE_MS: u64 = 250;
+pub(super) const LOAN_LAPSE_MS: u64 = 250;
 /// The same for work that a service or an operator's client repeats.
 const SLOW_LOAN_LAPSE_MS: u64 = 1000;
 
@@ -37,8 +37,20 @@ pub(super) struct Handler {
     pub(super) subject: Option<Entity>,
     /// The character that was responsible for the subject, once that is despawned.
     pub(super) despawned_author: Option<CharacterId>,
-    /// The plots that it has written or missed, with repetitions.
-    plots: Vec<Plot>,
+    /// Whether it runs in every tick, or periodically.
+    pub(super) is_system: bool,
+    /// The plots that it has read, written or missed. This list and the next two are sorted, and have no repetitions.
+    pub(super) plots: Vec<Plot>,
+    /// The chunks that it has changed, by plot and layer.
+    pub(super) changed: Vec<(Plot, u32)>,
+    /// The occupants that it has found, if it is a call.
+    occupants: Vec<Entity>,
+    /// Whether it has failed because one of those is not in sight yet.
+    pub(super) awaits_occupant: bool,
+    /// The number of the ledger's lines before it.
+    pub(super) first_line: usize,
+    /// The entities that it has let occupy cells.
+    pub(super) given_cells: BTreeSet<Entity>,
     /// The values that it has paid for, each with its layer.
     paid_values: BTreeSet<(u32, Bytes)>,
     /// Whether it has used copies of other regions' plots. It continues, to find the others, and fails at its end.
@@ -54,11 +66,23 @@ pub(crate) struct Savepoint {
     is_nested: bool,
 }
 
+fn insert_sorted<T: Ord>(items: &mut Vec<T>, item: T) {
+    if let Err(at) = items.binary_search(&item) {
+        items.insert(at, item);
+    }
+}
+
 impl Handler {
     pub(super) fn note_plot(&mut self, plot: Plot) {
-        if self.plots.last() != Some(&plot) {
-            self.plots.push(plot);
-        }
+        insert_sorted(&mut self.plots, plot);
+    }
+
+    pub(super) fn note_change(&mut self, plot: Plot, layer: u32) {
+        insert_sorted(&mut self.changed, (plot, layer));
+    }
+
+    pub(super) fn note_occupant(&mut self, occupant: Entity) {
+        insert_sorted(&mut self.occupants, occupant);
     }
 
     /// Returns the error.
@@ -79,6 +103,11 @@ impl Ctx<'_> {
             handler.despawned_author = None;
             handler.plots.clear();
             if self.raw.grid().is_some() {
+                handler.changed.clear();
+                handler.occupants.clear();
+                handler.awaits_occupant = false;
+                handler.first_line = self.moves.line_count();
+                handler.given_cells.clear();
                 handler.paid_values.clear();
                 self.raw.renew_cell_limits();
             }
@@ -98,30 +127,57 @@ impl Ctx<'_> {
         }
         match catch_unwind(AssertUnwindSafe(|| work(self))) {
             Ok(result) => result,
-            Err(_) if self.is_rehearsal() => Err(Error::Elsewhere),
+            Err(_) if self.lacks_land(false) => Err(Error::Elsewhere),
             Err(panic) => resume_unwind(panic),
         }
     }
 
     /// Its work has returned. The result is an error if the transaction must fail.
     #[inline]
-    pub(crate) fn end_edits(&mut self, savepoint: Savepoint) -> Result {
+    pub(crate) fn end_edits(&mut self, savepoint: Savepoint, has_succeeded: bool) -> Result {
         if self.raw.grid().is_some() {
             self.settle_generation();
+            if !savepoint.is_nested {
+                self.end_handler(has_succeeded && self.edits.handler.failure.is_none());
+            }
         }
         let Edits { handler, wanted, .. } = &mut self.edits;
         handler.is_running = savepoint.is_nested;
-        if !savepoint.is_nested && std::mem::take(&mut handler.is_rehearsal) {
-            handler.failure = Some(Error::Elsewhere.into());
-        }
         let Some(failure) = handler.failure.as_deref().cloned() else { return Ok(()) };
         if !savepoint.is_nested {
             handler.failure = None;
             if failure == Error::Elsewhere {
-                wanted.append(&mut handler.plots);
+                wanted.extend(&handler.plots);
             }
         }
         Err(failure)
+    }
+
+    fn end_handler(&mut self, has_succeeded: bool) {
+        if self.lacks_land(has_succeeded) {
+            self.edits.handler.failure = Some(Error::Elsewhere.into());
+        } else if has_succeeded && !self.edits.handler.changed.is_empty() {
+            self.follow_up_changes();
+        }
+        self.edits.handler.is_rehearsal = false;
+    }
+
+    /// Whether the last call has found this entity on a cell.
+    pub(crate) fn has_found_occupant(&self, entity: Entity) -> bool {
+        self.edits.handler.occupants.binary_search(&entity).is_ok()
+    }
+
+    /// Asks for the occupants that the last call has found, and returns the plots that it has used.
+    pub(crate) fn invite_occupants(&mut self) -> Vec<Plot> {
+        for occupant in &self.edits.handler.occupants {
+            self.raw.invite(*occupant);
+        }
+        self.edits.handler.plots.clone()
+    }
+
+    /// Whether the last call has failed because an occupant is not in sight yet.
+    pub(crate) fn awaits_occupant(&self) -> bool {
+        self.edits.handler.awaits_occupant
     }
 
     /// Charges a script for loading the value that it has written to a cell, once in each handler. Replicas differ in
@@ -153,6 +209,15 @@ impl Ctx<'_> {
         let result = work(self);
         self.edits.handler = outer;
         result
+    }
+
+    /// The same for the turns of a system.
+    #[inline]
+    pub(crate) fn as_system<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
+        self.with_separate_handlers(|ctx| {
+            ctx.edits.handler.is_system = true;
+            work(ctx)
+        })
     }
 
     /// The plots that the failed handlers need, each once. [`Ctx::finish_edits`] no longer borrows them.

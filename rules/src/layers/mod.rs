@@ -13,6 +13,8 @@
 //! | `source.rs` | the first values of a chunk: from a generator, and from the map's tiles |
 //! | `ctx.rs` | what a handler can do with cells |
 //! | `edits.rs` | the edits of a transaction, and the land that it lacks |
+//! | `isolation.rs` | when a handler may rely on copies of other regions' land |
+//! | `occupants.rs` | an entity that is moved takes its cells along |
 //! | `history/` | which player has changed a cell, and reverts |
 //! | `postponed.rs` | periodic systems and hooks that wait for land |
 //!
@@ -25,6 +27,8 @@ pub(crate) mod chunk;
 mod ctx;
 pub(crate) mod edits;
 pub(crate) mod history;
+pub(crate) mod isolation;
+pub(crate) mod occupants;
 pub(crate) mod postponed;
 mod rect;
 mod setup;

@@ -158,7 +158,7 @@ impl Ctx<'_> {
         if !is_due && !was_waiting {
             return;
         }
-        let result = self.with_separate_handlers(|ctx| ctx.attempt(system));
+        let result = self.as_system(|ctx| ctx.attempt(system));
         match (result == Err(Error::Elsewhere), was_waiting) {
             (true, false) => self.change_postponed(None, |it| it.systems.push(own())),
             (false, true) => self.change_postponed(None, |it| it.systems.retain(|other| *other != own())),
@@ -293,6 +293,9 @@ impl Ctx<'_> {
         let entities = Vec::from_iter(self.raw.with::<Stored<AwaitingLand>>().map(|(who, _)| who));
         self.resume_hooks_of(None);
         entities.into_iter().for_each(|entity| self.resume_hooks_of(Some(entity)));
+        if self.raw.grid().is_some() {
+            self.occupy_awaited_cells();
+        }
     }
 
     pub(crate) fn resume_hooks_of(&mut self, owner: Option<Entity>) {

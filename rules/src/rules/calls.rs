@@ -43,7 +43,7 @@ pub(super) enum Outcome {
         to: GroupId,
         refusal: Bytes,
     },
-    /// It must run again once this region holds these plots.
+    /// It must run again once this region holds these plots. It may be waiting for an occupant too.
     Waits(Vec<Plot>),
 }
 
@@ -215,7 +215,9 @@ impl Rules {
             filter(ctx, &call, false)?;
             ctx.attach_refunds(who, first_line)?;
             // A handler that ignored a ghost's error would otherwise give another result near a border.
-            if let Some(ghost) = ctx.needed.get().filter(|ghost| move_to_ghost(ctx, who, *ghost).is_some()) {
+            if let Some(ghost) = ctx.needed.get()
+                && (ctx.has_found_occupant(ghost) || move_to_ghost(ctx, who, ghost).is_some())
+            {
                 return Err(Error::Remote(ghost));
             }
             checked_reply(call.reply.unwrap_or_default())
@@ -239,6 +241,10 @@ impl Rules {
         if let Some((to, moves)) = moved {
             ctx.raw.set(who, Stored(moves));
             return Ok(Outcome::Moves { to, refusal: Refusal::from(self.for_player(error, ctx.behaviour())).body });
+        }
+        // The character cannot go to the occupant, so that must come here.
+        if ctx.needed.get().is_some_and(|ghost| ctx.has_found_occupant(ghost)) {
+            return Ok(Outcome::Waits(ctx.invite_occupants()));
         }
         if error == Error::Elsewhere {
             return Ok(Outcome::Waits(plots));

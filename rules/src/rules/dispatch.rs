@@ -22,6 +22,7 @@ use crate::goods::holdings::Holdings;
 use crate::ground::AnyGround;
 use crate::hook::{run_hooks, run_systems};
 use crate::instances::journey::MovesHeld;
+use crate::layers::isolation::OwnEdits;
 use crate::layers::postponed::AwaitingLand;
 use crate::stored::{decode, to_json};
 use crate::time::millis;
@@ -197,6 +198,7 @@ pub(crate) trait Dispatch: Send + Sync {
 
     fn leaving(&self, rules: &Rules, raw: &mut Context<'_, Rules>, who: Entity) {
         raw.remove::<Stored<WaitingCalls>>(who);
+        raw.remove::<Stored<OwnEdits>>(who);
         // The engine repeats all of this while any part borrows land.
         rules.with_ctx(raw, |ctx| {
             ctx.resume_hooks_of(Some(who));

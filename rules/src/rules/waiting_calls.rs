@@ -3,8 +3,6 @@
 //! The engine counts such a call as applied, and its character carries it until it has run. So it runs exactly once,
 //! also across a handoff or a failover. The character's later calls wait behind it, but its moves do not.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use glam::IVec2;
 use marchland_region_core::{Action, Code, Context, Lane, REPLY_MAX_BYTES, Refusal, World};
@@ -28,6 +26,8 @@ pub(super) struct WaitingCalls {
     calls: Vec<WaitingCall>,
     /// Those that the first call has used. It is empty until that has run.
     plots: Vec<IVec2>,
+    /// How often the first call has missed an occupant that was not in sight.
+    occupant_waits: u32,
 }
 
 #[derive(Message, Clone)]
@@ -55,11 +55,9 @@ impl Ctx<'_> {
         WaitingCalls::of(&self.raw, who).is_some()
     }
 
-    /// How long the character's running call has waited. `None` outside a route.
-    pub(crate) fn call_age(&self, who: Entity) -> Option<Duration> {
-        self.route?;
-        let waiting = WaitingCalls::of(&self.raw, who).and_then(|waiting| waiting.calls.first());
-        Some(waiting.map_or(Duration::ZERO, |call| call.wait.duration()))
+    /// How often the character's running call has missed an occupant that was not in sight.
+    pub(crate) fn occupant_waits(&self, who: Entity) -> u32 {
+        WaitingCalls::of(&self.raw, who).map_or(0, |waiting| waiting.occupant_waits)
     }
 
     fn waiting_calls_mut(&mut self, who: Entity) -> &mut WaitingCalls {
@@ -102,6 +100,7 @@ impl Ctx<'_> {
         let waiting = self.waiting_calls_mut(who);
         waiting.calls.remove(0);
         waiting.plots.clear();
+        waiting.occupant_waits = 0;
         if waiting.calls.is_empty() {
             self.raw.remove::<Stored<WaitingCalls>>(who);
         }
@@ -127,7 +126,7 @@ impl Rules {
             return None;
         }
         let can_wait = !call.wait.is_over();
-        if can_wait && plots.iter().any(|plot| !raw.holds(*plot) && raw.can_borrow(*plot)) {
+        if can_wait && plots.iter().any(|plot| !raw.holds(*plot)) {
             self.with_ctx(raw, |ctx| ctx.borrow_plots(&plots));
             return None;
         }
@@ -179,6 +178,9 @@ impl Rules {
         }
         ctx.resumed_call = Some(call.seq);
         let outcome = ctx.in_lane(Lane::Calls, |ctx| self.call_route(ctx, who, route, request));
+        if ctx.awaits_occupant() {
+            ctx.waiting_calls_mut(who).occupant_waits += 1;
+        }
         if outcome.as_ref().is_err_and(|refusal| refusal.code == Code::Internal) {
             self.count_failed_call(ctx, who, route, action.body);
         }

@@ -30,12 +30,6 @@ pub enum CellError {
         /// The plot that contains it.
         plot: Plot,
     },
-    /// Another region holds the cell, and it cannot be borrowed from this distance.
-    #[error("cell {cell:?} is too far from this region")]
-    TooFar {
-        /// East and south.
-        cell: [i32; 2],
-    },
     /// The region does not know the cell. Only a read that cannot generate land fails like this.
     #[error("cell {cell:?} has not been explored")]
     Unexplored {

@@ -240,9 +240,13 @@ fn a_call_is_refused_while_the_holder_is_down_and_never_runs_later() {
 }
 
 #[test]
-fn a_cell_far_from_the_region_fails_with_that_cause() {
-    let (mut world, ada) = two_regions(|_| {});
-    assert_contains(world.act(ada, "build", cell(315, 50)).unwrap_err(), "too far from this region");
+fn a_cell_far_from_the_region_is_borrowed() {
+    let mut world = TestWorld::with_grid(game, 4, 1);
+    let ada = builder(&mut world, "Ada", [20.0, 50.0]);
+    world.act(ada, "build", cell(315, 50)).unwrap();
+    assert_eq!(world.act(ada, "build", cell(315, 50)).unwrap_err(), "something is there");
+    world.advance(SECOND);
+    assert_eq!((kind(&mut world, cell(315, 50)), world.balance(ada, "stone")), (WALL, 99));
 }
 
 #[derive(Message)]
@@ -319,10 +323,11 @@ fn a_call_waits_until_its_region_can_read_what_newer_rules_have_written() {
 }
 
 #[test]
-fn a_query_of_land_that_is_out_of_reach_fails_instead_of_guessing() {
+fn a_query_of_far_land_borrows_it_instead_of_guessing() {
     let (mut world, ada) = two_regions(|_| {});
     world.set_cell("ground", cell(315, 50), ground(WALL));
-    assert_contains(world.run(ada, |ctx| Ok(ctx.is_free(Vec2::new(315.5, 50.5)))).unwrap_err(), "too far");
+    let are_free = world.run(ada, |ctx| Ok([315.5, 317.5].map(|x| ctx.is_free(Vec2::new(x, 50.5)))));
+    assert_eq!(are_free, Ok([false, true]));
 }
 
 #[test]

@@ -5,6 +5,8 @@ mod growth;
 mod history;
 mod hooks;
 mod instances;
+mod isolation;
+mod occupants;
 mod patches;
 mod setup;
 

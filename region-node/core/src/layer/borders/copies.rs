@@ -3,6 +3,8 @@
 //! A region tells each neighbour which area it watches through it. The neighbour sends the chunks that it has there,
 //! and then each one that changes. It watches that area too, so a copy can come from a region that the watcher does not
 //! know. The higher version wins, so a late or repeated copy is harmless.
+//!
+//! A region also watches a far plot for a while after it has borrowed it, so that further reads need no loan.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,12 +17,17 @@ use super::batch::{BATCH_BYTES, first_piece, pack, pack_plots, plots_in, unpack}
 use super::coded::coded_struct;
 use super::exchange::{Exchange, Urgency};
 use super::message::{Chunks, Message};
+use super::routes::group_at;
 use crate::codec::CodecError;
 use crate::ground::boxes::{Rect, around};
 use crate::world::{AUTHORITY_MAX_M, World};
 
 /// How far beyond its view a client keeps chunks.
 const KEPT_BEYOND_VIEW_M: f32 = 24.0;
+/// How long a region keeps its copy of a far plot after a loan.
+const FAR_KEPT_MS: u64 = 60_000;
+/// The far plots of which it keeps copies. Each read of a further one borrows it.
+const FAR_PLOTS_MAX: usize = 256;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Copies {
@@ -30,6 +37,8 @@ pub(super) struct Copies {
     kept: Area,
     /// The ground around the characters that a new map has left outside this region, until they have gone.
     pub(super) around_leavers: Area,
+    /// The plots out of range that handlers have needed, each with the time at which it is dropped.
+    far: BTreeMap<Plot, u64>,
     /// Whether `kept` and `watches` must be computed again.
     is_outdated: bool,
     /// Whether all copies must be dropped and fetched again.
@@ -56,7 +65,7 @@ struct Watcher {
     changed: BTreeSet<(Plot, u32)>,
 }
 
-coded_struct!(Copies { view_radius_m, kept, around_leavers, is_outdated, is_distrusted, watches, watchers });
+coded_struct!(Copies { view_radius_m, kept, around_leavers, far, is_outdated, is_distrusted, watches, watchers });
 coded_struct!(Watch { area, untold });
 coded_struct!(Watcher { area, unsent, changed });
 
@@ -124,6 +133,23 @@ impl World {
             && holdings.copies.range(self, grid).is_some_and(|range| rect_contains(range, center))
     }
 
+    /// Whether other regions can have copies of a plot.
+    #[must_use]
+    pub fn is_copied(&self, plot: Plot) -> bool {
+        let (Some(holdings), Some(grid)) = (self.resource::<Holdings>(), self.grid()) else { return false };
+        let center = grid.plot_center(plot);
+        !holdings.routes.home.contains(center)
+            || holdings.copies.watchers.values().any(|watcher| watcher.area.contains(center))
+    }
+
+    /// Whether the neighbour that sends the copies of a plot has been heard lately. Otherwise they can be of any age.
+    #[must_use]
+    pub fn hears_of(&self, plot: Plot) -> bool {
+        let Some((holdings, grid)) = self.resource::<Holdings>().zip(self.grid()) else { return false };
+        let sender = self.home_of(plot).or_else(|| group_at(&holdings.transfers.away, grid.plot_center(plot)));
+        sender.is_some_and(|sender| self.state.borders.ghosts.is_heard(sender, self.now_ms()))
+    }
+
     /// Widens the band of copies if a tick's players see farther than any before.
     pub(super) fn note_view_radius(&mut self) {
         let view_radius_m = self.view_radius_m() as u32;
@@ -150,10 +176,28 @@ impl Exchange<'_> {
 
     pub(super) fn watch_new_map(&mut self) {
         let copies = &mut self.holdings.copies;
+        copies.far.clear();
         let sight_m = copies.sight_m(self.grid);
         let plots = BTreeSet::from_iter(self.world.characters_outside().map(|[x, _, z]| self.grid.plot_at([x, z])));
         copies.around_leavers = plots.into_iter().map(|plot| around(self.grid.plot_bounds(plot), sight_m)).collect();
         copies.is_outdated = true;
+    }
+
+    /// Begins to watch those of the borrowed plots that are out of range, and drops the ones whose time is up.
+    pub(super) fn keep_far_copies<'p>(&mut self, borrowed: impl Iterator<Item = &'p Plot>) {
+        let now_ms = self.world.now_ms();
+        let Holdings { routes, copies, .. } = &mut self.holdings;
+        let range = copies.range(self.world, self.grid);
+        for plot in borrowed {
+            let center = self.grid.plot_center(*plot);
+            let is_far = !routes.home.contains(center) && range.is_some_and(|range| !rect_contains(range, center));
+            if is_far && (copies.far.len() < FAR_PLOTS_MAX || copies.far.contains_key(plot)) {
+                copies.is_outdated |= copies.far.insert(*plot, now_ms.saturating_add(FAR_KEPT_MS)).is_none();
+            }
+        }
+        let count = copies.far.len();
+        copies.far.retain(|_, until_ms| *until_ms > now_ms);
+        copies.is_outdated |= copies.far.len() < count;
     }
 
     pub(super) fn take_copies(&mut self, chunks: &Chunks) -> Result<(), CodecError> {
@@ -207,11 +251,12 @@ impl Exchange<'_> {
     }
 
     fn compute_watches(&mut self) {
+        let far = self.area_of(self.holdings.copies.far.keys());
         let Holdings { held, routes, copies, .. } = &mut self.holdings;
         copies.is_outdated = false;
         let is_distrusted = std::mem::take(&mut copies.is_distrusted);
         let range = Area::from_iter(copies.range(self.world, self.grid));
-        let kept = routes.home.union(&range).union(&copies.around_leavers).union(&copies.watched());
+        let kept = routes.home.union(&range).union(&far).union(&copies.around_leavers).union(&copies.watched());
         let before = std::mem::replace(&mut copies.kept, kept);
         let dropped = if is_distrusted { before } else { before.without(&copies.kept) };
         for rect in dropped.without(held).rects() {

@@ -104,6 +104,7 @@ impl Exchange<'_> {
             Message::Coming(area) => self.note_away(from, &area),
             Message::Request(request) => self.take_request(&request),
             Message::Releases(releases) => self.take_releases(releases),
+            Message::Invitations(entities) => self.take_invitations(from, entities),
             Message::Probe(era) => self.echo(from, era),
             Message::Echo(era) => {
                 if era == self.holdings.era {
@@ -126,8 +127,10 @@ impl Exchange<'_> {
         }
     }
 
-    fn end_entry(&mut self, PlotNeeds { unknown, borrowed, .. }: PlotNeeds, is_tick: bool) {
+    fn end_entry(&mut self, PlotNeeds { unknown, borrowed, invited, .. }: PlotNeeds, is_tick: bool) {
+        self.keep_far_copies(borrowed.keys().flatten());
         self.note_wants(borrowed);
+        self.note_guests(invited);
         self.note_footprints();
         if !is_tick {
             return self.note_changed_chunks();
@@ -143,6 +146,7 @@ impl Exchange<'_> {
         self.lend(&pinned);
         self.send_home(&pinned);
         self.ask_for_loans();
+        self.send_invitations();
         self.ask_to_explore(unknown);
         self.serve_watchers();
     }
@@ -223,6 +227,7 @@ impl World {
         let Some(holdings) = self.resource::<Holdings>() else { return };
         let has_news = !needs.unknown.is_empty()
             || !needs.borrowed.is_empty()
+            || !needs.invited.is_empty()
             || !self.cells.changes.writes.is_empty()
             || !self.changed_footprints().is_empty();
         if (has_news && !holdings.is_alone()) || (is_tick && self.has_plot_work()) {

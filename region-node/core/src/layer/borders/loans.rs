@@ -10,7 +10,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use marchland_types::{GroupId, Plot};
 
 use super::Holdings;
-use super::area::rect_contains;
 use super::coded::coded_struct;
 use super::exchange::{Exchange, Urgency};
 use super::requests::{PLOTS_MAX, REMEMBERED_MS, REPEAT_MS};
@@ -75,24 +74,12 @@ impl Loans {
 }
 
 impl World {
-    /// Whether a plot is near enough to [borrow](Context::borrow). Any is, while a new map has left entities behind.
-    #[must_use]
-    pub fn can_borrow(&self, plot: Plot) -> bool {
-        let (Some(holdings), Some(grid)) = (self.resource::<Holdings>(), self.grid()) else { return self.holds(plot) };
-        let center = grid.plot_center(plot);
-        let mut outside = self.outside().iter().filter_map(|slot| self.state.bodies.get(*slot));
-        holdings.held.contains(center)
-            || holdings.routes.home.contains(center)
-            || holdings.copies.range(self, grid).is_none_or(|range| rect_contains(range, center))
-            || outside.any(|body| self.reach().is_far_out(body))
-    }
-
     /// Notes a plot of another region for [`Context::rehearse`]. Returns false if it cannot be used like that.
     pub(in crate::layer) fn rehearse_on(&mut self, plot: Plot) -> bool {
         // Work that waits for a loan is repeated in every tick, and has found its plots already.
         let is_wanted = self.resource::<Holdings>().is_some_and(|holdings| holdings.loans.wants.contains_key(&plot));
-        let is_usable =
-            !is_wanted && self.can_borrow(plot) && (self.plot(plot).is_some() || self.would_have_chunks(plot));
+        // After a new map, many handlers can wait for a plot of the region's own home. Each would generate it.
+        let is_usable = !is_wanted && (self.plot(plot).is_some() || self.home_of(plot).is_some());
         match &mut self.cells.rehearsed {
             Some(rehearsed) if is_usable => {
                 rehearsed.push(plot);
@@ -107,12 +94,19 @@ impl<G: Game> Context<'_, G> {
     /// Asks for those of the plots that this region does not [hold](World::holds), and keeps the others here.
     ///
     /// The request outlasts a rollback, and lapses after `lapse_ms`. Repeat it while the work waits, with all plots
-    /// that the work has needed so far. Plots that it [cannot borrow](World::can_borrow) are left out.
+    /// that the work has needed so far.
     pub fn borrow(&mut self, plots: &[Plot], lapse_ms: u64) {
-        let near = Vec::from_iter(plots.iter().copied().filter(|plot| self.world.can_borrow(*plot)));
-        let longest_ms = self.world.plot_needs.borrowed.entry(near).or_default();
+        let longest_ms = self.world.plot_needs.borrowed.entry(plots.to_vec()).or_default();
         *longest_ms = lapse_ms.max(*longest_ms);
         self.world.plot_needs.borrow_count += 1;
+    }
+
+    /// Keeps a borrowed plot for another `lapse_ms`, unless another region has asked for it.
+    pub fn extend_loan(&mut self, plot: Plot, lapse_ms: u64) {
+        let Some(Holdings { loans, .. }) = self.world.resource::<Holdings>() else { return };
+        if self.world.home_of(plot).is_some() && loans.wants.contains_key(&plot) && !loans.asks.contains_key(&plot) {
+            self.borrow(&[plot], lapse_ms);
+        }
     }
 
     /// Lets `work` write and generate this region's copies of other regions' plots, so that a handler finds all that

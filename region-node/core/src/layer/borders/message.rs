@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use marchland_proto::storage::ChannelMessage;
-use marchland_types::Plot;
+use marchland_types::{EntityId, Plot};
 
 use super::area::Area;
 use super::coded::Coded;
@@ -35,6 +35,8 @@ pub(super) enum Message {
     Coming(Area),
     Request(Request),
     Releases(Vec<Release>),
+    /// The sender needs these occupants for a moment.
+    Invitations(Vec<EntityId>),
     /// Tests a channel in this era. The receiver answers with an echo.
     Probe(u64),
     Echo(u64),
@@ -124,6 +126,10 @@ impl Coded for Message {
                 out.u8(14);
                 era.write(out);
             }
+            Self::Invitations(entities) => {
+                out.u8(15);
+                entities.write(out);
+            }
         }
     }
 
@@ -143,6 +149,7 @@ impl Coded for Message {
             12 => Self::Poll { era: Coded::read(input)?, round: Coded::read(input)? },
             13 => Self::Idle(Coded::read(input)?),
             14 => Self::Repaired(Coded::read(input)?),
+            15 => Self::Invitations(Coded::read(input)?),
             _ => return Err(CodecError::Invalid("an unknown kind of message about plots")),
         })
     }

@@ -9,6 +9,7 @@
 //! - `copies` keeps a region's copies of the chunks around it current.
 //! - `requests` finds the holder of a plot, for a loan or to have it explored.
 //! - `occupants` frees cells in other regions, and keeps entities with their cells.
+//! - `visits` brings an occupant to a handler that must change it.
 //! - `unread` keeps the chunks that a region cannot read yet.
 //! - `repair` gives all ground one holder again after a recovery.
 //! - `exchange` runs all of these in order, and `audit` checks the result.
@@ -27,6 +28,7 @@ mod requests;
 mod routes;
 mod transfers;
 mod unread;
+mod visits;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,6 +47,7 @@ use self::requests::Wishes;
 use self::routes::{Routes, group_at};
 use self::transfers::Transfers;
 pub(crate) use self::unread::Unread;
+use self::visits::Visits;
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::Component;
 use crate::world::World;
@@ -64,6 +67,7 @@ pub(crate) struct Holdings {
     loans: Loans,
     copies: Copies,
     wishes: Wishes,
+    visits: Visits,
     /// Entities that stand in this region's area, but whose cells have another home.
     strays: BTreeSet<EntityId>,
     /// That of the last restore or recovery, or 0.
@@ -72,7 +76,7 @@ pub(crate) struct Holdings {
     proven: BTreeSet<GroupId>,
 }
 
-coded_struct!(Holdings { is_founded, held, routes, transfers, loans, copies, wishes, strays, era, proven });
+coded_struct!(Holdings { is_founded, held, routes, transfers, loans, copies, wishes, visits, strays, era, proven });
 
 impl Component for Holdings {
     const TAG: u32 = 1_000_020;
@@ -104,6 +108,7 @@ impl Holdings {
             || !self.loans.is_idle()
             || !self.copies.is_idle()
             || !self.wishes.is_idle()
+            || !self.visits.is_idle()
             || !self.strays.is_empty()
     }
 }
@@ -117,6 +122,8 @@ pub(crate) struct PlotNeeds {
     borrowed: BTreeMap<Vec<Plot>, u64>,
     /// How often that was called.
     pub(crate) borrow_count: u64,
+    /// See [`Context::invite`](crate::Context::invite).
+    invited: BTreeSet<EntityId>,
 }
 
 impl World {

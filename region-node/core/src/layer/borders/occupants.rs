@@ -15,6 +15,8 @@ use super::message::Message;
 use super::routes::group_at;
 use crate::codec::{CodecError, Reader, Writer};
 use crate::component::{Component, RESOURCE_SLOT};
+use crate::ghost::GHOST_BAND_M;
+use crate::ground::boxes::{around, overlap};
 use crate::layer::Footprint;
 use crate::step::HYSTERESIS_M;
 use crate::world::{AUTHORITY_MAX_M, World};
@@ -73,17 +75,30 @@ impl World {
         ((x - center[0]).abs() <= NEAR_PLOT_M && (z - center[1]).abs() <= NEAR_PLOT_M).then_some(center)
     }
 
-    /// The region that an entity belongs to because of its cells, or the neighbour that leads there.
+    /// The region that an entity belongs to because of its cells or for a visit, or the neighbour that leads there.
     pub(crate) fn home_by_cells(&self, slot: u32) -> Option<Neighbour> {
+        self.footprint_at(slot)?;
+        let region_of = |group: GroupId| self.map().1.iter().find(|region| region.group == group.0).copied();
+        if let host @ Some(_) = self.host_of(self.at_slot(slot)?.identity.entity).and_then(region_of) {
+            return host;
+        }
         let center = self.anchor(slot)?;
-        let group = group_at(&self.resource::<Holdings>()?.routes.hops, center).unwrap_or_else(|| self.group());
-        self.map().1.iter().find(|region| region.group == group.0).copied()
+        region_of(group_at(&self.resource::<Holdings>()?.routes.hops, center).unwrap_or_else(|| self.group()))
     }
 
-    /// The slots of the entities that stand in this region's area, but belong to another one.
+    /// The slots of the entities that belong to another region, although they may stand in this one's area.
     pub(crate) fn strays(&self) -> impl Iterator<Item = u32> {
-        let strays = self.resource::<Holdings>().into_iter().flat_map(|holdings| &holdings.strays);
+        let holdings = self.resource::<Holdings>().into_iter();
+        let strays = holdings.flat_map(|holdings| holdings.strays.iter().chain(holdings.visits.invited()));
         strays.filter_map(|entity| self.slot_of(*entity))
+    }
+
+    /// Whether an entity occupies a cell so near to a neighbour that it must be a ghost there, wherever it stands.
+    pub(crate) fn occupies_near(&self, slot: u32, neighbour: &Neighbour) -> bool {
+        let Some(grid) = self.grid() else { return false };
+        let Some(cells) = self.footprint_at(slot) else { return false };
+        let area = [[neighbour.min_x, neighbour.min_z], [neighbour.max_x, neighbour.max_z]];
+        overlap([cells.first, cells.last].map(|cell| grid.cell_center(cell)), around(area, GHOST_BAND_M))
     }
 }
 

@@ -80,7 +80,19 @@ fn a_late_copy_does_not_undo_an_edit_to_a_plot_that_has_come_back() {
 }
 
 #[test]
-fn a_plot_far_from_the_region_cannot_be_borrowed() {
-    let shire = quarters();
-    assert_eq!([11, 12].map(|x| shire.world(1).can_borrow(Plot { x, z: 0 })), [true, false]);
+fn a_far_plot_is_borrowed_through_the_regions_between_and_then_copied_for_a_minute() {
+    const FAR: [i32; 2] = [60, 5];
+    let mut shire = Shire::new(Estate::new(), 4, 1);
+    shire.settle();
+    shire.write(1, FAR, [1, 1], b"west");
+    shire.settle();
+    assert_eq!(shire.sign(4, FAR), Some(&b"west"[..]));
+    shire.write(4, FAR, [1, 1], b"east");
+    shire.settle();
+    assert_eq!(shire.sign(1, FAR), Some(&b"east"[..]));
+
+    shire.country.ticks(1200);
+    shire.write(4, FAR, [1, 1], b"later");
+    shire.settle();
+    assert_eq!([1, 2].map(|region| shire.sign(region, FAR)), [None; 2]);
 }

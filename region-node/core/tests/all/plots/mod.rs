@@ -8,6 +8,7 @@ mod queries;
 mod random;
 mod recovery;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -106,7 +107,7 @@ impl Game for Estate {
             code => Quarry::perform(ctx, EntityId(0), Action { code, body }),
         };
         match result {
-            Err(CellError::Elsewhere { plot, .. }) if ctx.can_borrow(plot) => {
+            Err(CellError::Elsewhere { plot, .. }) => {
                 let known = known.chunks(2).map(|pair| Plot { x: pair[0].into(), z: pair[1].into() });
                 ctx.borrow(&Vec::from_iter(known.chain([plot])), 250);
                 Err(Refusal::because([WAITS.as_bytes(), &[plot.x as u8, plot.z as u8]].concat()))
@@ -162,6 +163,8 @@ struct Shire {
     map_epoch: u64,
     orders: u64,
     waiting: Vec<Work>,
+    /// The plots that any work has asked for. Far regions can have copies of them.
+    borrowed: BTreeSet<Plot>,
 }
 
 fn group(region: u32) -> GroupId {
@@ -182,7 +185,7 @@ impl Shire {
         let (grid, size) = (Grid::new(game.tile_m), [columns, rows].map(|count| SIDE_M / count as f32));
         let mut country = Country::with_cells(Arc::new(game), &[], [columns, rows], [0.0; 2], size);
         country.checks_each_tick = false;
-        Self { country, grid, map_epoch: 1, orders: 0, waiting: Vec::new() }
+        Self { country, grid, map_epoch: 1, orders: 0, waiting: Vec::new(), borrowed: BTreeSet::new() }
     }
 
     fn world(&self, region: u32) -> &World {
@@ -244,6 +247,7 @@ impl Shire {
                     Some(&[x, z]) => {
                         work.plots.retain(|plot| *plot != [x, z]);
                         work.plots.push([x, z]);
+                        self.borrowed.insert(Plot { x: x.into(), z: z.into() });
                         self.waiting.push(work);
                     }
                     _ => ended.push((work, Err(String::from_utf8_lossy(&refusal.body).into_owned()))),
@@ -331,7 +335,8 @@ impl Shire {
                 let is_in_range = area
                     .map(|area| around(rect_of(area), 120.0))
                     .is_some_and(|[low, high]| (0..2).all(|axis| (low[axis]..high[axis]).contains(&center[axis])));
-                let expected = if is_in_range { versions(home(plot)) } else { Vec::new() };
+                let is_kept = self.borrowed.contains(&plot) && !versions(region).is_empty();
+                let expected = if is_in_range || is_kept { versions(home(plot)) } else { Vec::new() };
                 assert_eq!(versions(region), expected, "the versions of {plot} in region {region}");
             }
         }

@@ -19,11 +19,11 @@ fn look_from_the_west(cell: [i32; 2]) -> Work {
 }
 
 #[test]
-fn a_query_is_answered_near_the_region_and_fails_beyond_its_copies() {
+fn a_query_is_answered_near_the_region_and_borrows_beyond_its_copies() {
     let mut shire = with_huts();
     assert_eq!(shire.perform(look_from_the_west(NEAR_HUT)), (Ok("false".into()), 1));
     assert_eq!(shire.perform(look_from_the_west([36, 40])), (Ok("true".into()), 1), "it is unexplored");
-    assert_eq!(shire.perform(look_from_the_west(FAR_HUT)).0, Err("cell [60, 5] belongs to another region".into()));
+    assert_eq!(shire.perform(look_from_the_west(FAR_HUT)), (Ok("false".into()), 3));
 }
 
 #[test]
