@@ -145,6 +145,8 @@ pub(crate) trait Column: Send + Sync {
     fn restore(&mut self, slot: u32, old: OldRow);
     /// See [`Table::dirty`].
     fn dirty(&self) -> &[u32];
+    /// See [`Table::changed`].
+    fn changed(&self) -> &[u32];
     fn settle(&mut self, scratch: &mut Writer);
     fn sum(&self) -> u64;
     fn full_sum(&self) -> u64;
@@ -267,6 +269,10 @@ impl<T: Row> Column for Typed<T> {
 
     fn dirty(&self) -> &[u32] {
         self.table.dirty()
+    }
+
+    fn changed(&self) -> &[u32] {
+        self.table.changed()
     }
 
     fn settle(&mut self, scratch: &mut Writer) {

@@ -25,12 +25,22 @@ pub struct Table<T> {
     sum: u64,
     dirty: Vec<u32>,
     is_dirty: Vec<bool>,
+    changed: Vec<u32>,
 }
 
 impl<T: Row> Table<T> {
     /// An empty table; `seed` tells its rows from those of other tables in the state hash.
     pub fn new(seed: u64) -> Self {
-        Self { seed, chunks: Vec::new(), rows: 0, hashes: Vec::new(), sum: 0, dirty: Vec::new(), is_dirty: Vec::new() }
+        Self {
+            seed,
+            chunks: Vec::new(),
+            rows: 0,
+            hashes: Vec::new(),
+            sum: 0,
+            dirty: Vec::new(),
+            is_dirty: Vec::new(),
+            changed: Vec::new(),
+        }
     }
 
     /// Rows in the table.
@@ -116,12 +126,21 @@ impl<T: Row> Table<T> {
         &self.dirty
     }
 
+    /// Slots whose row the last [`Table::settle`] found to be different. A write may leave a row as it was.
+    pub fn changed(&self) -> &[u32] {
+        &self.changed
+    }
+
     /// Brings the sum up to date with every row that was written.
     pub fn settle(&mut self, scratch: &mut Writer) {
         let mut dirty = std::mem::take(&mut self.dirty);
+        self.changed.clear();
         for &slot in &dirty {
             let fresh = self.get(slot).map_or(0, |row| row_hash(self.seed, slot, row, scratch));
             let at = slot as usize;
+            if fresh != self.hashes[at] {
+                self.changed.push(slot);
+            }
             self.sum = self.sum.wrapping_add(fresh).wrapping_sub(self.hashes[at]);
             self.hashes[at] = fresh;
             self.is_dirty[at] = false;
@@ -228,6 +247,17 @@ mod tests {
             table.put(&mut out);
             let copy = Table::<u64>::take(5, 300, &mut Reader::new(out.as_slice())).unwrap();
             prop_assert_eq!(copy.sum(), table.sum());
+        }
+    }
+
+    #[test]
+    fn a_write_of_the_same_value_is_no_change() {
+        let mut table = Table::new(0);
+        for (rows, changed) in [([Some(1u64), Some(2)], &[0, 1][..]), ([Some(1), None], &[1]), ([Some(1), None], &[])] {
+            table.replace(0, rows[0]);
+            table.replace(1, rows[1]);
+            table.settle(&mut Writer::new());
+            assert_eq!(table.changed(), changed);
         }
     }
 

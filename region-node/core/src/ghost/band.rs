@@ -20,8 +20,8 @@ use crate::world::{EntityView, World};
 #[derive(Default)]
 pub(crate) struct Bands {
     bands: Vec<Band>,
-    /// The slots that were written since the bands were updated. Their order does not affect the result.
-    written: FxHashSet<u32>,
+    /// The slots that have changed since the bands were updated. Their order does not affect the result.
+    changed: FxHashSet<u32>,
     /// It affects how ghosts are packed.
     behaviour: u32,
 }
@@ -42,19 +42,19 @@ pub(super) struct Band {
 }
 
 impl Bands {
-    /// Runs at the end of each entry, while the tables still know what it has written.
-    pub(crate) fn note_writes(&mut self, state: &State, map_changed: bool) {
+    /// Runs whenever the state has settled. Writes alone do not count, because a leap of time writes every component.
+    pub(crate) fn note_changes(&mut self, state: &State, map_changed: bool) {
         if map_changed || self.behaviour != state.behaviour() {
             *self = Self { behaviour: state.behaviour(), ..Self::default() };
         }
         if self.bands.is_empty() {
             return;
         }
-        self.written.extend(state.identities.dirty());
-        self.written.extend(state.bodies.dirty());
+        self.changed.extend(state.identities.changed());
+        self.changed.extend(state.bodies.changed());
         let tags = state.components.on_ghosts.keys().chain([&Footprint::TAG]);
         for column in tags.filter_map(|tag| state.components.columns.get(tag)) {
-            self.written.extend(column.dirty());
+            self.changed.extend(column.changed());
         }
     }
 
@@ -65,11 +65,11 @@ impl Bands {
         neighbour: &Neighbour,
         is_near: impl Fn(&Neighbour, EntityView<'_>) -> bool,
     ) -> &mut Band {
-        let written = Vec::from_iter(self.written.drain());
+        let changed = Vec::from_iter(self.changed.drain());
         for band in &mut self.bands {
             // All removals come first, because an entity may have left and returned to another slot.
-            written.iter().for_each(|slot| band.remove(*slot));
-            band.add(written.iter().filter_map(|slot| world.at_slot(*slot)), &is_near);
+            changed.iter().for_each(|slot| band.remove(*slot));
+            band.add(changed.iter().filter_map(|slot| world.at_slot(*slot)), &is_near);
         }
         let at = self.bands.iter().position(|band| band.neighbour == *neighbour).unwrap_or_else(|| {
             let mut band = Band { neighbour: *neighbour, ..Band::default() };

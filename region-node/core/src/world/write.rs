@@ -426,9 +426,9 @@ impl World {
         self.quick_shifts = 0;
         self.settle_cells();
         self.settle_walls();
-        self.bands.get_mut().unwrap_or_else(PoisonError::into_inner).note_writes(&self.state, self.map_changed);
         let (channels, map) = (std::mem::take(&mut self.channels_changed), std::mem::take(&mut self.map_changed));
         self.state.settle(channels, map, &mut self.scratch);
+        self.bands.get_mut().unwrap_or_else(PoisonError::into_inner).note_changes(&self.state, map);
     }
 }
 
