@@ -18,6 +18,7 @@
 //! | `syntax` | parses a file |
 //! | `check` | resolves names and types, and makes every conversion and the order of evaluation explicit |
 //! | `tree`, `program` | the compiled form, and its validation |
+//! | `debug_info` | the statements and the names of variables, for a debugger |
 //! | `reflect` | describes its classes and functions to a host |
 //! | `resource` | loads `.tres` files into objects |
 //! | `run` | evaluates it |
@@ -27,6 +28,7 @@
 #![forbid(unsafe_code)]
 
 mod check;
+mod debug_info;
 mod diagnostic;
 mod fingerprint;
 mod geometry;
@@ -53,7 +55,8 @@ pub use crate::project::Project;
 pub use crate::reflect::{ClassInfo, FunctionInfo, Variable};
 pub use crate::resource::ResourceError;
 pub use crate::run::{
-    Budget, Call, Error, Fault, Handle, Host, Machine, Printed, Progress, Run, Value, Values, WATCHER_ALL,
+    Budget, Call, Error, Event, Fault, Handle, Host, Location, Machine, Place, Printed, Progress, Run, Value, Values,
+    WATCHER_ALL,
 };
 pub use crate::source::Source;
 pub use crate::syntax::Mentions;

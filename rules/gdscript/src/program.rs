@@ -49,6 +49,9 @@ pub struct Program {
     files: OnceLock<FxHashMap<Symbol, ClassId>>,
     /// By node, once the program is validated.
     pub(crate) code: Vec<Code>,
+    /// The same with hooks, from its first use on.
+    pub(crate) observed_code: OnceLock<Vec<Code>>,
+    pub(crate) has_breakpoints: bool,
     /// By function.
     pub(crate) routines: Vec<Routine>,
     /// Each class's own members. Calls look their methods up here, because the tree's ordered maps are slower.
@@ -180,6 +183,8 @@ impl Program {
         require(tree.classes.iter().all(|class| tree.is_valid_class(class)), "class")?;
         let mut classes = (0..tree.classes.len() as u32).map(ClassId);
         require(classes.all(|class| tree.lineage(class).nth(INHERITANCE_MAX).is_none()), "base class")?;
+        require(tree.debug.is_valid(tree), "table of statements")?;
+        self.has_breakpoints = tree.debug.statements.iter().any(|it| it.is_breakpoint);
         let routine = |function| Some(Routine::new(&self, function, tree.frame_of(function, &frames)?));
         let routines: Option<_> = tree.functions.iter().map(routine).collect();
         self.routines = routines.ok_or(LoadError::Invalid("function"))?;

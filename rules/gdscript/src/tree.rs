@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::debug_info::DebugInfo;
 use crate::types::{Kind, Plain, Type};
 
 /// The children of a node that cost no step of their own.
@@ -28,6 +29,8 @@ pub(crate) struct Tree {
     /// The [`Node::Corrected`]s whose two forms can both succeed with different results, with the paths of their files.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) ambiguous: BTreeMap<NodeId, String>,
+    #[serde(default, skip_serializing_if = "DebugInfo::is_empty")]
+    pub(crate) debug: DebugInfo,
 }
 
 macro_rules! ids {

@@ -33,6 +33,8 @@ pub(super) struct Scope<'a> {
     /// The names of `locals`, oldest first.
     pub(super) declared: Vec<&'a str>,
     last_slot: u16,
+    /// Among the variables that a debugger shows.
+    pub(super) newest_local: Option<usize>,
     /// For a lambda: the function around it, and each variable of that with its copy.
     outer: Option<Box<Scope<'a>>>,
     captured: BTreeMap<&'a str, (NodeId, Slot)>,
@@ -63,7 +65,9 @@ impl<'a> Checker<'a> {
     /// The variables that `work` declares end with it.
     pub(super) fn scoped<T>(&mut self, work: impl FnOnce(&mut Self) -> Checked<T>) -> Checked<T> {
         let count = self.scope.declared.len();
+        let newest_local = self.scope.newest_local;
         let result = work(self);
+        self.scope.newest_local = newest_local;
         self.scope.declared.drain(count..).for_each(|name| _ = self.scope.locals.remove(name));
         result
     }
@@ -84,6 +88,7 @@ impl<'a> Checker<'a> {
 
     pub(super) fn declare(&mut self, name: Name<'a>, slot: Slot, ty: Type) -> Checked<()> {
         let local = self.typed(Node::Local(slot), ty);
+        self.name_local(name.text, slot);
         self.bind(name, local)
     }
 
@@ -205,6 +210,7 @@ impl<'a> Checker<'a> {
             own_classes.into_iter().for_each(|node| self.program.tree[node] = Node::Class(class));
         }
         self.program.tree[id].captures = captured.values().map(|(_, slot)| *slot).collect();
+        self.program.tree.debug.captures.insert(id, captured.keys().map(|name| (*name).to_owned()).collect());
         let closure = [self.push(Node::Local(Slot::SELF))].into_iter().chain(captured.values().map(|(node, _)| *node));
         Ok(self.typed(Node::Lambda(id, closure.collect()), Kind::Callable))
     }

@@ -9,6 +9,7 @@ mod assignments;
 mod calls;
 mod classes;
 mod constants;
+mod debugging;
 mod expressions;
 mod functions;
 mod hiding;

@@ -26,7 +26,7 @@ impl<'a> Checker<'a> {
         self.span.ensure(!binds || tests.len() == 1, "a branch with several patterns cannot bind a variable")?;
         let test = if let [only] = *tests { only } else { self.push(Node::Any(tests)) };
         let Some(guard) = &branch.guard else { return Ok(test) };
-        self.value(guard).map(|guard| self.push(Node::All([test, guard.node].into())))
+        self.condition(guard).map(|guard| self.push(Node::All([test, guard].into())))
     }
 
     fn pattern(&mut self, subject: Typed, pattern: &'a Pattern<'a>) -> Checked<NodeId> {

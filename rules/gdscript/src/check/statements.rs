@@ -27,7 +27,9 @@ impl<'a> Checker<'a> {
         self.scoped(|this| {
             let mut nodes = Vec::new();
             for (span, statement) in block {
-                nodes.push(this.at(*span, |this| this.statement(statement))?);
+                let is_breakpoint = matches!(statement, Statement::Breakpoint);
+                let check = |this: &mut Self| this.stopping_at(*span, is_breakpoint, |this| this.statement(statement));
+                nodes.push(this.at(*span, check)?);
             }
             Ok(this.sequence(nodes))
         })
@@ -44,7 +46,7 @@ impl<'a> Checker<'a> {
             }
             Statement::If(branches, otherwise) => self.branches(branches, otherwise),
             Statement::While(condition, body) => {
-                self.value(condition).and_then(|it| Ok(Node::While([it.node, self.loop_body(body)?])))
+                self.condition(condition).and_then(|test| Ok(Node::While([test, self.loop_body(body)?])))
             }
             Statement::For(variable, over, body) => self.scoped(|this| this.for_loop(variable, over, body)),
             Statement::Return(value) => self.result(value.as_ref()).map(Node::Return),
@@ -54,7 +56,7 @@ impl<'a> Checker<'a> {
             }
             Statement::Break => Ok(Node::Break),
             Statement::Continue => Ok(Node::Continue),
-            Statement::Pass => Ok(Node::Null),
+            Statement::Pass | Statement::Breakpoint => Ok(Node::Null),
         };
         node.map(|node| self.push(node))
     }
@@ -69,7 +71,7 @@ impl<'a> Checker<'a> {
     fn branches(&mut self, branches: &'a [(Expression<'a>, Block<'a>)], otherwise: &'a Block<'a>) -> Checked<Node> {
         let mut nodes = Vec::new();
         for (condition, body) in branches {
-            nodes.extend([self.value(condition)?.node, self.block(body)?]);
+            nodes.extend([self.condition(condition)?, self.block(body)?]);
         }
         nodes.extend((!otherwise.is_empty()).then(|| self.block(otherwise)).transpose()?);
         Ok(Node::If(nodes.into()))

@@ -61,17 +61,26 @@ pub(super) fn character(code: i64) -> Outcome<char> {
 }
 
 pub(super) fn join(e: &mut Evaluator<'_>, values: &[Value], separator: &str) -> Outcome<String> {
+    join_with(e, values, separator, |e, value| e.show(value))
+}
+
+fn join_with(
+    e: &mut Evaluator<'_>,
+    values: &[Value],
+    separator: &str,
+    show: impl Fn(&mut Evaluator<'_>, Value) -> Outcome<String>,
+) -> Outcome<String> {
     let mut out = String::new();
     for (at, value) in values.iter().enumerate() {
         e.append(&mut out, if at > 0 { separator } else { "" })?;
-        out += &e.show(*value)?;
+        out += &show(e, *value)?;
     }
     Ok(out)
 }
 
 fn print(e: &mut Evaluator<'_>, a: Arguments<'_>, separator: &str) -> Outcome {
     e.spend(PRINT_STEPS)?;
-    let line = join(e, a.values, separator)?;
+    let line = join_with(e, a.values, separator, |e, value| e.show_with_fields(value))?;
     e.host.print(&line);
     Ok(Value::Null)
 }

@@ -156,7 +156,9 @@ impl Linker<'_> {
             Node::Break => self.code(|e| e.leave(Flow::Break, Value::Null)),
             Node::Continue => self.code(|e| e.leave(Flow::Continue, Value::Null)),
             Node::Return(value) => self.of_one(value, |e, value| e.leave(Flow::Return, value)),
-            Node::FailAssertion(why) => self.of_one(why, |e, why| Err(Error::Assertion(e.show(why)?).into())),
+            Node::FailAssertion(why) => {
+                self.of_one(why, |e, why| Err(Error::Assertion(e.show_with_fields(why)?).into()))
+            }
         }
     }
 

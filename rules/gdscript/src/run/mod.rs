@@ -11,8 +11,10 @@ mod eval;
 mod fault;
 mod heap;
 mod link;
+mod observe;
 mod operators;
 mod overloads;
+mod preview;
 mod routine;
 mod show;
 mod sites;
@@ -31,6 +33,7 @@ pub use self::fault::{Call, Error, Fault};
 pub(crate) use self::fault::{Outcome, check_arity, ensure, mismatch};
 pub(crate) use self::heap::{Callable, Heap, VALUE_BYTES};
 pub(crate) use self::link::{Code, link};
+pub use self::observe::{Event, Location, Place};
 pub(crate) use self::operators::of_components;
 pub(crate) use self::overloads::{Overload, Overloads};
 pub(crate) use self::routine::Routine;
@@ -47,6 +50,20 @@ use crate::{Program, Project};
 pub trait Host {
     /// A line from `print`, `push_warning` or the like.
     fn print(&mut self, line: &str);
+
+    /// Whether the next printed line should have the fields of its objects. They cost no steps, so a host that would
+    /// drop the line must say no.
+    fn wants_fields(&mut self) -> bool {
+        true
+    }
+
+    /// Whether the calls that it makes through [`Values`] report to [`Host::observe`].
+    fn is_observing(&self) -> bool {
+        false
+    }
+
+    /// A script has begun or ended a call, or has reached a statement.
+    fn observe(&mut self, _machine: &Machine, _event: Event<'_>) {}
 
     /// An object has got its initial values, and its `_init` has yet to run.
     fn created(&mut self, _machine: &mut Machine, _object: Value) -> Result<(), Box<Fault>> {

@@ -37,6 +37,12 @@ impl<'a> Values<'a> {
         Evaluator::new(self.program, self.machine, &mut self.silent)
     }
 
+    #[inline]
+    fn evaluator_for<'e>(&'e mut self, host: &'e mut dyn Host) -> Evaluator<'e> {
+        let code = if host.is_observing() { self.program.observed_code() } else { &self.program.code };
+        Evaluator { code, ..Evaluator::new(self.program, self.machine, host) }
+    }
+
     /// Charges for the host's own work.
     #[inline]
     pub fn spend(&mut self, steps: usize) -> Outcome<()> {
@@ -45,7 +51,7 @@ impl<'a> Values<'a> {
 
     /// Calls a `Callable`.
     pub fn call(&mut self, host: &mut dyn Host, callable: Value, arguments: &[Value]) -> Outcome {
-        Evaluator::new(self.program, self.machine, host).call(callable, arguments)
+        self.evaluator_for(host).call(callable, arguments)
     }
 
     /// Like `receiver.name`.
@@ -97,6 +103,16 @@ impl<'a> Values<'a> {
     /// What `str` gives.
     pub fn show(&mut self, value: Value) -> Outcome<String> {
         self.evaluator().show(value)
+    }
+
+    /// What `print` gives, which has the fields of objects. It takes the steps of [`Values::show`].
+    pub fn show_with_fields(&mut self, value: Value) -> Outcome<String> {
+        self.evaluator().show_with_fields(value)
+    }
+
+    /// About `max_bytes` of text for a person, with the fields of objects. It runs no script, and takes no steps.
+    pub fn preview(&mut self, value: Value, max_bytes: usize) -> String {
+        self.evaluator().preview(value, max_bytes)
     }
 
     /// Converts a value as an assignment does.
@@ -153,7 +169,7 @@ impl<'a> Values<'a> {
 
     /// Makes an instance with the initial values of its fields, but does not call `_init`.
     pub fn with_initial_values(&mut self, host: &mut dyn Host, class: ClassId) -> Outcome {
-        Evaluator::new(self.program, self.machine, host).with_initial_values(class)
+        self.evaluator_for(host).with_initial_values(class)
     }
 
     /// Reads a field without its getter. [`Program::fields`] has the indexes.
@@ -171,7 +187,7 @@ impl<'a> Values<'a> {
     /// Writes a field as a script's assignment does, through its setter.
     pub fn assign(&mut self, host: &mut dyn Host, object: Value, name: &str, value: Value) -> Outcome<()> {
         let symbol = self.program.symbol(name);
-        let mut evaluator = Evaluator::new(self.program, self.machine, host);
+        let mut evaluator = self.evaluator_for(host);
         match symbol {
             Some(symbol) => evaluator.set_member(object, symbol, value).map(drop),
             None => evaluator.no_member(object, name),

@@ -93,6 +93,7 @@ pub(crate) enum Statement<'a> {
     Break,
     Continue,
     Pass,
+    Breakpoint,
 }
 
 pub(crate) struct Branch<'a> {

@@ -39,7 +39,8 @@ impl<'a> Parser<'a> {
             },
             "break" => |_| Ok(Statement::Break),
             "continue" => |_| Ok(Statement::Continue),
-            "pass" | "breakpoint" => |_| Ok(Statement::Pass),
+            "pass" => |_| Ok(Statement::Pass),
+            "breakpoint" => |_| Ok(Statement::Breakpoint),
             _ => return self.assignment(),
         };
         self.next();

@@ -2,6 +2,7 @@
 
 mod calls;
 mod curves;
+mod debugging;
 mod godot;
 mod hosting;
 mod language;
