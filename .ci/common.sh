@@ -35,6 +35,15 @@ need_browser() {
   fi
 }
 
+# Installs Microsoft's test client for the Debug Adapter Protocol outside the project, and sets NODE_PATH.
+need_debug_client() {
+  local tools=${TMPDIR:-/tmp}/marchland-debugger-tools
+  need_node
+  export NODE_PATH=$tools/node_modules
+  [ -d "$NODE_PATH/@vscode/debugadapter-testsupport" ] \
+    || flock "$tools.lock" npm install --prefix "$tools" --no-save --no-audit --no-fund @vscode/debugadapter-testsupport
+}
+
 # Lets a CPU-bound step use only the CPU time that the cluster tests of its stage leave over.
 yield_cpu() {
   chrt --idle --pid 0 "$BASHPID"

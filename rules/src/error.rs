@@ -99,7 +99,9 @@ pub enum Error {
 
 impl Error {
     /// Whether it is a normal outcome rather than a fault.
-    pub(crate) fn is_refusal(&self) -> bool {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_refusal(&self) -> bool {
         matches!(self, Self::Refused(_) | Self::Invalid(_) | Self::Undeliverable(_) | Self::MailboxFull)
     }
 

@@ -18,6 +18,8 @@ pub mod certs;
 pub mod cli;
 pub mod command;
 mod completions;
+#[cfg(feature = "debugger")]
+mod debugger;
 #[cfg(feature = "demo")]
 pub mod demo;
 mod deployment;

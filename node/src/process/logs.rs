@@ -16,12 +16,18 @@ use crate::metrics::failures::Failures;
 const SHOWN: &str =
     "info,openraft=error,openraft::core::sm::worker=off,sled=warn,h2=warn,hyper=warn,tonic=warn,tower=warn";
 
+/// Makes a script's `breakpoint` print its stack and variables.
+const BREAKPOINTS: &str = "marchland_breakpoint=debug";
+
 /// The targets of scripts that run outside a live region, each with its label in the rules' log.
 const SCRIPT_TARGETS: [(&str, &str); 2] = [("marchland_service", "service"), ("marchland_migration", "migration")];
 
 /// Lines go to standard error from now on, in colours if a person reads them there.
 pub(crate) fn start(rules_log: Option<RulesLog>, is_json: bool, failures: Failures) {
-    let filter = EnvFilter::try_from_env("MARCHLAND_LOG").unwrap_or_else(|_| EnvFilter::new(SHOWN));
+    let mut filter = EnvFilter::try_from_env("MARCHLAND_LOG").unwrap_or_else(|_| EnvFilter::new(SHOWN));
+    if rules_log.is_some() {
+        filter = filter.add_directive(BREAKPOINTS.parse().expect("it is a directive"));
+    }
     // https://no-color.org
     let is_plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     // Reporting a failed write would panic: it goes to the same closed pipe or full disk.

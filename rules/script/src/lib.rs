@@ -26,6 +26,7 @@
 //! | `resources`, `json_rows` | tables of resources, from `.tres` and JSON files |
 //! | `run`, `live`, `merge` | one run of a handler, and the components that it has read |
 //! | `tests` | runs a game's own tests |
+//! | [`debug`] | shows running scripts to a debugger |
 
 #![forbid(unsafe_code)]
 
@@ -36,6 +37,7 @@ mod api;
 mod built_in;
 mod cell_copies;
 mod codec;
+pub mod debug;
 mod families;
 mod game;
 mod handler;

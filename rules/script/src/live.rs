@@ -58,6 +58,14 @@ impl Live {
         self.cells.clear();
     }
 
+    pub(crate) fn object(&self, entity: Entity, code: u32) -> Option<Value> {
+        self.index.get(&(Some(entity), code)).map(|at| self.entries[*at].object)
+    }
+
+    pub(crate) fn is_attempting(&self) -> bool {
+        self.undo.is_some()
+    }
+
     fn record(&mut self, change: Undo) {
         if let Some(undo) = &mut self.undo {
             undo.push(change);

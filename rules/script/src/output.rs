@@ -1,22 +1,24 @@
 //! Where `print` writes.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use marchland::Ctx;
+use marchland::testing::is_second_replica;
 
-use crate::limits::{PRINTED_BURST_BYTES, PRINTED_BYTES_PER_SECOND};
+use crate::limits::{PRINTED_BURST_BYTES, PRINTED_BYTES_PER_SECOND, PRINTED_LINE_MAX_BYTES};
 use crate::run::Scope;
 
 /// The time, level, target and region that the log adds to a line.
 const PREFIX_BYTES: usize = 128;
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
+/// The lines of the running test.
+pub(crate) type TestOutput = Arc<Mutex<Vec<String>>>;
+
 #[derive(Clone)]
 pub(crate) enum Output {
     Log(Arc<Mutex<Allowance>>),
-    Test(Arc<Mutex<TestOutput>>),
+    Test(TestOutput),
 }
 
 impl Output {
@@ -26,15 +28,28 @@ impl Output {
 
     /// A test shows no log, so it gets the line with what scripts print.
     pub(crate) fn show_in_test(&self, line: String) {
-        if let Self::Test(output) = self {
-            output.lock().unwrap_or_else(PoisonError::into_inner).add(None, vec![line]);
+        if let Self::Test(_) = self {
+            self.print(&Scope::None, vec![line]);
         }
+    }
+
+    /// Whether `breakpoint` prints the stack. A node turns this target on if it has a log for the rules, as in `dev`.
+    pub(crate) fn shows_breakpoints(&self) -> bool {
+        matches!(self, Self::Test(_)) || tracing::enabled!(target: "marchland_breakpoint", tracing::Level::DEBUG)
+    }
+
+    /// Whether the next line would be shown, however long it is.
+    pub(crate) fn has_room(&self) -> bool {
+        let Self::Log(allowance) = self else { return true };
+        let allowance = allowance.lock().unwrap_or_else(PoisonError::into_inner);
+        allowance.full_after(clock(), PRINTED_LINE_MAX_BYTES).is_some()
     }
 
     pub(crate) fn print(&self, scope: &Scope<'_, '_>, mut lines: Vec<String>) {
         match (self, scope) {
             (Self::Test(_), Scope::Setup(..)) => {}
-            (Self::Test(output), _) => output.lock().unwrap_or_else(PoisonError::into_inner).add(scope.region(), lines),
+            (Self::Test(_), _) if is_second_replica() => {}
+            (Self::Test(output), _) => output.lock().unwrap_or_else(PoisonError::into_inner).extend(lines),
             (Self::Log(allowance), _) => {
                 allowance.lock().unwrap_or_else(PoisonError::into_inner).limit(clock(), &mut lines);
                 for line in lines {
@@ -63,42 +78,28 @@ pub(crate) struct Allowance {
 }
 
 impl Allowance {
+    /// What [`Self::full_at`] becomes with a line. `None` if the line does not fit.
+    fn full_after(&self, now: Instant, line_bytes: usize) -> Option<Instant> {
+        let time_for = |bytes: usize| Duration::from_secs_f64(bytes as f64 / PRINTED_BYTES_PER_SECOND as f64);
+        let full_at = self.full_at.unwrap_or(now).max(now) + time_for(PREFIX_BYTES + line_bytes);
+        (full_at <= now + time_for(PRINTED_BURST_BYTES)).then_some(full_at)
+    }
+
     /// Drops the lines that exceed it, and now and then adds one that counts them.
     fn limit(&mut self, now: Instant, lines: &mut Vec<String>) {
-        let time_for = |bytes: usize| Duration::from_secs_f64(bytes as f64 / PRINTED_BYTES_PER_SECOND as f64);
         lines.retain(|line| {
-            let full_at = self.full_at.unwrap_or(now).max(now) + time_for(PREFIX_BYTES + line.len());
-            let fits = full_at <= now + time_for(PRINTED_BURST_BYTES);
-            if fits {
-                self.full_at = Some(full_at);
+            let full_at = self.full_after(now, line.len());
+            if full_at.is_some() {
+                self.full_at = full_at;
             } else {
                 self.dropped += 1;
             }
-            fits
+            full_at.is_some()
         });
         if self.dropped > 0 && self.reported_at.is_none_or(|at| now >= at + REPORT_EVERY) {
             let dropped = std::mem::take(&mut self.dropped);
             lines.push(format!("scripts print more than a node logs; {dropped} lines were dropped"));
             self.reported_at = Some(now);
-        }
-    }
-}
-
-#[derive(Default)]
-pub(crate) struct TestOutput {
-    pub(crate) lines: Vec<String>,
-    /// The replica of each region that printed first in a tick. The second one would repeat it.
-    speakers: BTreeMap<(u32, u64), usize>,
-}
-
-impl TestOutput {
-    pub(crate) fn add(&mut self, ctx: Option<&Ctx<'_>>, lines: Vec<String>) {
-        let is_first = ctx.map(Ctx::world).is_none_or(|world| {
-            let replica = std::ptr::from_ref(world).addr();
-            *self.speakers.entry((world.region().0, world.tick().0)).or_insert(replica) == replica
-        });
-        if is_first {
-            self.lines.extend(lines);
         }
     }
 }

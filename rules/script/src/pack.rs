@@ -45,6 +45,7 @@ struct Stored {
     script_list: String,
     uids: BTreeMap<String, String>,
     hides_embedded_ids: bool,
+    scripts: BTreeMap<String, String>,
 }
 
 /// A compiled game. Pass it to [`App::plugin`].
@@ -59,7 +60,9 @@ pub struct Pack {
     pub(crate) project: Arc<Project>,
     /// In the order of their paths.
     pub(crate) content: Arc<[Content]>,
+    /// Empty once it has been stored.
     sources: Arc<[Source]>,
+    scripts: Arc<BTreeMap<String, String>>,
 }
 
 impl Pack {
@@ -88,6 +91,7 @@ impl Pack {
                 .iter()
                 .map(|(path, bytes)| Content { path: keep(path), bytes: keep_bytes(bytes) })
                 .collect(),
+            scripts: Arc::new(sources.iter().map(|it| (it.path().to_owned(), it.text().to_owned())).collect()),
             sources: sources.into(),
         })
     }
@@ -123,6 +127,19 @@ impl Pack {
         &self.name
     }
 
+    /// The text of each script for a debugger, by its path as in `res://`. A pack of release 0.2.0 has none.
+    #[must_use]
+    pub fn scripts(&self) -> &BTreeMap<String, String> {
+        &self.scripts
+    }
+
+    /// The line of a script at which a debugger stops for a breakpoint in `line`: that one, or the next one of its
+    /// function that has code.
+    #[must_use]
+    pub fn line_with_code(&self, path: &str, line: u32) -> Option<u32> {
+        self.program.line_with_code(path, line)
+    }
+
     pub(crate) fn has_scripts(&self) -> bool {
         self.program.classes().any(|class| !self.program.class(class).path.starts_with(stubs::STUBS_FOLDER))
     }
@@ -144,6 +161,7 @@ impl Pack {
             script_list: self.script_list.clone(),
             uids: self.project.uids.clone(),
             hides_embedded_ids: self.project.hides_embedded_ids,
+            scripts: BTreeMap::clone(&self.scripts),
         };
         let body = stored.encode();
         [HEADER, &crc32fast::hash(&body).to_le_bytes(), &body].concat()
@@ -174,6 +192,7 @@ impl Pack {
             digest: stored.digest,
             script_list: stored.script_list,
             sources: Arc::default(),
+            scripts: stored.scripts.into(),
         })
     }
 

@@ -39,8 +39,10 @@ impl Pack {
         files
     }
 
-    /// Its content has only paths, because bytes would have to live as long as the process. The app reads `files`.
-    pub(crate) fn of_files(files: &Files) -> Option<Result<Self, LoadError>> {
+    /// The pack among published files, if they have scripts. Its content has only paths, because bytes would have to
+    /// live as long as the process. The app reads `files`.
+    #[must_use]
+    pub fn of_files(files: &Files) -> Option<Result<Self, LoadError>> {
         let paths = files.keys().filter(|path| is_game_file(path));
         let content = paths.map(|path| Content { path: keep(path), bytes: &[] });
         Some(Self::decode(files.get(PROGRAM)?).map(|mut pack| {

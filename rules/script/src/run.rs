@@ -17,6 +17,7 @@ use marchland_gdscript::{self as gd, Budget, Call, ClassId, Fault, Host, Machine
 use rustc_hash::FxHashMap;
 
 use crate::api::{self, Argument, Generation, Setup};
+use crate::debug::{Event, Observed};
 use crate::game::{Game, Id};
 use crate::limits::{PRINTED_LINE_MAX_BYTES, PRINTED_LINES_MAX};
 use crate::live::Live;
@@ -242,8 +243,12 @@ pub(crate) struct Session {
     /// The stream of a test itself, which is the same in each run.
     test_random: Option<Pcg>,
     /// Why the last call of the host has failed.
-    failure: Option<Failure>,
+    pub(crate) failure: Option<Failure>,
     printed: Vec<String>,
+    /// For an [observed](crate::debug) run: how many calls of other runs lie below its own.
+    pub(crate) outer_calls: Option<usize>,
+    /// Whether its debugger knows of the fault that is ending its calls.
+    pub(crate) is_failing: bool,
 }
 
 pub(crate) struct Worker {
@@ -300,6 +305,8 @@ impl Worker {
             test_random,
             failure,
             printed,
+            outer_calls,
+            is_failing,
         } = &mut self.session;
         self.machine.reset(0);
         ids.clear();
@@ -312,6 +319,8 @@ impl Worker {
         *repeated_steps = 0;
         *test_random = None;
         *failure = None;
+        *outer_calls = None;
+        *is_failing = false;
     }
 
     pub(crate) fn enter<T>(
@@ -328,6 +337,8 @@ impl Worker {
             self.machine.set_corrections(scope.has_corrections());
         }
         self.machine.set_budget(budget);
+        let observed = Observed::begin(game);
+        self.session.outer_calls = observed.as_ref().map(|it| it.outer_calls);
         let host = &mut Bridge { game, scope, session: &mut self.session };
         let result = work(&mut Env { values: Values::new(&game.program, &mut self.machine), host, this: Value::Null });
         if is_set_up {
@@ -358,10 +369,25 @@ pub(crate) struct Bridge<'s, 'w> {
 
 impl Host for Bridge<'_, '_> {
     fn print(&mut self, line: &str) {
-        let limit = if let Scope::Test(_) = self.scope { 100 * PRINTED_LINES_MAX } else { PRINTED_LINES_MAX };
-        if self.session.printed.len() < limit {
-            self.session.printed.push(line[..line.floor_char_boundary(PRINTED_LINE_MAX_BYTES)].to_owned());
+        if self.can_print() {
+            let line = &line[..line.floor_char_boundary(PRINTED_LINE_MAX_BYTES)];
+            self.session.printed.push(line.to_owned());
+            if self.is_observing() {
+                self.tell_debugger(Event::Printed(line), None);
+            }
         }
+    }
+
+    fn wants_fields(&mut self) -> bool {
+        self.can_print() && self.game.output.has_room()
+    }
+
+    fn is_observing(&self) -> bool {
+        self.session.outer_calls.is_some()
+    }
+
+    fn observe(&mut self, machine: &Machine, event: gd::Event<'_>) {
+        self.follow(machine, event);
     }
 
     fn created(&mut self, machine: &mut Machine, object: Value) -> Result<(), Box<Fault>> {
@@ -420,6 +446,11 @@ impl Host for Bridge<'_, '_> {
 }
 
 impl Bridge<'_, '_> {
+    fn can_print(&self) -> bool {
+        let limit = if let Scope::Test(_) = self.scope { 100 * PRINTED_LINES_MAX } else { PRINTED_LINES_MAX };
+        self.session.printed.len() < limit
+    }
+
     fn fault(&mut self, failure: Failure) -> Box<Fault> {
         match failure {
             Failure::Script(fault) => fault,

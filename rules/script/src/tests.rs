@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, PoisonError};
 
 use marchland::dynamic::TypeInfo;
 use marchland::testing::{Pending, Refused, TestWorld};
 use marchland::{BEHAVIOUR, Bytes, Entity, Error, Rules};
-use marchland_gdscript::{Budget, ClassId, Value};
+use marchland_gdscript::{Budget, ClassId, Host, Value};
 
+use crate::debug;
 use crate::game::Game;
 use crate::limits::TEST_STEPS_MAX;
 use crate::mistake::Mistakes;
@@ -43,7 +44,7 @@ pub struct TestOutcome {
 /// Makes the tests' worlds. Building the rules and creating a world take time in proportion to the whole game, so both
 /// are done once, and each test gets a copy.
 struct Worlds {
-    output: Arc<Mutex<TestOutput>>,
+    output: TestOutput,
     rules: Arc<Rules>,
     /// By their grids, each with the lines that its creation has printed.
     new: BTreeMap<[u32; 2], (TestWorld, Vec<String>)>,
@@ -53,11 +54,11 @@ impl Worlds {
     fn create(&mut self, columns: u32, rows: u32) -> Box<TestWorld> {
         let output = || self.output.lock().unwrap_or_else(PoisonError::into_inner);
         let (world, printed) = self.new.entry([columns, rows]).or_insert_with(|| {
-            let earlier_lines = output().lines.len();
+            let earlier_lines = output().len();
             let world = TestWorld::with_rules(self.rules.clone(), columns, rows, BEHAVIOUR);
-            (world, output().lines.split_off(earlier_lines))
+            (world, output().split_off(earlier_lines))
         });
-        output().lines.extend_from_slice(printed);
+        output().extend_from_slice(printed);
         world.copy_for_scripts().into()
     }
 }
@@ -78,6 +79,10 @@ enum Begun {
 impl Trial {
     pub(crate) fn world(&mut self) -> &mut TestWorld {
         self.world.get_or_insert_with(|| self.worlds.create(1, 1))
+    }
+
+    pub(crate) fn existing_world(&self) -> Option<&TestWorld> {
+        self.world.as_deref()
     }
 
     pub(crate) fn use_grid(&mut self, columns: u32, rows: u32) -> Outcome<()> {
@@ -115,7 +120,7 @@ impl Tests {
     /// # Errors
     /// Those of [`Pack::rules`].
     pub fn new(pack: &Pack) -> Result<Self, Mistakes> {
-        let output = Arc::<Mutex<TestOutput>>::default();
+        let output = TestOutput::default();
         let rules = TestWorld::adopt_rules(pack.rules_with(Output::Test(output.clone()))?);
         let game = rules.settings::<Arc<Game>>().next().expect("the rules of a pack have its game").clone();
         let worlds = Worlds { output, rules, new: BTreeMap::new() };
@@ -156,7 +161,7 @@ impl Tests {
         self.trial.world = None;
         self.trial.calls.clear();
         let output = &self.trial.worlds.output;
-        let printed = std::mem::take(&mut *output.lock().unwrap_or_else(PoisonError::into_inner)).lines;
+        let printed = std::mem::take(&mut *output.lock().unwrap_or_else(PoisonError::into_inner));
         TestOutcome { printed, failure: result.err().map(|stop| stop.details()) }
     }
 }
@@ -166,7 +171,12 @@ impl Env<'_, '_, '_> {
     pub(crate) fn catching_panics(&mut self, work: impl FnOnce(&mut Self) -> Outcome<Value>) -> Outcome<Value> {
         // The test's lines come before those of the handlers that it causes.
         self.print_all();
-        catch_unwind(AssertUnwindSafe(|| work(self))).unwrap_or_else(|panic| {
+        if self.host.is_observing() {
+            debug::set_waiting_test(Some(self.values.machine));
+        }
+        let outcome = catch_unwind(AssertUnwindSafe(|| work(self)));
+        debug::set_waiting_test(None);
+        outcome.unwrap_or_else(|panic| {
             let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
             misuse(text.unwrap_or("the world has failed"))
         })

@@ -55,6 +55,8 @@ use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::patch::past::Past;
 use crate::{App, Bundle, Component, Ctx, Entity, Error, Plugin, Result, Rules, Time};
 pub use marchland_proto::goods::Balance;
+#[doc(hidden)]
+pub use marchland_region_core::testing::is_second_replica;
 
 /// How long regions stay awake without players, as on a server.
 const IDLE_MS: u64 = 3_000;

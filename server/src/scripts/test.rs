@@ -9,6 +9,8 @@ use marchland_script::Tests;
 use marchland_types::output::println;
 use marchland_types::text::printable;
 
+use crate::debugger;
+
 /// Arguments of `marchland test`.
 #[derive(Args, Debug)]
 #[command(after_help = "Example: marchland test well\n\n\
@@ -16,6 +18,12 @@ use marchland_types::text::printable;
 pub(crate) struct TestArgs {
     /// Run only the tests whose file or name contains this text.
     filter: Option<String>,
+    /// Wait for an editor's debugger on 127.0.0.1, and run the tests under it.
+    #[arg(long)]
+    debug: bool,
+    /// Port for the Debug Adapter Protocol. 0 picks a free one.
+    #[arg(long, value_name = "PORT", default_value_t = debugger::PORT, requires = "debug")]
+    debug_port: u16,
 }
 
 pub(crate) fn run(args: &TestArgs) -> anyhow::Result<ExitCode> {
@@ -33,15 +41,25 @@ pub(crate) fn run(args: &TestArgs) -> anyhow::Result<ExitCode> {
     ensure!(!chosen.is_empty(), "no test has {filter:?} in its name");
     // The world reports failures by panics, which the outcome has with the script's line.
     std::panic::set_hook(Box::new(|_| {}));
-    let mut failed = 0;
-    for test in &chosen {
-        let outcome = tests.run(test);
-        println!("{:<6} {}", if outcome.failure.is_some() { "FAILED" } else { "ok" }, test.name);
-        for line in outcome.printed.iter().chain(&outcome.failure).flat_map(|text| text.lines()) {
-            println!("       {}", printable(line));
+    debugger::serve(args.debug.then_some(args.debug_port), &pack, folder, |console| {
+        if args.debug {
+            // The debugger has missed the functions `plugin`.
+            tests = Tests::new(&pack)?;
         }
-        failed += usize::from(outcome.failure.is_some());
-    }
-    println!("{} passed, {failed} failed", chosen.len() - failed);
-    Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+        let mut failed = 0;
+        for test in &chosen {
+            let outcome = tests.run(test);
+            console.say(&format!("{:<6} {}", if outcome.failure.is_some() { "FAILED" } else { "ok" }, test.name));
+            // A debugger has got these lines when they were printed.
+            for line in outcome.printed.iter().flat_map(|text| text.lines()) {
+                println!("       {}", printable(line));
+            }
+            for line in outcome.failure.iter().flat_map(|text| text.lines()) {
+                console.say(&format!("       {line}"));
+            }
+            failed += usize::from(outcome.failure.is_some());
+        }
+        console.say(&format!("{} passed, {failed} failed", chosen.len() - failed));
+        Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    })
 }

@@ -4,6 +4,7 @@
 //! until it comes back, as one whose group has no majority. As on a server, a region knows only the regions near it.
 //! After every tick, each region's invariants are checked, and that no entity is in two regions.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -30,6 +31,26 @@ use crate::upgrade::{RulesId, Untaken, activate_rules_at, order_rules, preview_r
 /// Entries between two restores of a second replica.
 const RESTORE_EVERY: u64 = 64;
 
+thread_local! {
+    static IS_REPEATING: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Whether this thread is repeating an entry on a [second replica](Country::add_replicas). Rules then print nothing,
+/// and stop in no debugger.
+#[must_use]
+pub fn is_second_replica() -> bool {
+    IS_REPEATING.get()
+}
+
+/// Ends [`is_second_replica`], also after a panic.
+struct Repeating;
+
+impl Drop for Repeating {
+    fn drop(&mut self) {
+        IS_REPEATING.set(false);
+    }
+}
+
 /// One of the regions.
 struct Part<G: Game> {
     region: Region<G>,
@@ -51,6 +72,8 @@ impl<G: Game> Part<G> {
         let run = if std::mem::take(&mut self.skips) { Region::skip } else { Region::apply };
         let effects = run(&mut self.region, index, entry).unwrap_or_else(|fault| panic!("{fault}"));
         if let Some(replica) = &mut self.replica {
+            IS_REPEATING.set(true);
+            let _repeating = Repeating;
             let theirs = run(replica, index, entry).unwrap_or_else(|fault| panic!("on a second replica: {fault}"));
             let same = super::compare(index, &self.region, replica).and_then(|()| {
                 super::same_effects(&effects, &theirs).then_some(()).ok_or(super::Difference::Effects { index })

@@ -22,7 +22,7 @@ use crate::region::{ApplyFault, Region};
 use crate::view::RegionView;
 use crate::world::state::FIXED_PARTS;
 
-pub use self::country::Country;
+pub use self::country::{Country, is_second_replica};
 pub use self::farm::{Crop, Farm};
 pub use self::quarry::Quarry;
 pub use self::script::{BEGIN_MS, Script, WORLD, secret_of};

@@ -55,6 +55,18 @@ impl Env<'_, '_, '_> {
             _ => self.values.show(value)?,
         })
     }
+
+    /// Adds the fields of objects to what [`Self::spell`] has given. The steps were paid for that.
+    fn with_fields(&mut self, value: Value, spelt: &str) -> String {
+        let budget = self.values.machine.budget();
+        let shown = match value {
+            Value::Object(class, _) if self.host.game.class(class).is_some() => None,
+            Value::Object(..) | Value::Array(_) | Value::Dictionary(_) => self.values.show_with_fields(value).ok(),
+            _ => None,
+        };
+        self.values.machine.set_budget(budget);
+        shown.unwrap_or_else(|| spelt.to_owned())
+    }
 }
 
 /// A text that is only read if it is needed.
@@ -83,10 +95,10 @@ pub(super) const RULES: &[Function] = functions! {
     fn forward_event(_e, to: To, event: Encoded) -> Passed { Passed::empty(marchland::Forward::event(to, &event)) }
     /// Fails a test unless two values are equal. It compares messages and components by their variables.
     fn expect_equal(e, actual: Value, expected: Value) {
-        let actual = e.spell(actual)?;
-        let expected = e.spell(expected)?;
-        e.charge(actual.len() + expected.len())?;
-        if actual != expected {
+        let texts = [e.spell(actual)?, e.spell(expected)?];
+        e.charge(texts[0].len() + texts[1].len())?;
+        if texts[0] != texts[1] {
+            let [actual, expected] = [e.with_fields(actual, &texts[0]), e.with_fields(expected, &texts[1])];
             return misuse(format!("expected {expected}, but found {actual}"));
         }
     }

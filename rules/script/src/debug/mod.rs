@@ -1,0 +1,195 @@
+//! Lets a debugger follow the scripts of a thread. Without one, `breakpoint` prints the stack in tests and in `dev`.
+//!
+//! Each run decides at its start whether it is observed. Any other run has no hooks. A debugger looks only at copies of
+//! machines, so it changes no result and no count of steps.
+
+mod expression;
+mod inspector;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use marchland::Error;
+pub use marchland_gdscript::Location;
+use marchland_gdscript::{self as gd, Fault, Host, Machine, Place, Program, Progress};
+
+pub use self::inspector::{Frame, Inspector, Reference, Variable};
+use crate::game::Game;
+use crate::output::Output;
+use crate::run::{Bridge, Failure};
+
+/// A test that has made more is not copied before each call of its world, so its variables are hidden meanwhile.
+const TEST_COPY_MAX_BYTES: usize = 1 << 20;
+
+/// Follows scripts. They wait while it handles an event.
+pub trait Debugger {
+    /// `stack` includes the scripts that have caused the running one, such as a test.
+    fn observe(&mut self, event: Event<'_>, stack: &Stack<'_>);
+}
+
+/// What a script does.
+#[derive(Clone, Copy, Debug)]
+pub enum Event<'a> {
+    /// It is about to run a line. Its path is as in `res://`.
+    Line(Location<'a>),
+    /// The innermost call is about to end.
+    Return,
+    /// It fails, and still has all its calls.
+    Error(&'a str),
+    /// The same for a refusal, and for an error within `ctx.attempt`.
+    Refusal(&'a str),
+    /// It has printed a line.
+    Printed(&'a str),
+}
+
+#[derive(Clone)]
+struct Call {
+    program: Arc<Program>,
+    place: Place,
+}
+
+/// A test's machine while the test waits for its world.
+struct WaitingTest {
+    progress: Progress,
+    /// How many of the outermost calls are its own.
+    calls: usize,
+}
+
+// The engine lies between a test and a handler, and between a handler and a hook. It knows of no debugger.
+thread_local! {
+    static DEBUGGER: RefCell<Option<Rc<RefCell<dyn Debugger>>>> = const { RefCell::new(None) };
+    /// Of all observed runs, outermost first.
+    static CALLS: RefCell<Vec<Call>> = const { RefCell::new(Vec::new()) };
+    static WAITING_TEST: RefCell<Option<WaitingTest>> = const { RefCell::new(None) };
+}
+
+/// Lets `debugger` follow all scripts that `work` runs on this thread.
+pub fn attach<T>(debugger: Rc<RefCell<dyn Debugger>>, work: impl FnOnce() -> T) -> T {
+    struct Attached;
+
+    impl Drop for Attached {
+        fn drop(&mut self) {
+            DEBUGGER.set(None);
+        }
+    }
+
+    DEBUGGER.set(Some(debugger));
+    let _attached = Attached;
+    work()
+}
+
+/// An observed run. Dropping it removes the calls that a panic has left behind.
+pub(crate) struct Observed {
+    pub(crate) outer_calls: usize,
+}
+
+impl Observed {
+    #[inline]
+    pub(crate) fn begin(game: &Game) -> Option<Self> {
+        let prints_stack = game.program.has_breakpoints() && game.output.shows_breakpoints();
+        let is_wanted = prints_stack || DEBUGGER.with_borrow(Option::is_some);
+        (is_wanted && !marchland::testing::is_second_replica()).then(|| Self { outer_calls: depth() })
+    }
+}
+
+impl Drop for Observed {
+    fn drop(&mut self) {
+        CALLS.with_borrow_mut(|calls| calls.truncate(self.outer_calls));
+    }
+}
+
+fn depth() -> usize {
+    CALLS.with_borrow(Vec::len)
+}
+
+/// Keeps a test's variables visible while it waits for its world. `None` ends that.
+pub(crate) fn set_waiting_test(machine: Option<&Machine>) {
+    let small = machine.filter(|machine| machine.used_bytes() <= TEST_COPY_MAX_BYTES);
+    WAITING_TEST.set(small.map(|machine| WaitingTest { progress: machine.progress(), calls: depth() }));
+}
+
+/// The running calls.
+pub struct Stack<'a> {
+    game: &'a Game,
+    entities: &'a dyn inspector::Entities,
+    /// `None` while a line is printed.
+    machine: Option<&'a Machine>,
+    /// How many of the outermost calls belong to other machines.
+    outer_calls: usize,
+}
+
+impl<'a> Stack<'a> {
+    /// The number of calls.
+    #[must_use]
+    pub fn depth(&self) -> usize {
+        depth()
+    }
+
+    /// Copies the calls and their values. There are none for [`Event::Printed`].
+    #[must_use]
+    pub fn inspect(&self) -> Inspector<'a> {
+        Inspector::new(self)
+    }
+}
+
+impl Bridge<'_, '_> {
+    fn stack<'a>(&'a self, machine: Option<&'a Machine>) -> Stack<'a> {
+        Stack { game: self.game, entities: self, machine, outer_calls: self.session.outer_calls.unwrap_or_default() }
+    }
+
+    /// Returns whether there is a debugger.
+    pub(crate) fn tell_debugger(&self, event: Event<'_>, machine: Option<&Machine>) -> bool {
+        let Some(debugger) = DEBUGGER.with_borrow(Clone::clone) else { return false };
+        debugger.borrow_mut().observe(event, &self.stack(machine));
+        true
+    }
+
+    pub(crate) fn follow(&mut self, machine: &Machine, event: gd::Event<'_>) {
+        match event {
+            gd::Event::Call(place) => {
+                CALLS.with_borrow_mut(|calls| calls.push(Call { program: self.game.program.clone(), place }));
+            }
+            gd::Event::Statement(place) => self.reach(machine, place),
+            gd::Event::Return(fault) => {
+                // The fault passes through each call, but only the first still has the whole stack.
+                if let Some(fault) = fault
+                    && !std::mem::replace(&mut self.session.is_failing, true)
+                {
+                    self.tell_fault(machine, fault);
+                }
+                self.tell_debugger(Event::Return, Some(machine));
+                CALLS.with_borrow_mut(Vec::pop);
+            }
+        }
+    }
+
+    fn reach(&mut self, machine: &Machine, place: Place) {
+        self.session.is_failing = false;
+        let game = self.game;
+        let previous = CALLS.with_borrow_mut(|calls| Some(std::mem::replace(&mut calls.last_mut()?.place, place)));
+        let location = game.program.location(place);
+        if !location.is_breakpoint && previous.is_some_and(|previous| game.program.stays_in_line(previous, place)) {
+            return;
+        }
+        let has_debugger = self.tell_debugger(Event::Line(location), Some(machine));
+        if location.is_breakpoint && !has_debugger && self.wants_fields() {
+            let lines = self.stack(Some(machine)).inspect().report();
+            lines.iter().for_each(|line| self.print(line));
+        }
+    }
+
+    fn tell_fault(&self, machine: &Machine, fault: &Fault) {
+        let failure = self.session.failure.as_ref().filter(|_| fault.error == gd::Error::Host);
+        let is_refusal = match failure {
+            // The handler runs again, or a hook has reported its own error.
+            Some(Failure::Rules(Error::Remote(_) | Error::NotLoaded | Error::Elsewhere | Error::Script(_))) => return,
+            // Tests often check that a player cannot pay.
+            Some(Failure::Rules(Error::Item(_))) if matches!(self.game.output, Output::Test(_)) => true,
+            Some(Failure::Rules(error)) => error.is_refusal() || self.session.live.is_attempting(),
+            Some(Failure::Script(_) | Failure::Decode(_) | Failure::Misuse(_) | Failure::Setup(_)) | None => false,
+        };
+        let text = failure.map_or_else(|| fault.error.to_string(), Failure::to_string);
+        self.tell_debugger(if is_refusal { Event::Refusal(&text) } else { Event::Error(&text) }, Some(machine));
+    }
+}

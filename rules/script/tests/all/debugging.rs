@@ -1,0 +1,119 @@
+//! `print`, `breakpoint` and a debugger on the real engine. `server/tests/debugger/` tests the protocol.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use marchland::testing::TestWorld;
+use marchland_script::debug::{self, Debugger, Event, Stack};
+use marchland_script::{Pack, TestOutcome, Tests};
+
+const GAME: &str = "class Boar extends Component:
+	var hp := 30
+	var bites: int:
+		set(value): bites = value
+class Counter:
+	var count := 0
+	var next: int:
+		get:
+			count += 1
+			return count
+func plugin(app: App) -> void:
+	app.open_ground(100.0).every_character(Boar).route('hit', hit)
+func hit(ctx: Ctx, who: Entity) -> void:
+	var counter := Counter.new()
+	var boar: Boar = ctx.component(who, Boar)
+	boar.hp -= 10
+	breakpoint
+	boar.bites += counter.next + randi() % 1000
+";
+
+fn run_test(body: &str) -> TestOutcome {
+    let pack = crate::pack(&format!("{GAME}func test_it(world: TestWorld) -> void:\n\t{body}"));
+    let mut tests = Tests::new(&Pack::decode(&pack.encode()).unwrap()).unwrap();
+    tests.run(&tests.list()[0])
+}
+
+/// Reads all that it can at each line, and notes the `breakpoint`s and the failures.
+#[derive(Default)]
+struct Curious(Vec<String>);
+
+impl Debugger for Curious {
+    fn observe(&mut self, event: Event<'_>, stack: &Stack<'_>) {
+        let mut inspector = stack.inspect();
+        let mut references = Vec::from_iter(inspector.scopes(0).into_iter().map(|(_, reference)| reference));
+        while let Some(reference) = references.pop() {
+            references.extend(inspector.variables(reference, 0..9).unwrap().into_iter().filter_map(|it| it.parts));
+        }
+        let lines = Vec::from_iter(inspector.frames().iter().map(|frame| frame.line));
+        match event {
+            Event::Line(at) if at.is_breakpoint => self.0.push(inspector.evaluate(0, "who.Boar.hp").unwrap().value),
+            Event::Error(text) => self.0.push(format!("error at {lines:?}: {text}")),
+            Event::Refusal(text) => self.0.push(format!("refusal at {lines:?}: {text}")),
+            Event::Line(_) | Event::Return | Event::Printed(_) => {}
+        }
+    }
+}
+
+fn debugged<T>(work: impl FnOnce() -> T) -> (T, Vec<String>) {
+    let debugger = Rc::new(RefCell::new(Curious::default()));
+    let result = debug::attach(debugger.clone(), work);
+    (result, debugger.take().0)
+}
+
+#[test]
+fn breakpoint_prints_the_stack_of_a_handler_and_its_test_once() {
+    let outcome = run_test("var ada := world.join('Ada')\n\tvar turns := [1]\n\tworld.act(ada, 'hit')");
+    assert_eq!(outcome.failure, None);
+    let printed = outcome.printed.join("\n");
+    assert!(printed.starts_with("breakpoint in hit (rules/main.gd:18)\n  ctx = <Ctx>\n  who = Entity {"), "{printed}");
+    for expected in [
+        "\n    Boar = Boar { hp: 20, bites: 0 }\n",
+        "\n  counter = Counter { count: 0 }\n  boar = Boar { hp: 20, bites: 0 }\n",
+        "\ncalled by test_it (rules/main.gd:23)\n",
+        "\n  turns = [1]",
+    ] {
+        assert_eq!(printed.matches(expected).count(), 1, "{expected} in {printed}");
+    }
+}
+
+#[test]
+fn print_and_a_failed_expectation_show_components() {
+    let outcome =
+        run_test("var boar = world.component(world.join('A'), Boar)\n\tprint(boar)\n\texpect_equal([boar], [])");
+    assert_eq!(outcome.printed, ["Boar { hp: 30, bites: 0 }"]);
+    let failure = outcome.failure.unwrap();
+    assert!(failure.starts_with("expected [], but found [Boar { hp: 30, bites: 0 }]"), "{failure}");
+}
+
+#[test]
+fn a_debugger_that_reads_everything_changes_no_state_and_stops_once_for_both_replicas() {
+    let play = || {
+        let mut world = TestWorld::new(crate::pack(GAME));
+        let ada = world.join("Ada");
+        for _ in 0..2 {
+            world.call_code(ada, marchland::code_of("hit"), Vec::new()).unwrap();
+        }
+        world.state_hash()
+    };
+    assert_eq!(debugged(play), (play(), vec!["20".into(), "10".into()]));
+}
+
+#[test]
+fn a_failure_is_reported_once_with_the_whole_stack() {
+    let code = "world.run(world.join('Ada'), func(ctx: Ctx) -> void:
+		ctx.attempt(func() -> void: refuse('no'))
+		[0].map(func(it: int) -> int:
+			return 1 / it))";
+    let (outcome, seen) = debugged(|| run_test(code));
+    assert_eq!(seen[..2], ["refusal at [22, 22, 21]: no", "error at [24, 23, 21]: division by zero"]);
+    assert!(seen.len() == 3 && seen[2].starts_with("error at [21]: refused: division by zero"), "{seen:?}");
+    assert!(outcome.failure.is_some());
+}
+
+#[test]
+fn a_publication_has_the_text_of_its_scripts() {
+    let published = Pack::of_files(&crate::pack(GAME).to_files()).unwrap().unwrap();
+    assert_eq!(Vec::from_iter(published.scripts().keys()), ["main.gd"]);
+    assert!(published.scripts()["main.gd"].ends_with(GAME));
+    assert_eq!(published.line_with_code("main.gd", 14), Some(15));
+}
