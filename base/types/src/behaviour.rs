@@ -77,6 +77,12 @@ pub enum Change {
     Subclasses,
     /// A new character looks in the direction of its spawn point.
     SpawnFacing,
+    /// The limits of players' text count characters instead of bytes.
+    CountedCharacters,
+    /// Refusals that a player can cause from a form name no fields and no internal limits.
+    PlainRefusals,
+    /// In the demo, a reward waits for room, a defeat is announced, and an equipped item cannot be dropped.
+    DemoLosses,
     /// Commands take the values of scripts as scripts write them, an enum of flags can hold a combination, and a
     /// request cannot repeat a key of a dictionary.
     ScriptValues,
