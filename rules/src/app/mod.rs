@@ -28,7 +28,7 @@ pub use self::publishable::Publishable;
 pub use self::setting::Setting;
 use crate::hook::EntityHook;
 use crate::map::blueprint::{Spawner, spawner};
-use crate::migrate::wrapped::ActionFilter;
+use crate::migrate::wrapped::{ActionCheck, ActionFilter};
 use crate::patch::past::Past;
 use crate::route::{Command, Filter, Route};
 use crate::rules::Dispatch;
@@ -79,6 +79,7 @@ pub struct App {
     pub(crate) unhashed: BTreeSet<u32>,
     pub(crate) extensions: extension::Extensions,
     pub(crate) speech: BTreeMap<u32, ActionFilter>,
+    pub(crate) action_checks: BTreeMap<u32, ActionCheck>,
     pub(crate) mute_checks: Vec<extension::MuteCheck>,
     pub(crate) name_checks: Vec<characters::NameCheck>,
     pub(crate) query_results: BTreeMap<&'static str, TypeInfo>,

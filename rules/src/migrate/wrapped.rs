@@ -20,6 +20,7 @@ use crate::rules::{Direct, Dispatch};
 use crate::time::millis;
 use crate::{App, Ctx, Entity, Result, Rules};
 
+pub(crate) type ActionCheck = fn(&Ctx<'_>, Entity, &[u8]) -> Result;
 pub(crate) type ActionFilter = fn(&mut Ctx<'_>, Entity, &[u8]) -> Result<Vec<u8>>;
 
 impl App {
@@ -38,6 +39,13 @@ impl App {
     #[doc(hidden)]
     pub fn filter_speech(&mut self, action: u32, filter: ActionFilter) -> &mut Self {
         self.speech.insert(action, filter);
+        self
+    }
+
+    /// For the demo: `check` can refuse an action of the wrapped game, which knows nothing of the plugins.
+    #[doc(hidden)]
+    pub fn check_action(&mut self, action: u32, check: ActionCheck) -> &mut Self {
+        self.action_checks.insert(action, check);
         self
     }
 }
@@ -196,6 +204,9 @@ impl<G: Game> Dispatch for Wrapped<G> {
     ) -> Result<Bytes, Refusal> {
         if rules.find_route(action.code, raw.behaviour()).is_some() {
             return Direct.command(rules, raw, who, action);
+        }
+        if let Some(check) = rules.app.action_checks.get(&action.code) {
+            rules.with_ctx(raw, |ctx| check(ctx, who, action.body))?;
         }
         if let Some(filter) = rules.app.speech.get(&action.code) {
             let filter = |ctx: &mut Ctx<'_>| Ok((filter(ctx, who, action.body)?, ctx.muting(who)?));

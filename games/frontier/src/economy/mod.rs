@@ -3,11 +3,14 @@
 
 mod trader;
 
+use marchland::Change;
 use marchland::goods::{Goods, Lot};
 use marchland::prelude::*;
+use marchland_economy::inventory::Bag;
 use marchland_economy::{GuildBank, Inventory, Mail, Market, Trade, Vendors, market};
 
 pub use self::trader::{TRADER_ROUTES, trader, walking_trader};
+use crate::action;
 
 /// The currency.
 pub const COIN: &str = "coin";
@@ -30,7 +33,7 @@ pub fn plugin(app: &mut App) {
     app.plugin(Vendors::new(content!("content/deals.csv")))
         .plugin(Trade { reach_m: 20.0, ..Trade::default() })
         .plugin(Mail::new(COIN));
-    app.plugin(Market::new(COIN)).plugin(GuildBank::default());
+    app.plugin(Market::new(COIN)).plugin(GuildBank::default()).check_action(action::DROP, check_unequipped);
     app.component::<KitClaimed>().route("kit.claim", |ctx, who, (): ()| {
         (!ctx.has::<KitClaimed>(who)).or_refuse("you have had your starter kit")?;
         ctx.insert(who, KitClaimed)?;
@@ -43,4 +46,13 @@ pub fn plugin(app: &mut App) {
             ctx.mint(who, lot.clone(), "market supply").and_then(|()| market::supply(ctx, who, lot, price.into()))
         })
     });
+}
+
+/// The wrapped game's own way to drop an item obeys the same rule as `bag.drop`.
+fn check_unequipped(ctx: &Ctx<'_>, who: Entity, body: &[u8]) -> Result {
+    let (Ok(crate::Drop { item }), Ok(bag)) = (prost::Message::decode(body), ctx.get::<Bag>(who)) else {
+        return Ok(());
+    };
+    let is_equipped = bag.worn.values().any(|worn| worn.item == Some(ItemId(item)));
+    if is_equipped && ctx.in_force(Change::DemoLosses) { refuse("it is equipped") } else { Ok(()) }
 }

@@ -1,8 +1,8 @@
 //! A cave for a party, with a boss that leaves ore for all who defeat it.
 
-use marchland::Bytes;
 use marchland::engine::Spawn;
 use marchland::prelude::*;
+use marchland::{Bytes, Change};
 use marchland_social::groups::{PARTY_MAX, lead_party, party_instances};
 use prost::Message as _;
 
@@ -15,8 +15,9 @@ const SIGHT_M: f32 = 10.0;
 const REACH_M: f32 = 1.8;
 const SPEED_M_S: f32 = 2.5;
 const REST: Duration = Duration::from_millis(1500);
-/// The kind of ore that the boss leaves.
-const REWARD: u32 = 3;
+/// The ore that the boss leaves, and its kind of item.
+const REWARD: (&str, u64) = ("crystal", 1);
+const REWARD_KIND: u32 = 3;
 const PLAYERS_SIDE: u64 = 0;
 const BOSS_SIDE: u64 = 1;
 
@@ -75,15 +76,28 @@ fn hunt(ctx: &mut Ctx<'_>, boss: Entity) -> Result {
         ctx.get_mut::<Boss>(boss)?.rests_until = ctx.now() + REST;
         fight::strike(ctx, boss, prey)?;
     }
-    if ctx.get::<Fighter>(prey)?.health == 0 { ctx.lead_out(prey) } else { Ok(()) }
+    if ctx.get::<Fighter>(prey)?.health == 0 {
+        fight::inform(ctx, prey, "The beast has defeated you. You wake up outside the cave.")?;
+        ctx.lead_out(prey)?;
+    }
+    Ok(())
 }
 
 fn fall(ctx: &mut Ctx<'_>, boss: Entity) -> Result {
-    for who in ctx.visitors() {
-        // A full bag gets nothing.
-        let _ = ctx.create_item(who, REWARD, Bytes::new());
-    }
+    ctx.visitors().into_iter().try_for_each(|who| reward(ctx, who))?;
     ctx.despawn(boss)?;
     ctx.set_property("boss", "defeated")?;
     fight::end(ctx, "The beast is defeated. Everyone gets a piece of ore.".into())
+}
+
+fn reward(ctx: &mut Ctx<'_>, who: Entity) -> Result {
+    // A world without the economy has no place in which goods can wait.
+    if ctx.assets().is_err() || !ctx.in_force(Change::DemoLosses) {
+        let created = ctx.create_item(who, REWARD_KIND, Bytes::new());
+        return created.map(drop).or_else(|_| fight::inform(ctx, who, "You cannot carry your piece of ore."));
+    }
+    if ctx.check_room(who, REWARD).is_err() {
+        fight::inform(ctx, who, "Your bag is full. Your piece of ore waits until you make room.")?;
+    }
+    ctx.grant(who, REWARD, "cave")
 }

@@ -1,5 +1,6 @@
 //! Health and blows, which the cave and the arena share.
 
+use marchland::Change;
 use marchland::prelude::*;
 
 const REACH_M: f32 = 2.5;
@@ -43,8 +44,17 @@ pub struct FightState {
     pub outcome: String,
 }
 
+/// The event for what concerns only one player. It can arrive after that player has left the instance.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+pub struct FightNews {
+    /// A sentence to show.
+    pub text: String,
+}
+
 pub(super) fn plugin(app: &mut App) {
     app.component::<Fighter>().resource::<Outcome>().event::<FightState>().plugin(cooldown("fight.strike", REST));
+    // Stored worlds must keep their content hash. A game of your own would just call `event`.
+    app.extend(|app| _ = app.event::<FightNews>());
     app.route("fight.show", |ctx, _, (): ()| state(ctx)).route("fight.strike", |ctx, who, (): ()| {
         (ctx.has::<Fighter>(who) && !is_over(ctx)).or_refuse("there is no fight here")?;
         strike(ctx, who, foe_within(ctx, who, REACH_M).or_refuse("no foe is within reach")?)
@@ -68,6 +78,10 @@ pub(super) fn leave(ctx: &mut Ctx<'_>, who: Entity) -> Result {
 pub(super) fn end(ctx: &mut Ctx<'_>, text: String) -> Result {
     ctx.resource_mut::<Outcome>()?.text = text;
     show(ctx)
+}
+
+pub(super) fn inform(ctx: &mut Ctx<'_>, who: Entity, text: &str) -> Result {
+    if ctx.in_force(Change::DemoLosses) { ctx.tell(who, FightNews { text: text.into() }) } else { Ok(()) }
 }
 
 /// The nearest fighter of another side that is still standing.

@@ -8,7 +8,7 @@ use marchland::prelude::*;
 
 pub use self::arena::Duel;
 pub use self::cave::{Cave, CaveEnter};
-pub use self::fight::{FightState, FighterState};
+pub use self::fight::{FightNews, FightState, FighterState};
 
 /// The parameters of a player's house. What is dropped in it is still there on the next visit.
 #[derive(Message)]
