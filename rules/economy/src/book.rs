@@ -10,7 +10,7 @@ use marchland::prelude::*;
 use marchland::{CharacterEvent, Fate, PluginRetired};
 
 use crate::market::{LISTINGS_MAX, Market, MarketBuy, MarketListing, MarketPage, MarketSearch, MarketSold, PAGE_MAX};
-use crate::{Exchange, Way, browse, migrate, next_id, product};
+use crate::{Exchange, Way, browse, migrate, next_id, product, unseen};
 
 /// The seller of the game's own listings.
 const HOUSE: CharacterId = CharacterId(0);
@@ -293,7 +293,9 @@ pub(crate) fn admit(cx: &mut ServiceCtx<'_>, stall: &mut Stall, mut new: Open) -
 fn update(cx: &mut ServiceCtx<'_>, stall: &mut Stall, Left { number, count, sold }: Left) -> Result {
     stall.listings.entry(number).and_modify(|listing| listing.lot.count = count);
     stall.listings.retain(|_, listing| listing.lot.count > 0);
-    sold.map_or(Ok(()), |sold| cx.tell(To::online([cx.key_character()?]), sold))
+    let Some(sold) = sold else { return Ok(()) };
+    unseen::note_sale(cx, &sold)?;
+    cx.tell(To::online([cx.key_character()?]), sold)
 }
 
 pub(crate) fn mine(cx: &mut ServiceCtx<'_>, stall: &mut Stall, (): ()) -> Result<MarketPage> {
@@ -303,6 +305,7 @@ pub(crate) fn mine(cx: &mut ServiceCtx<'_>, stall: &mut Stall, (): ()) -> Result
 /// A deleted character's goods wait for it, in case it is undeleted.
 fn hear(cx: &mut ServiceCtx<'_>, stall: &mut Stall, event: CharacterEvent) -> Result {
     let (Fate::Deleted | Fate::Erased { .. }) = event.fate else { return Ok(()) };
+    cx.remove_row::<unseen::MarketSales>(())?;
     let mut listings = std::mem::take(stall).listings.into_values();
     listings.try_for_each(|Listing { id, .. }| cx.send(To::key(close, &id.asset), Close { id }))
 }

@@ -11,10 +11,10 @@ use marchland::prelude::*;
 use crate::game_mail::{self, Command, GameLetter};
 use crate::mail::MailPage;
 use crate::mailbox::{self, Mailbox};
-use crate::next_id;
+use crate::{next_id, unseen};
 
 /// They fit one message.
-const NOTICES_AT_ONCE: usize = 6;
+const NOTICES_AT_ONCE: usize = 3;
 
 #[derive(Message, Default)]
 #[message(name = "EconomyBulletin")]
@@ -175,7 +175,7 @@ fn copy(
     mailbox: &mut Mailbox,
     Fetched { notices, then }: Fetched,
 ) -> Result<Forward<MailPage>> {
-    let has_more = notices.len() == NOTICES_AT_ONCE;
+    let has_more = notices.len() >= NOTICES_AT_ONCE;
     for Notice { id, letter, recalls } in notices {
         // Another fetch may have overtaken this one.
         if id > last_seen(cx)? {
@@ -193,7 +193,10 @@ fn copy(
     cx.reset_hops();
     match (has_more, then) {
         (true, _) => fetch(cx, then),
-        (false, Then::List) => mailbox::page(cx, None).map(Forward::reply),
+        (false, Then::List) => {
+            let page = mailbox::page(cx, None)?;
+            unseen::note_listed(cx, &page).map(|()| Forward::reply(page))
+        }
         (false, Then::Close { id }) => game_mail::close(cx, mailbox, id).map(|()| no_page()),
         (false, Then::Nothing) => Ok(no_page()),
     }

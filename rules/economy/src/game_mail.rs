@@ -9,15 +9,16 @@ use marchland::goods::{Assets, Goods, Lot};
 use marchland::limits::{CAUSE_MAX_BYTES, ROWS_READ_MAX};
 use marchland::prelude::*;
 use marchland::{Staff, engine};
+use marchland_social::extend::text_length;
 
-use crate::mail::{LOTS_MAX, Mail, MailArrived, MailLetter, TEXT_MAX_BYTES};
+use crate::mail::{LOTS_MAX, Mail, MailArrived, MailLetter, TEXT_MAX};
 use crate::mailbox::Mailbox;
 use crate::{Exchange, Way, bulletin, deals};
 
 const SENDER_PREFIX: &str = "Game: ";
 const SENDER_MAX_BYTES: usize = 64;
 /// The game's letters in one mailbox. A further one makes the oldest expire.
-const KEPT_MAX: usize = 200;
+pub(crate) const KEPT_MAX: usize = 200;
 
 /// A letter from the game. Send it with `ctx.dispatch(letter.to(id))`, from a region or a service.
 #[derive(Message, Clone, Debug, PartialEq, Eq)]
@@ -63,8 +64,7 @@ impl GameLetter {
     pub(crate) fn check(&self, assets: &Assets) -> Result {
         (self.from.len() <= SENDER_MAX_BYTES + SENDER_PREFIX.len())
             .or_refuse(format!("a sender has at most {SENDER_MAX_BYTES} bytes"))?;
-        (self.text.len() <= TEXT_MAX_BYTES)
-            .or_refuse(format!("a letter has at most {TEXT_MAX_BYTES} bytes of text"))?;
+        (text_length(&self.text) <= TEXT_MAX).or_refuse(format!("a letter has at most {TEXT_MAX} characters"))?;
         (!self.text.trim().is_empty() || !self.goods.is_empty()).or_refuse("the letter is empty")?;
         (self.goods.lots.len() <= LOTS_MAX).or_refuse(format!("a letter has at most {LOTS_MAX} things"))?;
         check_mintable(assets, &self.goods)

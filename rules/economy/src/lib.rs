@@ -24,11 +24,13 @@ mod quotes;
 mod reach;
 mod selection;
 pub mod trade;
+mod trade_requests;
 mod trade_table;
+mod unseen;
 pub mod vendors;
 
 use marchland::goods::{AssetForm, Binding, Goods, Lot};
-use marchland::limits::{AMOUNT_MAX, MESSAGE_MAX_BYTES};
+use marchland::limits::AMOUNT_MAX;
 use marchland::prelude::*;
 
 pub use crate::guild_bank::GuildBank;
@@ -70,15 +72,7 @@ fn next_id(last: &mut u64, now: Time) -> u64 {
 
 /// As many as fit a reply, at most `limit`, and the first of the rest.
 fn page<M: Message>(all: impl IntoIterator<Item = M>, limit: usize) -> (Vec<M>, Option<M>) {
-    let (mut page, mut size) = (Vec::new(), 256);
-    for entry in all {
-        size += entry.encode().len() + 4;
-        if page.len() == limit || size > MESSAGE_MAX_BYTES {
-            return (page, Some(entry));
-        }
-        page.push(entry);
-    }
-    (page, None)
+    marchland_social::extend::fitting(all, limit, 256)
 }
 
 /// Starts all reads before it reports the first error, so that the handler needs only one more run.

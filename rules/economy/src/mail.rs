@@ -8,7 +8,8 @@ pub use crate::game_mail::GameLetter;
 use crate::mailbox::{self, Addressed, Post, Remove, address, list, remove, take};
 use crate::quotes::{self, Quote};
 use crate::selection::tradable_within;
-use crate::{Exchange, Way, catalogue, check_currency, check_none_waiting, check_some, game_mail, product};
+pub use crate::unseen::MailUnread;
+use crate::{Exchange, Way, catalogue, check_currency, check_none_waiting, check_some, game_mail, product, unseen};
 
 /// The letters in one mailbox.
 pub const LETTERS_MAX: usize = 100;
@@ -16,10 +17,11 @@ pub const LETTERS_MAX: usize = 100;
 pub const FROM_ONE_MAX: usize = 20;
 /// The lots of one letter. A request can name all of them.
 pub const LOTS_MAX: usize = 8;
-/// The text of one letter.
-pub const TEXT_MAX_BYTES: usize = 500;
+/// The [length](marchland_social::extend::text_length) of one letter's text.
+pub const TEXT_MAX: usize = 500;
 
-/// Adds the routes `mail.send`, `mail.list`, `mail.take`, `mail.send_back`, `mail.delete` and `mail.terms`.
+/// Adds the routes `mail.send`, `mail.list`, `mail.unread`, `mail.take`, `mail.send_back`, `mail.delete` and
+/// `mail.terms`.
 #[derive(Clone, Debug)]
 pub struct Mail {
     /// The asset for postage and for cash on delivery.
@@ -134,7 +136,7 @@ impl Plugin for Mail {
             .plugin(mailbox::register)
             .event::<MailArrived>()
             .event::<MailReturned>();
-        app.extend(game_mail::register);
+        app.extend(game_mail::register).extend(unseen::register_mail);
         app.route("mail.send", send).plugin(rate_limit("mail.send", 30, Duration::from_secs(60)));
         app.route("mail.terms", move |ctx, who, (): ()| {
             quotes::remember(ctx, who, [postage_quote(currency, postage)])?;
@@ -164,7 +166,7 @@ fn postage_quote(currency: &str, postage: u64) -> Quote {
 fn send(ctx: &mut Ctx<'_>, who: Entity, MailSend { to, text, lots, price }: MailSend) -> Result<Forward<()>> {
     let &Mail { currency, postage, .. } = ctx.setting()?;
     let goods = tradable_within(ctx, who, Goods { lots }, BoundTo::account(ctx, who).ok())?;
-    let text = screen_text(ctx, who, &text, TEXT_MAX_BYTES)?;
+    let text = screen_text(ctx, who, &text, TEXT_MAX)?;
     (goods.lots.len() <= LOTS_MAX).or_refuse(format!("a letter has at most {LOTS_MAX} things"))?;
     (price == 0 || !goods.is_empty()).or_refuse("cash on delivery needs goods")?;
     (!text.is_empty() || !goods.is_empty()).or_refuse("the letter is empty")?;

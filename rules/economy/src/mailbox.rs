@@ -13,7 +13,7 @@ use crate::hooks::check_as_named;
 use crate::mail::{
     FROM_ONE_MAX, LETTERS_MAX, Mail, MailArrived, MailBrowse, MailLetter, MailPage, MailReturned, MailTake,
 };
-use crate::{Exchange, Way, bulletin, check_payable, game_mail, key_owner, name_of, next_id, read_all};
+use crate::{Exchange, Way, bulletin, check_payable, game_mail, key_owner, name_of, next_id, read_all, unseen};
 
 const PAGE_MAX: usize = 20;
 
@@ -22,7 +22,7 @@ const PAGE_MAX: usize = 20;
 pub(crate) struct Mailbox {
     last: u64,
     /// The sender of each letter.
-    senders: BTreeMap<u64, CharacterId>,
+    pub(crate) senders: BTreeMap<u64, CharacterId>,
 }
 
 #[derive(Message)]
@@ -221,6 +221,7 @@ fn hear(cx: &mut ServiceCtx<'_>, _: &mut Mailbox, event: CharacterEvent) -> Resu
     let Fate::Erased { .. } = event.fate else { return Ok(()) };
     if event.id == cx.key_character()? {
         game_mail::erase(cx)?;
+        cx.remove_row::<unseen::Listed>(())?;
     }
     for letter in cx.rows::<Letter>((), LETTERS_MAX)? {
         if event.id == cx.key_character()? {

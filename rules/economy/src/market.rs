@@ -6,15 +6,16 @@ use marchland::prelude::*;
 use crate::book::{self, Close, ListingId, Open};
 pub use crate::browse::{MarketBrowse, MarketWare, MarketWares};
 use crate::quotes::{self, Quote};
-use crate::{Exchange, Way, browse, catalogue, check_currency, check_none_waiting, product, tradable};
+pub use crate::unseen::MarketSales;
+use crate::{Exchange, Way, browse, catalogue, check_currency, check_none_waiting, product, tradable, unseen};
 
 /// The open listings of one character. They fit one reply.
 pub const LISTINGS_MAX: usize = 30;
 /// The listings of one page.
 pub const PAGE_MAX: usize = 20;
 
-/// Adds the routes `market.sell`, `market.browse`, `market.search`, `market.buy`, `market.cancel`, `market.mine` and
-/// `market.terms`.
+/// Adds the routes `market.sell`, `market.browse`, `market.search`, `market.buy`, `market.cancel`, `market.mine`,
+/// `market.sales` and `market.terms`.
 #[derive(Clone, Debug)]
 pub struct Market {
     /// The asset of prices and fees.
@@ -120,7 +121,7 @@ impl Plugin for Market {
         check_currency(app, currency);
         app.check(move |_| (fee_percent <= 100).or_refuse("`fee_percent` must be at most 100"));
         app.untracked_setting(self).plugin(catalogue::plugin).plugin(book::register);
-        app.extend(browse::register);
+        app.extend(browse::register).extend(unseen::register_market);
         let terms = MarketTerms { listing_fee: Lot::new(currency, listing_fee), fee_percent: fee_percent.into() };
         let fees = Quote::new("market fees", &terms.encode());
         app.route("market.terms", move |ctx, who, (): ()| quotes::remember(ctx, who, [fees]).map(|()| terms.clone()));

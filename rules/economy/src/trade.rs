@@ -6,16 +6,17 @@ use marchland::prelude::*;
 
 use crate::hooks::TradeRange;
 use crate::inventory::Bag;
+pub use crate::trade_requests::{TradeAsker, TradeRequests};
 use crate::trade_table::{Step, Table, Update, take_step};
-use crate::{Exchange, Way, can_reach, catalogue, check_some, reach, tradable};
+use crate::{Exchange, Way, can_reach, catalogue, check_some, reach, tradable, trade_requests};
 
 const INSIST_EVERY: Duration = Duration::from_secs(5);
 const OUT_OF_REACH: &str = "there is no such player within reach";
 /// The lots of one offer.
 pub const OFFER_MAX: usize = 16;
 
-/// Adds the component [`Trading`], and the routes `trade.open`, `trade.decline`, `trade.offer`, `trade.retract`,
-/// `trade.confirm` and `trade.cancel`.
+/// Adds the component [`Trading`], and the routes `trade.open`, `trade.requests`, `trade.decline`, `trade.offer`,
+/// `trade.retract`, `trade.confirm` and `trade.cancel`.
 #[derive(Clone, Debug)]
 pub struct Trade {
     /// For opening, offering and confirming, 10 m by default.
@@ -118,7 +119,7 @@ impl Plugin for Trade {
         app.track_setting("Trade.reach_m", self.reach_m).track_setting("Trade.timeout", crate::seconds(self.timeout));
         app.untracked_setting(self).plugin(catalogue::plugin).component::<Trading>().serve(take_step);
         app.on_retired(|cx: &mut ServiceCtx<'_>, table: &mut Table, _| table.end(cx, false));
-        app.on_goods_changed(rename_offers);
+        app.on_goods_changed(rename_offers).extend(trade_requests::register);
         app.route("trade.open", open).plugin(rate_limit("trade.open", 30, Duration::from_secs(60)));
         app.event::<TradeWithdrawn>().route("trade.decline", |ctx, who, TradeOpen { partner }| {
             step_with(ctx, who, ctx.character_id(partner).or_refuse("that player has gone")?, Step::Decline)

@@ -5,6 +5,7 @@ use marchland::goods::{Custody, Enclosed, Goods};
 use marchland::prelude::*;
 
 use crate::trade::{OFFER_MAX, Returning, Trade, TradeAsked, TradeEnded, TradeSide, TradeWithdrawn};
+use crate::trade_requests::{self, AskerChanged};
 use crate::{Exchange, Way, key_owner, next_id};
 
 /// Two offers must fit the component that shows them.
@@ -53,10 +54,12 @@ pub(crate) fn take_step(cx: &mut ServiceCtx<'_>, table: &mut Table, step: Step) 
         Step::Cancel if !has_joined => return Ok(()),
         Step::Cancel | Step::Decline | Step::Expire => return table.end(cx, false),
         Step::Join { partner } => {
+            table.list_request(cx, false)?;
             table.sides.insert(me, false);
             table.unanswered = None;
             if !table.sides.contains_key(&partner) {
                 table.unanswered = Some(Request { by: cx.caller_entity()?, to: partner });
+                table.list_request(cx, true)?;
                 cx.speak_for(me);
                 cx.tell(
                     To::online([partner]),
@@ -96,6 +99,13 @@ impl Table {
         self.sides.keys().copied().find(|other| *other != id)
     }
 
+    /// Adds the unanswered request to the list of the asked character, or removes it.
+    fn list_request(&self, cx: &mut ServiceCtx<'_>, is_open: bool) -> Result {
+        let Some(Request { by, to }) = self.unanswered else { return Ok(()) };
+        let Some(id) = self.partner_of(to) else { return Ok(()) };
+        cx.send(To::key(trade_requests::update, to), AskerChanged { id, entity: is_open.then_some(by) }.or_drop())
+    }
+
     fn side(&self, cx: &ServiceCtx<'_>, id: Option<CharacterId>) -> Result<TradeSide> {
         let Some(id) = id else { return Ok(TradeSide::default()) };
         Ok(TradeSide { has_joined: true, lots: cx.goods(id.to_string())?.lots, has_confirmed: self.sides[&id] })
@@ -129,6 +139,7 @@ impl Table {
             cx.send(id, TradeEnded { is_done }.or_drop())?;
         }
         finished.into_iter().try_for_each(|(id, exchange)| exchange.report(cx, id))?;
+        self.list_request(cx, false)?;
         if let Some(Request { by, to }) = std::mem::take(self).unanswered {
             cx.tell(To::online([to]), TradeWithdrawn { partner: by })?;
         }

@@ -141,7 +141,8 @@ impl Terms {
         let vendor =
             deal.vendor.as_ref().map(|name| near.get(name).copied().or_refuse("the vendor is not within reach"));
         let vendor = vendor.transpose()?;
-        (times > 0).or_refuse("`times` must be at least 1")?;
+        let what = if ctx.in_force(marchland::Change::PlainRefusals) { "the amount" } else { "`times`" };
+        (times > 0).or_refuse(format!("{what} must be at least 1"))?;
         let VendorOffer { id: offer, takes, gives, .. } = deal.offer(ctx.assets()?, times)?;
         let [takes, gives] = [takes, gives].map(|lots| Goods { lots });
         Ok(Self { offer, vendor, times, takes, gives, stock: None, buy_back: None })

@@ -8,7 +8,7 @@ use marchland::{CharacterEvent, Fate};
 
 use crate::contacts::{ACCOUNT_BLOCKS_MAX, Contacts, Relation};
 use crate::mutes::{self, Mute};
-use crate::{history, migrate};
+use crate::{history, migrate, pending};
 
 /// An account has at most 32 live characters, and as many deleted ones.
 const LISTS_MAX: usize = 64;
@@ -36,6 +36,7 @@ pub(crate) fn register(app: &mut App) {
         .serve(migrate::reindex_contacts)
         .rows::<List>()
         .rows::<Mute>()
+        .rows::<pending::Entries>()
         .on_character_event(hear);
 }
 
@@ -120,6 +121,7 @@ fn hear(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, event: CharacterEvent)
                 store(cx, contacts, List { accounts: BTreeMap::new(), ..list })?;
             }
             contacts.blocked().into_iter().for_each(|other| cx.untrack(other));
+            cx.remove_row::<pending::Entries>(())?;
             mutes::forget(cx).and_then(|()| history::forget(cx))
         }
         Fate::Erased { with_account } => {

@@ -10,17 +10,19 @@ use marchland::prelude::*;
 use marchland::{CharacterChanged, Staff};
 
 use crate::contacts::{Contacts, friends, unless_blocked};
+use crate::extend::{Authored, authored, fitting};
 use crate::groups::{GroupKind, Memberships};
 use crate::mutes::{self, Muted};
 use crate::names::{self, CHANNELS, Claim, key_of_name};
 use crate::rosters::Roster;
-use crate::{ByName, check_text, find_live, history, migrate, reports};
+use crate::text::check_text;
+use crate::{ByName, find_live, history, migrate, reports};
 
-/// The text of one line.
-pub const LINE_MAX_BYTES: usize = 256;
+/// The [length](crate::extend::text_length) of one line.
+pub const LINE_MAX: usize = 256;
 /// The lines that a channel keeps.
 pub const HISTORY_MAX: u64 = 100;
-/// The lines in one reply of `chat.history`.
+/// The lines in one reply of `chat.history`, unless they are too long for it.
 pub const HISTORY_PAGE: usize = 20;
 /// How long a character's last local lines and whispers are kept for reports.
 pub const EVIDENCE_KEPT: Duration = Duration::from_hours(7 * 24);
@@ -175,10 +177,10 @@ impl Chat {
         Self { filter: Arc::new(filter), ..self }
     }
 
-    pub(crate) fn filtered(&self, text: &str, max_bytes: usize) -> Result<String> {
-        check_text(text, max_bytes)?;
+    pub(crate) fn filtered(&self, ctx: &Ctx<'_>, text: &str, max: usize) -> Result<String> {
+        check_text(ctx, text, max)?;
         let text = (self.filter)(text.trim())?;
-        check_text(&text, max_bytes).map(|()| text)
+        check_text(ctx, &text, max).map(|()| text)
     }
 
     /// A filter that only changes the case, or adds to every line, has found nothing wrong.
@@ -194,12 +196,12 @@ impl Plugin for Chat {
         app.check_names(move |name| self.check_name(name));
         app.route("chat.say", say).route("chat.history", history).plugin(mutes::register_command);
         for (route, is_wanted) in [("chat.join", true), ("chat.leave", false)] {
-            app.route(route, move |_, _, ByName { name }| {
-                Ok(forward(listen, key_of_name("#", &name)?, Listen { is_wanted }))
+            app.route(route, move |ctx, _, ByName { name }| {
+                Ok(forward(listen, key_of_name(ctx, "#", &name)?, Listen { is_wanted }))
             });
         }
         app.serve(post::<Channel>).serve(post::<Roster>).serve(recall::<Channel>).serve(recall::<Roster>);
-        app.serve(listen).serve(relay).serve(without_blocked).serve(unless_blocked::<ChatLine>);
+        app.serve(listen).serve(relay).plugin(authored::<ChatHistory>).serve(unless_blocked::<ChatLine>);
         app.on_character_changed(changed).component::<Muted>().event::<ChatLine>();
         app.plugin(history::keep).open_to(Staff::GameMaster, "chat.mute").extend(moderation);
     }
@@ -250,7 +252,7 @@ impl Place {
 pub(crate) fn place(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, name: &str) -> Result<Place> {
     match channel {
         ChatChannel::World => Ok(Place::Channel(WORLD.into())),
-        ChatChannel::Named => key_of_name("#", name).map(Place::Channel),
+        ChatChannel::Named => key_of_name(ctx, "#", name).map(Place::Channel),
         ChatChannel::Party => Memberships::need(ctx, who, GroupKind::Party).map(|seat| Place::Roster(seat.key)),
         ChatChannel::Guild => Memberships::need(ctx, who, GroupKind::Guild).map(|seat| Place::Roster(seat.key)),
         ChatChannel::Local | ChatChannel::Whisper => refuse("this channel has no history"),
@@ -260,7 +262,7 @@ pub(crate) fn place(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, name: &str
 fn line_of(ctx: &Ctx<'_>, who: Entity, channel: ChatChannel, text: &str) -> Result<ChatLine> {
     let (chat, Character { id, name }) = (ctx.setting::<Chat>()?, ctx.character(who)?);
     ctx.check_unmuted(who)?;
-    let text = chat.filtered(text, LINE_MAX_BYTES)?;
+    let text = chat.filtered(ctx, text, LINE_MAX)?;
     (!text.is_empty()).or_refuse("the line is empty")?;
     Ok(ChatLine { channel, to: String::new(), from: id, name, text, time: ctx.now(), number: 0 })
 }
@@ -323,18 +325,20 @@ fn post<S>(cx: &mut ServiceCtx<'_>, _: &mut S, line: ChatLine) -> Result {
 
 fn recall<S>(cx: &mut ServiceCtx<'_>, _: &mut S, request: ChatRecall) -> Result<Forward<ChatHistory>> {
     check_member(cx)?;
-    let mut lines: Vec<ChatLine> = cx.rows(Reverse(request.before.wrapping_sub(1)), HISTORY_PAGE + 1)?;
-    let before = lines.get(HISTORY_PAGE).map_or(0, |older| older.number + 1);
-    lines.truncate(HISTORY_PAGE);
+    let newest: Vec<ChatLine> = cx.rows(Reverse(request.before.wrapping_sub(1)), HISTORY_PAGE + 1)?;
+    let (mut lines, older) = fitting(newest, HISTORY_PAGE, 16);
     lines.reverse();
-    Ok(forward(without_blocked, cx.caller()?.id, ChatHistory { lines, before }))
+    ChatHistory { lines, before: older.map_or(0, |older| older.number + 1) }.without_blocked(cx)
 }
 
-fn without_blocked(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, mut page: ChatHistory) -> Result<ChatHistory> {
-    for line in std::mem::take(&mut page.lines) {
-        page.lines.extend((!contacts.hides(cx, line.from)?).then_some(line));
+impl Authored for ChatHistory {
+    fn authors(&self) -> Vec<CharacterId> {
+        self.lines.iter().map(|line| line.from).collect()
     }
-    Ok(page)
+
+    fn remove_all_by(&mut self, author: CharacterId) {
+        self.lines.retain(|line| line.from != author);
+    }
 }
 
 fn listen(cx: &mut ServiceCtx<'_>, channel: &mut Channel, Listen { is_wanted }: Listen) -> Result<Forward<()>> {

@@ -2,29 +2,82 @@
 
 use marchland::Setting;
 use marchland::goods::Custody;
+use marchland::limits::MESSAGE_MAX_BYTES;
 use marchland::prelude::*;
 
 use crate::contacts::{Contacts, Relation};
 use crate::groups::{GroupKind, GroupRank, Memberships};
 use crate::rosters::Roster;
+use crate::text::check_text;
+pub use crate::text::text_length;
 use crate::{Chat, blocks};
 
 /// Marks a game that has block lists.
 pub(crate) struct HasBlocks;
 
-/// Checks text that another player will read: its length, its author's mutes, and the chat's filter if there is one.
-/// It may have several lines.
-pub fn screen_text(ctx: &Ctx<'_>, author: Entity, text: &str, max_bytes: usize) -> Result<String> {
+/// Checks text that another player will read: its [length](text_length), its author's mutes, and the chat's filter if
+/// there is one. It may have several lines.
+pub fn screen_text(ctx: &Ctx<'_>, author: Entity, text: &str, max: usize) -> Result<String> {
     if text.trim().is_empty() {
         return Ok(String::new());
     }
     ctx.check_unmuted(author)?;
     let screen = |line: &str| match ctx.setting::<Chat>() {
-        Ok(chat) if !line.trim().is_empty() => chat.filtered(line, max_bytes),
+        Ok(chat) if !line.trim().is_empty() => chat.filtered(ctx, line, max),
         _ => Ok(line.to_owned()),
     };
     let lines = text.lines().map(screen).collect::<Result<Vec<_>>>()?;
-    crate::check_text(&lines.join(" "), max_bytes).map(|()| lines.join("\n"))
+    check_text(ctx, &lines.join(" "), max).map(|()| lines.join("\n"))
+}
+
+/// As many entries as fit a message besides `reserved_bytes`, at most `limit`, and the first of the rest.
+pub fn fitting<M: Message>(
+    all: impl IntoIterator<Item = M>,
+    limit: usize,
+    reserved_bytes: usize,
+) -> (Vec<M>, Option<M>) {
+    let (mut page, mut size) = (Vec::new(), reserved_bytes);
+    for entry in all {
+        size += entry.encode().len() + 4;
+        if page.len() == limit || size > MESSAGE_MAX_BYTES {
+            return (page, Some(entry));
+        }
+        page.push(entry);
+    }
+    (page, None)
+}
+
+/// A reply with entries from other characters. Register it with the plugin [`authored`].
+pub trait Authored: Message {
+    /// The character of each entry.
+    fn authors(&self) -> Vec<CharacterId>;
+
+    /// Removes the entries of one of them.
+    fn remove_all_by(&mut self, author: CharacterId);
+
+    /// Replies without the entries of the characters that the caller has blocked.
+    fn without_blocked(self, cx: &ServiceCtx<'_>) -> Result<Forward<Self>> {
+        if cx.setting::<HasBlocks>().is_err() || self.authors().is_empty() {
+            return Ok(Forward::reply(self));
+        }
+        Ok(forward(hide_blocked::<Self>, cx.caller()?.id, self))
+    }
+}
+
+/// Registers an [`Authored`] reply. It also works in a game without block lists.
+pub fn authored<M: Authored>(app: &mut App) {
+    app.serve(hide_blocked::<M>);
+}
+
+fn hide_blocked<M: Authored>(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, mut reply: M) -> Result<M> {
+    // All reads come before the first error, so that one more run is enough.
+    let judged = Vec::from_iter(reply.authors().into_iter().map(|author| (author, contacts.hides(cx, author))));
+    for (author, is_hidden) in judged {
+        if is_hidden? {
+            reply.remove_all_by(author);
+        }
+    }
+    Ok(reply)
 }
 
 /// A call that a character's block list can stop. Register it with the plugin [`blockable`].

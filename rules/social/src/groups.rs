@@ -12,7 +12,8 @@ use crate::names::key_of_name;
 use crate::rosters::Roster;
 use crate::rosters::{self, Act, Action, Join, Seated};
 use crate::switching::{self, Switch};
-use crate::{ByName, Chat, absence, check_text, guild_tools, party};
+use crate::text::check_text;
+use crate::{ByName, Chat, absence, guild_tools, party};
 
 /// The members of a party.
 pub const PARTY_MAX: usize = 8;
@@ -20,8 +21,8 @@ pub const PARTY_MAX: usize = 8;
 pub const PARTY_WAITS: Duration = Duration::from_secs(60);
 /// The members of a guild.
 pub const GUILD_MAX: usize = 100;
-/// A guild's message of the day.
-pub const MOTD_MAX_BYTES: usize = 512;
+/// The [length](crate::extend::text_length) of a guild's message of the day.
+pub const MOTD_MAX: usize = 512;
 
 /// A character is in at most one group of each kind.
 #[derive(Message, Clone, Copy, Debug, PartialEq, Eq)]
@@ -199,8 +200,9 @@ impl GroupKind {
     }
 }
 
-/// Adds the routes `party.invite`, `party.accept`, `party.leave`, `party.kick`, `party.promote` and `party.info`. The
-/// first invitation creates the party. It requires [`friends`], which has the block lists.
+/// Adds the routes `party.invite`, `party.accept`, `party.leave`, `party.kick`, `party.promote` and `party.info`, and
+/// those of [`pending`](crate::pending). The first invitation creates the party. It requires [`friends`], which has the
+/// block lists.
 pub fn parties(app: &mut App) {
     let routes = ["party.accept", "party.leave", "party.kick", "party.promote", "party.info"];
     add_common(app, GroupKind::Party, routes).plugin(rate_limit("party.invite", 20, Duration::from_secs(60)));
@@ -222,7 +224,7 @@ pub fn parties(app: &mut App) {
 }
 
 /// Adds the routes `guild.create`, `guild.invite`, `guild.accept`, `guild.leave`, `guild.kick`, `guild.promote`,
-/// `guild.set_motd` and `guild.info`, and the routes and commands of [`guild_tools`].
+/// `guild.set_motd` and `guild.info`, and the routes and commands of [`guild_tools`] and [`pending`](crate::pending).
 /// It requires [`friends`], which has the block lists.
 pub fn guilds(app: &mut App) {
     let routes = ["guild.accept", "guild.leave", "guild.kick", "guild.promote", "guild.info"];
@@ -230,7 +232,8 @@ pub fn guilds(app: &mut App) {
     app.route("guild.create", |ctx, who, ByName { name }| {
         // A guild's name is a player's text, and an invitation carries it to another player.
         ctx.check_unmuted(who)?;
-        let seat = Memberships::take(ctx, who, GroupKind::Guild, key_of_name("guild ", &name)?)?;
+        let key = key_of_name(ctx, "guild ", &name)?;
+        let seat = Memberships::take(ctx, who, GroupKind::Guild, key)?;
         Ok(forward(rosters::join, seat.key.clone(), Join { seat, founds: Some(name.trim().to_owned()) }))
     });
     app.route("guild.invite", |ctx, who, ByName { name }| {
@@ -238,12 +241,12 @@ pub fn guilds(app: &mut App) {
         act(ctx, who, GroupKind::Guild, Action::Invite { name })
     });
     app.route("guild.set_motd", |ctx, who, GuildMotd { mut text }| {
-        check_text(&text, MOTD_MAX_BYTES)?;
+        check_text(ctx, &text, MOTD_MAX)?;
         ctx.check_unmuted(who)?;
         if !text.is_empty()
             && let Ok(chat) = ctx.setting::<Chat>()
         {
-            text = chat.filtered(&text, MOTD_MAX_BYTES)?;
+            text = chat.filtered(ctx, &text, MOTD_MAX)?;
         }
         act(ctx, who, GroupKind::Guild, Action::SetMotd { text })
     });

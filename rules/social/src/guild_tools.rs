@@ -7,7 +7,7 @@ use crate::contacts::Contacts;
 use crate::groups::{GroupInfo, GroupKind, GroupRank, Memberships};
 use crate::names::{self, Claim, GUILDS, GuildSearch, Names};
 use crate::rosters::{self, Roster};
-use crate::{ByName, find};
+use crate::{ByName, find, pending};
 
 /// The requests that wait for one guild's answer. A further one replaces the oldest.
 pub const REQUESTS_MAX: usize = 50;
@@ -147,33 +147,35 @@ fn look_up(cx: &mut ServiceCtx<'_>, list: &mut Names, Lookup { guild, errand }: 
     Ok(forward(run, key, errand))
 }
 
-fn run(cx: &mut ServiceCtx<'_>, roster: &mut Roster, errand: Errand) -> Result {
+fn run(cx: &mut ServiceCtx<'_>, roster: &mut Roster, errand: Errand) -> Result<Forward<()>> {
     (!roster.members.is_empty()).or_refuse("there is no guild with this name")?;
     match errand {
         Errand::Request => {
             let (Character { id, name }, Applicants { mut ids }) =
                 (cx.caller()?.clone(), cx.row(())?.unwrap_or_default());
             if ids.contains(&id) {
-                return Ok(());
+                return pending::requested(cx);
             }
             roster.check_room()?;
             ids.drain(..(ids.len() + 1).saturating_sub(REQUESTS_MAX));
             ids.push(id);
             cx.put_row((), &Applicants { ids })?;
             cx.speak_for(id);
-            cx.tell(To::online(officers(roster)), GuildRequest { name })
+            cx.tell(To::online(officers(roster)), GuildRequest { name })?;
+            return pending::requested(cx);
         }
         Errand::Decline { name } => {
             check_officer(cx, roster)?;
-            drop_requests(cx, Some(find(cx, &name)?.id))
+            drop_requests(cx, Some(find(cx, &name)?.id))?;
         }
-        Errand::Expel { name } => rosters::expel(cx, roster, ByName { name }),
+        Errand::Expel { name } => rosters::expel(cx, roster, ByName { name })?,
         Errand::Rename { name } => {
             roster.name.clone_from(&name);
-            cx.tell(To::subscribers(), GuildRenamed { name })
+            cx.tell(To::subscribers(), GuildRenamed { name })?;
         }
-        Errand::Disband => roster.disband(cx, true),
+        Errand::Disband => roster.disband(cx, true)?,
     }
+    Ok(Forward::reply(()))
 }
 
 fn officers(roster: &Roster) -> Vec<CharacterId> {
@@ -197,6 +199,10 @@ fn describe(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Applicants { ids }
     // All reads come before the first error, so that one more run is enough.
     let found: Vec<Result<_>> = ids.into_iter().map(live).collect();
     Ok(GuildRequests { requests: found.into_iter().filter_map(Result::transpose).collect::<Result<_>>()? })
+}
+
+pub(crate) fn has_request(cx: &ServiceCtx<'_>, id: CharacterId) -> Result<bool> {
+    Ok(cx.row::<Applicants>(())?.is_some_and(|applicants| applicants.ids.contains(&id)))
 }
 
 /// Removes one character's request, or with `None` all of them.

@@ -30,12 +30,14 @@ mod migrate;
 mod mutes;
 pub mod names;
 pub mod party;
+pub mod pending;
 mod ranking;
 pub mod reports;
 mod roster_notes;
 mod rosters;
 mod seasons;
 mod switching;
+mod text;
 mod tickets;
 
 use marchland::prelude::*;
@@ -51,14 +53,6 @@ pub use crate::matchmaking::{Matchmaking, Queue};
 pub struct ByName {
     /// Of a character, a guild or a channel.
     pub name: String,
-}
-
-/// Refuses text that is too long, or that could break the line on which a client shows it.
-fn check_text(text: &str, max_bytes: usize) -> Result {
-    (text.len() <= max_bytes).or_refuse(format!("the text has {} bytes, but the limit is {max_bytes}", text.len()))?;
-    // The last two ranges override the direction of the text that follows.
-    let breaks_line = |c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    (!text.contains(breaks_line)).or_refuse("the text must not contain control characters")
 }
 
 /// It also takes `id:7`, which still finds a character that has changed its name.

@@ -58,6 +58,14 @@ pub struct MatchChanged {
     pub state: MatchState,
 }
 
+/// The reply of `match.status`.
+#[derive(Message, Clone, Debug, PartialEq, Eq)]
+#[message(name = "SocialMatchStatus")]
+pub struct MatchStatus {
+    /// The name of the queue in which the character waits, or empty.
+    pub queue: String,
+}
+
 type Rate = Box<dyn Fn(&Ctx<'_>, Entity) -> Result<i32> + Send + Sync>;
 type Start = Box<dyn Fn(&[Ticket]) -> Result<Forward<()>> + Send + Sync>;
 
@@ -147,7 +155,8 @@ impl Queue {
     }
 }
 
-/// The plugin. It adds the routes `match.join` and `match.cancel`. The leader of a party joins for all its members.
+/// The plugin. It adds the routes `match.join`, `match.cancel` and `match.status`. The leader of a party joins for all
+/// its members.
 #[derive(Default)]
 #[must_use]
 pub struct Matchmaking {
@@ -215,6 +224,7 @@ impl Plugin for Matchmaking {
             })
         });
         app.route("match.cancel", |_, _, (): ()| Ok(forward(cancel, "", Cancel { is_sign_out: false })));
+        app.extend(|app| _ = app.serve(status).route("match.status", |_, _, (): ()| Ok(forward(status, "", ()))));
         app.on_left(|ctx, _| ctx.send(To::key(cancel, ""), Cancel { is_sign_out: true }));
     }
 }
@@ -237,9 +247,18 @@ fn withdraw(cx: &mut ServiceCtx<'_>, queues: &mut Queues, Withdraw { member }: W
     shared.map_or(Ok(()), |ticket| queues.end(cx, &ticket, MatchState::Cancelled))
 }
 
+/// It is empty if an upgrade has removed the queue.
+fn queue_name(cx: &ServiceCtx<'_>, ticket: &Ticket) -> Result<String> {
+    Ok(cx.setting::<Matchmaking>()?.find(ticket.queue).map_or("", |queue| queue.name).to_owned())
+}
+
+fn status(cx: &mut ServiceCtx<'_>, queues: &mut Queues, (): ()) -> Result<MatchStatus> {
+    let ticket = queues.ticket_of(cx, cx.caller()?.id)?;
+    Ok(MatchStatus { queue: ticket.map_or(Ok(String::new()), |ticket| queue_name(cx, &ticket))? })
+}
+
 fn tell(cx: &mut ServiceCtx<'_>, ticket: &Ticket, state: MatchState) -> Result {
-    let queue = cx.setting::<Matchmaking>()?.find(ticket.queue).map_or("", |queue| queue.name);
-    let event = MatchChanged { queue: queue.to_owned(), state };
+    let event = MatchChanged { queue: queue_name(cx, ticket)?, state };
     ticket.members.iter().try_for_each(|member| cx.tell(To::if_online(*member), event.clone()))
 }
 

@@ -83,7 +83,7 @@ pub(crate) fn register(app: &mut App) {
 }
 
 /// The key for a name. Names that differ only in case have the same one.
-pub(crate) fn key_of_name(prefix: &str, name: &str) -> Result<String> {
+pub(crate) fn key_of_name(ctx: &Ctx<'_>, prefix: &str, name: &str) -> Result<String> {
     let name = name.trim();
     let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_'".contains(c));
     if name.len() <= NAME_MAX_BYTES && name.split(' ').all(is_word) {
@@ -91,6 +91,10 @@ pub(crate) fn key_of_name(prefix: &str, name: &str) -> Result<String> {
     }
     // The other rules depend on the version of Unicode, so regions, whose logs must replay, leave them to services.
     let name = compose(name);
+    if ctx.in_force(marchland::Change::PlainRefusals) {
+        (!name.is_empty()).or_refuse("the name is empty")?;
+        (name.len() <= NAME_MAX_BYTES).or_refuse("the name is too long")?;
+    }
     (1..=NAME_MAX_BYTES).contains(&name.len()).or_refuse(format!("a name must be 1 to {NAME_MAX_BYTES} bytes long"))?;
     Ok(format!("{prefix}{}", name.to_lowercase()))
 }

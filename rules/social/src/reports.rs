@@ -11,17 +11,21 @@ use marchland::{CharacterEvent, Fate, Staff};
 
 use crate::chat::{self, Channel, ChatChannel, ChatLine, Place, WORLD};
 use crate::contacts::Contacts;
+use crate::extend::fitting;
 use crate::rosters::Roster;
-use crate::{check_text, find, history};
+use crate::text::check_text;
+use crate::{find, history};
 
-/// The reason of a report.
-pub const REASON_MAX_BYTES: usize = 256;
+/// The [length](crate::extend::text_length) of a report's reason.
+pub const REASON_MAX: usize = 256;
 /// The open reports by the characters of one account.
 pub const OPEN_PER_ACCOUNT_MAX: usize = 10;
 /// The open reports of a world.
 pub const OPEN_MAX: u32 = 100_000;
-/// The lines of a report, and the reports of a page. Either must fit one message.
+/// The lines of a report, and the reports of a page, unless they are too long for one message.
 const ITEMS_MAX: usize = 18;
+/// A draft without its lines.
+const DRAFT_MAX_BYTES: usize = 3 * REASON_MAX + 384;
 const QUEUE: &str = "all";
 
 /// The request of `chat.report`.
@@ -32,7 +36,7 @@ pub struct ReportRequest {
     pub name: String,
     /// One line of plain text.
     pub reason: String,
-    /// A line as it was received. Its text and name are ignored.
+    /// A line as it was received. Its text and name are ignored, and can be left out to save room.
     pub line: Option<ChatLine>,
 }
 
@@ -148,7 +152,7 @@ pub(crate) fn register(app: &mut App) {
 }
 
 fn begin(ctx: &mut Ctx<'_>, who: Entity, ReportRequest { name, reason, line }: ReportRequest) -> Result<Forward<()>> {
-    check_text(&reason, REASON_MAX_BYTES)?;
+    check_text(ctx, &reason, REASON_MAX)?;
     // A player who has left the party or guild can still report the character.
     let channel = match line.as_ref().map(|line| chat::place(ctx, who, line.channel, &line.to)) {
         Some(Ok(Place::Channel(key) | Place::Roster(key))) => key,
@@ -181,7 +185,7 @@ impl Draft {
             let is_here = self.wanted.as_ref().map_or(line.number == 0, |wanted| wanted.channel == line.channel);
             (!self.is_wanted(line), !(line.from == accused.id && *own <= ITEMS_MAX / 4), !is_here)
         });
-        lines.truncate(ITEMS_MAX);
+        let (mut lines, _) = fitting(lines, ITEMS_MAX, DRAFT_MAX_BYTES);
         lines.sort_by_key(|line| (line.time, line.number));
         self.report.lines = lines;
     }
@@ -249,8 +253,8 @@ fn file(cx: &mut ServiceCtx<'_>, queue: &mut Queue, mut report: Report) -> Resul
 
 fn list(cx: &mut ServiceCtx<'_>, queue: &mut Queue, List { after }: List) -> Result<Page> {
     let found = cx.rows::<Report>(after.unwrap_or(0).saturating_add(1), ITEMS_MAX + 1)?;
-    let next = (found.len() > ITEMS_MAX).then(|| found[ITEMS_MAX - 1].summary.id);
-    Ok(Page { reports: found.into_iter().take(ITEMS_MAX).map(|it| it.summary).collect(), next, open: queue.open })
+    let (reports, rest) = fitting(found.into_iter().map(|report| report.summary), ITEMS_MAX, 32);
+    Ok(Page { next: rest.and(reports.last()).map(|last| last.id), reports, open: queue.open })
 }
 
 fn need<R: Message>(cx: &ServiceCtx<'_>, id: u64) -> Result<R> {

@@ -4,7 +4,6 @@ use marchland::CharacterChanged;
 use marchland::dynamic::{Encoded, Key};
 use marchland::prelude::*;
 
-use crate::contacts::unless_blocked;
 use crate::extend::end_guild;
 use crate::groups::{
     GUILD_MAX, GroupChange, GroupChanged, GroupInfo, GroupInvitation, GroupKind, GroupMember, GroupRank, PARTY_MAX,
@@ -13,7 +12,7 @@ use crate::groups::{
 use crate::names::{self, Claim, GUILDS, Names};
 use crate::party::Party;
 use crate::roster_notes::{self, Notes};
-use crate::{ByName, absence, find, find_live, guild_tools, history, matchmaking};
+use crate::{ByName, absence, find, find_live, guild_tools, history, matchmaking, pending};
 
 /// The open invitations of one group. A further one replaces the oldest.
 const INVITATIONS_MAX: usize = 50;
@@ -36,7 +35,7 @@ pub(crate) struct Roster {
     /// In the order in which they joined.
     pub(crate) members: Vec<Member>,
     /// Oldest first.
-    invited: Vec<CharacterId>,
+    pub(crate) invited: Vec<CharacterId>,
 }
 
 #[derive(Message)]
@@ -96,9 +95,9 @@ struct Founding {
 }
 
 pub(crate) fn register(app: &mut App) {
-    app.serve(join).serve(act).serve(info).serve(unless_blocked::<GroupInvitation>).on_character_changed(changed);
+    app.serve(join).serve(act).serve(info).serve(pending::invited).on_character_changed(changed);
     app.event::<GroupInvitation>().event::<GroupChanged>().plugin(history::keep).custody::<Roster>();
-    app.extend(|app| _ = app.serve(claim).serve(founded).plugin(roster_notes::register));
+    app.extend(|app| _ = app.serve(claim).serve(founded).plugin(roster_notes::register).plugin(pending::register));
 }
 
 impl Roster {
@@ -286,7 +285,7 @@ pub(crate) fn act(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Act { seat, acti
             roster.invited.drain(..(roster.invited.len() + 1).saturating_sub(INVITATIONS_MAX));
             roster.invited.push(id);
             let (kind, key, name, by) = (seat.kind, seat.key, roster.name.clone(), actor.character.name);
-            return Ok(forward(unless_blocked::<GroupInvitation>, id, GroupInvitation { kind, key, name, by }));
+            return Ok(forward(pending::invited, id, GroupInvitation { kind, key, name, by }));
         }
         Action::Kick { name } => {
             let other = roster.named(cx, &name)?;

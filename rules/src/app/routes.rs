@@ -65,7 +65,10 @@ impl App {
         notify: bool,
         handler: Handler,
     ) -> &mut Self {
-        if self.yields(name) {
+        // No route can be below another, so an extension's `groups.pending` also yields to a game's `groups`.
+        let is_below_a_route =
+            || name.match_indices('.').any(|(end, _)| self.routes.contains_key(&code_of(&name[..end])));
+        if self.yields(name) || self.extensions.has_begun && is_below_a_route() {
             return self;
         }
         self.check_name(name);

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::limits::AMOUNT_MAX;
-use crate::{Bytes, Entity, ItemId, Message, OrRefuse, Result, refuse};
+use crate::{Bytes, Entity, Error, ItemId, Message, OrRefuse, Result, refuse};
 
 /// An amount of one asset, or one unique item.
 #[derive(Message, Clone, Debug, Default, PartialEq, Eq)]
@@ -57,6 +57,17 @@ impl Lot {
                 refuse(format!("the amount of {:.32} must be between 1 and {AMOUNT_MAX}, not {count}", self.asset))
             }
         }
+    }
+}
+
+/// Rewords a refusal that names [`AMOUNT_MAX`], which helps an operator but means nothing to a player.
+pub(crate) fn without_amount_max(error: Error) -> Error {
+    match &error {
+        Error::Refused(text) if text.contains(&AMOUNT_MAX.to_string()) => {
+            let is_zero = text.ends_with(", not 0");
+            Error::Refused(if is_zero { "the amount must be at least 1" } else { "the amount is too large" }.into())
+        }
+        _ => error,
     }
 }
 

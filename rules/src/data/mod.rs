@@ -17,6 +17,7 @@ mod outgoing;
 
 use marchland_region_core::{self as engine, CodecError, Reader, Writer};
 
+pub(crate) use self::lot::without_amount_max;
 pub use self::lot::{Goods, Lot, Place};
 pub(crate) use self::outgoing::Terms;
 pub use self::outgoing::{Encoded, Outgoing, Sendable};

@@ -120,8 +120,9 @@ fn move_to_land(ctx: &mut Ctx<'_>, who: Entity, plots: &[Plot]) -> Option<(Group
 }
 
 impl Rules {
-    /// What a player is told of an error. Tests get all of it.
+    /// What a player is told of an error. Tests get all of its details.
     pub(crate) fn for_player(&self, error: Error, behaviour: u32) -> Error {
+        let error = if Change::PlainRefusals.is_in(behaviour) { crate::data::without_amount_max(error) } else { error };
         if self.hides_details(behaviour) { error.without_details() } else { error }
     }
 

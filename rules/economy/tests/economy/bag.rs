@@ -107,9 +107,7 @@ fn a_vendor_deals_completely_or_not_at_all() {
     refused(world.act(ada, "vendor.deal", deal("buy", 1)), "not within reach");
     world.spawn(Vec2::new(102.0, 100.0), Vendor { name: "smith".into() });
     assert_eq!(world.call::<VendorOffers>(ada, "vendor.offers", VendorBrowse::default()).unwrap().offers.len(), 3);
-    for (times, why) in
-        [(0, "at least 1"), (u64::MAX / 3 + 1, "must not exceed"), (34, "not enough gold"), (31, "full")]
-    {
+    for (times, why) in [(0, "at least 1"), (u64::MAX / 3 + 1, "too large"), (34, "not enough gold"), (31, "full")] {
         refused(world.act(ada, "vendor.deal", deal("buy", times)), why);
     }
     world.act(ada, "vendor.deal", deal("buy", 5)).unwrap();

@@ -91,7 +91,7 @@ fn a_refused_letter_costs_nothing() {
     for (to, why) in [("Ada", "yourself"), ("Nobody", "no character")] {
         refused(world.act(ada, "mail.send", MailSend { to: to.into(), ..letter(wood(1), 0) }), why);
     }
-    refused(world.act(ada, "mail.send", letter(wood(1), u64::MAX)), "must not exceed");
+    refused(world.act(ada, "mail.send", letter(wood(1), u64::MAX)), "too large");
     refused(world.act(ada, "mail.send", letter(Lot::new("gold", 100), 0)), "1 more needed");
     refused(world.act(ada, "mail.send", MailSend { text: "\u{1b}[2J".into(), ..letter(wood(1), 0) }), "control");
     world.act(bob, "friends.block", by("Ada")).unwrap();

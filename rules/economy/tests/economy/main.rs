@@ -21,6 +21,7 @@ mod personal;
 mod random;
 mod retention;
 mod trade;
+mod unseen;
 mod upgrades;
 
 use marchland::goods::{Goods, Lot, Wallet};

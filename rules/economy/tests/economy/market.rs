@@ -72,15 +72,15 @@ fn of_two_buyers_a_cancel_and_the_expiry_one_wins() {
 fn overflowing_and_other_bad_requests_cost_nothing() {
     let (mut world, ada, bob, buy) = listed();
     for (lot, price, why) in [
-        (wood(2), 1 << 63, "must not exceed"),
+        (wood(2), 1 << 63, "too large"),
         (wood(2), 0, "at least 1"),
-        (wood(0), 1, "between"),
+        (wood(0), 1, "at least 1"),
         (Lot::new("gold", 1), 1, "currency"),
     ] {
         refused(world.act(ada, "market.sell", MarketSell { lot, price }), why);
     }
     for (count, why) in
-        [(0, "between"), (u64::MAX / 5 + 1, "must not exceed"), (9, "only 8 left"), (21, "not enough gold")]
+        [(0, "at least 1"), (u64::MAX / 5 + 1, "too large"), (9, "only 8 left"), (21, "not enough gold")]
     {
         refused(world.act(bob, "market.buy", buy(count)), why);
     }

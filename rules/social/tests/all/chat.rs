@@ -1,10 +1,10 @@
 use marchland::json;
 use marchland::prelude::*;
 use marchland_social::chat::ChatChannel::{Guild, Local, Named, Whisper, World};
-use marchland_social::chat::{ChatHistory, ChatRecall, HISTORY_MAX, LINE_MAX_BYTES};
+use marchland_social::chat::{ChatHistory, ChatRecall, HISTORY_MAX, LINE_MAX};
 use marchland_social::groups::{GroupKind, GuildMotd};
 
-use super::{case, named};
+use super::{Play, case, named};
 
 #[test]
 fn each_channel_reaches_its_listeners_and_nobody_else() {
@@ -163,11 +163,46 @@ fn a_block_applies_to_every_channel_and_the_history() {
 }
 
 #[test]
+fn the_longest_lines_of_any_script_arrive_whole_and_stay_in_the_history() {
+    let play = &mut Play::new(false);
+    let name = "A".repeat(32);
+    let [ada] = play.players([&name]);
+    let mut lines = vec!["я".repeat(LINE_MAX), "😀".repeat(LINE_MAX / 2)];
+    lines.extend(vec!["鉱".repeat(LINE_MAX); 20]);
+    for line in &lines {
+        play.say(ada, World, "", line).unwrap();
+        assert_eq!(play.heard(ada), [format!("{name}: {line}")]);
+    }
+    let refusal = play.say(ada, World, "", &"я".repeat(LINE_MAX + 1)).unwrap_err();
+    assert_eq!(refusal, "the text has 257 characters, but the limit is 256");
+
+    let (mut recalled, mut before) = (Vec::new(), 0);
+    loop {
+        let recall = ChatRecall { channel: World, to: String::new(), before };
+        let page: ChatHistory = play.call(ada, "chat.history", recall).unwrap();
+        recalled.splice(..0, page.lines.into_iter().map(|line| line.text));
+        before = page.before;
+        if before == 0 {
+            break;
+        }
+    }
+    assert_eq!(recalled, lines);
+}
+
+#[test]
+fn behaviour_6_still_counts_bytes() {
+    let play = &mut Play { world: TestWorld::with_behaviour(crate::game, 2, 1, 6) };
+    let [ada] = play.players(["Ada"]);
+    let refusal = play.say(ada, World, "", &"я".repeat(129)).unwrap_err();
+    assert_eq!(refusal, "the text has 258 bytes, but the limit is 256");
+}
+
+#[test]
 fn text_is_checked_and_filtered_but_otherwise_kept() {
     case(|play| {
         let [ada] = play.players(["Ada"]);
         let refusals = [
-            ("x".repeat(LINE_MAX_BYTES + 1), "the text has 257 bytes, but the limit is 256"),
+            ("x".repeat(LINE_MAX + 1), "the text has 257 characters, but the limit is 256"),
             ("a\nBo: b".into(), "the text must not contain control characters"),
             ("\u{202e}olleh".into(), "the text must not contain control characters"),
             ("  ".into(), "the line is empty"),

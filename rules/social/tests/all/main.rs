@@ -13,6 +13,7 @@ mod leaderboards;
 mod matchmaking;
 mod mutes;
 mod names;
+mod pending;
 mod reports;
 
 use std::ops::{Deref, DerefMut};

@@ -3,7 +3,7 @@
 use marchland::prelude::*;
 use marchland_social::chat::{ChatChannel, ChatLine, ChatSay};
 use marchland_social::groups::{GroupAccept, GroupInvitation, lead_party, party_instances};
-use marchland_social::matchmaking::{MatchChanged, MatchJoin, MatchState};
+use marchland_social::matchmaking::{MatchChanged, MatchJoin, MatchState, MatchStatus};
 use marchland_social::{Matchmaking, Queue};
 
 use crate::named;
@@ -51,6 +51,19 @@ fn join(queue: &str) -> MatchJoin {
 
 fn serials<const N: usize>(world: &mut TestWorld, players: [Entity; N]) -> [Option<u64>; N] {
     players.map(|who| world.instance_of(who).map(|instance| instance.serial))
+}
+
+#[test]
+fn every_member_can_ask_for_its_ticket() {
+    let (mut world, [ada, bo, cy]) = world::<3>();
+    let queues = |world: &mut TestWorld| {
+        [ada, bo, cy].map(|who| world.call::<MatchStatus>(who, "match.status", ()).unwrap().queue)
+    };
+    invite(&mut world, ada, bo, "P1");
+    world.act(ada, "match.join", join("four")).unwrap();
+    assert_eq!(queues(&mut world), ["four", "four", ""]);
+    world.act(bo, "match.cancel", ()).unwrap();
+    assert_eq!(queues(&mut world), ["", "", ""]);
 }
 
 #[test]

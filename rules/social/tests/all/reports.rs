@@ -3,15 +3,14 @@
 use marchland::json;
 use marchland::prelude::*;
 use marchland_social::chat::ChatChannel::{Local, Whisper, World};
-use marchland_social::chat::{ChatLine, EVIDENCE_KEPT, LINE_MAX_BYTES, LineRemoved};
-use marchland_social::reports::{OPEN_PER_ACCOUNT_MAX, REASON_MAX_BYTES, ReportRequest};
+use marchland_social::chat::{ChatLine, EVIDENCE_KEPT, LINE_MAX, LineRemoved};
+use marchland_social::reports::{OPEN_PER_ACCOUNT_MAX, REASON_MAX, ReportRequest};
 
 use super::{Play, case};
 
 /// Files, reads and closes a report. Returns its lines, with a `!` before the reported one.
 fn evidence(play: &mut Play, by: Entity, name: &str, line: Option<ChatLine>) -> Vec<String> {
-    play.act(by, "chat.report", ReportRequest { name: name.into(), reason: "r".repeat(REASON_MAX_BYTES), line })
-        .unwrap();
+    play.act(by, "chat.report", ReportRequest { name: name.into(), reason: "r".repeat(REASON_MAX), line }).unwrap();
     let id = play.service_command("report.list", "all", json!({})).unwrap()["reports"][0]["id"].to_string();
     let report = play.service_command("report.show", &id, json!({})).unwrap();
     play.service_command("report.close", &id, json!({})).unwrap();
@@ -49,7 +48,7 @@ fn the_longest_lines_fit_and_a_flood_does_not_hide_the_reported_one() {
     play.say(pest, World, "", "rude").unwrap();
     play.heard(ada);
     for _ in 0..25 {
-        play.say(pest, Whisper, &name, &"x".repeat(LINE_MAX_BYTES)).unwrap();
+        play.say(pest, Whisper, &name, &"x".repeat(LINE_MAX)).unwrap();
         play.wait();
     }
     let first = play.events::<ChatLine>(ada).into_iter().next();
@@ -59,10 +58,29 @@ fn the_longest_lines_fit_and_a_flood_does_not_hide_the_reported_one() {
 }
 
 #[test]
+fn reports_with_the_largest_text_are_filed_and_listed() {
+    let play = &mut Play::new(false);
+    let name = "A".repeat(32);
+    let [ada, pest] = play.players([&name, &"P".repeat(32)]);
+    for _ in 0..18 {
+        play.say(pest, Whisper, &name, &"鉱".repeat(LINE_MAX)).unwrap();
+        play.wait();
+    }
+    let line = play.events::<ChatLine>(ada).pop().map(|line| ChatLine { text: String::new(), ..line });
+    let report = ReportRequest { name: String::new(), reason: "石".repeat(REASON_MAX), line };
+    (0..OPEN_PER_ACCOUNT_MAX).for_each(|_| play.act(ada, "chat.report", report.clone()).unwrap());
+    let first = play.service_command("report.list", "all", json!({})).unwrap();
+    let rest = play.service_command("report.list", "all", json!({ "after": first["next"] })).unwrap();
+    assert_eq!([&first, &rest].map(|page| page["reports"].as_array().unwrap().len()), [9, 1]);
+    let shown = play.service_command("report.show", "all", json!({ "id": first["reports"][0]["id"] })).unwrap();
+    assert_eq!((shown["lines"].as_array().unwrap().len(), &shown["reported"]), (8, &json!(7)));
+}
+
+#[test]
 fn an_account_has_few_open_reports_and_an_erasure_closes_all() {
     let play = &mut Play::new(false);
     let [ada, bo, pest] = play.players(["Ada", "Bo", "Pest"]);
-    let report = ReportRequest { name: "Pest".into(), reason: "r".repeat(REASON_MAX_BYTES), line: None };
+    let report = ReportRequest { name: "Pest".into(), reason: "r".repeat(REASON_MAX), line: None };
     [ada, bo]
         .repeat(OPEN_PER_ACCOUNT_MAX)
         .into_iter()
