@@ -29,6 +29,7 @@ export const schema = {
     {"code": 258165729, "name": "ChatLine", "shape": 2575919289, "type": "ChatLine"},
     {"code": 70030531, "name": "Contact", "shape": 4279449083, "type": "Contact"},
     {"code": 93469657, "name": "EntryRefused", "shape": 3883645224, "type": "EntryRefused"},
+    {"code": 86691026, "name": "FightNews", "shape": 1722595328, "type": "FightNews"},
     {"code": 89317706, "name": "FightState", "shape": 3850883055, "type": "FightState"},
     {"code": 202648328, "name": "GroupChanged", "shape": 3258642090, "type": "GroupChanged"},
     {"code": 195346691, "name": "GroupInvitation", "shape": 2942821762, "type": "GroupInvitation"},
@@ -70,6 +71,8 @@ export const schema = {
     {"code": 145195460, "name": "friends.list", "notify": false, "reply": "ContactList", "request": "Empty", "shape": [194, 163, 9, 14, 5, 0, 0, 0, 0, 0, 7, 1, 4, 5, 5, 32, 47, 129]},
     {"code": 262811116, "name": "friends.remove", "notify": false, "reply": "Empty", "request": "ByName", "shape": [194, 163, 9, 12, 5, 1, 223, 118, 59, 32, 5, 0, 0, 0, 0, 0]},
     {"code": 16999600, "name": "friends.unblock", "notify": false, "reply": "Empty", "request": "ByName", "shape": [194, 163, 9, 12, 5, 1, 223, 118, 59, 32, 5, 0, 0, 0, 0, 0]},
+    {"code": 264206397, "name": "groups.decline", "notify": false, "reply": "Empty", "request": "SocialGroupDecline", "shape": [194, 163, 9, 12, 5, 1, 114, 209, 191, 34, 5, 0, 0, 0, 0, 0]},
+    {"code": 201553136, "name": "groups.pending", "notify": false, "reply": "SocialPending", "request": "Empty", "shape": [194, 163, 9, 15, 5, 0, 0, 0, 0, 0, 8, 2, 4, 2, 2, 132, 194, 50, 183]},
     {"code": 129862586, "name": "guild.accept", "notify": false, "reply": "Empty", "request": "GroupAccept", "shape": [194, 163, 9, 12, 5, 1, 114, 209, 191, 34, 5, 0, 0, 0, 0, 0]},
     {"code": 228290846, "name": "guild.create", "notify": false, "reply": "Empty", "request": "ByName", "shape": [194, 163, 9, 12, 5, 1, 223, 118, 59, 32, 5, 0, 0, 0, 0, 0]},
     {"code": 149196888, "name": "guild.decline", "notify": false, "reply": "Empty", "request": "ByName", "shape": [194, 163, 9, 12, 5, 1, 223, 118, 59, 32, 5, 0, 0, 0, 0, 0]},
@@ -99,15 +102,18 @@ export const schema = {
     {"code": 51009484, "name": "mail.send_back", "notify": false, "reply": "Empty", "request": "MailId", "shape": [194, 163, 9, 12, 5, 1, 95, 119, 82, 201, 5, 0, 0, 0, 0, 0]},
     {"code": 165990899, "name": "mail.take", "notify": false, "reply": "Empty", "request": "MailTake", "shape": [194, 163, 9, 13, 6, 3, 5, 163, 135, 62, 169, 5, 0, 0, 0, 0, 0]},
     {"code": 24662995, "name": "mail.terms", "notify": false, "reply": "MailTerms", "request": "Empty", "shape": [194, 163, 9, 13, 5, 0, 0, 0, 0, 0, 6, 1, 5, 228, 237, 166, 58]},
+    {"code": 12036775, "name": "mail.unread", "notify": false, "reply": "EconomyMailUnread", "request": "Empty", "shape": [194, 163, 9, 12, 5, 0, 0, 0, 0, 0, 5, 1, 189, 140, 243, 158]},
     {"code": 207797855, "name": "market.browse", "notify": false, "reply": "EconomyMarketWares", "request": "EconomyMarketBrowse", "shape": [194, 163, 9, 13, 5, 3, 166, 235, 17, 253, 6, 2, 2, 144, 233, 114, 31]},
     {"code": 17040371, "name": "market.buy", "notify": false, "reply": "Empty", "request": "MarketBuy", "shape": [194, 163, 9, 12, 5, 2, 157, 42, 129, 179, 5, 0, 0, 0, 0, 0]},
     {"code": 55495683, "name": "market.cancel", "notify": false, "reply": "Empty", "request": "MarketCancel", "shape": [194, 163, 9, 12, 5, 1, 214, 96, 134, 46, 5, 0, 0, 0, 0, 0]},
     {"code": 45012174, "name": "market.mine", "notify": false, "reply": "MarketPage", "request": "Empty", "shape": [194, 163, 9, 14, 5, 0, 0, 0, 0, 0, 7, 2, 4, 5, 220, 44, 49, 23]},
+    {"code": 59465791, "name": "market.sales", "notify": false, "reply": "EconomyMarketSales", "request": "Empty", "shape": [194, 163, 9, 14, 5, 0, 0, 0, 0, 0, 7, 1, 2, 5, 114, 120, 65, 163]},
     {"code": 177432609, "name": "market.search", "notify": false, "reply": "MarketPage", "request": "MarketSearch", "shape": [194, 163, 9, 14, 5, 3, 143, 178, 31, 108, 7, 2, 4, 5, 220, 44, 49, 23]},
     {"code": 10815917, "name": "market.sell", "notify": false, "reply": "MarketListing", "request": "MarketSell", "shape": [194, 163, 9, 14, 6, 2, 5, 166, 150, 95, 162, 6, 4, 5, 93, 19, 249, 189]},
     {"code": 125022100, "name": "market.terms", "notify": false, "reply": "MarketTerms", "request": "Empty", "shape": [194, 163, 9, 13, 5, 0, 0, 0, 0, 0, 6, 2, 5, 204, 113, 120, 118]},
     {"code": 208355170, "name": "match.cancel", "notify": false, "reply": "Empty", "request": "Empty", "shape": [194, 163, 9, 12, 5, 0, 0, 0, 0, 0, 5, 0, 0, 0, 0, 0]},
     {"code": 142610968, "name": "match.join", "notify": false, "reply": "Empty", "request": "MatchJoin", "shape": [194, 163, 9, 12, 5, 1, 36, 120, 2, 113, 5, 0, 0, 0, 0, 0]},
+    {"code": 120589578, "name": "match.status", "notify": false, "reply": "SocialMatchStatus", "request": "Empty", "shape": [194, 163, 9, 12, 5, 0, 0, 0, 0, 0, 5, 1, 36, 120, 2, 113]},
     {"code": 213168790, "name": "move.dash", "notify": false, "reply": "Empty", "request": "Empty", "shape": [194, 163, 9, 12, 5, 0, 0, 0, 0, 0, 5, 0, 0, 0, 0, 0]},
     {"code": 26435198, "name": "move.sprint", "notify": false, "reply": "Empty", "request": "Sprint", "shape": [194, 163, 9, 12, 5, 1, 242, 201, 31, 243, 5, 0, 0, 0, 0, 0]},
     {"code": 176853855, "name": "party.accept", "notify": false, "reply": "Empty", "request": "GroupAccept", "shape": [194, 163, 9, 12, 5, 1, 114, 209, 191, 34, 5, 0, 0, 0, 0, 0]},
@@ -122,6 +128,7 @@ export const schema = {
     {"code": 239515913, "name": "trade.decline", "notify": false, "reply": "Empty", "request": "TradeOpen", "shape": [194, 163, 9, 12, 5, 1, 251, 141, 68, 16, 5, 0, 0, 0, 0, 0]},
     {"code": 233091309, "name": "trade.offer", "notify": false, "reply": "Empty", "request": "Goods", "shape": [194, 163, 9, 13, 6, 1, 5, 53, 26, 174, 82, 5, 0, 0, 0, 0, 0]},
     {"code": 23981753, "name": "trade.open", "notify": false, "reply": "Empty", "request": "TradeOpen", "shape": [194, 163, 9, 12, 5, 1, 251, 141, 68, 16, 5, 0, 0, 0, 0, 0]},
+    {"code": 93400099, "name": "trade.requests", "notify": false, "reply": "EconomyTradeRequests", "request": "Empty", "shape": [194, 163, 9, 13, 5, 0, 0, 0, 0, 0, 6, 1, 3, 178, 220, 185, 244]},
     {"code": 218979238, "name": "trade.retract", "notify": false, "reply": "Empty", "request": "Goods", "shape": [194, 163, 9, 13, 6, 1, 5, 53, 26, 174, 82, 5, 0, 0, 0, 0, 0]},
     {"code": 259976203, "name": "vendor.accept", "notify": false, "reply": "Empty", "request": "EconomyVendorQuote", "shape": [194, 163, 9, 13, 6, 5, 5, 82, 179, 215, 246, 5, 0, 0, 0, 0, 0]},
     {"code": 233073293, "name": "vendor.buy_back", "notify": false, "reply": "Empty", "request": "EconomyVendorSale", "shape": [194, 163, 9, 13, 6, 5, 5, 206, 160, 45, 45, 5, 0, 0, 0, 0, 0]},
@@ -346,11 +353,23 @@ export const schema = {
       ],
       "kind": "struct",
     },
+    "EconomyMailUnread": {
+      "fields": [
+        {"name": "count", "number": 1, "type": "u32"},
+      ],
+      "kind": "struct",
+    },
     "EconomyMarketBrowse": {
       "fields": [
         {"name": "text", "number": 1, "type": "string"},
         {"name": "category", "number": 2, "type": "string"},
         {"name": "from", "number": 3, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "EconomyMarketSales": {
+      "fields": [
+        {"name": "sales", "number": 1, "type": {"list": {"named": "MarketSold"}}},
       ],
       "kind": "struct",
     },
@@ -365,6 +384,20 @@ export const schema = {
       "fields": [
         {"name": "wares", "number": 1, "type": {"list": {"named": "EconomyMarketWare"}}},
         {"name": "next", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "EconomyTradeAsker": {
+      "fields": [
+        {"name": "partner", "number": 1, "type": "entity"},
+        {"name": "id", "number": 2, "type": "character"},
+        {"name": "name", "number": 3, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "EconomyTradeRequests": {
+      "fields": [
+        {"name": "requests", "number": 1, "type": {"list": {"named": "EconomyTradeAsker"}}},
       ],
       "kind": "struct",
     },
@@ -401,6 +434,12 @@ export const schema = {
     "EntryRefused": {
       "fields": [
         {"name": "reason", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "FightNews": {
+      "fields": [
+        {"name": "text", "number": 1, "type": "string"},
       ],
       "kind": "struct",
     },
@@ -718,6 +757,12 @@ export const schema = {
       ],
       "kind": "enum",
     },
+    "SocialGroupDecline": {
+      "fields": [
+        {"name": "key", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
     "SocialGuildPage": {
       "fields": [
         {"name": "guilds", "number": 1, "type": {"list": {"named": "ByName"}}},
@@ -755,6 +800,26 @@ export const schema = {
         {"name": "channel", "number": 1, "type": {"named": "ChatChannel"}},
         {"name": "to", "number": 2, "type": "string"},
         {"name": "number", "number": 3, "type": "u64"},
+      ],
+      "kind": "struct",
+    },
+    "SocialMatchStatus": {
+      "fields": [
+        {"name": "queue", "number": 1, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "SocialOwnRequest": {
+      "fields": [
+        {"name": "key", "number": 1, "type": "string"},
+        {"name": "name", "number": 2, "type": "string"},
+      ],
+      "kind": "struct",
+    },
+    "SocialPending": {
+      "fields": [
+        {"name": "invitations", "number": 1, "type": {"list": {"named": "GroupInvitation"}}},
+        {"name": "requests", "number": 2, "type": {"list": {"named": "SocialOwnRequest"}}},
       ],
       "kind": "struct",
     },

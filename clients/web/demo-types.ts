@@ -260,6 +260,12 @@ export interface EconomyItemDetails {
   is_bound: boolean;
 }
 
+/** The reply of `mail.unread`. */
+export interface EconomyMailUnread {
+  /** The letters that have arrived since `mail.list` last returned its first page. */
+  count: number;
+}
+
 /** The request of `market.browse`. */
 export interface EconomyMarketBrowse {
   /** A part of an asset's id or name, in any case. */
@@ -268,6 +274,12 @@ export interface EconomyMarketBrowse {
   category: string;
   /** `next` of the previous page. */
   from: string;
+}
+
+/** The reply of `market.sales`, and a row of the seller's stall until then. */
+export interface EconomyMarketSales {
+  /** The total for each asset since the last call, the most recently sold one last. */
+  sales: MarketSold[];
 }
 
 /** An asset with listings. */
@@ -284,6 +296,22 @@ export interface EconomyMarketWares {
   wares: EconomyMarketWare[];
   /** Empty on the last page. */
   next: string;
+}
+
+/** A player who has asked to trade, and has no answer yet. */
+export interface EconomyTradeAsker {
+  /** For `trade.open` and `trade.decline`. */
+  partner: bigint;
+  /** Its character. */
+  id: bigint;
+  /** That character's name. */
+  name: string;
+}
+
+/** The reply of `trade.requests`. */
+export interface EconomyTradeRequests {
+  /** Without those of blocked characters. */
+  requests: EconomyTradeAsker[];
 }
 
 /** The reply of `vendor.quote`, and the request of `vendor.accept`. */
@@ -326,6 +354,12 @@ export interface Empty {}
 export interface EntryRefused {
   /** One line of English. */
   reason: string;
+}
+
+/** The event for what concerns only one player. It can arrive after that player has left the instance. */
+export interface FightNews {
+  /** A sentence to show. */
+  text: string;
 }
 
 /** The reply of `fight.show`, and the event that everyone in an instance gets when it changes. */
@@ -699,6 +733,12 @@ export type Relation =
   /** Its chat, requests and invitations do not reach this character. */
   | 'Blocked';
 
+/** The request of `groups.decline`. */
+export interface SocialGroupDecline {
+  /** From the invitation, or from the character's own request. */
+  key: string;
+}
+
 /** The reply of `guild.search`. */
 export interface SocialGuildPage {
   /** Ordered by the part that matches. */
@@ -743,13 +783,35 @@ export interface SocialLineRemoved {
   number: bigint;
 }
 
+/** The reply of `match.status`. */
+export interface SocialMatchStatus {
+  /** The name of the queue in which the character waits, or empty. */
+  queue: string;
+}
+
+/** A request to join that a guild has not answered. */
+export interface SocialOwnRequest {
+  /** For `groups.decline`. */
+  key: string;
+  /** The guild's name. */
+  name: string;
+}
+
+/** The reply of `groups.pending`. */
+export interface SocialPending {
+  /** Oldest first, without those of blocked characters. */
+  invitations: GroupInvitation[];
+  /** The guilds that the character has asked to join. */
+  requests: SocialOwnRequest[];
+}
+
 /** The request of `chat.report`. */
 export interface SocialReportRequest {
   /** The accused character. It is ignored if there is a `line`. */
   name: string;
   /** One line of plain text. */
   reason: string;
-  /** A line as it was received. Its text and name are ignored. */
+  /** A line as it was received. Its text and name are ignored, and can be left out to save room. */
   line?: ChatLine | undefined;
 }
 
@@ -958,6 +1020,8 @@ export interface GameTypes {
     'friends.list': { request: Empty; reply: ContactList };
     'friends.remove': { request: ByName; reply: Empty };
     'friends.unblock': { request: ByName; reply: Empty };
+    'groups.decline': { request: SocialGroupDecline; reply: Empty };
+    'groups.pending': { request: Empty; reply: SocialPending };
     'guild.accept': { request: GroupAccept; reply: Empty };
     'guild.create': { request: ByName; reply: Empty };
     'guild.decline': { request: ByName; reply: Empty };
@@ -987,15 +1051,18 @@ export interface GameTypes {
     'mail.send_back': { request: MailId; reply: Empty };
     'mail.take': { request: MailTake; reply: Empty };
     'mail.terms': { request: Empty; reply: MailTerms };
+    'mail.unread': { request: Empty; reply: EconomyMailUnread };
     'market.browse': { request: EconomyMarketBrowse; reply: EconomyMarketWares };
     'market.buy': { request: MarketBuy; reply: Empty };
     'market.cancel': { request: MarketCancel; reply: Empty };
     'market.mine': { request: Empty; reply: MarketPage };
+    'market.sales': { request: Empty; reply: EconomyMarketSales };
     'market.search': { request: MarketSearch; reply: MarketPage };
     'market.sell': { request: MarketSell; reply: MarketListing };
     'market.terms': { request: Empty; reply: MarketTerms };
     'match.cancel': { request: Empty; reply: Empty };
     'match.join': { request: MatchJoin; reply: Empty };
+    'match.status': { request: Empty; reply: SocialMatchStatus };
     'move.dash': { request: Empty; reply: Empty };
     'move.sprint': { request: Sprint; reply: Empty };
     'party.accept': { request: GroupAccept; reply: Empty };
@@ -1010,6 +1077,7 @@ export interface GameTypes {
     'trade.decline': { request: TradeOpen; reply: Empty };
     'trade.offer': { request: Goods; reply: Empty };
     'trade.open': { request: TradeOpen; reply: Empty };
+    'trade.requests': { request: Empty; reply: EconomyTradeRequests };
     'trade.retract': { request: Goods; reply: Empty };
     'vendor.accept': { request: EconomyVendorQuote; reply: Empty };
     'vendor.buy_back': { request: EconomyVendorSale; reply: Empty };
@@ -1023,6 +1091,7 @@ export interface GameTypes {
     ChatLine: ChatLine;
     Contact: Contact;
     EntryRefused: EntryRefused;
+    FightNews: FightNews;
     FightState: FightState;
     GroupChanged: GroupChanged;
     GroupInvitation: GroupInvitation;

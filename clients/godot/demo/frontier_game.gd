@@ -17,6 +17,9 @@ signal chat_line(event: _ChatLine)
 signal contact(event: _Contact)
 ## The event that tells a player who was to be led into an instance why that has failed.
 signal entry_refused(event: _EntryRefused)
+## The event for what concerns only one player. It can arrive after that player has left the
+## instance.
+signal fight_news(event: _FightNews)
 ## The reply of `fight.show`, and the event that everyone in an instance gets when it changes.
 signal fight_state(event: _FightState)
 ## The event that is pushed to a group's members, and to one that has just left. A client then
@@ -202,14 +205,19 @@ const EconomyBagDetails := _EconomyBagDetails
 const EconomyBagWear := _EconomyBagWear
 const EconomyCategories := _EconomyCategories
 const EconomyItemDetails := _EconomyItemDetails
+const EconomyMailUnread := _EconomyMailUnread
 const EconomyMarketBrowse := _EconomyMarketBrowse
+const EconomyMarketSales := _EconomyMarketSales
 const EconomyMarketWare := _EconomyMarketWare
 const EconomyMarketWares := _EconomyMarketWares
+const EconomyTradeAsker := _EconomyTradeAsker
+const EconomyTradeRequests := _EconomyTradeRequests
 const EconomyVendorQuote := _EconomyVendorQuote
 const EconomyVendorSale := _EconomyVendorSale
 const EconomyVendorSales := _EconomyVendorSales
 const Empty := _Empty
 const EntryRefused := _EntryRefused
+const FightNews := _FightNews
 const FightState := _FightState
 const FighterState := _FighterState
 const Goods := _Goods
@@ -247,12 +255,16 @@ const MarketTerms := _MarketTerms
 const MatchChanged := _MatchChanged
 const MatchJoin := _MatchJoin
 const Pile := _Pile
+const SocialGroupDecline := _SocialGroupDecline
 const SocialGuildPage := _SocialGuildPage
 const SocialGuildRenamed := _SocialGuildRenamed
 const SocialGuildRequest := _SocialGuildRequest
 const SocialGuildRequests := _SocialGuildRequests
 const SocialGuildSearch := _SocialGuildSearch
 const SocialLineRemoved := _SocialLineRemoved
+const SocialMatchStatus := _SocialMatchStatus
+const SocialOwnRequest := _SocialOwnRequest
+const SocialPending := _SocialPending
 const SocialReportRequest := _SocialReportRequest
 const Sprint := _Sprint
 const Tally := _Tally
@@ -279,7 +291,10 @@ const BankLogReply := _BankLogReply
 const ChatHistoryReply := _ChatHistoryReply
 const ContactListReply := _ContactListReply
 const EconomyCategoriesReply := _EconomyCategoriesReply
+const EconomyMailUnreadReply := _EconomyMailUnreadReply
+const EconomyMarketSalesReply := _EconomyMarketSalesReply
 const EconomyMarketWaresReply := _EconomyMarketWaresReply
+const EconomyTradeRequestsReply := _EconomyTradeRequestsReply
 const EconomyVendorQuoteReply := _EconomyVendorQuoteReply
 const EconomyVendorSalesReply := _EconomyVendorSalesReply
 const FightStateReply := _FightStateReply
@@ -293,6 +308,8 @@ const MarketPageReply := _MarketPageReply
 const MarketTermsReply := _MarketTermsReply
 const SocialGuildPageReply := _SocialGuildPageReply
 const SocialGuildRequestsReply := _SocialGuildRequestsReply
+const SocialMatchStatusReply := _SocialMatchStatusReply
+const SocialPendingReply := _SocialPendingReply
 const TallyReply := _TallyReply
 const VendorOffersReply := _VendorOffersReply
 
@@ -305,6 +322,7 @@ const _SHAPES: Dictionary[int, int] = {
 	39619117: 1387141685,
 	64142511: 272928251,
 	70030531: 4279449083,
+	86691026: 1722595328,
 	87081373: 540767967,
 	89317706: 3850883055,
 	93469657: 3883645224,
@@ -359,6 +377,10 @@ func _on_event(code: int, body: PackedByteArray) -> void:
 		var event := _EntryRefused.decode(body)
 		if event != null:
 			entry_refused.emit(event)
+	if code == 86691026:
+		var event := _FightNews.decode(body)
+		if event != null:
+			fight_news.emit(event)
 	if code == 89317706:
 		var event := _FightState.decode(body)
 		if event != null:
@@ -653,6 +675,24 @@ static func friends_unblock(client: MarchlandClient, name: String) -> MarchlandR
 	return await client.act(16999600, body)
 
 
+## Calls [code]groups.decline[/code]. The request of `groups.decline`.
+static func groups_decline(client: MarchlandClient, key: String) -> MarchlandReply:
+	var message := _SocialGroupDecline.new()
+	message.key = key
+	var body := "c2a3090c050172d1bf22050000000000".hex_decode() + message.encode()
+	return await client.act(264206397, body)
+
+
+## Calls [code]groups.pending[/code].
+static func groups_pending(client: MarchlandClient) -> _SocialPendingReply:
+	var message := _Empty.new()
+	var body := "c2a3090f050000000000080204020284c232b7".hex_decode() + message.encode()
+	var reply := _SocialPendingReply.new()
+	await client.act(201553136, body, reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
 ## Calls [code]guild.accept[/code]. The request of `party.accept` and `guild.accept`.
 static func guild_accept(client: MarchlandClient, key: String) -> MarchlandReply:
 	var message := _GroupAccept.new()
@@ -931,6 +971,16 @@ static func mail_terms(client: MarchlandClient) -> _MailTermsReply:
 	return reply
 
 
+## Calls [code]mail.unread[/code].
+static func mail_unread(client: MarchlandClient) -> _EconomyMailUnreadReply:
+	var message := _Empty.new()
+	var body := "c2a3090c0500000000000501bd8cf39e".hex_decode() + message.encode()
+	var reply := _EconomyMailUnreadReply.new()
+	await client.act(12036775, body, reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
 ## Calls [code]market.browse[/code]. The request of `market.browse`.
 static func market_browse(
 	client: MarchlandClient, text: String, category: String, from: String
@@ -969,6 +1019,16 @@ static func market_mine(client: MarchlandClient) -> _MarketPageReply:
 	var body := "c2a3090e05000000000007020405dc2c3117".hex_decode() + message.encode()
 	var reply := _MarketPageReply.new()
 	await client.act(45012174, body, reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
+
+
+## Calls [code]market.sales[/code].
+static func market_sales(client: MarchlandClient) -> _EconomyMarketSalesReply:
+	var message := _Empty.new()
+	var body := "c2a3090e05000000000007010205727841a3".hex_decode() + message.encode()
+	var reply := _EconomyMarketSalesReply.new()
+	await client.act(59465791, body, reply)
 	reply.read_into(reply.message.merge_from)
 	return reply
 
@@ -1018,6 +1078,16 @@ static func match_join(client: MarchlandClient, queue: String) -> MarchlandReply
 	message.queue = queue
 	var body := "c2a3090c050124780271050000000000".hex_decode() + message.encode()
 	return await client.act(142610968, body)
+
+
+## Calls [code]match.status[/code].
+static func match_status(client: MarchlandClient) -> _SocialMatchStatusReply:
+	var message := _Empty.new()
+	var body := "c2a3090c050000000000050124780271".hex_decode() + message.encode()
+	var reply := _SocialMatchStatusReply.new()
+	await client.act(120589578, body, reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
 
 
 ## Calls [code]move.dash[/code].
@@ -1138,6 +1208,16 @@ static func trade_open(client: MarchlandClient, partner: int) -> MarchlandReply:
 	message.partner = partner
 	var body := "c2a3090c0501fb8d4410050000000000".hex_decode() + message.encode()
 	return await client.act(23981753, body)
+
+
+## Calls [code]trade.requests[/code].
+static func trade_requests(client: MarchlandClient) -> _EconomyTradeRequestsReply:
+	var message := _Empty.new()
+	var body := "c2a3090d050000000000060103b2dcb9f4".hex_decode() + message.encode()
+	var reply := _EconomyTradeRequestsReply.new()
+	await client.act(93400099, body, reply)
+	reply.read_into(reply.message.merge_from)
+	return reply
 
 
 ## Calls [code]trade.retract[/code]. A description of goods. It is not the goods themselves.
@@ -1288,6 +1368,24 @@ class _EconomyCategoriesReply:
 
 
 ## A reply. Its fields are zero unless [method is_ok] is true.
+class _EconomyMailUnreadReply:
+	extends MarchlandReply
+	var message := _EconomyMailUnread.new()
+	var count: int:
+		get:
+			return message.count
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _EconomyMarketSalesReply:
+	extends MarchlandReply
+	var message := _EconomyMarketSales.new()
+	var sales: Array[_MarketSold]:
+		get:
+			return message.sales
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
 class _EconomyMarketWaresReply:
 	extends MarchlandReply
 	var message := _EconomyMarketWares.new()
@@ -1297,6 +1395,15 @@ class _EconomyMarketWaresReply:
 	var next: String:
 		get:
 			return message.next
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _EconomyTradeRequestsReply:
+	extends MarchlandReply
+	var message := _EconomyTradeRequests.new()
+	var requests: Array[_EconomyTradeAsker]:
+		get:
+			return message.requests
 
 
 ## A reply. Its fields are zero unless [method is_ok] is true.
@@ -1469,6 +1576,27 @@ class _SocialGuildRequestsReply:
 	extends MarchlandReply
 	var message := _SocialGuildRequests.new()
 	var requests: Array[_MarchlandCharacterMessage]:
+		get:
+			return message.requests
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _SocialMatchStatusReply:
+	extends MarchlandReply
+	var message := _SocialMatchStatus.new()
+	var queue: String:
+		get:
+			return message.queue
+
+
+## A reply. Its fields are zero unless [method is_ok] is true.
+class _SocialPendingReply:
+	extends MarchlandReply
+	var message := _SocialPending.new()
+	var invitations: Array[_GroupInvitation]:
+		get:
+			return message.invitations
+	var requests: Array[_SocialOwnRequest]:
 		get:
 			return message.requests
 
@@ -2744,6 +2872,37 @@ class _EconomyItemDetails:
 				reader.skip(key, key >> 3 <= 4)
 
 
+## The reply of `mail.unread`.
+class _EconomyMailUnread:
+	extends RefCounted
+	## The letters that have arrived since `mail.list` last returned its first page.
+	var count := 0
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyMailUnread:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyMailUnread.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if count != 0:
+			writer.write_uint64(8)
+			writer.write_uint32(count)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				count = reader.read_uint32()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
 ## The request of `market.browse`.
 class _EconomyMarketBrowse:
 	extends RefCounted
@@ -2787,6 +2946,41 @@ class _EconomyMarketBrowse:
 				from = reader.read_string()
 			else:
 				reader.skip(key, key >> 3 <= 3)
+
+
+## The reply of `market.sales`, and a row of the seller's stall until then.
+class _EconomyMarketSales:
+	extends RefCounted
+	## The total for each asset since the last call, the most recently sold one last.
+	var sales: Array[_MarketSold] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyMarketSales:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyMarketSales.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in sales:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _MarketSold.new()
+				element.merge_from(reader)
+				sales.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
 
 
 ## An asset with listings.
@@ -2867,6 +3061,86 @@ class _EconomyMarketWares:
 				next = reader.read_string()
 			else:
 				reader.skip(key, key >> 3 <= 2)
+
+
+## A player who has asked to trade, and has no answer yet.
+class _EconomyTradeAsker:
+	extends RefCounted
+	## For `trade.open` and `trade.decline`.
+	var partner := 0
+	## Its character.
+	var id := 0
+	## That character's name.
+	var name := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyTradeAsker:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyTradeAsker.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if partner != 0:
+			writer.write_uint64(8)
+			writer.write_uint64(partner)
+		if id != 0:
+			writer.write_uint64(16)
+			writer.write_uint64(id)
+		if not name.is_empty():
+			writer.write_uint64(26)
+			writer.write_string(name)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 8:
+				partner = reader.read_uint64()
+			elif key == 16:
+				id = reader.read_uint64()
+			elif key == 26:
+				name = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 <= 3)
+
+
+## The reply of `trade.requests`.
+class _EconomyTradeRequests:
+	extends RefCounted
+	## Without those of blocked characters.
+	var requests: Array[_EconomyTradeAsker] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _EconomyTradeRequests:
+		var reader := MarchlandReader.new(bytes)
+		var read := _EconomyTradeRequests.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in requests:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _EconomyTradeAsker.new()
+				element.merge_from(reader)
+				requests.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 == 1)
 
 
 ## The reply of `vendor.quote`, and the request of `vendor.accept`.
@@ -3089,6 +3363,38 @@ class _EntryRefused:
 			var key := reader.read_key()
 			if key == 10:
 				reason = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## The event for what concerns only one player. It can arrive after that player has left the
+## instance.
+class _FightNews:
+	extends RefCounted
+	## A sentence to show.
+	var text := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _FightNews:
+		var reader := MarchlandReader.new(bytes)
+		var read := _FightNews.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not text.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(text)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				text = reader.read_string()
 			else:
 				reader.skip(key, key >> 3 == 1)
 
@@ -4665,6 +4971,37 @@ class _Pile:
 				reader.skip(key, key >> 3 == 1)
 
 
+## The request of `groups.decline`.
+class _SocialGroupDecline:
+	extends RefCounted
+	## From the invitation, or from the character's own request.
+	var key := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialGroupDecline:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialGroupDecline.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not key.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(key)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key_here := reader.read_key()
+			if key_here == 10:
+				key = reader.read_string()
+			else:
+				reader.skip(key_here, key_here >> 3 == 1)
+
+
 ## The reply of `guild.search`.
 class _SocialGuildPage:
 	extends RefCounted
@@ -4887,6 +5224,121 @@ class _SocialLineRemoved:
 				reader.skip(key, key >> 3 <= 3)
 
 
+## The reply of `match.status`.
+class _SocialMatchStatus:
+	extends RefCounted
+	## The name of the queue in which the character waits, or empty.
+	var queue := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialMatchStatus:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialMatchStatus.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not queue.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(queue)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				queue = reader.read_string()
+			else:
+				reader.skip(key, key >> 3 == 1)
+
+
+## A request to join that a guild has not answered.
+class _SocialOwnRequest:
+	extends RefCounted
+	## For `groups.decline`.
+	var key := ""
+	## The guild's name.
+	var name := ""
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialOwnRequest:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialOwnRequest.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		if not key.is_empty():
+			writer.write_uint64(10)
+			writer.write_string(key)
+		if not name.is_empty():
+			writer.write_uint64(18)
+			writer.write_string(name)
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key_here := reader.read_key()
+			if key_here == 10:
+				key = reader.read_string()
+			elif key_here == 18:
+				name = reader.read_string()
+			else:
+				reader.skip(key_here, key_here >> 3 <= 2)
+
+
+## The reply of `groups.pending`.
+class _SocialPending:
+	extends RefCounted
+	## Oldest first, without those of blocked characters.
+	var invitations: Array[_GroupInvitation] = []
+	## The guilds that the character has asked to join.
+	var requests: Array[_SocialOwnRequest] = []
+
+	## Reads a message; [code]null[/code] if the bytes are none.
+	static func decode(bytes: PackedByteArray) -> _SocialPending:
+		var reader := MarchlandReader.new(bytes)
+		var read := _SocialPending.new()
+		read.merge_from(reader)
+		return null if reader.failed else read
+
+	## The message as bytes.
+	func encode() -> PackedByteArray:
+		var writer := MarchlandWriter.new()
+		for element in invitations:
+			writer.write_uint64(10)
+			writer.write_bytes(element.encode())
+		for element in requests:
+			writer.write_uint64(18)
+			writer.write_bytes(element.encode())
+		return writer.bytes
+
+	## Takes over the fields that follow, as protobuf merges them.
+	func merge_from(reader: MarchlandReader) -> void:
+		while reader.position < reader.limit:
+			var key := reader.read_key()
+			if key == 10:
+				var outer := reader.enter()
+				var element := _GroupInvitation.new()
+				element.merge_from(reader)
+				invitations.append(element)
+				reader.leave(outer)
+			elif key == 18:
+				var outer := reader.enter()
+				var element := _SocialOwnRequest.new()
+				element.merge_from(reader)
+				requests.append(element)
+				reader.leave(outer)
+			else:
+				reader.skip(key, key >> 3 <= 2)
+
+
 ## The request of `chat.report`.
 class _SocialReportRequest:
 	extends RefCounted
@@ -4894,7 +5346,7 @@ class _SocialReportRequest:
 	var name := ""
 	## One line of plain text.
 	var reason := ""
-	## A line as it was received. Its text and name are ignored.
+	## A line as it was received. Its text and name are ignored, and can be left out to save room.
 	var line: _ChatLine
 
 	## Reads a message; [code]null[/code] if the bytes are none.
