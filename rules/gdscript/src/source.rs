@@ -55,6 +55,25 @@ impl Source {
         &self.text
     }
 
+    /// The same lines with tabs as their indentation and without blanks at their ends, whichever editor has saved them.
+    #[must_use]
+    pub fn tidy_text(&self) -> String {
+        let lines = || self.text.trim_end().lines().map(str::trim_end);
+        let first_indented = lines().find(|line| line.starts_with([' ', '\t'])).unwrap_or_default();
+        let level = &first_indented[..first_indented.len() - first_indented.trim_start_matches(' ').len()];
+        let mut tidy = String::new();
+        for mut line in lines() {
+            while !level.is_empty()
+                && let Some(rest) = line.strip_prefix(level)
+            {
+                tidy.push('\t');
+                line = rest;
+            }
+            tidy.extend([line, "\n"]);
+        }
+        tidy
+    }
+
     /// The text without comments, blank lines and the style of indentation. Files with the same outline mean the same.
     #[must_use]
     pub fn outline(&self) -> String {

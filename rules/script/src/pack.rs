@@ -91,7 +91,7 @@ impl Pack {
                 .iter()
                 .map(|(path, bytes)| Content { path: keep(path), bytes: keep_bytes(bytes) })
                 .collect(),
-            scripts: Arc::new(sources.iter().map(|it| (it.path().to_owned(), it.text().to_owned())).collect()),
+            scripts: Arc::new(sources.iter().map(|it| (it.path().to_owned(), it.tidy_text())).collect()),
             sources: sources.into(),
         })
     }
@@ -131,6 +131,12 @@ impl Pack {
     #[must_use]
     pub fn scripts(&self) -> &BTreeMap<String, String> {
         &self.scripts
+    }
+
+    /// Whether one of its scripts has this text, apart from the style of indentation and of line endings.
+    #[must_use]
+    pub fn has_text(&self, path: &str, text: &str) -> bool {
+        self.scripts.get(path) == Some(&Source::new(path, text).tidy_text())
     }
 
     /// The line of a script at which a debugger stops for a breakpoint in `line`: that one, or the next one of its

@@ -30,11 +30,10 @@ impl Sources {
     /// process cannot read is taken by its name, because the editor may be on another machine.
     pub(super) fn script_of(&self, file: &str) -> Result<String, String> {
         let slashed = format!("/{}", file.replace('\\', "/"));
-        let named =
-            self.pack.scripts().iter().filter(|(path, _)| slashed.ends_with(&format!("/{RULES_FOLDER}/{path}")));
-        let (script, running) = named.max_by_key(|(path, _)| path.len()).ok_or("the rules do not have this file")?;
+        let named = self.pack.scripts().keys().filter(|path| slashed.ends_with(&format!("/{RULES_FOLDER}/{path}")));
+        let script = named.max_by_key(|path| path.len()).ok_or("the rules do not have this file")?;
         let saved = if Path::new(file).is_file() { text::read(Path::new(file)).ok() } else { None };
-        if saved.is_none_or(|saved| saved.lines().eq(running.lines())) {
+        if saved.is_none_or(|saved| self.pack.has_text(script, &saved)) {
             return Ok(script.clone());
         }
         let shown = self.root.join(script);

@@ -46,9 +46,8 @@ func test_error(world: TestWorld) -> void:
 	world.refusal(ada, "hit", {"target": boar, "parts": -1}) # refused
 	world.act(ada, "hit", {"target": boar, "parts": 0}) # fails
 
-func test_long() -> void:
-	print("begun")
-	for i in 1000000: pass # loop
+func test_endless() -> void:
+	while true: pass # loop
 `;
 
 const game = realpathSync(mkdtempSync(join(tmpdir(), 'marchland-debugger-')));
@@ -142,15 +141,22 @@ test('it stops at an error, and at a refusal if asked', async (context) => {
   assert.equal(await session.finish(), 1);
 });
 
-test('it pauses, and finishes alone when its client leaves', async (context) => {
-  const session = await new Session(await command(context, 'test_long')).connect();
+test('it pauses a running script', async (context) => {
+  const session = await new Session(await command(context, 'test_endless')).connect();
   await session.setBreakpoints(main, [line('loop')]);
   await session.run();
   await session.stopped();
   await session.setBreakpoints(main, []);
   await Promise.all([session.client.continueRequest({ threadId: 1 }), session.client.pauseRequest({ threadId: 1 })]);
   const { reason, stack } = await session.stopped();
-  assert.deepEqual([reason, stack], ['pause', [`test_long:${line('loop')}`]]);
+  assert.deepEqual([reason, stack], ['pause', [`test_endless:${line('loop')}`]]);
+});
+
+test('it finishes alone when its client vanishes', async (context) => {
+  const session = await new Session(await command(context, 'test_hit')).connect();
+  await session.setBreakpoints(main, [line('read'), line('print')]);
+  await session.run();
+  await session.stopped();
   session.client.stopAdapter();
   assert.equal(await session.command.exit, 0);
 });
@@ -167,7 +173,7 @@ test('it outlives invalid clients, and binds no breakpoint in another text', asy
   const [refused] = await session.setBreakpoints(copy, [line('read')]);
   const message = `this file differs from the script that runs; use ${main}`;
   assert.deepEqual([refused.verified, refused.message], [false, message]);
-  writeFileSync(copy, SCRIPT.replaceAll('\n', '\r\n'));
+  writeFileSync(copy, SCRIPT.replaceAll('\n', '\r\n').replaceAll('\t', '  '));
   assert.ok((await session.setBreakpoints(copy, [line('read')]))[0].verified);
   await session.run();
   await session.stopped();

@@ -115,5 +115,8 @@ fn a_publication_has_the_text_of_its_scripts() {
     let published = Pack::of_files(&crate::pack(GAME).to_files()).unwrap().unwrap();
     assert_eq!(Vec::from_iter(published.scripts().keys()), ["main.gd"]);
     assert!(published.scripts()["main.gd"].ends_with(GAME));
+    let saved = format!("{}{GAME}", crate::START);
+    assert!(published.has_text("main.gd", &saved.replace('\t', "   ")));
+    assert!(!published.has_text("main.gd", &format!("\n{saved}")));
     assert_eq!(published.line_with_code("main.gd", 14), Some(15));
 }
