@@ -6,23 +6,32 @@
 //!
 //! A tool still describes its change afterwards, to learn the record's id and in case the node has stopped. Either
 //! side looks for the other's record before it writes one.
+//!
+//! `calls.rs` has the records that change until their call has ended, and `subjects.rs` reads whom a record is about.
 
-use std::collections::BTreeSet;
+pub mod calls;
+pub mod subjects;
+
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures::future::join_all;
 use marchland_proto::cluster::operate_request::What as Ask;
-use marchland_proto::cluster::{OperateRequest, OperationPage};
+use marchland_proto::cluster::{OperateReply, OperateRequest, OperationPage};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
-use marchland_proto::storage::{DirectChange, Operation, OperationOrder};
+use marchland_proto::storage::{CallStage, DirectChange, Operation, OperationOrder};
 use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES};
 use tokio::time::{sleep, timeout};
 
+use self::calls::{CallRecord, LEASE, stage_of};
+use self::subjects::{LOOKUP, TASK};
 use crate::AdminBackend;
 use crate::map::{RegionGround, WorldMap};
-use crate::operations::{State, describe};
+use crate::mentions::Mentions;
+use crate::operations::{describe, random_id};
 use crate::operator::Operator;
 
 /// gRPC metadata with the operator's reason for a change.
@@ -31,24 +40,12 @@ pub(crate) const REASON_HEADER: &str = "reason-bin";
 pub(crate) const NODE_KEY: &str = "recorded by a node: ";
 /// The caller's answer waits for the first attempt, and the shortest deadline of a tool leaves 3 s.
 const ATTEMPT_WITHIN: Duration = Duration::from_millis(1_500);
+pub(crate) const RENEW_EVERY: Duration = Duration::from_secs(LEASE.as_secs() / 4);
 const AGAIN: Duration = Duration::from_secs(5);
 /// Records that wait for the directory. Further changes are only in the node's log.
 const WAITING_MAX: usize = 1024;
 /// How many of the newest operations are searched for a record of the same change.
 const RECENT: u32 = 32;
-const UNFINISHED: [(State, &str); 2] = [(State::Queued, " queued"), (State::Unconfirmed, " unconfirmed")];
-
-/// The key of a call's record, which also holds its state. The directory stores every direct change as done. A call
-/// that ends later gets a second record if its caller asks again.
-pub(crate) fn call_key(kind: &str, id: u64, state: State) -> String {
-    let suffix = UNFINISHED.iter().find(|(known, _)| *known == state).map_or("", |(_, suffix)| suffix);
-    format!("{kind} {id:016x}{suffix}")
-}
-
-pub(crate) fn state_in(key: &str) -> State {
-    let found = UNFINISHED.iter().find(|(_, suffix)| key.starts_with(NODE_KEY) && key.ends_with(suffix));
-    found.map_or(State::Done, |(state, _)| *state)
-}
 
 /// As much of a text as a record may hold.
 pub(crate) fn recordable(text: &str) -> String {
@@ -103,7 +100,7 @@ async fn ask(backend: &dyn AdminBackend, what: Ask) -> Result<Vec<Operation>, St
 }
 
 async fn recent(backend: &dyn AdminBackend) -> Result<Vec<Operation>, String> {
-    ask(backend, Ask::List(OperationPage { up_to: None, count: RECENT })).await
+    ask(backend, Ask::List(OperationPage { up_to: None, count: RECENT, filter: None })).await
 }
 
 /// The record that a node has written of the change that a tool describes.
@@ -112,11 +109,23 @@ pub(crate) async fn recorded(backend: &dyn AdminBackend, order: &OperationOrder)
     same_change(&recent(backend).await.ok()?, order).filter(|found| is_by_node(found)).cloned()
 }
 
+/// A page of operations for an operator, on which calls are as far as they have come.
+pub(crate) async fn list(backend: &dyn AdminBackend, page: OperationPage) -> OperateReply {
+    let mut reply = backend.operate(OperateRequest { what: Some(Ask::List(page)) }).await;
+    let settled = join_all(reply.operations.iter_mut().map(|operation| calls::settle(backend, operation)));
+    // A group that is down must not hide the list.
+    drop(timeout(ATTEMPT_WITHIN, settled).await);
+    for progress in reply.operations.iter_mut().filter_map(|it| it.order.as_mut()?.progress.as_mut()) {
+        progress.probe = None;
+    }
+    reply
+}
+
 /// Writes the records of one node.
 #[derive(Clone, Default)]
 pub(crate) struct Audit {
-    /// Keys of the records that are being retried.
-    waiting: Arc<Mutex<BTreeSet<String>>>,
+    /// The records that are being retried, by their key.
+    waiting: Arc<Mutex<BTreeMap<String, OperationOrder>>>,
 }
 
 impl Audit {
@@ -130,42 +139,120 @@ impl Audit {
         record: OperationOrder,
     ) {
         let order = OperationOrder { key: format!("{NODE_KEY}{key}"), actor: operator.name().to_owned(), ..record };
-        if self.waiting().contains(&key) {
+        self.store(backend, order, began_ms).await;
+    }
+
+    /// Creates or updates the record of a call.
+    pub(crate) async fn report(
+        &self,
+        backend: &Arc<dyn AdminBackend>,
+        call: &CallRecord,
+        stage: CallStage,
+        note: &str,
+    ) {
+        self.store(backend, call.at(stage, note), 0).await;
+    }
+
+    /// Records a read. The list of operations leaves it out by default.
+    pub(crate) async fn lookup(&self, backend: &Arc<dyn AdminBackend>, operator: &Operator, what: &str) {
+        let what = Mentions::new(&**backend).text(what).await;
+        tracing::warn!(%operator, what, "audit: lookup");
+        let call =
+            CallRecord::new(operator.name(), "lookup", random_id().unwrap_or_default(), &format!("{LOOKUP}{what}"), "");
+        self.report(backend, &call, CallStage::Done, "").await;
+    }
+
+    /// Records a task, such as a backup, as running or with the note that it has ended with. The note must have no
+    /// player's name. A running task must be reported again after [`RENEW_EVERY`], to any node, or it counts as failed.
+    pub(crate) async fn progress(
+        &self,
+        backend: &Arc<dyn AdminBackend>,
+        actor: &str,
+        id: u64,
+        command: &str,
+        ended: Option<Result<String, String>>,
+    ) {
+        let (stage, note) = match ended {
+            None => (CallStage::Running, String::new()),
+            Some(Ok(note)) => (CallStage::Done, note),
+            Some(Err(why)) => (CallStage::Failed, why),
+        };
+        self.report(backend, &CallRecord::new(actor, "task", id, &format!("{TASK}{command}"), ""), stage, &note).await;
+    }
+
+    /// Does that for work of this node.
+    pub(crate) async fn during(
+        &self,
+        backend: &Arc<dyn AdminBackend>,
+        actor: &str,
+        command: &str,
+        work: impl Future<Output = Result<String, String>>,
+    ) {
+        let (id, mut work) = (random_id().unwrap_or_default(), std::pin::pin!(work));
+        loop {
+            self.progress(backend, actor, id, command, None).await;
+            if let Ok(result) = timeout(RENEW_EVERY, &mut work).await {
+                return self.progress(backend, actor, id, command, Some(result)).await;
+            }
+        }
+    }
+
+    async fn store(&self, backend: &Arc<dyn AdminBackend>, order: OperationOrder, began_ms: u64) {
+        if self.joins_waiting(&order) {
             return;
         }
         let Err(why) = write(&**backend, &order, began_ms).await else { return };
-        let what = describe(order.change);
-        if self.waiting().len() >= WAITING_MAX {
-            return tracing::error!(%operator, what, why, "audit: a change cannot be recorded in the directory");
+        let (operator, what, key) = (order.actor.clone(), describe(order.change), order.key.clone());
+        if self.joins_waiting(&order) {
+            return;
         }
-        tracing::warn!(%operator, what, why, "audit: a change is not recorded in the directory yet; retrying");
-        self.waiting().insert(key.clone());
+        if self.waiting().len() >= WAITING_MAX {
+            return tracing::error!(operator, what, why, "audit: a change cannot be recorded in the directory");
+        }
+        tracing::warn!(operator, what, why, "audit: a change is not recorded in the directory yet; retrying");
+        self.waiting().insert(key.clone(), order);
         let (audit, backend) = (self.clone(), Arc::downgrade(backend));
         tokio::spawn(async move {
             loop {
                 sleep(AGAIN).await;
-                let Some(backend) = backend.upgrade() else { return };
+                let order = audit.waiting().get(&key).cloned();
+                let Some((order, backend)) = order.zip(backend.upgrade()) else { return };
                 if write(&*backend, &order, began_ms).await.is_ok() {
-                    audit.waiting().remove(&key);
-                    return;
+                    let mut waiting = audit.waiting();
+                    // A later report may have taken its place.
+                    if waiting.get(&key) == Some(&order) {
+                        waiting.remove(&key);
+                    }
                 }
             }
         });
     }
 
-    fn waiting(&self) -> MutexGuard<'_, BTreeSet<String>> {
+    /// Whether a record with this key is being retried. A report that is ahead of it takes its place.
+    fn joins_waiting(&self, order: &OperationOrder) -> bool {
+        let mut all = self.waiting();
+        let Some(waiting) = all.get_mut(&order.key) else { return false };
+        if stage_of(waiting) != CallStage::Done && stage_of(order) == CallStage::Done
+            || matches!(stage_of(waiting), CallStage::Running | CallStage::Refused)
+        {
+            waiting.clone_from(order);
+        }
+        true
+    }
+
+    fn waiting(&self) -> MutexGuard<'_, BTreeMap<String, OperationOrder>> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 async fn write(backend: &dyn AdminBackend, order: &OperationOrder, began_ms: u64) -> Result<(), String> {
     let attempt = async {
-        let recent = recent(backend).await?;
         let is_this_change = |found: &Operation| match &found.order {
             Some(known) if is_by_node(found) => known.key == order.key,
             Some(_) | None => found.ordered_ms >= began_ms,
         };
-        if same_change(&recent, order).is_some_and(is_this_change) {
+        // No tool describes a call.
+        if order.progress.is_none() && same_change(&recent(backend).await?, order).is_some_and(is_this_change) {
             return Ok(());
         }
         ask(backend, Ask::Order(order.clone())).await.map(drop)

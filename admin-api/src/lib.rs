@@ -1,7 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod api_key;
-mod audit;
+pub mod audit;
 mod backend;
 pub mod backup;
 pub mod call;
@@ -11,6 +11,7 @@ mod events;
 pub mod files;
 pub mod handlers;
 pub mod health;
+mod history;
 pub mod http;
 mod kept;
 pub mod leader;

@@ -2,18 +2,17 @@
 
 use std::sync::Arc;
 
-use marchland_accounts::{Action, Moderation, Problem, ProblemCode, Target};
+use marchland_accounts::{Action, Api, Moderation, Problem, ProblemCode, Target};
 use marchland_proto::cluster::OperateReply;
 use marchland_proto::codes::Code;
-use marchland_proto::storage::OperationOrder;
-use marchland_proto::storage::direct_change::What;
+use marchland_proto::storage::CallStage;
 use serde_json::Value;
 
-use crate::AdminBackend;
-use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::audit::calls::{CallRecord, NO_RESULT};
+use crate::audit::{Audit, recordable};
 use crate::mentions::Mentions;
-use crate::operations::State;
 use crate::operator::Operator;
+use crate::{AdminBackend, history};
 
 /// Runs on a task of its own: a caller that hangs up must not separate an action from its record.
 pub(crate) async fn moderate(
@@ -22,7 +21,6 @@ pub(crate) async fn moderate(
     operator: Operator,
     request: Moderation,
 ) -> Result<Value, Problem> {
-    let (id, reason) = (request.id, request.action.reason().to_owned());
     // The holder of a reset code can play as the account.
     let refusal = match request.action {
         _ if !operator.moderates => Some(operator.lacks_game_master()),
@@ -37,27 +35,58 @@ pub(crate) async fn moderate(
     }
     let unavailable = |why: &dyn ToString| ProblemCode::Unavailable.because(why.to_string());
     let api = backend.accounts().ok_or_else(|| unavailable(&"this node has no open replicas: use a node that does"))?;
-    let work = tokio::spawn(async move {
-        let announced = if let Action::Announce { text } = &request.action { Some(text.clone()) } else { None };
-        let (mut action, result) = api.moderate(request).await;
-        let mentions = Mentions::new(&*backend);
-        if let Some(text) = announced {
-            action += &format!(" {:?}", mentions.text(&text).await);
-        }
-        let (command, why) = (recordable(&format!("player {action}")), mentions.text(&reason).await);
-        let refusal = result.as_ref().err();
-        // A refusal's text repeats what was typed, which can be the name of a player who is already erased.
-        let refused = refusal.map(|refusal| format!("{:?}", refusal.code));
-        tracing::warn!(%operator, command, why, refused, "audit: game master");
-        // What is unavailable may still take effect.
-        if refusal.is_none_or(|refusal| refusal.code == ProblemCode::Unavailable) {
-            let record = OperationOrder { command, ..record_of(What::Call(id), &why) };
-            let state = if refusal.is_none() { State::Done } else { State::Unconfirmed };
-            audit.record(&backend, &operator, 0, call_key("player", id, state), record).await;
-        }
-        result
-    });
+    let work = tokio::spawn(async move { carry_out(&backend, &api, &audit, &operator, request).await });
     work.await.map_err(|error| unavailable(&error))?
+}
+
+/// The directory stores the record in one entry with the change, so a failure cannot separate them either.
+async fn carry_out(
+    backend: &Arc<dyn AdminBackend>,
+    api: &Api,
+    audit: &Audit,
+    operator: &Operator,
+    Moderation { id, action }: Moderation,
+) -> Result<Value, Problem> {
+    let subject = api.subject_of(&action).await;
+    let mut command =
+        format!("player {}", action.recorded(&subject.as_ref().map(|it| it.target(&action)).unwrap_or_default()));
+    let mentions = Mentions::new(&**backend);
+    if let Action::Announce { text } = &action {
+        command += &format!(" {:?}", mentions.text(text).await);
+    }
+    let why = mentions.text(action.reason()).await;
+    let mut record = CallRecord::new(operator.name(), "player", id, &command, &why);
+    let (is_read_only, has_started) = (action.is_read_only(), subject.is_ok());
+    // These begin in the realm, before any entry of the directory.
+    let is_announced = has_started && matches!(action, Action::Erase { .. } | Action::ResetCode { .. });
+    let result = match (subject, action) {
+        (Err(problem), _) => Err(problem),
+        (Ok(subject), Action::History { target, up_to, count }) => {
+            history::page(&**backend, api.player(subject).await, &target, up_to, count).await
+        }
+        (Ok(subject), action) => {
+            if !is_read_only {
+                record = record.with_account(subject.account());
+            }
+            if is_announced {
+                audit.report(backend, &record, CallStage::Running, "").await;
+            }
+            api.moderate(Moderation { id, action }, subject, record.at(CallStage::Done, "")).await
+        }
+    };
+    let refusal = result.as_ref().err().map(|refusal| refusal.code);
+    // A refusal's text repeats what was typed, which can be the name of a player who is already erased.
+    let refused = refusal.map(|code| format!("{code:?}"));
+    tracing::warn!(%operator, command = record.command(), why, refused, "audit: game master");
+    match refusal {
+        None => audit.report(backend, &record, CallStage::Done, "").await,
+        Some(ProblemCode::Unavailable) if has_started && !is_read_only => {
+            audit.report(backend, &record, CallStage::Running, NO_RESULT).await
+        }
+        Some(_) if is_announced => audit.report(backend, &record, CallStage::Refused, "").await,
+        Some(_) => {}
+    }
+    result
 }
 
 /// The same for a request over gRPC.

@@ -69,6 +69,7 @@ impl Operator {
     pub(crate) async fn operate(&self, backend: &dyn AdminBackend, mut request: OperateRequest) -> OperateReply {
         if let Some(What::Order(order) | What::DryRun(order)) = &mut request.what {
             (order.actor, order.by_balancer) = (self.name.clone(), false);
+            order.progress = None;
             // The directory refuses any other reason, and tells the operator why.
             if order.reason == audit::recordable(&order.reason) {
                 order.reason = Mentions::new(backend).reason(&order.reason).await;
@@ -76,6 +77,7 @@ impl Operator {
         }
         let order = match request.what {
             Some(What::Order(ref order)) => order,
+            Some(What::List(page)) => return audit::list(backend, page).await,
             // All others go through `ServiceCaller`, which knows their roles.
             Some(What::Service(_)) => {
                 return refuse(Code::Refused, "this node does not know the request: update it".into());

@@ -12,18 +12,21 @@ use marchland_proto::cluster::{
     OperateReply, OperateRequest, OutsideCall, ServiceOutcome, ServiceReply, ServiceRequest,
 };
 use marchland_proto::codes::Code;
-use marchland_proto::storage::{OperationOrder, direct_change};
+use marchland_proto::storage::CallStage;
+use marchland_proto::storage::call_progress::Probe;
 use marchland_proto::trace::Span;
+use marchland_types::limits::ORDER_TEXT_MAX_BYTES;
 use serde::Deserialize;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::audit::calls::{CallRecord, NO_RESULT, amounts};
+use crate::audit::{Audit, recordable};
 use crate::mentions::Mentions;
-use crate::operations::{State, random_key};
+use crate::operations::random_key;
 use crate::operator::{Operator, refuse};
 use crate::{AdminBackend, kept};
 
-/// A call that is still running after this time is recorded without its result, because the caller may not ask again.
+/// The record of a call that takes longer is settled later.
 const RESULT_WITHIN: Duration = Duration::from_secs(1);
 const ROLE_WITHIN: Duration = Duration::from_secs(1);
 const ASK_EVERY: Duration = Duration::from_millis(25);
@@ -76,13 +79,14 @@ impl ServiceCaller {
 
     async fn dispatch(self, mut what: What) -> OperateReply {
         if let What::Call(call) = &mut what {
-            call.actor = format!("operator {}", self.operator.name());
+            call.actor = actor_of(self.operator.name());
         }
         let only_tasks = || refuse(Code::Forbidden, "only a task stores its position in the event log".into());
         let command = match &what {
             What::Call(call) if !call.is_query => return self.call(call).await,
             What::Call(_) | What::Events(_) | What::List(_) => return self.send(what).await,
             What::Save(_) => return only_tasks(),
+            What::Progress(_) => return refuse(Code::Forbidden, "use `operation list` to follow a call".into()),
             What::Export(_) => return refuse(Code::Forbidden, "use `player export` to read a player's data".into()),
             What::Webhook(request) => match request.what {
                 Some(Hook::List(_)) => return self.send(what).await,
@@ -99,7 +103,8 @@ impl ServiceCaller {
         let why = Mentions::new(&*self.backend).text(&self.reason).await;
         tracing::warn!(operator = %self.operator, command, why, ?outcome, "audit: webhook");
         if outcome == Some(ServiceOutcome::Done) {
-            self.record(&random_key().unwrap_or_default(), &command, &why, State::Done).await;
+            let record = self.record(&random_key().unwrap_or_default(), &command, &why);
+            self.audit.report(&self.backend, &record, CallStage::Done, "").await;
         }
         reply
     }
@@ -120,6 +125,15 @@ impl ServiceCaller {
         }
         let is_intervention = role == Role::GameMaster || [kept::RETRY, kept::DISCARD].contains(&name.as_str());
         let is_recorded = is_intervention || role == Role::Operator && self.recorded == Recorded::AllChanges;
+        let texts = async || {
+            let mentions = Mentions::new(&*self.backend);
+            futures::join!(describe(call, &mentions), mentions.text(&self.reason), mentions.text(key))
+        };
+        let early = if is_recorded { Some(texts().await) } else { None };
+        let record = early.as_ref().map(|(command, why, _)| self.record(key, command, why));
+        if let Some(record) = &record {
+            self.audit.report(&self.backend, record, CallStage::Running, "").await;
+        }
         let (span, end) = (Span::root("service.call", None), Instant::now() + RESULT_WITHIN);
         span.set("marchland.call", format_args!("{name:.64}"));
         let mut reply = span.around(self.send(What::Call(call.clone()))).await;
@@ -127,26 +141,22 @@ impl ServiceCaller {
             sleep(ASK_EVERY).await;
             reply = self.send(What::Call(call.clone())).await;
         }
-        let state = match outcome(&reply) {
-            Some(ServiceOutcome::Done) => Some(State::Done),
-            Some(ServiceOutcome::Queued) => Some(State::Queued),
-            Some(ServiceOutcome::Running) => Some(State::Unconfirmed),
-            Some(_) | None => (reply.code == Code::Unavailable as u32).then_some(State::Unconfirmed),
-        };
         // The caller repeats its request while the call runs.
-        let is_logged = role != Role::Viewer && outcome(&reply).is_some_and(|it| it != ServiceOutcome::Running);
-        let is_stored = is_recorded && state.is_some();
-        if !is_logged && !is_stored {
-            return reply;
-        }
-        let mentions = Mentions::new(&*self.backend);
-        let (command, why, logged_key) =
-            futures::join!(describe(call, &mentions), mentions.text(&self.reason), mentions.text(key));
-        if is_logged && let Some(outcome) = outcome(&reply) {
+        if role != Role::Viewer
+            && let Some(outcome) = outcome(&reply).filter(|it| *it != ServiceOutcome::Running)
+        {
+            let (command, why, logged_key) = if let Some(early) = early { early } else { texts().await };
             tracing::warn!(%operator, command, why, key = logged_key, ?outcome, "audit: service call");
         }
-        if is_recorded && let Some(state) = state {
-            self.record(key, &command, &why, state).await;
+        if let Some(record) = &record {
+            let (stage, note) = match reply.service.as_ref().map(|it| (it.outcome(), &it.body)) {
+                Some((ServiceOutcome::Done, result)) => (CallStage::Done, amounts(record.command(), result)),
+                Some((ServiceOutcome::Queued, _)) => (CallStage::Queued, String::new()),
+                Some((ServiceOutcome::Running, _)) => (CallStage::Running, NO_RESULT.to_owned()),
+                None if reply.code == Code::Unavailable as u32 => (CallStage::Running, NO_RESULT.to_owned()),
+                Some(_) | None => (CallStage::Refused, String::new()),
+            };
+            self.audit.report(&self.backend, record, stage, &note).await;
         }
         reply
     }
@@ -162,12 +172,18 @@ impl ServiceCaller {
         Some(refuse(Code::Forbidden, why))
     }
 
-    async fn record(&self, key: &str, command: &str, why: &str, state: State) {
+    fn record(&self, key: &str, command: &str, why: &str) -> CallRecord {
         // The services forget a key sooner than the audit log, so the key alone could hide a second command.
-        let (id, command) = (self.operator.call_id(&format!("{key} {command}")), recordable(command.trim_end()));
-        let record = OperationOrder { command, ..record_of(direct_change::What::Call(id), why) };
-        self.audit.record(&self.backend, &self.operator, 0, call_key("call", id, state), record).await;
+        let id = self.operator.call_id(&format!("{key} {command}"));
+        // They refuse a key that is cut here.
+        let probe = Probe::ServiceKey(key[..key.floor_char_boundary(ORDER_TEXT_MAX_BYTES)].to_owned());
+        CallRecord::new(self.operator.name(), "call", id, command, why).with_probe(probe)
     }
+}
+
+/// An operator as the services know it.
+pub(crate) fn actor_of(operator: &str) -> String {
+    format!("operator {operator}")
 }
 
 pub(crate) fn request(what: What) -> OperateRequest {

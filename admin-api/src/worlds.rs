@@ -6,15 +6,14 @@ use marchland_accounts::{Problem, ProblemCode};
 use marchland_proto::cluster::world_request::Change;
 use marchland_proto::cluster::{OperateReply, WorldRequest, WorldStatus, operate_request};
 use marchland_proto::codes::Code;
-use marchland_proto::storage::OperationOrder;
-use marchland_proto::storage::direct_change::What;
+use marchland_proto::storage::CallStage;
 use marchland_types::WorldId;
 
 use crate::AdminBackend;
-use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::audit::calls::{CallRecord, NO_RESULT};
+use crate::audit::{Audit, recordable};
 use crate::client::AdminCluster;
 use crate::mentions::Mentions;
-use crate::operations::State;
 use crate::operations::{self, OperateError};
 use crate::operator::Operator;
 
@@ -52,22 +51,27 @@ async fn serve(
         Change::Maintenance(notice) => format!("world maintenance on --message {notice:?}"),
         Change::Remove(world) => format!("world remove {world}"),
     });
+    let reason = Mentions::new(&**backend).reason(&reason).await;
+    let record = CallRecord::new(operator.name(), "world", id, &command, &reason);
+    // The directory stores the record with a change of its own, but the realm cannot.
+    let without_reply = match change {
+        Change::Maintenance(_) => (CallStage::Running, NO_RESULT),
+        Change::Remove(_) => (CallStage::Unknown, "`world list` shows whether it was removed"),
+    };
     let result = match change {
         _ if !operator.gives_orders => Err(ProblemCode::Refused.because(operator.lacks_admin("changes require"))),
         Change::Remove(world) if !operator.is_for(WorldId(world)) => {
             Err(ProblemCode::Refused.because(format!("your certificate is not valid for world {world}")))
         }
         Change::Remove(world) => api.remove_world(world).await,
-        Change::Maintenance(notice) => api.set_maintenance(id, &notice).await,
+        Change::Maintenance(notice) => api.set_maintenance(id, &notice, record.at(CallStage::Done, "")).await,
     };
-    let reason = Mentions::new(&**backend).reason(&reason).await;
     let refusal = result.as_ref().err();
     tracing::warn!(%operator, why = reason, said = refusal.map(|refusal| &refusal.error), "audit: {command}");
     // What is unavailable may still take effect.
     if refusal.is_none_or(|refusal| refusal.code == ProblemCode::Unavailable) {
-        let record = OperationOrder { command, ..record_of(What::Call(id), &reason) };
-        let state = if refusal.is_none() { State::Done } else { State::Unconfirmed };
-        audit.record(backend, operator, 0, call_key("world", id, state), record).await;
+        let (stage, note) = if refusal.is_none() { (CallStage::Done, "") } else { without_reply };
+        audit.report(backend, &record, stage, note).await;
     }
     result.map(|()| Vec::new())
 }

@@ -15,6 +15,8 @@ use marchland_types::Tick;
 use marchland_types::limits::TICKS_IN_FLIGHT;
 use tokio::sync::oneshot;
 
+/// A request with this tick only asks for the result.
+const ONLY_RESULT: Tick = Tick(u64::MAX);
 const VALID_TICKS: u64 = 240;
 const _: () = assert!(VALID_TICKS as usize + TICKS_IN_FLIGHT < ORDERS_REMEMBERED);
 /// More would wait longer than their callers do.
@@ -50,7 +52,7 @@ impl Calls {
         let answer = match (since, self.result(order.id)) {
             (None, _) => CallAnswer { state: CallState::Ready.into(), tick: now.0, ..CallAnswer::default() },
             (Some(_), Some(known)) => known,
-            (Some(since), None) if has_expired(since, now) => CallAnswer::default(),
+            (Some(since), None) if since == ONLY_RESULT || has_expired(since, now) => CallAnswer::default(),
             (Some(_), None) if self.waiting.len() >= WAITING_MAX => return,
             (Some(since), None) => return self.waiting.push(Waiting { order, since, is_proposed: false, caller }),
         };
@@ -133,6 +135,15 @@ mod tests {
         let mut calls = Calls::default();
         let answer = add(&mut calls, 1, None, 7).try_recv().unwrap();
         assert_eq!((answer.state(), answer.tick, next(&mut calls, 7)), (CallState::Ready, 7, None));
+    }
+
+    #[test]
+    fn a_question_about_a_result_runs_nothing() {
+        let mut calls = Calls::default();
+        let ask = |calls: &mut Calls| add(calls, 1, Some(ONLY_RESULT.0), 7).try_recv().unwrap().state();
+        assert_eq!((ask(&mut calls), next(&mut calls, 7)), (CallState::Unknown, None));
+        calls.finish(1, OrderOutcome::Done(Bytes::new()));
+        assert_eq!(ask(&mut calls), CallState::Done);
     }
 
     #[test]

@@ -138,6 +138,15 @@ pub(crate) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideC
     progress(cx.rules, state)
 }
 
+/// The progress of a call, without starting it.
+pub(crate) fn report(rules: &Rules, state: &Outside) -> Result<ServiceReply> {
+    if state.name.is_empty() {
+        Ok(reply(ServiceOutcome::NotFound, "there is no such call"))
+    } else {
+        progress(rules, state)
+    }
+}
+
 /// The message that starts a call, or what it names that does not exist.
 fn address(cx: &ServiceCtx<'_>, call: &OutsideCall, arguments: &Json) -> Result<Result<Mail, String>> {
     let (app, name, caller) = (&cx.rules.app, call.name.clone(), cx.key().to_owned());

@@ -8,6 +8,8 @@ use jiff::{Span, SpanRelativeTo};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::{Problem, ProblemCode};
+
 /// A game master's request, as nodes pass it on.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Moderation {
@@ -104,6 +106,10 @@ pub enum Which {
     Muted,
 }
 
+fn history_page() -> u32 {
+    25
+}
+
 /// JSON has no other numbers.
 fn metres(text: &str) -> Result<f32, &'static str> {
     text.parse().ok().filter(|metres: &f32| metres.is_finite()).ok_or("expected a number of metres")
@@ -133,6 +139,20 @@ pub enum Action {
     Show {
         #[command(flatten)]
         target: Target,
+    },
+    /// List what staff have done to an account and its characters, newest first.
+    ///
+    /// CHARACTER can also be a former name, a username, or an id in the form id:42.
+    History {
+        #[command(flatten)]
+        target: Target,
+        /// Start at this operation instead of the newest.
+        #[arg(long, value_name = "ID")]
+        up_to: Option<u64>,
+        /// Number of operations to list, at most 100.
+        #[arg(long, default_value_t = history_page())]
+        #[serde(default = "history_page")]
+        count: u32,
     },
     /// The first step of a comparison: returns the id under which a backup has the character.
     #[command(skip)]
@@ -166,6 +186,10 @@ pub enum Action {
     Unmute {
         #[command(flatten)]
         target: Target,
+        /// For the player's history.
+        #[arg(long, default_value = "", hide_default_value = true)]
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        reason: String,
     },
     /// End an account's sessions, and keep it out of this world.
     Ban {
@@ -183,6 +207,10 @@ pub enum Action {
     Unban {
         #[command(flatten)]
         target: Target,
+        /// For the player's history.
+        #[arg(long, default_value = "", hide_default_value = true)]
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        reason: String,
     },
     /// Move a character to the nearest free place, at once or when it next enters.
     Move {
@@ -203,6 +231,10 @@ pub enum Action {
         #[arg(long, value_name = "NAME")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         map: Option<String>,
+        /// For the player's history.
+        #[arg(long, default_value = "", hide_default_value = true)]
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        reason: String,
     },
     /// Show a notice to every player in the world.
     Announce {
@@ -216,6 +248,10 @@ pub enum Action {
         /// The new name.
         #[arg(long, value_name = "NAME")]
         to: String,
+        /// For the player's history.
+        #[arg(long, default_value = "", hide_default_value = true)]
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        reason: String,
     },
     /// Bring back a deleted character before its grace period ends.
     Undelete {
@@ -268,13 +304,14 @@ impl Action {
         match self {
             Self::Find { .. } | Self::List { .. } | Self::Announce { .. } => None,
             Self::Show { target }
+            | Self::History { target, .. }
             | Self::Identify { target }
             | Self::Compare { target, .. }
             | Self::Kick { target, .. }
             | Self::Mute { target, .. }
-            | Self::Unmute { target }
+            | Self::Unmute { target, .. }
             | Self::Ban { target, .. }
-            | Self::Unban { target }
+            | Self::Unban { target, .. }
             | Self::Move { target, .. }
             | Self::Rename { target, .. }
             | Self::Undelete { target }
@@ -287,12 +324,14 @@ impl Action {
     }
 
     /// Whether it only reads.
-    pub(crate) fn is_read_only(&self) -> bool {
+    #[must_use]
+    pub fn is_read_only(&self) -> bool {
         matches!(
             self,
             Self::Find { .. }
                 | Self::List { .. }
                 | Self::Show { .. }
+                | Self::History { .. }
                 | Self::Identify { .. }
                 | Self::Compare { .. }
                 | Self::Export { .. }
@@ -302,11 +341,27 @@ impl Action {
     /// The reason that the game master gave, if the action takes one.
     #[must_use]
     pub fn reason(&self) -> &str {
-        if let Self::Kick { reason, .. } | Self::Mute { reason, .. } | Self::Ban { reason, .. } = self {
+        if let Self::Kick { reason, .. }
+        | Self::Mute { reason, .. }
+        | Self::Unmute { reason, .. }
+        | Self::Ban { reason, .. }
+        | Self::Unban { reason, .. }
+        | Self::Move { reason, .. }
+        | Self::Rename { reason, .. } = self
+        {
             reason
         } else {
             ""
         }
+    }
+}
+
+impl Target {
+    /// The refusal of a target that names no player.
+    #[must_use]
+    pub fn not_found(&self) -> Problem {
+        let hint = "`find` searches characters, usernames and accounts";
+        ProblemCode::NotFound.because(format!("there is no such character or account: {self}; {hint}"))
     }
 }
 
@@ -331,6 +386,7 @@ impl Action {
             Self::Find { .. } => write!(f, "find"),
             Self::List { which, .. } => write!(f, "list {}", format!("{which:?}").to_lowercase()),
             Self::Show { .. } => write!(f, "show {target}"),
+            Self::History { .. } => write!(f, "history {target}"),
             Self::Identify { .. } => write!(f, "compare {target}"),
             Self::Compare { saved, .. } => write!(f, "compare {target} --backup {}", saved.backup),
             Self::Kick { .. } => write!(f, "kick {target}"),

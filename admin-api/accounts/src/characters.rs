@@ -132,7 +132,15 @@ impl Api {
         let request_id =
             if request == 0 { self.backend.random() } else { record_hash(&request.to_le_bytes(), &change) };
         let (slots, what) = (self.rules.slots, Some(what));
-        let order = CharacterOrder { request_id, account: account.clone(), character, slots, by_player: true, what };
+        let order = CharacterOrder {
+            request_id,
+            account: account.clone(),
+            character,
+            slots,
+            by_player: true,
+            what,
+            ..CharacterOrder::default()
+        };
         let id = self.backend.change(order).await?;
         Ok(self.view(&self.own(&account, &id.to_string()).await?).await)
     }

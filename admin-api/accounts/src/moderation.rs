@@ -6,7 +6,7 @@ use futures::future::{join_all, try_join_all};
 use marchland_proto::cluster::account_request::What as Ask;
 use marchland_proto::cluster::character_query::What as Query;
 use marchland_proto::storage::character_order::What;
-use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter, Point, Sanction};
+use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter, OperationOrder, Point, Sanction};
 use marchland_region_core::{Dossier, Item};
 use marchland_router_core::{check_account, in_force, slots_of};
 use marchland_types::limits::{CHARACTERS_PER_ACCOUNT_MAX, NOTICE_MAX_BYTES, ORDER_TEXT_MAX_BYTES};
@@ -25,18 +25,35 @@ const ERASED_REASON: &str = "the reason was erased with the account";
 
 /// The account that a target names.
 #[derive(Default)]
-struct Subject {
-    account: String,
-    record: DirectoryAccount,
+pub struct Subject {
+    pub(crate) account: String,
+    pub(crate) record: DirectoryAccount,
     /// Also the deleted ones.
-    characters: Vec<DirectoryCharacter>,
+    pub(crate) characters: Vec<DirectoryCharacter>,
     /// The one that was named.
-    named: Option<DirectoryCharacter>,
+    pub(crate) named: Option<DirectoryCharacter>,
+    /// An id that was named, and that no character has now.
+    pub(crate) erased: Option<u64>,
     /// Nothing is stored about it, so `account` is only what an operator has typed.
-    is_unknown: bool,
+    pub(crate) is_unknown: bool,
 }
 
 impl Subject {
+    /// Empty if the action has no target, or nothing is stored about it.
+    #[must_use]
+    pub fn account(&self) -> &str {
+        if self.is_unknown { "" } else { &self.account }
+    }
+
+    /// The target of an action as the audit log records it.
+    #[must_use]
+    pub fn target(&self, action: &Action) -> Target {
+        match self.erased {
+            Some(id) => Target { id: Some(id), ..Target::default() },
+            None => self.by_id(matches!(action, Action::Erase { .. })),
+        }
+    }
+
     /// `is_whole` says that the action is about the whole account, even if a character was named.
     fn by_id(&self, is_whole: bool) -> Target {
         // A provider's account can be an email address.
@@ -136,22 +153,22 @@ fn describe(character: &DirectoryCharacter, dossier: Option<&Dossier>) -> Value 
 }
 
 impl Api {
-    /// Carries out an action. Returns it as the audit log records it, and its result as JSON.
-    pub async fn moderate(&self, Moderation { id, action }: Moderation) -> (String, Result<Value, Problem>) {
-        let subject = match self.subject_of(&action).await {
-            Ok(subject) => subject,
-            Err(problem) => return (action.recorded(&Target::default()), Err(problem)),
-        };
+    /// Carries out an action, and returns its result as JSON. The directory stores `record` with each of its changes.
+    pub async fn moderate(
+        &self,
+        Moderation { id, action }: Moderation,
+        subject: Subject,
+        record: OperationOrder,
+    ) -> Result<Value, Problem> {
         let (is_read_only, is_erasure) = (action.is_read_only(), matches!(action, Action::Erase { .. }));
-        let recorded = action.recorded(&subject.by_id(is_erasure));
-        let mut result = self.carry_out(id, action, subject).await;
+        let mut result = self.carry_out(id, action, subject, record).await;
         if let Err(Problem { code: ProblemCode::Unavailable, error, .. }) = &mut result
             && !is_read_only
         {
             let remedy = if is_erasure { "repeat the request until it succeeds" } else { "check with `player show`" };
             *error += &format!("; the outcome is unknown: {remedy}");
         }
-        (recorded, result)
+        result
     }
 
     /// A target as the audit log records it. `None` if it is unknown, or a character that did not exist at that time.
@@ -169,8 +186,10 @@ impl Api {
         Ok(self.backend.find(Query::Name(name.to_owned())).await?.0.pop().map(|found| found.character))
     }
 
-    async fn subject_of(&self, action: &Action) -> Answer<Subject> {
+    /// Finds whom an action is about. That changes nothing.
+    pub async fn subject_of(&self, action: &Action) -> Result<Subject, Problem> {
         Ok(match (action, action.target()) {
+            (Action::History { target, .. }, _) => self.subject_of_history(target).await?,
             (Action::Erase { target, confirm }, _) => match self.subject(target).await {
                 Err(gone) if gone.code == ProblemCode::NotFound => {
                     self.rest_of_erasure(target, confirm).await?.ok_or(gone)?
@@ -195,14 +214,18 @@ impl Api {
             return Ok(None);
         }
         let is_unknown = record == DirectoryAccount::default();
-        Ok(Some(Subject { account: confirm.to_owned(), record, characters, named: None, is_unknown }))
+        Ok(Some(Subject { account: confirm.to_owned(), record, characters, is_unknown, ..Subject::default() }))
     }
 
-    async fn carry_out(&self, id: u64, action: Action, subject: Subject) -> Answer<Value> {
+    async fn carry_out(&self, id: u64, action: Action, subject: Subject, record: OperationOrder) -> Answer<Value> {
+        if !action.reason().is_empty() {
+            one_line("reason", action.reason(), ORDER_TEXT_MAX_BYTES)?;
+        }
         let change = async |character: u64, what: What| {
             let (account, slots, what) = (subject.account.clone(), self.rules.slots, Some(what));
+            let (request_id, record) = (id ^ character, Some(record.clone()));
             let order =
-                CharacterOrder { request_id: id ^ character, account, character, slots, by_player: false, what };
+                CharacterOrder { request_id, account, character, slots, record, what, ..CharacterOrder::default() };
             self.backend.change(order).await
         };
         let (now_ms, mut result) = (self.backend.now_ms(), json!({ "account": subject.account }));
@@ -210,6 +233,7 @@ impl Api {
             Action::Find { text } => return self.search(&text).await,
             Action::List { which, after } => return self.list(which, after.as_deref().unwrap_or_default()).await,
             Action::Show { .. } => return self.show(subject).await,
+            Action::History { .. } => return Ok(json!(self.player(subject).await)),
             Action::Identify { .. } => return Ok(json!(subject.named()?.character)),
             Action::Compare { saved, .. } => return Ok(json!(self.compare(subject.named()?, saved).await?)),
             Action::Export { .. } => return self.export(subject.account.clone()).await,
@@ -313,10 +337,8 @@ impl Api {
         Ok(())
     }
 
-    async fn subject(&self, target: &Target) -> Answer<Subject> {
-        let hint = "`find` searches characters, usernames and accounts";
-        let missing =
-            || ProblemCode::NotFound.because(format!("there is no such character or account: {target}; {hint}"));
+    pub(crate) async fn subject(&self, target: &Target) -> Answer<Subject> {
+        let missing = || target.not_found();
         let named = async |query| self.backend.find(query).await?.0.pop().ok_or_else(missing);
         let (named, account) = match target.clone() {
             Target { character: Some(name), id: None, user: None, account: None } => {
@@ -340,7 +362,7 @@ impl Api {
         if record == DirectoryAccount::default() && self.user_named(&account).await?.is_none() {
             return Err(missing());
         }
-        Ok(Subject { account, record, characters, named, is_unknown: false })
+        Ok(Subject { account, record, characters, named, ..Subject::default() })
     }
 
     async fn search(&self, text: &str) -> Answer<Value> {
@@ -361,8 +383,9 @@ impl Api {
     /// All that this world and the realm store about an account, except its secrets.
     pub(crate) async fn export(&self, account: String) -> Answer<Value> {
         let (characters, record) = self.backend.find(Query::Account(account.clone())).await?;
-        let subject = Subject { account, record, characters, named: None, is_unknown: false };
+        let subject = Subject { account, record, characters, ..Subject::default() };
         let mut all = self.dossiers(&subject, true).await?;
+        all["renames"] = json!(crate::history::renames(&subject.record));
         for (at, character) in subject.characters.iter().enumerate() {
             all["characters"][at]["services"] = self.service_parts(character.character).await?;
         }

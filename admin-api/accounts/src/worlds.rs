@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use marchland_proto::cluster::WorldStatus;
 use marchland_proto::cluster::account_request::What;
-use marchland_proto::storage::{CharacterOrder, Maintenance, character_order};
+use marchland_proto::storage::{CharacterOrder, Maintenance, OperationOrder, character_order};
 use marchland_types::limits::ORDER_TEXT_MAX_BYTES;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -56,7 +56,7 @@ impl Api {
         let all = self.exchange(&own).await.unwrap_or_default();
         if all.iter().any(|it| it.world == own.world && it.removed) && !own.maintenance.is_some_and(|it| it.is_closed) {
             let closed = Maintenance { notice: "This world has been closed.".into(), is_closed: true };
-            let error = self.store_maintenance(self.backend.random(), closed).await.err().map(|it| it.error);
+            let error = self.store_maintenance(self.backend.random(), closed, None).await.err().map(|it| it.error);
             tracing::warn!(error, "this world was removed from its deployment, and is closing: stop its nodes");
         }
     }
@@ -78,7 +78,7 @@ impl Api {
     }
 
     /// Begins this world's maintenance, or ends it if the notice is empty.
-    pub async fn set_maintenance(&self, request_id: u64, notice: &str) -> Result<(), Problem> {
+    pub async fn set_maintenance(&self, request_id: u64, notice: &str, record: OperationOrder) -> Result<(), Problem> {
         let notice = if notice.is_empty() { "" } else { one_line("message", notice, ORDER_TEXT_MAX_BYTES)? };
         let own = self.backend.world().await;
         // A backup of a closed world may be restored elsewhere, and opened there.
@@ -87,12 +87,18 @@ impl Api {
         {
             return Err(ProblemCode::Refused.because("this world was removed"));
         }
-        self.store_maintenance(request_id, Maintenance { notice: notice.to_owned(), is_closed: false }).await
+        self.store_maintenance(request_id, Maintenance { notice: notice.to_owned(), is_closed: false }, Some(record))
+            .await
     }
 
-    async fn store_maintenance(&self, request_id: u64, maintenance: Maintenance) -> Result<(), Problem> {
+    async fn store_maintenance(
+        &self,
+        request_id: u64,
+        maintenance: Maintenance,
+        record: Option<OperationOrder>,
+    ) -> Result<(), Problem> {
         let what = Some(character_order::What::Maintenance(maintenance));
-        self.backend.change(CharacterOrder { request_id, what, ..CharacterOrder::default() }).await?;
+        self.backend.change(CharacterOrder { request_id, record, what, ..CharacterOrder::default() }).await?;
         Ok(())
     }
 

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use marchland_proto::cluster::operate_request::What as Ask;
 use marchland_proto::cluster::{CallAnswer, CallState, OperateReply, OperateRequest, RegionCall};
 use marchland_proto::codes::Code;
-use marchland_proto::storage::direct_change::What;
-use marchland_proto::storage::{AdminOrder, OperationOrder};
+use marchland_proto::storage::call_progress::Probe;
+use marchland_proto::storage::{AdminOrder, CallStage};
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::{BODY_MAX_BYTES, CallGameError, LIST, NAMED};
 use crate::AdminBackend;
-use crate::audit::{Audit, call_key, record_of, recordable};
+use crate::audit::calls::{CallRecord, NO_RESULT};
+use crate::audit::{Audit, recordable};
 use crate::mentions::Mentions;
-use crate::operations::State;
 use crate::operator::Operator;
 
 /// Runs on a task of its own: a caller that hangs up must not separate a command from its record.
@@ -40,19 +40,26 @@ pub(crate) async fn call(
     let order = order.clone();
     let (region, reason, may_change) = (call.region, call.reason.clone(), call.since_tick.is_some() && !is_list);
     let work = tokio::spawn(async move {
-        let reply = backend.operate(OperateRequest { what: Some(Ask::Call(call)) }).await;
-        if may_change {
-            let state = reply.call.as_ref().map_or(CallState::Unknown, CallAnswer::state);
-            let mentions = Mentions::new(&*backend);
-            let (command, why, said) =
-                futures::join!(describe(&order, &mentions), mentions.text(&reason), mentions.text(&reply.reason));
-            tracing::warn!(%operator, region, id, command, why, outcome = ?state, said, "audit: call");
-            if matches!(state, CallState::Done | CallState::Unknown) {
-                let record = OperationOrder { command, ..record_of(What::Call(id), &why) };
-                let state = if state == CallState::Done { State::Done } else { State::Unconfirmed };
-                audit.record(&backend, &operator, 0, call_key("call", id, state), record).await;
-            }
+        let request = OperateRequest { what: Some(Ask::Call(call)) };
+        if !may_change {
+            return backend.operate(request).await;
         }
+        let mentions = Mentions::new(&*backend);
+        let (command, why) = futures::join!(describe(&order, &mentions), mentions.text(&reason));
+        let record = CallRecord::new(operator.name(), "call", id, &command, &why).with_probe(Probe::Region(region));
+        audit.report(&backend, &record, CallStage::Running, "").await;
+        let reply = backend.operate(request).await;
+        let state = reply.call.as_ref().map_or(CallState::Unknown, CallAnswer::state);
+        let said = Mentions::new(&*backend).text(&reply.reason).await;
+        tracing::warn!(%operator, region, id, command, why, outcome = ?state, said, "audit: call");
+        let (stage, note) = match state {
+            CallState::Done => (CallStage::Done, ""),
+            CallState::Unknown if reply.code != Code::Refused as u32 => (CallStage::Running, NO_RESULT),
+            CallState::Unknown | CallState::Ready | CallState::Refused | CallState::Panicked => {
+                (CallStage::Refused, "")
+            }
+        };
+        audit.report(&backend, &record, stage, note).await;
         reply
     });
     work.await.unwrap_or_else(|error| refuse(Code::Unavailable, error.to_string()))

@@ -9,13 +9,14 @@ use indicatif::ProgressBar;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{BalancerChange, OperationOrder, RegionMerge, RegionSplit, ReplicaCount};
+use marchland_types::text::printable;
 use serde::Serialize;
 
 use super::output::{put, table};
 use super::{CommandError, Outcome};
 use crate::client::AdminCluster;
 use crate::map::RegionGround;
-use crate::operations::{self, BalancerView, Mode, OperationView, PAGE_MAX, State, WorldView};
+use crate::operations::{self, BalancerView, Mode, OperationView, PAGE_MAX, Selection, State, WorldView};
 use crate::status::timestamp;
 
 /// Longer than an operation's two states may last under one leader.
@@ -95,6 +96,8 @@ pub(super) enum OperationCommand {
         /// Start at this operation instead of the newest.
         #[arg(long, value_name = "ID")]
         up_to: Option<u64>,
+        #[command(flatten)]
+        selection: Selection,
     },
     /// Show one operation, with the regions before and after.
     Show { id: u64 },
@@ -217,8 +220,9 @@ impl<W: Write> Terminal<'_, W> {
 
     pub(super) async fn operation(&mut self, command: &OperationCommand) -> Ended {
         match *command {
-            OperationCommand::List { count, up_to } => {
-                self.print(&operations::list(self.cluster, up_to, count).await?, |all| audit(all))
+            OperationCommand::List { count, up_to, selection } => {
+                let reply = operations::ask(self.cluster, operations::page(up_to, count, selection)).await?;
+                self.print(&OperationView::all(reply), |all| audit(all))
             }
             OperationCommand::Show { id } => {
                 self.print(&operations::watch(self.cluster, id, Duration::ZERO, |_| ()).await?, one)
@@ -251,6 +255,7 @@ fn progress(operation: &OperationView) -> String {
         State::Done => "done",
         State::Cancelled => "cancelled",
         State::Failed => "FAILED",
+        State::Running => "running",
         State::Queued => "queued",
         State::Unconfirmed => "unconfirmed",
     };
@@ -262,7 +267,7 @@ fn extent(ground: &RegionGround) -> String {
 }
 
 fn one(operation: &OperationView) -> String {
-    let OperationView { id, what, actor, reason, before, after, .. } = operation;
+    let OperationView { id, text: what, actor, reason_text: reason, before, after, .. } = operation;
     let mut lines = match id {
         0 => vec![format!("dry run: {what}: {}", progress(operation))],
         _ => {
@@ -281,7 +286,7 @@ fn one(operation: &OperationView) -> String {
             }));
         }
     }
-    lines.join("\n") + "\n"
+    lines.iter().map(|line| printable(line) + "\n").collect()
 }
 
 fn audit(operations: &[OperationView]) -> String {
@@ -290,10 +295,10 @@ fn audit(operations: &[OperationView]) -> String {
         rows.add_row([
             &each.id.to_string(),
             &timestamp(each.ordered_ms),
-            &each.what,
-            &progress(each),
+            &printable(&each.text),
+            &printable(&progress(each)),
             &each.actor,
-            &each.reason,
+            &printable(&each.reason_text),
         ]);
     }
     format!("{rows}\n")

@@ -53,13 +53,14 @@ impl<W: Write> Terminal<'_, W> {
 
     pub(super) async fn player(&mut self, action: &Action) -> Ended {
         let result: Value = self.moderate(action.clone()).await?;
+        self.json |= matches!(action, Action::Export { .. });
         self.print(
             &result,
             match action {
                 Action::Find { .. } => found,
                 Action::List { .. } => listed,
                 Action::Show { .. } => shown,
-                Action::Export { .. } => |all| format!("{all:#}\n"),
+                Action::History { .. } => history,
                 _ => |result| format!("done\n{}", fields(result, "  ")),
             },
         )
@@ -97,6 +98,32 @@ fn shown(result: &Value) -> String {
     let characters = account["characters"].take();
     let character = |it: &Value| format!("character {}\n{}", text(&it["name"]), fields(it, "  "));
     fields(&account, "") + &each(&characters).map(character).collect::<String>()
+}
+
+fn history(result: &Value) -> String {
+    let time = |at_ms: &Value| timestamp(at_ms.as_u64().unwrap_or_default());
+    let mut lines = Vec::new();
+    for field in ["account", "username"].into_iter().filter(|field| !result[field].is_null()) {
+        lines.push(format!("{field}: {}", text(&result[field])));
+    }
+    for it in each(&result["characters"]) {
+        let name = if it["name"].is_null() { "erased".to_owned() } else { text(&it["name"]) };
+        lines.push(format!("character {}: {name}", it["id"]));
+    }
+    for it in each(&result["renames"]) {
+        let by = if it["by_player"] == true { "the player" } else { "a game master" };
+        lines.push(format!("renamed {}: {} to {}, by {by}", time(&it["at_ms"]), text(&it["from"]), text(&it["to"])));
+    }
+    let mut rows = table(&["id", "requested", "change", "state", "by", "reason"]);
+    for it in each(&result["operations"]) {
+        let note = if it["note"] == "" { String::new() } else { format!(" ({})", text(&it["note"])) };
+        let state = text(&it["state"]) + &note;
+        let [id, change, actor, reason] = ["id", "text", "actor", "reason_text"].map(|field| text(&it[field]));
+        rows.add_row([id, time(&it["ordered_ms"]), change, state, actor, reason]);
+    }
+    lines.push(if rows.is_empty() { "\nstaff have changed nothing".to_owned() } else { format!("\n{rows}") });
+    lines.extend(result["next"].as_u64().map(|next| format!("more with --up-to {next}")));
+    lines.join("\n") + "\n"
 }
 
 fn found(result: &Value) -> String {

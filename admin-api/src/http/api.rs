@@ -15,7 +15,7 @@ use axum::{Extension, Json};
 use futures::future::join_all;
 use marchland_accounts::{Action, Moderation};
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
+use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
@@ -32,7 +32,7 @@ use super::Backend;
 use crate::AdminBackend;
 use crate::audit::Audit;
 use crate::client::AdminCluster;
-use crate::operations::{MemberView, Mode, OperationView, PAGE_MAX, PAUSE, WorldView, random_id};
+use crate::operations::{self, MemberView, Mode, OperationView, PAGE_MAX, PAUSE, Selection, WorldView, random_id};
 use crate::operator::Operator;
 
 /// Longer than an election, and short enough for the last attempt to end before the response is due.
@@ -117,8 +117,7 @@ async fn operate(backend: &dyn AdminBackend, operator: &Operator, what: What) ->
 }
 
 async fn ask(backend: &dyn AdminBackend, operator: &Operator, what: What) -> Result<Vec<OperationView>, Problem> {
-    let reply = operate(backend, operator, what).await?;
-    Ok(reply.operations.into_iter().map(Into::into).collect())
+    operate(backend, operator, what).await.map(OperationView::all)
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -195,6 +194,10 @@ pub(super) struct Page {
     up_to: Option<u64>,
     #[schemars(range(min = 1, max = PAGE_MAX))]
     count: Option<u32>,
+    /// `true` also lists the reads of staff.
+    lookups: Option<bool>,
+    /// `true` lists only those that are running or queued.
+    pending: Option<bool>,
 }
 
 pub(super) async fn list(
@@ -202,12 +205,13 @@ pub(super) async fn list(
     operator: Operator,
     page: Result<Query<Page>, QueryRejection>,
 ) -> Answer<Vec<OperationView>> {
-    let Query(Page { up_to, count }) = page.map_err(malformed)?;
+    let Query(Page { up_to, count, lookups, pending }) = page.map_err(malformed)?;
     let count = count.unwrap_or(PAGE_MAX);
     if !(1..=PAGE_MAX).contains(&count) {
         return Err(malformed(format!("count must be between 1 and {PAGE_MAX}")));
     }
-    ask(&*backend, &operator, What::List(OperationPage { up_to, count })).await.map(Json)
+    let selection = Selection { lookups: lookups.unwrap_or(false), pending: pending.unwrap_or(false) };
+    ask(&*backend, &operator, operations::page(up_to, count, selection)).await.map(Json)
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -237,7 +241,7 @@ pub(super) async fn show(
     id: Result<Path<u64>, PathRejection>,
 ) -> Answer<OperationView> {
     let Path(id) = id.map_err(malformed)?;
-    let found = ask(&*backend, &operator, What::List(OperationPage { up_to: Some(id), count: 1 })).await?.pop();
+    let found = ask(&*backend, &operator, operations::page(Some(id), 1, Selection::ALL)).await?.pop();
     found
         .filter(|found| found.id == id)
         .map(Json)

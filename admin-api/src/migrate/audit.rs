@@ -11,6 +11,7 @@ use marchland_proto::storage::{Operation, RedactedOperation};
 use marchland_types::names::fold;
 
 use crate::audit::recordable;
+use crate::audit::subjects::{PlayerCommand, unquote};
 use crate::mentions::{Mentions, UNCHECKED, UNKNOWN_CHARACTER};
 
 /// For the texts of one record. No caller waits for it.
@@ -123,36 +124,6 @@ impl Redactor {
     }
 }
 
-/// A game master's action on a target, such as `player mute "Ada" --for 1h`.
-struct PlayerCommand<'a> {
-    verb: &'a str,
-    target: Target,
-    options: &'a str,
-}
-
-impl<'a> PlayerCommand<'a> {
-    fn parse(command: &'a str) -> Option<Self> {
-        let (verb, rest) = command.strip_prefix("player ")?.split_once(' ')?;
-        if matches!(verb, "find" | "announce") {
-            return None;
-        }
-        let (target, options) = if let Some(rest) = rest.strip_prefix("--id ") {
-            let (id, options) = rest.split_at(rest.find(' ').unwrap_or(rest.len()));
-            (Target { id: Some(id.parse().ok()?), ..Target::default() }, options)
-        } else if let Some(rest) = rest.strip_prefix("--user ") {
-            let (user, options) = unquote(rest)?;
-            (Target { user: Some(user), ..Target::default() }, options)
-        } else if let Some(rest) = rest.strip_prefix("--account ") {
-            let (account, options) = unquote(rest)?;
-            (Target { account: Some(account), ..Target::default() }, options)
-        } else {
-            let (character, options) = unquote(rest)?;
-            (Target { character: Some(character), ..Target::default() }, options)
-        };
-        Some(Self { verb, target, options })
-    }
-}
-
 /// Any other command, such as `purse.grant for Ada {"gold":5}`.
 struct GameCommand<'a> {
     name: &'a str,
@@ -175,25 +146,4 @@ impl<'a> GameCommand<'a> {
         let is_id = name.strip_prefix("id:").unwrap_or(name).parse::<u64>().is_ok();
         (!is_id && name != UNKNOWN_CHARACTER && name != UNCHECKED).then_some(name)
     }
-}
-
-/// Reads a string as `{:?}` writes it, and returns it with the rest. The record's limit may have cut off its end.
-fn unquote(text: &str) -> Option<(String, &str)> {
-    let mut chars = text.strip_prefix('"')?.chars();
-    let mut unquoted = String::new();
-    while let Some(next) = chars.next() {
-        match next {
-            '"' => break,
-            '\\' => match chars.next() {
-                Some('u') => {
-                    let digits = String::from_iter(chars.by_ref().skip(1).take_while(|digit| *digit != '}'));
-                    unquoted.extend(u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32));
-                }
-                Some('n' | 'r' | 't' | '0') => unquoted.push(' '),
-                escaped => unquoted.extend(escaped),
-            },
-            plain => unquoted.push(plain),
-        }
-    }
-    Some((unquoted, chars.as_str()))
 }

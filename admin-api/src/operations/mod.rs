@@ -6,7 +6,7 @@ mod view;
 use std::time::Duration;
 
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationPage};
+use marchland_proto::cluster::{LookRequest, OperateReply, OperateRequest, OperationFilter, OperationPage};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{OperationOrder, ReplicaMove};
@@ -14,7 +14,8 @@ use marchland_types::{GroupId, RegionId, WorldId};
 use tokio::time::{Instant, sleep, timeout};
 
 pub use self::view::{
-    BalancerView, Kind, MemberView, Membership, Mode, OperationView, RegionView, State, WorldView, describe,
+    BalancerView, CharacterView, Kind, MemberView, Membership, Mode, OperationView, RegionView, State, WorldView,
+    describe,
 };
 use crate::client::{AdminCluster, CallError};
 
@@ -122,9 +123,31 @@ pub async fn record(cluster: &AdminCluster, order: OperationOrder) -> Result<u64
     }
 }
 
-/// The newest operations, or those up to an id, newest first.
+/// Which operations a list has.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub(crate) struct Selection {
+    /// Also list what staff have only read, such as `player show`.
+    #[arg(long)]
+    pub(crate) lookups: bool,
+    /// List only those that are running or queued.
+    #[arg(long, conflicts_with = "lookups")]
+    pub(crate) pending: bool,
+}
+
+impl Selection {
+    pub(crate) const ALL: Self = Self { lookups: true, pending: false };
+}
+
+/// The request for a page of operations with their players' names.
+pub(crate) fn page(up_to: Option<u64>, count: u32, selection: Selection) -> What {
+    let (hides_lookups, only_pending) = (!selection.lookups, selection.pending);
+    let filter = Some(OperationFilter { hides_lookups, only_pending, ..OperationFilter::default() });
+    What::List(OperationPage { up_to, count, filter })
+}
+
+/// The newest operations, or those up to an id, newest first. Lookups are among them.
 pub async fn list(cluster: &AdminCluster, up_to: Option<u64>, count: u32) -> Result<Vec<OperationView>, OperateError> {
-    Ok(ask(cluster, What::List(OperationPage { up_to, count })).await?.operations.into_iter().map(Into::into).collect())
+    ask(cluster, page(up_to, count, Selection::ALL)).await.map(OperationView::all)
 }
 
 /// Waits for an operation's end, at most so long, and returns it as it is then. `seen` is shown its progress.

@@ -1,18 +1,20 @@
 //! The JSON documents of operations, the same for `--json` and for HTTP.
 #![allow(missing_docs, reason = "the remaining names explain themselves")]
 
-use marchland_proto::cluster::{NodeLook, RegionLook, WorldLook};
+use marchland_proto::cluster::{NodeLook, OperateReply, RegionLook, WorldLook};
 use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    BalancerMode, DirectChange, EntrySkipped, GroupCounts, NodeChange, NodeState, Operation, OperationState,
-    RegionMerge, RegionMove, RegionSplit, ReplicaCount, ReplicaMove, RulesChanged,
+    BalancerMode, CallStage, DirectChange, DirectoryCharacter, EntrySkipped, GroupCounts, NodeChange, NodeState,
+    Operation, OperationState, RegionMerge, RegionMove, RegionSplit, ReplicaCount, ReplicaMove, RulesChanged,
 };
 use marchland_types::GroupId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::audit::calls::stage_of;
+use crate::audit::subjects::{LOOKUP, TASK, is_lookup, mentioned_characters, target_account, with_names};
 use crate::map::RegionGround;
 use crate::upgrade::Rules;
 
@@ -106,6 +108,8 @@ pub enum Kind {
     Replicas,
     MoveReplica,
     Groups,
+    Backup,
+    Verify,
     /// Of a later version.
     Other,
 }
@@ -120,9 +124,11 @@ pub enum State {
     Done,
     Cancelled,
     Failed,
-    /// A call had to wait for its character to sign in.
+    /// A call, a backup or `verify` has no result yet.
+    Running,
+    /// A call waits for its character to sign in.
     Queued,
-    /// A call had no result in time. It may have taken effect.
+    /// The result of a call is lost. It may have taken effect.
     Unconfirmed,
 }
 
@@ -132,8 +138,14 @@ pub struct OperationView {
     /// 0 for a dry run.
     pub id: u64,
     pub kind: Kind,
-    /// A description of the change.
+    /// A description of the change, with ids for players.
     pub what: String,
+    /// The same with their present names.
+    pub text: String,
+    /// It has only read something.
+    pub lookup: bool,
+    /// The characters that it names, unless they are erased.
+    pub characters: Vec<CharacterView>,
     pub state: State,
     /// What the operation is waiting for, or its outcome.
     pub note: String,
@@ -141,6 +153,8 @@ pub struct OperationView {
     pub actor: String,
     /// As given in the request.
     pub reason: String,
+    /// The same with players' present names.
+    pub reason_text: String,
     /// As given in the request.
     pub key: String,
     /// Unix time of the request.
@@ -153,20 +167,38 @@ pub struct OperationView {
     pub after: Vec<RegionGround>,
 }
 
-impl OperationView {
-    #[must_use]
-    pub fn has_ended(&self) -> bool {
-        !matches!(self.state, State::Preparing | State::HandingOff)
-    }
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "NamedCharacter")]
+pub struct CharacterView {
+    pub id: u64,
+    pub name: String,
 }
 
-impl From<Operation> for OperationView {
-    fn from(operation: Operation) -> Self {
+impl OperationView {
+    /// The operations of a reply, with the names that it has.
+    #[must_use]
+    pub fn all(reply: OperateReply) -> Vec<Self> {
+        reply.operations.into_iter().map(|operation| Self::new(operation, &reply.characters)).collect()
+    }
+
+    #[must_use]
+    pub fn has_ended(&self) -> bool {
+        !matches!(self.state, State::Preparing | State::HandingOff | State::Running)
+    }
+
+    fn new(operation: Operation, names: &[DirectoryCharacter]) -> Self {
         let state = match operation.state() {
             OperationState::Preparing if operation.id == 0 => State::DryRun,
             OperationState::Preparing => State::Preparing,
             OperationState::HandingOff => State::HandingOff,
-            OperationState::Done => crate::audit::state_in(operation.order.as_ref().map_or("", |order| &order.key)),
+            OperationState::Done => match operation.order.as_ref().map_or(CallStage::Done, stage_of) {
+                CallStage::Done => State::Done,
+                CallStage::Running => State::Running,
+                CallStage::Queued => State::Queued,
+                CallStage::Cancelled => State::Cancelled,
+                CallStage::Failed | CallStage::Refused => State::Failed,
+                CallStage::Unknown => State::Unconfirmed,
+            },
             OperationState::Cancelled => State::Cancelled,
             OperationState::Failed => State::Failed,
         };
@@ -189,22 +221,37 @@ impl From<Operation> for OperationView {
                 What::Rules(_) => Kind::Rules,
                 What::Skipped(_) => Kind::Skip,
                 What::Characters(_) => Kind::Seed,
-                What::Call(_) => Kind::Call,
+                What::Call(_) => match order.command.strip_prefix(TASK) {
+                    Some("backup") => Kind::Backup,
+                    Some("verify") => Kind::Verify,
+                    Some(_) | None => Kind::Call,
+                },
             },
             Some(Change::Direct(DirectChange { what: None })) | None => Kind::Other,
         };
         let [before, after] = [before, after].map(|grounds| grounds.iter().map(RegionGround::from).collect());
         // These commands are stored as calls.
-        let what = match ["player ", "world "].iter().any(|start| order.command.starts_with(start)) {
-            true => order.command.clone(),
-            false => format!("{} {}", describe(order.change), order.command).trim_end().to_owned(),
+        let what = if let Some(own) = [LOOKUP, TASK].iter().find_map(|start| order.command.strip_prefix(start)) {
+            own.to_owned()
+        } else if ["player ", "world "].iter().any(|start| order.command.starts_with(start)) {
+            order.command.clone()
+        } else {
+            format!("{} {}", describe(order.change), order.command).trim_end().to_owned()
         };
+        let notes = [order.progress.as_ref().map_or("", |progress| progress.note.as_str()), note.as_str()];
+        let note = Vec::from_iter(notes.into_iter().filter(|note| !note.is_empty())).join("; ");
+        let (ids, account) = (Vec::from_iter(mentioned_characters(&order)), target_account(&order));
+        let named = names.iter().filter(|it| ids.contains(&it.character) || account.as_ref() == Some(&it.account));
         Self {
             id,
             kind,
+            text: with_names(&what, names),
             what,
+            lookup: is_lookup(&order),
+            characters: named.map(|it| CharacterView { id: it.character, name: it.name.clone() }).collect(),
             state,
-            note,
+            note: with_names(&note, names),
+            reason_text: with_names(&order.reason, names),
             actor: order.actor,
             reason: order.reason,
             key: order.key,
@@ -213,6 +260,12 @@ impl From<Operation> for OperationView {
             before,
             after,
         }
+    }
+}
+
+impl From<Operation> for OperationView {
+    fn from(operation: Operation) -> Self {
+        Self::new(operation, &[])
     }
 }
 

@@ -21,7 +21,7 @@ pub(super) async fn list(
     up_to: Option<u64>,
     count: u32,
 ) -> Result<Vec<Operation>, OperateError> {
-    Ok(operations::ask(cluster, What::List(OperationPage { up_to, count })).await?.operations)
+    Ok(operations::ask(cluster, What::List(OperationPage { up_to, count, filter: None })).await?.operations)
 }
 
 /// The newest operations, newest first.

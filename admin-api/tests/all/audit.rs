@@ -2,17 +2,21 @@
 
 use std::time::Duration;
 
+use marchland_admin::audit::calls::{settle, without_progress};
 use marchland_admin::client::AdminCluster;
 use marchland_admin::map::{change_map, move_border, world_map};
-use marchland_admin::operations::{list, order, record};
+use marchland_admin::operations::{OperationView, State, list, order, record};
 use marchland_admin::relocate::move_owner;
 use marchland_admin::seed::seed;
 use marchland_admin::skip::skip_entry;
-use marchland_proto::cluster::{InspectReply, SeedCharactersRequest};
+use marchland_proto::cluster::{InspectReply, SeedCharactersRequest, ServiceOutcome, ServiceReply};
 use marchland_proto::net::TokioTransport;
+use marchland_proto::storage::call_progress::Probe;
 use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
-use marchland_proto::storage::{DirectChange, EntrySkipped, OperationOrder, RegionMove};
+use marchland_proto::storage::{
+    CallProgress, CallStage, DirectChange, EntrySkipped, Operation, OperationOrder, OperationState, RegionMove,
+};
 use marchland_types::{GroupId, LogIndex, NodeId, RegionId, WorldId};
 
 use crate::fake::{Node, endpoint, serve_node, world};
@@ -81,4 +85,58 @@ async fn a_tool_cannot_keep_a_change_out_of_the_log() {
     let taken = list(&cluster, None, 1).await.unwrap().remove(0).key;
     let squatter = OperationOrder { key: taken + "0", ..described(What::MapEpoch(9)) };
     assert!(order(&cluster, squatter, false).await.unwrap_err().to_string().contains("must not begin with"));
+}
+
+fn call(stage: CallStage, probe: Option<Probe>) -> OperationOrder {
+    let progress = Some(CallProgress { stage: stage.into(), probe, ..CallProgress::default() });
+    OperationOrder { command: "goods.grant on id:1".into(), progress, ..described(What::Call(7)) }
+}
+
+#[tokio::test]
+async fn a_call_whose_node_has_died_ends_as_the_services_say() {
+    use CallStage::{Queued, Running};
+    use ServiceOutcome::{Done, NotFound, Refused};
+    let key = || Some(Probe::ServiceKey("k".into()));
+    let (soon, late) = (5_000, 60_000);
+    let cases = [
+        (
+            Running,
+            key(),
+            Some((Done, r#"{"count":5,"waiting":2}"#)),
+            soon,
+            State::Done,
+            "5 granted, 2 waiting for room",
+        ),
+        (Running, key(), Some((ServiceOutcome::Queued, "")), soon, State::Queued, ""),
+        (Running, key(), Some((ServiceOutcome::Running, "")), late, State::Running, ""),
+        (Running, key(), Some((NotFound, "")), soon, State::Running, ""),
+        (Running, key(), Some((NotFound, "")), late, State::Failed, "it never started"),
+        (Running, key(), None, late, State::Running, ""),
+        (Queued, key(), Some((Refused, "Ada is full")), soon, State::Failed, "<not checked for names>"),
+        (Queued, key(), Some((NotFound, "")), late, State::Unconfirmed, "the services no longer have its result"),
+        (Running, None, None, soon, State::Running, ""),
+        (Running, None, None, late, State::Failed, "it was interrupted, or the world was restored"),
+    ];
+    for (stage, probe, answer, now_ms, state, note) in cases {
+        let world = world();
+        let reply =
+            |(outcome, body): (ServiceOutcome, &str)| ServiceReply { outcome: outcome.into(), body: body.into() };
+        world.lock().unwrap().service = answer.map(reply);
+        world.lock().unwrap().wall_ms = now_ms;
+        let mut operation = Operation { id: 1, order: Some(call(stage, probe)), ..Operation::default() };
+        settle(&Node::new(1, &world), &mut operation).await;
+        let has_probe = operation.order.iter().flat_map(|order| &order.progress).any(|it| it.probe.is_some());
+        operation.set_state(OperationState::Done);
+        let view = OperationView::from(operation);
+        assert_eq!((view.state, view.note.as_str()), (state, note), "{stage:?} {answer:?} {now_ms}");
+        assert!(!has_probe || matches!(state, State::Running | State::Queued), "the idempotency key remains");
+    }
+}
+
+#[test]
+fn a_directory_that_is_not_raised_gets_the_records_of_the_previous_release() {
+    let stored = |stage| without_progress(call(stage, None)).map(|order| (order.key, order.progress));
+    assert_eq!(stored(CallStage::Done), Some(("of the tool".into(), None)));
+    assert_eq!(stored(CallStage::Queued), Some(("of the tool queued".into(), None)));
+    assert_eq!([CallStage::Running, CallStage::Refused].map(stored), [None, None]);
 }

@@ -57,6 +57,7 @@ impl Backend for Directory {
             Query::Account(account) => it.account == *account,
             Query::Character(id) => it.character == *id,
             Query::Name(name) => fold(&it.name) == fold(name),
+            Query::FormerName(_) => false,
             Query::Search(start) => fold(&it.name).starts_with(&fold(start)),
         });
         let characters = found.iter().map(|it| it.character).collect();
@@ -133,14 +134,18 @@ async fn an_erasure_with_an_unknown_outcome_says_so_and_can_be_repeated() {
         let (directory, api) = Directory::with(&[("Zenobia", "z7"), ("Bo", "b8")]);
         let erase = async |confirm: &str| {
             let action = Action::Erase { target: target.clone(), confirm: confirm.into() };
-            api.moderate(Moderation { id: 1, action }).await
+            let subject = api.subject_of(&action).await?;
+            let recorded = action.recorded(&subject.target(&action));
+            api.moderate(Moderation { id: 1, action }, subject, OperationOrder::default())
+                .await
+                .map(|it| (recorded, it))
         };
-        let problem = erase("z7").await.1.unwrap_err();
+        let problem = erase("z7").await.unwrap_err();
         assert!(problem.error.contains("the outcome is unknown: repeat"), "{problem:?}");
-        let (recorded, result) = erase("z7").await;
-        assert_eq!((recorded.as_str(), result.unwrap()["characters"].as_u64()), ("erase", Some(0)));
+        let (recorded, result) = erase("z7").await.unwrap();
+        assert_eq!((recorded.as_str(), result["characters"].as_u64()), ("erase", Some(0)));
         for wrong in ["", "b8"] {
-            assert_eq!(erase(wrong).await.1.unwrap_err().code, ProblemCode::NotFound);
+            assert_eq!(erase(wrong).await.unwrap_err().code, ProblemCode::NotFound);
         }
         assert_eq!(directory.characters.lock().unwrap().len(), 1);
     }

@@ -1040,7 +1040,7 @@ pub struct Publication {
 /// From outside the game: the studio's website, an operator or a background task.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ServiceRequest {
-    #[prost(oneof = "service_request::What", tags = "1, 2, 3, 4, 5, 6")]
+    #[prost(oneof = "service_request::What", tags = "1, 2, 3, 4, 5, 13, 6")]
     pub what: ::core::option::Option<service_request::What>,
 }
 /// Nested message and enum types in `ServiceRequest`.
@@ -1059,6 +1059,9 @@ pub mod service_request {
         List(bool),
         #[prost(message, tag = "5")]
         Export(super::CharacterExport),
+        /// of the call with this actor and idempotency key, which it never starts
+        #[prost(message, tag = "13")]
+        Progress(super::OutsideCall),
         #[prost(message, tag = "6")]
         Webhook(super::WebhookRequest),
     }
@@ -1698,7 +1701,7 @@ pub struct CharacterQuery {
     /// instead of `what`
     #[prost(message, optional, tag = "5")]
     pub list: ::core::option::Option<PlayerQuery>,
-    #[prost(oneof = "character_query::What", tags = "1, 2, 3, 4")]
+    #[prost(oneof = "character_query::What", tags = "1, 2, 3, 12, 4")]
     pub what: ::core::option::Option<character_query::What>,
 }
 /// Nested message and enum types in `CharacterQuery`.
@@ -1712,6 +1715,9 @@ pub mod character_query {
         Character(u64),
         #[prost(string, tag = "3")]
         Name(::prost::alloc::string::String),
+        /// the character that gave this name up last
+        #[prost(string, tag = "12")]
+        FormerName(::prost::alloc::string::String),
         /// characters whose name or account starts with this
         #[prost(string, tag = "4")]
         Search(::prost::alloc::string::String),
@@ -1801,6 +1807,7 @@ pub struct RegionCall {
     #[prost(message, optional, tag = "2")]
     pub order: ::core::option::Option<super::super::storage::v1::AdminOrder>,
     /// The tick that the owner returned before the first attempt. Absent: nothing runs, and the owner returns its tick.
+    /// The highest value: nothing runs, and the owner returns the command's result if it has one.
     #[prost(uint64, optional, tag = "3")]
     pub since_tick: ::core::option::Option<u64>,
     /// for the audit log
@@ -1825,7 +1832,7 @@ pub struct CallAnswer {
     pub truncated: bool,
 }
 /// Newest first.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct OperationPage {
     /// the highest id that is wanted
     #[prost(uint64, optional, tag = "1")]
@@ -1833,6 +1840,22 @@ pub struct OperationPage {
     /// of ids; at most 100
     #[prost(uint32, tag = "2")]
     pub count: u32,
+    /// with it, the reply's `characters` are those that the operations name
+    #[prost(message, optional, tag = "9")]
+    pub filter: ::core::option::Option<OperationFilter>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct OperationFilter {
+    #[prost(bool, tag = "1")]
+    pub hides_lookups: bool,
+    /// only changes to these characters, or to the account
+    #[prost(uint64, repeated, tag = "2")]
+    pub characters: ::prost::alloc::vec::Vec<u64>,
+    #[prost(string, tag = "3")]
+    pub account: ::prost::alloc::string::String,
+    /// instead of the rest: only those that have not ended
+    #[prost(bool, tag = "4")]
+    pub only_pending: bool,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LookRequest {

@@ -714,6 +714,14 @@ pub struct CharacterOrder {
     /// refused while the account is banned
     #[prost(bool, tag = "5")]
     pub by_player: bool,
+    /// These two need orders of version 11:
+    ///
+    /// the audit record, which is stored if and only if the order takes effect
+    #[prost(message, optional, tag = "31")]
+    pub record: ::core::option::Option<OperationOrder>,
+    /// a rename stores both names in `FormerName`
+    #[prost(bool, tag = "32")]
+    pub keeps_names: bool,
     #[prost(
         oneof = "character_order::What",
         tags = "6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24"
@@ -1227,6 +1235,18 @@ pub struct FormerName {
     /// a game master took it away
     #[prost(bool, tag = "3")]
     pub is_forbidden: bool,
+    /// absent once the character is erased, and without `CharacterOrder.keeps_names`
+    #[prost(message, optional, tag = "10")]
+    pub rename: ::core::option::Option<Rename>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Rename {
+    #[prost(string, tag = "1")]
+    pub from: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub to: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "3")]
+    pub at_ms: u64,
 }
 /// Keeps a former name, and those that look like it, from other accounts.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -1336,6 +1356,10 @@ pub struct OperationOrder {
     /// of an upgrade: the rules that it leaves behind, without their files
     #[prost(message, repeated, tag = "23")]
     pub replaced: ::prost::alloc::vec::Vec<GameVersion>,
+    /// Of a direct change that is a call. With it, an order with a known key updates that record. It needs orders of
+    /// version 11; without it, the end of `key` has the state.
+    #[prost(message, optional, tag = "30")]
+    pub progress: ::core::option::Option<CallProgress>,
     #[prost(
         oneof = "operation_order::Change",
         tags = "5, 6, 7, 8, 9, 10, 12, 17, 18, 19, 20, 21"
@@ -1371,6 +1395,32 @@ pub mod operation_order {
         Publish(super::Publish),
         #[prost(message, tag = "21")]
         Upgrade(super::Upgrade),
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CallProgress {
+    #[prost(enumeration = "CallStage", tag = "1")]
+    pub stage: i32,
+    #[prost(string, tag = "2")]
+    pub note: ::prost::alloc::string::String,
+    /// a hash of the account that it is about, which outlasts the account's characters
+    #[prost(fixed64, tag = "5")]
+    pub account: u64,
+    /// how the outcome is found if no node reports it; absent once the call has ended
+    #[prost(oneof = "call_progress::Probe", tags = "3, 4")]
+    pub probe: ::core::option::Option<call_progress::Probe>,
+}
+/// Nested message and enum types in `CallProgress`.
+pub mod call_progress {
+    /// how the outcome is found if no node reports it; absent once the call has ended
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Probe {
+        /// the idempotency key of a call to the services
+        #[prost(string, tag = "3")]
+        ServiceKey(::prost::alloc::string::String),
+        /// runs the admin command with the id of the call
+        #[prost(uint32, tag = "4")]
+        Region(u32),
     }
 }
 /// What a command has changed by itself. It is only recorded, for the audit.
@@ -2555,6 +2605,50 @@ pub struct Maintenance {
     /// staff may not play either, because the world was removed
     #[prost(bool, tag = "2")]
     pub is_closed: bool,
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum CallStage {
+    Done = 0,
+    Running = 1,
+    /// until its character signs in
+    Queued = 2,
+    Cancelled = 3,
+    Failed = 4,
+    /// it has ended, and its result is lost
+    Unknown = 5,
+    /// only in orders: it had no effect, so its record is deleted if it is running
+    Refused = 6,
+}
+impl CallStage {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Done => "CALL_STAGE_DONE",
+            Self::Running => "CALL_STAGE_RUNNING",
+            Self::Queued => "CALL_STAGE_QUEUED",
+            Self::Cancelled => "CALL_STAGE_CANCELLED",
+            Self::Failed => "CALL_STAGE_FAILED",
+            Self::Unknown => "CALL_STAGE_UNKNOWN",
+            Self::Refused => "CALL_STAGE_REFUSED",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "CALL_STAGE_DONE" => Some(Self::Done),
+            "CALL_STAGE_RUNNING" => Some(Self::Running),
+            "CALL_STAGE_QUEUED" => Some(Self::Queued),
+            "CALL_STAGE_CANCELLED" => Some(Self::Cancelled),
+            "CALL_STAGE_FAILED" => Some(Self::Failed),
+            "CALL_STAGE_UNKNOWN" => Some(Self::Unknown),
+            "CALL_STAGE_REFUSED" => Some(Self::Refused),
+            _ => None,
+        }
+    }
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

@@ -44,7 +44,6 @@ async fn in_sleeping_regions(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Resu
     ensure!(listed == "add '{\"by\":\"u32\"}' --character NAME_OR_ID\n", "{listed}");
 
     let records = async || desk.admin("operation list").await;
-    // An attempt that meets a change of owner leaves a further record, as unconfirmed.
     let done = |all: Value| all.as_array().into_iter().flatten().filter(|record| record["state"] == "done").count();
     cluster.until("both calls are recorded", async || Ok(done(records().await?) == 2)).await?;
     let records = records().await?;

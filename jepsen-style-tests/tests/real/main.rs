@@ -27,6 +27,7 @@ mod flood;
 mod full_disk;
 mod game_commands;
 mod health;
+mod history;
 mod instances;
 mod kept;
 mod kill_all;
@@ -320,6 +321,12 @@ const TESTS: &[Test] = &[
         Box::pin(website::run(scene))
     }),
     shared(Gate, "steam: sign-in, links, bans and limits, with a mock of Steam", |scene| Box::pin(steam::run(scene))),
+    shared(Gate, "history: a player's changes by any name, each in its true state", |scene| {
+        Box::pin(history::run(scene))
+    }),
+    alone(Soak, "history_kills: every grant has a record that ends true while nodes are killed", |scene| {
+        Box::pin(history::kills(scene))
+    }),
     shared(Gate, "audit_names: the audit log has no names", |scene| Box::pin(players::audit(scene))),
     shared(Gate, "rollback: erasures and bans outlast a restore", |scene| Box::pin(rollback::run(scene))),
     shared(Soak, "rollback_mutes: chat.mute outlasts a restore", |scene| Box::pin(rollback::chat_mutes(scene))),

@@ -95,7 +95,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     ensure!(found["components"] == json!({}) && found["goods"] == json!({}), "{found}");
     until_done(&restore("Eve", 3)).await?;
     ensure!(compare(2).await?["components"]["Skills"] == skills && coins(&cluster).await?["held"] == 50);
-    let audit = desk.admin("operation list").await?.to_string();
+    let audit = desk.admin("operation list --lookups --count 50").await?.to_string();
     ensure!(audit.contains(r#"on id:1 [\"Skills\"] from backup 3"#) && audit.contains("compare --id 1"), "{audit}");
 
     drop(session);

@@ -49,7 +49,7 @@ impl<S: Seams> NodeBackend<S> {
     async fn ask(&self, what: What) -> Result<OperateReply, Refusal> {
         let end = Instant::now() + TRY_FOR;
         loop {
-            let reply = self.operations.answer(OperateRequest { what: Some(what.clone()) }).await;
+            let reply = self.operations.answer_staff(OperateRequest { what: Some(what.clone()) }).await;
             match Code::from_u32(reply.code).unwrap_or(Code::Internal) {
                 Code::Ok => return Ok(reply),
                 Code::Unavailable if Instant::now() + PAUSE < end => sleep(PAUSE).await,

@@ -464,7 +464,7 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
 
     fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
         match self.operations() {
-            Some(operations) => Box::pin(async move { operations.answer(request).await }),
+            Some(operations) => Box::pin(async move { operations.answer_staff(request).await }),
             None => Box::pin(std::future::ready(operations::without_replicas())),
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! - `driver.rs` and `steps.rs` carry operations out, and `nodes.rs` adds and drains nodes;
 //! - `reports.rs` finds out how the regions are, and `load.rs` turns that into the balancer's input;
+//! - `audit.rs` lists the audit log, and settles the records of calls;
 //! - `cells.rs` collects pictures of layers for the console;
 //! - `placement.rs` moves the replicas of a placed world;
 //! - `pool.rs` creates regions for instances, and `groups.rs` adds vaults and service groups;
@@ -11,6 +12,7 @@
 //! - `upgrade.rs` gives the services and the regions the rules of a build;
 //! - `services.rs` reaches the service groups, and upgrades them.
 
+mod audit;
 mod cells;
 mod characters;
 mod driver;
@@ -34,13 +36,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use marchland_admin::Answer;
-use marchland_admin::operations::PAGE_MAX;
 use marchland_edge::Edge;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::operations_client::OperationsClient;
-use marchland_proto::cluster::{
-    CallAnswer, CharacterQuery, LookRequest, OperateReply, OperateRequest, OperationPage, RegionCall,
-};
+use marchland_proto::cluster::{CallAnswer, CharacterQuery, LookRequest, OperateReply, OperateRequest, RegionCall};
 use marchland_proto::codes::Code;
 use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::directory_entry::Body;
@@ -56,7 +55,6 @@ use marchland_types::{GroupId, NodeId, Tick, WorldId, point};
 
 pub(crate) use self::publish::CHUNK_BYTES as FILE_CHUNK_BYTES;
 pub(crate) use self::reports::RecentReports;
-use self::steps::Next;
 pub(crate) use self::switch::Refusals;
 use crate::clocks::NodeClock;
 use crate::game::library::Library;
@@ -103,6 +101,9 @@ pub(super) trait Operate: Send + Sync {
     /// Passes on what only the directory's leader, or a region's owner, can answer.
     fn answer(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
 
+    /// The same for a request that may have an audit record.
+    fn answer_staff(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
+
     /// Answers what another node has passed on.
     fn answer_here(&self, request: OperateRequest) -> Answer<'_, OperateReply>;
 
@@ -126,6 +127,7 @@ pub(super) struct Operations<S: Seams> {
     pub(super) recent: RecentReports,
     pub(super) library: Arc<Library>,
     pub(super) refusals: Refusals,
+    pub(super) audit_index: tokio::sync::Mutex<audit::AuditIndex>,
     pub(super) keyed: S::KeyedNode,
 }
 
@@ -158,6 +160,15 @@ impl<S: Seams> Operate for Operations<S> {
                 return Unanswered::Unavailable("the directory has no leader: see `health`".into()).into();
             };
             self.ask(leader.node(), request).await.unwrap_or_else(Into::into)
+        })
+    }
+
+    fn answer_staff(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
+        Box::pin(async move {
+            match self.fit_to_directory(request).await {
+                Some(request) => self.answer(request).await,
+                None => OperateReply::default(),
+            }
         })
     }
 
@@ -241,7 +252,7 @@ impl<S: Seams> Operations<S> {
             }
             What::Own(change) => reply.nodes.push(self.own_look(change).await?),
             What::Nodes(_) => reply.nodes = self.list_nodes().await,
-            What::List(page) => reply.operations = self.list(page).await?,
+            What::List(page) => return self.list(page).await,
             What::Look(look) => reply.world = Some(self.look(look).await?),
             What::Call(call) => reply.call = Some(self.call(call).await?),
             What::Reports(request) => reply.reports = self.own_reports(request).await,
@@ -326,21 +337,5 @@ impl<S: Seams> Operations<S> {
             Some(Code::Unavailable) => Err(Unanswered::Unavailable(answer.reason)),
             _ => Err(Unanswered::Refused(answer.reason)),
         }
-    }
-
-    async fn list(&self, page: OperationPage) -> Result<Vec<Operation>, Unanswered> {
-        let all = self.directory.view().operations().await?;
-        let mut found = Vec::new();
-        let up_to = page.up_to.unwrap_or(u64::MAX).min(all.last_id);
-        for id in self.directory.view().operation_ids(up_to, page.count.min(PAGE_MAX) as usize).await? {
-            let Some(mut operation) = self.directory.view().operation(id).await? else { continue };
-            if all.running.contains(&operation)
-                && let Next::Wait(note) = self.next(&operation, &all).await
-            {
-                operation.note = note;
-            }
-            found.push(operation);
-        }
-        Ok(found)
     }
 }

@@ -13,8 +13,8 @@ use marchland_admin::backup::{Manifest, Shelf};
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{
-    CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryOperations, Operation, OperationState, RecordPage,
-    Sanction, StoredAccount,
+    CallStage, CharacterOrder, DirectoryAccount, DirectoryCharacter, DirectoryOperations, Operation, OperationState,
+    RecordPage, Sanction, StoredAccount,
 };
 use marchland_router_core::Key;
 use marchland_storage::keyed::{KeyedNode, KeyedStore};
@@ -396,6 +396,12 @@ fn audited_between(shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyho
             order.key.clear();
             // The rules that an undone upgrade has replaced may be in force again, or still to come.
             order.replaced.clear();
+            if let Some(progress) = &mut order.progress
+                && matches!(progress.stage(), CallStage::Running | CallStage::Queued)
+            {
+                progress.set_stage(CallStage::Cancelled);
+                progress.probe = None;
+            }
             if matches!(operation.state(), OperationState::Preparing | OperationState::HandingOff) {
                 operation.set_state(OperationState::Cancelled);
             }

@@ -88,6 +88,9 @@ pub fn group_of(world: WorldId, groups: u32, service: u32, key: &str) -> GroupId
     GroupId::service(world, ServiceLayout::new(groups, 0).group_of(hash_of(service, key)))
 }
 
+/// The refusal of a queued call that was cancelled or confiscated before it ran.
+pub const CANCELLED: &str = "a game master has cancelled it";
+
 /// The key of [`OUTSIDE`] that remembers a call. The length keeps one actor from reaching another's keys.
 #[must_use]
 pub fn call_key(call: &OutsideCall) -> String {
@@ -98,7 +101,7 @@ pub fn call_key(call: &OutsideCall) -> String {
 #[must_use]
 pub fn hash_of_request(request: &ServiceRequest) -> u64 {
     match &request.what {
-        Some(What::Call(call)) => hash_of(OUTSIDE, &call_key(call)),
+        Some(What::Call(call) | What::Progress(call)) => hash_of(OUTSIDE, &call_key(call)),
         Some(What::Export(export)) => ServiceLayout::hash_in(export.group),
         Some(What::Events(_) | What::Webhook(_) | What::Save(_) | What::List(_)) | None => hash_of(EVENTS, ""),
     }

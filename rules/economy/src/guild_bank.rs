@@ -13,6 +13,8 @@ use crate::{Exchange, Way, catalogue, check_some, name_of, read_all, tradable};
 pub const LOTS_MAX: usize = 60;
 /// The entries of its log. The ledger has more.
 pub const LOG_MAX: usize = 50;
+/// The `by` of an entry for a confiscation. No character has this id.
+pub const GAME_MASTER: CharacterId = CharacterId(0);
 const SLOT: &str = "bank";
 
 /// Adds the routes `guild_bank.show`, `guild_bank.deposit`, `guild_bank.withdraw`, `guild_bank.set_rank` and
@@ -99,7 +101,7 @@ impl Plugin for GuildBank {
             .plugin(catalogue::plugin);
         app.plugin(guild_call::<Show>).plugin(guild_call::<ShowLog>).plugin(guild_call::<BankRank>);
         app.plugin(guild_call::<Deposit>).plugin(guild_call::<Withdraw>);
-        app.untracked_setting(OnGuildConfiscated(|cx, _| cx.tell(To::subscribers(), BankChanged)));
+        app.untracked_setting(OnGuildConfiscated(log_confiscation));
         app.rows::<BankRank>().rows::<BankLog>().event::<BankChanged>();
         app.route("guild_bank.show", |ctx, who, (): ()| Show.in_guild_of(ctx, who));
         app.route("guild_bank.log", |ctx, who, (): ()| ShowLog.in_guild_of(ctx, who));
@@ -132,7 +134,8 @@ impl GuildCall for ShowLog {
     fn run(self, cx: &mut ServiceCtx<'_>, _: GroupRank) -> Result<BankLog> {
         let BankLog { entries } = cx.row(())?.unwrap_or_default();
         let named = read_all(entries.into_iter().map(|entry| {
-            Ok(BankEntry { name: name_of(cx, entry.by)?, lot: cx.assets()?.current_lot(&entry.lot), ..entry })
+            let name = if entry.by == GAME_MASTER { "a game master".to_owned() } else { name_of(cx, entry.by)? };
+            Ok(BankEntry { name, lot: cx.assets()?.current_lot(&entry.lot), ..entry })
         }))?;
         Ok(BankLog { entries: crate::page(named, LOG_MAX).0 })
     }
@@ -155,7 +158,7 @@ impl GuildCall for Deposit {
         cx.transfer(Enclosed, SLOT, &goods, "guild bank")?;
         let all = cx.goods(SLOT)?;
         (all.lots.len() <= LOTS_MAX && all.encode().len() <= MESSAGE_MAX_BYTES - 512).or_refuse("the bank is full")?;
-        log(cx, &goods, true)?;
+        log(cx, cx.caller()?.id, &goods, true)?;
         Exchange::new(Way::GuildBank, goods, Goods::default()).report(cx, cx.caller()?.id)
     }
 }
@@ -168,7 +171,8 @@ impl GuildCall for Withdraw {
         let named = cx.assets()?.current(self.goods);
         let goods = check_rank(rank, lowest).and(Goods { lots }.select(&named))?;
         check_as_named(cx, &named, &goods)?;
-        cx.give(SLOT, cx.caller()?.id, &goods, "guild bank").and_then(|()| log(cx, &goods, false))?;
+        cx.give(SLOT, cx.caller()?.id, &goods, "guild bank")?;
+        log(cx, cx.caller()?.id, &goods, false)?;
         Exchange::new(Way::GuildBank, Goods::default(), goods).report(cx, cx.caller()?.id)
     }
 }
@@ -177,8 +181,13 @@ fn check_rank(rank: GroupRank, lowest: GroupRank) -> Result {
     (rank >= lowest).or_refuse("your rank does not allow this")
 }
 
-fn log(cx: &mut ServiceCtx<'_>, goods: &Goods, is_deposit: bool) -> Result {
-    let (time, by, BankLog { entries: older }) = (cx.now(), cx.caller()?.id, cx.row(())?.unwrap_or_default());
+fn log_confiscation(cx: &mut ServiceCtx<'_>, slot: &str) -> Result {
+    if slot == SLOT { log(cx, GAME_MASTER, &cx.confiscated_goods(), false) } else { Ok(()) }
+}
+
+fn log(cx: &mut ServiceCtx<'_>, by: CharacterId, goods: &Goods, is_deposit: bool) -> Result {
+    let time = cx.now();
+    let BankLog { entries: older } = cx.row(())?.unwrap_or_default();
     let new = goods.lots.iter().map(|lot| BankEntry { time, by, name: String::new(), is_deposit, lot: lot.brief() });
     cx.put_row((), &BankLog { entries: new.chain(older).take(LOG_MAX).collect() })?;
     cx.tell(To::subscribers(), BankChanged)

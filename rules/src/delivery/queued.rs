@@ -1,6 +1,7 @@
 //! Lets game masters list and cancel the commands that wait for an offline character.
 
 use marchland_region_core::Code;
+use marchland_region_core::service::CANCELLED;
 
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::mail::home::{Home, WINDOW};
@@ -68,19 +69,27 @@ fn list(cx: &mut ServiceCtx<'_>, home: &mut Home, QueuedList { from }: QueuedLis
 }
 
 fn cancel(cx: &mut ServiceCtx<'_>, home: &mut Home, QueuedCancel { id }: QueuedCancel) -> Result {
-    withdraw(cx, home, id, "a game master has cancelled it")?
+    withdraw(cx, home, id, CANCELLED)?
         .or_refuse(format!("no command {id} is waiting: it may have run, or been cancelled"))
 }
 
 /// Refuses a command to its caller. Returns whether it was still waiting.
 pub(crate) fn withdraw(cx: &mut ServiceCtx<'_>, home: &mut Home, id: u64, why: &'static str) -> Result<bool> {
-    let found = home.unread(cx, id)?.into_iter().find_map(|(number, letter)| {
-        let Content::Command { caller, .. } = letter.content else { return None };
-        (number == id).then_some((caller, letter.quota))
-    });
-    let Some((caller, quota)) = found else { return Ok(false) };
-    home.quotas.entry(quota).and_modify(|count| *count = count.saturating_sub(1));
-    cx.post_always(&outside::finished(&caller, Code::Refused, why.into(), Vec::new()));
+    let found = home.unread(cx, id)?.into_iter().find(|(number, _)| *number == id);
+    found.map_or(Ok(false), |(_, letter)| withdraw_letter(cx, home, id, &letter, why))
+}
+
+/// The same for an unread letter that was just read.
+pub(crate) fn withdraw_letter(
+    cx: &mut ServiceCtx<'_>,
+    home: &mut Home,
+    id: u64,
+    letter: &Letter,
+    why: &'static str,
+) -> Result<bool> {
+    let Content::Command { caller, .. } = &letter.content else { return Ok(false) };
+    home.quotas.entry(letter.quota).and_modify(|count| *count = count.saturating_sub(1));
+    cx.post_always(&outside::finished(caller, Code::Refused, why.into(), Vec::new()));
     cx.remove_row::<Letter>(id).map(|()| true)
 }
 

@@ -6,12 +6,13 @@ use super::depot::{Depot, Seize};
 use super::{Goods, Lot};
 use crate::delivery::to_service::Room;
 use crate::limits::AMOUNT_MAX;
-use crate::mail::Mail;
+use crate::mail::{Content, Letter, Mail};
 use crate::schema::Origin;
 use crate::stored::decode;
-use crate::{App, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, refuse};
+use crate::{App, Bytes, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, refuse};
 
 pub(crate) const CONFISCATE: &str = "goods.confiscate";
+const GRANT: &str = "goods.grant";
 const GRANT_ITEM: &str = "goods.grant_item";
 const REASON_MAX_BYTES: usize = 200;
 
@@ -57,14 +58,14 @@ struct GoodsTaken {
 }
 
 pub(super) fn register(app: &mut App) {
-    app.character_command("goods.grant", |ctx, who, GoodsGrant { asset, count, reason }| {
+    app.character_command(GRANT, |ctx, who, GoodsGrant { asset, count, reason }| {
         check_reason(&reason).and(ctx.check_ledger())?;
         let before = ctx.balance(who, &asset)?;
         ctx.grant_with_note(who, ctx.mintable((asset.as_str(), count))?, "granted", &reason)?;
         Ok(GoodsGranted { count, waiting: before + count - ctx.balance(who, &asset)? })
     });
     app.character_command(CONFISCATE, confiscate);
-    app.open_to(Staff::GameMaster, "goods.grant").open_to(Staff::GameMaster, CONFISCATE);
+    app.open_to(Staff::GameMaster, GRANT).open_to(Staff::GameMaster, CONFISCATE);
     app.extend(|app| {
         if !app.yields(GRANT_ITEM) {
             app.character_command(GRANT_ITEM, grant_item).open_to(Staff::GameMaster, GRANT_ITEM);
@@ -86,7 +87,7 @@ fn grant_item(ctx: &mut Ctx<'_>, who: Entity, GrantItem { asset, data, reason }:
 /// Refuses a mistaken command at once. For an offline character, nobody would see it fail later.
 pub(crate) fn check_early(rules: &crate::Rules, name: &str, request: &[u8]) -> Result {
     match (name, rules.assets()) {
-        ("goods.grant", Ok(assets)) => {
+        (GRANT, Ok(assets)) => {
             let GoodsGrant { asset, count, reason } = decode(request)?;
             assets.check_mintable(&asset)?;
             let is_too_many = assets.get(&asset)?.item_kind().is_some() && count > INVENTORY_MAX_ITEMS as u64;
@@ -106,6 +107,38 @@ pub(crate) fn check_early(rules: &crate::Rules, name: &str, request: &[u8]) -> R
             if has_no_row { Ok(()) } else { assets.get(&asset).map(drop) }
         }
         _ => Ok(()),
+    }
+}
+
+/// A grant that waits in a home.
+pub(super) struct QueuedGrant {
+    /// They are not minted yet.
+    pub(super) goods: Goods,
+    arguments: serde_json::Value,
+}
+
+impl QueuedGrant {
+    /// `None` for any other letter, and for a grant that cannot run.
+    pub(super) fn of(rules: &crate::Rules, letter: &Letter) -> Option<Self> {
+        let Content::Command { name, .. } = &letter.content else { return None };
+        let ty = &rules.app.commands.get(name.as_str())?.request;
+        if !ty.is::<GoodsGrant>() && !ty.is::<GrantItem>() {
+            return None;
+        }
+        let arguments = serde_json::from_slice(&letter.body).ok()?;
+        let request = ty.types().encode_json(ty.name, &arguments).ok()?;
+        let lot = if name == GRANT {
+            decode::<GoodsGrant>(&request).map(|grant| Lot::new(grant.asset, grant.count))
+        } else {
+            decode::<GrantItem>(&request).map(|grant| Lot::new(grant.asset, 1))
+        };
+        Some(Self { goods: lot.ok()?.into(), arguments })
+    }
+
+    /// The body of the same letter with fewer goods.
+    pub(super) fn with_count(mut self, count: u64) -> Bytes {
+        self.arguments["count"] = count.into();
+        self.arguments.to_string().into()
     }
 }
 

@@ -94,9 +94,11 @@ pub(super) fn register(app: &mut App) {
 
 /// The holder that a command names, or else the character in its key.
 pub(super) fn subject(cx: &ServiceCtx<'_>, holder: Option<String>) -> Result<String> {
-    let id = cx.key().strip_prefix("id:").and_then(|id| id.parse().ok()).map(CharacterId);
-    holder
-        .map_or_else(|| Ok(Party::Character { id: id.map_or_else(|| cx.named_character(), Ok)? }.holder(cx.rules)), Ok)
+    let Some(holder) = holder else { return Ok(Party::Character { id: cx.named_character()? }.holder(cx.rules)) };
+    if let Some(id) = holder.strip_prefix("character id:").and_then(|id| id.parse().ok()) {
+        cx.standing(CharacterId(id))?.or_refuse(format!("there is no character \"id:{id}\""))?;
+    }
+    Ok(holder)
 }
 
 fn statement(cx: &mut ServiceCtx<'_>, _: &mut Desk, request: LedgerStatement) -> Result<Forward<LedgerPage>> {
@@ -105,7 +107,8 @@ fn statement(cx: &mut ServiceCtx<'_>, _: &mut Desk, request: LedgerStatement) ->
 
 fn describe(cx: &ServiceCtx<'_>, line: &Line, subject: &str) -> Result<LedgerLine> {
     let [lost, gained] = line.ends().map(|end| i64::from(end.is_some_and(|it| it.holder(cx.rules) == subject)));
-    let [from_name, to_name] = [&line.from, &line.to].map(|party| party.name(cx));
+    let to = if line.is_revocation() { &Party::Nowhere } else { &line.to };
+    let [from_name, to_name] = [&line.from, to].map(|party| party.name(cx));
     let lot = Lot { asset: cx.assets()?.id_of(&line.lot.account()), ..line.lot.clone() };
     Ok(LedgerLine {
         time: line.time(),
@@ -113,7 +116,7 @@ fn describe(cx: &ServiceCtx<'_>, line: &Line, subject: &str) -> Result<LedgerLin
         change: (gained - lost) * i64::try_from(lot.count).unwrap_or(i64::MAX),
         item: lot.item.map(|item| item.to_string()),
         from: line.from.holder(cx.rules),
-        to: line.to.holder(cx.rules),
+        to: to.holder(cx.rules),
         stage: line.stage,
         cause: line.cause.clone(),
         note: line.note.clone(),

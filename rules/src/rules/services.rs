@@ -37,7 +37,9 @@ const TIMER_RETRY: Duration = Duration::from_secs(1);
 fn mail_of(job: &Job) -> Result<Mail> {
     let to = match job {
         Job::Message(body) | Job::Timer(_, body) => return crate::stored::decode(body),
-        Job::Request(ServiceRequest { what: Some(What::Call(call)) }) => Address::of::<Outside>(call_key(call)),
+        Job::Request(ServiceRequest { what: Some(What::Call(call) | What::Progress(call)) }) => {
+            Address::of::<Outside>(call_key(call))
+        }
         Job::Request(_) | Job::News(..) => Address::of::<Log>(""),
     };
     Ok(Mail::encoded(to, 0, Bytes::new()))
@@ -225,6 +227,7 @@ impl ServiceCtx<'_> {
         let result = self.guarded(|cx| match &request.what {
             _ if cx.conditions.is_abandoned => Err(Error::Hung),
             Some(What::Call(call)) => cx.with_state(|cx, state| outside::call(cx, state, call)),
+            Some(What::Progress(_)) => cx.with_state(|cx, state| outside::report(cx.rules, state)),
             Some(What::Export(request)) => export::page(cx, request),
             Some(What::List(_)) => Ok(outside::list(cx)),
             Some(What::Events(query)) => cx.with_state(|cx, log| events::read(cx, log, query)),

@@ -99,7 +99,7 @@ pub(crate) struct Line {
     pub(crate) by_engine: bool,
     /// Whether the lot has its item's data, which may be empty.
     pub(crate) has_data: bool,
-    /// It moves nothing, but names the offline character for which goods that were sent now wait.
+    /// It moves nothing, but names the offline character for which goods that were sent now wait, or is a revocation.
     pub(crate) is_pending: bool,
     /// `None` if its other fields decide that.
     pub(crate) class: Option<LineClass>,
@@ -125,6 +125,11 @@ impl Line {
 
     pub(crate) fn is_burn(&self) -> bool {
         self.to == Party::Nowhere
+    }
+
+    /// Goods that were only promised to a character will not be minted.
+    pub(crate) fn is_revocation(&self) -> bool {
+        self.is_pending && self.from == self.to
     }
 
     pub(crate) fn is_burn_outside(&self) -> bool {

@@ -228,6 +228,7 @@ impl State {
             | Key::Operations
             | Key::Operation(_)
             | Key::OperationKey(_)
+            | Key::Unsettled(_)
             | Key::Upkeep
             | Key::Publications
             | Key::File(..)

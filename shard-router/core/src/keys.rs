@@ -94,6 +94,8 @@ pub enum Key {
     File(u64, u32),
     /// Who had a name with this hash, or with this hash of a skeleton (`NameReservation`).
     Reserved(u64),
+    /// An operation that is a running or queued call: whether it is queued, as a `BoolValue`.
+    Unsettled(u64),
 }
 
 /// Bytes that are no key: rot, or a newer version's.
@@ -146,6 +148,7 @@ impl Key {
             Self::Publications => 38,
             Self::File(..) => 39,
             Self::Reserved(_) => 40,
+            Self::Unsettled(_) => 41,
         }
     }
 
@@ -183,9 +186,11 @@ impl Key {
             | Self::OperationKey(text)
             | Self::Handle(text) => out.put_slice(text.as_bytes()),
             Self::Request(digest) => out.put_slice(digest),
-            Self::RequestOrder(order) | Self::Undo(order) | Self::Operation(order) | Self::User(order) => {
-                out.put_u64(*order)
-            }
+            Self::RequestOrder(order)
+            | Self::Undo(order)
+            | Self::Operation(order)
+            | Self::User(order)
+            | Self::Unsettled(order) => out.put_u64(*order),
             Self::Doomed(due_ms, character) => {
                 out.put_u64(*due_ms);
                 out.put_u64(character.0);
@@ -259,6 +264,7 @@ impl Key {
             38 => Some(Self::Publications),
             39 => rest.split_at_checked(8).and_then(|(digest, index)| Some(Self::File(number(digest)?, short(index)?))),
             40 => number(rest).map(Self::Reserved),
+            41 => number(rest).map(Self::Unsettled),
             _ => None,
         };
         key.ok_or_else(bad)
@@ -327,6 +333,7 @@ mod tests {
             (Key::Publications, 38),
             (Key::File(1, 2), 39),
             (Key::Reserved(1), 40),
+            (Key::Unsettled(1), 41),
         ];
         for (key, ordinal) in all {
             assert_eq!(key.ordinal(), ordinal);
@@ -384,7 +391,7 @@ mod tests {
         #[test]
         fn bytes_are_a_key_in_one_spelling_or_refused(
             bytes in proptest::collection::vec(any::<u8>(), 0..24),
-            ordinal in 0u8..41,
+            ordinal in 0u8..42,
         ) {
             for bytes in [bytes.clone(), [&[ordinal][..], &bytes].concat()] {
                 if let Ok(key) = Key::decode(&bytes) {

@@ -59,7 +59,7 @@ pub use accounts::{
 pub use check::{Violation, check, check_realm, check_vault};
 pub use directory::{
     REQUESTS_KEPT, SEED_COUNT_MAX, SIGN_IN_CHANNEL_MESSAGES_MAX, SIGN_INS_PER_ENTRY_MAX, VAULTS_MAX, apply,
-    check_entry, encode_entry, skeleton_hashes,
+    check_entry, encode_entry, former_name_key, skeleton_hashes,
 };
 pub use group::inbox::SET_ASIDE_MAX;
 pub use group::plan::REPLICAS_MAX;

@@ -254,6 +254,9 @@ pub fn check_size(order: &OperationOrder) -> Result<(), Objection> {
         return Err(Objection::Replaced);
     }
     let is_bad = |text: &str| text.len() > ORDER_TEXT_MAX_BYTES || text.contains(char::is_control);
+    if order.progress.as_ref().is_some_and(|progress| is_bad(&progress.note)) {
+        return Err(Objection::Text("note"));
+    }
     let texts = [
         ("key", &order.key),
         ("operator's name", &order.actor),

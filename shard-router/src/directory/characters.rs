@@ -6,8 +6,9 @@ use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{
     CharacterOrder, DirectoryAccount, DirectoryAnswer, DirectoryCharacter, DirectoryUpkeep, Maintenance,
+    NameReservation,
 };
-use marchland_router_core::{Key, Name, excluding, fold, skeleton_hashes};
+use marchland_router_core::{Key, Name, excluding, fold, former_name_key, skeleton_hashes};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::CharacterId;
 use marchland_types::seam::Clock;
@@ -62,6 +63,10 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
                 let stored = self.stored_names.current(self.group(), records).await?;
                 let key = stored.find(&typed).map(|name| name.key).unwrap_or_default();
                 (Vec::from_iter(view.character_named(&key).await?.map(|found| found.character)), None)
+            }
+            Query::FormerName(typed) => {
+                let last = records.read::<NameReservation>(former_name_key(&fold(typed.trim()))).await?;
+                (Vec::from_iter(last.map(|last| last.character)), None)
             }
             Query::Search(text) => {
                 let named = records.search(&Key::Name(fold(&text)), SEARCH_MAX).await?.into_iter();

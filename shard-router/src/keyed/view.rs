@@ -117,6 +117,26 @@ impl<K: KeyedStore> DirectoryView<K> {
         Ok(ids)
     }
 
+    /// The first operations from an id on, oldest first.
+    pub async fn operations_from(&self, id: u64, count: usize) -> Result<Vec<Operation>, ReadError> {
+        let page = self.records.decoded_page::<Operation>(&Key::Operation(id), count).await?;
+        Ok(page.into_iter().map(|(_, operation)| operation).collect())
+    }
+
+    /// The ids of the calls that are running, and if wanted of the queued ones.
+    pub async fn unsettled(&self, with_queued: bool) -> Result<Vec<u64>, ReadError> {
+        let mut ids = Vec::new();
+        let take = |key: Key, is_queued: bool| {
+            if let Key::Unsettled(id) = key
+                && (with_queued || !is_queued)
+            {
+                ids.push(id);
+            }
+        };
+        self.records.each(&Key::Unsettled(0), take).await?;
+        Ok(ids)
+    }
+
     /// Whether an operation was ordered with this key.
     pub async fn knows_key(&self, key: &str) -> Result<bool, ReadError> {
         Ok(self.records.bytes(&Key::OperationKey(key.to_owned())).await?.is_some())

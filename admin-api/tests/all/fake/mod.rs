@@ -11,7 +11,7 @@ use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{
     CellPicture, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, ComponentHash, GroupStatus,
     InspectCode, InspectReply, MoveOwnerReply, OperateReply, OperateRequest, RegionLook, SeedCharactersReply,
-    SeedCharactersRequest, SkipEntryReply, StatusReply, TakeCutReply, WorldLook,
+    SeedCharactersRequest, ServiceReply, SkipEntryReply, StatusReply, TakeCutReply, WorldLook,
 };
 use marchland_proto::codes::Code;
 use marchland_proto::net::{ClusterSecurity, Listener, PeerIdentity, Role, TokioTransport, Transport, serve_cluster};
@@ -62,6 +62,9 @@ pub struct World {
     pub map_orders: u32,
     /// The audit log, the oldest first.
     pub operations: Vec<Operation>,
+    /// What the services answer, if they have a leader.
+    pub service: Option<ServiceReply>,
+    pub wall_ms: u64,
     /// The founders, as every node reports them.
     pub cards: Vec<NodeCard>,
     /// How far the region's owner lets its cut jump.
@@ -155,6 +158,8 @@ pub fn world() -> Arc<Mutex<World>> {
         takes: true,
         map_orders: 0,
         operations: Vec::new(),
+        service: None,
+        wall_ms: 0,
         cards: Vec::new(),
         cut_jump_max: u64::MAX,
     }))
@@ -224,6 +229,7 @@ impl AdminBackend for Node {
             node: self.number,
             version: "0.1.0".into(),
             cards: world.cards.clone(),
+            wall_ms: world.wall_ms,
             ready: is_served(&self.findings),
             groups: [directory, status.clone()].into_iter().chain(more(&status)).collect(),
             ..StatusReply::default()
@@ -387,7 +393,7 @@ impl AdminBackend for Node {
 
     /// Unlike a directory, it ignores keys: every order begins an operation.
     fn operate(&self, request: OperateRequest) -> Answer<'_, OperateReply> {
-        let World { operations: all, map, owner, leaderless, .. } = &mut *self.world.lock().unwrap();
+        let World { operations: all, map, owner, leaderless, service, .. } = &mut *self.world.lock().unwrap();
         if *leaderless > 0 {
             *leaderless -= 1;
             return Box::pin(async { OperateReply { code: Code::Unavailable as u32, ..OperateReply::default() } });
@@ -395,6 +401,7 @@ impl AdminBackend for Node {
         let region = |ground: &Neighbour| RegionLook { ground: Some(*ground), owner: *owner, ..RegionLook::default() };
         let world = matches!(request.what, Some(What::Look(_)))
             .then(|| WorldLook { regions: map.iter().map(region).collect(), ..WorldLook::default() });
+        let service = if let Some(What::Service(_)) = request.what { service.clone() } else { None };
         let cells = match &request.what {
             // It begins at the west edge of the area.
             Some(What::Cells(query)) => Some(CellPicture {
@@ -414,7 +421,7 @@ impl AdminBackend for Node {
             Some(What::List(_)) => all.iter().rev().cloned().collect(),
             _ => Vec::new(),
         };
-        Box::pin(async move { OperateReply { operations, world, cells, ..OperateReply::default() } })
+        Box::pin(async move { OperateReply { operations, world, cells, service, ..OperateReply::default() } })
     }
 
     fn tickets(&self) -> &Tickets {

@@ -77,6 +77,7 @@ impl<S: Seams> Kind for Directories<S> {
             recent: RecentReports::default(),
             library: self.0.library.clone(),
             refusals: Refusals::default(),
+            audit_index: Default::default(),
             keyed: keyed.clone(),
         });
         if self.0.library.is_publishable() {
@@ -157,6 +158,7 @@ impl<S: Seams> Replica<S> {
         if context.library.current().can_resize {
             tasks.spawn(context.once_open(context.until_stop(operations.clone().keep_covered())));
         }
+        tasks.spawn(context.once_open(context.until_stop(operations.clone().settle_calls(context.admin.clone()))));
         let upgrades = operations.clone().run_upgrades(context.admin.clone(), directory.operations_changed());
         tasks.spawn(context.once_open(context.until_stop(upgrades)));
         tasks.spawn(context.once_open(context.until_stop(operations.run(directory.operations_changed()))));

@@ -1,6 +1,7 @@
 //! Game masters find, follow and confiscate goods.
 
 use marchland::goods::{Custody, Enclosed};
+use marchland_economy::guild_bank::{BankLog, GAME_MASTER};
 use marchland_economy::market::{MarketBrowse, MarketPage, MarketSell, MarketWares};
 use serde_json::Value;
 
@@ -200,6 +201,59 @@ fn a_waiting_grant_is_cancelled_and_a_deleted_character_gets_none() {
     assert_eq!((has(&mut world, ada), world.kept()), ([420, 0], vec![]));
 }
 
+/// The cause, count, change, receiver and note of each line, newest first.
+fn statement(world: &mut TestWorld, name: &str) -> Vec<Value> {
+    settle(world);
+    let page = world.service_command("ledger.statement", name, json!({})).unwrap();
+    let brief = |it: &Value| json!([it["cause"], it["count"], it["change"], it["to"], it["note"]]);
+    page["lines"].as_array().unwrap().iter().map(brief).collect()
+}
+
+#[test]
+fn queued_grants_are_listed_and_confiscated_in_part_or_in_full() {
+    let (mut world, ada, _) = start();
+    let grant = |world: &mut TestWorld, count: u64| {
+        let order = json!({ "asset": "gold", "count": count, "reason": "shop" });
+        world.website_command("goods.grant", "Ada", order, &count.to_string())
+    };
+    world.leave(ada);
+    assert_eq!([500, 30].map(|count| grant(&mut world, count)), [Ok(None), Ok(None)]);
+    let places = ["100 carried", "30 granted at the next sign-in", "500 granted at the next sign-in"];
+    assert_places(&mut world, "Ada", "gold", &places);
+
+    let taken = confiscate(&mut world, "Ada", "gold", Some(510)).unwrap();
+    assert_eq!([&taken["total"], &taken["revoked"]], [0, 510]);
+    refused(grant(&mut world, 500), "cancelled");
+    let lines = statement(&mut world, "Ada");
+    for count in [500, 10] {
+        assert!(lines.contains(&json!(["revoked", count, 0, "nowhere", "cheating"])), "{lines:?}");
+    }
+    world.join("Ada");
+    settle(&mut world);
+    assert_eq!(grant(&mut world, 30).unwrap().unwrap()["count"], 20);
+
+    world.leave(ada);
+    assert_eq!(grant(&mut world, 7), Ok(None));
+    let taken = confiscate(&mut world, "Ada", "gold", None).unwrap();
+    assert_eq!([&taken["total"], &taken["revoked"]], [120, 7]);
+    world.join("Ada");
+    assert_eq!((has(&mut world, ada)[0], world.kept()), (0, vec![]));
+    let supply = world.supply("gold");
+    assert_eq!((supply.minted["granted"], supply.burned.get("revoked")), (20, None));
+}
+
+#[test]
+fn an_unknown_id_has_no_statement_but_an_erased_character_keeps_its_own() {
+    let (mut world, ada, _) = start();
+    let id = format!("id:{}", world.character_id(ada));
+    for command in ["ledger.statement", "ledger.trail", "goods.owned"] {
+        refused(world.service_command(command, "id:999", json!({})), "there is no character");
+    }
+    refused(world.service_command("ledger.statement", "", json!({ "holder": "character id:999" })), "no character");
+    world.erase(ada);
+    assert!(!statement(&mut world, &id).is_empty());
+}
+
 #[test]
 fn a_failing_hook_does_not_block_later_searches() {
     let (mut world, ..) = start_with(|app| {
@@ -220,6 +274,7 @@ fn what_the_games_letters_promise_is_listed_and_revoked_even_after_they_expire()
     assert_places(&mut world, "Ada", "gem", &["905 mailbox of Ada (promised)"]);
     let taken = confiscate(&mut world, "Ada", "gem", Some(902)).unwrap();
     assert_eq!([&taken["total"], &taken["revoked"]], [0, 902]);
+    assert_eq!(statement(&mut world, "Ada")[0], json!(["revoked", 902, 0, "nowhere", "cheating"]));
     world.join("Ada");
     settle(&mut world);
     assert_places(&mut world, "Ada", "gem", &["3 carried"]);
@@ -235,4 +290,6 @@ fn a_place_from_the_trail_can_be_seized_but_not_under_an_unknown_name() {
     let order = json!({ "place": trail["receivers"][0]["place"], "asset": "wood", "reason": "cheating" });
     refused(world.service_command("goods.seize", "Nobody", order.clone()), "no character");
     assert_eq!(world.service_command("goods.seize", "Ada", order).unwrap()["total"], 3);
+    let entry = world.call::<BankLog>(ada, "guild_bank.log", ()).unwrap().entries.remove(0);
+    assert_eq!((entry.by, &*entry.name, entry.is_deposit, entry.lot), (GAME_MASTER, "a game master", false, wood(3)));
 }

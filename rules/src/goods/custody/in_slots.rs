@@ -141,7 +141,8 @@ impl ServiceCtx<'_> {
             && slot == PROMISED
             && !taken.is_empty()
         {
-            search.note_revoked(total(&taken));
+            let owner = self.key_character()?;
+            search.note_revoked(self, owner, &taken);
             (custodian.revoke)(self, taken)?;
         } else if !taken.is_empty() && (place.is_own || search.is_one_place) {
             self.burn(slot.as_str(), &taken, CAUSE)?;
@@ -151,6 +152,15 @@ impl ServiceCtx<'_> {
         }
         search.go_on(self);
         Ok(())
+    }
+
+    /// For Marchland's own plugins: the goods that were just burned, in a call of `Custody::confiscated`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn confiscated_goods(&self) -> Goods {
+        Goods {
+            lots: self.moves.lines.iter().filter(|line| line.cause == CAUSE).map(|line| line.lot.clone()).collect(),
+        }
     }
 
     /// Continues a search after that has failed.

@@ -16,7 +16,7 @@ use crate::goods::{Assets, Binding, Goods, Lot};
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::mail::home::Home;
 use crate::mail::{Address, Draft, Mail, ReplyTo};
-use crate::shipment::Party;
+use crate::shipment::{Line, Party, Shipment, Stage};
 use crate::stored::decode;
 use crate::{App, Bytes, CharacterId, Forward, Message, OrRefuse, Result, ServiceCtx, Staff, refuse};
 
@@ -231,7 +231,11 @@ impl Search {
         goods.clone().take_available(&mut wanted).unwrap_or_default()
     }
 
-    pub(super) fn note_revoked(&mut self, count: u64) {
+    /// Counts goods that were only promised to a character, and writes their lines. The supply does not change.
+    pub(super) fn note_revoked(&mut self, cx: &mut ServiceCtx<'_>, id: CharacterId, goods: &Goods) {
+        let (count, holder) = (total(goods), Party::Character { id });
+        let lines = Shipment::new(goods.clone(), holder.clone(), 0).lines(Stage::Direct, &holder, "revoked", cx.now());
+        cx.moves.lines.extend(lines.into_iter().map(|line| Line { is_pending: true, note: self.note.clone(), ..line }));
         self.wanted.iter_mut().for_each(|wanted| wanted.count = wanted.count.saturating_sub(count));
         self.seized.total.get_or_insert(0);
         self.seized.revoked += count;

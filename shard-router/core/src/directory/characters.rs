@@ -15,7 +15,7 @@ use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::{
     Admit, CharacterName, CharacterNews, CharacterOrder, Directive, DirectoryAccount, DirectoryAnswer,
-    DirectoryCharacter, GameMessage, Sanction, SignInAnswer,
+    DirectoryCharacter, GameMessage, Rename, Sanction, SignInAnswer,
 };
 use marchland_types::limits::{CHARACTER_NEWS_CODE, NAME_MAX_BYTES};
 use marchland_types::names::FOLDED_NAME_MAX_BYTES;
@@ -23,7 +23,7 @@ use marchland_types::{CharacterId, GroupId, planted};
 use prost::Message;
 
 use super::sign_in::{SIGN_IN_CHANNEL_MESSAGES_MAX, answer, decided};
-use super::{directive, names, place, sanctions};
+use super::{directive, names, operation, place, sanctions};
 use crate::accounts::{CHARACTERS_PER_ACCOUNT_MAX, check_account, excluding, in_force, slots_of};
 use crate::group::post::post;
 use crate::group::{Abort, ApplyFault, refuse};
@@ -37,7 +37,7 @@ use crate::txn::Txn;
 const NAME_LOCK_MS: u64 = 30 * DAY_MS;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
-pub(super) fn handle(txn: &mut Txn<'_>, order: CharacterOrder) -> Result<DirectoryAnswer, Abort> {
+pub(super) fn handle(txn: &mut Txn<'_>, mut order: CharacterOrder) -> Result<DirectoryAnswer, Abort> {
     let digest = order_digest(&order);
     // Errands are repeated on purpose, so their answers are not kept.
     let is_errand = matches!(order.what, Some(What::Errand(_)));
@@ -45,7 +45,11 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: CharacterOrder) -> Result<Directo
         return Ok(answer(kept.answer.unwrap_or_default(), kept.reason));
     }
     let Some(map) = txn.map()? else { return refuse(Code::Unavailable, "the world has not begun") };
+    let record = order.record.take();
     let character = carry_out(txn, &map, order)?;
+    if let Some(record) = record {
+        operation::order(txn, record)?;
+    }
     if is_errand {
         return Ok(DirectoryAnswer::default());
     }
@@ -54,7 +58,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: CharacterOrder) -> Result<Directo
 
 /// Returns the character that the order is about, or 0.
 fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Result<u64, Abort> {
-    let CharacterOrder { account: owner, character: id, slots, by_player, what, .. } = order;
+    let CharacterOrder { account: owner, character: id, slots, by_player, keeps_names, what, .. } = order;
     let Some(what) = what else { return refuse(Code::Malformed, "the order names no change") };
     if !matches!(
         what,
@@ -78,7 +82,7 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
             names::check_unreserved(txn, &name, &account)?;
             create(txn, map, (&owner, slots), name)?
         }
-        What::Rename(name) => rename(txn, owned(txn)?, name, by_player)?,
+        What::Rename(name) => rename(txn, owned(txn)?, name, by_player, keeps_names)?,
         What::Delete(grace_ms) => delete(txn, owned(txn)?, grace_ms)?,
         What::Undelete(_) => undelete(txn, owned(txn)?, slots)?,
         What::EraseDue(_) => match owned(txn)? {
@@ -283,6 +287,7 @@ fn rename(
     mut old: DirectoryCharacter,
     new: CharacterName,
     by_player: bool,
+    keeps_names: bool,
 ) -> Result<DirectoryCharacter, Abort> {
     check_free(txn, &new, old.character)?;
     if old.name == new.name {
@@ -304,7 +309,8 @@ fn rename(
         if by_player && new.folded_name != old.folded_name {
             names::check_unreserved(txn, &new, &account)?;
         }
-        names::retire(txn, &mut account, &old, &new, !by_player)?;
+        let rename = keeps_names.then(|| Rename { from: old.name.clone(), to: new.name.clone(), at_ms: now_ms });
+        names::retire(txn, &mut account, &old, &new, !by_player, rename)?;
         put_account(txn, &old.account, &account);
         names::index(txn, &mut old, new.skeletons)?;
         news.old_name = old_name;
@@ -361,6 +367,7 @@ fn erase(
     account.deleted.retain(|other| *other != id);
     account.former_names.iter().filter(|it| it.character == id).try_for_each(|it| names::release(txn, it))?;
     account.former_names.retain(|former| former.is_forbidden || former.character != id);
+    account.former_names.iter_mut().filter(|it| it.character == id).for_each(|forbidden| forbidden.rename = None);
     names::index(txn, &mut old, Vec::new())?;
     put_account(txn, &old.account, &account);
     txn.remove(&Key::Name(old.folded_name));

@@ -30,7 +30,7 @@ use crate::txn::{Read, Sender, Txn};
 
 pub use genesis::VAULTS_MAX;
 pub(crate) use genesis::WORLD_NAME_MAX_BYTES;
-pub use names::skeleton_hashes;
+pub use names::{former_name_key, skeleton_hashes};
 pub use seed::SEED_COUNT_MAX;
 pub(crate) use seed::check_count;
 pub use sign_in::{REQUESTS_KEPT, SIGN_IN_CHANNEL_MESSAGES_MAX, SIGN_INS_PER_ENTRY_MAX};

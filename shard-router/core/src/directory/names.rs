@@ -1,10 +1,10 @@
 //! Keeps a new name from looking like an existing one, and looks after former names.
 //!
-//! The proposer computes the skeletons, so that no replica's Unicode tables matter. Only hashes are stored.
+//! The proposer computes the skeletons, so that no replica's Unicode tables matter. Only hashes are compared.
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{
-    CharacterName, DirectoryAccount, DirectoryCharacter, DirectoryUpkeep, FormerName, NameReservation,
+    CharacterName, DirectoryAccount, DirectoryCharacter, DirectoryUpkeep, FormerName, NameReservation, Rename,
 };
 use marchland_types::names::skeletons;
 use marchland_types::planted;
@@ -67,6 +67,12 @@ pub(super) fn resembles(former: &FormerName, name: &CharacterName) -> bool {
     hashes(&name.folded_name, &name.skeletons).iter().any(|hash| former.hashes.contains(hash))
 }
 
+/// The record that names the character that has given up a name last. It outlasts the reservation.
+#[must_use]
+pub fn former_name_key(folded_name: &str) -> Key {
+    Key::Reserved(hash(folded_name))
+}
+
 pub(super) fn reservation_keys(folded_name: &str, skeletons: &[u64]) -> impl Iterator<Item = Key> + use<> {
     hashes(folded_name, skeletons).into_iter().map(Key::Reserved)
 }
@@ -105,6 +111,7 @@ pub(super) fn retire(
     old: &DirectoryCharacter,
     new: &CharacterName,
     is_forbidden: bool,
+    rename: Option<Rename>,
 ) -> Result<(), Abort> {
     let all = &mut account.former_names;
     // Only a game master can give a forbidden name back.
@@ -112,7 +119,12 @@ pub(super) fn retire(
     if all.len() >= FORMER_NAMES_MAX {
         forgotten.push(all.remove(all.iter().position(|former| !former.is_forbidden).unwrap_or(0)));
     }
-    all.push(FormerName { character: old.character, hashes: hashes(&old.folded_name, &old.skeletons), is_forbidden });
+    all.push(FormerName {
+        character: old.character,
+        hashes: hashes(&old.folded_name, &old.skeletons),
+        is_forbidden,
+        rename,
+    });
     if txn.message::<DirectoryUpkeep>(&Key::Upkeep)?.is_some_and(|upkeep| upkeep.reserves_names) {
         for mut former in forgotten {
             // The character may have had the name again since.

@@ -7,6 +7,7 @@
 //!
 //! The map changes in one entry, so nothing is ever rolled back. Orders and steps may be committed twice.
 
+mod calls;
 mod groups;
 pub(super) mod growth;
 pub(super) mod placement;
@@ -20,8 +21,9 @@ use marchland_proto::storage::channel_message::Body;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::operation_step::Step;
 use marchland_proto::storage::{
-    BalancerChange, DirectoryAnswer, DirectoryGenesis, DirectoryOperations, GroupPlan, MapChange, Neighbour, NewRegion,
-    Operation, OperationOrder, OperationState, OperationStep, RegionMerge, RegionMove, RegionSplit, Roster, RosterNode,
+    BalancerChange, CallStage, DirectoryAnswer, DirectoryGenesis, DirectoryOperations, GroupPlan, MapChange, Neighbour,
+    NewRegion, Operation, OperationOrder, OperationState, OperationStep, RegionMerge, RegionMove, RegionSplit, Roster,
+    RosterNode,
 };
 use marchland_types::limits::CHANNEL_MESSAGES_MAX;
 use marchland_types::{GroupId, MapEpoch, RegionId, ReplicaId, WorldId, planted};
@@ -82,7 +84,13 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
         if known.as_ref().and_then(change_of).map(gist) != order.change.map(gist) {
             return Err(refused(format!("this key was used for another order, operation {id}: choose a new one")));
         }
-        return answer(known);
+        return answer(match (known, order.progress) {
+            (Some(known), Some(progress)) => calls::update(txn, known, progress),
+            (known, _) => known,
+        });
+    }
+    if order.progress.as_ref().is_some_and(|progress| progress.stage() == CallStage::Refused) {
+        return answer(None);
     }
     let mut desk = Desk::open(txn)?;
     desk.all.version = desk.all.version.max(order.version);
@@ -103,7 +111,10 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
             end(&mut operation, OperationState::Done, String::new());
         }
         Some(Change::Balancer(wanted)) => end(&mut operation, OperationState::Done, desk.set_balancer(wanted)),
-        Some(Change::Direct(_)) => end(&mut operation, OperationState::Done, String::new()),
+        Some(Change::Direct(_)) => {
+            end(&mut operation, OperationState::Done, String::new());
+            calls::track(desk.txn, &operation);
+        }
         Some(Change::Nodes(wanted)) => {
             let known = take_known(&mut operation);
             desk.all.roster = Some(roster::begin(desk.all.roster.as_ref(), &known, wanted).map_err(refused)?);
@@ -278,6 +289,7 @@ impl<'t, 'a> Desk<'t, 'a> {
             if !is_due(&old) {
                 return Ok(false);
             }
+            calls::untrack(self.txn, &old);
             self.txn.remove(&Key::Operation(id));
             self.txn.remove(&Key::OperationKey(old.order.unwrap_or_default().key));
         }

@@ -1,5 +1,8 @@
 use marchland_proto::storage::directory_entry::Body as Entry;
-use marchland_proto::storage::{ChannelMessage, EndLogin, IndexedName, Maintenance, Moved, SignInOrder, UpkeepOrder};
+use marchland_proto::storage::operation_order::Change;
+use marchland_proto::storage::{
+    ChannelMessage, DirectChange, EndLogin, IndexedName, Maintenance, Moved, OperationOrder, SignInOrder, UpkeepOrder,
+};
 use marchland_types::names::Name;
 use proptest::prelude::*;
 
@@ -26,7 +29,8 @@ fn order(directory: &mut Directory, account: &str, character: u64, what: What) -
 
 fn order_by(directory: &mut Directory, by_player: bool, (account, character): (&str, u64), what: What) -> Code {
     let (request_id, account, what) = (directory.index, account.to_owned(), Some(what));
-    let order = CharacterOrder { request_id, account, character, slots: 2, by_player, what };
+    let order =
+        CharacterOrder { request_id, account, character, slots: 2, by_player, what, keeps_names: true, record: None };
     let code = directory.apply(Entry::Characters(order)).code;
     directory.check();
     Code::from_u32(code).unwrap()
@@ -53,6 +57,39 @@ fn a_deleted_character_keeps_its_name_and_frees_its_slot_until_it_is_erased() {
     assert_eq!(order(directory, "a", 1, What::EraseDue(true)), Code::Ok);
     assert_eq!(order(directory, "b", 0, What::Create(named("ADA"))), Code::Ok);
     assert_eq!((directory.character(1).name.as_str(), directory.character(4).name.as_str()), ("", "ADA"));
+}
+
+#[test]
+fn an_audit_record_is_stored_only_with_its_change() {
+    let directory = &mut Directory::begun(1);
+    order(directory, "a", 0, What::Create(named("Ada")));
+    for (account, is_recorded) in [("b", false), ("a", true)] {
+        let change = Some(Change::Direct(DirectChange::default()));
+        directory.apply(Entry::Characters(CharacterOrder {
+            account: account.into(),
+            character: 1,
+            what: Some(What::Kick("bye".into())),
+            record: Some(OperationOrder { change, ..OperationOrder::default() }),
+            ..CharacterOrder::default()
+        }));
+        assert_eq!(directory.records.contains_key(&Key::Operation(1).encode()), is_recorded);
+    }
+}
+
+#[test]
+fn an_erasure_removes_the_names_of_renames_even_from_an_account_that_remains() {
+    let directory = &mut Directory::begun(1);
+    directory.apply(Entry::Upkeep(UpkeepOrder { reserves_names: true, ..UpkeepOrder::default() }));
+    order(directory, "a", 0, What::Create(named("Vile")));
+    order(directory, "a", 1, What::Rename(named("Good")));
+    let has = |directory: &Directory, name: &str| {
+        directory.records[&Key::Account("a".into()).encode()].windows(name.len()).any(|it| it == name.as_bytes())
+    };
+    assert!(has(directory, "Vile") && directory.records.contains_key(&names::former_name_key("vile").encode()));
+    order(directory, "a", 1, What::Delete(0));
+    assert_eq!(order(directory, "a", 1, What::EraseDue(true)), Code::Ok);
+    assert!(!has(directory, "Vile") && !has(directory, "Good"));
+    assert!(!directory.records.contains_key(&names::former_name_key("vile").encode()));
 }
 
 #[test]

@@ -4,8 +4,8 @@ use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::directory_entry::Body as Entry;
 use marchland_proto::storage::region_split::Line;
 use marchland_proto::storage::{
-    DirectChange, FileChunk, FileChunks, GameVersion, NodeChange, NodeState, Publications, Publish, RegionSplit,
-    RegionUpgraded, RosterNode, Upgrade, UpkeepOrder,
+    CallProgress, DirectChange, FileChunk, FileChunks, GameVersion, NodeChange, NodeState, Publications, Publish,
+    RegionSplit, RegionUpgraded, RosterNode, Upgrade, UpkeepOrder,
 };
 use marchland_types::limits::GROUNDS_RECORDED_MAX;
 use proptest::prelude::*;
@@ -58,6 +58,42 @@ impl Directory {
             panic!("no map")
         };
         change.map.iter().map(|ground| ground.region).collect()
+    }
+}
+
+#[test]
+fn the_record_of_a_call_ends_in_its_true_stage_whatever_the_order_of_reports() {
+    use CallStage::{Cancelled, Done, Failed, Queued, Refused, Running};
+    let cases: [(&[CallStage], Option<CallStage>); 8] = [
+        (&[Running, Queued, Running, Refused], Some(Queued)),
+        (&[Running, Queued, Done, Queued, Running, Failed], Some(Done)),
+        (&[Queued, Cancelled, Running, Queued], Some(Cancelled)),
+        (&[Running, Failed, Running], Some(Failed)),
+        (&[Running, Failed, Done], Some(Done)),
+        (&[Running, Refused], None),
+        (&[Refused], None),
+        (&[Running, Refused, Running], Some(Running)),
+    ];
+    for (reports, expected) in cases {
+        let mut directory = begun();
+        for stage in reports {
+            directory.apply(Entry::Operation(OperationOrder {
+                key: "call".into(),
+                change: Some(Change::Direct(DirectChange { what: Some(What::Call(7)) })),
+                progress: Some(CallProgress { stage: (*stage).into(), ..CallProgress::default() }),
+                ..OperationOrder::default()
+            }));
+        }
+        let (mut stages, mut unsettled) = (Vec::new(), Vec::new());
+        for key in directory.records.keys().map(|key| Key::decode(key).unwrap()) {
+            if let Key::Operation(_) = key {
+                stages.push(directory.read::<Operation>(key).order.unwrap().progress.unwrap().stage());
+            } else if let Key::Unsettled(_) = key {
+                unsettled.push(if directory.read(key) { Queued } else { Running });
+            }
+        }
+        assert_eq!(stages, Vec::from_iter(expected), "{reports:?}");
+        assert_eq!(unsettled, Vec::from_iter(expected.filter(|it| [Running, Queued].contains(it))), "{reports:?}");
     }
 }
 
