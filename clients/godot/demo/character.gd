@@ -73,6 +73,10 @@ static func thin_out_names(nodes: Array[Node], player: DemoCharacter) -> void:
 
 ## Shows a speech bubble for a few seconds.
 func say(text: String) -> void:
-	DemoHud.fit(_text, text, BUBBLE_WIDTH)
+	DemoHud.fit(_text, MarchlandUi.plain(text), BUBBLE_WIDTH)
 	_bubble.show()
 	_timer.start()
+
+
+func hide_bubble() -> void:
+	_bubble.hide()

@@ -42,6 +42,8 @@ func toggle() -> void:
 		_has_claimed = true
 		# It is refused if the character got its kit in an earlier session.
 		FrontierGame.kit_claim(goods.client)
+	if _hud.people.visible:
+		_hud.toggle_people()
 	_arrange()
 	open()
 

@@ -1,15 +1,16 @@
 class_name DemoHud
 extends Control
 ## The bag, the chat, the buttons and the messages, arranged for the size of the window.
+##
+## It lasts for one session, as do its children, so the next player sees nothing of this one.
 
 signal gather_pressed
 signal pick_up_pressed
 signal drop_pressed(item: Frontier.Item)
 signal said(text: String)
-signal line_pressed(line: FrontierGame.ChatLine)
 
-const LINES_MAX := 5
-const LINES_ON_PHONES := 2
+const ROWS := 5
+const ROWS_ON_PHONES := 2
 const NOTICE_S := 2.5
 ## A window that is narrower or lower than this gets a phone's layout.
 const ROOMY := Vector2(640, 480)
@@ -18,14 +19,12 @@ const CORNER := Vector2(245, 300)
 const PEOPLE_SIZE := Vector2(380, 340)
 
 var _servers: DemoServers
-# The log's texts, and for each the player's line that it shows, or null.
-var _texts: Array[String] = []
-var _sources: Array[FrontierGame.ChatLine] = []
+var _drop_question: MarchlandQuestion
 
 @onready var people: DemoPeople = %People
+@onready var lines: DemoLog = %Clip
 @onready var _people_toggle: Button = %PeopleToggle
 @onready var _items: GridContainer = %Items
-@onready var _lines: Label = %Lines
 @onready var _say: LineEdit = %Say
 @onready var _notice: Label = %Notice
 @onready var _banner: PanelContainer = %Banner
@@ -44,11 +43,15 @@ func _ready() -> void:
 	for layer: Control in [%Regions, %Legend]:
 		_borders.toggled.connect(layer.set_visible)
 	_people_toggle.toggled.connect(_on_people_toggled)
+	people.dismissed.connect(toggle_people)
 	_say.text_submitted.connect(_on_said)
+	_say.editing_toggled.connect(_on_editing_toggled)
+	_say.gui_input.connect(_on_say_input)
 	_notice_timer.timeout.connect(_notice.hide)
 	_banner_timer.timeout.connect(_banner.hide)
-	_lines.resized.connect(_arrange, CONNECT_DEFERRED)
-	_lines.gui_input.connect(_on_lines_input)
+	_drop_question = MarchlandQuestion.new()
+	%Inventory.add_child(_drop_question)
+	add_child(MarchlandPressGuard.new())
 	resized.connect(_arrange)
 	_arrange()
 
@@ -86,21 +89,19 @@ func offer_borders(is_offered: bool) -> void:
 	_borders.button_pressed = _borders.button_pressed and is_offered
 
 
-## Shows or hides the button that opens [member people].
-func offer_people(is_offered: bool) -> void:
-	_people_toggle.visible = is_offered
-	_people_toggle.button_pressed = _people_toggle.button_pressed and is_offered
+## Shows the button that opens [member people].
+func offer_people() -> void:
+	_people_toggle.show()
 
 
 func toggle_people() -> void:
 	_people_toggle.button_pressed = _people_toggle.visible and not _people_toggle.button_pressed
 
 
-## Shows one button for each kind of item. A press drops one item.
+## Shows one button for each kind of item. A press offers to drop one item.
 func show_items(items: Array[Frontier.Item]) -> void:
-	for child in _items.get_children():
-		_items.remove_child(child)
-		child.queue_free()
+	var restore_focus := MarchlandUi.remember_focus(_items)
+	MarchlandUi.fill(_items, [])
 	for kind in DemoOre.NAMES.size():
 		var stack := items.filter(
 			func(item: Frontier.Item) -> bool:
@@ -113,31 +114,31 @@ func show_items(items: Array[Frontier.Item]) -> void:
 	var empty: Label = %Empty
 	empty.visible = items.is_empty()
 	_items.visible = not items.is_empty()
+	restore_focus.call()
 
 
-func add_line(line: String, source: FrontierGame.ChatLine = null) -> void:
-	print(line)
-	_texts.append(line)
-	_sources.append(source)
-	if _texts.size() > LINES_MAX:
-		_texts.pop_front()
-		_sources.pop_front()
-	_lines.text = "\n".join(_texts)
+func focus_items() -> void:
+	if _items.is_visible_in_tree():
+		var first: Button = _items.get_child(0)
+		first.grab_focus()
 
 
-func remove_line(removed: FrontierGame.SocialLineRemoved) -> void:
-	var key := [removed.channel, removed.to, removed.number]
-	for at in range(_sources.size() - 1, -1, -1):
-		var line := _sources[at]
-		if line != null and [line.channel, line.to, line.number] == key:
-			_texts.remove_at(at)
-			_sources.remove_at(at)
-	_lines.text = "\n".join(_texts)
+func add_line(line: String) -> void:
+	lines.add(line)
+
+
+## Shows a refusal, or else logs [param success]. Returns whether the action was applied.
+func check(reply: MarchlandReply, success := "") -> bool:
+	if not reply.is_ok():
+		notice(MarchlandUi.refusal(reply))
+	elif success:
+		add_line(success)
+	return reply.is_ok()
 
 
 ## Shows the result of an action for a moment.
 func notice(text: String) -> void:
-	_notice.text = text.left(1).to_upper() + text.substr(1)
+	_notice.text = MarchlandUi.sentence(text)
 	_notice.show()
 	_notice_timer.start(NOTICE_S)
 
@@ -161,25 +162,43 @@ func start_speaking(start := "") -> void:
 		_say.caret_column = start.length()
 
 
+## Returns a refused line to its field, unless the player has begun another.
+func keep_draft(text: String) -> void:
+	if _say.text.is_empty():
+		_say.text = text
+		_say.caret_column = text.length()
+
+
+## Gives a control a text that names its key, if the window is large enough for a keyboard.
+func caption(control: Control, text: String) -> void:
+	var key := "" if _is_phone() else "  [%s]" % control.get_meta(&"key")
+	control.set(&"text", text + key)
+
+
 func _stack_button(kind: int, stack: Array) -> Button:
 	var button: Button = preload("stack.tscn").instantiate()
 	button.icon = DemoSprites.texture("item", kind)
 	button.tooltip_text = "%s: drop one" % DemoOre.NAMES[kind]
 	var count: Label = button.get_node("Count")
 	count.text = str(stack.size())
-	button.pressed.connect(_drop_from.bind(stack))
+	button.set_meta(&"key", DemoOre.NAMES[kind])
+	button.pressed.connect(_offer_to_drop.bind(stack.back()))
 	return button
 
 
-# Each of several quick presses drops another item.
-func _drop_from(stack: Array) -> void:
-	if not stack.is_empty():
-		drop_pressed.emit(stack.pop_back())
+func _offer_to_drop(item: Frontier.Item) -> void:
+	# The keys return to the game afterwards.
+	get_viewport().gui_release_focus()
+	if await _drop_question.ask("%s: drop one?" % DemoOre.name_of(item.kind), "Drop"):
+		drop_pressed.emit(item)
+
+
+func _is_phone() -> bool:
+	return size.x < ROOMY.x or size.y < ROOMY.y
 
 
 func _arrange() -> void:
 	var is_narrow := size.x < ROOMY.x
-	var is_phone := is_narrow or size.y < ROOMY.y
 	var bottom: BoxContainer = %Bottom
 	bottom.vertical = is_narrow
 	var chat: Control = %Chat
@@ -189,36 +208,31 @@ func _arrange() -> void:
 	var messages: Control = %Messages
 	messages.offset_top = CORNER.y if is_narrow else 10.0
 	_items.columns = 3 if is_narrow else 4
-	var clip: Control = %Clip
-	var lines_max := LINES_ON_PHONES if is_phone else LINES_MAX
-	clip.custom_minimum_size.y = minf(_lines.size.y, lines_max * _lines.get_line_height())
+	lines.rows_max = ROWS_ON_PHONES if _is_phone() else ROWS
 	fit(_banner_text, _banner_text.text, _banner_width())
 	var top := 120.0 if is_narrow else 10.0
 	people.size = PEOPLE_SIZE.min(size - Vector2(20.0, top + 64.0))
 	people.position = Vector2(size.x - people.size.x - 10.0, top)
-	var keyed := [%Gather, %PickUp, %Strike, %Door, %Borders, _people_toggle, %EconomyToggle]
-	for button: Button in keyed:
-		var key := "" if is_phone else "  [%s]" % button.get_meta(&"key")
-		button.text = button.text.get_slice("  ", 0) + key
+	var keyed := [%Gather, %PickUp, %BagTitle, %Borders, _people_toggle, %EconomyToggle]
+	for control: Control in keyed + %Instances.get_children():
+		caption(control, str(control.get(&"text")).get_slice("  ", 0))
 
 
 func _banner_width() -> float:
 	return size.x - (44.0 if size.x < ROOMY.x else 2.0 * CORNER.x)
 
 
-func _on_lines_input(event: InputEvent) -> void:
-	var click := event as InputEventMouseButton
-	if click == null or not click.pressed or click.button_index != MOUSE_BUTTON_LEFT:
-		return
-	var pressed: FrontierGame.ChatLine = null
-	var first_character := 0
-	for at in _texts.size():
-		if _lines.get_character_bounds(first_character).position.y <= click.position.y:
-			pressed = _sources[at]
-		first_character += _texts[at].length() + 1
-	if pressed != null:
-		accept_event()
-		line_pressed.emit(pressed)
+# Escape only ends the editing, and a field with the focus would keep the game's keys.
+func _on_editing_toggled(is_editing: bool) -> void:
+	if not is_editing:
+		_say.release_focus.call_deferred()
+
+
+func _on_say_input(event: InputEvent) -> void:
+	if event.is_action_pressed(&"ui_page_up", true):
+		lines.turn_page(-1)
+	elif event.is_action_pressed(&"ui_page_down", true):
+		lines.turn_page(1)
 
 
 func _on_said(text: String) -> void:

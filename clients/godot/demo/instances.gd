@@ -1,5 +1,5 @@
 class_name DemoInstances
-extends RefCounted
+extends Node
 ## The demo's cave, arena and house: their buttons, the fighters' health and the messages. The main
 ## scene changes the map.
 
@@ -28,9 +28,10 @@ func _init(client: MarchlandClient, hud: DemoHud) -> void:
 	_game.fight_state.connect(_show_fight)
 	_game.match_changed.connect(_on_match_changed)
 	_game.entry_refused.connect(_on_entry_refused)
+	_game.fight_news.connect(_on_fight_news)
 	client.resync.connect(_refresh)
+	client.resync.connect(_load_ticket)
 	client.instance_changed.connect(_on_instance_changed)
-	client.session_ended.connect(_on_session_ended.unbind(2))
 	_button("Cave").pressed.connect(_act.bind(FrontierGame.cave_enter.bind(1)))
 	_button("House").pressed.connect(_act.bind(FrontierGame.house_enter))
 	_button("Leave").pressed.connect(_act.bind(FrontierGame.instance_leave))
@@ -43,6 +44,12 @@ func strike() -> void:
 		_act(FrontierGame.fight_strike)
 
 
+## Presses Cave, Duel, House or Leave, if it is offered.
+func press(title: String) -> void:
+	if _button(title).is_visible_in_tree():
+		_button(title).pressed.emit()
+
+
 ## From 0 to 1, or -1 for an entity that does not fight.
 func health_of(entity_id: int) -> float:
 	for fighter in _fight.fighters:
@@ -51,14 +58,13 @@ func health_of(entity_id: int) -> float:
 	return -1.0
 
 
-func _button(name: String) -> Button:
-	return _hud.get_node("%" + name)
+func _button(title: String) -> Button:
+	return _hud.get_node("%" + title)
 
 
 func _act(route: Callable) -> void:
 	var reply: MarchlandReply = await route.call(_client)
-	if not reply.is_ok():
-		_hud.notice(reply.reason())
+	_hud.check(reply)
 
 
 func _toggle_duel() -> void:
@@ -66,6 +72,15 @@ func _toggle_duel() -> void:
 	# The event of a cancellation can be lost, so the button does not wait for it.
 	_is_queued = false
 	_show_buttons()
+
+
+func _load_ticket() -> void:
+	var status := await FrontierGame.match_status(_client)
+	if status.is_ok():
+		if status.queue and not _is_queued:
+			_hud.add_line(MATCH_NEWS[FrontierGame.MatchState.QUEUED])
+		_is_queued = not status.queue.is_empty()
+		_show_buttons()
 
 
 # The demo publishes no schema, so only a call shows whether a world has these routes.
@@ -97,10 +112,10 @@ func _show_buttons() -> void:
 	_button("Cave").visible = not is_inside
 	_button("House").visible = not is_inside
 	_button("Duel").visible = not is_inside or _is_queued
-	_button("Duel").text = "Cancel duel" if _is_queued else "Duel"
+	_hud.caption(_button("Duel"), "Cancel duel" if _is_queued else "Duel")
 	_button("Strike").visible = not _fight.fighters.is_empty() and _fight.outcome.is_empty()
 	_button("Leave").visible = is_inside
-	_button("Leave").text = "Leave " + (_client.instance.template if is_inside else "")
+	_hud.caption(_button("Leave"), "Leave " + _client.map)
 
 
 func _on_instance_changed(instance: MarchlandMessages.InstanceMessage) -> void:
@@ -125,7 +140,5 @@ func _on_entry_refused(event: FrontierGame.EntryRefused) -> void:
 	_hud.add_line("You cannot enter: %s." % event.reason)
 
 
-func _on_session_ended() -> void:
-	_is_available = false
-	_is_queued = false
-	_show_buttons()
+func _on_fight_news(news: FrontierGame.FightNews) -> void:
+	fight_ended.emit(news.text)

@@ -10,6 +10,7 @@ const FULL_SPEED_PIXELS := 32.0
 ## A shorter press of the pointer is a click, which walks to its place.
 const CLICK_MS := 250
 
+var hud: DemoHud
 var economy: DemoEconomy
 
 # Whether the pointer or a finger is held on the ground, and where on the screen.
@@ -18,6 +19,9 @@ var _pointer := Vector2.ZERO
 var _pressed_ms := 0
 var _pressed_at := Vector2.ZERO
 var _is_stalled := false
+# The address that the player has entered.
+var _server := ""
+var _chat: DemoChat
 var _social: DemoSocial
 var _instances: DemoInstances
 var _moves: DemoMoves
@@ -33,25 +37,13 @@ var _terrain_hash := 0
 @onready var player: DemoCharacter = $World/Player
 @onready var sign_in: DemoSignIn = $Interface/SignIn
 @onready var lobby: DemoLobby = $Interface/Lobby
-@onready var hud: DemoHud = $Interface/Hud
 @onready var overlay: MarchlandDebugOverlay = $Interface/Overlay
 
 
 func _ready() -> void:
-	client.connection_lost.connect(hud.banner.bind("Connection lost. Trying again …"))
-	client.connection_restored.connect(hud.banner.bind("Back in the world", RESTORED_S))
+	_make_hud()
 	client.session_ended.connect(_on_session_ended)
 	client.area_event.connect(_on_area_event)
-	_social = DemoSocial.new(client, hud)
-	_social.said_nearby.connect(_on_said_nearby)
-	_instances = DemoInstances.new(client, hud)
-	_instances.fight_changed.connect(_show_health)
-	_instances.fight_ended.connect(_on_fight_ended)
-	_moves = DemoMoves.new(client, hud)
-	var game := FrontierGame.new(client)
-	game.bag_changed.connect(refresh_items.unbind(1))
-	economy = DemoEconomy.new(client, game, hud)
-	hud.add_child(economy)
 	spawner.scenes[FrontierGame.EntityKind.PILE] = preload("ore.tscn")
 	spawner.scenes[FrontierGame.EntityKind.WALL] = preload("door.tscn")
 	spawner.spawned.connect(_show_health_of)
@@ -62,11 +54,7 @@ func _ready() -> void:
 	sign_in.account_wanted.connect(_open_lobby)
 	lobby.chosen.connect(_enter_as)
 	lobby.cancelled.connect(_ask.bind(""))
-	hud.gather_pressed.connect(gather)
-	hud.pick_up_pressed.connect(pick_up)
-	hud.drop_pressed.connect(drop)
-	hud.said.connect(say)
-	hud.show_regions_of(servers)
+	servers.asked.connect(_on_servers_asked)
 	servers.explained.connect(_announce)
 	_show_backdrop()
 	if MarchlandAccounts.is_launched():
@@ -102,31 +90,17 @@ func _unhandled_input(event: InputEvent) -> void:
 				client.walk_to(_pressed_at)
 	elif event.is_action_pressed("economy"):
 		economy.toggle()
-	elif economy.has_keyboard():
-		return
-	elif event.is_action_pressed("gather"):
-		gather()
-	elif event.is_action_pressed("pick_up"):
-		pick_up()
-	elif event.is_action_pressed("strike"):
-		_instances.strike()
-	elif event.is_action_pressed("dash"):
-		_moves.dash()
-	elif event.is_action_pressed("door"):
-		_moves.toggle_door()
-	elif event.is_action_pressed("speak"):
-		hud.start_speaking()
-	elif event.is_action_pressed("borders"):
-		hud.toggle_borders()
 	elif event.is_action_pressed("people"):
 		hud.toggle_people()
-	elif event.is_action_pressed("overlay"):
-		overlay.visible = not overlay.visible
+	elif event.is_action_pressed("ui_cancel"):
+		get_viewport().gui_release_focus()
+	elif not _is_typing():
+		_on_game_key(event)
 
 
 ## Enters with the lobby's account if it is signed in, and otherwise with a development token.
 func enter(address: String, character_name: String, sprite := "") -> void:
-	pages.address = address
+	_use_server(address)
 	var map := await pages.fetch_map()
 	if map == null:
 		_ask(pages.problem)
@@ -145,7 +119,7 @@ func enter(address: String, character_name: String, sprite := "") -> void:
 		return
 	_terrain_hash = client.walls.content_hash
 	_show_map()
-	servers.watch(address)
+	servers.watch(pages.address)
 	player.title = character_name
 	# A client is not sent its own look. By default, the rules derive it from the character's id.
 	var by_id := DemoSprites.variant_of("player", client.welcome.character_id)
@@ -176,29 +150,83 @@ func drop(item: Frontier.Item) -> void:
 
 
 func say(text: String) -> void:
+	var is_said: bool
 	if _social.is_available:
-		_social.say(text)
+		is_said = await _chat.say(text)
 	else:
-		_tell("", await Frontier.say(client, text), null)
+		is_said = hud.check(await Frontier.say(client, text))
+	if not is_said:
+		hud.keep_draft(text)
 
 
 func refresh_items() -> void:
 	var reply := await Frontier.inventory(client)
+	var bag: FrontierGame.Bag = economy.goods.own("bag")
+	var worn := bag.worn.values() if bag else []
+	worn = worn.map(func(lot: FrontierGame.Lot) -> int: return lot.item)
 	if reply.items != null:
-		hud.show_items(reply.items.items)
+		hud.show_items(
+			reply.items.items.filter(func(item: Frontier.Item) -> bool: return item.id not in worn)
+		)
+
+
+## Everything that shows or remembers a player's affairs belongs to the HUD, and goes with it.
+func _make_hud() -> void:
+	hud = preload("hud.tscn").instantiate()
+	$Interface.add_child(hud)
+	$Interface.move_child(hud, 0)
+	hud.gather_pressed.connect(gather)
+	hud.pick_up_pressed.connect(pick_up)
+	hud.drop_pressed.connect(drop)
+	hud.said.connect(say)
+	hud.show_regions_of(servers)
+	client.connection_lost.connect(hud.banner.bind("Connection lost. Trying again …"))
+	client.connection_restored.connect(hud.banner.bind("Back in the world", RESTORED_S))
+	_chat = DemoChat.new(client, hud)
+	_chat.said_nearby.connect(_on_said_nearby)
+	_social = DemoSocial.new(client, hud)
+	_instances = DemoInstances.new(client, hud)
+	_instances.fight_changed.connect(_show_health)
+	_instances.fight_ended.connect(_on_fight_ended)
+	_moves = DemoMoves.new(client, hud)
+	var game := FrontierGame.new(client)
+	game.bag_changed.connect(refresh_items.unbind(1))
+	economy = DemoEconomy.new(client, game, hud)
+	for part: Node in [_chat, _social, _instances, _moves, economy]:
+		hud.add_child(part)
+
+
+func _on_game_key(event: InputEvent) -> void:
+	var actions: Dictionary[String, Callable] = {
+		"gather": gather,
+		"pick_up": pick_up,
+		"strike": _instances.strike,
+		"dash": _moves.dash,
+		"door": _moves.toggle_door,
+		"cave": _instances.press.bind("Cave"),
+		"duel": _instances.press.bind("Duel"),
+		"house": _instances.press.bind("House"),
+		"leave": _instances.press.bind("Leave"),
+		"small_bag": hud.focus_items,
+		"speak": hud.start_speaking,
+		"borders": hud.toggle_borders,
+		"overlay": overlay.set_visible.bind(not overlay.visible),
+	}
+	for action in actions:
+		if event.is_action_pressed(action):
+			actions[action].call()
 
 
 ## Shows the result of an action.
 func _tell(how: String, reply: MarchlandReply, came: Frontier.Gathered) -> void:
-	if not reply.is_ok():
-		hud.notice(reply.reason())
-	elif came != null:
+	if hud.check(reply) and came != null:
 		hud.notice("%s %s" % [how, DemoOre.name_of(came.kind).to_lower()])
 	refresh_items()
 
 
+## Whether a field or a panel has the keyboard.
 func _is_typing() -> bool:
-	return get_viewport().gui_get_focus_owner() is LineEdit or economy.has_keyboard()
+	return get_viewport().gui_get_focus_owner() != null
 
 
 ## Where the player wants to go: by keys, or to where the pointer or a finger is held.
@@ -210,6 +238,19 @@ func _direction() -> Vector2:
 		var way := _pointer - player.get_global_transform_with_canvas().origin
 		return (way / FULL_SPEED_PIXELS).limit_length()
 	return Input.get_vector("left", "right", "up", "down")
+
+
+# The same server keeps its other nodes, in case the one that was entered has failed since.
+func _use_server(address: String) -> void:
+	if address != _server:
+		_server = address
+		pages.address = address
+		pages.others = []
+
+
+func _on_servers_asked() -> void:
+	if hud.visible and servers.addresses():
+		pages.others = servers.addresses()
 
 
 func _ask_for_token(account: String) -> String:
@@ -225,7 +266,7 @@ func _ask_for_token(account: String) -> String:
 
 
 func _open_lobby() -> void:
-	pages.address = sign_in.address()
+	_use_server(sign_in.address())
 	var page := await pages.fetch("/play/regions.json")
 	if page.is_empty():
 		_ask(pages.problem)
@@ -307,6 +348,7 @@ func _reload_map() -> void:
 	# A new sign-in may need `pages` meanwhile.
 	var request := DemoServerPages.new()
 	request.address = pages.address
+	request.others = pages.others
 	add_child(request)
 	var map := await request.fetch_map()
 	request.queue_free()
@@ -329,22 +371,32 @@ func _announce(note: String) -> void:
 
 
 func _on_session_ended(_code: int, reason: String) -> void:
-	hud.banner("")
 	hud.hide()
+	hud.queue_free()
+	_make_hud()
 	player.hide()
+	player.hide_bubble()
 	_show_backdrop()
 	_ask(reason if pages.problem.is_empty() else pages.problem)
 
 
 func _on_area_event(kind: int, _where: Vector2, body: PackedByteArray) -> void:
 	var said := Frontier.Said.decode(body) if kind == Frontier.Event.SAID else null
-	if said != null:
+	if said == null:
+		return
+	_on_said_nearby(said.name, said.text)
+	# Small talk would push whispers out of view. Where there is a chat, players use that.
+	var is_villager := func(one: DemoCharacter) -> bool: return one.sprite.begins_with("villager")
+	if not _social.is_available and not _characters_named(said.name).any(is_villager):
 		hud.add_line("%s: %s" % [said.name, said.text])
-		_on_said_nearby(said.name, said.text)
 
 
 func _on_said_nearby(speaker: String, text: String) -> void:
-	for child in $World.get_children():
-		var character := child as DemoCharacter
-		if character != null and character.title == speaker:
-			character.say(text)
+	for character: DemoCharacter in _characters_named(speaker):
+		character.say(text)
+
+
+func _characters_named(title: String) -> Array:
+	return $World.get_children().filter(
+		func(child: Node) -> bool: return child is DemoCharacter and child.get("title") == title
+	)

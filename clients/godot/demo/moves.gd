@@ -1,5 +1,5 @@
 class_name DemoMoves
-extends RefCounted
+extends Node
 ## The demo's sprint, dash and door. The client predicts their effects by itself.
 
 const DOOR_REACH_M := 3.5
@@ -40,4 +40,4 @@ func _is_in_reach(door: Node2D) -> bool:
 # A demo world without movement lacks these routes, and refuses them with another code.
 func _report(reply: MarchlandReply) -> void:
 	if reply.code == MarchlandCode.REFUSED:
-		_hud.notice(reply.reason())
+		_hud.check(reply)

@@ -5,16 +5,15 @@ extends PanelContainer
 
 ## The panel needs the content of its [member tab].
 signal stale
+## The player has pressed Escape.
+signal dismissed
 
 enum Tab { FRIENDS, PARTY, GUILD, RANKING }
 
-const BUTTON_SIZE := Vector2(0, 44)
+var tab := Tab.FRIENDS
+var question: MarchlandQuestion
 
-var tab := Tab.FRIENDS:
-	set(value):
-		tab = value
-		stale.emit()
-
+@onready var _tabs: HBoxContainer = %Tabs
 @onready var _rows: VBoxContainer = %Rows
 @onready var _form: HBoxContainer = %Form
 @onready var _field: LineEdit = %Field
@@ -22,63 +21,76 @@ var tab := Tab.FRIENDS:
 
 
 func _ready() -> void:
-	var tabs: HBoxContainer = %Tabs
 	var group := ButtonGroup.new()
 	for key: String in Tab:
-		var button := _add_button(tabs, key.capitalize(), func() -> void: tab = Tab[key])
-		button.size_flags_horizontal = SIZE_EXPAND_FILL
+		var button := MarchlandUi.button(key.capitalize(), _open_tab.bind(Tab[key]), "tab")
 		button.toggle_mode = true
 		button.button_group = group
 		button.button_pressed = Tab[key] == tab
-	visibility_changed.connect(stale.emit)
+		_tabs.add_child(MarchlandUi.wide(button))
+	question = MarchlandQuestion.new()
+	add_child(question)
+	visibility_changed.connect(_on_visibility_changed)
 	_field.text_submitted.connect(_on_submitted)
 
 
-## Removes all rows, and offers a field with these buttons. Each gets the field's text.
+func _unhandled_key_input(event: InputEvent) -> void:
+	if visible and event.is_action_pressed(&"ui_cancel"):
+		accept_event()
+		dismissed.emit()
+
+
+## Runs a function that calls [method begin] and [method add_row], and keeps the keyboard's focus.
+func redraw(draw_rows: Callable) -> void:
+	var restore_focus := MarchlandUi.remember_focus(self)
+	draw_rows.call()
+	restore_focus.call()
+
+
+## Removes all rows, and offers a field with these buttons. Each gets the field's text, and returns
+## whether to clear it.
 func begin(hint := "", buttons: Dictionary[String, Callable] = {}) -> void:
-	for child: Node in _rows.get_children() + _buttons.get_children():
-		child.get_parent().remove_child(child)
-		child.queue_free()
+	MarchlandUi.fill(_rows, [])
+	MarchlandUi.fill(_buttons, [])
 	_form.visible = not buttons.is_empty()
 	_field.placeholder_text = hint
 	for label in buttons:
-		_add_button(_buttons, label, _submit.bind(buttons[label]))
+		_buttons.add_child(MarchlandUi.button(label, _submit.bind(buttons[label])))
 
 
 func add_row(text: String, note := "", buttons: Dictionary[String, Callable] = {}) -> void:
-	var row := HBoxContainer.new()
-	var lines := VBoxContainer.new()
-	lines.size_flags_horizontal = SIZE_EXPAND_FILL
+	var lines := MarchlandUi.column()
 	lines.add_theme_constant_override(&"separation", 0)
-	row.add_child(lines)
-	for line: Array in [[text, &""], [note, &"Small"]]:
-		var label := Label.new()
-		label.text = line[0]
-		label.theme_type_variation = line[1]
-		label.autowrap_mode = TextServer.AUTOWRAP_WORD_SMART
-		label.visible = not label.text.is_empty()
-		lines.add_child(label)
+	if text:
+		lines.add_child(MarchlandUi.label(MarchlandUi.plain(text), &""))
+	if note:
+		lines.add_child(MarchlandUi.label(MarchlandUi.plain(note)))
+	var row := MarchlandUi.fill(HBoxContainer.new(), [lines])
 	for label in buttons:
-		_add_button(row, label, buttons[label])
+		var button := MarchlandUi.button(label, buttons[label], text)
+		button.size_flags_vertical = SIZE_SHRINK_CENTER
+		row.add_child(button)
 	_rows.add_child(row)
 
 
-func _add_button(parent: Control, label: String, press: Callable) -> Button:
-	var button := Button.new()
-	button.text = label
-	button.custom_minimum_size = BUTTON_SIZE
-	button.size_flags_vertical = SIZE_SHRINK_CENTER
-	button.focus_mode = FOCUS_NONE
-	button.pressed.connect(press)
-	parent.add_child(button)
-	return button
+func _open_tab(opened: Tab) -> void:
+	tab = opened
+	# Until the reply, the other tab's buttons would pass for this one's.
+	begin()
+	stale.emit()
 
 
 func _submit(press: Callable) -> void:
-	var typed := _field.text.strip_edges()
-	_field.clear()
-	_field.release_focus()
-	press.call(typed)
+	var typed := _field.text
+	if await press.call(typed.strip_edges()) and _field.text == typed:
+		_field.clear()
+
+
+func _on_visibility_changed() -> void:
+	if is_visible_in_tree():
+		var button: Button = _tabs.get_child(tab)
+		button.grab_focus()
+		stale.emit()
 
 
 func _on_submitted(_text: String) -> void:

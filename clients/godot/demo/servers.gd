@@ -62,6 +62,11 @@ func watch(origin: String) -> void:
 	set_process(true)
 
 
+## The HTTP addresses of the nodes that are known so far.
+func addresses() -> PackedStringArray:
+	return PackedStringArray(_addresses.values())
+
+
 func _on_frame() -> void:
 	var before := _last
 	_last = _now()
@@ -106,10 +111,10 @@ func _survey() -> DemoSurvey:
 	if _addresses.is_empty():
 		await _ask(_origin, DemoSurvey.new())
 	var survey := DemoSurvey.new()
-	var addresses := _addresses.values()
-	for address: String in addresses:
+	var nodes := addresses()
+	for address in nodes:
 		_ask(address, survey)
-	while survey.results < addresses.size():
+	while survey.results < nodes.size():
 		await asked
 	if survey.regions.is_empty():
 		survey.regions = latest.regions

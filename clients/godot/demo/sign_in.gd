@@ -43,7 +43,7 @@ func _ready() -> void:
 
 ## Shows the form again, with the reason.
 func ask(problem := "") -> void:
-	_problem.text = problem
+	_problem.text = MarchlandUi.sentence(problem)
 	print(problem)
 	_enter.disabled = false
 	show()
@@ -57,6 +57,9 @@ func address() -> String:
 
 func _on_chosen() -> void:
 	if _enter.disabled:
+		return
+	if _name.text.strip_edges().is_empty():
+		ask("Enter a name.")
 		return
 	_problem.text = ""
 	_enter.disabled = true

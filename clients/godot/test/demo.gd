@@ -78,6 +78,7 @@ func _play(cluster: TestCluster) -> void:
 	await _until("for a moment", func() -> bool: return not banner.visible)
 	_client.leave()
 	await _until("leaving shows the sign-in form", func() -> bool: return _sign_in.visible)
+	await _enters_through_another_node(cluster)
 	var token := await cluster.token("xenia")
 	_check("the account is the name in lower case", await _client.enter(token, "Xenia") == OK)
 	_client.leave()
@@ -86,6 +87,16 @@ func _play(cluster: TestCluster) -> void:
 	_demo.queue_free()
 	await process_frame
 	quit(1 if _failures > 0 else 0)
+
+
+func _enters_through_another_node(cluster: TestCluster) -> void:
+	_check("all nodes are back", await cluster.recovered({"pid": 0}))
+	var entered := cluster.nodes()[0]
+	cluster.kill(entered)
+	_sign_in.chosen.emit(entered["http"], "Xenia")
+	await _until("another node serves the map", func() -> bool: return _demo.get("hud").visible)
+	_client.leave()
+	_check("the node returns", await cluster.recovered(entered))
 
 
 func _shows_borders(cluster: TestCluster) -> void:

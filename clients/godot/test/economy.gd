@@ -1,4 +1,4 @@
-extends "economy_suite.gd"
+extends "panel_suite.gd"
 ## Two players use every tab of the economy's window: [code]godot --path . -s test/economy.gd
 ## -- ready.json [FOLDER][/code]. With a folder and a display, it takes pictures.
 ## [code]MARCHLAND_BIN[/code] names the server.
@@ -40,7 +40,9 @@ func _initialize() -> void:
 	]:
 		await part.call()
 	_key(root, KEY_ESCAPE)
-	print("economy: %s" % ("Escape does not close the window" if _ada.visible else "ok"))
+	_expect(_ada.visible, false)
+	await _returning(demo, cluster)
+	print("economy: %s" % ("failed" if _exit_code else "ok"))
 	other.leave()
 	_ada.goods.client.leave()
 	await process_frame
@@ -62,7 +64,7 @@ func _vendor_and_bag() -> void:
 	await _sees(_ada, "On the ground")
 	await _take("bag")
 	await _fill(_ada, {"Count": "1"})
-	await _press(_ada, ["Destroy", "Destroy", "Pick up"])
+	await _press(_ada, ["Destroy", "Destroy question", "Pick up"])
 
 
 func _trade() -> void:
@@ -96,10 +98,10 @@ func _mail() -> void:
 	await _fill(_ada, {"Goods": "Bread ×4"})
 	await _press(_ada, ["Attach"])
 	await _take("mail-write")
-	await _press(_ada, ["Remove", "Inbox"])
+	await _press(_ada, ["Remove *", "Inbox"])
 	await _sees(_ada, MARKUP)
 	await _take("mail")
-	await _press(_ada, ["Pay and take", "Delete"])
+	await _press(_ada, ["Pay and take", "Pay and take question", "Delete", "Delete question"])
 	await _sees(_ada, "No letters.")
 	await _sees(_bo, "Coins ×486")
 
@@ -131,7 +133,7 @@ func _dragging() -> void:
 	await _drag(_bo, "Slot 11: Straw hat", "Head: empty")
 	await _drag(_bo, "Head: Straw hat", "Slot 12: empty")
 	await _drag(_bo, "Slot 12: Straw hat", "Mail tab")
-	await _find(_bo, "Button", "Remove")
+	await _find(_bo, "Button", "Remove *")
 	await _press(_bo, ["Market", "My listings"])
 	await _drag(_bo, "Slot *: Bread ×4", "Drop to set a price")
 	await _fill(_bo, {"Price each": "9"})
@@ -174,6 +176,26 @@ func _selling_an_item() -> void:
 	await _press(_bo, ["Confirm"])
 	await _sees(_bo, "Coins ×486")
 	_expect(_crystals(), [crystals.min()])
+
+
+func _returning(demo: Node, cluster: TestCluster) -> void:
+	var client := _ada.goods.client
+	var other := _bo.goods.client
+	await FrontierGame.market_terms(client)
+	var plank := _ada.goods.make("Lot", {"asset": "plank", "count": 1})
+	var listing := await FrontierGame.market_sell(client, plank, 40)
+	client.leave()
+	await FrontierGame.market_buy(other, listing.id, 1)
+	await FrontierGame.mail_send(other, _adas_name, "While you were out", [], 0)
+	await FrontierGame.chat_say(other, FrontierGame.ChatChannel.GUILD, "", "Where is Ada?")
+	await FrontierGame.party_invite(other, _adas_name)
+	await demo.call(&"enter", cluster.nodes()[0]["http"], _adas_name)
+	_ada = demo.get("economy")
+	for news: String in [
+		"You sold Planks ×1 for Coins ×38.", "1 unread letter", "Where is Ada?", "you to a party"
+	]:
+		await _sees(demo.get("hud"), "*%s*" % news)
+	await _take("returning")
 
 
 func _crystals() -> Array:

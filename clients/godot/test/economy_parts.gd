@@ -1,44 +1,20 @@
-extends "economy_suite.gd"
+extends "scripted_suite.gd"
 ## The economy's window with scripted replies, for what the demo's world does not have: item data,
 ## alternative places, changing prices, and a game's own theme.
 
 const INSCRIBED := '{"max_wear": 40, "note": "[b]Hi[/b]\\nBound to you", "gem": null}'
 const LINES := ["Max wear: 40", "Note: [b]Hi[/b] Bound to you"]
 
-var _client := ScriptedClient.new()
-var _game := FrontierGame.new(_client)
-var _goods := MarchlandGoods.new(_client, _game, "coin")
-var _window := MarchlandEconomy.new(_goods)
-
-
-## Answers each route with a message or a refusal's text. Any other route is unknown.
-class ScriptedClient:
-	extends MarchlandClient
-	var answers: Dictionary[String, Variant] = {}
-	var requests: Dictionary[String, PackedByteArray] = {}
-	var _routes: Dictionary[int, String] = {}
-
-	func _ready() -> void:
-		var source := FileAccess.get_file_as_string("res://demo/frontier_game.gd")
-		var pattern := RegEx.create_from_string("\\nstatic func (\\w+)[^#]*?client.act\\((\\d+)")
-		for found in pattern.search_all(source):
-			_routes[found.get_string(2).to_int()] = found.get_string(1)
-
-	func act(code: int, body := PackedByteArray(), reply := MarchlandReply.new()) -> MarchlandReply:
-		# The route's shape comes first: three bytes of tag, and one of length.
-		requests[_routes[code]] = body.slice(4 + body[3])
-		var answer: Variant = answers.get(_routes[code])
-		if answer == null:
-			reply.complete(MarchlandCode.UNKNOWN_ACTION, [])
-		elif answer is String:
-			reply.complete(MarchlandCode.REFUSED, answer.to_utf8_buffer())
-		else:
-			reply.complete(MarchlandCode.OK, answer.encode())
-		return reply
+var _game: FrontierGame
+var _window: MarchlandEconomy
 
 
 func _initialize() -> void:
 	ProjectSettings.set_setting("gui/timers/tooltip_delay_sec", 0.0)
+	_client = ScriptedClient.new()
+	_game = FrontierGame.new(_client)
+	_goods = MarchlandGoods.new(_client, _game, "coin")
+	_window = MarchlandEconomy.new(_goods)
 	var interface := Control.new()
 	interface.add_child(_window)
 	root.add_child(_client)
@@ -152,6 +128,7 @@ func _letters() -> void:
 	_expect(FrontierGame.MailTake.decode(_client.requests["mail_take"]).lots[0].data.size(), 0)
 	_client.answers["mail_send"] = "the postage has changed"
 	_answer("mail_terms", "MailTerms", {"postage": _lots("coin", 3)[0]})
+	await _fill(_window, {"To": "Bo"})
 	await _press(_window, ["Send"])
 	await _sees(_window, "Postage: coin ×3")
 
@@ -172,24 +149,3 @@ func _themes() -> void:
 	_expect((await _find(_window, "Button", "Bag")).get_theme_stylebox(&"normal"), box)
 	var hint := await _find(_window, "Label", "Postage*")
 	_expect(hint.get_theme_color(&"font_color"), fallback.get_color(&"font_color", &"Hint"))
-
-
-func _answer(route: String, type := "Empty", fields := {}) -> Object:
-	_client.answers[route] = _goods.make(type, fields)
-	return _client.answers[route]
-
-
-func _expect_request(route: String, type: String, fields: Dictionary) -> void:
-	_expect(_client.requests.get(route), _goods.make(type, fields).encode())
-
-
-func _item(asset: String, id: int) -> FrontierGame.Lot:
-	return _goods.make("Lot", {"asset": asset, "count": 1, "item": id})
-
-
-func _lots(asset: String, count: int) -> Array:
-	return _goods.list_of([_goods.make("Lot", {"asset": asset, "count": count})])
-
-
-func _trade(takes: String, cost: int, gives: String, gain: int, more: Dictionary) -> Dictionary:
-	return more.merged({"takes": _lots(takes, cost), "gives": _lots(gives, gain)})

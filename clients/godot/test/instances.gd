@@ -67,7 +67,7 @@ func _visits_the_house() -> void:
 
 func _duels() -> void:
 	await _press("Duel")
-	await _until("it waits", func() -> bool: return _button("Duel").text == "Cancel duel")
+	await _until("it waits", func() -> bool: return "Cancel duel" in _button("Duel").text)
 	await _press("Duel")
 	await _reads("The duel is cancelled.")
 	await _press("Duel")

@@ -24,7 +24,6 @@ func _initialize() -> void:
 func _play_the_demo(cluster: TestCluster) -> void:
 	var demo := (load("res://demo/main.tscn") as PackedScene).instantiate()
 	root.add_child(demo)
-	var hud: DemoHud = demo.get("hud")
 	_lobby = demo.get("lobby")
 	demo.get("sign_in").get_node("%Server").text = cluster.nodes()[0]["http"]
 	demo.get("sign_in").get_node("%UseAccount").pressed.emit()
@@ -35,16 +34,18 @@ func _play_the_demo(cluster: TestCluster) -> void:
 	for character in ["Ilse", "Jona"]:
 		await _submit("Create", {"NewName": character})
 	await _press(0, "Play")
-	await _until("a character enters", func(): return hud.visible)
+	await _until("a character enters", func(): return demo.hud.visible)
 	_game_master(["announce", "The gates close at dusk"])
-	await _until("a notice is shown", func(): return "at dusk" in hud.get_node("%Lines").text)
+	await _until("a notice is shown", func(): return "at dusk" in demo.hud.get_node("%Lines").text)
 	demo.get("client").leave()
 	await _shows("place: ")
 	await _press(1, "Delete")
+	await _shows("Delete Jona?", "question")
+	MarchlandUi.find_button(_lobby, "Delete question").pressed.emit()
 	await _shows("Deleted, kept until", "characters")
 	await _press(1, "Undelete")
 	await _press(1, "Play")
-	await _until("an undeleted character enters", func(): return hud.visible)
+	await _until("an undeleted character enters", func(): return demo.hud.visible)
 	_game_master(["ban", "Ilse", "--for", "1h", "--reason", "selling gold"])
 	await _shows("UTC: selling gold", "banned")
 	_game_master(["unban", "Ilse"])
@@ -57,6 +58,11 @@ func _play_the_demo(cluster: TestCluster) -> void:
 	_check("the export is saved", "Jona" in FileAccess.get_file_as_string("user://account.json"))
 	await _submit("UndeleteAccount", {})
 	await _shows("2 of 32")
+	await _submit("SignOut", {"NewName": "Kira"})
+	await _settle()
+	var left := ["%Username", "%NewName", "%Account"].map(func(at): return _lobby.get_node(at).text)
+	var rows := _lobby.get_node("%Characters").get_children()
+	_check("the next player finds nothing", left == ["", "", ""] and rows.is_empty())
 	demo.free()
 
 

@@ -116,15 +116,18 @@ func _ask_to_join() -> void:
 	await _press("Admit")
 	await _sees("member")
 	await _press("Leave")
+	await _press("Leave question")
 	await _press("Search", "deep")
 	await _press("Ask to join")
 	await _sees("You asked to join Deep Miners.")
+	await _sees("has not answered your request")
 	await _take("guild-search")
 
 
 func _find(type: String, text: String) -> Control:
 	for node: Control in _hud.find_children("*", type, true, false):
-		if node.is_visible_in_tree() and str(node.get("text")).contains(text):
+		var matches: bool = text in str(node.get("text")) or node.get_meta(&"key", "") == text
+		if node.is_visible_in_tree() and matches:
 			return node
 	return null
 

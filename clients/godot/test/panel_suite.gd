@@ -1,9 +1,16 @@
 extends SceneTree
-## The base of the economy's tests. It uses a window as a player does, by keyboard and mouse.
+## The base of the panels' tests. It uses a window as a player does, by keyboard and mouse.
 
 const STEP_MAX_MS := 20000
+## As the guard's time, it makes any two presses a double press, however slow the machine is.
+const FOREVER_MS := 1 << 40
 
 var _exit_code := 0
+
+
+func _init() -> void:
+	# A test presses faster than any player.
+	MarchlandPressGuard.hold_ms = 0
 
 
 # A screen of its own gives the window its own focus and pointer, and no theme.
@@ -45,6 +52,30 @@ func _sees(window: Node, text: String) -> void:
 	await _find(window, "Label", text)
 
 
+func _shown(window: Node, pattern: String) -> bool:
+	var labels := window.find_children("*", "Label", true, false)
+	return labels.any(
+		func(it: Label) -> bool: return it.is_visible_in_tree() and it.text.match(pattern)
+	)
+
+
+# Of hidden controls too.
+func _texts(window: Node) -> Array:
+	var controls := window.find_children("*", "Control", true, false)
+	return controls.map(func(control: Control) -> String: return str(control.get("text")))
+
+
+func _focused(window: Node) -> String:
+	var control := window.get_viewport().gui_get_focus_owner()
+	return control.get_meta(&"key", control.name) if control else ""
+
+
+# Enough for a redraw and its layout.
+func _frames() -> void:
+	for frame in 4:
+		await process_frame
+
+
 func _press(window: Node, labels: Array[String]) -> void:
 	for label in labels:
 		(await _find(window, "Button", label)).grab_focus()
@@ -55,7 +86,8 @@ func _fill(window: Node, values: Dictionary[String, String]) -> void:
 	for label in values:
 		if label in ["Goods", "Category"]:
 			var list: OptionButton = await _find(window, "OptionButton", label)
-			var index := range(list.item_count).map(list.get_item_text).find(values[label])
+			var matches := func(text: String) -> bool: return text.match(values[label])
+			var index := range(list.item_count).map(list.get_item_text).find_custom(matches)
 			assert(index > 0, "%s is not offered" % values[label])
 			list.get_popup().index_pressed.emit(index)
 		else:
@@ -64,11 +96,24 @@ func _fill(window: Node, values: Dictionary[String, String]) -> void:
 			field.text_changed.emit(field.text)
 
 
-func _key(screen: Viewport, key: Key) -> void:
+# Replaces a field's text key by key.
+func _type(window: Node, name: String, text: String) -> LineEdit:
+	var field: LineEdit = await _find(window, "LineEdit", name)
+	field.grab_focus()
+	field.edit()
+	field.select_all()
+	_key(window.get_viewport(), KEY_BACKSPACE)
+	for letter in text:
+		_key(window.get_viewport(), KEY_NONE, letter.unicode_at(0))
+	return field
+
+
+func _key(screen: Viewport, key: Key, unicode := 0) -> void:
 	for is_down: bool in [true, false]:
 		var event := InputEventKey.new()
 		event.keycode = key
 		event.physical_keycode = key
+		event.unicode = unicode
 		event.pressed = is_down
 		screen.push_input(event)
 
@@ -98,8 +143,25 @@ func _point(screen: Viewport, at: Vector2, dragged := Vector2.ZERO) -> void:
 	screen.push_input(event)
 
 
-func _click(screen: Viewport, at: Vector2, is_down: bool) -> void:
+# The first click of a double click. Returns its place.
+func _click_once(window: Node, pattern: String) -> Vector2:
+	await _find(window, "Button", pattern)
+	await _frames()
+	var at := await _centre_of(window, pattern)
+	_tap(window.get_viewport(), at)
+	MarchlandPressGuard.hold_ms = FOREVER_MS
+	return at
+
+
+func _tap(screen: Viewport, at: Vector2, is_double := false) -> void:
+	_point(screen, at)
+	_click(screen, at, true, is_double)
+	_click(screen, at, false)
+
+
+func _click(screen: Viewport, at: Vector2, is_down: bool, is_double := false) -> void:
 	var event := InputEventMouseButton.new()
+	event.double_click = is_double
 	event.position = at
 	event.button_index = MOUSE_BUTTON_LEFT
 	event.pressed = is_down
