@@ -20,7 +20,8 @@ func _initialize() -> void:
 	root.notify_mouse_entered()
 	for part: Callable in [
 		_a_double_click_promotes_one_rank,
-		_a_double_click_stays_in_the_party,
+		_a_double_click_answers_one_invitation,
+		_a_double_click_keeps_the_duel_and_gathers_twice,
 		_people_ask_first,
 		_the_small_bag_asks_first,
 		_a_sign_in_shows_what_is_pending,
@@ -70,21 +71,22 @@ func _a_double_click_promotes_one_rank() -> void:
 	)
 
 
-func _a_double_click_stays_in_the_party() -> void:
-	_answer("groups_pending", "SocialPending", {"invitations": [_invitation()]})
-	_answer("party_accept")
+func _a_double_click_answers_one_invitation() -> void:
+	var invitations := [_invitation(), _invitation("Cy")]
+	var pending := _answer("groups_pending", "SocialPending", {"invitations": invitations})
+	_answer("groups_decline")
 	await _open("Party")
-	await _find(_hud, "Button", "Accept*")
-	_answer("party_info", "GroupInfo", _group(FrontierGame.GroupRank.MEMBER))
-	var at := await _click_once(_hud, "Accept*")
+	pending.invitations.pop_front()
+	var at := await _click_once(_hud, "Decline Bo's party")
 	await _frames()
+	_expect(await _centre_of(_hud, "Decline Cy's party"), at)
 	_tap(root, at)
-	_expect(_hud.people.question.visible, false)
-	_expect_calls("party_leave", 0)
-	_expect_calls("party_accept", 1)
-	MarchlandPressGuard.hold_ms = 0
+	_expect_calls("groups_decline", 1)
+
+
+func _a_double_click_keeps_the_duel_and_gathers_twice() -> void:
 	_answer("match_join")
-	at = await _click_once(_hud, "Duel")
+	var at := await _click_once(_hud, "Duel")
 	_client.push("MatchChanged", _make("MatchChanged", {"state": FrontierGame.MatchState.QUEUED}))
 	await _frames()
 	_tap(root, at)
@@ -291,8 +293,8 @@ func _group(others_rank: FrontierGame.GroupRank) -> Dictionary:
 	return {"name": "Miners", "members": [own, other]}
 
 
-func _invitation() -> Object:
-	return _make("GroupInvitation", {"kind": FrontierGame.GroupKind.PARTY, "key": "p", "by": "Bo"})
+func _invitation(by := "Bo") -> Object:
+	return _make("GroupInvitation", {"kind": FrontierGame.GroupKind.PARTY, "key": by, "by": by})
 
 
 func _line(channel: FrontierGame.ChatChannel, text: String, number: int) -> Object:
