@@ -62,4 +62,3 @@ func _arrange() -> void:
 # Only a world with the economy sends a bag.
 func _on_bag_changed(bag: FrontierGame.Bag) -> void:
 	_toggle.visible = bag != null
-	_has_claimed = _has_claimed and bag != null

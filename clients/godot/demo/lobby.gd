@@ -15,6 +15,7 @@ func _ready() -> void:
 	_look.icon_alignment = HORIZONTAL_ALIGNMENT_CENTER
 	_look.texture_filter = CanvasItem.TEXTURE_FILTER_NEAREST
 	_look.tooltip_text = "Choose another look"
+	_look.add_to_group(MarchlandPressGuard.REPEATS)
 	_look.pressed.connect(_next_look)
 	%NewCharacter.add_child(_look)
 	%NewCharacter.move_child(_look, 0)
