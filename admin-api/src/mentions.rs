@@ -14,7 +14,7 @@ use crate::AdminBackend;
 use crate::audit::recordable;
 
 /// For all texts of one command. Its caller waits for the record.
-const LOOKUPS_WITHIN: Duration = Duration::from_millis(1_500);
+pub(crate) const LOOKUPS_WITHIN: Duration = Duration::from_millis(1_500);
 /// Replaces a text that may have names.
 pub(crate) const UNCHECKED: &str = "<not checked for names>";
 pub(crate) const UNKNOWN_CHARACTER: &str = "an unknown character";

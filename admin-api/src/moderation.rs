@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
-use marchland_accounts::{Action, Api, Moderation, Problem, ProblemCode, Target};
+use marchland_accounts::{Action, Api, FormerNames, Moderation, Problem, ProblemCode, Target};
 use marchland_proto::cluster::OperateReply;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::CallStage;
+use marchland_types::names::fold;
 use serde_json::Value;
 
 use crate::audit::calls::{CallRecord, NO_RESULT};
 use crate::audit::{Audit, recordable};
-use crate::mentions::Mentions;
+use crate::mentions::{LOOKUPS_WITHIN, Mentions};
 use crate::operator::Operator;
 use crate::{AdminBackend, history};
 
@@ -42,7 +43,7 @@ pub(crate) async fn moderate(
 /// The directory stores the record in one entry with the change, so a failure cannot separate them either.
 async fn carry_out(
     backend: &Arc<dyn AdminBackend>,
-    api: &Api,
+    api: &Arc<Api>,
     audit: &Audit,
     operator: &Operator,
     Moderation { id, action }: Moderation,
@@ -50,7 +51,12 @@ async fn carry_out(
     let subject = api.subject_of(&action).await;
     let mut command =
         format!("player {}", action.recorded(&subject.as_ref().map(|it| it.target(&action)).unwrap_or_default()));
-    let mentions = Mentions::new(&**backend);
+    // No lookup finds the new name yet.
+    let mut new_name = FormerNames::new();
+    if let (Action::Rename { to, .. }, Ok(subject)) = (&action, &subject) {
+        new_name.insert(fold(to.trim()), subject.target(&action).id);
+    }
+    let mentions = Mentions::with_former(api.clone(), &new_name, LOOKUPS_WITHIN);
     if let Action::Announce { text } = &action {
         command += &format!(" {:?}", mentions.text(text).await);
     }

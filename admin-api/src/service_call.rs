@@ -153,6 +153,8 @@ impl ServiceCaller {
                 Some((ServiceOutcome::Done, result)) => (CallStage::Done, amounts(record.command(), result)),
                 Some((ServiceOutcome::Queued, _)) => (CallStage::Queued, String::new()),
                 Some((ServiceOutcome::Running, _)) => (CallStage::Running, NO_RESULT.to_owned()),
+                // Neither says what became of an earlier attempt, so the record waits for the services' own account.
+                Some((ServiceOutcome::Busy | ServiceOutcome::Failed, _)) => return reply,
                 None if reply.code == Code::Unavailable as u32 => (CallStage::Running, NO_RESULT.to_owned()),
                 Some(_) | None => (CallStage::Refused, String::new()),
             };

@@ -50,7 +50,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         "ledger grant Ada coin 500 --reason event",
         "ledger confiscate Ada coin 500 --reason mistake",
         "ledger grant Ada coin 20 --reason sorry",
-        "player rename Ada --to Bea --reason offensive",
+        "player rename Ada --to Bea --reason Ada,now-Bea",
     ];
     for command in commands {
         desk.run(&format!("admin --ready-file READY {command}")).await?;
@@ -64,7 +64,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         |count, reason| format!(r#"call goods.grant on Bea {{"asset":"coin","count":{count},"reason":"{reason}"}}"#);
     let seizure = r#"call goods.confiscate on Bea {"asset":"coin","count":500,"item":null,"reason":"mistake"}"#;
     let expected = json!([
-        ["player rename Bea", "done", "", "offensive"],
+        ["player rename Bea", "done", "", "Bea,now-Bea"],
         [grant(20, "sorry"), "queued", "", "sorry"],
         [seizure, "done", "500 revoked", "mistake"],
         [grant(500, "event"), "cancelled", "a game master has cancelled it", "event"],
