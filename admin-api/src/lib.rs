@@ -13,6 +13,7 @@ pub mod handlers;
 pub mod health;
 mod history;
 pub mod http;
+pub mod inspect;
 mod kept;
 pub mod leader;
 pub mod map;

@@ -88,7 +88,9 @@ impl Operator {
             Some(What::Characters(_) | What::Find(_) | What::Record(_) | What::Moderate(_)) => {
                 return refuse(Code::Forbidden, "use `player` to see and change characters".into());
             }
-            Some(What::MakeWay(_)) => return refuse(Code::Forbidden, "only nodes may ask for this".into()),
+            Some(What::MakeWay(_) | What::Inspect(_) | What::Scan(_)) => {
+                return refuse(Code::Forbidden, "only nodes may ask for this".into());
+            }
             _ => return backend.operate(request).await,
         };
         let (what, why) = (describe(order.change), order.reason.clone());

@@ -339,6 +339,7 @@ impl Admin for AdminService {
                 let (backend, audit, recorded) = (self.backend.clone(), self.audit.clone(), Recorded::Interventions);
                 ServiceCaller { backend, audit, operator, reason: why, recorded }.ask(what).await
             }
+            Some(Ask::Inspect(json)) => crate::inspect::reply(&self.backend, &self.audit, &operator, &json).await,
             Some(Ask::Call(call)) => node::call(self.backend.clone(), self.audit.clone(), operator, call).await,
             Some(Ask::Moderate(json)) => {
                 moderation::reply(self.backend.clone(), self.audit.clone(), operator, &json).await

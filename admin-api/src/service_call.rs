@@ -85,6 +85,7 @@ impl ServiceCaller {
         let command = match &what {
             What::Call(call) if !call.is_query => return self.call(call).await,
             What::Call(_) | What::Events(_) | What::List(_) => return self.send(what).await,
+            What::Keys(_) | What::Instance(_) => return refuse(Code::Forbidden, "only nodes may ask for this".into()),
             What::Save(_) => return only_tasks(),
             What::Progress(_) => return refuse(Code::Forbidden, "use `operation list` to follow a call".into()),
             What::Export(_) => return refuse(Code::Forbidden, "use `player export` to read a player's data".into()),

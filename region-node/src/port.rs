@@ -12,7 +12,7 @@ use marchland_proto::patch::PatchItem;
 use marchland_proto::storage::{AdminOrder, Area, ChannelAck, ChannelMessage};
 use marchland_raft::{BoxFuture, MachineFault, Snapshot};
 use marchland_region_core::service::KeptCounts;
-use marchland_region_core::{Census, RulesId};
+use marchland_region_core::{AnyView, Census, RulesId};
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, NodeId, RegionId, ReplicaId, Tick};
 use tokio::sync::{mpsc, watch};
 
@@ -188,6 +188,9 @@ pub trait RegionPort: Send + Sync + 'static {
 
     /// See [`marchland_region_core::World::picture`]. `None` if the replica has failed.
     fn picture(&self, layer: String, area: Area, within: Area) -> BoxFuture<'static, Option<CellPicture>>;
+
+    /// The state as it is now, to be read on another thread. `None` if the replica has failed.
+    fn view(&self) -> BoxFuture<'static, Option<Box<dyn AnyView>>>;
 
     /// The record of a character that this replica has.
     fn record_of(self: Arc<Self>, character: CharacterId) -> BoxFuture<'static, Option<Bytes>>;

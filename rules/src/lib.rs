@@ -36,6 +36,7 @@
 //! | 5 | `ctx`, `time_zone` | what a handler can do, and the transaction around it |
 //! | | `route`, [`filters`] | the calls of players and operators, and their rate limits |
 //! | | [`patch`] | how a live world follows a change of its content |
+//! | | `inspection` | stored values as operators see them |
 //! | | `audit`, [`drill`] | counts of all messages and goods, and a game's own bots and invariants |
 //! | 6 | `rules` | dispatches the engine's calls to handlers and features |
 //! | | `migrate` | reads what earlier releases stored |
@@ -142,6 +143,8 @@ pub mod filters;
 mod time_zone;
 
 pub mod patch;
+
+mod inspection;
 
 mod audit;
 

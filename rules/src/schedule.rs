@@ -108,7 +108,7 @@ impl Schedule {
 pub(crate) struct Running {
     pub(crate) key: String,
     pub(crate) due: Time,
-    period: Option<Duration>,
+    pub(crate) period: Option<Duration>,
     /// If it is set, the period is a number of local days.
     local: Option<LocalRun>,
 }

@@ -2,7 +2,6 @@
 
 use marchland_accounts::Action;
 
-use super::AdminCommand;
 use super::cells::CellsCommand;
 use super::instances::InstanceCommand;
 use super::ledger::LedgerCommand;
@@ -13,6 +12,7 @@ use super::players::PlayerCommand;
 use super::services::ServiceCommand;
 use super::webhooks::WebhookCommand;
 use super::worlds::WorldCommand;
+use super::{AdminCommand, RegionCommand};
 
 impl AdminCommand {
     /// It lists those that only read, so that a new subcommand counts as a change.
@@ -20,11 +20,13 @@ impl AdminCommand {
         match self {
             Self::Health { acknowledge, accept_loss } => *acknowledge || *accept_loss,
             Self::Maps { close, open } => close.is_some() || open.is_some(),
-            Self::Cluster { .. } | Self::Events(_) | Self::Backup(_) => false,
+            Self::Cluster { .. } | Self::Entity(_) | Self::Events(_) | Self::Backup(_) => false,
             Self::Character { .. } | Self::Certs(_) | Self::Dashboard(_) => true,
             Self::Call(args) => args.name.is_some(),
             Self::Map(args) => args.change.is_some() || args.border.is_some(),
-            Self::Service(it) => !matches!(it, ServiceCommand::List | ServiceCommand::Query { .. }),
+            Self::Service(it) => {
+                !matches!(it, ServiceCommand::List | ServiceCommand::Query { .. } | ServiceCommand::Inspect(_))
+            }
             Self::Instance(it) => !matches!(it, InstanceCommand::List { .. } | InstanceCommand::Show(_)),
             Self::Message(it) => !matches!(it, MessageCommand::List(_)),
             Self::Ledger(it) => !matches!(
@@ -41,7 +43,9 @@ impl AdminCommand {
             Self::Player(PlayerCommand::Act(it)) => {
                 !matches!(it, Action::Find { .. } | Action::List { .. } | Action::Show { .. } | Action::Export { .. })
             }
-            Self::Region { command } => !matches!(command, super::RegionCommand::Shape(ShapeCommand::List)),
+            Self::Region { command } => {
+                !matches!(command, RegionCommand::Shape(ShapeCommand::List) | RegionCommand::Resources(_))
+            }
             Self::Node(it) => !matches!(it, NodeCommand::List | NodeCommand::SafeToStop { .. }),
             Self::Operation(it) => !matches!(
                 it,

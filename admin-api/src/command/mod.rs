@@ -15,6 +15,7 @@ mod divergences;
 mod endpoint;
 mod folders;
 mod guard;
+mod inspect;
 mod instances;
 mod ledger;
 mod messages;
@@ -200,6 +201,9 @@ enum AdminCommand {
     /// Call the game's services, and characters wherever they are.
     #[command(subcommand)]
     Service(ServiceCommand),
+    /// List and show entities, with their components, timers and goods. Requires the game-master or admin role.
+    #[command(subcommand, after_help = "Example:\n  marchland admin entity list --with Boar --where 'Health.left<10'")]
+    Entity(inspect::EntityCommand),
     /// Spawn, list, show and despawn instances: dungeons, rooms and matches.
     #[command(subcommand)]
     Instance(instances::InstanceCommand),
@@ -242,7 +246,7 @@ enum AdminCommand {
         #[command(subcommand)]
         command: CharacterCommand,
     },
-    /// Regions: list, split, merge, move.
+    /// Regions: list, resources, split, merge, move.
     Region {
         #[command(subcommand)]
         command: RegionCommand,
@@ -302,6 +306,9 @@ enum CharacterCommand {
 enum RegionCommand {
     #[command(flatten)]
     Shape(ShapeCommand),
+    /// Show the resources of regions. Requires the game-master or admin role.
+    #[command(after_help = "Example:\n  marchland admin region resources --region 1")]
+    Resources(inspect::ResourcesArgs),
     /// Transfer ownership of a region to another node. The region pauses briefly, and players stay connected. With
     /// --reason, --once, --dry-run or --no-wait, the directory runs the move as an operation. Otherwise the request
     /// goes directly to the owner.
@@ -420,6 +427,7 @@ impl AdminArgs {
             | AdminCommand::Call(_)
             | AdminCommand::Player(_)
             | AdminCommand::Service(_)
+            | AdminCommand::Entity(_)
             | AdminCommand::Instance(_)
             | AdminCommand::Maps { .. }
             | AdminCommand::Message(_)
@@ -446,6 +454,8 @@ impl AdminArgs {
             AdminCommand::Player(PlayerCommand::Restore(args)) => terminal.restore_components(args).await,
             AdminCommand::Service(command) => terminal.service(command).await,
             AdminCommand::Maps { close, open } => terminal.maps(close.as_deref(), open.as_deref()).await,
+            AdminCommand::Entity(command) => terminal.entity(command).await,
+            AdminCommand::Region { command: RegionCommand::Resources(args) } => terminal.resources(args).await,
             AdminCommand::Instance(command) => terminal.instance(command).await,
             AdminCommand::Message(command) => terminal.message(command).await,
             AdminCommand::Events(command) => terminal.events(command).await,

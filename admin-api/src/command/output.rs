@@ -32,12 +32,25 @@ pub(super) fn put<T: Serialize>(
     people: impl FnOnce(&T) -> String,
 ) -> std::io::Result<()> {
     if json {
-        serde_json::to_writer_pretty(&mut *out, answer).map_err(std::io::Error::other)?;
-        writeln!(out)?;
+        writeln!(out, "{}", escape_json(&serde_json::to_string_pretty(answer)?))?;
     } else {
         out.write_all(people(answer).as_bytes())?;
     }
     out.flush()
+}
+
+/// The same JSON, in which a player's text can neither control a terminal nor reverse the rest of its line.
+pub(super) fn escape_json(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
+    for c in json.chars() {
+        // `serde_json` has escaped the control characters below these.
+        if matches!(c, '\u{7f}'..='\u{9f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
+            escaped += &format!("\\u{:04x}", u32::from(c));
+        } else {
+            escaped.push(c);
+        }
+    }
+    escaped
 }
 
 /// Characters that were made, for people.

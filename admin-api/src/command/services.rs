@@ -52,6 +52,8 @@ pub(super) enum ServiceCommand {
         #[arg(long, default_value = "", hide_default_value = true, value_parser = super::direct::reason)]
         reason: String,
     },
+    #[command(flatten)]
+    Inspect(super::inspect::KeysCommand),
     /// Run a character query. For an offline character, it shows the result from when the character left.
     Query {
         /// Name of the query.
@@ -130,6 +132,7 @@ impl<W: Write> Terminal<'_, W> {
     pub(super) async fn service(&mut self, command: &ServiceCommand) -> Ended {
         let call = match command.clone() {
             ServiceCommand::List => return self.print(&self.read(What::List(true)).await?, usages),
+            ServiceCommand::Inspect(command) => return self.keys(&command).await,
             ServiceCommand::Call { name, arguments, on, character, once, .. } => OutsideCall {
                 idempotency_key: once.filter(|key| !key.is_empty()).map_or_else(random, Ok)?,
                 name,
@@ -190,11 +193,7 @@ impl<W: Write> Terminal<'_, W> {
 
 /// Valid JSON in which a player's text cannot control a terminal.
 fn for_terminal(json: &Value) -> String {
-    let escape = |c: char| match printable(c.encode_utf8(&mut [0; 4])) {
-        same if same.chars().eq([c]) => same,
-        _ => c.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")).collect(),
-    };
-    json.to_string().chars().map(escape).collect()
+    super::output::escape_json(&json.to_string())
 }
 
 fn describe(Report { status, idempotency_key, result, error }: &Report) -> String {

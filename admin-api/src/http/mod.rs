@@ -10,6 +10,7 @@ mod caller;
 mod calls;
 mod cluster;
 mod game;
+mod inspect;
 mod journal;
 mod layers;
 mod messages;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::{Extension, Router};
 
 use super::openapi::Routes;
-use super::{api, calls, cluster, game, journal, layers, messages, website};
+use super::{api, calls, cluster, game, inspect, journal, layers, messages, website};
 use crate::AdminBackend;
 use crate::audit::Audit;
 
@@ -23,6 +23,7 @@ pub(super) fn router() -> Router<Arc<dyn AdminBackend>> {
         .post("/sign-out", "signOut", api::sign_out, "Revokes the ticket on every node of this world.")
         .get("/world", "showWorld", api::world, "The regions and the balancer. Positions require a ticket.")
         .get("/layers/{name}", "showLayer", layers::picture, "A picture of one of the game's layers in an area.")
+        .post("/inspect", "inspect", inspect::query, "A page of entities, resources or keys. It changes nothing.")
         .get("/worlds", "listWorlds", cluster::worlds, "The worlds of this deployment.")
         .get("/cluster", "showCluster", cluster::show, "The health of the world, and each of its nodes.")
         .get("/nodes", "listNodes", api::nodes, "The world's nodes, and running nodes that can be added.")

@@ -14,8 +14,8 @@ use marchland_proto::storage::Genesis;
 use marchland_region::{AnyRules, RegionMachine, RegionMachineOptions, RegionUnit};
 use marchland_region_core::service::Services;
 use marchland_region_core::{
-    DecodeError, Dossier, Files, Game, Ground, Region, Succession, Untaken, character_template, migrate_state,
-    upgrade_state,
+    DecodeError, Dossier, Files, Game, Ground, Inspector, Region, Succession, Untaken, character_template,
+    migrate_state, upgrade_state,
 };
 use marchland_router_core::{RegionMap, grid};
 use marchland_types::behaviour::BARE;
@@ -168,6 +168,10 @@ pub trait WithServices: Send + Sync {
     fn succession(&self) -> Option<&dyn Succession> {
         None
     }
+    /// The game's types, for the inspector.
+    fn inspector(&self) -> Option<Inspector<'_>> {
+        None
+    }
     /// Describes a character, unless these rules cannot read its record.
     fn dossier(&self, _record: &[u8]) -> Option<Dossier> {
         None
@@ -187,6 +191,10 @@ impl<G: Game> WithServices for Typed<G> {
 
     fn succession(&self) -> Option<&dyn Succession> {
         self.0.succession()
+    }
+
+    fn inspector(&self) -> Option<Inspector<'_>> {
+        Some(Inspector::of(&*self.0))
     }
 
     fn dossier(&self, record: &[u8]) -> Option<Dossier> {

@@ -4,6 +4,7 @@
 //! - `reports.rs` finds out how the regions are, and `load.rs` turns that into the balancer's input;
 //! - `audit.rs` lists the audit log, and settles the records of calls;
 //! - `cells.rs` collects pictures of layers for the console;
+//! - `inspection.rs` reads entities, resources and keys for the inspector;
 //! - `placement.rs` moves the replicas of a placed world;
 //! - `pool.rs` creates regions for instances, and `groups.rs` adds vaults and service groups;
 //! - `characters.rs` changes and finds characters, for the players' API and for game masters;
@@ -18,6 +19,7 @@ mod characters;
 mod driver;
 mod groups;
 mod growth;
+mod inspection;
 mod invitation;
 mod load;
 mod migrate;
@@ -53,6 +55,7 @@ use marchland_router_core::RegionMap;
 use marchland_router_core::operation::{Objection, check_size, preview};
 use marchland_types::{GroupId, NodeId, Tick, WorldId, point};
 
+pub(crate) use self::inspection::Inspections;
 pub(crate) use self::publish::CHUNK_BYTES as FILE_CHUNK_BYTES;
 pub(crate) use self::reports::RecentReports;
 pub(crate) use self::switch::Refusals;
@@ -125,6 +128,8 @@ pub(super) struct Operations<S: Seams> {
     pub(super) members: Members,
     pub(super) clock: NodeClock<S::Clock>,
     pub(super) recent: RecentReports,
+    pub(super) inspections: Inspections,
+    pub(super) executor: S::Executor,
     pub(super) library: Arc<Library>,
     pub(super) refusals: Refusals,
     pub(super) audit_index: tokio::sync::Mutex<audit::AuditIndex>,
@@ -152,7 +157,11 @@ impl<S: Seams> Operate for Operations<S> {
         if let Some(What::Service(request)) = request.what {
             return Box::pin(async move { self.pass_to_service(&request).await.unwrap_or_else(Into::into) });
         }
-        if self.leads() || matches!(request.what, Some(What::Look(LookRequest { local: true, .. }) | What::Cells(_))) {
+        let is_local = matches!(
+            request.what,
+            Some(What::Look(LookRequest { local: true, .. }) | What::Cells(_) | What::Inspect(_))
+        );
+        if self.leads() || is_local {
             return self.answer_here(request);
         }
         Box::pin(async move {
@@ -231,6 +240,8 @@ impl<S: Seams> Operations<S> {
                 | What::Call(_)
                 | What::Reports(_)
                 | What::Cells(_)
+                | What::Inspect(_)
+                | What::Scan(_)
                 | What::Service(_)
                 | What::Record(_)
         ) {
@@ -256,6 +267,8 @@ impl<S: Seams> Operations<S> {
             What::Look(look) => reply.world = Some(self.look(look).await?),
             What::Call(call) => reply.call = Some(self.call(call).await?),
             What::Reports(request) => reply.reports = self.own_reports(request).await,
+            What::Inspect(request) => return self.inspect(&request).await,
+            What::Scan(scan) => reply.inspected = self.own_scan(scan).await?,
             What::Cells(query) => reply.cells = Some(self.picture(query).await?),
             What::Service(request) => reply.service = Some(self.ask_service(request).await?),
             What::Services(setup) => self.set_services(setup).await?,

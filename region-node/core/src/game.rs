@@ -378,6 +378,12 @@ pub trait Game: Send + Sync + Sized + 'static {
         None
     }
 
+    /// For the `App` layer: describes stored values for the inspector, which otherwise uses [`Game::component_json`].
+    #[doc(hidden)]
+    fn describer(&self) -> Option<Box<dyn crate::Describe + '_>> {
+        None
+    }
+
     /// For the `App` layer: the `serial` and `content` of the instance that a region hosts, for a player's export.
     #[doc(hidden)]
     fn instance_json(&self, _world: &World) -> Option<String> {

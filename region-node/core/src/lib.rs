@@ -33,6 +33,7 @@ mod goods;
 mod ground;
 mod guide;
 mod hash;
+mod inspector;
 mod invariants;
 mod inventory;
 mod layer;
@@ -92,6 +93,7 @@ pub use crate::goods::{Destruction, GoodsChange, GoodsCounter};
 pub use crate::ground::{Ground, Obstacles, OpenGround, TileGround, WALKER_RADIUS_M, boxes};
 pub use crate::guide::{ActionGuide, EventGuide, Field, Form, Guide, KindGuide, OwnGuide};
 pub use crate::hash::{hash, mix};
+pub use crate::inspector::{AnyView, Describe, Inspector, Survey};
 pub use crate::invariants::InvariantViolation;
 pub use crate::inventory::{INVENTORY_MAX_ITEMS, ITEM_DATA_MAX_BYTES, Inventory, Item, Ledger};
 pub use crate::layer::{

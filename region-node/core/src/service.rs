@@ -25,6 +25,8 @@ use crate::hash::hash;
 pub const MESSAGE_CODE: u32 = 1_000_001;
 /// The built-in service that remembers calls from outside.
 pub const OUTSIDE: u32 = 218_768_916;
+/// The built-in service that lists the instances.
+pub const INSTANCES: u32 = 239_323_907;
 /// The built-in service that keeps the event log.
 pub const EVENTS: u32 = 142_004_212;
 
@@ -103,6 +105,8 @@ pub fn hash_of_request(request: &ServiceRequest) -> u64 {
     match &request.what {
         Some(What::Call(call) | What::Progress(call)) => hash_of(OUTSIDE, &call_key(call)),
         Some(What::Export(export)) => ServiceLayout::hash_in(export.group),
+        Some(What::Keys(query)) => ServiceLayout::hash_in(query.group),
+        Some(What::Instance(_)) => hash_of(INSTANCES, ""),
         Some(What::Events(_) | What::Webhook(_) | What::Save(_) | What::List(_)) | None => hash_of(EVENTS, ""),
     }
 }

@@ -11,7 +11,7 @@ use marchland_proto::cluster::{
 use marchland_proto::patch::PatchItem;
 use marchland_proto::storage::{AdminOrder, Area, ChannelAck, ChannelMessage, GhostBatch};
 use marchland_raft::{BoxFuture, MachineFault, Role, Snapshot};
-use marchland_region_core::{Census, Game, Region, RulesId};
+use marchland_region_core::{AnyView, Census, Game, Region, RulesId};
 use marchland_storage::disk::Disk;
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, NodeId, RegionId, ReplicaId, Tick};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -167,6 +167,11 @@ impl<G: Game, D: Disk, X: Executor> RegionPort for RegionMachine<G, D, X> {
     fn picture(&self, layer: String, area: Area, within: Area) -> BoxFuture<'static, Option<CellPicture>> {
         let picture = self.run(move |replica| replica.world().picture(&layer, area, within));
         Box::pin(async move { picture.await.ok() })
+    }
+
+    fn view(&self) -> BoxFuture<'static, Option<Box<dyn AnyView>>> {
+        let view = self.run(|replica| replica.view_at(CutNumber(0)));
+        Box::pin(async move { Some(Box::new(view.await.ok()??) as Box<dyn AnyView>) })
     }
 
     fn record_of(self: Arc<Self>, character: CharacterId) -> BoxFuture<'static, Option<Bytes>> {

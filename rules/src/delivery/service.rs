@@ -40,8 +40,8 @@ const RETRIED_AT_ONCE: usize = 16;
 const PATCH_TAKES: Duration = Duration::from_mins(10);
 
 pub(crate) fn register(app: &mut App) {
-    app.services.built_in(purge).built_in(retry_failed).rows.insert(Party::CODE);
-    app.services.built_in(add).built_in(list).built_in(retry).rows.insert(Kept::CODE);
+    app.services.built_in(purge).built_in(retry_failed).row::<Party>();
+    app.services.built_in(add).built_in(list).built_in(retry).row::<Kept>();
     app.built_in_command(kept::LIST, true, pass_on::<List, Page>);
     app.built_in_command(kept::RETRY, false, pass_on::<Retry, KeptMessage>);
 }

@@ -39,7 +39,7 @@ pub(super) struct Seize {
 
 pub(super) fn register(app: &mut App) {
     app.custody::<Depot>().services.built_in(look);
-    app.services.built_in(store).built_in(claim).built_in(hear).built_in(seize).rows.insert(Slot::CODE);
+    app.services.built_in(store).built_in(claim).built_in(hear).built_in(seize).row::<Slot>();
     app.services.exporter("waiting_goods", |cx, _: &Depot, _| {
         Ok(Some(first_lots(cx, crate::limits::ROWS_READ_MAX)?).filter(|it| !it.is_empty()))
     });

@@ -150,7 +150,11 @@ impl Assets {
 
     /// An item's data with its type, if its asset has one.
     pub(crate) fn stored_data(&self, item: &crate::Item) -> Option<(&TypeInfo, Bytes)> {
-        let lot = self.lot_of(item);
+        self.typed_data(&self.lot_of(item))
+    }
+
+    /// The same for a lot.
+    pub(crate) fn typed_data(&self, lot: &Lot) -> Option<(&TypeInfo, Bytes)> {
         Some((self.data.get(self.current_id(&lot.asset))?, lot.own_data()))
     }
 

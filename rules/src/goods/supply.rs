@@ -145,7 +145,7 @@ struct Series {
 }
 
 pub(super) fn register(app: &mut App) {
-    app.services.built_in(add).built_in(list).built_in(chart).rows.extend([Supply::CODE, Sample::CODE]);
+    app.services.built_in(add).built_in(list).built_in(chart).row::<Supply>().row::<Sample>();
     app.built_in_command("ledger.supply", true, |_: &mut ServiceCtx<'_>, _: &mut Desk, it: LedgerSupply| {
         pass_on::<SupplyPage>(&it)
     });

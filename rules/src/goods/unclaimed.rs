@@ -56,7 +56,7 @@ struct UnclaimedHandOut {
 }
 
 pub(super) fn register(app: &mut App) {
-    app.services.built_in(store).built_in(list).built_in(hand_out).rows.insert(Parcel::CODE);
+    app.services.built_in(store).built_in(list).built_in(hand_out).row::<Parcel>();
     app.added_command(Staff::Viewer, "goods.unclaimed", pass_on::<UnclaimedList, UnclaimedPage>);
     app.added_command(Staff::GameMaster, "goods.hand_out", pass_on::<UnclaimedHandOut, ()>);
 }

@@ -38,7 +38,7 @@ const UNKNOWN: Error = Error::Undeliverable("there is no such character");
 pub(crate) fn register(catalogue: &mut Catalogue) {
     catalogue.built_in(announce_late);
     catalogue.built_in(store).built_in(take_report).built_in(keep_snapshot).built_in(resolve).built_in(erase);
-    catalogue.rows.extend([Letter::CODE, Snapshot::CODE]);
+    catalogue.row::<Letter>().row::<Snapshot>();
     authors::register(catalogue);
     chat_mutes::register(catalogue);
 }

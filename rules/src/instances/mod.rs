@@ -32,7 +32,7 @@ mod lands;
 pub(crate) mod map_changes;
 pub(crate) mod packing;
 pub(crate) mod parking;
-mod queries;
+pub(crate) mod queries;
 pub(crate) mod registry;
 mod seats;
 pub(crate) mod template;

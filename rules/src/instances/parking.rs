@@ -191,13 +191,14 @@ impl Notice {
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(hear).built_in(give_up).rows.extend([
-        Luggage::CODE,
-        Berth::CODE,
-        Due::CODE,
-        Waking::CODE,
-        FirstParked::CODE,
-    ]);
+    catalogue
+        .built_in(hear)
+        .built_in(give_up)
+        .row::<Luggage>()
+        .row::<Berth>()
+        .row::<Due>()
+        .row::<Waking>()
+        .row::<FirstParked>();
 }
 
 /// These rows can be larger than a game's.

@@ -2,13 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use marchland_proto::cluster::{InstanceLookup, ServiceOutcome, ServiceReply};
+use marchland_region_core::service::INSTANCES;
+use serde_json::json;
+
+use super::parking::Luggage;
 use super::registry::{self, Despawn, Entry, Registry};
 use super::{InstanceInfo, InstancePage, InstanceQuery};
 use crate::limits::{MESSAGE_MAX_BYTES, ROWS_READ_MAX};
 use crate::mail::instance::{Name, Request};
-use crate::mail::{Draft, check_key};
+use crate::mail::{Address, Draft, Mail, check_key};
+use crate::service::reply;
 use crate::{
-    App, CharacterEvent, CharacterId, Error, Fate, Forward, Message, OrRefuse, Result, ServiceCtx, Staff, refuse,
+    App, Bytes, CharacterEvent, CharacterId, Error, Fate, Forward, Message, OrRefuse, Result, ServiceCtx, Staff, refuse,
 };
 
 /// The commands take any key, and pass themselves on to the registry's.
@@ -183,6 +189,26 @@ fn resolve(cx: &ServiceCtx<'_>, id: String, template: Option<String>) -> Result<
             refuse(format!("{} and {} both have an instance {id:?}: name the template", one.template, other.template))
         }
     }
+}
+
+const _: () = assert!(Registry::CODE == INSTANCES);
+
+/// Tells the inspector where an instance is. One that has no region yet has no content either.
+pub(crate) fn locate(cx: &ServiceCtx<'_>, InstanceLookup { id, template }: &InstanceLookup) -> Result<ServiceReply> {
+    let templates = &cx.rules.app.templates;
+    (!templates.plans.is_empty()).or_refuse("the game has no instances and no further maps")?;
+    cx.read_as(&Mail::encoded(Address::of::<Registry>(""), 0, Bytes::new()), |cx| {
+        let name = resolve(cx, id.clone(), template.clone())?;
+        let plan = templates.get(name.template)?;
+        let is_unvisited = plan.is_map && registry::find(cx, &name)?.is_none();
+        if is_unvisited {
+            return Ok(reply(ServiceOutcome::Done, json!({ "map": plan.name })));
+        }
+        let InstanceInfo { serial, region, .. } = registry::need(cx, &name)?.info;
+        let packed = cx.row::<Luggage>(serial)?.map(|luggage| hex::encode(luggage.packed));
+        let found = json!({ "map": plan.name, "serial": serial, "region": region, "packed": packed });
+        Ok(reply(ServiceOutcome::Done, found))
+    })
 }
 
 fn set_standbys(cx: &mut ServiceCtx<'_>, registry: &mut Registry, Standbys { count }: Standbys) -> Result {

@@ -157,7 +157,7 @@ impl Request {
 pub(super) fn register(catalogue: &mut Catalogue) {
     catalogue.built_in(request).built_in(despawn).built_in(despawn_erased).built_in(relay).built_in(hear);
     parking::register(catalogue);
-    catalogue.rows.extend([Entry::CODE, Wait::CODE, Opened::CODE]);
+    catalogue.row::<Entry>().row::<Wait>().row::<Opened>();
 }
 
 pub(super) fn find(cx: &ServiceCtx<'_>, name: &Name) -> Result<Option<Entry>> {

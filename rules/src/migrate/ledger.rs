@@ -46,7 +46,7 @@ struct Migrate;
 impl App {
     pub(crate) fn add_ledger_migration(&mut self) -> &mut Self {
         self.services.built_in(|_: &mut ServiceCtx<'_>, _: &mut Ledger, _: Trim| Ok(()));
-        self.services.built_in(migrate).rows.extend([Entry::CODE, Batch::CODE, Latest::CODE]);
+        self.services.built_in(migrate).row::<Entry>().row::<Batch>().row::<Latest>();
         self
     }
 }

@@ -28,7 +28,7 @@ struct Empty {
 }
 
 pub(crate) fn register(catalogue: &mut Catalogue) {
-    catalogue.rows.extend([Emptied::CODE, Reviewed::CODE]);
+    catalogue.row::<Emptied>().row::<Reviewed>();
     catalogue.built_in(take_announcement).built_in(empty);
 }
 

@@ -195,6 +195,10 @@ impl Game for Rules {
         self.export_hosted(world).map(|json| json.to_string())
     }
 
+    fn describer(&self) -> Option<Box<dyn marchland_region_core::Describe + '_>> {
+        Some(Box::new(crate::inspection::Describer::new(self)))
+    }
+
     fn restorable(&self, tag: u32) -> Restorable {
         crate::ctx::restore::restorable(&self.app, tag)
     }

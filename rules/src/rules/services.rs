@@ -19,6 +19,7 @@ use crate::delivery::kept::{Index, Kept};
 use crate::goods::custody::Take;
 use crate::goods::ledger::{self, Part};
 use crate::goods::retired::{PluginRetired, ReturnSlots};
+use crate::inspection;
 use crate::layers::history;
 use crate::limits::MESSAGE_MAX_BYTES;
 use crate::mail::{Address, Mail, Outcome, ReplyTo};
@@ -66,6 +67,8 @@ impl Services for Rules {
         // These take too long for the thread that runs raft.
         let slow = is_export.then_some("a character's export").or(is_search.then_some("a search of the ledger"));
         let slow = slow.or(history::store::is_search(&mail).then_some("a search of the history of cells"));
+        let is_inspection = matches!(job, Job::Request(ServiceRequest { what: Some(What::Keys(_)) }));
+        let slow = slow.or(is_inspection.then_some("the inspector"));
         let placement = if matches!(job, Job::News(..)) { Placement::Everywhere } else { mail.placement() };
         Plan { handler: handler.map(|handler| handler.name).or(slow), reads, placement }
     }
@@ -229,6 +232,8 @@ impl ServiceCtx<'_> {
             Some(What::Call(call)) => cx.with_state(|cx, state| outside::call(cx, state, call)),
             Some(What::Progress(_)) => cx.with_state(|cx, state| outside::report(cx.rules, state)),
             Some(What::Export(request)) => export::page(cx, request),
+            Some(What::Keys(query)) => inspection::keys::answer(cx, query),
+            Some(What::Instance(lookup)) => crate::instances::queries::locate(cx, lookup),
             Some(What::List(_)) => Ok(outside::list(cx)),
             Some(What::Events(query)) => cx.with_state(|cx, log| events::read(cx, log, query)),
             Some(What::Webhook(request)) => cx.with_state(|cx, log| webhooks::answer(cx, log, request)),

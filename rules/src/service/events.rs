@@ -92,7 +92,7 @@ struct Cursor {
 }
 
 pub(super) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(append).rows.extend([Event::CODE, Cursor::CODE, Webhook::CODE]);
+    catalogue.built_in(append).row::<Event>().row::<Cursor>().row::<Webhook>();
 }
 
 impl Rules {

@@ -136,6 +136,8 @@ pub(crate) struct Catalogue {
     pub(crate) groups: u32,
     pub(crate) handlers: BTreeMap<Selector, Registered>,
     pub(crate) rows: BTreeSet<u32>,
+    /// The framework's own states, messages and rows, for the inspector.
+    pub(crate) own_types: BTreeMap<u32, TypeInfo>,
     /// The services that return the goods in their slots.
     pub(crate) retired: BTreeSet<u32>,
     pub(crate) endpoints: BTreeMap<&'static str, Endpoint>,
@@ -174,6 +176,14 @@ impl Catalogue {
         handler: impl Handler<S, M, A>,
     ) -> &mut Self {
         self.handlers.insert(Selector::of::<S, M>(), Registered::new(handler, None));
+        self.own_types.extend([TypeInfo::of::<S>(), TypeInfo::of::<M>()].map(|ty| (ty.code, ty)));
+        self
+    }
+
+    /// Registers one of the framework's own types of rows.
+    pub(crate) fn row<R: Message>(&mut self) -> &mut Self {
+        self.rows.insert(R::CODE);
+        self.own_types.insert(R::CODE, TypeInfo::of::<R>());
         self
     }
 }

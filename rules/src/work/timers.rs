@@ -57,6 +57,12 @@ impl Pending {
         entries.filter(|entry| entry.has_failed).count()
     }
 
+    /// The schedule of one of its entity's timers, and whether its last run has failed.
+    pub(crate) fn state_of(&self, timer: &Timer) -> Option<(Option<&Running>, bool)> {
+        let entry = self.by_key.get(&key_of(timer)?)?;
+        Some((entry.running.as_ref(), entry.has_failed))
+    }
+
     /// The message of one of its entity's timers.
     pub(crate) fn body(pending: Option<&Self>, timer: &Timer) -> Option<Bytes> {
         let inline = timer.argument.to_le_bytes();

@@ -27,7 +27,7 @@ use crate::host::sleepers::Sleepers;
 use crate::host::{Context, Hosted};
 use crate::members::Members;
 use crate::members::incarnation::{check_shape, founded};
-use crate::operations::{Operate, Operations, RecentReports, Refusals};
+use crate::operations::{Inspections, Operate, Operations, RecentReports, Refusals};
 use crate::seams::Seams;
 
 pub(in crate::host) struct Directories<S: Seams>(pub(in crate::host) Arc<Context<S>>);
@@ -75,6 +75,8 @@ impl<S: Seams> Kind for Directories<S> {
             members: members.clone(),
             clock: clock.clone(),
             recent: RecentReports::default(),
+            inspections: Inspections::default(),
+            executor: self.0.seams.executor(),
             library: self.0.library.clone(),
             refusals: Refusals::default(),
             audit_index: Default::default(),

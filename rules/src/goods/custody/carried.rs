@@ -40,7 +40,7 @@ struct Errand {
 struct Repeat;
 
 pub(super) fn register(app: &mut App) {
-    app.services.built_in(send_first).built_in(finish).rows.insert(Errand::CODE);
+    app.services.built_in(send_first).built_in(finish).row::<Errand>();
 }
 
 pub(super) fn visit(cx: &mut ServiceCtx<'_>, home: &mut Home, mut search: Search) -> Result {

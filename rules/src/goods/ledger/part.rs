@@ -67,7 +67,7 @@ impl Arrived {
 
 pub(super) fn register(app: &mut App) {
     app.services.built_in(file).built_in(upkeep::tend);
-    app.services.rows.extend([Arrived::CODE, Block::CODE, Runs::CODE, holders::Page::CODE]);
+    app.services.row::<Arrived>().row::<Block>().row::<Runs>().row::<holders::Page>();
 }
 
 /// One side's part of a row. Both keep all runs and inboxes, whose counts of lines then cover both sides.

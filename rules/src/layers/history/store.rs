@@ -140,7 +140,7 @@ struct Trim {
 
 /// Every game with services has these handlers, so edits are still deleted after a patch has removed the last layer.
 pub(crate) fn register(catalogue: &mut Catalogue) {
-    catalogue.built_in(file).built_in(trim).built_in(erase).rows.extend([Edit::CODE, Batch::CODE]);
+    catalogue.built_in(file).built_in(trim).built_in(erase).row::<Edit>().row::<Batch>();
 }
 
 /// Whether a message reads values, which can run the game's migrations.
