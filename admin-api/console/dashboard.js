@@ -7,6 +7,7 @@ import { dialog, notify } from './dialog.js';
 import { find, h, patch } from './dom.js';
 import { capital } from './format.js';
 import { game } from './game.js';
+import { inspector } from './inspector.js';
 import { ledger } from './ledger.js';
 import { cluster, reset, settle, watch } from './live.js';
 import { here } from './location.js';
@@ -21,7 +22,9 @@ import { badge, banner, button, card, code, empty, form, heading, input, link, r
 
 /** @import { Live } from './live.js' */
 
-const PAGES = new Map(Object.entries({ overview, map, nodes, players, reports, ledger, game, operations, backups }));
+const PAGES = new Map(Object.entries({
+  overview, map, inspector, nodes, players, reports, ledger, game, operations, backups,
+}));
 /** @type {Operator} sees only the map, without players */
 const VISITOR = { name: '', gives_orders: false, moderates: false };
 let drawn = '';
@@ -110,7 +113,8 @@ function draw() {
   }
   patch(main, [otherNodes(world), content()]);
 
-  const pages = [...PAGES.keys()].filter((name) => !['players', 'reports'].includes(name) || operator?.moderates)
+  const pages = [...PAGES.keys()]
+    .filter((name) => !['inspector', 'players', 'reports'].includes(name) || operator?.moderates)
     .filter((name) => name !== 'ledger' || (operator?.name && offers(operator, 'ledger.supply')));
   patch(find('header nav'), (isVisitor ? ['overview', 'map'] : pages).map((name) =>
     h('a', { href: `#/${name}`, 'aria-current': name === page && 'page' }, capital(name))));

@@ -13,6 +13,7 @@ import { LevelPicture } from '/play/level-picture.js';
  * @property {import('./map-layer.js').LayerImage} [layer]
  * @property {Region | undefined} chosen
  * @property {boolean} byLoad
+ * @property {import('./map-entities.js').Found} [found]
  */
 
 const GRASS = [163, 190, 140];
@@ -58,11 +59,25 @@ function paintGround(context, { left, top, scale, width, height }, ground) {
   context.drawImage(backdrop, x0 * pixels - left * scale, z0 * pixels - top * scale, wide * pixels, deep * pixels);
 }
 
+/** @type {(context: CanvasRenderingContext2D, camera: Camera, found: import('./map-entities.js').Found) => void} */
+function paintFound(context, { left, top, scale }, { area: [west, north, east, south], places, chosen }) {
+  context.setLineDash([4, 3]);
+  context.strokeRect((west - left) * scale, (north - top) * scale, (east - west) * scale, (south - north) * scale);
+  context.setLineDash([]);
+  for (const place of chosen ? [...places, chosen] : places) {
+    context.fillStyle = place === chosen ? '#e8402a' : '#ffc933';
+    context.beginPath();
+    context.arc((place[0] - left) * scale, (place[1] - top) * scale, place === chosen ? 6 : 3.5, 0, 2 * Math.PI);
+    context.fill();
+    context.stroke();
+  }
+}
+
 /**
  * Returns whether the picture is complete. A large level takes several calls.
  * @type {(context: CanvasRenderingContext2D, camera: Camera, scene: Scene, line?: Line) => boolean}
  */
-export function paint(context, camera, { regions, ground, layer, chosen, byLoad }, line) {
+export function paint(context, camera, { regions, ground, layer, chosen, byLoad, found }, line) {
   const { left, top, scale, width, height } = camera;
   /** @type {(it: Ground) => [number, number, number, number]} */
   const box = (it) => [(it.min_x - left) * scale, (it.min_z - top) * scale, (it.max_x - it.min_x) * scale,
@@ -97,6 +112,8 @@ export function paint(context, camera, { regions, ground, layer, chosen, byLoad 
     context.fill();
     context.stroke();
   }
+
+  if (found) paintFound(context, camera, found);
 
   context.font = '600 12px system-ui, sans-serif';
   for (const region of visible) {

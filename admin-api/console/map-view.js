@@ -5,7 +5,7 @@ import { here, replace } from './location.js';
 import { paint } from './map-paint.js';
 
 /** @import { Camera, Line, Scene } from './map-paint.js' */
-/** @typedef {(region?: Region, metres?: number[]) => void} Choose */
+/** @typedef {(region?: Region, metres?: number[], scale?: number) => void} Choose */
 /** @typedef {Scene & { choose: Choose, split?: (line: Line) => void }} Controls */
 
 /** A pointer that moves less has clicked. */
@@ -135,7 +135,7 @@ export class MapView {
   #choose(pixel) {
     const [x, z] = this.#metres(pixel);
     const region = this.scene.regions.find((it) => it.min_x <= x && x < it.max_x && it.min_z <= z && z < it.max_z);
-    this.scene.choose(region, [x, z]);
+    this.scene.choose(region, [x, z], this.#camera.scale);
   }
 
   /** @param {PointerEvent} event */

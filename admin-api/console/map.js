@@ -13,6 +13,7 @@ import { instances } from './game.js';
 import { watch } from './live.js';
 import { changed, go, replace } from './location.js';
 import { cellHistory } from './map-cell.js';
+import { entitiesNear, near } from './map-entities.js';
 import { gameSchema, watchLayer } from './map-layer.js';
 import { loadHue, ownerHue } from './map-paint.js';
 import { MapView } from './map-view.js';
@@ -108,12 +109,14 @@ function content({ regions, map_epoch: epoch }, view) {
   const layers = schema?.layers ?? [];
   const layer = query.has('layer') ? layers.find(({ name }) => name === query.get('layer')) : layers[0];
   const cells = schema && layer && watchLayer(schema, layer, mapView?.restingArea, regions);
+  const nearby = splitting ? undefined : entitiesNear(view);
   /** @type {import('./map-view.js').Controls} */
   const scene = {
-    regions, chosen, byLoad, ground: ground.data, layer: cells?.image,
-    choose(region, metres) {
+    regions, chosen, byLoad, ground: ground.data, layer: cells?.image, found: nearby?.found,
+    choose(region, metres, scale = 1) {
       const cell = region && metres && cells?.image?.cellAt(metres)?.join();
-      go({ region: region?.region, tool: '', cell, before: '' });
+      go({ region: region?.region, tool: '', cell, before: '', entity: '',
+        near: region && metres && operator.moderates ? near(metres, scale) : '' });
     },
     split: splitting && ((line) => split(splitting, line)),
   };
@@ -151,6 +154,7 @@ function content({ regions, map_epoch: epoch }, view) {
       ]) : banner('', wanted ? `Region ${wanted} is not on the map. It may host an instance.`
         : `Select a region on the map.${operator.name ? '' : ' Sign in to see players.'}`),
       cellHistory(view),
+      nearby?.card,
       card('Busiest regions', [
         table(busiest.slice(0, BUSIEST), {
           Region: (it) => link(changed({ region: it.region, tool: '' }), `Region ${it.region}`),

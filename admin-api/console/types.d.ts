@@ -20,6 +20,30 @@ interface LayerPicture {
 interface CellEdit {
   time: number; character: number; name: string; layer: string; before: string; after: string; is_revert: boolean;
 }
+interface Inspection {
+  subject: 'entities' | 'resources' | 'keys' | 'types' | 'services'; id?: string; service?: string; with?: string[];
+  where?: string[]; area?: number[]; region?: number; map?: string; instance?: string; after?: string; limit?: number;
+}
+interface InspectionPage<T> { items: T[]; next: string | null; unanswered: { group: string; reason: string }[] }
+interface InspectedType { id: string; shape: unknown; kind?: string; is_internal?: boolean }
+interface InspectedTimer {
+  message: string; fields?: unknown; key?: string | null; left_ms?: number; every_ms?: number | null;
+  has_failed?: boolean;
+}
+interface InspectedLot {
+  asset: string; count: number | string; item: string | null; data: unknown; bound_to?: string | null;
+  place?: string | null;
+}
+interface InspectedEntity {
+  id: string; name: string; kind: string | null; character: string | null; region: number | null; map: string | null;
+  position: number[]; status: string | null; components: Record<string, unknown>; timers: InspectedTimer[];
+  goods: InspectedLot[];
+}
+interface InspectedRegion { region: number | null; map: string | null; resources: Record<string, unknown> }
+interface InspectedKey {
+  id: string; state: unknown; timers?: InspectedTimer[]; goods?: InspectedLot[];
+  rows?: { type: string; fields: unknown }[];
+}
 interface ListedWorld {
   id: number; name: string; online: boolean; players: number; maintenance: string | null; console: string;
   here: boolean;
