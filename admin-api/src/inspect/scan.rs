@@ -291,7 +291,10 @@ impl Scan {
             json["left_ms"] = json!(left_ms.saturating_sub(self.now_ms.saturating_sub(place.clock_ms)));
             json
         };
-        let item = |it: &Item| json!({ "asset": format!("kind {}", it.kind), "count": 1, "item": it.item.to_string(), "data": unread(&it.data) });
+        let item = |it: &Item| {
+            let asset = format!("kind {}", it.kind);
+            json!({ "asset": asset, "count": 1, "item": it.item.to_string(), "data": unread(&it.data) })
+        };
         let goods = parsed(inspector.describe.goods(record));
         // The digits of an `f64` would suggest a precision that it does not have.
         let position = body.position.map(|metres| metres.to_string().parse::<f64>().ok());

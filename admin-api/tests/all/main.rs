@@ -6,6 +6,7 @@ mod discovery;
 mod fake;
 mod handshakes;
 mod health;
+mod inspect;
 mod map;
 mod margins;
 mod pages;

@@ -138,6 +138,12 @@ func keep(cx: ServiceCtx, _board: Board, _den: Den) -> void:
 	cx.transfer(ENCLOSED, "donations", {"gold": 9}, "gift")
 `;
 
+const CELLAR = `<map version="1.10" orientation="orthogonal" width="2" height="2" tilewidth="16" tileheight="16">
+ <tileset firstgid="1" name="floor" tilewidth="16" tileheight="16" tilecount="1" columns="1"><tile id="0"/></tileset>
+ <layer id="1" name="ground" width="2" height="2"><data encoding="csv">1,1,1,1</data></layer>
+ <objectgroup id="2" name="spawn"><object id="1" x="16" y="16"><point/></object></objectgroup>
+</map>`;
+
 /** Builds the game, and returns the path of its server. */
 export function buildHunt() {
   const folder = mkdtempSync(join(tmpdir(), 'marchland-hunt-'));
@@ -146,9 +152,7 @@ export function buildHunt() {
     'marchland.toml': 'name = "hunt"\n',
     'rules/main.gd': RULES,
     'content/assets.csv': 'id,form\ngold,currency\ntusk,unique\n',
-    'content/cellar.tmx': `<map version="1.10" orientation="orthogonal" width="2" height="2" tilewidth="16"
-      tileheight="16" infinite="0"><objectgroup id="1" name="spawn"><object id="1" x="16" y="16"><point/></object>
-      </objectgroup></map>`,
+    'content/cellar.tmx': CELLAR,
   };
   for (const name of ['rules', 'content']) mkdirSync(join(folder, name));
   for (const [path, text] of Object.entries(files)) writeFileSync(join(folder, path), text);

@@ -91,7 +91,8 @@ async function entities() {
 }
 
 async function sleepingRegions() {
-  const replicas = async () => (await (await api('nodes/1')).json()).groups.filter((it) => /region.[12]$/.test(it.group));
+  const replicas = async () =>
+    (await (await api('nodes/1')).json()).groups.filter((it) => /region.[12]$/.test(it.group));
   await until(async () => (await replicas()).every((it) => it.asleep));
   const before = await replicas();
   assert.equal(before.length, 2);
@@ -131,7 +132,8 @@ async function services() {
 async function otherPlaces(client) {
   assert.deepEqual((await page({ map: 'cellar' })).items, []);
   await client.call('visit');
-  const maps = async (query) => (await (await ask({ ...query, where: ['name=Ada'] })).json()).items?.map((it) => it.map);
+  const maps = async (query) =>
+    (await (await ask({ ...query, where: ['name=Ada'] })).json()).items?.map((it) => it.map);
   await until(async () => (await maps({ map: 'cellar' }))?.[0] === 'cellar');
   await until(async () => (await maps({ map: 'world' })).length === 0);
   assert.deepEqual(await maps({}), ['cellar']);
@@ -181,7 +183,7 @@ async function inBrowser(browser) {
           .filter((it) => it.scrollWidth > it.clientWidth + 1).map((it) => `overflow: ${it.textContent.slice(0, 60)}`),
         ...[...document.querySelectorAll('img[src=x]')].map(() => 'a text became markup'),
       ], size === 'laptop'));
-      if (pictures) await tab.screenshot({ path: join(pictures, `inspector-${name}-${size}.png`), fullPage: size === 'phone' });
+      if (pictures) await tab.screenshot({ path: join(pictures, `inspector-${name}-${size}.png`), fullPage: true });
     }
     assert.doesNotMatch(await tab.textContent('main'), UNSAFE);
   }

@@ -1,0 +1,89 @@
+//! The inspector on regions that it reads at different moments. `outside/inspector.test.mjs` has the rest.
+
+use std::sync::Mutex;
+
+use marchland_admin::Answer;
+use marchland_admin::inspect::{Page, RegionLeader, Sources, TypesJob, answer, scan_region};
+use marchland_proto::cluster::{ServiceReply, service_request};
+use marchland_region_core::testing::{Country, Farm};
+use marchland_region_core::{AnyView, RegionView};
+use marchland_types::NodeId;
+use serde_json::{Value, json};
+
+/// The views that each of two regions returns, the last one first. A region without any does not answer.
+struct Readings(Mutex<[Vec<RegionView<Farm>>; 2]>);
+
+impl Sources for Readings {
+    fn now_ms(&self) -> u64 {
+        0
+    }
+
+    fn regions(&self) -> Answer<'_, Result<Vec<RegionLeader>, String>> {
+        let regions = [1, 2].map(|region| RegionLeader { region, node: Some(NodeId(1)), is_pooled: false });
+        Box::pin(std::future::ready(Ok(regions.into())))
+    }
+
+    fn scan(&self, _: NodeId, region: u32, request: String) -> Answer<'_, Result<String, String>> {
+        match self.0.lock().unwrap()[region as usize - 1].pop() {
+            Some(view) => Box::pin(std::future::ready(Ok(scan_region(&view.survey(), &request)))),
+            None => Box::pin(std::future::ready(Err("its node is down".into()))),
+        }
+    }
+
+    fn service_groups(&self) -> u32 {
+        0
+    }
+
+    fn ask_service(&self, _: service_request::What) -> Answer<'_, Result<ServiceReply, String>> {
+        unreachable!("the game has no services")
+    }
+
+    fn with_types(&self, _: TypesJob) -> Answer<'_, Result<String, String>> {
+        unreachable!("the game has no instances")
+    }
+}
+
+async fn ask(views: [Vec<RegionView<Farm>>; 2], query: Value) -> Page {
+    let reply = answer(&Readings(Mutex::new(views)), &json!({ "query": query, "is_admin": true }).to_string()).await;
+    serde_json::from_str(&reply.inspected).expect(&reply.reason)
+}
+
+/// A character stands 2 m west of the border between two regions.
+fn farm() -> Country<Farm> {
+    let mut country = Country::new(Farm, &[], 2, 1, 100.0);
+    country.enter(1, 1, "98 50");
+    country.ticks(6);
+    country
+}
+
+#[tokio::test]
+async fn an_entity_that_crosses_is_listed_once_whenever_each_region_is_read() {
+    let (mut country, mut moments) = (farm(), Vec::new());
+    for _ in 0..60 {
+        country.walk(1, [1.0, 0.0]);
+        country.tick();
+        moments.push([1, 2].map(|region| country.region(region).view()));
+    }
+    assert_eq!(country.place_of(1), Some(2));
+    let [west_now, east_now] = moments.last().unwrap();
+    let mut statuses = Vec::new();
+    for [west, _] in &moments {
+        for [_, east] in &moments {
+            let views = [vec![west_now.clone(), west.clone()], vec![east_now.clone(), east.clone()]];
+            let Page { items, unanswered, .. } = ask(views, json!({})).await;
+            assert_eq!((items.len(), unanswered.len()), (1, 0), "ticks {} and {}", west.tick(), east.tick());
+            statuses.push(items[0]["status"].clone());
+        }
+    }
+    assert!(statuses.contains(&json!("crossing to region 2")));
+}
+
+#[tokio::test]
+async fn a_silent_region_is_named_and_a_bare_games_components_are_bytes() {
+    let mut country = farm();
+    country.act(1, Farm::PLANT, 1_u32.to_le_bytes().to_vec());
+    country.tick();
+    let page = ask([vec![country.region(1).view()], Vec::new()], json!({ "with": ["crop"] })).await;
+    assert_eq!(page.items[0]["components"], json!({ "crop": { "hex": "00000000" } }));
+    assert_eq!(json!(page.unanswered), json!([{ "group": "region 2", "reason": "its node is down" }]));
+}
