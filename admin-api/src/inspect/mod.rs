@@ -47,7 +47,7 @@ pub(crate) async fn inspect(
     let request = serde_json::json!(Request { query, is_admin: operator.gives_orders }).to_string();
     let reply = backend.operate(OperateRequest { what: Some(What::Inspect(request)) });
     match command {
-        Some(command) => futures::join!(reply, lookup(audit, backend, operator, &command)).0,
+        Some(command) => futures::join!(reply, audit.lookup(backend, operator, &command)).0,
         None => reply.await,
     }
 }
@@ -63,14 +63,4 @@ pub(crate) async fn reply(
         Ok(query) => inspect(backend, audit, operator, query).await,
         Err(error) => refuse(Code::Malformed, error.to_string()),
     }
-}
-
-async fn lookup(audit: &Audit, backend: &Arc<dyn AdminBackend>, operator: &Operator, command: &str) {
-    use marchland_proto::storage::{OperationOrder, direct_change};
-
-    let command = crate::mentions::Mentions::new(&**backend).text(command).await;
-    tracing::warn!(%operator, command, "audit: lookup");
-    let id = crate::operations::random_id().unwrap_or_default();
-    let record = OperationOrder { command, ..crate::audit::record_of(direct_change::What::Call(id), "") };
-    audit.record(backend, operator, 0, format!("lookup {id:016x}"), record).await;
 }

@@ -303,6 +303,10 @@ impl<G: Game> Game for Watched<G> {
         self.game.component_json(tag, bytes)
     }
 
+    fn describer(&self) -> Option<Box<dyn marchland_region_core::Describe + '_>> {
+        self.game.describer()
+    }
+
     fn instance_json(&self, world: &World) -> Option<String> {
         self.game.instance_json(world)
     }
