@@ -121,7 +121,7 @@ interface Webhook {
   name: string; waiting: number; failing: WebhookFailure | null; event: unknown; retry_in_ms: number | null;
   skipped: WebhookFailure[]; resends: number[];
 }
-interface Failure { text: string; last_ms: number; count: number }
+interface Failure { text: string; last_ms: number; count: number; replay: string | null }
 interface CallReport { results: { region: number | null; outcome: string; result?: unknown; error?: string }[] }
 
 type GameType = string | { named?: string; optional?: GameType; list?: GameType; map?: GameType[] };

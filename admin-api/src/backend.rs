@@ -18,6 +18,7 @@ use marchland_types::{CutNumber, GroupId, LogIndex, NodeId, WorldId};
 use serde::Serialize;
 use tonic::Status;
 
+use crate::failed_tick::FailureId;
 use crate::health::Finding;
 use crate::tickets::Tickets;
 
@@ -134,6 +135,11 @@ pub trait AdminBackend: Send + Sync + 'static {
     /// What this node remembers for the console.
     fn journal(&self) -> Journal {
         Journal::default()
+    }
+
+    /// The file of a [failed tick](crate::failed_tick), in pieces. `None` if this node does not keep it.
+    fn failed_tick(&self, _id: FailureId) -> Option<BoxStream<'static, std::io::Result<bytes::Bytes>>> {
+        None
     }
 
     /// The world's nodes, and running nodes that can be added. Empty on a node that is only an edge.

@@ -5,6 +5,7 @@
 //! Calls that other crates use return boxed futures. An `async fn` is compiled again in each crate that awaits it.
 
 mod discovery;
+mod failures;
 mod inside;
 mod probe;
 

@@ -8,6 +8,7 @@ pub mod call;
 pub mod client;
 pub mod command;
 mod events;
+pub mod failed_tick;
 pub mod files;
 pub mod handlers;
 pub mod health;

@@ -18,16 +18,18 @@ use marchland_proto::cluster::{
     ServiceRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest,
     TicketReply, TicketRequest,
 };
+use marchland_proto::cluster::{FailedTickRequest, FilePiece, Journal};
 use marchland_proto::codes::Code;
 use marchland_proto::net::certificate_of;
 use marchland_proto::storage::direct_change::What;
-use marchland_proto::storage::{EntrySkipped, RegionMove};
+use marchland_proto::storage::{EntrySkipped, OperationOrder, RegionMove};
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId, ReplicaId};
 use tonic::{Request, Response, Status};
 
 use crate::audit::{Audit, REASON_HEADER, record_of, record_of_map};
 use crate::call::node;
+use crate::failed_tick::FailureId;
 use crate::map::{MAP_REGIONS_MAX, RegionGround, WorldMap};
 use crate::mentions::Mentions;
 use crate::operator::Operator;
@@ -122,6 +124,7 @@ fn reason_of<M>(request: &Request<M>) -> String {
 impl Admin for AdminService {
     type InspectPagesStream = BoxStream<'static, Result<InspectReply, Status>>;
     type ReadCutStream = BoxStream<'static, Result<CutPiece, Status>>;
+    type ReadFailedTickStream = BoxStream<'static, Result<FilePiece, Status>>;
     type CountGoodsStream = crate::Counts;
 
     async fn count_goods(&self, request: Request<InspectRequest>) -> Result<Response<Self::CountGoodsStream>, Status> {
@@ -213,6 +216,31 @@ impl Admin for AdminService {
     ) -> Result<Response<Self::InspectPagesStream>, Status> {
         self.viewer(&request)?;
         Ok(Response::new(inspect_pages(self.backend.clone(), request.into_inner())))
+    }
+
+    async fn list_failures(&self, request: Request<StatusRequest>) -> Result<Response<Journal>, Status> {
+        self.viewer(&request)?;
+        Ok(Response::new(Journal { failures: self.backend.journal().failures, ..Journal::default() }))
+    }
+
+    async fn read_failed_tick(
+        &self,
+        request: Request<FailedTickRequest>,
+    ) -> Result<Response<Self::ReadFailedTickStream>, Status> {
+        // Like a backup, it has all of a region's data and the game's sources.
+        let operator = self.commander(&request, "replaying a failure")?;
+        let id = FailureId(request.get_ref().failure);
+        let Some(file) = self.backend.failed_tick(id) else {
+            return Ok(Response::new(futures::stream::empty().boxed()));
+        };
+        let command = format!("replay failure {id}");
+        tracing::warn!(%operator, "audit: {command}");
+        let now_ms = self.backend.status().await.wall_ms;
+        let key = format!("{command} at {now_ms}");
+        let record = OperationOrder { command, ..record_of(What::Call(operator.call_id(&key)), "") };
+        self.audit.record(&self.backend, &operator, now_ms, key, record).await;
+        let pieces = file.map_ok(|bytes| FilePiece { bytes, ..FilePiece::default() });
+        Ok(Response::new(pieces.map_err(|error| Status::data_loss(error.to_string())).boxed()))
     }
 
     async fn move_owner(&self, request: Request<MoveOwnerRequest>) -> Result<Response<MoveOwnerReply>, Status> {

@@ -57,6 +57,7 @@ pub use game::folder::{has_published, published_game};
 pub use game::{play, served};
 pub use leadership::handover::HandedOver;
 pub use lifecycle::{Node, signals};
+pub use metrics::failures::failure_in;
 pub use process::{
     NodeArgs, ServeAny, keep_files_private, main, main_any, main_with_version, map_report, note, open_files,
 };

@@ -4,7 +4,8 @@
 
 use std::cell::Cell;
 
-use marchland_types::RegionId;
+use marchland_region_core::{Game, HANDLER_FAILED, Region, RulesId};
+use marchland_types::{GroupId, LogIndex, RegionId};
 
 /// Why the rules are running.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -20,6 +21,7 @@ pub enum RulesScope {
 
 thread_local! {
     static CURRENT: Cell<RulesScope> = const { Cell::new(RulesScope::Other) };
+    static ENTRY: Cell<Option<RunningEntry>> = const { Cell::new(None) };
 }
 
 impl RulesScope {
@@ -35,5 +37,47 @@ impl RulesScope {
         let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(work));
         CURRENT.set(before);
         result
+    }
+}
+
+/// The entry that a replica is applying, so that a log subscriber can tell where a handler has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RunningEntry {
+    /// The region's group.
+    pub group: GroupId,
+    /// The entry's position in the group's log.
+    pub index: LogIndex,
+    /// Those that run it.
+    pub rules: RulesId,
+}
+
+impl RunningEntry {
+    /// `None` if the current thread runs something else, such as a service or the trial of a publish.
+    #[must_use]
+    pub fn current() -> Option<Self> {
+        ENTRY.get()
+    }
+
+    /// It is the current one until the result is dropped.
+    pub(crate) fn enter(self) -> impl Sized {
+        struct Leave;
+        impl Drop for Leave {
+            fn drop(&mut self) {
+                ENTRY.set(None);
+            }
+        }
+        ENTRY.set(Some(self));
+        Leave
+    }
+}
+
+/// Logs the panic of a handler in the entry that a region has just applied, if there was one.
+pub fn log_last_panic<G: Game>(region: &mut Region<G>, group: GroupId) {
+    if let Some((handler, text)) = region.take_last_panic() {
+        tracing::error!(
+            name: HANDLER_FAILED,
+            %group, entry = %region.applied(), tick = %region.tick(), %handler, panic = text, times = 1,
+            "rules panicked; the handler's work had no effect"
+        );
     }
 }

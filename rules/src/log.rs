@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -13,6 +13,8 @@ use crate::{Entity, Error, Time};
 /// A system that fails does so twenty times a second for each entity. `health` counts the logged failures, and
 /// reports a handler that has failed for this long.
 const REPEAT_AFTER: Duration = Duration::from_secs(5);
+/// Players can make a check fail at will. After this many failures, one is logged whenever their number has doubled.
+const FAILURES_LOGGED: u64 = 16;
 
 thread_local! {
     static DETAILS: Cell<Option<(Error, String)>> = const { Cell::new(None) };
@@ -42,6 +44,24 @@ pub fn set_load_failure(details: Option<String>) {
 
 pub(crate) fn take_load_failure() -> Option<String> {
     LOAD_FAILURE.take()
+}
+
+/// Whether no limit applies to the log. A replay must show its tick's messages, whatever earlier ticks have logged.
+#[must_use]
+pub fn logs_everything() -> bool {
+    tracing::enabled!(target: "marchland_replay", tracing::Level::TRACE)
+}
+
+/// Limits the log of a function that has no clock.
+#[derive(Default)]
+pub struct FailureCount(AtomicU64);
+
+impl FailureCount {
+    /// Returns whether this failure is logged.
+    pub fn add(&self) -> bool {
+        let count = self.0.fetch_add(1, Ordering::Relaxed) + 1;
+        count <= FAILURES_LOGGED || count.is_power_of_two() || logs_everything()
+    }
 }
 
 fn is_normal(handler: &str, error: &Error) -> bool {
@@ -109,7 +129,7 @@ impl Log {
         let mut all = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
         let logged = all.entry(handler).or_default();
         logged.mistakes += u64::from(is_mistake);
-        if logged.at.is_some_and(|last| now - last < REPEAT_AFTER) {
+        if logged.at.is_some_and(|last| now - last < REPEAT_AFTER) && !logs_everything() {
             return None;
         }
         logged.at = Some(now);

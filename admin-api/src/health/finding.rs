@@ -13,6 +13,7 @@ use super::Rejection;
 use super::divergence::{Divergence, Executables};
 use super::lineage::{Lineages, Refusal};
 use super::results::Queue;
+use crate::failed_tick::FailureId;
 
 /// Names that one line has at most.
 const NAMED_MAX: usize = 3;
@@ -435,6 +436,8 @@ pub enum Finding {
         groups: String,
         /// What has failed in the first of them, and why.
         detail: String,
+        /// For `marchland replay --failure`, if a node keeps the tick.
+        failure: Option<FailureId>,
     },
     /// No cell can be changed or generated, because the repair after a recovery has not ended.
     LandReadOnly {
@@ -445,6 +448,8 @@ pub enum Finding {
     HandlerFails {
         /// Its last failure, with its name, and for a script the file and the line.
         detail: String,
+        /// For `marchland replay --failure`, if a node keeps the tick.
+        failure: Option<FailureId>,
         /// The part that stays the same.
         #[serde(skip)]
         subject: String,
@@ -621,7 +626,11 @@ impl Finding {
                 *for_ms = (*for_ms).max(*other);
             }
             (Self::Divergence(own), Self::Divergence(other)) => return own.absorb(other),
-            (Self::HandlerFails { subject, .. }, Self::HandlerFails { subject: other, .. }) => return subject == other,
+            (Self::HandlerFails { subject, failure, .. }, Self::HandlerFails { subject: other, failure: kept, .. })
+                if subject == other =>
+            {
+                *failure = failure.or(*kept);
+            }
             (Self::MessagesFailed { count }, Self::MessagesFailed { count: other }) => *count += other,
             (
                 Self::CallsFail { calls, congested, unanswered },

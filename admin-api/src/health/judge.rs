@@ -120,10 +120,13 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
 }
 
 fn judge_trouble(trouble: Trouble) -> Option<Finding> {
+    let failure = crate::failed_tick::FailureId::of(trouble.failure);
     match trouble.kind() {
         TroubleKind::HandlerHangs => Some(Finding::HandlerHangs { handler: trouble.name, detail: trouble.detail }),
-        TroubleKind::WorkFailed => Some(Finding::WorkFailed { groups: trouble.name, detail: trouble.detail }),
-        TroubleKind::HandlerFails => Some(Finding::HandlerFails { subject: trouble.name, detail: trouble.detail }),
+        TroubleKind::WorkFailed => Some(Finding::WorkFailed { groups: trouble.name, detail: trouble.detail, failure }),
+        TroubleKind::HandlerFails => {
+            Some(Finding::HandlerFails { subject: trouble.name, detail: trouble.detail, failure })
+        }
         TroubleKind::LockedOut => Some(Finding::LockedOut { groups: trouble.name, detail: trouble.detail }),
         TroubleKind::LandReadOnly => Some(Finding::LandReadOnly { waits_for: trouble.detail }),
         TroubleKind::UnclaimedGoods => Some(Finding::UnclaimedGoods),

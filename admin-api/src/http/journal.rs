@@ -22,6 +22,7 @@ use super::cluster::members;
 use crate::AdminBackend;
 use crate::backup::add_note;
 use crate::client::{AdminCluster, AdminNode};
+use crate::failed_tick::FailureId;
 use crate::health::CheckedBackups;
 use crate::operator::Operator;
 use crate::verify::{VerifyReport, verify};
@@ -120,12 +121,16 @@ pub(super) struct Failure {
     last_ms: u64,
     /// The most times that one node has logged it.
     count: u64,
+    /// The command that replays it, if a node keeps its tick.
+    replay: Option<String>,
 }
 
 pub(super) async fn failures(State(backend): Backend, _: Operator) -> Answer<Vec<Failure>> {
     let mut merged = BTreeMap::new();
-    for HandlerFailure { text, last_ms, count } in journals(&backend).await?.into_iter().flat_map(|it| it.failures) {
-        let known = merged.entry(text.clone()).or_insert(Failure { text, last_ms, count });
+    let logged = journals(&backend).await?.into_iter().flat_map(|journal| journal.failures);
+    for HandlerFailure { text, last_ms, count, failure } in logged {
+        let known = merged.entry(text.clone()).or_insert(Failure { text, last_ms, count, replay: None });
+        known.replay = known.replay.take().or(FailureId::of(failure).map(FailureId::command));
         (known.last_ms, known.count) = (known.last_ms.max(last_ms), known.count.max(count));
     }
     let mut all: Vec<_> = merged.into_values().collect();

@@ -95,7 +95,12 @@ fn a_node_may_stop_only_if_the_others_can_go_on() {
 
 #[test]
 fn a_cut_view_is_one_notice_for_each_limit_and_the_world_is_well() {
-    let cut = |limit: &str| Trouble { kind: TroubleKind::ViewCut.into(), name: limit.into(), detail: "cut".into() };
+    let cut = |limit: &str| Trouble {
+        kind: TroubleKind::ViewCut.into(),
+        name: limit.into(),
+        detail: "cut".into(),
+        failure: 0,
+    };
     let facts = NodeFacts { groups: Vec::new(), troubles: vec![cut("old_client")], ..well(1000) };
     let found = health(|node| {
         node.troubles = vec![cut("moving")];
@@ -108,8 +113,9 @@ fn a_cut_view_is_one_notice_for_each_limit_and_the_world_is_well() {
 #[test]
 fn read_only_land_is_a_risk_that_names_the_region_that_it_waits_for() {
     let (kind, detail) = (TroubleKind::LandReadOnly.into(), "region(1,4)".to_owned());
-    let found =
-        health(|node| node.troubles = vec![Trouble { kind, name: "region(1,1)".into(), detail: detail.clone() }]);
+    let found = health(|node| {
+        node.troubles = vec![Trouble { kind, name: "region(1,1)".into(), detail: detail.clone(), failure: 0 }]
+    });
     let [finding] = &found.findings[..] else { panic!("{found:?}") };
     assert!(!found.well && finding.cause.starts_with("all land is read-only until region(1,4) "), "{found:?}");
     assert!(finding.remedy.starts_with("Get region(1,4) running"), "{found:?}");

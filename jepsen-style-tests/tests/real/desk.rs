@@ -52,6 +52,16 @@ impl<'a> Desk<'a> {
         self.fails(&format!("admin --ready-file READY {order}"), why).await
     }
 
+    /// Replays the newest failure, which must be a panic with this text. Returns its id.
+    pub async fn replay_panic(&self, cluster: &Cluster, text: &str) -> anyhow::Result<String> {
+        let list = async || self.run("replay --ready-file READY --failures").await;
+        cluster.until("a failed tick is kept", async || Ok(list().await?.contains("panic"))).await?;
+        let id = list().await?[..8].to_owned();
+        let printed = self.run(&format!("replay --ready-file READY --failure {id}")).await?;
+        ensure!(["PANIC", text, "Reproduced"].iter().all(|part| printed.contains(part)), "{printed}");
+        Ok(id)
+    }
+
     pub async fn regions(&self) -> anyhow::Result<usize> {
         Ok(self.admin("region list").await?["regions"].as_array().context("no regions")?.len())
     }

@@ -58,6 +58,7 @@ async fn in_sleeping_regions(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Resu
 async fn failures(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {
     desk.refuses(r#"call refuse {"by":1}"#, r"region 2: refused: not \u{1b}[2Jtoday").await?;
     desk.refuses(r#"call panic {"by":1}"#, "panicked and had no effect: planted in an admin command").await?;
+    desk.replay_panic(cluster, "planted in an admin command").await?;
     desk.refuses("call 8", "no admin command with code 8").await?;
     desk.refuses("call add --region 9", "not run: the map has no region 9").await?;
     desk.refuses("call add {", "not valid JSON").await?;

@@ -42,6 +42,7 @@ pub async fn run(scene: &Scene, game: &'static str) -> anyhow::Result<Outcome> {
     let desk = Desk::of(scene, &cluster);
     let operate = async {
         let ids = find(&desk, &cluster).await?;
+        replay(scene, &desk, &cluster).await?;
         retry_too_early(&desk, &mut cluster, &ids[0]).await?;
         desk.admin(&format!("message discard {}", ids[1])).await?;
         fix(&desk, &mut cluster).await?;
@@ -102,6 +103,17 @@ async fn find(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<Vec<String>>
     let failed = list(desk, "--state failed").await?;
     ensure!(failed.len() == 3, "{failed:?}");
     Ok(failed.iter().filter_map(|it| it["id"].as_str().map(str::to_owned)).collect())
+}
+
+/// Only the build that the world runs replays the failure.
+async fn replay(scene: &Scene, desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {
+    let id = desk.replay_panic(cluster, "planted in a gift").await?;
+    let mut fixed = scene.binary.command();
+    fixed.args(["replay", "--failure", &id, "--ready-file"]).arg(cluster.ready_file()).env(FIXED_VARIABLE, "1");
+    let output = fixed.output().await?;
+    let is_explained = String::from_utf8_lossy(&output.stderr).contains("the server that the world had at that time");
+    ensure!(!output.status.success() && is_explained, "{output:?}");
+    Ok(())
 }
 
 /// The message returns with its id, and outlives the death of all nodes.

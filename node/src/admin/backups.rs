@@ -89,8 +89,12 @@ impl<C: Clock> NodeAdmin<C> {
 
     /// It does not depend on the schedule's thread, which may hang on a disk.
     pub(super) fn backup_trouble(&self) -> Option<Trouble> {
-        let trouble =
-            |kind: TroubleKind, detail| Trouble { kind: kind.into(), name: "the backup schedule".into(), detail };
+        let trouble = |kind: TroubleKind, detail| Trouble {
+            kind: kind.into(),
+            name: "the backup schedule".into(),
+            detail,
+            failure: 0,
+        };
         if !self.schedule.get()?.runs_in_copy && self.members.registry.roster().is_copy {
             return Some(trouble(TroubleKind::Muted, Outside::Backups.name().into()));
         }

@@ -90,6 +90,7 @@ impl<C: Clock> NodeAdmin<C> {
             kind: TroubleKind::NearLimit.into(),
             name: what.name().into(),
             detail: format!("{used} of {limit} in {id}"),
+            failure: 0,
         };
         all.filter(|(id, _)| leads(groups, *id)).map(trouble).collect()
     }
@@ -98,6 +99,9 @@ impl<C: Clock> NodeAdmin<C> {
     fn game_troubles(&self, groups: &Groups) -> Vec<Trouble> {
         let mut all = self.failures.troubles();
         all.extend(self.in_led_regions(groups, TroubleKind::WorkFailed, |facts| facts.failed_work));
+        for trouble in &mut all {
+            trouble.failure = self.failed_ticks.of_handler(&trouble.detail).map_or(0, |id| id.0);
+        }
         all.extend(self.in_led_regions(groups, TroubleKind::LockedOut, |facts| facts.locked_out));
         let awaited = |facts: RegionFacts| facts.awaited_by_repair.map(|group| group.to_string());
         all.extend(self.in_led_regions(groups, TroubleKind::LandReadOnly, awaited));
@@ -121,7 +125,7 @@ impl<C: Clock> NodeAdmin<C> {
             0 => first.to_string(),
             others => format!("{first} and {others} more"),
         };
-        Some(Trouble { kind: kind.into(), name, detail })
+        Some(Trouble { kind: kind.into(), name, detail, failure: 0 })
     }
 
     /// The players on this node's edge, or those in its replicas if they are more.
@@ -182,5 +186,5 @@ fn stuck_queues(groups: &Groups) -> Option<Trouble> {
     let (senders, receivers): (BTreeSet<_>, BTreeSet<_>) = stuck.unzip();
     let [from, to] = [senders, receivers].map(|all| health::Groups(Vec::from_iter(all)));
     let kind = TroubleKind::QueueStuck.into();
-    (!to.0.is_empty()).then(|| Trouble { kind, name: to.to_string(), detail: from.to_string() })
+    (!to.0.is_empty()).then(|| Trouble { kind, name: to.to_string(), detail: from.to_string(), failure: 0 })
 }

@@ -4,6 +4,7 @@ pub(crate) mod backups;
 mod console;
 mod edge;
 mod facts;
+pub(crate) mod failed_ticks;
 mod goods;
 pub(crate) mod peers;
 mod queues;
@@ -21,7 +22,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt;
+use futures::stream::BoxStream;
 use marchland_accounts::Api;
+use marchland_admin::failed_tick::FailureId;
 use marchland_admin::health::facts::{CertificateFacts, NodeFacts};
 use marchland_admin::health::{Finding, judge_node};
 use marchland_admin::{
@@ -56,6 +59,7 @@ use crate::metrics::system::System;
 use crate::operations::{self, Operate};
 use crate::services::ServiceHub;
 use crate::settings::NodeSettings;
+use crate::storage::failed_ticks::FailedTicks;
 use crate::storage::last_backup::LastBackup;
 use crate::storage::scrubber::RotCount;
 
@@ -143,6 +147,7 @@ pub struct NodeAdmin<C> {
     is_shard: bool,
     pub(crate) dial: OnceLock<console::Dial>,
     pub(crate) failures: Failures,
+    failed_ticks: FailedTicks,
     pub(crate) http_address: Option<SocketAddr>,
     has_built_in_accounts: bool,
     /// As in [`marchland_admin::health::facts::NodeFacts::accounts_key`].
@@ -182,6 +187,7 @@ impl<C: Clock> NodeAdmin<C> {
             is_shard: settings.shard,
             dial: OnceLock::new(),
             failures: Failures::default(),
+            failed_ticks: FailedTicks::new(&settings.data),
             http_address: None,
             stands_still: AtomicBool::new(false),
             replicas: Replicas::default(),
@@ -392,7 +398,12 @@ impl<C: Clock> AdminBackend for NodeAdmin<C> {
     }
 
     fn journal(&self) -> Journal {
-        self.own_journal()
+        let journal = self.own_journal();
+        Journal { failures: self.failed_ticks.complete(journal.failures), ..journal }
+    }
+
+    fn failed_tick(&self, id: FailureId) -> Option<BoxStream<'static, std::io::Result<Bytes>>> {
+        self.failed_ticks.file_of(id).map(failed_ticks::read)
     }
 
     fn nodes(&self) -> Vec<KnownNode> {

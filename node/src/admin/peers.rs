@@ -99,7 +99,7 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
     }
 
     async fn read_journal(&self, request: Request<StatusRequest>) -> Result<Response<Journal>, Status> {
-        Ok(Response::new(self.for_shard(&request)?.own_journal()))
+        Ok(Response::new(self.for_shard(&request)?.journal()))
     }
 
     async fn revoke_ticket(&self, request: Request<TicketRequest>) -> Result<Response<TicketReply>, Status> {

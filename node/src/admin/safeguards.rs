@@ -66,7 +66,7 @@ impl Safeguards {
 }
 
 fn trouble(kind: TroubleKind, detail: String) -> Trouble {
-    Trouble { kind: kind.into(), name: String::new(), detail }
+    Trouble { kind: kind.into(), name: String::new(), detail, failure: 0 }
 }
 
 impl<C: Clock> NodeAdmin<C> {
@@ -93,6 +93,7 @@ impl<C: Clock> NodeAdmin<C> {
             name: "Steam sign-in".into(),
             detail: "Steam refuses the key for this app. Put a publisher's key into built_in_accounts.steam.key_file"
                 .into(),
+            failure: 0,
         })
     }
 

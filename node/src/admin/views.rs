@@ -21,7 +21,7 @@ impl<C: Clock> NodeAdmin<C> {
 }
 
 fn trouble(limit: &str, detail: String) -> Trouble {
-    Trouble { kind: TroubleKind::ViewCut.into(), name: limit.into(), detail }
+    Trouble { kind: TroubleKind::ViewCut.into(), name: limit.into(), detail, failure: 0 }
 }
 
 fn describe(cut: Cut) -> String {

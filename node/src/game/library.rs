@@ -282,6 +282,18 @@ impl Library {
         Ok((files, digests))
     }
 
+    /// The files of these rules. There are none if the rules are compiled into a server.
+    pub(crate) async fn files_of(&self, rules: RulesId) -> Result<Files, NotLoaded> {
+        if let Some(loaded) = self.with_rules(rules.rules_version, rules.content_hash) {
+            return Ok(loaded.files.clone());
+        }
+        let kept = self.shelf().index.kept.iter().copied().rfind(|kept| id_of(*kept) == rules && kept.files != 0);
+        match kept {
+            Some(version) => Ok(self.fetch_all(version.files).await?.0),
+            None => Ok(Files::new()),
+        }
+    }
+
     /// In memory, and on disk.
     fn ready(&self, list: u64) -> Option<Arc<Loaded>> {
         let is_kept = list == 0 || self.shelf().index.kept.iter().any(|kept| kept.files == list);

@@ -9,7 +9,7 @@ use marchland_proto::client::Walls;
 use marchland_proto::cluster::RulesId;
 use marchland_proto::storage::{GameVersion, Genesis, ServiceSetup};
 use marchland_region::AnyRules;
-use marchland_region_core::Succession;
+use marchland_region_core::{Files, Succession};
 use marchland_router_core::RegionMap;
 use marchland_types::WorldId;
 
@@ -22,6 +22,8 @@ type MakeTemplate = dyn Fn(&Genesis) -> Result<Bytes, String> + Send + Sync;
 pub(crate) struct Loaded {
     pub(crate) version: GameVersion,
     pub(crate) rules: BuildRules,
+    /// Empty for a Rust game with its own content.
+    pub(crate) files: Files,
     pub(crate) behaviour: u32,
     pub(crate) game: Option<Arc<dyn WithServices>>,
     /// Absent if the game cannot be published to.
@@ -46,6 +48,7 @@ impl Loaded {
         Self {
             version: GameVersion { rules_version, content_hash, files },
             rules,
+            files: game.files(),
             behaviour: game.behaviour(),
             game: game.with_services(),
             for_regions: game.publishable(),

@@ -4,7 +4,9 @@ use std::fmt::Debug;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use marchland_proto::cluster::{HandlerFailure, Trouble, TroubleKind};
+use marchland_region::RunningEntry;
 use marchland_region_core::HANDLER_FAILED;
+use tokio::sync::mpsc;
 use tracing::field::Field;
 use tracing::{Event, Subscriber};
 use tracing_subscriber::Layer;
@@ -12,6 +14,8 @@ use tracing_subscriber::layer::Context;
 
 const KEPT_MAX: usize = 50;
 const TEXT_MAX_BYTES: usize = 1024;
+/// Failures that wait while an earlier one is saved, or while the node starts.
+const QUEUED_MAX: usize = 256;
 
 /// A handler keeps failing if it has failed so often, over at least so long. A replay fails often, but not for long.
 const STREAK_MIN: u64 = 3;
@@ -30,6 +34,8 @@ pub(crate) struct Failures(Arc<Mutex<Recent>>);
 struct Recent {
     distinct: Vec<HandlerFailure>,
     streaks: Vec<Streak>,
+    /// Gets those of regions, with their entries.
+    keeper: Option<mpsc::Sender<(String, RunningEntry)>>,
 }
 
 /// The failures of one handler.
@@ -65,7 +71,7 @@ impl Recent {
             self.streaks.truncate(KEPT_MAX);
         }
         let count = 1 + self.distinct.extract_if(.., |known| known.text == text).map(|known| known.count).sum::<u64>();
-        self.distinct.insert(0, HandlerFailure { text, last_ms: now_ms, count });
+        self.distinct.insert(0, HandlerFailure { text, last_ms: now_ms, count, failure: 0 });
         self.distinct.truncate(KEPT_MAX);
     }
 
@@ -79,6 +85,7 @@ impl Recent {
             kind: TroubleKind::HandlerFails.into(),
             name: subject(text).to_owned(),
             detail: text.clone(),
+            failure: 0,
         };
         self.streaks.iter().filter(keeps_failing).map(trouble).collect()
     }
@@ -93,28 +100,47 @@ impl Failures {
         self.recent().distinct.clone()
     }
 
+    /// The further failures in regions. Those for which the queue has no room are left out.
+    pub(crate) fn subscribe(&self) -> mpsc::Receiver<(String, RunningEntry)> {
+        let (sender, receiver) = mpsc::channel(QUEUED_MAX);
+        self.recent().keeper = Some(sender);
+        receiver
+    }
+
     /// The handlers that keep failing.
     pub(crate) fn troubles(&self) -> Vec<Trouble> {
         self.recent().troubles(wall_ms())
     }
 }
 
+/// If an event reports a failed handler: its text, and the number of the rules' mistakes that it stands for.
+#[must_use]
+pub fn failure_in(event: &Event<'_>) -> Option<(String, Option<u64>)> {
+    if event.metadata().name() != HANDLER_FAILED {
+        return None;
+    }
+    let (mut parts, mut times) = (Vec::new(), None);
+    event.record(&mut |field: &Field, value: &dyn Debug| match field.name() {
+        "message" => parts.push(format!("{value:?}")),
+        name @ ("handler" | "panic") => parts.push(format!("{name}: {value:?}")),
+        "times" => times = format!("{value:?}").parse().ok(),
+        // The place and the tick would make every repetition a new failure.
+        _ => {}
+    });
+    let mut text = parts.join("; ");
+    text.truncate(text.floor_char_boundary(TEXT_MAX_BYTES));
+    Some((text, times))
+}
+
 impl<S: Subscriber> Layer<S> for Failures {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        if event.metadata().name() != HANDLER_FAILED {
-            return;
+        let Some((text, times)) = failure_in(event) else { return };
+        let mut recent = self.recent();
+        if let (Some(keeper), Some(entry)) = (&recent.keeper, RunningEntry::current()) {
+            // A tick never waits for the disk.
+            let _ = keeper.try_send((text.clone(), entry));
         }
-        let (mut parts, mut times) = (Vec::new(), None);
-        event.record(&mut |field: &Field, value: &dyn Debug| match field.name() {
-            "message" => parts.push(format!("{value:?}")),
-            name @ ("handler" | "panic") => parts.push(format!("{name}: {value:?}")),
-            "times" => times = format!("{value:?}").parse().ok(),
-            // The place and the tick would make every repetition a new failure.
-            _ => {}
-        });
-        let mut text = parts.join("; ");
-        text.truncate(text.floor_char_boundary(TEXT_MAX_BYTES));
-        self.recent().add(text, times, wall_ms());
+        recent.add(text, times, wall_ms());
     }
 }
 

@@ -64,7 +64,7 @@ impl Overload {
             TICK_MS => "new players are queued".to_owned(),
             tick_ms => format!("new players are queued, and ticks are {tick_ms} ms apart"),
         };
-        Some(Trouble { kind: kind.into(), name: String::new(), detail })
+        Some(Trouble { kind: kind.into(), name: String::new(), detail, failure: 0 })
     }
 
     /// Probes until it is dropped. A node without players is never overloaded, because it has nobody to protect.

@@ -271,6 +271,7 @@ async fn run(
     admin.version = version;
     admin.safeguards = safeguards;
     let admin = Arc::new(admin);
+    let failed_ticks = crate::admin::failed_ticks::Keeper::new(&admin, &settings);
     note::recall_peers(file, &config, &admin.members);
     admin.set_certificates(certificates::certificates(&config)?);
     drop(admin.api_keys.set(config.website.api_keys()?));
@@ -309,6 +310,7 @@ async fn run(
     }
     let (crash_mark, start) = crash_mark::CrashMark::set(&data);
     admin.note_start(start);
+    let failed_ticks = tokio::spawn(failed_ticks.run());
     tracing::info!(node = number, "node is up");
     let (kind, fault) = tokio::select! {
         kind = signals.stop() => (kind, None),
@@ -316,6 +318,7 @@ async fn run(
         Some(()) = OptionFuture::from(discovery.as_ref().map(Discovery::failed)) => {
             (StopKind::HandOver, Some("the discovery thread has failed".into()))
         }
+        _ = failed_ticks => (StopKind::HandOver, Some("the task that keeps failed ticks has failed".into())),
         Some(_) = OptionFuture::from(acme) => (StopKind::HandOver, Some("the renewal by ACME has failed".into())),
     };
     tracing::info!(node = number, ?kind, fault = fault.as_deref(), "node is stopping");

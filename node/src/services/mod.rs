@@ -234,6 +234,7 @@ impl ServiceHub {
             kind: (*kind).into(),
             name: name.clone(),
             detail: detail.clone(),
+            failure: 0,
         };
         self.tables().troubles.iter().map(trouble).collect()
     }

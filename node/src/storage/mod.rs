@@ -1,6 +1,7 @@
 //! A node's open data folder, and the background tasks that look after its files.
 
 pub(crate) mod divergences;
+pub(crate) mod failed_ticks;
 pub(crate) mod last_backup;
 pub(crate) mod scrubber;
 pub(crate) mod sweeper;

@@ -14,7 +14,7 @@ use prost::Message;
 use super::{NotApplied, Replica};
 use crate::misfit::Misfit;
 use crate::region_time::RegionTime;
-use crate::scope::RulesScope;
+use crate::scope::{RulesScope, RunningEntry, log_last_panic};
 
 /// Cuts whose views are kept, so that a slow inspector still finds its own. A view costs what changed since.
 const CUTS_KEPT: usize = 4;
@@ -74,6 +74,8 @@ impl<G: Game> Replica<G> {
         }
         let is_live = self.is_owner() && position.index > self.provenance.logged;
         let scope = if is_live { RulesScope::Live(RegionId(self.group.serial())) } else { RulesScope::Other };
+        let rules = RulesId::of(&**self.region.game());
+        let _running = RunningEntry { group: self.group, index: position.index, rules }.enter();
         let (region, effects) = (&mut self.region, &mut self.effects);
         let mut twin = if is_live { self.twin.as_mut() } else { None };
         if let Some(twin) = &mut twin {
@@ -129,13 +131,7 @@ impl<G: Game> Replica<G> {
                 return Err(self.halts(position, &format!("panicked: {}", text.unwrap_or("no text"))));
             }
         }
-        if let Some((handler, text)) = self.region.take_last_panic() {
-            tracing::error!(
-                name: marchland_region_core::HANDLER_FAILED,
-                group = %self.group, entry = %position, tick = %self.region.tick(), %handler, panic = text, times = 1,
-                "rules panicked; the handler's work had no effect"
-            );
-        }
+        log_last_panic(&mut self.region, self.group);
         self.time_step(position, took);
         if self.effects.tick.is_some() {
             self.usage.tick(took, bytes.len(), self.effects.handed.len());

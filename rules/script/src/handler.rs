@@ -1,10 +1,10 @@
 //! The functions that scripts register, and how the engine runs them.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use marchland::dynamic::add_details;
 pub(crate) use marchland::dynamic::with_details;
+use marchland::dynamic::{FailureCount, add_details};
+use marchland::engine::HANDLER_FAILED;
 use marchland::{Ctx, Entity, Result, code_of};
 use marchland_gdscript::limits::DEPTH_MAX;
 use marchland_gdscript::{Budget, FunctionInfo, Plain, Value, Variable};
@@ -20,8 +20,6 @@ use crate::run::{Env, Outcome, Scope, charge_outer_budget, misuse, outer_budget,
 
 /// What the engine's own stack frames count as, when a handler causes a hook.
 const HOOK_DEPTH: u32 = DEPTH_MAX / 16;
-/// Players can make a check fail at will. After this many failures, one is logged whenever their number has doubled.
-const FAILURES_LOGGED: u64 = 16;
 
 #[derive(Clone)]
 pub(crate) struct Handler {
@@ -32,7 +30,7 @@ pub(crate) struct Handler {
     code: u32,
     /// Whether it logs its own errors. See [`Handler::logged`].
     is_logged: bool,
-    failures: Arc<AtomicU64>,
+    failures: Arc<FailureCount>,
     /// The classes of the parameters that its signature leaves open.
     pub(crate) classes: Vec<Arc<Class>>,
 }
@@ -109,12 +107,6 @@ impl Handler {
         Self { is_logged: true, ..self }
     }
 
-    /// Returns whether this failure is logged.
-    fn count_failure(&self) -> bool {
-        let count = self.failures.fetch_add(1, Ordering::Relaxed) + 1;
-        count <= FAILURES_LOGGED || count.is_power_of_two()
-    }
-
     pub(crate) fn callable(&self) -> Value {
         self.callable
     }
@@ -153,9 +145,9 @@ impl Handler {
             })
         });
         result.map_err(|stop| {
-            if is_logged && matches!(stop.error, marchland::Error::Script(_)) && self.count_failure() {
+            if is_logged && matches!(stop.error, marchland::Error::Script(_)) && self.failures.add() {
                 if is_in_region {
-                    tracing::warn!(target: "marchland_script", "{} has failed: {stop}", self.name);
+                    tracing::warn!(name: HANDLER_FAILED, target: "marchland_script", "{} has failed: {stop}", self.name);
                 } else {
                     tracing::warn!(target: "marchland_service", "{} has failed: {stop}", self.name);
                 }
@@ -209,8 +201,8 @@ impl Handler {
     pub(crate) fn call_or<R: Argument>(&self, scope: Scope<'_, '_>, arguments: impl Arguments, default: R) -> R {
         self.call(scope, arguments).unwrap_or_else(|error| {
             let details = with_details(&error);
-            if self.count_failure() {
-                tracing::warn!(target: "marchland_script", "{} has failed: {details}", self.name);
+            if self.failures.add() {
+                tracing::warn!(name: HANDLER_FAILED, target: "marchland_script", "{} has failed: {details}", self.name);
             }
             default
         })

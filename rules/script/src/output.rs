@@ -51,7 +51,9 @@ impl Output {
             (Self::Test(_), _) if is_second_replica() => {}
             (Self::Test(output), _) => output.lock().unwrap_or_else(PoisonError::into_inner).extend(lines),
             (Self::Log(allowance), _) => {
-                allowance.lock().unwrap_or_else(PoisonError::into_inner).limit(clock(), &mut lines);
+                if !marchland::dynamic::logs_everything() {
+                    allowance.lock().unwrap_or_else(PoisonError::into_inner).limit(clock(), &mut lines);
+                }
                 for line in lines {
                     match scope {
                         Scope::Service(_) => tracing::info!(target: "marchland_service", "{line}"),

@@ -26,7 +26,7 @@ pub use crate::data::Encoded;
 pub use crate::home::chat_mutes::{ChatMutes, MuteChange, MuteChanges};
 pub use crate::layers::catalogue::{Blocked, ConvertTile, Generate, LayerSpec, TestCell};
 pub use crate::layers::chunk::{EncodedChunk, ValueNumber};
-pub use crate::log::{add_details, set_load_failure, take_details, with_details};
+pub use crate::log::{FailureCount, add_details, logs_everything, set_load_failure, take_details, with_details};
 pub use crate::mail::Key;
 pub use crate::table::{ShownClasses, ShownRow, StaleProperty, TableSource, Tables, TextCell, TextField, TextRow};
 pub use crate::type_info::{Description, TypeInfo};

@@ -1,17 +1,18 @@
 //! The first values of a chunk: the default, then what the generator sets, and then the map's tiles.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 
 use glam::Vec3Swizzles;
 use marchland_maps::Wanted;
-use marchland_region_core::{Draft, Generator, Ground, World, mix};
+use marchland_region_core::{CellError, Draft, Generator, Ground, HANDLER_FAILED, World, mix};
 use marchland_types::grid::{CellRect, Grid};
 
 use super::catalogue::{Blocked, ConvertTile, DrawnTiles, LayerInfo, LayerSpec, Layers};
 use super::chunk::{EncodedChunk, Tile, check_size};
 use crate::instances::travel::{Atlas, WORLD, WORLD_CODE};
-use crate::log::with_details;
+use crate::log::{FailureCount, with_details};
 use crate::map::{Land, Map};
 use crate::spelling::suggest;
 use crate::table::Tables;
@@ -90,6 +91,7 @@ struct Source {
     /// Replaces the world's.
     fixed_seed: Option<u64>,
     tables: Arc<Tables>,
+    failures: FailureCount,
 }
 
 impl Source {
@@ -124,6 +126,21 @@ impl Source {
         }
         Ok(())
     }
+
+    /// The engine explores land without a handler that could log the failure.
+    fn fill_or_log(&self, draft: &mut Draft<'_>) -> Result<(), String> {
+        let result = catch_unwind(AssertUnwindSafe(|| self.fill(draft)));
+        let reason = match &result {
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(reason)) => reason.clone(),
+            Err(_) => "it panicked".to_owned(),
+        };
+        if self.failures.add() {
+            let error = CellError::Generator { layer: self.spec.name, plot: draft.plot(), reason };
+            tracing::warn!(name: HANDLER_FAILED, target: "marchland_rules", "{error}");
+        }
+        result.unwrap_or_else(|panic| resume_unwind(panic))
+    }
 }
 
 impl Rules {
@@ -137,6 +154,7 @@ impl Rules {
             maps,
             fixed_seed,
             tables: self.app.tables.clone(),
+            failures: FailureCount::default(),
         }
     }
 
@@ -146,7 +164,7 @@ impl Rules {
             return None;
         }
         let source = self.source(layer);
-        Some(Arc::new(move |draft: &mut Draft<'_>| source.fill(draft)))
+        Some(Arc::new(move |draft: &mut Draft<'_>| source.fill_or_log(draft)))
     }
 
     /// Runs each generator at a spawn point of each map, and in the corners of the main one. The trial of a patch would

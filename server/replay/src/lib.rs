@@ -4,81 +4,51 @@
 //! compares every state hash that the cluster recorded. Nothing in the folder is changed, and its node may run
 //! meanwhile. What it refuses: rules or content that this build does not have, gaps, damage where it would have to
 //! read, and to call anything exact that is not.
+//!
+//! With `--failure`, the checkpoint and the entries come from a running cluster instead: see [`FailureReplay`].
 
 // The standard macros panic on a closed pipe. Use those of `marchland_types::output`.
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
+mod args;
 mod engine;
+mod failure;
 mod filter;
+mod messages;
 mod output;
 mod report;
 mod source;
 mod tell;
 
 use std::io::{BufWriter, ErrorKind, IsTerminal};
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use marchland_node::config::{Reader, WorldConfig};
 use marchland_node::seams::SystemClock;
 use marchland_node::served::Served;
 use marchland_region_core::{Game, Region};
 use marchland_storage::disk::ReadOnlyDisk;
-use marchland_types::ItemId;
 use marchland_types::output::eprintln;
+use marchland_types::{GroupId, ItemId};
 
+pub use self::args::ReplayArgs;
 use self::engine::{Engine, Wanted};
+pub use self::failure::FailureReplay;
 pub use self::filter::EntityChoice;
 use self::filter::Filter;
 use self::output::{Header, Json, Output, Text};
 use self::report::{Hash, Summary};
-use self::source::{Source, Start};
-
-/// Arguments of `marchland replay`.
-#[derive(Args, Clone, Debug)]
-#[command(after_help = "Examples:\n  \
-    marchland replay --data marchland-data/node-1 --region 1 --summary\n  \
-    marchland replay --data marchland-data/node-1 --region 1 --from 4000 --to 4200 --entity Ada")]
-pub struct ReplayArgs {
-    /// A node's data folder, or the node-K folder that `up` created for it. The node may be running.
-    #[arg(long)]
-    pub data: PathBuf,
-    /// ID of the region to replay.
-    #[arg(long)]
-    pub region: u32,
-    /// The world's map file, if `node.toml` specifies a custom map.
-    #[arg(long, value_name = "FILE")]
-    pub map: Option<PathBuf>,
-    /// First tick to print. [default: the earliest tick after which the log has no gaps]
-    #[arg(long)]
-    pub from: Option<u64>,
-    /// Last tick to replay. [default: the last tick known to be committed]
-    #[arg(long)]
-    pub to: Option<u64>,
-    /// Print only events involving this entity, given as an entity ID or a character name.
-    #[arg(long)]
-    pub entity: Option<EntityChoice>,
-    /// Print only events involving the item with this ID.
-    #[arg(long)]
-    pub item: Option<u64>,
-    /// Print only the summary, which shows whether all recorded hashes match.
-    #[arg(long, conflicts_with_all = ["entity", "item"])]
-    pub summary: bool,
-    /// Print one JSON document to standard output, without a progress bar.
-    #[arg(long)]
-    pub json: bool,
-}
+use self::source::Start;
 
 type Serve<'a, G> = &'a dyn Fn(&WorldConfig) -> anyhow::Result<Served<G>>;
 
-/// Runs `marchland replay` with a game's rules.
+/// Runs `marchland replay --data` with a game's rules.
 ///
 /// # Errors
 /// Whatever keeps the replay from being exact, for a person to read.
-pub fn main<G: Game>(
+pub fn replay_log<G: Game>(
     args: &ReplayArgs,
     serve: impl Fn(&WorldConfig) -> anyhow::Result<Served<G>>,
 ) -> anyhow::Result<ExitCode> {
@@ -122,28 +92,37 @@ fn failure(summary: &Summary) -> Option<String> {
 
 /// Whether the region was recorded with the content of this game. False if that cannot be read.
 pub fn is_recorded_with<G: Game>(args: &ReplayArgs, serve: impl Fn(&WorldConfig) -> anyhow::Result<Served<G>>) -> bool {
-    let Ok(mut source) = Source::open(&args.data, args.region) else { return false };
-    game_of(args, &mut source, &serve).is_ok_and(|game| has_content(&*game, source.content_hash(args.from)))
+    let recorded = match &args.tick {
+        Some(tick) => tick.failure.as_ref().map(|failure| (GroupId(failure.group), Some(failure.content_hash))),
+        None => args.source().ok().map(|mut source| (source.group, source.content_hash(args.from))),
+    };
+    recorded.is_some_and(|(group, hash)| game_of(args, group, hash, &serve).is_ok_and(|game| has_content(&*game, hash)))
 }
 
-/// Whether the data folder has rules that were published. False if it cannot be read.
+/// Whether the data folder or the failed tick has rules that were published. False if it cannot be read.
 #[must_use]
 pub fn has_published_rules(args: &ReplayArgs) -> bool {
-    Source::open(&args.data, args.region)
-        .is_ok_and(|source| marchland_node::has_published(ReadOnlyDisk, &source.folder))
+    match &args.tick {
+        Some(tick) => !tick.rules.is_empty(),
+        None => args.source().is_ok_and(|source| marchland_node::has_published(ReadOnlyDisk, &source.folder)),
+    }
 }
 
 fn has_content(game: &impl Game, recorded: Option<u64>) -> bool {
     recorded.is_some_and(|hash| [game.content_hash(), game.former_content_hash()].contains(&hash))
 }
 
-fn game_of<G: Game>(args: &ReplayArgs, source: &mut Source, serve: Serve<'_, G>) -> anyhow::Result<Arc<G>> {
+/// The build's own game. `recorded` is the content hash that it should have.
+fn game_of<G: Game>(
+    args: &ReplayArgs,
+    group: GroupId,
+    recorded: Option<u64>,
+    serve: Serve<'_, G>,
+) -> anyhow::Result<Arc<G>> {
     // Only the rules are needed: each region's genesis has the parameters that it was created with.
-    let config =
-        WorldConfig { map: args.map.clone(), exists: true, ..WorldConfig::new(source.group.world().0, "replay") };
+    let config = WorldConfig { map: args.map.clone(), exists: true, ..WorldConfig::new(group.world().0, "replay") };
     let game = serve(&config)?.game;
     // Without a version, the map is read by the first reader that accepts it. A newer world needs a later one.
-    let recorded = source.content_hash(args.from);
     if args.map.is_none() || has_content(&*game, recorded) {
         return Ok(game);
     }
@@ -154,9 +133,9 @@ fn game_of<G: Game>(args: &ReplayArgs, source: &mut Source, serve: Serve<'_, G>)
 
 fn run<G: Game>(args: &ReplayArgs, serve: Serve<'_, G>, output: &mut dyn Output) -> anyhow::Result<Summary> {
     let clock = SystemClock::start();
-    let mut source = Source::open(&args.data, args.region)?;
-    let world = source.group.world();
-    let game = game_of(args, &mut source, serve)?;
+    let mut source = args.source()?;
+    let group = source.group;
+    let game = game_of(args, group, source.content_hash(args.from), serve)?;
     let filter = Filter { entity: args.entity.clone(), item: args.item };
     let wanted = Wanted { from: args.from, to: args.to, summary: args.summary, filter };
     let (folder, node) = (source.folder.display().to_string(), source.owner.node.0);
@@ -167,8 +146,8 @@ fn run<G: Game>(args: &ReplayArgs, serve: Serve<'_, G>, output: &mut dyn Output)
     };
     let game = engine.region().game();
     output.begin(&Header {
-        region: args.region,
-        world: world.0,
+        region: group.serial(),
+        world: group.world().0,
         node,
         folder,
         rules_version: game.rules_version(),

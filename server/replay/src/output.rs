@@ -217,7 +217,7 @@ impl<W: Write> Output for Json<W> {
 }
 
 /// A moment as people write it, in UTC.
-fn utc(ms: u64) -> String {
+pub(super) fn utc(ms: u64) -> String {
     // A damaged log can hold a time beyond the calendar's last year.
     let Ok(moment) = time::UtcDateTime::from_unix_timestamp_nanos(i128::from(ms) * 1_000_000) else {
         return format!("{ms} ms");

@@ -23,7 +23,6 @@ use marchland_types::text::printable;
 use self::connection::Connection;
 use self::session::Session;
 use self::sources::Sources;
-#[allow(unused_imports, reason = "for `replay`")]
 pub(crate) use self::sources::write_scripts;
 
 /// The default of `--debug-port`, which editors' examples also use.

@@ -43,7 +43,6 @@ impl Sources {
 }
 
 /// Writes a pack's scripts into the folder `rules` of `folder`.
-#[allow(dead_code, reason = "for `replay`")]
 pub(crate) fn write_scripts(pack: &Pack, folder: &Path) -> anyhow::Result<()> {
     for (script, text) in pack.scripts() {
         let is_inside = Path::new(script).components().all(|part| matches!(part, Component::Normal(_)));

@@ -16,6 +16,7 @@ use marchland_proto::cluster::{
     SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply,
     TicketRequest,
 };
+use marchland_proto::cluster::{FailedTickRequest, FilePiece, Journal};
 use marchland_proto::net::{
     ClusterClient, ClusterSecurity, Listener, PeerIdentity, Role, Transport, cluster_channel, peer_of, serve_cluster,
 };
@@ -127,6 +128,19 @@ impl Admin for Echo {
     }
 
     async fn read_cut(&self, _request: Request<InspectRequest>) -> Result<Response<Self::ReadCutStream>, Status> {
+        Err(Status::unimplemented("echo"))
+    }
+
+    type ReadFailedTickStream = futures::stream::Empty<Result<FilePiece, Status>>;
+
+    async fn read_failed_tick(
+        &self,
+        _request: Request<FailedTickRequest>,
+    ) -> Result<Response<Self::ReadFailedTickStream>, Status> {
+        Err(Status::unimplemented("echo"))
+    }
+
+    async fn list_failures(&self, _request: Request<StatusRequest>) -> Result<Response<Journal>, Status> {
         Err(Status::unimplemented("echo"))
     }
 

@@ -4,10 +4,18 @@ use marchland_proto::cluster::Verdict;
 use marchland_types::GroupKind;
 
 use super::{Certificate, Finding, numbered, size, time};
+use crate::failed_tick::FailureId;
 use crate::health::backups;
 use crate::health::divergence::Divergence;
 use crate::health::lineage::{KEEP_ONE, Refusal};
 use crate::health::results::describe_calls;
+
+fn with_replay(remedy: &str, failure: Option<FailureId>) -> String {
+    match failure {
+        Some(failure) => format!("{remedy} To see it fail on your machine, run `{}`.", failure.command()),
+        None => remedy.to_owned(),
+    }
+}
 
 impl Finding {
     /// What is wrong, in a few words that strangers may read: no path, no address, no text of a panic.
@@ -218,7 +226,7 @@ impl Finding {
             Self::ServicesLackRules { groups } => {
                 format!("{groups}: calls wait, because no running host has the services' rules")
             }
-            Self::WorkFailed { groups, detail } | Self::LockedOut { groups, detail } => {
+            Self::WorkFailed { groups, detail, .. } | Self::LockedOut { groups, detail } => {
                 format!("in {groups}, {detail}")
             }
             Self::LandReadOnly { waits_for } => {
@@ -454,18 +462,19 @@ impl Finding {
                  marchland admin … world upgrade --like NODE"
                     .into()
             }
-            Self::WorkFailed { .. } => {
+            Self::WorkFailed { failure, .. } => with_replay(
                 "The nodes' logs have the file and the line. Fix the rule or the map, and publish it or upgrade the \
-                 world. The work then runs again by itself, except for hooks that belong to their moment."
-                    .into()
-            }
+                 world. The work then runs again by itself, except for hooks that belong to their moment.",
+                *failure,
+            ),
             Self::LandReadOnly { waits_for } => format!(
                 "Get {waits_for} running: this report lists its problem too, such as a halt. The repair then ends by \
                  itself. If the region cannot be resumed, restore a backup."
             ),
-            Self::HandlerFails { .. } => {
-                "Fix the rule, and publish it or upgrade the world. If the failure is expected, refuse instead.".into()
-            }
+            Self::HandlerFails { failure, .. } => with_replay(
+                "Fix the rule, and publish it or upgrade the world. If the failure is expected, refuse instead.",
+                *failure,
+            ),
             Self::LockedOut { .. } => {
                 "The nodes' logs have the file and the line. Fix the rule or the migration, and publish it or upgrade \
                  the world. The characters are unchanged, and can then enter."

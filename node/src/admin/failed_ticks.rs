@@ -1,0 +1,194 @@
+//! Keeps the ticks in which handlers have failed, and serves them to `marchland replay --failure`.
+//!
+//! A region does nothing for it but log the failure. The newest checkpoint before it, the entries since then and the
+//! files of their rules are copied in the background. Only a real process collects failures, so this needs no seams.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use anyhow::ensure;
+use bytes::Bytes;
+use futures::StreamExt;
+use futures::stream::{self, BoxStream};
+use marchland_admin::failed_tick::{FILE_MAX_BYTES, encode};
+use marchland_admin::files::to_bundle;
+use marchland_proto::storage::{CheckpointHeader, FailedTick, KeptCommand, KeptFailure, KeptRules};
+use marchland_raft::{Payload, logged_entry};
+use marchland_region::RunningEntry;
+use marchland_region_core::{RulesId, rules_given_by, skipped_by};
+use marchland_storage::checkpoint::Checkpoints;
+use marchland_storage::disk::{Disk, DiskFile, RealDisk};
+use marchland_storage::folder::checkpoints_dir;
+use marchland_storage::log::SharedLog;
+use marchland_storage::raft_log::RaftLog;
+use marchland_types::LogIndex;
+use marchland_types::seam::Clock;
+use prost::Message;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use super::NodeAdmin;
+use crate::settings::NodeSettings;
+use crate::storage::failed_ticks::id_of;
+use crate::storage::sweeper::log_retention;
+
+const PIECE_BYTES: u64 = 256 << 10;
+/// Without a deadline for erased data.
+const AGE_MAX: Duration = Duration::from_hours(8 * 24);
+/// A mistake that recurs gets a newer tick after this part of the retention, so that a finding's id never expires soon.
+const RENEWALS: u64 = 8;
+const EXPIRE_EVERY: Duration = Duration::from_secs(10);
+/// After a tick could not be kept. Each attempt reads a whole checkpoint.
+const RETRY_AFTER_MS: u64 = 60_000;
+
+/// It subscribes to the failures at once, because a node that starts applies its log again.
+pub(crate) struct Keeper<C> {
+    admin: Weak<NodeAdmin<C>>,
+    failures: mpsc::Receiver<(String, RunningEntry)>,
+    data: PathBuf,
+    max_bytes: u64,
+    /// That of the log, whose data the files hold. The sweeper's deadline therefore covers them.
+    age_max_ms: u64,
+}
+
+#[expect(clippy::disallowed_methods, reason = "the disk blocks, and the simulation keeps no failed ticks")]
+async fn on_disk<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> io::Result<T> {
+    tokio::task::spawn_blocking(work).await.map_err(io::Error::other)
+}
+
+impl<C: Clock> Keeper<C> {
+    pub(crate) fn new(admin: &Arc<NodeAdmin<C>>, settings: &NodeSettings) -> Self {
+        Self {
+            admin: Arc::downgrade(admin),
+            failures: admin.failures.subscribe(),
+            data: settings.data.clone(),
+            max_bytes: settings.checkpoints.retain_bytes.min(FILE_MAX_BYTES),
+            age_max_ms: settings.erase_within.map_or(AGE_MAX, log_retention).as_millis() as u64,
+        }
+    }
+
+    /// For a node that has started. It runs until the node is gone.
+    pub(crate) async fn run(mut self) {
+        let (mut is_loaded, mut failed_at) = (false, BTreeMap::new());
+        let mut next = None;
+        while let Some(admin) = self.admin.upgrade() {
+            let (ticks, now_ms, age_max_ms) = (admin.failed_ticks.clone(), admin.clock.wall_ms(), self.age_max_ms);
+            let tidied = on_disk(move || {
+                if !is_loaded {
+                    ticks.load(&RealDisk)?;
+                }
+                ticks.expire(&RealDisk, now_ms, age_max_ms)
+            });
+            let tidied = tidied.await.flatten();
+            is_loaded = tidied.is_ok();
+            if let Err(error) = tidied {
+                tracing::warn!(%error, "cannot delete the old ticks of failed handlers");
+            }
+            failed_at.retain(|_, at_ms: &mut u64| now_ms.abs_diff(*at_ms) < RETRY_AFTER_MS);
+            if let Some((text, entry)) = next.take() {
+                let failure = describe(&admin, text, entry);
+                let id = failure.id;
+                if !failed_at.contains_key(&id)
+                    && admin.failed_ticks.wants(&failure, now_ms.saturating_sub(age_max_ms / RENEWALS))
+                    && let Err(error) = self.keep(&admin, failure, entry).await
+                {
+                    tracing::warn!(group = %entry.group, "cannot keep the tick of a failed handler: {error:#}");
+                    failed_at.insert(id, now_ms);
+                }
+            }
+            drop(admin);
+            let pause = EXPIRE_EVERY.min(Duration::from_millis(age_max_ms / RENEWALS));
+            next = timeout(pause, self.failures.recv()).await.ok().flatten();
+        }
+    }
+
+    async fn keep(&self, admin: &NodeAdmin<C>, failure: KeptFailure, entry: RunningEntry) -> anyhow::Result<()> {
+        let Some(groups) = admin.groups.get() else { return Ok(()) };
+        let (data, log) = (self.data.clone(), groups.log.clone());
+        let mut tick = on_disk(move || collect(&data, &log, entry)).await??;
+        let first = tick.checkpoint.iter().map(|it| RulesId::from((it.rules_version, it.content_hash)));
+        let later = tick.commands.iter().filter_map(|command| rules_given_by(&command.entry, true));
+        let mut versions = Vec::new();
+        for rules in BTreeSet::from_iter(first.chain(later).chain([entry.rules])) {
+            versions.push((rules, groups.library.files_of(rules).await?));
+        }
+        let (ticks, data, max_bytes) = (admin.failed_ticks.clone(), self.data.clone(), self.max_bytes);
+        let reserve_bytes = admin.reserve_bytes;
+        on_disk(move || {
+            for (RulesId { rules_version, content_hash }, files) in versions {
+                if !files.is_empty() {
+                    tick.rules.push(KeptRules { rules_version, content_hash, bundle: to_bundle(&files).into() });
+                }
+            }
+            let file = encode(&FailedTick { failure: Some(failure.clone()), ..tick });
+            // The log stops at the reserve, and this must not take it there.
+            ensure!(RealDisk.free_bytes(&data)? > 2 * reserve_bytes + file.len() as u64, "the disk is nearly full");
+            Ok(ticks.add(&RealDisk, failure, &file, max_bytes)?)
+        })
+        .await?
+    }
+}
+
+fn describe<C: Clock>(admin: &NodeAdmin<C>, text: String, entry: RunningEntry) -> KeptFailure {
+    KeptFailure {
+        id: id_of(entry.group.world(), entry.rules, &text).0,
+        text,
+        at_ms: admin.clock.wall_ms(),
+        group: entry.group.0,
+        rules_version: entry.rules.rules_version,
+        content_hash: entry.rules.content_hash,
+        build: admin.version.to_owned(),
+    }
+}
+
+/// The state and the commands that lead to an entry.
+fn collect(
+    data: &Path,
+    log: &SharedLog,
+    RunningEntry { group, index, .. }: RunningEntry,
+) -> anyhow::Result<FailedTick> {
+    let checkpoints = Checkpoints::looked_at(RealDisk, &checkpoints_dir(data));
+    let before = checkpoints.candidates(group)?.into_iter().find(|info| info.position.index < index);
+    let first = before.as_ref().map_or(LogIndex(0), |info| info.position.index.next());
+    // An order to skip an entry stands later in the log, maybe after the failure.
+    let end = log.state(group).last.map_or(index, |last| last.index).next();
+    let entries = log.entries(group, first..end);
+    ensure!(entries.first().is_some_and(|it| it.position.index == first), "the log no longer has entry {first}");
+    let mut tick = FailedTick::default();
+    for logged in &entries {
+        if let Payload::Command(entry) = logged_entry(logged)?.payload {
+            if let Some(about) = skipped_by(&entry)
+                && let Some(command) = tick.commands.iter_mut().rfind(|command| command.index == about.0)
+            {
+                command.is_skipped = about < index;
+            }
+            tick.commands.push(KeptCommand { index: logged.position.index.0, entry, is_skipped: false });
+        }
+    }
+    tick.commands.retain(|command| command.index <= index.0);
+    if let Some(info) = before {
+        let reader = checkpoints.read(&info)?;
+        tick.checkpoint = Some(CheckpointHeader::decode(reader.header().meta.clone())?);
+        tick.state = reader.body()?.concat().into();
+    }
+    Ok(tick)
+}
+
+/// The file stays open, so a newer tick that replaces it does not disturb the stream.
+pub(super) fn read(path: PathBuf) -> BoxStream<'static, io::Result<Bytes>> {
+    let next = move |(file, offset): (Option<<RealDisk as Disk>::File>, u64)| {
+        let path = path.clone();
+        let piece = move || {
+            let file = file.map_or_else(|| RealDisk.open(&path), Ok)?;
+            let mut piece = vec![0; PIECE_BYTES.min(file.len()?.saturating_sub(offset)) as usize];
+            file.read_exact_at(&mut piece, offset)?;
+            let end = offset + piece.len() as u64;
+            io::Result::Ok((end > offset).then(|| (Bytes::from(piece), (Some(file), end))))
+        };
+        async { on_disk(piece).await? }
+    };
+    stream::try_unfold((None, 0), next).boxed()
+}

@@ -1,0 +1,206 @@
+// `marchland replay --failure` against a world of three nodes, also with a debugger that is not ours. It needs
+// MARCHLAND_BIN, and the ports above MARCHLAND_BASE_PORT.
+
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { after, before, test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { start } from './client.mjs';
+
+const WORKING = `extends MarchlandRules
+class Boar extends Component:
+	var hp := 30
+	var tusks := 0
+class Nest extends Component: pass
+class Sting extends Message: pass
+class Howl extends Message: pass
+class Cave extends Message: pass
+class Soil extends Message:
+	var depth := 0
+
+func plugin(app: App) -> void:
+	app.open_ground(100.0).assets("content/assets.csv").route("poke", poke).bot(play).on(sting).on(howl)
+	app.every_tick(count).each(Boar, graze).on_add(Nest, nest).command("breed", breed).command("ghost", ghost)
+	app.template("cave", Cave).on_opened(dig)
+
+func play(bot: Bot) -> void:
+	bot.act("poke")
+
+func count(_ctx: Ctx) -> void:
+	print("a tick begins") # count
+
+func breed(ctx: Ctx) -> void:
+	var boar := Boar.new()
+	boar.hp = 41
+	var it := ctx.spawn(Vector2(5, 5), boar)
+	ctx.after(0.1, it, Sting.new())
+	ctx.send(it, Howl.new())
+
+func graze(ctx: Ctx, it: Entity) -> void:
+	var boar: Boar = ctx.component(it, Boar)
+	print("grazing \\u001b[2J with ", boar.hp)
+	boar.hp /= boar.tusks + ONE # graze
+
+func poke(_ctx: Ctx, _who: Entity) -> void: assert(ONE == 1, "no route")
+func sting(_ctx: Ctx, _it: Entity, _sting: Sting) -> void: assert(ONE == 1, "no timer")
+func howl(_ctx: Ctx, _it: Entity, _howl: Howl) -> void: assert(ONE == 1, "no message")
+func dig(_ctx: Ctx, _cave: Cave) -> void: assert(ONE == 1, "no instance")
+func ghost(ctx: Ctx) -> void: ctx.spawn(Vector2(6, 6), Nest.new())
+func nest(_ctx: Ctx, _it: Entity) -> void: assert(false, "no hook")
+const ONE := 1
+`;
+const BROKEN = WORKING.replace('ONE := 1', 'ONE := 0');
+/** Only there to end a test that hangs. */
+const WITHIN_MS = 120_000;
+
+const program = resolve(process.env.MARCHLAND_BIN ?? assert.fail('set MARCHLAND_BIN'));
+const folder = realpathSync(mkdtempSync(join(tmpdir(), 'marchland-replay-')));
+const [game, desk, readyFile] = ['game', 'desk', 'ready.json'].map((name) => join(folder, name));
+const cluster = ['--ready-file', readyFile];
+const ready = () => JSON.parse(readFileSync(readyFile, 'utf8'));
+const lineOf = (/** @type {string} */ mark) => BROKEN.split('\n').findIndex((line) => line.endsWith(`# ${mark}`)) + 1;
+/** @type {import('node:child_process').ChildProcess} */
+let up;
+/** The failure of `graze`. */
+let id = '';
+
+/**
+ * @param {string} path within the game
+ * @param {string} text
+ */
+function write(path, text) {
+  mkdirSync(dirname(join(game, path)), { recursive: true });
+  writeFileSync(join(game, path), text);
+}
+
+/**
+ * Runs a command, by default in a folder without the game.
+ * @param {string[]} args
+ * @returns {Promise<{ code: unknown, text: string }>}
+ */
+const run = (args, cwd = desk) => new Promise((done) => {
+  execFile(program, args, { cwd, timeout: WITHIN_MS }, (error, out, errors) => {
+    done({ code: error ? error.code : 0, text: out + errors });
+  });
+});
+
+/** @param {string[]} args */
+async function succeed(args, cwd = desk) {
+  const { code, text } = await run(args, cwd);
+  assert.equal(code, 0, text);
+  return text;
+}
+
+/**
+ * Waits until a text matches, and returns the first group.
+ * @param {RegExp} pattern
+ * @param {() => string | Promise<string>} read
+ */
+async function until(pattern, read) {
+  for (const deadline = Date.now() + WITHIN_MS; ; await pause(250)) {
+    const text = await read();
+    const found = pattern.exec(text);
+    if (found) return found[1];
+    assert.ok(Date.now() < deadline, `${pattern} is not in: ${text}`);
+  }
+}
+
+const health = async () => (await run(['admin', ...cluster, 'health'])).text;
+const listed = () => succeed(['replay', ...cluster, '--failures']);
+const replay = (/** @type {string} */ failure) => succeed(['replay', ...cluster, '--failure', failure]);
+
+/** @param {string} script */
+async function publish(script) {
+  write('rules/main.gd', script);
+  await succeed(['publish', ...cluster, '--yes'], game);
+}
+
+/** @param {string} cause */
+async function reproduce(cause) {
+  const printed = await replay(await until(new RegExp(`^(\\w{8}) .*${cause}`, 'm'), listed));
+  assert.match(printed, new RegExp(`^WARN .*${cause}[^]*^Reproduced`, 'm'));
+}
+
+before(async () => {
+  mkdirSync(desk);
+  write('marchland.toml', 'name = "boars"\n');
+  write('content/assets.csv', 'id,form\ngold,currency\n');
+  write('rules/main.gd', WORKING);
+  const port = process.env.MARCHLAND_BASE_PORT ?? '6000';
+  up = spawn(program, ['up', '--bots', '1', '--base-port', port, ...cluster], { cwd: game, stdio: 'ignore' });
+  await until(/(true)/, () => `${existsSync(readyFile) || (up.exitCode !== null && assert.fail('up has exited'))}`);
+});
+
+after(async () => {
+  if (up.kill('SIGTERM')) await once(up, 'exit');
+  rmSync(folder, { recursive: true });
+});
+
+test('a finding has the command that replays its failure', async () => {
+  assert.match(await listed(), /No failed ticks are kept/);
+  await publish(BROKEN);
+  await succeed(['admin', ...cluster, 'call', 'breed']);
+  await succeed(['admin', ...cluster, 'instance', 'spawn', 'cave']).catch(() => 'its hook fails');
+  id = await until(/graze failed[^]*?`marchland replay --failure (\w{8})`/, health);
+  const printed = await replay(id);
+  assert.match(printed, new RegExp(`^WARN .*division by zero, in graze \\(rules/main.gd:${lineOf('graze')}\\)`, 'm'));
+  assert.ok(printed.includes('grazing \\u{1b}[2J with 41') && !printed.includes('\x1b'), printed);
+  assert.equal(printed.match(/a tick begins/g)?.length, 1, 'only the failed tick is shown');
+});
+
+test('routes, timers, messages and instances are replayed', async () => {
+  for (const cause of ['no route', 'no timer', 'no message', 'no instance']) await reproduce(cause);
+});
+
+test('two publishes later, a debugger stops in the script of that time', async () => {
+  await publish(`# Every line has moved.\n${WORKING.replace('hp := 30', 'hp := 35')}`);
+  await publish(`${WORKING.replace('app.template', 'app.layer("soil", Soil).generate(erode)\n\tapp.template')}
+func erode(chunk: MarchlandChunk) -> void: assert(chunk.cells.position != Vector2i(32, 0), "no generator")
+`);
+  const session = await start(program, ['replay', ...cluster, '--failure', id], game);
+  const [today] = await session.setBreakpoints(join(game, 'rules/main.gd'), [lineOf('graze')]);
+  const script = /use (.*main\.gd)$/.exec(today.message)?.[1] ?? assert.fail(JSON.stringify(today));
+  assert.equal(readFileSync(script, 'utf8'), BROKEN);
+  await session.setBreakpoints(script, [lineOf('count'), lineOf('graze')]);
+  await session.run();
+  assert.deepEqual((await session.stopped()).stack, [`count:${lineOf('count')}`]);
+  const { reason, stack, frames } = await session.step('continue');
+  assert.deepEqual([reason, stack, frames[0].source.path], ['breakpoint', [`graze:${lineOf('graze')}`], script]);
+  assert.deepEqual(await session.variables(frames[0].id, ['Locals', 'boar']), { hp: '41', tusks: '0' });
+  assert.match((await session.step('continue')).text, /division by zero/);
+  await session.client.setExceptionBreakpointsRequest({ filters: [] });
+  assert.equal(await session.finish(), 0, session.command.printed);
+  assert.match(session.output, /Reproduced/);
+});
+
+test('a generator is replayed, although no handler has called it', async () => {
+  const printed = await replay(await until(/no generator[^]*?`marchland replay --failure (\w{8})`/, health));
+  assert.match(printed, /^WARN +layer "soil" cannot generate .*no generator, in erode[^]*^Reproduced/m);
+});
+
+test('failures outlast the nodes, and a later one starts from a checkpoint', async () => {
+  for (const [at, { pid }] of ready().nodes.entries()) {
+    process.kill(pid, 'SIGTERM');
+    await until(/(true)/, async () => `${ready().nodes[at].pid !== pid && !/down|missing/.test(await health())}`);
+  }
+  await replay(id);
+  await until(/(nest)/, async () => (await run(['admin', ...cluster, 'call', 'ghost']), listed()));
+  await reproduce('no hook');
+});
+
+test('it needs the admin role and is audited, and an unknown failure is explained', async () => {
+  assert.match(await succeed(['admin', ...cluster, 'operation', 'list']), new RegExp(`replay failure ${id}`));
+  const { authority, admin_token: token, nodes } = ready();
+  await succeed(['certs', 'operator', '--name', 'gm', '--role', 'game-master', '--authority', dirname(authority),
+    '--out', 'gm']);
+  writeFileSync(join(desk, 'token'), token, { mode: 0o600 });
+  const refused = await run(['replay', '--failure', id, '--endpoint', nodes[0].grpc, '--authority', authority,
+    '--certificate', 'gm.pem', '--key', 'gm.key', '--token-file', 'token']);
+  assert.deepEqual([refused.code, /replaying a failure requires the admin role/.test(refused.text)], [1, true]);
+  const gone = await run(['replay', ...cluster, '--failure', '0000abcd']);
+  assert.deepEqual([gone.code, /no node has its tick any more/.test(gone.text)], [1, true]);
+});
