@@ -200,7 +200,9 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         // Nobody is left who could serve them.
         told.iter_mut().for_each(|told| told.level = Level::NotServed);
     }
-    told.sort_by_key(|told| std::cmp::Reverse(told.level));
+    // A dead node has used up the margin for failures, so it comes before other risks.
+    let is_dead = |told: &Told| matches!(told.finding, Finding::Silent { .. });
+    told.sort_by_key(|told| std::cmp::Reverse((told.level, told.finding.level(), is_dead(told))));
     let mut health = WorldHealth {
         well: told.is_empty(),
         line: String::new(),

@@ -74,7 +74,10 @@ pub fn printable(text: &str) -> String {
     for c in text.chars() {
         match c {
             '\n' => shown.push_str("\n    "),
-            c if c.is_control() => shown.extend(c.escape_default()),
+            // The rest are line separators, and the overrides of the direction of text.
+            c if c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') => {
+                shown.extend(c.escape_default())
+            }
             c => shown.push(c),
         }
     }
@@ -92,6 +95,7 @@ mod tests {
     #[test]
     fn printable_text_has_no_terminal_commands_and_starts_no_line() {
         assert_eq!(printable("é\x1b[2J\r\nERROR\u{9b}"), "é\\u{1b}[2J\\r\n    ERROR\\u{9b}");
+        assert_eq!(printable("שלום\u{202e}\u{2067}"), "שלום\\u{202e}\\u{2067}");
     }
 
     #[test]
