@@ -224,6 +224,13 @@ fn moderation(app: &mut App) {
             Place::Roster(key) => forward(history::remove::<Roster>, key, line),
         })
     });
+    app.serve(history::numbers::<Channel>).serve(history::numbers::<Roster>);
+    app.staff_command(Staff::GameMaster, "chat.numbers", |cx: &mut ServiceCtx<'_>, _: &mut Desk, request| {
+        Ok(match Place::of_key(cx.key().to_lowercase()) {
+            Place::Channel(key) => forward(history::numbers::<Channel>, key, request),
+            Place::Roster(key) => forward(history::numbers::<Roster>, key, request),
+        })
+    });
 }
 
 /// For a route of your own that shows a player's text to others, such as an emote or a sign. It applies mutes and the

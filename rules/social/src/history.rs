@@ -26,6 +26,18 @@ pub(crate) struct Remove {
     number: u64,
 }
 
+/// The request of `chat.numbers`.
+#[derive(Message)]
+#[message(name = "SocialListLineNumbers")]
+pub(crate) struct ListNumbers;
+
+/// The lines that a channel's history still has. A report keeps its own copies, and cannot tell.
+#[derive(Message)]
+#[message(name = "SocialLineNumbers")]
+pub(crate) struct Numbers {
+    numbers: Vec<u64>,
+}
+
 #[derive(Message)]
 pub(crate) struct Exported {
     lines: Vec<ChatLine>,
@@ -94,6 +106,10 @@ pub(crate) fn hear<S>(cx: &mut ServiceCtx<'_>, _: &mut S, CharacterEvent { id, f
 pub(crate) fn export<S>(cx: &ServiceCtx<'_>, _: &S, id: CharacterId) -> Result<Option<Exported>> {
     let lines = Vec::from_iter(all(cx)?.into_iter().filter(|line| line.from == id));
     Ok((!lines.is_empty()).then_some(Exported { lines }))
+}
+
+pub(crate) fn numbers<S>(cx: &mut ServiceCtx<'_>, _: &mut S, _: ListNumbers) -> Result<Numbers> {
+    Ok(Numbers { numbers: all(cx)?.iter().map(|line| line.number).collect() })
 }
 
 pub(crate) fn remove<S>(cx: &mut ServiceCtx<'_>, _: &mut S, Remove { number }: Remove) -> Result {

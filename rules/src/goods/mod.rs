@@ -18,6 +18,7 @@
 //! | `orders.rs`, `custody/` | grants and confiscations |
 //! | `retired.rs` | returns the goods of retired plugins |
 
+mod asset_list;
 mod assets;
 mod binding;
 mod ctx;

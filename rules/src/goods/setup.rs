@@ -89,6 +89,7 @@ impl App {
         }
         self.extend(unclaimed::register).plugin(waiting::register).extend(|app| {
             app.plugin(custody::register).plugin(queued::register).plugin(trail::register);
+            app.plugin(super::asset_list::register);
         });
         self.extend_with(Change::RefundedFees, fee::register);
         self.services().component::<Wallet>().plugin(depot::register).plugin(ledger::register).plugin(orders::register)

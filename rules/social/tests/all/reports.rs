@@ -33,6 +33,7 @@ fn a_report_has_the_servers_lines_and_no_whisper_to_a_third_player() {
         assert_eq!(evidence(play, ada, "", forged(1)), ["before", "!rude", "worse", "stop"]);
         assert_eq!(evidence(play, ada, "", forged(2)), ["before", "rude", "!worse", "stop"]);
         play.service_command("chat.remove", "world", json!({ "number": 2 })).unwrap();
+        assert_eq!(play.service_command("chat.numbers", "world", json!({})).unwrap(), json!({ "numbers": [1] }));
         assert_eq!(play.events::<LineRemoved>(cy), [LineRemoved { channel: World, to: String::new(), number: 2 }]);
         assert_eq!(evidence(play, ada, "pest", None), ["worse", "stop"]);
         play.restart(EVIDENCE_KEPT);

@@ -38,6 +38,22 @@ fn patch(world: &mut TestWorld) {
 }
 
 #[test]
+fn staff_can_list_all_assets_in_pages() {
+    let (mut world, ..) = start();
+    let added = Vec::from_iter((0..400).map(|number| format!("an_asset_with_a_long_id_{number:03}")));
+    let table = PATCHED.to_owned() + &String::from_iter(added.iter().map(|id| format!("{id},stack,,,,,,,\n")));
+    world.upgrade(with_assets(&table)).unwrap();
+    let first = world.service_command("goods.assets", "", json!({})).unwrap();
+    let second = world.service_command("goods.assets", "", json!({ "from": first["next"] })).unwrap();
+    assert!(first["next"].is_string() && second["next"].is_null());
+    let listed = Vec::from_iter([&first, &second].into_iter().flat_map(|page| page["assets"].as_array().unwrap()));
+    let ids = Vec::from_iter(listed.iter().map(|asset| asset["id"].as_str().unwrap()));
+    assert_eq!(ids[..400], added[..]);
+    assert_eq!(ids[400..], ["badge", "blade", "coin", "gem", "timber"]);
+    assert_eq!([400, 401].map(|at| listed[at]["is_retired"] == true), [true, false]);
+}
+
+#[test]
 fn worn_bound_and_offline_goods_follow_their_assets() {
     let (mut world, ada, bob) = start();
     world.mint(bob, Goods::of("stone", 1).and(("badge", 1)));
