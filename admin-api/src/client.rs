@@ -21,10 +21,10 @@ use marchland_proto::cluster::admin_client::AdminClient as Grpc;
 use marchland_proto::cluster::operations_client::OperationsClient;
 use marchland_proto::cluster::rules_request::What as AboutRules;
 use marchland_proto::cluster::{
-    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, DivergenceReports,
-    InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest, Renewal, RulesReply,
-    RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply,
-    StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
+    BackupNote, BackupReply, BackupRequest, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest,
+    DivergenceReports, InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply, OperateRequest,
+    Renewal, RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest, SkipEntryReply, SkipEntryRequest,
+    StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{
     CALL_TIMEOUT, ClusterClient, ClusterSecurity, SecurityError, TlsFiles, Transport, cluster_channel,
@@ -432,12 +432,14 @@ impl AdminNode {
     }
 
     /// Has it write a backup to its own destination.
-    pub(crate) async fn back_up(&self) -> Result<BackupReply, CallError> {
-        let request = self.request(StatusRequest {});
+    pub(crate) async fn back_up(&self, actor: Option<String>) -> Result<BackupReply, CallError> {
+        let request = self.request(BackupRequest { actor: actor.clone() });
         match &self.route {
             Route::Admin => self.within(BACKUP_WITHIN, self.grpc.clone().back_up(request)).await,
             Route::Peer(peer) => self.within(BACKUP_WITHIN, peer.clone().back_up(request)).await,
-            Route::Own(backend) => self.within_own(BACKUP_WITHIN, backend.back_up()).await,
+            Route::Own(backend) => {
+                self.within_own(BACKUP_WITHIN, Box::pin(crate::back_up_here(backend.clone(), actor))).await
+            }
         }
     }
 

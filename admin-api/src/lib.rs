@@ -15,6 +15,7 @@ pub mod health;
 mod history;
 pub mod http;
 pub mod inspect;
+mod jobs;
 mod kept;
 pub mod leader;
 pub mod map;
@@ -43,7 +44,8 @@ pub use marchland_discovery::outgoing;
 
 pub use api_key::{ApiKey, EVENTS_SCOPE};
 pub use backend::{AdminBackend, Answer, Counts, KnownNode, MemberPages, MetricNames, MintedToken, Pieces, Reconnect};
+pub use jobs::back_up_here;
 pub use service::AdminService;
 pub use standard::add_standard_services;
-pub use tickets::{MINUTES_MAX, Tickets};
+pub use tickets::{MINUTES_MAX, TICKETS_FILE, Tickets};
 pub use token::AdminToken;

@@ -12,11 +12,11 @@ use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::operate_request::What as Ask;
 use marchland_proto::cluster::rules_request::What as AboutRules;
 use marchland_proto::cluster::{
-    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece,
-    DivergenceReports, InspectReply, InspectRequest, LookRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply,
-    OperateRequest, Renewal, RenewalReply, RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest,
-    ServiceRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest,
-    TicketReply, TicketRequest,
+    BackupNote, BackupReply, BackupRequest, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest,
+    CutPiece, DivergenceReports, InspectReply, InspectRequest, LookRequest, MoveOwnerReply, MoveOwnerRequest,
+    OperateReply, OperateRequest, Renewal, RenewalReply, RulesReply, RulesRequest, SeedCharactersReply,
+    SeedCharactersRequest, ServiceRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply,
+    TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::cluster::{FailedTickRequest, FilePiece, Journal};
 use marchland_proto::codes::Code;
@@ -35,7 +35,7 @@ use crate::mentions::Mentions;
 use crate::operator::Operator;
 use crate::service_call::{Recorded, ServiceCaller};
 use crate::verify::inspect_pages;
-use crate::{AdminBackend, AdminToken, moderation, worlds};
+use crate::{AdminBackend, AdminToken, jobs, moderation, worlds};
 
 /// Largest request: a map of as many regions as there may be, at 39 bytes each.
 const REQUEST_MAX_BYTES: usize = 256 * 1024;
@@ -145,10 +145,11 @@ impl Admin for AdminService {
         ))
     }
 
-    async fn back_up(&self, request: Request<StatusRequest>) -> Result<Response<BackupReply>, Status> {
+    async fn back_up(&self, request: Request<BackupRequest>) -> Result<Response<BackupReply>, Status> {
         let operator = self.commander(&request, "creating a backup")?;
         tracing::warn!(%operator, "audit: backup");
-        Ok(Response::new(self.backend.back_up().await))
+        let actor = request.into_inner().actor.map(|_| operator.name().to_owned());
+        Ok(Response::new(jobs::back_up_here(self.backend.clone(), actor).await))
     }
 
     async fn note_backup(&self, request: Request<BackupNote>) -> Result<Response<BackupNote>, Status> {
@@ -372,6 +373,9 @@ impl Admin for AdminService {
             Some(Ask::Moderate(json)) => {
                 moderation::reply(self.backend.clone(), self.audit.clone(), operator, &json).await
             }
+            Some(Ask::Job(report)) => {
+                return self.change(|backend, audit| jobs::take_report(backend, audit, operator, report)).await;
+            }
             Some(Ask::Worlds(request)) => {
                 return self.change(|backend, audit| worlds::reply(backend, audit, operator, request)).await;
             }
@@ -385,7 +389,9 @@ impl Admin for AdminService {
         self.backend
             .tickets()
             .admit(&ticket, operator.clone(), minutes)
-            .map_err(|bad| Status::invalid_argument(bad.to_string()))?;
+            .await
+            .map_err(|bad| Status::invalid_argument(bad.to_string()))?
+            .map_err(|error| Status::internal(error.to_string()))?;
         tracing::warn!(%operator, minutes, "audit: signed in");
         let node = self.backend.status().await.node;
         let own = self.backend.members().into_iter().find(|member| member.node == node);

@@ -135,6 +135,11 @@ pub async fn back_up(cluster: &AdminCluster, folder: &Path, keep: Option<NonZero
 
 /// Has the world write a backup to its own destination now, and waits for it.
 pub fn request(cluster: &AdminCluster) -> BoxFuture<'_, Result<Made, BackupError>> {
+    request_as(cluster, None)
+}
+
+/// The same, as an operation if there is an `actor`. A tool's name is replaced with that of its certificate.
+pub(crate) fn request_as(cluster: &AdminCluster, actor: Option<String>) -> BoxFuture<'_, Result<Made, BackupError>> {
     Box::pin(async move {
         let said = join_all(cluster.nodes.iter().map(|node| node.status())).await;
         let able = cluster.nodes.iter().zip(&said).filter_map(|(node, said)| {
@@ -142,7 +147,7 @@ pub fn request(cluster: &AdminCluster) -> BoxFuture<'_, Result<Made, BackupError
             Some((status.backup.as_ref()?.is_in_charge, status.node, node))
         });
         let (_, number, node) = able.max_by_key(|(is_in_charge, ..)| *is_in_charge).ok_or(BackupError::NoSchedule)?;
-        let reply = node.back_up().await.map_err(BackupError::Refused)?;
+        let reply = node.back_up(actor).await.map_err(BackupError::Refused)?;
         serde_json::from_str(&reply.made).map_err(|_| BackupError::Node(number, reply.error))
     })
 }

@@ -11,6 +11,7 @@ use marchland_proto::cluster::operations_client::OperationsClient;
 use marchland_proto::cluster::{Journal, StatusRequest, TicketRequest};
 use marchland_proto::net::ClusterClient;
 use marchland_proto::storage::NodeState;
+use tokio::time::timeout;
 use tonic::Response;
 use tonic::metadata::MetadataValue;
 use tonic::transport::Channel;
@@ -71,8 +72,7 @@ impl AdminNode {
             Route::Admin => false,
             Route::Peer(peer) => self.within(ANSWER_WITHIN, peer.clone().revoke_ticket(request)).await.is_ok(),
             Route::Own(backend) => {
-                backend.tickets().revoke(ticket);
-                true
+                timeout(ANSWER_WITHIN, backend.tickets().revoke(ticket)).await.is_ok_and(|saved| saved.is_ok())
             }
         }
     }

@@ -14,6 +14,7 @@ use super::operations::{Ended, Terminal};
 use super::{CommandError, Outcome};
 use crate::backup::{self, BackupError, Destination, Made, Origin, PublicKeys, Retention, Shelf};
 use crate::client::{AdminNode, EndpointError};
+use crate::jobs;
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct BackupArgs {
@@ -46,9 +47,10 @@ impl<W: Write> Terminal<'_, W> {
                 };
                 let (shelf, retention) =
                     (Shelf::at(out).with_progress(!self.json), args.keep.map_or(Retention::All, Retention::Newest));
-                Destination { shelf, keys, retention }.back_up(self.cluster, Origin::Command).await?
+                let destination = Destination { shelf, keys, retention };
+                jobs::run_in_tool(self.cluster, destination.back_up(self.cluster, Origin::Command)).await?
             }
-            None => backup::request(self.cluster).await?,
+            None => backup::request_as(self.cluster, Some(String::new())).await?,
         };
         self.print(
             &made,

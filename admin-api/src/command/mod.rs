@@ -35,7 +35,6 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use futures::future::LocalBoxFuture;
-use marchland_proto::cluster::{BackupNote, VerifyNote};
 use marchland_proto::storage::RegionMove;
 use marchland_proto::storage::operation_order::Change;
 
@@ -59,6 +58,7 @@ use crate::backup::{BackupError, ShelfError};
 use crate::call::CallGameError;
 use crate::client::{CallError, EndpointError, Worlds, ask_all, cluster_status};
 use crate::health::Rejection;
+use crate::jobs;
 use crate::map::MapError;
 use crate::operations::OperateError;
 use crate::relocate::MoveError;
@@ -372,11 +372,12 @@ impl VerifyArgs {
     /// Verifies the cluster and writes the verdict.
     pub async fn run(&self, out: &mut impl Write) -> Result<Outcome, CommandError> {
         let cluster = self.endpoint.world().await?;
-        let report = verify(&cluster, Duration::from_secs(self.timeout_s)).await?;
+        let result = jobs::run_in_tool(&cluster, verify(&cluster, Duration::from_secs(self.timeout_s))).await;
+        if result.is_ok() {
+            jobs::publish_verdict(&cluster, "", &result).await;
+        }
+        let report = result?;
         put(out, self.json, &report, verdict)?;
-        let verified = Some(VerifyNote { report: serde_json::json!(report).to_string(), ..VerifyNote::default() });
-        let note = BackupNote { verified, ..BackupNote::default() };
-        futures::future::join_all(cluster.nodes.iter().map(|node| node.note(note.clone()))).await;
         Ok(if report.sound() { Outcome::Well } else { Outcome::Wrong })
     }
 }

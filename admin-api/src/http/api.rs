@@ -3,12 +3,10 @@
 //! A caller shows a ticket as a bearer token. Browsers never add one by themselves, so a page of another site cannot
 //! give orders. Without a ticket there is only the map, as this node knows it and without players' positions.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
-use axum::extract::{FromRequestParts, Path, Query, State};
-use axum::http::request::Parts;
+use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
@@ -29,6 +27,7 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::Backend;
+use super::session::{Presented, signed_in};
 use crate::AdminBackend;
 use crate::audit::Audit;
 use crate::client::AdminCluster;
@@ -77,19 +76,6 @@ pub(super) fn require_admin(operator: &Operator, what_requires: &str) -> Result<
 
 pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
     headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")
-}
-
-fn signed_in(backend: &dyn AdminBackend, headers: &HeaderMap) -> Option<Operator> {
-    backend.tickets().holder(bearer(headers)?)
-}
-
-impl FromRequestParts<Arc<dyn AdminBackend>> for Operator {
-    type Rejection = Problem;
-
-    async fn from_request_parts(parts: &mut Parts, backend: &Arc<dyn AdminBackend>) -> Result<Self, Problem> {
-        let why = "no valid ticket: create one with `marchland admin dashboard sign-in`";
-        signed_in(&**backend, &parts.headers).ok_or_else(|| Problem(StatusCode::UNAUTHORIZED, why.into()))
-    }
 }
 
 pub(super) fn checked(reply: OperateReply) -> Result<OperateReply, Problem> {
@@ -141,13 +127,13 @@ pub(super) struct SignedOut {
     unreached: Vec<u32>,
 }
 
-pub(super) async fn sign_out(State(backend): Backend, headers: HeaderMap, operator: Operator) -> Answer<SignedOut> {
-    let (ticket, known) = (bearer(&headers).unwrap_or_default(), backend.nodes());
-    // A process that is only an edge is not among the nodes.
-    backend.tickets().revoke(ticket);
-    tracing::info!(%operator, "audit: signed out");
+pub(super) async fn sign_out(State(backend): Backend, Presented { text, ticket }: Presented) -> Answer<SignedOut> {
+    let known = backend.nodes();
+    tracing::info!(operator = %ticket.operator, "audit: signed out");
     let cluster = AdminCluster::inside(&backend, &known);
-    let confirmed = join_all(cluster.nodes.iter().map(|node| node.revoke_ticket(ticket))).await;
+    let on_nodes = join_all(cluster.nodes.iter().map(|node| node.revoke_ticket(&text)));
+    // A process that is only an edge is not among the nodes, and saves no tickets.
+    let (_, confirmed) = tokio::join!(backend.tickets().revoke(&text), on_nodes);
     let unreached = known.iter().zip(confirmed).filter(|(_, confirmed)| !confirmed).map(|(it, _)| it.card.node);
     Ok(Json(SignedOut { unreached: unreached.collect() }))
 }
@@ -164,7 +150,7 @@ pub(super) async fn world(
     detail: Result<Query<Detail>, QueryRejection>,
 ) -> Answer<WorldView> {
     let is_wanted = detail.map_err(malformed)?.positions.unwrap_or(true);
-    let look = LookRequest { local: true, positions: is_wanted && signed_in(&*backend, &headers).is_some() };
+    let look = LookRequest { local: true, positions: is_wanted && signed_in(&backend, &headers).await.is_ok() };
     let reply = checked(backend.operate(OperateRequest { what: Some(What::Look(look)) }).await)?;
     Ok(Json(reply.world.unwrap_or_default().into()))
 }

@@ -14,18 +14,19 @@ use marchland_proto::cluster::{
 };
 use schemars::JsonSchema;
 use serde::Serialize;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, oneshot};
 
 use super::Backend;
-use super::api::{Answer, Problem, require_admin, unavailable};
+use super::api::{Answer, Problem, require_admin};
 use super::cluster::members;
-use crate::AdminBackend;
+use crate::audit::Audit;
 use crate::backup::add_note;
 use crate::client::{AdminCluster, AdminNode};
 use crate::failed_tick::FailureId;
 use crate::health::CheckedBackups;
 use crate::operator::Operator;
 use crate::verify::{VerifyReport, verify};
+use crate::{AdminBackend, jobs};
 
 /// How far a node's history reaches back.
 pub const HISTORY_MS: u64 = 3_600_000;
@@ -194,6 +195,44 @@ struct Backup {
     characters: u64,
     /// A node wrote it to the scheduled destination.
     by_node: bool,
+    files: Files,
+}
+
+#[derive(Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "BackupFiles")]
+#[serde(rename_all = "snake_case")]
+enum Files {
+    Intact,
+    Damaged,
+    /// Something other than Marchland has removed it.
+    Vanished,
+    /// Only the presence of its files is known.
+    NotChecked,
+    /// It has expired, or an operator has deleted it.
+    Deleted,
+    /// No node has checked it since. Nodes check only the scheduled destination.
+    IntactWhenWritten,
+}
+
+impl Files {
+    /// `checked` is the scheduled destination, as notes name it, with the results of its checks.
+    fn of(note: &BackupNote, checked: Option<(&str, &CheckedBackups)>) -> Self {
+        let Some((_, checks)) = checked.filter(|(folder, _)| *folder == note.folder) else {
+            return Self::IntactWhenWritten;
+        };
+        let lists = [
+            (&checks.damaged, Self::Damaged),
+            (&checks.vanished, Self::Vanished),
+            (&checks.intact, Self::Intact),
+            (&checks.unchecked, Self::NotChecked),
+        ];
+        let has_later = lists.iter().any(|(numbers, _)| numbers.iter().any(|number| *number > note.number));
+        match lists.into_iter().find(|(numbers, _)| numbers.contains(&note.number)) {
+            Some((_, files)) => files,
+            None if has_later => Self::Deleted,
+            None => Self::IntactWhenWritten,
+        }
+    }
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -223,9 +262,12 @@ pub(super) async fn backups(
     let by_time: BTreeMap<_, _> = journals.iter().flat_map(|it| &it.backups).map(|it| (it.taken_ms, it)).collect();
     let mut notes = Vec::new();
     by_time.into_values().for_each(|note| add_note(&mut notes, note.clone()));
+    let scheduled = notes.iter().rfind(|note| note.is_by_node).map(|note| note.folder.clone());
+    let checks = schedule.as_ref().filter(|schedule| schedule.node.is_some()).and_then(|it| it.checks.clone());
     let backups = notes.into_iter().rev().map(|note| {
+        let files = Files::of(&note, scheduled.as_deref().zip(checks.as_ref()));
         let BackupNote { taken_ms, number, folder, bytes, new_bytes, characters, is_by_node, .. } = note;
-        Backup { taken_ms, number, folder, bytes, new_bytes, characters, by_node: is_by_node }
+        Backup { taken_ms, number, folder, bytes, new_bytes, characters, by_node: is_by_node, files }
     });
     let newest = journals.into_iter().filter_map(|journal| journal.verified).max_by_key(|note| note.at_ms);
     let verified = newest.map(|VerifyNote { at_ms, by, report, error }| {
@@ -249,7 +291,7 @@ pub(super) async fn start_backup(State(backend): Backend, operator: Operator) ->
     }
     tracing::warn!(%operator, "audit: backup");
     tokio::spawn(async move {
-        if let Err(error) = crate::backup::request(&cluster).await {
+        if let Err(error) = crate::backup::request_as(&cluster, Some(operator.name().to_owned())).await {
             tracing::warn!(%error, "the requested backup has failed");
         }
     });
@@ -259,23 +301,47 @@ pub(super) async fn start_backup(State(backend): Backend, operator: Operator) ->
 pub(super) async fn start_verify(
     State(backend): Backend,
     Extension(verifying): Extension<Verifying>,
+    Extension(audit): Extension<Audit>,
     operator: Operator,
 ) -> Answer<Started> {
     require_admin(&operator, "running verify on a node requires")?;
     let cluster = AdminCluster::inside(&backend, &members(&*backend)?.0);
     let Ok(running) = verifying.0.try_lock_owned() else { return Ok(Json(Started { started: false })) };
     tracing::info!(%operator, "audit: verify");
-    let runtime = tokio::runtime::Handle::current();
-    let work = move || {
-        let mut note = VerifyNote { by: operator.name().to_owned(), ..VerifyNote::default() };
-        match runtime.block_on(verify(&cluster, VERIFY_WITHIN)) {
-            Ok(report) => note.report = serde_json::json!(report).to_string(),
-            Err(error) => note.error = error.to_string(),
-        }
-        backend.note(BackupNote { verified: Some(note), ..BackupNote::default() });
+    tokio::spawn(async move {
+        let work = async {
+            let result = verify_on_thread(cluster.clone()).await;
+            jobs::publish_verdict(&cluster, operator.name(), &result).await;
+            jobs::conclude(&result)
+        };
+        audit.during(&backend, operator.name(), jobs::VERIFY, work).await;
         drop(running);
-    };
-    // Comparing millions of items must not delay the health probes, which this thread answers.
-    std::thread::Builder::new().name("verify".into()).spawn(work).map_err(unavailable)?;
+    });
     Ok(Json(Started { started: true }))
+}
+
+/// Comparing millions of items must not delay the health probes, which the caller's thread answers.
+async fn verify_on_thread(cluster: AdminCluster) -> Result<VerifyReport, String> {
+    let runtime = tokio::runtime::Handle::current();
+    let (done, result) = oneshot::channel();
+    let work = move || drop(done.send(runtime.block_on(verify(&cluster, VERIFY_WITHIN))));
+    std::thread::Builder::new().name("verify".into()).spawn(work).map_err(|error| error.to_string())?;
+    result.await.map_err(|_| "it panicked")?.map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn checks_apply_to_the_backups_in_the_checked_destination() {
+        let checks = CheckedBackups { intact: vec![3], damaged: vec![2], ..CheckedBackups::default() };
+        let files = |folder: &str, number| {
+            let note = BackupNote { folder: folder.into(), number, ..BackupNote::default() };
+            Files::of(&note, Some(("scheduled", &checks)))
+        };
+        let expected = [Files::Deleted, Files::Damaged, Files::Intact, Files::IntactWhenWritten];
+        assert_eq!([1, 2, 3, 4].map(|number| files("scheduled", number)), expected);
+        assert_eq!(files("by hand", 2), Files::IntactWhenWritten);
+    }
 }

@@ -21,6 +21,7 @@ mod regions;
 mod routes;
 mod serve;
 mod services;
+mod session;
 mod stop;
 mod website;
 

@@ -35,7 +35,8 @@ impl<C: Clock> NodeAdmin<C> {
 
     pub(super) fn own_journal(&self) -> Journal {
         let (history, node_events) = (self.clock.history.world(), self.clock.events.all());
-        Journal { history, node_events, failures: self.failures.all(), ..self.last_backup.notes() }
+        let tickets = self.tickets.hashes();
+        Journal { history, node_events, tickets, failures: self.failures.all(), ..self.last_backup.notes() }
     }
 
     /// The world's nodes, and those that run and could be added.

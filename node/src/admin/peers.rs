@@ -9,8 +9,8 @@ use marchland_proto::cluster::auth_server::{Auth, AuthServer};
 use marchland_proto::cluster::operations_server::{self, OperationsServer};
 use marchland_proto::cluster::rules_request::What;
 use marchland_proto::cluster::{
-    AcmeState, AuthReply, AuthRequest, BackupNote, BackupReply, ChangeRulesReply, ChangeRulesRequest, CutPiece,
-    EdgeReport, InspectReply, InspectRequest, Journal, OperateReply, OperateRequest, RealmReply, RulesReply,
+    AcmeState, AuthReply, AuthRequest, BackupNote, BackupReply, BackupRequest, ChangeRulesReply, ChangeRulesRequest,
+    CutPiece, EdgeReport, InspectReply, InspectRequest, Journal, OperateReply, OperateRequest, RealmReply, RulesReply,
     RulesRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply, TicketRequest,
 };
 use marchland_proto::net::{Role as PeerRole, peer_of};
@@ -103,7 +103,8 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
     }
 
     async fn revoke_ticket(&self, request: Request<TicketRequest>) -> Result<Response<TicketReply>, Status> {
-        marchland_admin::AdminBackend::tickets(&**self.for_shard(&request)?).revoke(&request.get_ref().ticket);
+        let tickets = self.for_shard(&request)?.tickets();
+        tickets.revoke(&request.get_ref().ticket).await.map_err(|error| Status::internal(error.to_string()))?;
         Ok(Response::new(TicketReply::default()))
     }
 
@@ -121,8 +122,9 @@ impl<C: Clock> operations_server::Operations for FromPeers<C> {
         Ok(Response::new(self.for_shard(&request)?.take_note(request.into_inner())))
     }
 
-    async fn back_up(&self, request: Request<StatusRequest>) -> Result<Response<BackupReply>, Status> {
-        Ok(Response::new(self.for_shard(&request)?.back_up().await))
+    async fn back_up(&self, request: Request<BackupRequest>) -> Result<Response<BackupReply>, Status> {
+        let admin = self.for_shard(&request)?.clone();
+        Ok(Response::new(marchland_admin::back_up_here(admin, request.into_inner().actor).await))
     }
 
     async fn count_goods(&self, request: Request<InspectRequest>) -> Result<Response<Counts>, Status> {

@@ -285,7 +285,7 @@ impl<S: Seams> Operations<S> {
                 (reply.characters, reply.account) = (characters, Some(account));
             }
             What::Record(query) => reply.record = self.own_record(query).await?.unwrap_or_default(),
-            What::Find(_) | What::Moderate(_) | What::Worlds(_) => {
+            What::Find(_) | What::Moderate(_) | What::Job(_) | What::Worlds(_) => {
                 return Err(Unanswered::Refused("the request is malformed".into()));
             }
             What::MakeWay(node) => {

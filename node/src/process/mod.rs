@@ -275,6 +275,9 @@ async fn run(
     note::recall_peers(file, &config, &admin.members);
     admin.set_certificates(certificates::certificates(&config)?);
     drop(admin.api_keys.set(config.website.api_keys()?));
+    if config.is_shard() {
+        renewal::restore_tickets(&config, &data, &admin)?;
+    }
     let mut watched = renewal::replaceable(&config, &settings, &security, &admin);
     watched.extend(steam_key);
     renewal::watch(watched, asked)?;

@@ -5,7 +5,7 @@
 
 use std::cell::RefCell;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::Duration;
@@ -92,6 +92,19 @@ fn read(files: &[PathBuf]) -> Contents {
     files.iter().map(|file| text::read_at_most(file, text::FILE_MAX_MIB).ok()).collect()
 }
 
+/// Brings back the console's tickets, except those whose certificates were denied while the node was down.
+pub(crate) fn restore_tickets<C: Clock>(config: &NodeConfig, data: &Path, admin: &NodeAdmin<C>) -> anyhow::Result<()> {
+    admin.tickets().keep_in(data).context("cannot start a thread")?;
+    deny_tickets(config, admin)
+}
+
+fn deny_tickets<C: Clock>(config: &NodeConfig, admin: &NodeAdmin<C>) -> anyhow::Result<()> {
+    if let Some(list) = &config.tls_files().denied {
+        admin.tickets().deny(&Denied::load(list)?);
+    }
+    Ok(())
+}
+
 /// Everything of a node that can be replaced.
 pub(crate) fn replaceable<C: Clock>(
     config: &NodeConfig,
@@ -120,9 +133,7 @@ fn of_cluster<C: Clock>(config: &NodeConfig, security: ClusterSecurity, admin: A
         let flaws = flaws_of_node(&files, super::now());
         worth_it(flaws.into_iter().filter(|flaw| !matches!(flaw.what, Fault::Denied { .. })), &admin)?;
         security.reload(&files)?;
-        if let Some(list) = &files.denied {
-            admin.tickets().deny(&Denied::load(list)?);
-        }
+        deny_tickets(&config, &admin)?;
         admin.set_certificates(certificates(&config)?);
         Ok(())
     })

@@ -193,7 +193,12 @@ impl<S: Seams> Stopped<S> {
         let (lineage, Era(era)) = (self.seams.entropy().next_u64().max(1), last_era.next(self.seams.clock().wall_ms()));
         let nodes = nodes.into_iter().map(seat).collect();
         let roster = Roster { epoch: 1, nodes, floor, survivor: own.0, lineage, placed, era, is_copy };
-        // First, so that no start of the node has the new logs without the floor.
+        // The nodes that could report a later sign-out are not in the new roster.
+        let tickets = settings.data.join(marchland_admin::TICKETS_FILE);
+        if storage.folder.disk().exists(&tickets)? {
+            storage.folder.disk().remove(&tickets)?;
+        }
+        // Before the logs, so that no start of the node has the new ones without the floor.
         members.registry.adopt(&roster);
         stored::write(storage.folder.disk(), &settings.data, &members.stored(storage.folder.id()))?;
         for (group, source) in copied {

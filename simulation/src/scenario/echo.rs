@@ -10,11 +10,11 @@ use futures::{SinkExt, StreamExt};
 use marchland_proto::cluster::admin_client::AdminClient;
 use marchland_proto::cluster::admin_server::{Admin, AdminServer};
 use marchland_proto::cluster::{
-    BackupNote, BackupReply, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, CutPiece,
-    DivergenceReports, GoodsCount, InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest, OperateReply,
-    OperateRequest, Renewal, RenewalReply, RulesReply, RulesRequest, SeedCharactersReply, SeedCharactersRequest,
-    SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest, TicketReply,
-    TicketRequest,
+    BackupNote, BackupReply, BackupRequest, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest,
+    CutPiece, DivergenceReports, GoodsCount, InspectReply, InspectRequest, MoveOwnerReply, MoveOwnerRequest,
+    OperateReply, OperateRequest, Renewal, RenewalReply, RulesReply, RulesRequest, SeedCharactersReply,
+    SeedCharactersRequest, SkipEntryReply, SkipEntryRequest, StatusReply, StatusRequest, TakeCutReply, TakeCutRequest,
+    TicketReply, TicketRequest,
 };
 use marchland_proto::cluster::{FailedTickRequest, FilePiece, Journal};
 use marchland_proto::net::{
@@ -159,7 +159,7 @@ impl Admin for Echo {
         Err(Status::unimplemented("echo"))
     }
 
-    async fn back_up(&self, _request: Request<StatusRequest>) -> Result<Response<BackupReply>, Status> {
+    async fn back_up(&self, _request: Request<BackupRequest>) -> Result<Response<BackupReply>, Status> {
         Err(Status::unimplemented("echo"))
     }
 
