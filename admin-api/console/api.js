@@ -17,9 +17,11 @@ export class ApiError extends Error {
   }
 }
 
-/** @type {(ticket: string, name?: string) => void} keeps it for this tab */
-export function keepTicket(ticket, name = 'ticket') {
-  sessionStorage.setItem(name, ticket.trim().replace(/[^!-~]/g, '?'));
+/** @type {(values: Values) => void} keeps a ticket, and those for other worlds, for this tab */
+export function keepTickets(values) {
+  // The last operator's tickets for other worlds must not pass to the next one.
+  if (values.ticket !== ticket()) sessionStorage.clear();
+  for (const [name, it] of Object.entries(values)) sessionStorage.setItem(name, it.trim().replace(/[^!-~]/g, '?'));
 }
 
 /** The ticket for this world, or with a name such as `world2`, for another. */
@@ -28,8 +30,9 @@ export const ticket = (name = 'ticket') => sessionStorage.getItem(name) ?? '';
 /** Takes the tickets out of a sign-in link, so that a copied address does not pass them on. */
 export function takeLinkedTickets() {
   if (!location.hash.startsWith('#ticket=')) return false;
-  for (const [name, value] of new URLSearchParams(location.hash.slice(1))) keepTicket(value, name);
-  history.replaceState(null, '', '#/overview');
+  const { view = 'overview', ...tickets } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+  keepTickets(tickets);
+  history.replaceState(null, '', `#/${view}`);
   return true;
 }
 
@@ -44,6 +47,11 @@ const exact = (_key, value, context) =>
 
 export const parse = (/** @type {string} */ text) => JSON.parse(text, /[^.\d]\d{16}/.test(text) ? exact : undefined);
 
+/** @type {() => never} */
+function silent() {
+  throw new ApiError('this node is not responding', 0);
+}
+
 /**
  * @template T
  * @param {string} path - below /api/v1, unless it begins with a slash
@@ -51,10 +59,6 @@ export const parse = (/** @type {string} */ text) => JSON.parse(text, /[^.\d]\d{
  * @returns {Promise<T>}
  */
 export async function call(path, body) {
-  /** @type {() => never} */
-  const silent = () => {
-    throw new ApiError('this node is not responding', 0);
-  };
   const response = await fetch(path.startsWith('/') ? path : `/api/v1/${path}`, {
     method: body ? 'POST' : 'GET',
     headers: { authorization: `Bearer ${ticket()}`, 'content-type': 'application/json' },
@@ -66,6 +70,8 @@ export async function call(path, body) {
   const isJson = response.headers.get('content-type')?.includes('json');
   const parsed = isJson ? parse(text) : undefined;
   if (response.ok) return parsed;
+  // A proxy answers for a node that is down.
+  if (!isJson && [502, 504].includes(response.status)) silent();
   throw new ApiError(parsed?.error ?? `HTTP ${response.status}: ${text.slice(0, 200)}`, response.status, parsed);
 }
 

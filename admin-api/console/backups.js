@@ -6,10 +6,18 @@ import { ask } from './dialog.js';
 import { h } from './dom.js';
 import { ago, bytes, duration, number, time, words } from './format.js';
 import { cluster, watch } from './live.js';
+import { actor, isRunning, pendingOperations, progress } from './operation-list.js';
 import {
-  badge, banner, button, card, code, empty, facts, heading, hint, json, prose, shown, table,
+  badge, banner, button, card, code, empty, facts, heading, hint, json, link, pager, prose, row, shown, table,
 } from './widgets.js';
 
+/** @import { Live } from './live.js' */
+
+const PAGE = 8;
+/** @type {Record<Backups['backups'][0]['files'], import('./widgets.js').Tone>} */
+const TONES = {
+  intact: 'good', intact_when_written: 'good', not_checked: 'warn', deleted: '', damaged: 'bad', vanished: 'bad',
+};
 /** The other fields of a report are faults, and are shown unless they are zero. */
 const COUNTS = ['regions', 'replicas', 'characters', 'items', 'accounts'];
 const DETAILS = ['items_in_flight', 'characters_in_flight', 'other_replicas', 'applied_commands', 'assets'];
@@ -30,34 +38,21 @@ const backUp = () => ask({
   run: () => call('backups', {}).then(() => 'The backup has started.'),
 });
 
-/** @type {(checks: CheckedBackups, backup: number) => Child} */
-function condition(checks, backup) {
-  if (checks.damaged.includes(backup)) return badge('Damaged', 'bad');
-  if (checks.vanished.includes(backup)) return badge('Vanished', 'bad');
-  if (checks.intact.includes(backup)) return badge('Intact', 'good');
-  return checks.unchecked.includes(backup) ? badge('Not checked', 'warn') : undefined;
-}
-
 /** @type {(title: string, backups?: number[]) => Child} */
 const lost = (title, backups = []) => backups.length > 0 && banner('bad', h('strong', {}, title), backups.join(', '));
 
 /** @type {(schedule: Backups['schedule']) => Child} */
 function described(schedule) {
   if (!schedule) return empty('No schedule', 'Add a ', code('[backup]'), ' section to the configuration of each node.');
-  return [
-    schedule.failure && banner('bad', h('strong', {}, 'Backups are failing: '), prose(schedule.failure)),
-    lost('Damaged backups: ', schedule.checks?.damaged),
-    lost('Vanished backups: ', schedule.checks?.vanished),
-    facts({
-      'Destination': code(schedule.to),
-      'Every': duration(schedule.every_ms),
-      'Kept for': `${schedule.keep_days} days`,
-      'Encryption': schedule.encrypted ? badge('On', 'good') : badge('Off', 'warn'),
-      'Taken by': schedule.node ? `node ${schedule.node}` : undefined,
-      'Intact backups': schedule.checks ? number(schedule.checks.intact.length) : undefined,
-      'All checked since': schedule.checks?.checked_ms ? time(schedule.checks.checked_ms) : undefined,
-    }),
-  ];
+  return facts({
+    'Destination': code(schedule.to),
+    'Every': duration(schedule.every_ms),
+    'Kept for': `${schedule.keep_days} days`,
+    'Encryption': schedule.encrypted ? badge('On', 'good') : badge('Off', 'warn'),
+    'Taken by': schedule.node ? `node ${schedule.node}` : undefined,
+    'Intact backups': schedule.checks ? number(schedule.checks.intact.length) : undefined,
+    'All checked since': schedule.checks?.checked_ms ? time(schedule.checks.checked_ms) : undefined,
+  });
 }
 
 /** @type {(verified: Backups['verified']) => Child} */
@@ -87,32 +82,51 @@ function result(verified) {
   ];
 }
 
+/** @type {(all: Backups['backups'], query: URLSearchParams) => Child} */
+function list(all, query) {
+  const from = Number(query.get('from')) || 0;
+  return [
+    table(all.slice(from, from + PAGE), {
+      'Taken': (it) => time(it.taken_ms),
+      'Number': (it) => it.number || undefined,
+      'Files': (it) => badge(words(it.files), TONES[it.files]),
+      'Characters': (it) => (it.number ? number(it.characters) : undefined),
+      'Size': (it) => (it.number ? `${bytes(it.bytes)} (${bytes(it.new_bytes)} new)` : undefined),
+      'Destination': (it) => (it.number ? code(it.folder) : undefined),
+    }, empty('No backups reported', 'Create one with ', code('marchland admin backup --out FOLDER'), '.')),
+    pager(query, 'from', from + PAGE < all.length && from + PAGE),
+    all.length > 0 && hint('These are recent reports, and nodes check only the scheduled destination. ',
+      code('marchland admin backup check'), ' checks any.'),
+  ];
+}
+
+/** @type {(operation: Operation | undefined) => Child} */
+const unfinished = (it) => it && it.state !== 'done' && banner(isRunning(it) ? 'warn' : 'bad', row(
+  link(`#/operations/${it.id}`, `${words(it.kind)} by ${actor(it)}, ${ago(it.ordered_ms)}`), progress(it)));
+
 /** @type {(view: View) => Child} */
-export function backups({ operator }) {
-  /** @type {import('./live.js').Live<Backups>} */
-  const live = watch('backups', 2000);
+export function backups({ query, operator }) {
+  /** @type {[Live<Backups>, Live<Operation[]>]} */
+  const [live, recent] = [watch('backups', 2000), watch('operations?count=25', 2000)];
+  const runs = [...pendingOperations(25).data ?? [], ...recent.data ?? []];
+  const [lastBackup, lastVerify] = ['backup', 'verify'].map((kind) => runs.find((it) => it.kind === kind));
   const ageMs = cluster().data?.backup_ms_ago;
-  return [heading('Backups'), shown(live, ({ backups, verified, verifying, schedule }) => [
+  const actions = operator.gives_orders && live.data && [
+    live.data.schedule && button('Back up now', backUp),
+    !live.data.verifying && lastVerify?.state !== 'running' && button('Run verify', verify),
+  ];
+  return [heading('Backups', actions), shown(live, ({ backups, verified, schedule }) => [
+    unfinished(lastBackup),
+    unfinished(lastVerify),
+    schedule?.failure && banner('bad', h('strong', {}, 'Backups are failing: '), prose(schedule.failure)),
+    lost('Damaged backups: ', schedule?.checks?.damaged),
+    lost('Vanished backups: ', schedule?.checks?.vanished),
     facts({
       'Last backup': ageMs === undefined ? '–' : ageMs === null ? 'None' : `${duration(ageMs)} ago`,
       'Last verify': verified ? ago(verified.at_ms) : 'None',
     }, 'tiles'),
-    card('Schedule', described(schedule), schedule && [
-      schedule.running && badge('Running…', 'warn'), operator.gives_orders && button('Back up now', backUp),
-    ]),
-    card('Verify', result(verified),
-      verifying ? badge('Running…', 'warn') : operator.gives_orders && button('Run verify', verify)),
-    card('Reported backups', [
-      table(backups, {
-        'Taken': (it) => time(it.taken_ms),
-        'Number': (it) => it.number || undefined,
-        'Files': (it) => (it.by_node && schedule?.checks ? condition(schedule.checks, it.number) : undefined),
-        'Characters': (it) => (it.number ? number(it.characters) : undefined),
-        'Size': (it) => (it.number ? `${bytes(it.bytes)} (${bytes(it.new_bytes)} new)` : undefined),
-        'Destination': (it) => (it.number ? code(it.folder) : undefined),
-      }, empty('No backups reported', 'Create one with ', code('marchland admin backup --out FOLDER'), '.')),
-      backups.length > 0
-        && hint('These are only recent reports. List a destination with ', code('marchland admin backup list'), '.'),
-    ]),
+    card('Reported backups', list(backups, query)),
+    card('Schedule', described(schedule), schedule?.running && badge('Running…', 'warn')),
+    card('Verify', result(verified)),
   ])];
 }

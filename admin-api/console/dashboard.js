@@ -1,9 +1,10 @@
 // @ts-check
 // The console's frame: signing in, navigation and the health line. Each page is a function from a View to elements.
 
-import { call, keepTicket, takeLinkedTickets, ticket, visit } from './api.js';
+import { call, keepTickets, takeLinkedTickets, ticket, visit } from './api.js';
 import { backups } from './backups.js';
-import { dialog, notify } from './dialog.js';
+import { ignoreSecondClick } from './clicks.js';
+import { dismiss, notify } from './dialog.js';
 import { find, h, patch } from './dom.js';
 import { capital } from './format.js';
 import { game } from './game.js';
@@ -27,6 +28,7 @@ const PAGES = new Map(Object.entries({
 }));
 /** @type {Operator} sees only the map, without players */
 const VISITOR = { name: '', gives_orders: false, moderates: false };
+/** The page and the ticket of the last drawing. */
 let drawn = '';
 
 /** @type {() => Live<PublicStatus>} */
@@ -36,13 +38,13 @@ const publicStatus = () => watch('/status.json', 5000);
 function signIn(query) {
   /** @param {Values} values - a whole link is accepted too */
   const submit = (values) => {
-    keepTicket(/ticket[= ]([^&\s]+)/.exec(values.ticket)?.[1] ?? values.ticket);
+    keepTickets({ ticket: /ticket[= ]([^&\s]+)/.exec(values.ticket)?.[1] ?? values.ticket });
     reset();
   };
   return [
     heading('Sign in'),
-    ticket() && banner('warn', 'This ticket is not valid here. It has expired or was replaced, or this node has ',
-      'restarted or joined since you signed in.'),
+    ticket() && banner('warn', 'This ticket is not valid here. It has expired, was replaced or revoked, or a node ',
+      'has missed your sign-in.'),
     card('Get a ticket', [
       h('p', {}, 'Run ', code('marchland admin dashboard'), '. It opens this page with your name and role.'),
       form(submit, input('Or paste its ticket', 'ticket', { type: 'password', required: true }),
@@ -60,6 +62,8 @@ async function signOut() {
   /** @type {Promise<{ unreached: number[] }>} */
   const revoked = call('sign-out', {});
   sessionStorage.clear();
+  // The address can name a player.
+  history.replaceState(null, '', '#/overview');
   reset();
   const isRevoked = await revoked.then(({ unreached }) => unreached.length === 0, () => false);
   notify(isRevoked ? 'Signed out.' : 'Signed out here. A node that did not respond may still accept the ticket.');
@@ -76,15 +80,29 @@ function drawHealth(world) {
   patch(find('#health'), [h('strong', {}, `${name}: ${text}`), !isStale && capital(problems?.[0]?.summary ?? '')]);
 }
 
-/** @type {(world: Live<Cluster> | undefined) => Child} the way out when this node dies */
-function otherNodes(world) {
-  // Nodes that have run for longest are the most likely to have the ticket.
-  const others = (world?.data?.nodes ?? [])
-    .filter((it) => it.http && it.vitals && it.state === 'active' && it.node !== world?.data?.node)
-    .sort((a, b) => Number(b.vitals?.uptime_ms) - Number(a.vitals?.uptime_ms));
-  return world?.error?.status === 0 && others.length > 0 && banner('bad', row(
-    h('strong', {}, `Node ${world.data?.node}, which serves this page, is not responding.`),
-    others.slice(0, 3).map((it) => button(`Continue on node ${it.node}`, () => visit(it.http, ticket())))));
+/** @type {(world: Cluster | undefined) => { node?: number, others: { node: number, http: string }[] }} */
+function consoles(world) {
+  if (world) {
+    // Nodes that have run for longest are the most likely to have the ticket.
+    const others = world.nodes.filter((it) => it.vitals && it.state === 'active' && it.node !== world.node)
+      .sort((a, b) => Number(b.vitals?.uptime_ms) - Number(a.vitals?.uptime_ms));
+    return { node: world.node, others };
+  }
+  const { node, members = [], peers = [] } = publicStatus().data ?? {};
+  return { node, others: members.filter((it) => peers.some((peer) => peer.node === it.node && peer.responds)) };
+}
+
+/** @type {(world?: Live<Cluster>, session?: Live<Operator>) => Child} the way out when this node fails the operator */
+function otherNodes(world, session) {
+  const { error } = world ?? session ?? {};
+  if (!error) return false;
+  const { node, others } = consoles(world?.data);
+  const reachable = others.filter((it) => it.http && it.http !== location.origin).slice(0, 3);
+  const problem = { 0: 'is not responding', 401: 'does not accept the ticket' }[error.status] ?? 'is not ready';
+  const view = `&view=${encodeURIComponent(location.hash.slice('#/'.length))}`;
+  return reachable.length > 0 && banner('bad', row(
+    h('strong', {}, `Node ${node}, which serves this page, ${problem}.`),
+    reachable.map((it) => button(`Continue on node ${it.node}`, () => visit(it.http, ticket(), view)))));
 }
 
 function draw() {
@@ -103,15 +121,17 @@ function draw() {
       || [heading('Not found'), empty('There is no such page', link('#/overview', 'Go to the overview'))];
   };
   const main = find('main');
-  if (drawn !== path) {
-    dialog.close();
+  // Typed text, open details and notices must not pass to the next player's page, or to the next operator.
+  const subject = [path, query.get('account'), query.get('character'), !isVisitor && ticket()].join();
+  if (drawn !== subject) {
+    dismiss();
     patch(find('#toast'), []);
     main.replaceChildren();
     main.focus({ preventScroll: true });
     scrollTo(0, 0);
-    drawn = path;
+    drawn = subject;
   }
-  patch(main, [otherNodes(world), content()]);
+  patch(main, [otherNodes(world, session), content()]);
 
   const pages = [...PAGES.keys()]
     .filter((name) => !['inspector', 'players', 'reports'].includes(name) || operator?.moderates)
@@ -131,7 +151,14 @@ function draw() {
   settle();
 }
 
-const navigate = () => (takeLinkedTickets() ? reset() : draw());
+function navigate() {
+  // A question is about the view in which it was asked.
+  dismiss();
+  if (takeLinkedTickets()) reset();
+  else draw();
+}
+
+addEventListener('click', ignoreSecondClick, { capture: true });
 addEventListener('redraw', () => queueMicrotask(draw));
 addEventListener('hashchange', navigate);
 navigate();

@@ -1,11 +1,11 @@
 // @ts-check
 // Every change goes through one dialog, which says what will happen before anything does.
 
-import { ApiError, call, randomKey } from './api.js';
+import { ApiError, call, randomKey, ticket } from './api.js';
 import { find, h, patch } from './dom.js';
 import { capital, extent } from './format.js';
 import { refresh } from './live.js';
-import { banner, button, input, link, prose, table, valuesOf } from './widgets.js';
+import { banner, button, limited, link, prose, table, valuesOf } from './widgets.js';
 
 /**
  * @typedef {object} Question
@@ -21,8 +21,15 @@ import { banner, button, input, link, prose, table, valuesOf } from './widgets.j
 
 const NOTICE_MS = 8000;
 const TYPING_MS = 250;
-export const dialog = /** @type {HTMLDialogElement} */ (find('dialog'));
+const REASON_MAX_BYTES = 256;
+const dialog = /** @type {HTMLDialogElement} */ (find('dialog'));
 let noticeTimer = 0;
+
+/** Leaves nothing of the question or its result in the page. */
+export function dismiss() {
+  dialog.close();
+  dialog.replaceChildren();
+}
 
 /** @param {Child} content */
 export function notify(content) {
@@ -31,8 +38,10 @@ export function notify(content) {
   noticeTimer = setTimeout(() => patch(find('#toast'), []), NOTICE_MS);
 }
 
-export const reason = (help = 'Recorded in the audit log.', maxlength = 256) =>
-  input('Reason', 'reason', { required: true, maxlength, pattern: '.*\\S.*' }, help);
+export const reason = (help = 'Recorded in the audit log.', maxBytes = REASON_MAX_BYTES) =>
+  limited('Reason', 'reason', maxBytes, { required: true }, help);
+
+export const optionalReason = () => limited('Reason (optional)', 'reason', REASON_MAX_BYTES);
 
 const refusal = (/** @type {unknown} */ error) => banner('bad', prose(error instanceof Error ? error.message : ''));
 
@@ -43,10 +52,11 @@ export function ask({ title, effect, verb, fields, isDestructive, preview, run, 
   const head = h('h2', { id: 'question' }, title);
   const form = /** @type {HTMLFormElement} */ (h('form.stack', {}, head, h('p', {}, effect), previewed, fields, failed,
     h('div.row.pager', {}, button('Close', () => dialog.close()), submit)));
-  let [key, timer] = [randomKey(), 0];
+  const askedWith = ticket();
+  let [key, timer, isRunning] = [randomKey(), 0, false];
 
   const check = (delayMs = 0) => {
-    if (!preview) return;
+    if (!preview || isRunning) return;
     submit.disabled = true;
     clearTimeout(timer);
     const own = timer = setTimeout(async () => {
@@ -64,9 +74,12 @@ export function ask({ title, effect, verb, fields, isDestructive, preview, run, 
   };
   form.onsubmit = async (event) => {
     event.preventDefault();
-    submit.disabled = true;
+    if (isRunning) return;
+    [isRunning, submit.disabled] = [true, true];
     try {
       const result = await run(valuesOf(form), key);
+      // Another operator may have signed in since.
+      if (ticket() !== askedWith) return;
       if (showsResult && form.isConnected && dialog.open) {
         form.replaceWith(h('div.stack', {}, head, result,
           h('div.row.pager', {}, button('Close', () => dialog.close()))));
@@ -76,13 +89,15 @@ export function ask({ title, effect, verb, fields, isDestructive, preview, run, 
         notify(showsResult ? `${title} has finished.` : result);
       }
     } catch (error) {
+      if (ticket() !== askedWith) return;
       const isUnknown = error instanceof ApiError && [0, 502, 503, 504].includes(error.status);
       // A service would answer the old key with the old refusal.
       if (!isUnknown) key = randomKey();
       const warning = isUnknown && banner('warn', 'It may still take effect. Check before you repeat it.');
       if (form.isConnected && dialog.open) patch(failed, [refusal(error), warning]);
       else notify([title, refusal(error), warning]);
-      submit.disabled = false;
+      [isRunning, submit.disabled] = [false, false];
+      check();
     }
     refresh();
   };
@@ -123,11 +138,11 @@ export function order(question, change) {
     fields: [question.fields, reason()],
     async preview(values) {
       const operation = await post({ change: change(values), dry_run: true });
-      return [banner('', h('strong', {}, 'Dry run: '), operation.what), beforeAndAfter(operation)];
+      return [banner('', h('strong', {}, 'Dry run: '), operation.text), beforeAndAfter(operation)];
     },
     async run(values, key) {
-      const { id, what } = await post({ change: change(values), key, reason: values.reason });
-      return [`${capital(what)}: `, link(`#/operations/${id}`, `operation ${id}`)];
+      const { id, text } = await post({ change: change(values), key, reason: values.reason });
+      return [`${capital(text)}: `, link(`#/operations/${id}`, `operation ${id}`)];
     },
   });
 }

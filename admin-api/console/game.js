@@ -53,7 +53,6 @@ export function instances({ query, operator }) {
 function maps({ query, operator }) {
   const request = { name: 'instance.maps', target: '', arguments: { after: query.get('after') ?? '' } };
   if (!offers(operator, request.name)) return card('Maps', empty('No further maps', 'Towns and inns appear here.'));
-  /** @typedef {{ name: string, region?: number, players: number, is_closed?: boolean }} GameMap */
   /** @type {Live<{ maps: GameMap[], next?: string }>} */
   const live = read(request);
   return card('Maps', shown(live, (page) => [table(page.maps, {

@@ -6,9 +6,11 @@ import { refresh } from './live.js';
 import { changed, go } from './location.js';
 import { playerLink } from './players.js';
 import { calls, change, offers, read } from './services.js';
-import { card, empty, facts, form, input, link, pager, shown, table, written } from './widgets.js';
+import { card, empty, facts, form, input, limited, link, pager, shown, table, written } from './widgets.js';
 
 /** @import { Live } from './live.js' */
+
+const NAME_MAX_BYTES = 32;
 
 /** @type {(operator: Operator, target: string) => Child} */
 function guild(operator, target) {
@@ -22,7 +24,7 @@ function guild(operator, target) {
       title: `Rename ${target}`,
       effect: 'The guild keeps its members.',
       verb: 'Rename',
-      fields: input('New name', 'name', { required: true }),
+      fields: limited('New name', 'name', NAME_MAX_BYTES, { required: true }),
     }, ({ name }) => go({ guild: name })),
     change(operator, { name: 'guild.disband', target }, {
       title: `Disband ${target}`,
@@ -32,13 +34,13 @@ function guild(operator, target) {
     }, () => go({ guild: '' })),
   ];
   return card(written(live.data?.name || target), shown(live, ({ motd, members }) => [
-    facts({ 'Message of the day': written(motd || 'None') }),
+    members.length > 0 && facts({ 'Message of the day': written(motd || 'None') }),
     table(members, {
       Member: (it) => playerLink(operator, it),
       Rank: (it) => it.rank,
       Actions: offers(operator, 'guild.expel') && expel,
     }, empty('There is no such guild')),
-  ]), live.data && actions);
+  ]), Boolean(live.data?.members.length) && actions);
 }
 
 /** @type {(text: string, query: URLSearchParams) => Child} */

@@ -6,8 +6,9 @@ import { capital, number, time } from './format.js';
 import { confiscateItem, grantAndConfiscate, ledgerLink, seize } from './goods.js';
 import { refresh } from './live.js';
 import { go } from './location.js';
-import { owned } from './owned.js';
-import { lookUp, playerLink } from './players.js';
+import { lookUp } from './moderation.js';
+import { owned, queued } from './owned.js';
+import { playerLink } from './players.js';
 import { calls, offers, read } from './services.js';
 import { supply } from './supply.js';
 import {
@@ -47,7 +48,7 @@ function characterOf({ moderates }, holder = '') {
   const id = Number(/^character id:(\d+)$/.exec(holder)?.[1]);
   /** @type {Live<Account> | undefined} */
   const account = moderates && id ? lookUp({ action: 'show', target: { id } }) : undefined;
-  return account && (account.data?.characters.find((it) => it.id === id) ?? { id, name: holder });
+  return account?.data?.characters.find((it) => it.id === id);
 }
 
 /** @type {(view: View) => Child} */
@@ -56,8 +57,11 @@ function statement({ query, operator }) {
   /** @type {Live<LedgerPage>} */
   const live = read({ name: 'ledger.statement', target, arguments: { holder, before } });
   const who = characterOf(operator, live.data?.holder);
-  return card(who ? playerLink(operator, who) : written(capital(live.data?.holder ?? 'statement')),
-    shown(live, (page) => lines(page, query, true)), who && grantAndConfiscate(operator, who));
+  return [
+    card(who ? playerLink(operator, who) : written(capital(live.data?.holder ?? 'statement')),
+      shown(live, (page) => lines(page, query, true)), who && grantAndConfiscate(operator, who)),
+    who && queued(operator, `id:${who.id}`),
+  ];
 }
 
 /** @type {(view: View) => Child} */

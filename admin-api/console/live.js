@@ -83,6 +83,8 @@ async function load(entry) {
   } catch (error) {
     const { status } = Object.assign(entry, { error, isStale: true }).error ?? {};
     if (!status || status >= 500) entry.dueMs = Math.min(entry.dueMs, Date.now() + RETRY_MS);
+    // A refusal is an answer: what the page showed is gone, or may no longer be seen.
+    else entry.data = undefined;
   }
   entry.askedMs = 0;
   redraw();

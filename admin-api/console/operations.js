@@ -1,55 +1,44 @@
 // @ts-check
-// The Operations page: progress, the audit log and the published rules.
+// The Operations page: progress, the audit log, a player's history and the published rules.
 
 import { call } from './api.js';
-import { beforeAndAfter, order } from './dialog.js';
+import { beforeAndAfter } from './dialog.js';
 import { h } from './dom.js';
-import { ago, capital, duration, time, words } from './format.js';
-import { watch } from './live.js';
-import { go } from './location.js';
+import { ago, capital, duration, time } from './format.js';
+import { history, readHistory } from './history.js';
+import { refresh, watch } from './live.js';
+import { changed, go } from './location.js';
+import { actor, cancel, isPending, isRunning, operationTable, pendingOperations, progress } from './operation-list.js';
 import {
-  badge, button, card, empty, facts, form, heading, hint, input, link, pager, select, shown, table,
+  badge, banner, button, card, empty, facts, form, heading, hint, input, link, pager, row, select, shown, table,
+  written,
 } from './widgets.js';
 
 const PAGE = 25;
 /** The API's largest page, and how many of them one filtered view reads. */
 const [SCAN, SCANS_MAX] = [100, 10];
-const KINDS = 'player call split merge move move_replica nodes replicas groups balancer map rules skip seed cancel'
-  .split(' ');
+const KINDS = ('player call backup verify split merge move move_replica nodes replicas groups balancer map rules skip '
+  + 'seed cancel').split(' ');
+const STATES = ['running', 'queued', 'done', 'failed', 'cancelled', 'unconfirmed'];
 
-const isRunning = (/** @type {Operation} */ it) => ['preparing', 'handing_off'].includes(it.state);
-/** The certificate of `up` has an address instead of a person's name. */
-const actor = (/** @type {Operation | Publication} */ it) =>
-  it.actor.replace(/^marchland:.*roles=([^&]*).*/, '$1 (unnamed)');
-
-/** @type {(operation: Operation) => Child} */
-function progress(it) {
-  const tone = isRunning(it) ? 'warn' : it.state === 'done' ? 'good' : it.state === 'failed' ? 'bad' : '';
-  return [badge(words(it.state), tone), it.note && hint(it.note)];
-}
-
-/** @type {(operation: Operation, operator: Operator) => Child} */
-function cancel({ id, kind, state, what }, operator) {
-  const effect = `This stops "${what}", and undoes the steps that it has taken.`
-    + (kind === 'nodes' ? ' A node that is still joining is removed from the world.' : '');
-  const question = { title: `Cancel operation ${id}`, effect, verb: 'Cancel it', isDestructive: true };
-  return operator.gives_orders && (state === 'preparing' || (state === 'handing_off' && kind === 'nodes'))
-    && button('Cancel', () => order(question, () => ({ kind: 'cancel', id })), 'danger', question.title);
-}
+/** @type {(filter: Values, operation: Operation) => boolean} */
+const hasKindAndState = ({ kind, state }, it) =>
+  (!kind || kind === (it.text.startsWith('player ') ? 'player' : it.kind))
+  && (!state || state === (isRunning(it) ? 'running' : it.state));
 
 /** @param {Values} filter */
-async function search({ text = '', kind, state, up_to: upTo }) {
+async function search(filter) {
+  const { text = '', kind, state, lookups, up_to: upTo } = filter;
   /** @param {Operation} it */
-  const matches = (it) => (!kind || kind === (it.what.startsWith('player ') ? 'player' : it.kind))
-    && (!state || state === (isRunning(it) ? 'running' : it.state))
-    && `${it.what} ${it.actor} ${it.reason} ${it.note}`.toLowerCase().includes(text.trim().toLowerCase());
+  const matches = (it) => hasKindAndState(filter, it)
+    && `${it.text} ${it.actor} ${it.reason_text} ${it.note}`.toLowerCase().includes(text.trim().toLowerCase());
   const count = text || kind || state ? SCAN : PAGE;
   /** @type {Operation[]} */
   const found = [];
   let next = Number(upTo) || Number.MAX_SAFE_INTEGER;
   for (let scans = 0; next && found.length < PAGE && scans < SCANS_MAX; scans++) {
     /** @type {Operation[]} */
-    const page = await call(`operations?count=${count}&up_to=${next}`);
+    const page = await call(`operations?count=${count}&up_to=${next}&lookups=${Boolean(lookups)}`);
     found.push(...page.filter(matches));
     next = page.length === count ? page[count - 1].id - 1 : 0;
   }
@@ -60,13 +49,13 @@ async function search({ text = '', kind, state, up_to: upTo }) {
 function oneOperation({ id, operator }) {
   /** @type {import('./live.js').Live<Operation>} */
   const operation = watch(`operations/${id}`, 1000);
-  return [heading([link('#/operations', 'Operations'), ` / ${id}`]), shown(operation, (it) => card(capital(it.what), [
+  return [heading([link('#/operations', 'Operations'), ` / ${id}`]), shown(operation, (it) => card(capital(it.text), [
     facts({
       'State': progress(it),
       'Requested': time(it.ordered_ms),
       'By': it.actor,
-      'Reason': it.reason || undefined,
-      'Took': isRunning(it) ? undefined : duration(it.changed_ms - it.ordered_ms),
+      'Reason': it.reason_text ? written(it.reason_text) : undefined,
+      'Took': isPending(it) ? undefined : duration(it.changed_ms - it.ordered_ms),
     }),
     beforeAndAfter(it),
   ], cancel(it, operator)))];
@@ -84,32 +73,57 @@ function publications() {
   })));
 }
 
+/** @type {(operator: Operator) => Child} they can be far down in the log */
+function pending(operator) {
+  const live = pendingOperations(PAGE);
+  return Boolean(live.data?.length) && card('Pending', shown(live, (rows) => operationTable(rows, operator)),
+    live.data?.length === PAGE && hint(`The newest ${PAGE}`));
+}
+
+/** @type {(view: View) => Child} */
+function log({ query, operator }) {
+  const result = watch(`audit ${query}`, query.size ? 10_000 : 2000, () => search(Object.fromEntries(query)));
+  return card('Audit log', shown(result, ({ rows, next }) => [
+    operationTable(rows, operator,
+      query.size ? empty('No operation matches', next ? 'The next page searches older ones.' : 'Try fewer filters.')
+        : empty('No operations yet', 'Every change to the world is recorded here.')),
+    pager(query, 'up_to', next),
+  ]));
+}
+
+/** @type {(view: View) => Child} a player's name selects that player's whole history, however old it is */
+function historyOrLog(view) {
+  const { query, operator } = view;
+  const filter = Object.fromEntries(query);
+  const target = { character: filter.text?.trim() };
+  if (!target.character || !operator.moderates || filter.as === 'text' || filter.lookups) return log(view);
+  const { data, error } = readHistory(target, query);
+  if (error && [400, 404].includes(error.status)) return log(view);
+  const name = written(target.character);
+  return [
+    data && banner('', row(
+      h('span', {}, 'This is the history of the player ',
+        data.account ? link(`#/players?${new URLSearchParams({ account: data.account })}`, name) : name, '.'),
+      link(changed({ as: 'text', up_to: '' }), 'Search for the text instead'), button('Refresh', refresh))),
+    history(operator, target, query, (it) => hasKindAndState(filter, it)),
+  ];
+}
+
 /** @type {(view: View) => Child} */
 export function operations(view) {
   if (view.id) return oneOperation(view);
-  const { query, operator } = view;
-  const filter = Object.fromEntries(query);
-  const result = watch(`audit ${query}`, query.size ? 10_000 : 2000, () => search(filter));
+  const { text = '', kind = '', state = '', lookups = '' } = Object.fromEntries(view.query);
   const onchange = (/** @type {{ target: HTMLSelectElement }} */ event) => event.target.form?.requestSubmit();
-  const states = [['', 'Any'], 'running', 'done', 'failed', 'cancelled'];
   return [
     heading('Operations'),
-    form((values) => go({ ...values, up_to: '' }),
-      input('Text, operator or reason', 'text', { type: 'search', value: filter.text ?? '' }),
-      select('Kind', 'kind', [['', 'Any'], ...KINDS], { value: filter.kind ?? '', onchange }),
-      select('State', 'state', states, { value: filter.state ?? '', onchange }),
+    form((values) => go({ ...values, as: '', up_to: '' }),
+      input('Player, text, operator or reason', 'text', { type: 'search', value: text }),
+      select('Kind', 'kind', [['', 'Any'], ...KINDS], { value: kind, onchange }),
+      select('State', 'state', [['', 'Any'], ...STATES], { value: state, onchange }),
+      select('Lookups', 'lookups', [['', 'Hidden'], 'shown'], { value: lookups, onchange }),
       h('button', {}, 'Filter')),
-    card('Audit log', shown(result, ({ rows, next }) => [
-      table(rows, {
-        Change: (it) => h('span.long', {}, link(`#/operations/${it.id}`, `#${it.id}`), ' ', it.what),
-        State: (it) => [progress(it), cancel(it, operator)],
-        When: (it) => h('time', { title: time(it.ordered_ms) }, ago(it.ordered_ms)),
-        By: actor,
-        Reason: (it) => (it.reason ? h('span.long', {}, it.reason) : undefined),
-      }, query.size ? empty('No operation matches', next ? 'The next page searches older ones.' : 'Try fewer filters.')
-        : empty('No operations yet', 'Every change to the world is recorded here.')),
-      pager(query, 'up_to', next),
-    ])),
+    view.query.size === 0 && pending(view.operator),
+    historyOrLog(view),
     publications(),
   ];
 }

@@ -1,30 +1,18 @@
 // @ts-check
 // The Ledger page's Owned tab: what a character or a key holds, what waits for it, and where its goods went.
 
-import { randomKey } from './api.js';
 import { number, time } from './format.js';
 import { grantAndConfiscate, ledgerLink, seize } from './goods.js';
 import { watch } from './live.js';
 import { playerLink } from './players.js';
-import { change, offers, read, runService } from './services.js';
+import { change, offers, read, readPages } from './services.js';
 import { badge, card, code, empty, hint, pager, shown, table, written } from './widgets.js';
 
 /** @import { Live } from './live.js' */
 
-/** About 3,000 lots. A market's key can have far more. */
-const PAGES_MAX = 40;
-
 /** @type {<T extends { next?: unknown }>(name: string, target: string, values?: object) => Live<T[]>} */
-const pages = (name, target, values) => watch(JSON.stringify([name, target, values]), Infinity, async () => {
-  const all = [];
-  for (let from; all.length === 0 || (from && all.length < PAGES_MAX);) {
-    /** @type {{ result: any }} */
-    const { result } = await runService({ name, target, arguments: { ...values, from }, key: randomKey() });
-    all.push(result);
-    from = result.next;
-  }
-  return all;
-});
+const pages = (name, target, values) =>
+  watch(JSON.stringify([name, target, values]), Infinity, () => readPages({ name, target, arguments: values }));
 
 /** @type {(holder: string) => string | undefined} */
 const idOf = (holder) => /^character (id:\d+)$/.exec(holder)?.[1];
@@ -48,15 +36,19 @@ function holdings(operator, all) {
 }
 
 /** @type {(operator: Operator, target: string) => Child} */
-function queued(operator, target) {
+export function queued(operator, target) {
   /** @type {Live<{ commands: QueuedCommand[], next?: number }[]>} */
   const live = pages('goods.queued', target);
   return card('Waiting for a sign-in', shown(live, (all) => table(all.flatMap((page) => page.commands), {
     Command: (it) => [it.name, hint(written(it.arguments))],
     By: (it) => written(it.by),
-    Actions: offers(operator, 'goods.cancel') && (({ id, name }) => change(operator,
-      { name: 'goods.cancel', target, arguments: { id } },
-      { title: `Cancel ${name}`, effect: 'The command will never run.', verb: 'Cancel', isDestructive: true })),
+    Actions: offers(operator, 'goods.cancel') && ((it) => change(operator,
+      { name: 'goods.cancel', target, arguments: { id: it.id } }, {
+        title: `Cancel ${it.name} ${it.id}`,
+        effect: ['The command will never run: ', written(it.arguments)],
+        verb: 'Cancel',
+        isDestructive: true,
+      })),
   }, hint('No grant or other command is waiting.'))));
 }
 

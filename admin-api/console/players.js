@@ -1,35 +1,29 @@
 // @ts-check
 // The Players page, for game masters. Every lookup is in the audit log, so nothing here refreshes by itself.
 
-import { call } from './api.js';
 import { ask, reason } from './dialog.js';
 import { h } from './dom.js';
 import { ago, count, duration, time, words } from './format.js';
-import { refresh, watch } from './live.js';
+import { history } from './history.js';
+import { refresh } from './live.js';
 import { changed, go } from './location.js';
+import { act, lookUp } from './moderation.js';
+import { askToMove } from './move.js';
 import { offers, read } from './services.js';
 import {
-  badge, banner, button, card, code, empty, facts, form, heading, hint, input, json, link, pager, prose, select, shown,
-  table, tabs, written,
+  badge, banner, button, card, code, empty, facts, form, heading, hint, input, json, limited, link, pager, prose,
+  select, shown, table, tabs, written,
 } from './widgets.js';
 
 /** @import { Live } from './live.js' */
 
-/** The page is read again after an action, which takes a few ticks to reach the character's region. */
-const TAKES_EFFECT_MS = 700;
+const NOTICE_MAX_BYTES = 512;
 const PERIODS = [['1h', '1 hour'], ['1d', '1 day'], ['7d', '7 days'], ['30d', '30 days'], ['forever', 'Forever']];
 const LISTS = ['online', 'banned', 'muted'];
 const SANCTIONS = {
   mute: { state: 'Muted', effect: 'No character of this account can chat in this world until the mute ends.' },
   ban: { state: 'Banned', effect: 'All characters of this account are disconnected, and cannot enter this world.' },
 };
-
-/** @type {<T>(action: object) => Live<T>} */
-export const lookUp = (action) => watch(JSON.stringify(action), Infinity, () => call('moderation', action));
-
-/** @type {(action: object, done: string) => Promise<string>} */
-const act = (action, done) =>
-  call('moderation', action).then(() => new Promise((resolve) => setTimeout(resolve, TAKES_EFFECT_MS, done)));
 
 const shownReason = () => reason('Shown to the player, and recorded in the audit log.');
 
@@ -41,37 +35,46 @@ const until = (it) => (it.until_ms ? `until ${time(it.until_ms)}` : 'forever');
 
 /** @type {(account: Account) => Child} */
 export const inForce = ({ ban, mute }) => Object.entries({ Banned: ban, Muted: mute })
-  .map(([state, it]) => it && banner('bad', h('strong', {}, `${state} ${until(it)}: `), it.reason));
+  .map(([state, it]) => it && banner('bad', h('strong', {}, `${state} ${until(it)}: `), written(it.reason)));
 
 /** @type {(operator: Operator, who: Named) => Child} */
 export const playerLink = ({ moderates }, { id, name }) =>
   (moderates && name ? link(`#/players?character=${id}`, written(name)) : written(name || 'An erased character'));
 
-/** @type {(account: string, name: string) => Child} */
-const open = (account, name) => link(changed({ account }), written(name));
+/** @type {(account: string, name: string, character?: number | null) => Child} */
+const open = (account, name, character) => link(changed({ account, character: character ?? '' }), written(name));
 
 const announce = () => ask({
   title: 'Announce',
   effect: 'Every player in this world sees the text at once.',
   verb: 'Announce',
-  fields: input('Text', 'text', { required: true }),
+  fields: limited('Text', 'text', NOTICE_MAX_BYTES, { required: true }),
   run: ({ text }) => act({ action: 'announce', text }, 'The announcement was sent.'),
 });
 
-/** @type {(action: keyof typeof SANCTIONS, account: Account, name: string) => Child} */
-export function sanction(action, { account, [action]: inForce }, name) {
-  const [verb, target, { state, effect }] = [words(inForce ? `un${action}` : action), { account }, SANCTIONS[action]];
-  const title = `${verb} ${name}`;
+/** @type {(action: keyof typeof SANCTIONS, account: Account, who: Partial<Named> & { name: string }) => Child} */
+function sanction(action, { account, characters, [action]: inForce }, { id, name }) {
+  const [verb, { state, effect }] = [words(inForce ? `un${action}` : action), SANCTIONS[action]];
+  const [title, target] = [`${verb} ${name}`, id ? { id } : { account }];
   if (inForce) {
-    const run = () => act({ action: `un${action}`, target }, `The ${action} was lifted.`);
-    return button(verb, () => ask({ title, verb, effect: `The ${action} ends at once.`, run }));
+    return button(verb, () => ask({
+      title, verb,
+      effect: `The ${action} ends at once.`,
+      fields: reason(),
+      run: (values) => act({ action: `un${action}`, target, ...values }, `The ${action} of ${name} was lifted.`),
+    }));
   }
+  const others = characters.filter((it) => it.id !== id).map((it, at) => [at > 0 && ', ', written(it.name)]);
   return button(verb, () => ask({
-    title, verb, effect, isDestructive: true,
+    title, verb, isDestructive: true,
+    effect: [effect, others.length > 0 && [' That includes ', others, '.']],
     fields: [select('Duration', 'for', PERIODS, { value: '1d' }), shownReason()],
     run: (values) => act({ action, target, ...values }, `${state} ${name}.`),
   }), 'danger');
 }
+
+/** @type {(account: Account, who: Partial<Named> & { name: string }) => Child} the dialogs name `who` */
+export const sanctions = (account, who) => [sanction('mute', account, who), sanction('ban', account, who)];
 
 /** @type {(key: string) => Child} a guild's key is the name that it was founded with, in lower case */
 function guildLink(key) {
@@ -82,7 +85,8 @@ function guildLink(key) {
 }
 
 /** @type {(character: Character, hasLedger: boolean, hasMaps: boolean) => Child} */
-function character({ id, name, online, region, map, position, components, items = [], ...rest }, hasLedger, hasMaps) {
+function character(it, hasLedger, hasMaps) {
+  const { id, name, online, region, map, position, components, items = [], ...rest } = it;
   const [target, x, z] = [{ id }, Math.round(position?.[0] ?? 0), Math.round(position?.at(-1) ?? 0)];
   const kick = () => ask({
     title: `Kick ${name}`,
@@ -91,22 +95,6 @@ function character({ id, name, online, region, map, position, components, items 
     isDestructive: true,
     fields: shownReason(),
     run: (values) => act({ action: 'kick', target, ...values }, `Kicked ${name}.`),
-  });
-  const metres = { type: 'number', step: 'any', required: !hasMaps };
-  const move = () => ask({
-    title: `Move ${name}`,
-    effect: `The character moves to the nearest free place${online ? ' at once' : ' when it next enters'}.`,
-    verb: 'Move',
-    fields: [
-      hasMaps && input('Map', 'map', { value: map ?? 'world' }, 'Clear the position to use its spawn point.'),
-      input('Metres east', 'x', { ...metres, value: x }),
-      input('Metres south', 'z', { ...metres, value: z }),
-      input('Metres up', 'y', { ...metres, required: false }, 'Optional. In a 3D level, it selects the floor.'),
-    ],
-    run(to) {
-      const [x, y, z] = [to.x, to.y, to.z].map((it) => (it ? Number(it) : undefined));
-      return act({ action: 'move', target, x, y, z, map: to.map || undefined }, `Moved ${name}.`);
-    },
   });
   const guild = components?.SocialMemberships?.seats?.find((seat) => seat.kind === 'Guild')?.key.replace(/^guild /, '');
   const [parts, place] = [Object.entries(components ?? {}), `x ${x}, z ${z}${region ? ` in region ${region}` : ''}`];
@@ -128,16 +116,21 @@ function character({ id, name, online, region, map, position, components, items 
     })),
     h('details', {}, h('summary', {}, count(parts.length, 'component')),
       table(parts, { Component: ([name]) => name, Value: ([, value]) => json(value) })),
-  ], button('Move', move, '', `Move ${name}`), online && button('Kick', kick, 'danger', `Kick ${name}`));
+  ], button('Move', () => askToMove(it, hasMaps), '', `Move ${name}`),
+  online && button('Kick', kick, 'danger', `Kick ${name}`));
 }
 
-/** @type {(operator: Operator, target: { account?: string, id?: number }) => Child} */
-function account(operator, target) {
+/** @type {(operator: Operator, query: URLSearchParams) => Child} the page is about the character that was chosen */
+function account(operator, query) {
+  const [given, id] = [query.get('account'), Number(query.get('character'))];
+  const target = given ? { account: given } : { id };
   /** @type {Live<Account>} */
   const live = lookUp({ action: 'show', target });
-  const name = live.data?.built_in?.username ?? live.data?.characters[0]?.name ?? `${target.account ?? target.id}`;
+  const { characters = [], built_in: user } = live.data ?? {};
+  const chosen = characters.find((it) => it.id === id) ?? (characters.length === 1 ? characters[0] : undefined);
+  const who = chosen ?? { name: user?.username ?? given ?? `id:${id}` };
   return [
-    heading([link(changed({ account: '', character: '' }), 'Players'), ' / ', h('bdi', {}, name)],
+    heading([link(changed({ account: '', character: '', up_to: '' }), 'Players'), ' / ', h('bdi', {}, who.name)],
       live.data && hint(`Read ${duration(Date.now() - live.atMs)} ago`), button('Refresh', refresh)),
     shown(live, (it) => [
       it.warning && banner('warn', prose(it.warning)),
@@ -147,9 +140,10 @@ function account(operator, target) {
         'Username': it.built_in ? it.built_in.username ?? 'None (a guest)' : undefined,
         'Created': it.built_in ? time(it.built_in.created_ms) : undefined,
         'Characters': `${it.characters.length} of ${it.slots}`,
-      }), sanction('mute', it, name), sanction('ban', it, name)),
-      it.characters.map((each) => character(each, offers(operator, 'ledger.statement'),
-        offers(operator, 'instance.maps'))),
+      }), sanctions(it, who)),
+      characters.toSorted((a, b) => Number(b === chosen) - Number(a === chosen))
+        .map((each) => character(each, offers(operator, 'ledger.statement'), offers(operator, 'instance.maps'))),
+      history(operator, { account: it.account }, query),
       card('Logins', table(it.built_in?.logins ?? [], {
         'Device': (login) => h('span.long', {}, login.label || 'Unnamed'),
         'Signed in': (login) => time(login.created_ms),
@@ -164,7 +158,7 @@ function results({ characters, users, warning }) {
   return [
     warning && banner('warn', prose(warning)),
     card('Characters', table(characters, {
-      Name: (it) => open(it.account, it.name),
+      Name: (it) => open(it.account, it.name, it.id),
       State: (it) => presence(it.online, it.deleted),
       Id: (it) => it.id,
       Account: (it) => code(it.account),
@@ -181,7 +175,7 @@ function list(which, query) {
   /** @type {(it: Sanction | null) => Child} */
   const terms = (it) => it && [written(it.reason), hint(until(it))];
   return card(`${words(which)} players`, shown(live, ({ players, next }) => [table(players, {
-    Name: (it) => open(it.account, it.name || it.account),
+    Name: (it) => open(it.account, it.name || it.account, it.id),
     State: which !== 'online' && ((it) => presence(it.online, false)),
     Region: which === 'online' && ((it) => it.region && link(`#/map?region=${it.region}`, `Region ${it.region}`)),
     Ban: which !== 'online' && ((it) => terms(it.ban)),
@@ -205,7 +199,7 @@ function search(text) {
 export function players({ id: tab = '', query, operator }) {
   if (!operator.moderates) return [heading('Players'), empty('Not for your role', 'This page is for game masters.')];
   const { account: id, character, find = '' } = Object.fromEntries(query);
-  if (id || character) return account(operator, id ? { account: id } : { id: Number(character) });
+  if (id || character) return account(operator, query);
   return [
     heading('Players', button('Announce', announce)),
     tabs('players', ['search', ...LISTS], tab || 'search'),

@@ -4,7 +4,8 @@
 import { h } from './dom.js';
 import { ago, count, time } from './format.js';
 import { refresh } from './live.js';
-import { inForce, lookUp, playerLink, sanction } from './players.js';
+import { lookUp } from './moderation.js';
+import { inForce, playerLink, sanctions } from './players.js';
 import { calls, change, offers, read } from './services.js';
 import {
   badge, button, card, empty, facts, heading, hint, link, pager, row, shown, table, written,
@@ -29,21 +30,27 @@ function queue({ query, operator }) {
 
 /** @type {(operator: Operator, report: PlayerReport) => Child} */
 function chat(operator, { summary, channel, lines, reported }) {
+  const hasNumbers = lines.some((it) => it.number > 0);
+  /** @type {Live<{ numbers: number[] }> | undefined} the report keeps its copy of a line that was removed */
+  const history = hasNumbers ? read({ name: 'chat.numbers', target: channel }) : undefined;
   /** @type {(line: ChatLine) => Child} */
-  const remove = ({ number, name, text }) => number > 0
-    && change(operator, { name: 'chat.remove', target: channel, arguments: { number } }, {
+  const remove = ({ number, name, text }) => {
+    if (number === 0) return false;
+    if (history?.data?.numbers.includes(number) === false) return badge('No longer in the chat');
+    return change(operator, { name: 'chat.remove', target: channel, arguments: { number } }, {
       title: `Remove line ${number}`,
       effect: ['Players no longer see “', written(text), '” by ', written(name), '. This report keeps its copy.'],
       verb: 'Remove',
       isDestructive: true,
     });
+  };
   return card('Chat', table(lines, {
     Speaker: (it) => [playerLink(operator, { id: it.from, name: it.name }), ' ',
       it.from === summary.accused.id && badge('Accused', 'warn')],
     Text: (it) => [written(it.text), ' ', it === lines[reported ?? -1] && badge('Reported', 'bad')],
     Channel: (it) => [it.channel, ' ', h('bdi', {}, it.to)],
     Time: (it) => time(it.time),
-    Actions: lines.some((it) => it.number > 0) && remove,
+    Actions: hasNumbers && remove,
   }, empty('No chat', 'The server had no lines for this report.')));
 }
 
@@ -65,7 +72,7 @@ function details(operator, report) {
         Reporter: playerLink(operator, reporter),
         Filed: time(filed),
       }),
-      shown(account, (it) => [inForce(it), row(sanction('mute', it, accused.name), sanction('ban', it, accused.name))]),
+      shown(account, (it) => [inForce(it), row(sanctions(it, accused))]),
     ], close),
     chat(operator, report),
   ];

@@ -9,6 +9,9 @@ import { button } from './widgets.js';
 /** @import { Live } from './live.js' */
 /** @typedef {{ name: string, target: string, arguments?: object }} ServiceCall */
 
+/** About 3,000 lots. A market's key can have far more. */
+const PAGES_MAX = 40;
+
 /** @type {() => Live<Command[]>} */
 export const calls = () => watch('game/calls', 60_000);
 
@@ -34,6 +37,23 @@ export async function runService(body) {
  */
 export const read = (request) => watch(JSON.stringify(request), Infinity,
   async () => /** @type {T} */ ((await runService({ ...request, key: randomKey() })).result));
+
+/**
+ * Reads the pages of a list, up to a limit.
+ * @template {{ next?: unknown }} T
+ * @param {ServiceCall} request
+ * @param {string} [cursor] - the argument that takes the last page's `next`
+ * @returns {Promise<T[]>}
+ */
+export async function readPages(request, cursor = 'from') {
+  /** @type {T[]} */
+  const all = [];
+  do {
+    const values = { ...request.arguments, [cursor]: all.at(-1)?.next };
+    all.push(/** @type {T} */ ((await runService({ ...request, arguments: values, key: randomKey() })).result));
+  } while (all.at(-1)?.next && all.length < PAGES_MAX);
+  return all;
+}
 
 /**
  * A button for a change, if the game has it and the role allows it. The question's fields become further arguments.

@@ -49,8 +49,13 @@ interface ListedWorld {
   here: boolean;
 }
 interface Operation {
-  id: number; kind: string; what: string; state: string; note: string; actor: string; reason: string;
+  id: number; kind: string; text: string; state: string; note: string; actor: string; reason_text: string;
   ordered_ms: number; changed_ms: number; before: Ground[]; after: Ground[];
+}
+interface PlayerHistory {
+  account: string | null; username: string | null; characters: { id: number; name: string | null }[];
+  renames: { from: string; to: string; at_ms: number; by_player: boolean }[]; operations: Operation[];
+  next: number | null;
 }
 interface Publication { number: number; rules: string; at_ms: number; actor: string; reason: string }
 interface Trouble { level: 'at_risk' | 'not_served'; nodes: number[]; summary: string; cause: string; remedy: string }
@@ -71,6 +76,7 @@ interface Replica {
 interface NodeStatus { node: number; groups: Replica[] }
 interface PublicStatus extends NodeStatus {
   findings: Pick<Trouble, 'level' | 'summary'>[]; peers: { node: number; responds: boolean }[];
+  members: { node: number; http: string }[];
 }
 interface Cluster {
   world: string; node: number; now_ms: number; may_fail: number; problems: Trouble[]; notices: Trouble[];
@@ -96,7 +102,7 @@ interface Backups {
   } | null;
   backups: {
     taken_ms: number; number: number; folder: string; bytes: number; new_bytes: number; characters: number;
-    by_node: boolean;
+    files: 'intact' | 'damaged' | 'vanished' | 'not_checked' | 'deleted' | 'intact_when_written';
   }[];
   verified: {
     at_ms: number; by: string; sound: boolean; error: string;
@@ -139,7 +145,7 @@ interface Found {
 interface Sanction { reason: string; until_ms: number | null }
 interface Character {
   id: number; name: string; created_ms: number; online: boolean; erase_at_ms: number | null; region: number | null;
-  map?: string | null; moves_to_map?: string | null;
+  map?: string | null; moves_to_map?: string | null; height?: number;
   position?: number[]; moves_to: number[] | null; items?: { id: string; kind: number; hex: string }[];
   components?: Record<string, unknown> & { SocialMemberships?: { seats?: { kind: string; key: string }[] } };
 }
@@ -153,8 +159,8 @@ interface Account {
 
 interface Named { id: number; name: string }
 interface ListedPlayer {
-  name: string | null; account: string; online: boolean; region: number | null; ban: Sanction | null;
-  mute: Sanction | null;
+  id: number | null; name: string | null; account: string; online: boolean; region: number | null;
+  ban: Sanction | null; mute: Sanction | null;
 }
 interface Guild { name: string; motd: string; members: (Named & { rank: string })[] }
 interface ChatLine {
@@ -175,6 +181,8 @@ interface Holding {
   place: string; place_name: string; is_own: boolean; asset: string; count: number; item?: string; data?: string;
   is_bound: boolean;
 }
+interface ListedAsset { id: string; name?: string | null; is_retired: boolean }
+interface GameMap { name: string; region?: number; players: number; is_closed?: boolean }
 interface OwnedPage { holder: string; name: string; goods: Holding[]; next?: string }
 interface QueuedCommand { id: number; name: string; arguments: string; by: string }
 interface Receiver {

@@ -1,7 +1,7 @@
 // @ts-check
 // The parts that all pages are made of.
 
-import { h } from './dom.js';
+import { h, patch } from './dom.js';
 import { capital, duration, words } from './format.js';
 import { changed } from './location.js';
 
@@ -27,8 +27,9 @@ export const hint = (...text) => h('p.hint', {}, text);
 /** @type {(text: string) => Child} */
 export const code = (text) => h('code', {}, text);
 
-/** @type {(text: string) => Child} a message of the server, which marks commands with backticks */
-export const prose = (text) => capital(text).split('`').map((part, at) => (at % 2 ? code(part) : part));
+/** @type {(text: string) => Child} a message of the server, which has commands in backticks and names in quotes */
+export const prose = (text) => capital(text).split(/("(?:[^"\\]|\\.)*"|`[^`]*`)/)
+  .map((part, at) => (at % 2 && part.startsWith('`') ? code(part.slice(1, -1)) : part));
 
 /** @type {(tone: Tone, ...content: Child[]) => Child} */
 export const banner = (tone, ...content) => h(`div.banner.${tone}`, {}, content);
@@ -106,6 +107,24 @@ export const field = (label, control, help) =>
 /** @type {(label: string, name: string, attributes?: Attributes, help?: Child) => Child} */
 export const input = (label, name, attributes, help) =>
   field(label, h('input', { name, autocomplete: 'off', ...attributes }), help);
+
+/**
+ * A field for one line of text. The server limits it in bytes of UTF-8, so these are counted while the operator types.
+ * @type {(label: string, name: string, maxBytes: number, attributes?: Attributes, help?: string) => Child}
+ */
+export function limited(label, name, maxBytes, attributes, help = '') {
+  const counter = h('span.counter');
+  /** @param {{ target: HTMLInputElement }} event */
+  const oninput = ({ target }) => {
+    const { length } = new TextEncoder().encode(target.value);
+    const problem = /\p{Cc}/u.test(target.value) ? 'It must have no tabs or other control characters.'
+      : length > maxBytes && `Too long: ${length} of ${maxBytes} bytes.`;
+    target.setCustomValidity(problem || '');
+    counter.classList.toggle('bad', Boolean(problem));
+    patch(counter, problem || (length > maxBytes / 2 && `${length} of ${maxBytes} bytes.`));
+  };
+  return input(label, name, { pattern: '.*\\S.*', oninput, ...attributes }, [help, ' ', counter]);
+}
 
 /** @type {(label: string, name: string, options: (string | string[])[], rest?: Attributes, help?: Child) => Child} */
 export const select = (label, name, options, rest, help) => field(label, h('select', { name, ...rest },

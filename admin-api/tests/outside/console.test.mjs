@@ -1,25 +1,25 @@
 // Operators use the console of a real cluster in Chromium. It needs MARCHLAND_BIN, and axe-core in NODE_PATH.
 // It also runs marchland-broken-services from the same folder.
 // With MARCHLAND_PICTURES, there are 200 bots, and that folder gets a picture of every page in each size and theme.
+// An argument is a pattern that selects steps. Most of them need the first one.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { schema } from '../../../clients/web/demo-schema.js';
 import { Accounts, Client } from '../../../clients/web/index.js';
 import { launch } from '../../../clients/web/test/browser.mjs';
 import { spreadCoins, until } from './cheat.mjs';
 import { binary, up } from './cluster.mjs';
+import { mistakes, outages } from './console-faults.mjs';
+import { consoleTab } from './console-tab.mjs';
 
 const pictures = process.env.MARCHLAND_PICTURES;
 const NAME = '<img src=x onerror=alert(1)>';
-const SIZES = { laptop: { width: 1280, height: 800 }, phone: { width: 375, height: 740 } };
 const browser = await launch();
-const axe = createRequire(import.meta.url)('axe-core').source;
 let refusesEvents = false;
 const receiver = createServer((_, response) => response.writeHead(refusesEvents ? 410 : 204).end()).unref();
 await once(receiver.listen(0, '127.0.0.1'), 'listening');
@@ -27,57 +27,15 @@ const webhook = `http://127.0.0.1:${receiver.address().port}`;
 const cluster = await up(`--grid 2x1 --bots ${pictures ? 200 : 2} --webhook ${webhook}`);
 const { origin, api, run, nodes } = cluster;
 const admin = (words) => run(`admin --world aurora ${words}`);
-const page = await browser.newPage({ viewport: SIZES.laptop });
-const problems = [];
-page.on('pageerror', (error) => problems.push(error.stack));
-page.on('request', (it) => new URL(it.url()).hostname === '127.0.0.1' || problems.push(`it loads ${it.url()}`));
+const tab = await consoleTab(browser, origin);
+const { page, problems, shows, press, fill, buttons, open, confirm, inspect } = tab;
 
-const shows = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
-const press = (name, within = 'main') => page.locator(within).getByRole('button', { name, exact: true }).click();
-const fill = (label, text) => page.getByLabel(label).last().fill(text);
-const buttons = () => page.locator('main button').allInnerTexts();
-
-async function open(path) {
-  await page.goto(`${origin}/#/${path}`);
-  await page.waitForFunction((it) => document.title.toLowerCase().startsWith(it), path.split(/[/?]/)[0]);
-  await page.locator('.loading').first().waitFor({ state: 'detached' });
-}
-
-async function confirm(verb, reason) {
-  await fill('Reason', reason);
-  await press(verb, 'dialog');
-  await page.locator('dialog').waitFor({ state: 'hidden' });
-}
-
-/** Checks the current view for accessibility, overflow and markup that came from a name. */
-async function inspect(name) {
-  if (!await page.evaluate('"axe" in window')) await page.evaluate(axe);
-  const looks = [['phone', 'dark'], ...(pictures ? [['phone', 'light'], ['laptop', 'dark']] : []), ['laptop', 'light']];
-  for (const [size, colorScheme] of looks) {
-    await page.setViewportSize(SIZES[size]);
-    await page.emulateMedia({ colorScheme });
-    const found = await page.evaluate(async () => {
-      const { violations } = await window.axe.run({ resultTypes: ['violations'] });
-      const cut = [...document.querySelectorAll('html, header, footer, main, dialog, .card, td, dd')]
-        .filter((it) => it.scrollWidth > it.clientWidth + 1);
-      return [
-        ...violations.map((it) => `${it.impact} ${it.id}: ${it.nodes[0].html}`),
-        ...cut.map((it) => `${it.tagName} overflows: ${it.textContent.slice(0, 60)}`),
-        ...[...document.querySelectorAll('img[src=x]')].map(() => 'a name became markup'),
-      ];
-    });
-    problems.push(...found.map((it) => `${name}, ${size}, ${colorScheme}: ${it}`));
-    const fullPage = !await page.isVisible('dialog');
-    if (pictures) await page.screenshot({ path: join(pictures, `${name}-${size}-${colorScheme}.png`), fullPage });
-  }
-}
-
-async function signInAs(role) {
-  await run(`certs operator --name a-${role} --role ${role} --authority data --out ${role}`);
+async function signInAs(role, name = `a-${role}`) {
+  await run(`certs operator --name ${name} --role ${role} --authority data --out ${name}`);
   const { ticket, pages } = JSON.parse(await run(`admin --endpoint ${nodes[0].grpc} --authority data/authority.pem `
-    + `--certificate ${role}.pem --key ${role}.key --token-file data/admin.token --json dashboard`));
+    + `--certificate ${name}.pem --key ${name}.key --token-file data/admin.token --json dashboard`));
   await page.goto(pages[0]);
-  await shows('footer', `a-${role}`);
+  await shows('footer', name);
   return ticket;
 }
 
@@ -273,6 +231,7 @@ const steps = {
     await shows('tr', /Vera.*good morning/);
     await page.locator('tr', { hasText: `${NAME} go away` }).getByRole('button', { name: 'Remove' }).click();
     await confirm('Remove', 'an insult');
+    await shows('tr', /go away.*No longer in the chat/);
     const { lines } = await player.call('chat.history', { channel: 'World', to: '' });
     assert.ok(!lines.some((it) => it.text.includes('go away')));
     await press('Mute');
@@ -331,7 +290,7 @@ const steps = {
     await open('operations');
     await shows('tr', /goods\.grant.*"count":1,.*Queued/);
     await open('ledger/owned?find=Sleeper');
-    await press('Cancel goods.grant');
+    await page.getByRole('button', { name: 'Cancel goods.grant' }).click();
     await confirm('Cancel', 'a mistake');
     await shows('main', 'No grant or other command is waiting');
   },
@@ -372,7 +331,9 @@ const steps = {
     await shows('.facts', 'miners');
     await shows('tbody', 'a phone');
     await press(`Move ${NAME}`);
-    for (const [label, value] of [['map', 'inn'], ['x', ''], ['z', '']]) await page.fill(`[name=${label}]`, value);
+    assert.ok(Number(await page.inputValue('[name=x]')) > 0);
+    await page.selectOption('[name=map]', 'inn');
+    assert.equal(await page.inputValue('[name=x]'), '', 'that position is on the other map');
     await inspect('move');
     await press('Move', 'dialog');
     await shows('#toast p', 'Moved');
@@ -451,7 +412,13 @@ const steps = {
     for (let round = 0; round < 3; round++) await admin('backup --out backups --keep 2');
     await shows('[data-name=Number]', '3');
     assert.deepEqual(await page.locator('[data-name=Number]').allInnerTexts(), ['3', '2']);
+    await shows('[data-name=Files]', 'Intact');
+    await open('operations');
+    await shows('tr', /backupDonebackup 3/);
+    await shows('tr', /verifyDonethe world is sound/);
   },
+
+  ...mistakes(tab, cluster, signInAs),
 
   async 'every page is accessible and fits'() {
     const tabs = ['instances', 'commands', 'services', 'profile', 'messages', 'failures', 'events']
@@ -459,6 +426,7 @@ const steps = {
     for (const path of ['map?region=1', 'nodes', 'nodes/2', ...tabs, 'operations', 'backups', 'overview']) {
       await open(path);
       assert.equal(await page.locator('.banner.bad').count(), 0, path);
+      assert.doesNotMatch(await page.innerText('main'), /{{closure}}/);
       await inspect(path.replace(/\?.*/, '').replace('/', '-'));
     }
     await shows('.key', /^[1-9]\d* in the world/);
@@ -484,10 +452,10 @@ const steps = {
     await run('admin --world aurora dashboard', { ...process.env, BROWSER: 'true' });
     const file = join(cluster.cwd, 'data/console.html');
     assert.equal(statSync(file).mode & 0o777, 0o600);
-    const tab = await browser.newPage();
-    await tab.goto(`file://${file}`, { waitUntil: 'commit' });
-    await tab.locator('footer').getByRole('button', { name: 'Sign out' }).waitFor();
-    await tab.close();
+    const opened = await browser.newPage();
+    await opened.goto(`file://${file}`, { waitUntil: 'commit' });
+    await opened.locator('footer').getByRole('button', { name: 'Sign out' }).waitFor();
+    await opened.close();
   },
 
   async 'signing out revokes the ticket on every node'() {
@@ -522,6 +490,8 @@ const steps = {
     await page.goto(JSON.parse(await admin('--json dashboard')).pages[0]);
     await shows('.verdict', '1 node may fail');
   },
+
+  ...outages(tab, cluster),
 
   async 'a dead node is reported, and data from a dead node is stale'() {
     await open('nodes');
@@ -559,9 +529,12 @@ const steps = {
       await press('Back up now');
       await press('Back up', 'dialog');
       await shows('[data-name=Number]', '2');
-      await shows('[data-name=Files]', 'Intact');
+      await shows('[data-name=Files]', /^Intact$/);
       await shows('.card', /Intact backups2All checked since[-\d]+ [:\d]+\+00:00/);
       await inspect('schedule');
+      await page.goto(`${scheduled.origin}/#/operations`);
+      await shows('tr', /backupDonebackup 2/);
+      assert.equal(await page.locator('main tbody tr').count(), 1, 'scheduled backups are no operations');
     } finally {
       await scheduled.stop();
     }
@@ -576,6 +549,7 @@ try {
   player = new Client({ name: NAME, signIn: () => accounts.credentials(), schema });
   await player.enter();
   for (const [name, step] of Object.entries(steps)) {
+    if (!name.match(process.argv[2] ?? '')) continue;
     await step();
     console.log(`ok: ${name}`);
   }
