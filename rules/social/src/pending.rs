@@ -4,11 +4,12 @@
 //! groups.pending ─▶ the character's key ─▶ each group that it remembers ─▶ the character's key
 //! ```
 //!
-//! Only a group knows whether an entry still holds, so nothing has to tell the character's key when one ends.
+//! Only a group knows whether an entry still holds, so the character's key need not hear of every way in which one
+//! ends.
 
 use marchland::prelude::*;
 
-use crate::contacts::{Contacts, unless_blocked};
+use crate::contacts::{Contacts, unless_blocked, unless_congested};
 use crate::groups::{GroupInvitation, GroupKind};
 use crate::guild_tools;
 use crate::rosters::Roster;
@@ -79,11 +80,17 @@ struct Answer {
 }
 
 #[derive(Message)]
+#[message(name = "SocialPendingJoined")]
+struct Joined {
+    key: String,
+}
+
+#[derive(Message)]
 #[message(name = "SocialPendingList")]
 struct List;
 
 pub(crate) fn register(app: &mut App) {
-    app.serve(remember).serve(list).serve(ask).serve(report).serve(decline);
+    app.serve(remember).serve(forget).serve(list).serve(ask).serve(report).serve(decline);
     app.route("groups.pending", |ctx, who, (): ()| Ok(forward(list, ctx.character(who)?.id, List)));
     app.route("groups.decline", |_, _, request: GroupDecline| Ok(forward(decline, request.key.clone(), request)));
 }
@@ -120,6 +127,16 @@ fn remember(cx: &mut ServiceCtx<'_>, _: &mut Contacts, entry: Entry) -> Result {
         all.drain(..(all.len() + 1).saturating_sub(PENDING_MAX));
         all.push(entry);
     })
+}
+
+/// Runs in the key of a group that the character has joined. Without it, a client that never lists would keep them all.
+pub(crate) fn joined(cx: &mut ServiceCtx<'_>, id: CharacterId) -> Result {
+    let joined = Joined { key: cx.key().to_owned() };
+    unless_congested(cx.send(To::key(forget, id), joined.or_drop()))
+}
+
+fn forget(cx: &mut ServiceCtx<'_>, _: &mut Contacts, Joined { key }: Joined) -> Result {
+    Entries::change(cx, |all| all.retain(|entry| entry.key != key))
 }
 
 fn list(cx: &mut ServiceCtx<'_>, _: &mut Contacts, _: List) -> Result<Forward<GroupsPending>> {

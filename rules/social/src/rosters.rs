@@ -225,6 +225,7 @@ pub(crate) fn join(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Join { seat, fo
         None => {
             (roster.invited.extract_if(.., |other| *other == id).count() > 0).or_refuse("you are not invited")?;
             roster.check_room()?;
+            pending::joined(cx, id)?;
         }
     }
     roster.members.push(member.clone());
