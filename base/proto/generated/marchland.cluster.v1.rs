@@ -465,6 +465,9 @@ pub struct Journal {
     pub verified: ::core::option::Option<VerifyNote>,
     #[prost(message, repeated, tag = "5")]
     pub node_events: ::prost::alloc::vec::Vec<NodeEvent>,
+    /// the hashes of those that the node holds, for a peer that has restarted
+    #[prost(bytes = "bytes", repeated, tag = "16")]
+    pub tickets: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HandlerFailure {
@@ -474,6 +477,14 @@ pub struct HandlerFailure {
     pub last_ms: u64,
     #[prost(uint64, tag = "3")]
     pub count: u64,
+    /// the id of its kept tick, or 0
+    #[prost(fixed32, tag = "4")]
+    pub failure: u32,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct FailedTickRequest {
+    #[prost(fixed32, tag = "1")]
+    pub failure: u32,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct VerifyNote {
@@ -487,6 +498,29 @@ pub struct VerifyNote {
     /// why there is no report
     #[prost(string, tag = "4")]
     pub error: ::prost::alloc::string::String,
+}
+/// The progress of a backup or a `verify` that a tool runs itself.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct JobReport {
+    /// the same in all reports of one run
+    #[prost(fixed64, tag = "1")]
+    pub id: u64,
+    #[prost(bool, tag = "2")]
+    pub is_backup: bool,
+    /// absent while it runs
+    #[prost(oneof = "job_report::Outcome", tags = "3, 4")]
+    pub outcome: ::core::option::Option<job_report::Outcome>,
+}
+/// Nested message and enum types in `JobReport`.
+pub mod job_report {
+    /// absent while it runs
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Outcome {
+        #[prost(string, tag = "3")]
+        Done(::prost::alloc::string::String),
+        #[prost(string, tag = "4")]
+        Failed(::prost::alloc::string::String),
+    }
 }
 /// Asks a replica for its state hash after an entry. Earlier releases know only `tick`, and suspect their own state if
 /// their hash after it is not `hash`.
@@ -1040,7 +1074,7 @@ pub struct Publication {
 /// From outside the game: the studio's website, an operator or a background task.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ServiceRequest {
-    #[prost(oneof = "service_request::What", tags = "1, 2, 3, 4, 5, 13, 6")]
+    #[prost(oneof = "service_request::What", tags = "1, 2, 3, 4, 5, 13, 6, 10, 11")]
     pub what: ::core::option::Option<service_request::What>,
 }
 /// Nested message and enum types in `ServiceRequest`.
@@ -1064,7 +1098,39 @@ pub mod service_request {
         Progress(super::OutsideCall),
         #[prost(message, tag = "6")]
         Webhook(super::WebhookRequest),
+        /// between nodes, for the inspector
+        #[prost(message, tag = "10")]
+        Keys(super::KeyQuery),
+        /// likewise
+        #[prost(message, tag = "11")]
+        Instance(super::InstanceLookup),
     }
+}
+/// One page of what a service group stores. The reply is JSON.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeyQuery {
+    /// from 1
+    #[prost(uint32, tag = "1")]
+    pub group: u32,
+    /// empty: lists the services
+    #[prost(string, tag = "2")]
+    pub service: ::prost::alloc::string::String,
+    /// absent: lists the keys
+    #[prost(string, optional, tag = "3")]
+    pub key: ::core::option::Option<::prost::alloc::string::String>,
+    /// the last key of the previous page or, with `key`, its cursor
+    #[prost(string, optional, tag = "4")]
+    pub after: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(uint32, tag = "5")]
+    pub limit: u32,
+}
+/// Finds an instance or a further map, and returns its content if it is parked. The reply is JSON.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct InstanceLookup {
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    #[prost(string, optional, tag = "2")]
+    pub template: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct WebhookRequest {
@@ -1547,7 +1613,7 @@ pub struct RulesReply {
 pub struct OperateRequest {
     #[prost(
         oneof = "operate_request::What",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 33, 16, 17, 18, 19, 20, 21, 26, 27, 22"
     )]
     pub what: ::core::option::Option<operate_request::What>,
 }
@@ -1596,6 +1662,9 @@ pub mod operate_request {
         /// a game master's request, as JSON
         #[prost(string, tag = "15")]
         Moderate(::prost::alloc::string::String),
+        /// recorded by the node that is asked
+        #[prost(message, tag = "33")]
+        Job(super::JobReport),
         /// between nodes: if this node leads the directory, it hands that over
         #[prost(uint32, tag = "16")]
         MakeWay(u32),
@@ -1613,10 +1682,24 @@ pub mod operate_request {
         /// between nodes: an upgrade replaces the published rules
         #[prost(message, tag = "21")]
         Upgraded(super::super::super::storage::v1::GameVersion),
+        /// a query of the inspector, as JSON; answered by the node that is asked
+        #[prost(string, tag = "26")]
+        Inspect(::prost::alloc::string::String),
+        /// between nodes: one region's part of that, from this node's replica
+        #[prost(message, tag = "27")]
+        Scan(super::RegionScan),
         /// answered by the node that is asked
         #[prost(message, tag = "22")]
         Cells(super::CellQuery),
     }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RegionScan {
+    #[prost(uint32, tag = "1")]
+    pub region: u32,
+    /// JSON
+    #[prost(string, tag = "2")]
+    pub query: ::prost::alloc::string::String,
 }
 /// Samples of one layer of the main map, for the console.
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1904,6 +1987,9 @@ pub struct OperateReply {
     /// JSON
     #[prost(string, tag = "15")]
     pub moderated: ::prost::alloc::string::String,
+    /// JSON
+    #[prost(string, tag = "23")]
+    pub inspected: ::prost::alloc::string::String,
     /// including removed ones
     #[prost(message, repeated, tag = "16")]
     pub worlds: ::prost::alloc::vec::Vec<WorldStatus>,
@@ -2075,6 +2161,12 @@ pub struct BackupChecks {
     /// the last of each other world or branch with this name
     #[prost(uint32, repeated, tag = "8")]
     pub rivals: ::prost::alloc::vec::Vec<u32>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BackupRequest {
+    /// With it, the backup is recorded as this operator's operation. Admin.BackUp takes the name from the certificate.
+    #[prost(string, optional, tag = "1")]
+    pub actor: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BackupReply {
@@ -2421,6 +2513,9 @@ pub struct Trouble {
     pub name: ::prost::alloc::string::String,
     #[prost(string, tag = "3")]
     pub detail: ::prost::alloc::string::String,
+    /// the id of a kept tick in which the handler has failed, or 0
+    #[prost(fixed32, tag = "4")]
+    pub failure: u32,
 }
 /// A recent connection between this node and another one that either of them refused.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -7084,6 +7179,53 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "SkipEntry"));
             self.inner.unary(req, path, codec).await
         }
+        /// Only the failed handlers of this node's journal.
+        pub async fn list_failures(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::Journal>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Admin/ListFailures",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "ListFailures"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// The file with a handler's failed tick. The stream is empty if this node does not keep it.
+        pub async fn read_failed_tick(
+            &mut self,
+            request: impl tonic::IntoRequest<super::FailedTickRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::FilePiece>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/marchland.cluster.v1.Admin/ReadFailedTick",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("marchland.cluster.v1.Admin", "ReadFailedTick"));
+            self.inner.server_streaming(req, path, codec).await
+        }
         /// Hands a region over to another node's replica. Answered by its owner, when that replica leads.
         pub async fn move_owner(
             &mut self,
@@ -7299,7 +7441,7 @@ pub mod admin_client {
         /// Writes a backup to the destination in [backup], and replies when it is complete.
         pub async fn back_up(
             &mut self,
-            request: impl tonic::IntoRequest<super::StatusRequest>,
+            request: impl tonic::IntoRequest<super::BackupRequest>,
         ) -> std::result::Result<tonic::Response<super::BackupReply>, tonic::Status> {
             self.inner
                 .ready()
@@ -7443,6 +7585,25 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::SkipEntryRequest>,
         ) -> std::result::Result<tonic::Response<super::SkipEntryReply>, tonic::Status>;
+        /// Only the failed handlers of this node's journal.
+        async fn list_failures(
+            &self,
+            request: tonic::Request<super::StatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::Journal>, tonic::Status>;
+        /// Server streaming response type for the ReadFailedTick method.
+        type ReadFailedTickStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::FilePiece, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// The file with a handler's failed tick. The stream is empty if this node does not keep it.
+        async fn read_failed_tick(
+            &self,
+            request: tonic::Request<super::FailedTickRequest>,
+        ) -> std::result::Result<
+            tonic::Response<Self::ReadFailedTickStream>,
+            tonic::Status,
+        >;
         /// Hands a region over to another node's replica. Answered by its owner, when that replica leads.
         async fn move_owner(
             &self,
@@ -7511,7 +7672,7 @@ pub mod admin_server {
         /// Writes a backup to the destination in [backup], and replies when it is complete.
         async fn back_up(
             &self,
-            request: tonic::Request<super::StatusRequest>,
+            request: tonic::Request<super::BackupRequest>,
         ) -> std::result::Result<tonic::Response<super::BackupReply>, tonic::Status>;
         /// Replaces this node's certificate file with a certificate for the same key and identity.
         async fn renew_certificate(
@@ -7822,6 +7983,95 @@ pub mod admin_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Admin/ListFailures" => {
+                    #[allow(non_camel_case_types)]
+                    struct ListFailuresSvc<T: Admin>(pub Arc<T>);
+                    impl<T: Admin> tonic::server::UnaryService<super::StatusRequest>
+                    for ListFailuresSvc<T> {
+                        type Response = super::Journal;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StatusRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Admin>::list_failures(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ListFailuresSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/marchland.cluster.v1.Admin/ReadFailedTick" => {
+                    #[allow(non_camel_case_types)]
+                    struct ReadFailedTickSvc<T: Admin>(pub Arc<T>);
+                    impl<
+                        T: Admin,
+                    > tonic::server::ServerStreamingService<super::FailedTickRequest>
+                    for ReadFailedTickSvc<T> {
+                        type Response = super::FilePiece;
+                        type ResponseStream = T::ReadFailedTickStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::FailedTickRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Admin>::read_failed_tick(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ReadFailedTickSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
@@ -8224,7 +8474,7 @@ pub mod admin_server {
                 "/marchland.cluster.v1.Admin/BackUp" => {
                     #[allow(non_camel_case_types)]
                     struct BackUpSvc<T: Admin>(pub Arc<T>);
-                    impl<T: Admin> tonic::server::UnaryService<super::StatusRequest>
+                    impl<T: Admin> tonic::server::UnaryService<super::BackupRequest>
                     for BackUpSvc<T> {
                         type Response = super::BackupReply;
                         type Future = BoxFuture<
@@ -8233,7 +8483,7 @@ pub mod admin_server {
                         >;
                         fn call(
                             &mut self,
-                            request: tonic::Request<super::StatusRequest>,
+                            request: tonic::Request<super::BackupRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
                             let fut = async move {
@@ -8692,7 +8942,7 @@ pub mod operations_client {
         }
         pub async fn back_up(
             &mut self,
-            request: impl tonic::IntoRequest<super::StatusRequest>,
+            request: impl tonic::IntoRequest<super::BackupRequest>,
         ) -> std::result::Result<tonic::Response<super::BackupReply>, tonic::Status> {
             self.inner
                 .ready()
@@ -8947,7 +9197,7 @@ pub mod operations_server {
         ) -> std::result::Result<tonic::Response<super::BackupNote>, tonic::Status>;
         async fn back_up(
             &self,
-            request: tonic::Request<super::StatusRequest>,
+            request: tonic::Request<super::BackupRequest>,
         ) -> std::result::Result<tonic::Response<super::BackupReply>, tonic::Status>;
         async fn read_journal(
             &self,
@@ -9382,7 +9632,7 @@ pub mod operations_server {
                 "/marchland.cluster.v1.Operations/BackUp" => {
                     #[allow(non_camel_case_types)]
                     struct BackUpSvc<T: Operations>(pub Arc<T>);
-                    impl<T: Operations> tonic::server::UnaryService<super::StatusRequest>
+                    impl<T: Operations> tonic::server::UnaryService<super::BackupRequest>
                     for BackUpSvc<T> {
                         type Response = super::BackupReply;
                         type Future = BoxFuture<
@@ -9391,7 +9641,7 @@ pub mod operations_server {
                         >;
                         fn call(
                             &mut self,
-                            request: tonic::Request<super::StatusRequest>,
+                            request: tonic::Request<super::BackupRequest>,
                         ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
                             let fut = async move {

@@ -2432,6 +2432,61 @@ pub struct CheckpointHeader {
     #[prost(string, tag = "10")]
     pub build: ::prost::alloc::string::String,
 }
+/// All that is needed to replay the entry in which a handler has failed.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct FailedTick {
+    #[prost(message, optional, tag = "1")]
+    pub failure: ::core::option::Option<KeptFailure>,
+    /// absent: the commands begin with the genesis
+    #[prost(message, optional, tag = "2")]
+    pub checkpoint: ::core::option::Option<CheckpointHeader>,
+    /// that checkpoint's body
+    #[prost(bytes = "bytes", tag = "3")]
+    pub state: ::prost::bytes::Bytes,
+    /// all since the checkpoint; the handler has failed in the last
+    #[prost(message, repeated, tag = "4")]
+    pub commands: ::prost::alloc::vec::Vec<KeptCommand>,
+    /// those of the checkpoint and the commands, unless they are compiled in
+    #[prost(message, repeated, tag = "5")]
+    pub rules: ::prost::alloc::vec::Vec<KeptRules>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeptFailure {
+    /// the same on every node, for the same mistake in the same rules
+    #[prost(fixed32, tag = "1")]
+    pub id: u32,
+    #[prost(string, tag = "2")]
+    pub text: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "3")]
+    pub at_ms: u64,
+    #[prost(uint64, tag = "4")]
+    pub group: u64,
+    #[prost(uint64, tag = "5")]
+    pub rules_version: u64,
+    #[prost(fixed64, tag = "6")]
+    pub content_hash: u64,
+    /// the node's version
+    #[prost(string, tag = "7")]
+    pub build: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeptCommand {
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub entry: ::prost::bytes::Bytes,
+    #[prost(bool, tag = "3")]
+    pub is_skipped: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeptRules {
+    #[prost(uint64, tag = "1")]
+    pub rules_version: u64,
+    #[prost(fixed64, tag = "2")]
+    pub content_hash: u64,
+    #[prost(bytes = "bytes", tag = "3")]
+    pub bundle: ::prost::bytes::Bytes,
+}
 /// Adds a node, takes one out, or both: the first then votes before the second stops voting.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct NodeChange {
