@@ -68,6 +68,7 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
         .route("/play/token", get(token))
         .route("/play/map.json", get(map))
         .route("/play/game.json", get(guide))
+        .route("/play/regions.json", get(regions::page))
         .layer(middleware::from_fn_with_state(backend.clone(), readable_for_games));
     Router::new()
         .merge(for_games)
@@ -84,7 +85,6 @@ pub fn router(backend: Arc<dyn AdminBackend>) -> Router {
         .route("/dashboard/{file}", get(|Path(file): Path<String>| async move { pages::dashboard(&file) }))
         .route("/play", get(|| async { pages::play("play.html") }))
         .route("/play/", get(|| async { pages::play("play.html") }))
-        .route("/play/regions.json", get(regions::page))
         .route("/play/{file}", get(|Path(file): Path<String>| async move { pages::play(&file) }))
         .fallback(|| async { (StatusCode::NOT_FOUND, "no such page\n") })
         .layer(middleware::from_fn(bounded))
@@ -201,10 +201,15 @@ fn readable_for(origins: &[String], headers: &HeaderMap, mut response: Response)
     response
 }
 
-/// For what a game's own page wants of a server for development.
+/// For a game's own page, and for the `/play` of another member: it turns to this node after its own has died, also if
+/// it was opened as `localhost`.
 async fn readable_for_games(State(backend): Backend, request: Request, next: Next) -> Response {
     let headers = request.headers().clone();
-    readable_for(&backend.origins(), &headers, next.run(request).await)
+    let mut origins = backend.origins();
+    for MemberPages { http, .. } in backend.members() {
+        origins.extend([http.replace("//127.0.0.1:", "//localhost:"), http]);
+    }
+    readable_for(&origins, &headers, next.run(request).await)
 }
 
 #[derive(Deserialize)]
@@ -221,10 +226,7 @@ async fn token(
     Query(query): Query<TokenQuery>,
 ) -> Response {
     let name = query.name.trim();
-    // U+FFFD is what undecodable bytes were turned into.
-    let odd = name.contains(|c: char| c.is_control() || c == char::REPLACEMENT_CHARACTER);
-    if name.is_empty() || name.len() > NAME_MAX_BYTES || odd {
-        let reason = format!("name must be 1 to {NAME_MAX_BYTES} bytes of printable text\n");
+    if let Err(reason) = check_account(name) {
         return (StatusCode::BAD_REQUEST, reason).into_response();
     }
     match backend.mint_token(name) {
@@ -237,6 +239,20 @@ async fn token(
         Some(minted) => Json(minted).into_response(),
         None => (StatusCode::NOT_FOUND, "tokens are issued in development clusters only: sign in with an account\n")
             .into_response(),
+    }
+}
+
+/// Clients show the reason to the player who typed the name.
+fn check_account(name: &str) -> Result<(), String> {
+    if name.is_empty() {
+        Err("the name is empty\n".to_owned())
+    } else if name.len() > NAME_MAX_BYTES {
+        Err(format!("the name is too long: {NAME_MAX_BYTES} letters fit, or fewer with accents or other alphabets\n"))
+    } else if name.contains(|c: char| c.is_control() || c == char::REPLACEMENT_CHARACTER) {
+        // U+FFFD is what undecodable bytes were turned into.
+        Err("the name has a character that cannot be shown\n".to_owned())
+    } else {
+        Ok(())
     }
 }
 

@@ -4,13 +4,12 @@
 
 use axum::Json;
 use axum::extract::State;
-use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{LookRequest, OperateRequest};
 use serde::Serialize;
 
-use super::{Backend, readable_for};
+use super::Backend;
 use crate::backend::MemberPages;
 use crate::map::RegionGround;
 use crate::operations::RegionView;
@@ -34,19 +33,12 @@ struct OwnedRegion {
     owner: Option<u32>,
 }
 
-pub(super) async fn page(State(backend): Backend, headers: HeaderMap) -> Response {
+pub(super) async fn page(State(backend): Backend) -> Response {
     let status = backend.status().await;
     let look = What::Look(LookRequest { local: true, positions: false });
     let world = backend.operate(OperateRequest { what: Some(look) }).await.world.unwrap_or_default();
     let owned = |RegionView { ground, owner, .. }| OwnedRegion { ground, owner };
     let regions = world.regions.into_iter().map(RegionView::from).map(owned).collect();
-
-    // `/play` keeps asking the other nodes after its own has died, also if it was opened as `localhost`.
-    let members = backend.members();
-    let mut origins = backend.origins();
-    for MemberPages { http, .. } in &members {
-        origins.extend([http.clone(), http.replace("//127.0.0.1:", "//localhost:")]);
-    }
-    let page = RegionsPage { node: status.node, uptime_ms: status.uptime_ms, members, edges: backend.edges(), regions };
-    readable_for(&origins, &headers, Json(page).into_response())
+    let (members, edges) = (backend.members(), backend.edges());
+    Json(RegionsPage { node: status.node, uptime_ms: status.uptime_ms, members, edges, regions }).into_response()
 }

@@ -68,9 +68,9 @@ async fn every_page_answers() {
             200,
             "{\"token\":\"t-Ada\",\"world\":\"aurora\",\"ws\":\"ws://127.0.0.1:1\",\"edges\":",
         ),
-        ("/play/token?name=", 400, "name must be"),
-        ("/play/token?name=aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", 400, "name must be"),
-        ("/play/token?name=%ff%00", 400, ""),
+        ("/play/token?name=", 400, "the name is empty"),
+        ("/play/token?name=aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", 400, "the name is too long"),
+        ("/play/token?name=%ff%00", 400, "cannot be shown"),
         ("/play/../../Cargo.toml", 404, "no such page"),
         ("/play/test/codec.test.mjs", 404, "no such page"),
         ("/etc/passwd", 404, "no such page"),
@@ -240,12 +240,16 @@ async fn a_games_page_from_elsewhere_reads_what_it_needs_if_the_configuration_na
 }
 
 #[tokio::test]
-async fn the_play_page_of_another_node_reads_borders_and_owners() {
+async fn the_play_page_of_another_node_reads_borders_owners_and_what_it_needs_to_enter() {
     let members = vec![MemberPages { node: 2, http: "http://127.0.0.1:7202".into() }];
     let (address, _stop, _) = start(Node { members, ..Node::new(3, &world()) }).await;
     for (origin, is_member) in
         [("http://127.0.0.1:7202", true), ("http://localhost:7202", true), ("http://localhost:7209", false)]
     {
+        for path in ["/play/map.json", "/play/game.json", "/play/token?name=Ada"] {
+            let (_, answer) = ask(&address, "GET", path, &format!("origin: {origin}\r\n")).await;
+            assert_eq!(answer.contains(&format!("access-control-allow-origin: {origin}\r\n")), is_member, "{answer}");
+        }
         let (_, answer) = ask(&address, "GET", "/play/regions.json", &format!("origin: {origin}\r\n")).await;
         assert_eq!(answer.contains(&format!("access-control-allow-origin: {origin}\r\n")), is_member, "{answer}");
         let page: serde_json::Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
