@@ -5,9 +5,9 @@
 import { Code } from './codec.js';
 import { spriteByName } from './sprites.js';
 import { unknownEvent } from './text.js';
+import { sentence } from './words.js';
 
 export const CHARACTER = 1;
-const REASON_MAX_BYTES = 120;
 const UNKNOWN = Object.freeze({ name: '', colour: '#8a8f94', look: [] });
 
 /**
@@ -84,9 +84,8 @@ export class AnyGame {
     this.actions = new Map(guide.actions.map((action) => [action.code, action]));
     // What takes one text and nothing else is said in the field for talking.
     this.speech = guide.actions.find((action) => action.takes.length === 1 && action.takes[0].form === 'text');
-    page.hud.actions(guide.actions.filter((action) => action !== this.speech), (action, typed) => {
-      page.send(action.code, writeFields(action.takes, typed));
-    });
+    page.hud.actions(guide.actions.filter((action) => action !== this.speech), (action, typed) =>
+      page.send(action.code, writeFields(action.takes, typed)));
     page.hud.talking(this.speech?.name);
   }
 
@@ -119,10 +118,7 @@ export class AnyGame {
       this.page.said('', unknownEvent(message.code, message.body));
       return undefined;
     }
-    if (message.code === Code.Refused) {
-      const text = new TextDecoder().decode(message.body.subarray(0, REASON_MAX_BYTES));
-      return text && `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
-    }
+    if (message.code === Code.Refused) return sentence(new TextDecoder().decode(message.body));
     const action = this.actions.get(code);
     if (message.code === Code.Ok && action && action !== this.speech) {
       const values = readFields(action.answers, message.body);
@@ -181,6 +177,6 @@ export class AnyGame {
   }
 
   say(text) {
-    if (this.speech) this.page.send(this.speech.code, writeFields(this.speech.takes, [text]));
+    return Boolean(this.speech) && this.page.send(this.speech.code, writeFields(this.speech.takes, [text]));
   }
 }

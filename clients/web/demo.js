@@ -2,14 +2,16 @@
 
 import { Code, frontier } from './codec.js';
 import { KIND } from './draw.js';
-import { frameOf } from './economy-goods.js';
+import { frameOf, isPlayer } from './economy-goods.js';
 import { variantOf } from './sprites.js';
 import { unknownEvent } from './text.js';
+import { confirm } from './ui.js';
+import { sentence, tooLong } from './words.js';
 
 const ACTION = Object.freeze({ gather: 1, drop: 2, pickUp: 3, say: 4, inventory: 5 });
 const EVENT_SAID = 4;
 const CHARACTER_LOOKS = 8n;
-const REASON_MAX_BYTES = 120;
+const SAY_MAX_BYTES = 200;
 // Gathering has a cooldown of one second, so a held key need not ask more often.
 const GATHER_EVERY_MS = 1050;
 /** By item kind. */
@@ -23,9 +25,12 @@ const FORMS = [undefined, 'villager', 'sheep', 'chicken'];
 /**
  * What a game's part of the page may do.
  * @typedef {object} Page
- * @property {(code: number, body: Uint8Array) => void} send - an action
+ * @property {(code: number, body: Uint8Array) => Promise<boolean>} send - an action; returns whether it was applied
  * @property {(text: string) => void} notice - a line that passes
  * @property {(name: string, text: string) => HTMLElement} said - a character nearby speaks; returns the log's line
+ * @property {(name: string, text: string) => void} bubble - the same without a line
+ * @property {() => import('./index.js').Entity[]} inView
+ * @property {() => boolean} openBag - returns false if the world has no economy
  * @property {() => string} name - of the player's character
  * @property {() => bigint} characterId
  * @property {() => void} refresh - fetches the bag again
@@ -76,8 +81,7 @@ export class DemoWorld {
     }
     if (message.code !== Code.Ok) {
       if (message.code !== Code.Refused || message.body.length === 0) return undefined;
-      const text = new TextDecoder().decode(message.body.subarray(0, REASON_MAX_BYTES));
-      return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+      return sentence(new TextDecoder().decode(message.body));
     }
     if (code === ACTION.inventory) {
       this.inventory = read(frontier.Items, message.body)?.items ?? this.inventory;
@@ -96,11 +100,11 @@ export class DemoWorld {
   #showInventory() {
     const stacks = ITEM_NAMES.map((name, kind) => {
       const items = this.inventory.filter((item) => stackOf(item.kind) === kind);
-      const count = items.length;
-      // Each of several quick presses drops another item.
-      const drop = () =>
-        items.length > 0 && this.page.send(ACTION.drop, frontier.Drop.encode({ item: items.pop().id }));
-      return { kind, name, count, drop };
+      const press = async () => {
+        if (this.page.openBag() || !(await confirm(`Drop one of these on the ground: ${name}?`, 'Drop'))) return;
+        await this.page.send(ACTION.drop, frontier.Drop.encode({ item: items.at(-1).id }));
+      };
+      return { kind, name, count: items.length, press };
     });
     this.page.hud.inventory(stacks.filter(({ count }) => count > 0));
   }
@@ -108,8 +112,16 @@ export class DemoWorld {
   /** @param {{ kind: number, body: Uint8Array }} event - that everyone near is told */
   event(event) {
     const said = event.kind === EVENT_SAID ? read(frontier.Said, event.body) : undefined;
-    if (said) this.page.said(said.name, said.text);
-    else this.page.said('', unknownEvent(event.kind, event.body));
+    if (!said) this.page.said('', unknownEvent(event.kind, event.body));
+    // Villagers talk all day, and would push the players' lines out of the log.
+    else if (this.#isVillager(said.name)) this.page.bubble(said.name, said.text);
+    else this.page.said(said.name, said.text);
+  }
+
+  /** @param {string} name - a player may have a villager's name too */
+  #isVillager(name) {
+    const namesakes = this.page.inView().filter((entity) => entity.name === name);
+    return name !== this.page.name() && namesakes.length > 0 && !namesakes.some(isPlayer);
   }
 
   /** The demo world has no labels or bars besides names. */
@@ -148,6 +160,9 @@ export class DemoWorld {
 
   /** @param {string} text */
   say(text) {
-    this.page.send(ACTION.say, frontier.Say.encode({ text }));
+    const problem = tooLong('message', text, SAY_MAX_BYTES);
+    if (!problem) return this.page.send(ACTION.say, frontier.Say.encode({ text }));
+    this.page.notice(problem);
+    return false;
   }
 }

@@ -60,10 +60,12 @@ export class DescribedGame extends AnyGame {
       const reply = await this.client.call(route.name, requestFrom(this.schema, route.inputs, typed));
       const text = inWords(this.schema, { named: route.reply }, reply);
       if (!route.notify && route !== this.pluginChat) this.page.notice(text ? `${route.name}: ${text}` : route.name);
+      return true;
     } catch (error) {
       const text = `${route.name}: ${/** @type {Error} */ (error).message}`;
       this.page.notice(text);
       this.page.said('', text);
+      return false;
     }
   }
 
@@ -143,8 +145,7 @@ export class DescribedGame extends AnyGame {
 
   /** @param {string} text */
   say(text) {
-    if (this.pluginChat) this.call(this.pluginChat, ['Local', '', text]);
-    else if (this.chat) this.call(this.chat, [text]);
-    else super.say(text);
+    if (this.pluginChat) return this.call(this.pluginChat, ['Local', '', text]);
+    return this.chat ? this.call(this.chat, [text]) : super.say(text);
   }
 }

@@ -26,7 +26,7 @@ import { CELL_PX, CHUNK_CELLS, HOUSE_MAX_CELLS, Terrain } from './terrain.js';
  * @property {number[]} [bars] - from 0 to 1
  * @property {string} [name] - one or more lines
  * @property {boolean} [own]
- * @property {boolean} [isOnTop] - whether it is drawn over the roof of its house
+ * @property {boolean} [isOnTop] - whether it is drawn over the roof of its house. Figures next to it are drawn over it.
  *
  * @typedef {object} Scene
  * @property {number[]} centre - in metres
@@ -50,6 +50,8 @@ const FIGURE_FRAMES = 12;
 const FIGURE_PX = 18;
 /** Room for a large sprite with its name, and for an entity that is drawn behind its newest position. */
 const MARGIN_M = 10;
+/** A door's sprite can overlap that of a figure within this distance. */
+const AT_DOOR_M = 2.5;
 const DIMMED = 0.35;
 /** A field of crops would otherwise be covered with text. */
 const NAMED_THINGS_MAX = 32;
@@ -150,11 +152,13 @@ export class Drawing {
     for (const obstacle of scene.obstacles ?? []) this.#drawObstacle(obstacle);
     if (scene.target) this.#ring(scene.target[0], scene.target[1], 3.5 + Math.sin(scene.now / 150), PAPER);
     const [x, y] = scene.centre.map((metres) => metres * this.#pixelsPerM);
+    const doors = scene.entities.filter(({ isOnTop }) => isOnTop);
+    /** @type {({ y: number, tier?: number } & (import('./terrain.js').Prop|{ entity: Shown }))[]} */
     const standing = [
       ...props.filter(({ room }) => !room || x < room[0] || y < room[1] || x > room[2] || y > room[3]),
-      ...scene.entities.map((entity) => ({ y: entity.isOnTop ? Infinity : entity.z * this.#pixelsPerM, entity })),
+      ...scene.entities.map((entity) => ({ y: entity.z * this.#pixelsPerM, tier: tierOf(entity, doors), entity })),
     ];
-    for (const one of standing.sort((a, b) => a.y - b.y)) {
+    for (const one of standing.sort((a, b) => (a.tier ?? 0) - (b.tier ?? 0) || a.y - b.y)) {
       if ('entity' in one) this.#drawEntity(one.entity, scene.now);
       else this.#drawProp(one);
     }
@@ -421,6 +425,12 @@ export class Drawing {
     lines.forEach((line, at) => context.fillText(line, left + 9, bottom - height + 7 + at * 17));
     context.globalAlpha = 1;
   }
+}
+
+/** @type {(entity: Shown, doors: Shown[]) => number} a higher tier is drawn later, wherever it stands */
+function tierOf(entity, doors) {
+  if (entity.isOnTop) return 1;
+  return isFigure(entity) && doors.some(({ x, z }) => Math.hypot(x - entity.x, z - entity.z) <= AT_DOOR_M) ? 2 : 0;
 }
 
 /**

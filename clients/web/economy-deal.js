@@ -28,7 +28,7 @@ export class Deal {
     this.order = { offer: offer.id, times };
     this.takes = offer.takes.map(total);
     this.gives = offer.gives.map(total);
-    for (const { asset, count } of this.takes.filter((lot) => goods.isUnique(lot) && times > 0n)) {
+    for (const { asset, count } of this.takes.filter((lot) => goods.isUnique(lot))) {
       this.#needed.set(asset, (this.#needed.get(asset) ?? 0) + Number(count));
     }
   }

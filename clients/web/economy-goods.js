@@ -5,6 +5,7 @@ import { frontier } from './codec.js';
 import { KIND } from './draw.js';
 import { ItemData } from './economy-data.js';
 import { icon } from './sprites.js';
+import { explain } from './words.js';
 
 /** @import { Asset, Components, GameTypes, Lot } from './demo-types.js' */
 /** @import { Client, Entity } from './index.js' */
@@ -16,8 +17,8 @@ const TRADE_REACH_M = 20;
 /** By frame of the sprite `goods`. Its last frame stands for any other asset. */
 const PICTURED = 'copper silver gold crystal berries mushrooms firewood pickaxe hat coin plank bread torch'.split(' ');
 
-/** Villagers are characters too, but have a form. */
-const isPlayer = (/** @type {Entity} */ { kind, look }) => kind === KIND.character && !frontier.Look.decode(look).form;
+/** @type {(entity: Entity) => boolean} villagers are characters too, but have a form */
+export const isPlayer = ({ kind, look }) => kind === KIND.character && !frontier.Look.decode(look).form;
 export const frameOf = (asset = '') => (PICTURED.includes(asset) ? PICTURED.indexOf(asset) : PICTURED.length);
 export const iconOf = (/** @type {Lot} */ { asset }) => icon('goods', frameOf(asset));
 /** @type {(asset: string, count: bigint, item?: bigint) => Lot} */
@@ -28,14 +29,12 @@ export const brief = (/** @type {Lot} */ { asset, count, item }) => lotOf(asset,
 export class Goods {
   /** @type {Map<string, Asset>} */
   assets = new Map();
-  /** @type {Set<string>} */
-  #pending = new Set();
 
   /**
    * @param {Client<GameTypes>} client
    * @param {() => void} changed - draws the open panel again
    * @param {(text: string, isRefusal?: boolean) => void} report - shows the result of an action
-   * @param {(text: string) => void} news - shows an event, even while the panels are closed
+   * @param {(text: string, isReminder?: boolean) => void} news - shows an event, even while the panels are closed
    */
   constructor(client, changed, report, news) {
     this.client = client;
@@ -50,21 +49,18 @@ export class Goods {
    * @type {<R extends keyof Routes>(route: R, request?: Routes[R]['request']) => Promise<Routes[R]['reply']|undefined>}
    */
   ask = (route, request) =>
-    this.client.call(route, request).catch(({ message }) => {
-      this.report(`${message.charAt(0).toUpperCase()}${message.slice(1)}.`, true);
+    this.client.call(route, request).catch((error) => {
+      this.report(explain(error), true);
       return undefined;
     });
 
   /**
-   * Returns whether the action was applied. A route is ignored until its reply, so impatience does not pay twice.
+   * Returns whether the action was applied. A button must return this promise, so that it is held until the reply.
    * @type {<R extends keyof Routes>(route: R, request?: Routes[R]['request'], done?: string) => Promise<boolean>}
    */
   act = async (route, request, done) => {
-    if (this.#pending.has(route)) return false;
-    this.#pending.add(route);
     this.report('');
     const isDone = Boolean(await this.ask(route, request));
-    this.#pending.delete(route);
     if (isDone && done) this.report(done);
     return isDone;
   };

@@ -2,22 +2,23 @@
 // The mailbox, and the form for a new letter.
 
 import { brief, iconOf } from './economy-goods.js';
-import {
-  button, column, fill, heading, hint, keyOf, labelled, line, make, number, pager, picker, row, tabs,
-} from './economy-ui.js';
+import { keyOf, needNumber, number, pager, picker } from './economy-ui.js';
+import { button, column, confirm, fill, heading, hint, labelled, line, make, row, tabs } from './ui.js';
+
+/** @import { Lot } from './demo-types.js' */
 
 /** @type {(goods: import('./economy-goods.js').Goods) => import('./economy-ui.js').Panel} */
 export function mailPanel(goods) {
-  const [to, message, price, pick] = [make('input'), make('input', { maxLength: 500 }), number('0'), picker(goods)];
+  const [to, message, price, pick] = [make('input'), make('input'), number('0'), picker(goods, unattached)];
   const [views, inbox, attachments, postage] = [line(), column(), column(), hint('')];
-  /** @type {Map<string, import('./demo-types.js').Lot>} */
+  /** @type {Map<string, Lot>} */
   const attached = new Map();
   const pages = pager(goods, /** @type {bigint|undefined} */ (undefined), (from) =>
     goods.ask('mail.list', { from }).then((page) => page && [page.letters, page.next]));
   const form = column(
     labelled('To', to),
     labelled('Message', message),
-    line(...pick.fields, pick.button('Attach', (lot) => attached.set(keyOf(lot), lot) && goods.changed())),
+    line(...pick.fields, pick.button('Attach', attach)),
     attachments,
     line(labelled('Cash on delivery', price), Object.assign(button('Send', send), { className: 'primary' })),
     postage,
@@ -35,9 +36,34 @@ export function mailPanel(goods) {
     if (terms) fill(postage, `Postage: ${goods.text([terms.postage])}`);
   }
 
+  async function catchUp() {
+    const { count = 0 } = (await goods.client.call('mail.unread').catch(() => undefined)) ?? {};
+    if (count > 0) goods.news(`You have ${count} new ${count > 1 ? 'letters' : 'letter'}. Open Goods to read.`, true);
+  }
+
+  function unattached() {
+    const rest = goods.held().map((lot) => ({ ...lot, count: lot.count - (attached.get(keyOf(lot))?.count ?? 0n) }));
+    return rest.filter(({ count }) => count > 0n);
+  }
+
+  /** @param {Lot} lot */
+  function attach(lot) {
+    attached.set(keyOf(lot), { ...lot, count: lot.count + (attached.get(keyOf(lot))?.count ?? 0n) });
+    pick.clear();
+    goods.changed();
+  }
+
   async function send() {
-    const lots = [...attached.values()];
-    const letter = { to: to.value.trim(), text: message.value, lots, price: BigInt(price.value) };
+    // A player who has chosen goods means to send them, with or without pressing Attach.
+    if (pick.hasChoice()) {
+      const lot = pick.need();
+      if (!lot) return;
+      attach(lot);
+    }
+    const cash = needNumber(goods, price, undefined, 0n);
+    if (cash === undefined) return;
+    if (to.value.trim() === '') return goods.report('Enter the name of the receiver.', true);
+    const letter = { to: to.value.trim(), text: message.value, lots: [...attached.values()].map(brief), price: cash };
     if (!(await goods.act('mail.send', letter, `Sent to ${letter.to}.`))) return loadPostage();
     [message.value, price.value] = ['', '0'];
     attached.clear();
@@ -48,15 +74,23 @@ export function mailPanel(goods) {
   function letterCard({ id, from, text, lots, price }) {
     const request = { id, price, lots: lots.map(brief) };
     const isFromGame = from.startsWith('Game: ');
-    /** @type {(label: string, route: 'mail.take'|'mail.send_back'|'mail.delete') => HTMLElement} */
-    const action = (label, route) =>
-      button(label, () => goods.act(route, route === 'mail.take' ? request : { id }).then(() => pages.load()), id);
+    const sender = from || 'an unknown sender';
+    /** @type {(label: string, route: 'mail.take'|'mail.send_back'|'mail.delete', question?: string) => HTMLElement} */
+    const action = (label, route, question) => button(label, async () => {
+      if (question && !(await confirm(question, label))) return;
+      await goods.act(route, route === 'mail.take' ? request : { id });
+      await pages.load();
+    }, id);
     const words = make('p', {}, heading(from || 'Unknown sender'), text);
-    if (lots.length === 0) return make('div', { className: 'line card' }, words, action('Delete', 'mail.delete'));
+    if (lots.length === 0) {
+      const remove = action('Delete', 'mail.delete', `Delete the letter from ${sender}?`);
+      return make('div', { className: 'line card' }, words, remove);
+    }
+    const payment = `Pay ${goods.money(price)} for ${goods.fullText(lots)}?`;
     return make('div', { className: 'column card' }, words,
       row(iconOf(lots[0]), goods.fullText(lots), price > 0n ? `Costs ${goods.money(price)}` : '',
-        action(price > 0n ? 'Pay and take' : 'Take', 'mail.take'),
-        !isFromGame && action('Send back', 'mail.send_back')));
+        price > 0n ? action('Pay and take', 'mail.take', payment) : action('Take', 'mail.take'),
+        !isFromGame && action('Send back', 'mail.send_back', `Send ${goods.text(lots)} back to ${sender}?`)));
   }
 
   function draw() {
@@ -75,5 +109,5 @@ export function mailPanel(goods) {
   }
 
   const load = () => (form.hidden ? pages.load([undefined]) : loadPostage());
-  return { root: column(views, inbox, form), draw, load };
+  return { root: column(views, inbox, form), draw, load, catchUp };
 }

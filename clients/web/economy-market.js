@@ -2,14 +2,16 @@
 // The market: other players' listings, and the character's own.
 
 import { CURRENCY, iconOf } from './economy-goods.js';
-import { button, column, fill, hint, labelled, line, number, pager, picker, row, tabs } from './economy-ui.js';
+import { needNumber, number, numberIn, pager, picker } from './economy-ui.js';
 import { waresView } from './economy-wares.js';
+import { button, column, fill, hint, labelled, line, row, tabs } from './ui.js';
 
-/** @import { MarketListing } from './demo-types.js' */
+/** @import { Lot, MarketListing, MarketSold } from './demo-types.js' */
 
 /** @type {(goods: import('./economy-goods.js').Goods) => import('./economy-ui.js').Panel} */
 export function marketPanel(goods) {
-  const [wanted, price, pick] = [number(), number(''), picker(goods)];
+  const [wanted, price] = [number(), number('')];
+  const pick = picker(goods, () => goods.held().filter((lot) => lot.asset !== CURRENCY));
   const [views, list] = [line(), column()];
   const fees = hint('');
   const wares = waresView(goods, showAsset);
@@ -26,18 +28,34 @@ export function marketPanel(goods) {
   const loadList = () => (selling.hidden ? (asset ? found : wares) : mine).load();
   const refresh = button('Refresh', () => found.load(['']));
   const buying = line(button('Back', () => showAsset('')), labelled('Count', wanted), refresh);
-  const selling = line(...pick.fields, labelled('Price each', price), pick.button('Sell', (lot) =>
-    goods.act('market.sell', { lot, price: BigInt(price.value) }, `You listed ${goods.text([lot])}.`).then(load)));
+  const selling = line(...pick.fields, labelled('Price each', price), pick.button('Sell', sell));
   selling.hidden = true;
   wanted.oninput = goods.changed;
-  goods.client.onEvent('MarketSold', ({ lot, proceeds }) => {
-    goods.news(`You sold ${goods.text([lot])} for ${goods.money(proceeds)}.`);
+  goods.client.onEvent('MarketSold', (sale) => {
+    tellSales([sale]);
     if (views.checkVisibility()) loadList();
   });
 
+  /**
+   * The server keeps each sale until it is fetched, so that one is told once, also after a sign-in.
+   * @param {MarketSold[]} ifUnanswered
+   */
+  async function tellSales(ifUnanswered = []) {
+    const { sales } = await goods.client.call('market.sales').catch(() => ({ sales: ifUnanswered }));
+    for (const { lot, proceeds } of sales) goods.news(`You sold ${goods.text([lot])} for ${goods.money(proceeds)}.`);
+  }
+
   function load() {
-    loadList();
     if (!selling.hidden) loadFees();
+    return loadList();
+  }
+
+  /** @param {Lot} lot */
+  async function sell(lot) {
+    const each = needNumber(goods, price);
+    if (!each) return;
+    if (await goods.act('market.sell', { lot, price: each }, `You listed ${goods.text([lot])}.`)) pick.clear();
+    await load();
   }
 
   /** @param {string} id */
@@ -50,10 +68,13 @@ export function marketPanel(goods) {
 
   /** @param {MarketListing} listing */
   function listingRow({ id, lot, price }) {
-    const count = BigInt(wanted.value) < lot.count ? BigInt(wanted.value) : lot.count;
-    const buy = () => goods.act('market.buy', { listing: id, count }, `You bought ${goods.text([{ ...lot, count }])}.`);
+    const typed = numberIn(wanted) ?? 0n;
+    const count = typed < lot.count ? typed : lot.count;
+    const buy = async () => needNumber(goods, wanted)
+      && goods.act('market.buy', { listing: id, count }, `You bought ${goods.text([{ ...lot, count }])}.`);
     const cancel = () => goods.act('market.cancel', { listing: id });
-    const [label, act] = selling.hidden ? [`Buy ${count} for ${count * price}`, buy] : ['Cancel', cancel];
+    const buyLabel = count > 0n ? `Buy ${count} for ${count * price}` : 'Buy';
+    const [label, act] = selling.hidden ? [buyLabel, buy] : ['Cancel', cancel];
     return row(iconOf(lot), goods.fullText([lot]), `${goods.money(price)} each`,
       button(label, () => act().then(load), id));
   }
@@ -67,12 +88,12 @@ export function marketPanel(goods) {
     buying.hidden = !asset;
     list.hidden = selling.hidden && !asset;
     wares.root.hidden = !list.hidden;
-    pick.draw(goods.held().filter((lot) => lot.asset !== CURRENCY));
+    pick.draw();
     if (list.hidden) return wares.draw();
     const pages = selling.hidden ? found : mine;
     const rows = pages.entries?.map(listingRow);
     fill(list, pages.buttons(), rows?.length === 0 && hint('No listings.'), ...(rows ?? []));
   }
 
-  return { root: column(views, wares.root, buying, selling, fees, list), draw, load };
+  return { root: column(views, wares.root, buying, selling, fees, list), draw, load, catchUp: tellSales };
 }

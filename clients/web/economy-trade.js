@@ -2,28 +2,44 @@
 // Trade with a nearby player.
 
 import { brief, iconOf } from './economy-goods.js';
-import { button, column, fill, heading, hint, keyOf, line, picker, row } from './economy-ui.js';
+import { keyOf, picker } from './economy-ui.js';
+import { button, column, fill, heading, hint, line, row } from './ui.js';
 
 /** @type {(goods: import('./economy-goods.js').Goods) => import('./economy-ui.js').Panel} */
 export function tradePanel(goods) {
   const [list, buttons, pick] = [column(), line(), picker(goods)];
   const form = line(...pick.fields, pick.button('Offer', (lot) => goods.act('trade.offer', { lots: [lot] })));
-  /** @type {Set<bigint>} */
-  const askers = new Set();
-  goods.client.on('leave', ({ id }) => askers.delete(id));
+  /** @type {Map<bigint, string>} names by entity */
+  const askers = new Map();
   goods.client.onEvent('TradeAsked', ({ partner, name }) => {
-    askers.add(partner);
+    askers.set(partner, name);
     goods.news(`${name} asks to trade.`);
   });
   goods.client.onEvent('TradeWithdrawn', ({ partner }) => askers.delete(partner) && goods.changed());
   goods.client.onEvent('TradeEnded', ({ is_done }) => goods.news(`The trade is ${is_done ? 'done' : 'cancelled'}.`));
 
+  async function loadRequests() {
+    const pending = await goods.client.call('trade.requests').catch(() => undefined);
+    if (pending) askers.clear();
+    for (const { partner, name } of pending?.requests ?? []) {
+      askers.set(partner, name);
+      goods.news(`${name} asks to trade.`, true);
+    }
+    goods.changed();
+  }
+
+  function catchUp() {
+    const { Trading: trade } = goods.client.own;
+    if (trade) goods.news(`Your trade with ${trade.name} is still open.`, true);
+    loadRequests();
+  }
+
   /** @param {{ id: bigint, name: string }} player */
   function playerRow({ id, name }) {
-    const open = async () => (await goods.act('trade.open', { partner: id })) && askers.delete(id);
-    if (!askers.has(id)) return row('', name, '', button('Ask', open, id));
-    const decline = () => goods.act('trade.decline', { partner: id });
-    return row('', name, 'asks to trade', button('Accept', open, id), button('Decline', decline, id));
+    /** @type {(label: string, route: 'trade.open'|'trade.decline') => HTMLElement} */
+    const action = (label, route) => button(label, () => goods.act(route, { partner: id }).then(loadRequests), id);
+    if (!askers.has(id)) return row('', name, '', action('Ask', 'trade.open'));
+    return row('', name, 'asks to trade', action('Accept', 'trade.open'), action('Decline', 'trade.decline'));
   }
 
   /** @type {(title: string, side: import('./demo-types.js').TradeSide, isMine: boolean) => HTMLElement} */
@@ -39,7 +55,8 @@ export function tradePanel(goods) {
     form.hidden = !trade?.theirs.has_joined;
     buttons.hidden = !trade;
     if (!trade) {
-      const players = goods.players().sort((a, b) => Number(askers.has(b.id)) - Number(askers.has(a.id)));
+      const others = goods.players().filter(({ id }) => !askers.has(id));
+      const players = [...Array.from(askers, ([id, name]) => ({ id, name })), ...others];
       return fill(list, hint(players.length > 0 ? 'Players nearby' : 'Nobody is nearby.'), ...players.map(playerRow));
     }
     const { name, mine, theirs, revision } = trade;
@@ -51,5 +68,5 @@ export function tradePanel(goods) {
     fill(buttons, confirm, button('Cancel', () => goods.act('trade.cancel')));
   }
 
-  return { root: column(form, list, buttons), draw };
+  return { root: column(form, list, buttons), draw, load: loadRequests, catchUp };
 }

@@ -1,54 +1,39 @@
 // @ts-check
-// The controls that the economy's panels share. Strings always become text nodes, never HTML.
+// The fields and lists that the economy's panels share.
+
+import { button, fill, labelled, line, make } from './ui.js';
 
 /** @import { Lot } from './demo-types.js' */
 /** @import { Goods } from './economy-goods.js' */
-/** @typedef {Node|string|false|undefined} Child */
-/** @typedef {{ root: HTMLElement, draw: () => void, load?: () => unknown }} Panel */
-
-/** @type {(parent: Element, ...children: Child[]) => void} */
-export const fill = (parent, ...children) => parent.replaceChildren(...children.flatMap((child) => child || []));
 
 /**
- * @template {keyof HTMLElementTagNameMap} Tag
- * @param {Tag} tag
- * @param {Partial<HTMLElementTagNameMap[Tag]>} properties
- * @param {Child[]} children
+ * @typedef {object} Panel
+ * @property {HTMLElement} root
+ * @property {() => void} draw
+ * @property {() => unknown} [load] - fetches what the open panel shows
+ * @property {() => unknown} [catchUp] - announces what the player has missed or left pending, even while it is closed
  */
-export function make(tag, properties = {}, ...children) {
-  const element = document.createElement(tag);
-  fill(element, ...children);
-  Object.assign(element, properties);
-  return element;
+
+const NUMBER_MAX = 1_000_000_000n;
+
+export const number = (value = '1') => make('input', { value, inputMode: 'numeric' });
+
+/** @type {(field: HTMLInputElement, most?: bigint, least?: bigint) => bigint|undefined} an empty field is 0 */
+export function numberIn({ value }, most = NUMBER_MAX, least = 1n) {
+  const typed = /^\d*$/.test(value.trim()) ? BigInt(value) : undefined;
+  return typed !== undefined && typed >= least && typed <= most ? typed : undefined;
 }
 
-export const column = (/** @type {Child[]} */ ...children) => make('div', { className: 'column' }, ...children);
-export const line = (/** @type {Child[]} */ ...children) => make('div', { className: 'line' }, ...children);
-export const heading = (/** @type {string} */ text) => make('h2', {}, text);
-export const hint = (/** @type {string} */ text) => make('small', {}, text);
-/** @type {(text: string, field: HTMLElement) => HTMLElement} */
-export const labelled = (text, field) => make('label', {}, hint(text), Object.assign(field, { ariaLabel: text }));
-
-/** @type {(picture: Child, text: string, detail: string, ...buttons: Child[]) => HTMLElement} */
-export const row = (picture, text, detail, ...buttons) =>
-  make('div', { className: 'line card' }, picture, make('p', {}, text, hint(detail)), ...buttons);
-
 /**
- * @param {string} text
- * @param {() => unknown} onclick
- * @param {unknown} key - after a redraw, the focus returns to the button with the same text and key
+ * Like `numberIn`, but tells the player what is wrong.
+ * @type {(goods: Goods, field: HTMLInputElement, most?: bigint, least?: bigint) => bigint|undefined}
  */
-export const button = (text, onclick, key = '') => make('button', { name: `${text} ${key}`, onclick }, text);
-
-/** @type {(names: string[], chosen: string, choose: (name: string) => unknown) => HTMLElement[]} */
-export const tabs = (names, chosen, choose) =>
-  names.map((name) => Object.assign(button(name, () => choose(name), 'tab'), { ariaPressed: String(name === chosen) }));
-
-/** A field for digits only, so that `BigInt` accepts its value. */
-export function number(value = '1') {
-  const field = make('input', { value, inputMode: 'numeric', maxLength: 15 });
-  field.addEventListener('input', () => (field.value = field.value.replace(/\D/g, '')));
-  return field;
+export function needNumber(goods, field, most = NUMBER_MAX, least = 1n) {
+  const typed = numberIn(field, most, least);
+  if (typed !== undefined) return typed;
+  goods.report(`${field.ariaLabel} must be a whole number from ${least} to ${most.toLocaleString('en')}.`, true);
+  field.focus();
+  return undefined;
 }
 
 /**
@@ -67,17 +52,29 @@ export const keyOf = ({ asset, item }) => `${asset} ${item ?? ''}`;
 /**
  * Fields for choosing some of the character's goods.
  * @param {Goods} goods
+ * @param {() => Lot[]} available
  */
-export function picker(goods) {
+export function picker(goods, available = () => goods.held()) {
   const [select, count] = [make('select'), number()];
+
+  /** Returns the chosen goods, or tells the player what is wrong. */
+  function need() {
+    const lot = available().find((held) => keyOf(held) === select.value);
+    if (!lot) goods.report('Choose the goods first.', true);
+    const wanted = lot && (lot.item === undefined ? needNumber(goods, count, lot.count) : 1n);
+    return lot && wanted ? { ...lot, count: wanted } : undefined;
+  }
+
   return {
     fields: [labelled('Goods', select), labelled('Count', count)],
-    draw: (lots = goods.held()) => setOptions(select, lots.map((lot) => [goods.fullText([lot]), keyOf(lot)])),
+    draw: () => setOptions(select, available().map((lot) => [goods.fullText([lot]), keyOf(lot)])),
+    hasChoice: () => select.value !== '',
+    clear: () => void (select.value = ''),
+    need,
     /** @type {(text: string, use: (lot: Lot) => unknown) => HTMLElement} */
     button: (text, use) => button(text, () => {
-      const lot = goods.held().find((held) => keyOf(held) === select.value);
-      if (lot) use({ ...lot, count: lot.item === undefined ? BigInt(count.value) : 1n });
-      else goods.report('Choose the goods first.', true);
+      const lot = need();
+      return lot && use(lot);
     }),
   };
 }

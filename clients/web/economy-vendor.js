@@ -3,7 +3,8 @@
 
 import { Deal } from './economy-deal.js';
 import { CURRENCY, iconOf } from './economy-goods.js';
-import { button, column, fill, heading, labelled, line, number, pager, row } from './economy-ui.js';
+import { needNumber, number, numberIn, pager } from './economy-ui.js';
+import { button, column, fill, heading, labelled, line, row } from './ui.js';
 
 const isMoney = (/** @type {{ asset: string }[]} */ lots) => lots.length === 0 || lots[0].asset === CURRENCY;
 
@@ -15,7 +16,6 @@ export function vendorPanel(goods) {
     goods.ask('vendor.offers', { from }).then((it) => it && [it.offers, it.next]));
   /** @type {Deal|undefined} It replaces the list while the player chooses items, or looks at a new price. */
   let open;
-  let isDealing = false;
   count.oninput = goods.changed;
 
   /** @param {Deal} [deal] */
@@ -35,11 +35,8 @@ export function vendorPanel(goods) {
 
   /** @param {Deal} deal */
   async function accept(deal) {
-    if (isDealing) return;
-    isDealing = true;
     const shown = deal.text();
     const isDone = await deal.accept();
-    isDealing = false;
     pages.load();
     if (isDone) return show();
     // The rules may ask a total that is not a multiple of the listed price.
@@ -49,11 +46,11 @@ export function vendorPanel(goods) {
 
   /** @param {import('./demo-types.js').VendorOffer} offer */
   function offerRow(offer) {
-    const deal = new Deal(goods, offer, BigInt(count.value));
+    const deal = new Deal(goods, offer, numberIn(count) ?? 1n);
     const isSale = isMoney(deal.gives);
     const [wares, price] = isSale ? [deal.takes, deal.gives] : [deal.gives, deal.takes];
     const verb = isSale ? 'Sell' : isMoney(price) ? 'Buy' : 'Craft';
-    const start = button(verb, () => begin(deal), offer.id);
+    const start = button(verb, () => needNumber(goods, count) && begin(deal), offer.id);
     return row(wares[0] && iconOf(wares[0]), goods.text(wares), `for ${goods.text(price) || 'free'}`, start);
   }
 

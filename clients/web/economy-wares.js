@@ -2,14 +2,15 @@
 // Finds the assets on the market by category and by a part of the name.
 
 import { iconOf, lotOf } from './economy-goods.js';
-import { button, column, fill, hint, labelled, line, make, pager, row, setOptions } from './economy-ui.js';
+import { pager, setOptions } from './economy-ui.js';
+import { button, column, fill, hint, labelled, line, make, row } from './ui.js';
 
 /**
  * @param {import('./economy-goods.js').Goods} goods
  * @param {(asset: string) => void} choose - shows the asset's listings
  */
 export function waresView(goods, choose) {
-  const text = make('input', { maxLength: 64 });
+  const text = make('input');
   const category = make('select');
   const categories = Object.assign(labelled('Category', category), { hidden: true });
   const list = column();

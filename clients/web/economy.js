@@ -6,11 +6,10 @@ import { CURRENCY, Goods, iconOf, lotOf } from './economy-goods.js';
 import { mailPanel } from './economy-mail.js';
 import { marketPanel } from './economy-market.js';
 import { tradePanel } from './economy-trade.js';
-import { button, fill, heading, line, make, tabs } from './economy-ui.js';
 import { vendorPanel } from './economy-vendor.js';
+import { button, element, fill, focusOpenTab, heading, line, make, tabs } from './ui.js';
 
 const SURVEY_MS = 1000;
-const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
 export class Economy {
   #goods;
@@ -34,8 +33,8 @@ export class Economy {
       Object.assign(this.#status, { textContent: text, className: isRefusal ? 'refusal' : '' });
       if (this.#root.hidden && text) page.notice(text);
     };
-    const goods = (this.#goods = new Goods(client, () => this.#draw(), report, (text) => {
-      page.hud.line('', text);
+    const goods = (this.#goods = new Goods(client, () => this.#draw(), report, (text, isReminder) => {
+      if (!page.hud.news(text, isReminder)) return;
       report(text);
       this.#draw();
     }));
@@ -45,15 +44,17 @@ export class Economy {
     };
     const close = button('Close', () => this.toggle(false));
     fill(this.#root, this.#tabs, this.#body, make('footer', { className: 'line' }, this.#wallet, this.#status, close));
-    this.#root.onkeydown = ({ key }) => void (key === 'Escape' && this.toggle(false));
     client.on('own', ({ Bag }) => {
       // Only a world with the economy sends a bag.
-      if (Bag && element('economy-toggle').hidden) goods.loadAssets();
+      if (Bag && element('economy-toggle').hidden) this.#catchUp();
       element('economy-toggle').hidden = !Bag;
       this.#draw();
     });
     client.onOwn('Bag', page.refresh);
-    client.on('resync', () => this.#root.hidden || this.#panels[this.#tab].load?.());
+    client.on('resync', () => {
+      if (client.own.Bag) this.#catchUp();
+      if (!this.#root.hidden) this.#panels[this.#tab].load?.();
+    });
     client.on('content', () => {
       if (element('economy-toggle').hidden) return;
       goods.loadAssets();
@@ -77,7 +78,15 @@ export class Economy {
     this.#hasClaimed = true;
     this.#goods.data.forget();
     this.#open(this.#tab);
-    this.#focus('');
+    focusOpenTab(this.#tabs);
+  }
+
+  /** Returns false if the world has no economy. */
+  openBag() {
+    if (element('economy-toggle').hidden) return false;
+    this.#tab = 'Bag';
+    this.toggle(true);
+    return true;
   }
 
   /** Returns whether a pile is within reach. */
@@ -85,6 +94,12 @@ export class Economy {
     const isNear = this.#goods.piles().length > 0;
     if (isNear) this.#goods.act('bag.pick_up', { pile: undefined, lots: [] }, 'You picked up the goods.');
     return isNear;
+  }
+
+  async #catchUp() {
+    // The announcements name assets.
+    await this.#goods.loadAssets();
+    for (const panel of Object.values(this.#panels)) panel.catchUp?.();
   }
 
   /** @param {string} tab */
@@ -106,19 +121,10 @@ export class Economy {
 
   #draw() {
     if (this.#root.hidden) return;
-    const focused = this.#root.querySelector(':focus');
     const coins = lotOf(CURRENCY, this.#goods.client.own.Wallet?.amounts.get(CURRENCY) ?? 0n);
     fill(this.#wallet, iconOf(coins), heading(this.#goods.text([coins])));
     fill(this.#tabs, ...tabs(Object.keys(this.#panels), this.#tab, (tab) => this.#open(tab)));
     this.#panels[this.#tab].draw();
     this.#nearby = this.#survey();
-    if (focused && !focused.checkVisibility()) this.#focus(focused.getAttribute('name'));
-  }
-
-  /** @param {string|null} name - of a button; if it is gone, the open tab gets the focus */
-  #focus(name) {
-    const usable = [...this.#root.querySelectorAll('button')].filter((it) => !it.disabled && it.checkVisibility());
-    const target = usable.find((it) => it.name === name) ?? usable.find((it) => it.ariaPressed === 'true');
-    target?.focus({ preventScroll: true });
   }
 }

@@ -1,15 +1,29 @@
 // The panels around the canvas. Text from players and servers is always set as text, never as HTML.
 
+import { hold } from './buttons.js';
 import { captionOf, drawOverview } from './regions.js';
 import { icon } from './sprites.js';
+import { button, element } from './ui.js';
 
-const LOG_LINES = 60;
+const LOG_LINES = 200;
+/** More than a sign-in can bring: the history of a guild and a party, and all that is pending. */
+const TOLD_MAX = 1000;
 const OUTAGE_MS = 10_000;
-const element = (id) => document.getElementById(id);
 
 export class Hud {
+  #blank = element('hud').cloneNode(true);
+  /** @type {Set<string>} */
+  #told = new Set();
+
   constructor() {
     element('cast').append(...['sheep0', 'player0', 'villager0', 'player2', 'chicken0'].map((name) => icon(name, 3)));
+  }
+
+  /** Replaces every panel with a blank one, so that nothing of one player is left for the next. */
+  reset() {
+    document.querySelector('dialog')?.close();
+    element('hud').replaceWith(this.#blank.cloneNode(true));
+    this.#told.clear();
   }
 
   show(playing) {
@@ -90,6 +104,31 @@ export class Hud {
     return item;
   }
 
+  /** @param {string} key - of something to tell. Returns false if this was called with it before. */
+  isNew(key) {
+    const isNew = !this.#told.has(key);
+    this.#told.add(key);
+    if (this.#told.size > TOLD_MAX) this.#told.delete(this.#told.values().next().value);
+    return isNew;
+  }
+
+  /**
+   * Adds a note to the log, and returns whether it did.
+   * @param {string} text
+   * @param {boolean} isReminder - a reminder is left out if the player has been told already
+   */
+  news(text, isReminder = false) {
+    const isShown = this.isNew(text) || !isReminder;
+    if (isShown) this.line('', text);
+    return isShown;
+  }
+
+  /** @param {HTMLElement[]} items - that `line` returned */
+  moveToTop(items) {
+    element('log').prepend(...items);
+    element('log').scrollTop = element('log').scrollHeight;
+  }
+
   /** @param {string} key - the `data-key` that the caller of `line` gave its element */
   removeLine(key) {
     [...element('log').children].findLast((item) => item.dataset.key === key)?.remove();
@@ -101,15 +140,15 @@ export class Hud {
     element('say-text').focus();
   }
 
-  /** @param {{ kind: number, name: string, count: number, drop: () => void }[]} stacks */
+  /** @param {{ kind: number, name: string, count: number, press: () => unknown }[]} stacks */
   inventory(stacks) {
     element('inventory-count').textContent = String(stacks.reduce((sum, { count }) => sum + count, 0));
     element('items').replaceChildren(
-      ...stacks.map(({ kind, name, count, drop }) => {
-        const button = create('button', icon('item', kind), create('span', String(count)));
-        button.title = button.ariaLabel = `${name}: ${count}. Drop one`;
-        button.addEventListener('click', drop);
-        return Object.assign(create('li', button), { className: 'stack' });
+      ...stacks.map(({ kind, name, count, press }) => {
+        const stack = button('', press, name);
+        stack.append(icon('item', kind), create('span', String(count)));
+        stack.title = stack.ariaLabel = `${name}: ${count}`;
+        return Object.assign(create('li', stack), { className: 'stack' });
       }),
     );
   }
@@ -153,7 +192,7 @@ export class Hud {
    * Adds a form for each route, before the buttons that `actions` made.
    * @template {{ name: string, inputs: import('./text.js').Input[] }} Route
    * @param {Route[]} routes
-   * @param {(route: Route, typed: string[]) => void} call
+   * @param {(route: Route, typed: string[]) => unknown} call
    * @param {() => import('./index.js').Entity[]} entities - suggested in fields that take an entity
    */
   routes(routes, call, entities) {
@@ -171,12 +210,7 @@ export class Hud {
         }
         return field;
       });
-      const form = create('form', ...fields, create('button', route.name));
-      form.addEventListener('submit', (event) => {
-        event.preventDefault();
-        call(route, fields.map((field) => field.value));
-      });
-      return form;
+      return form(route.name, fields, (typed) => call(route, typed));
     });
     element('actions').prepend(...forms);
   }
@@ -184,11 +218,10 @@ export class Hud {
   /**
    * Buttons for the actions of any other game. What an action takes is typed beside its button.
    * @param {import('./any.js').ActionGuide[]} actions
-   * @param {(action: import('./any.js').ActionGuide, typed: string[]) => void} act
+   * @param {(action: import('./any.js').ActionGuide, typed: string[]) => unknown} act
    */
   actions(actions, act) {
     const buttons = actions.map((action) => {
-      const form = document.createElement('form');
       const fields = action.takes.map((field) => {
         const input = document.createElement('input');
         input.placeholder = field.name;
@@ -196,15 +229,7 @@ export class Hud {
         input.size = 8;
         return input;
       });
-      const button = document.createElement('button');
-      button.type = 'submit';
-      button.textContent = action.name;
-      form.append(...fields, button);
-      form.addEventListener('submit', (event) => {
-        event.preventDefault();
-        act(action, fields.map((input) => input.value));
-      });
-      return form;
+      return form(action.name, fields, (typed) => act(action, typed));
     });
     element('actions').replaceChildren(...buttons, element('leave'));
   }
@@ -227,6 +252,17 @@ export class Hud {
 export function create(tag, ...children) {
   const created = document.createElement(tag);
   created.append(...children);
+  return created;
+}
+
+/** @type {(name: string, fields: HTMLInputElement[], submit: (typed: string[]) => unknown) => HTMLElement} */
+function form(name, fields, submit) {
+  const send = create('button', name);
+  const created = create('form', ...fields, send);
+  created.addEventListener('submit', (event) => {
+    event.preventDefault();
+    hold(send, submit(fields.map((field) => field.value)));
+  });
   return created;
 }
 

@@ -3,6 +3,8 @@
 
 import { KIND } from './draw.js';
 import { Code, RefusedError } from './index.js';
+import { element } from './ui.js';
+import { explain } from './words.js';
 
 /** @import { FightState, GameTypes, MatchState } from './demo-types.js' */
 
@@ -15,9 +17,6 @@ const MATCH_NEWS = {
 /** @type {FightState} */
 const NO_FIGHT = { fighters: [], outcome: '' };
 
-const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
-const sentence = (/** @type {string} */ text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
-
 export class Instances {
   #client;
   #page;
@@ -25,6 +24,7 @@ export class Instances {
   #isQueued = false;
   #fight = NO_FIGHT;
   #fightEvents = 0;
+  #matchEvents = 0;
 
   /**
    * @param {import('./index.js').Client<GameTypes>} client
@@ -33,7 +33,7 @@ export class Instances {
   constructor(client, page) {
     this.#client = client;
     this.#page = page;
-    client.on('resync', () => this.#refresh());
+    client.on('resync', () => Promise.all([this.#refresh(), this.#findTicket()]));
     client.on('instance', (instance) => {
       this.#fight = NO_FIGHT;
       // `MatchChanged` can be lost.
@@ -45,11 +45,13 @@ export class Instances {
       this.#fightEvents++;
       this.#showFight(fight);
     });
+    client.onEvent('FightNews', ({ text }) => page.hud.outage(text));
     client.onEvent('EntryRefused', ({ reason }) => page.hud.line('', `You cannot enter: ${reason}.`));
     client.onEvent('MatchChanged', ({ state }) => {
+      this.#matchEvents++;
       this.#isQueued = state === 'Queued';
       this.#showButtons();
-      page.hud.line('', MATCH_NEWS[state]);
+      page.hud.news(MATCH_NEWS[state]);
     });
     this.#showButtons();
   }
@@ -60,7 +62,7 @@ export class Instances {
     try {
       await this.#call(name);
     } catch (error) {
-      if (error instanceof RefusedError) this.#page.notice(sentence(error.message));
+      this.#page.notice(explain(error));
     }
   }
 
@@ -106,6 +108,16 @@ export class Instances {
     } catch (error) {
       if (error instanceof RefusedError && error.code === Code.UnknownAction) this.#isAvailable = false;
     }
+    this.#showButtons();
+  }
+
+  /** A ticket outlasts a reload of the page. */
+  async #findTicket() {
+    const events = this.#matchEvents;
+    const status = await this.#client.call('match.status').catch(() => undefined);
+    if (!status || events !== this.#matchEvents) return;
+    this.#isQueued = status.queue !== '';
+    if (this.#isQueued) this.#page.hud.news(MATCH_NEWS.Queued, true);
     this.#showButtons();
   }
 

@@ -3,11 +3,10 @@
 
 import { create } from './hud.js';
 import { inWords, inputsFor } from './text.js';
+import { element } from './ui.js';
 
 /** @import { Client, RouteSchema, Schema, Vec2 } from './index.js' */
 /** @import { LayerView } from './layer-view.js' */
-
-const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
 /** @type {(schema: Schema, route: RouteSchema) => string[]|undefined} the paths of its first cell's x and y */
 function cellInputs(schema, { request }) {

@@ -9,15 +9,15 @@ const KEPT_MAX = 3;
 
 export class Levels {
   #own;
-  #url;
+  #options;
   /** @type {import('./level-file.js').Level[]} the most recently used first */
   #kept = [];
 
   /** @param {import('./index.js').ClientOptions} options */
-  constructor({ levels = [], url }) {
-    const files = levels.map((file) => (ArrayBuffer.isView(file) ? file : new Uint8Array(file)));
+  constructor(options) {
+    const files = (options.levels ?? []).map((file) => (ArrayBuffer.isView(file) ? file : new Uint8Array(file)));
     this.#own = new Map(files.map((file) => [levelIdOf(file), file]));
-    this.#url = url;
+    this.#options = options;
   }
 
   /**
@@ -25,7 +25,7 @@ export class Levels {
    * @param {import('./codec.js').client_Walls} walls
    */
   async find({ level_id: id, level: sent }) {
-    const [url, problems] = [this.#url, /** @type {string[]} */ ([])];
+    const [url, problems] = [this.#options.url, /** @type {string[]} */ ([])];
     let level = this.#kept.find((it) => it.id === id);
     for (const source of [() => this.#own.get(id), () => sent.length > 0 && sent, () => url && fetchLevel(url, id)]) {
       try {

@@ -2,8 +2,10 @@
 // The page's screens for signing in with an account and choosing a character.
 
 import { Accounts } from './index.js';
-import { fetchPage, reachable } from './sign-in.js';
+import { reachable } from './sign-in.js';
 import { icon, variantOf } from './sprites.js';
+import { button, confirm, make } from './ui.js';
+import { nameTooLong, sentence } from './words.js';
 
 /** @import { Character } from './index.js' */
 
@@ -16,13 +18,6 @@ const DEMO_LOOKS = 8;
 const element = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (document.getElementById(id));
 const figure = (/** @type {number} */ look) => icon(variantOf('player', look) ?? 'player0', 3);
 
-/** @type {<K extends keyof HTMLElementTagNameMap>(tag: K, ...content: (Node|string)[]) => HTMLElementTagNameMap[K]} */
-function make(tag, ...content) {
-  const made = document.createElement(tag);
-  made.append(...content);
-  return made;
-}
-
 function device() {
   const fresh = [...crypto.getRandomValues(new Uint32Array(8))].map((part) => part.toString(36)).join('');
   localStorage.setItem(DEVICE_KEY, localStorage.getItem(DEVICE_KEY) ?? fresh);
@@ -32,19 +27,24 @@ function device() {
 /** @param {object} data */
 function download(data) {
   const href = URL.createObjectURL(new Blob([JSON.stringify(data, null, 2)], { type: 'application/json' }));
-  Object.assign(make('a'), { href, download: 'account.json' }).click();
+  make('a', { href, download: 'account.json' }).click();
   URL.revokeObjectURL(href);
 }
 
 export class Lobby {
   /** @type {Accounts|undefined} */
   #accounts;
+  #servers;
   #play;
   /** The look of the next new character. Only the demo has looks. */
   #look = /** @type {number|undefined} */ (undefined);
 
-  /** @param {(character: Character, accounts: Accounts) => Promise<void>} play */
-  constructor(play) {
+  /**
+   * @param {import('./servers.js').Servers} servers
+   * @param {(character: Character, accounts: Accounts) => Promise<void>} play
+   */
+  constructor(servers, play) {
+    this.#servers = servers;
     this.#play = play;
     const credentials = () => /** @type {const} */ ([element('username').value, element('password').value]);
     this.#on('use-account', 'click', async () => {});
@@ -53,7 +53,9 @@ export class Lobby {
     this.#on('guest', 'click', (accounts) => accounts.guest(device()));
     this.#on('sign-out', 'click', (accounts) => accounts.signOut());
     this.#on('characters', 'submit', async (accounts) => {
-      await accounts.createCharacter(element('new-name').value.trim(), { look: this.#look });
+      const name = element('new-name').value.trim();
+      if (nameTooLong(name)) throw new Error(nameTooLong(name));
+      await accounts.createCharacter(name, { look: this.#look });
       element('new-name').value = '';
     });
     this.#on('export-account', 'click', async (accounts) => download(await accounts.exportAccount()));
@@ -87,8 +89,8 @@ export class Lobby {
   }
 
   async #connect() {
-    const { edges } = await fetchPage(location.href, 'regions.json');
-    if (!(await fetchPage(location.href, 'game.json'))) this.#showLook(0);
+    const { edges } = await this.#servers.fetchPage('regions.json');
+    if (!(await this.#servers.fetchPage('game.json'))) this.#showLook(0);
     return new Accounts({
       edges: edges.map((/** @type {string} */ edge) => reachable(edge, location.href)),
       label: 'a browser',
@@ -110,16 +112,18 @@ export class Lobby {
     const ban = accounts?.isSignedIn ? await this.#list(accounts).catch(note) : undefined;
     element('welcome').inert = false;
     this.#show(accounts?.isSignedIn ? 'characters' : 'account');
-    const text = problem || (ban ?? '');
-    for (const id of ['account-error', 'characters-error']) {
-      element(id).textContent = text.charAt(0).toUpperCase() + text.slice(1);
-    }
+    for (const id of ['account-error', 'characters-error']) element(id).textContent = sentence(problem || (ban ?? ''));
   }
 
   /** @param {string} screen */
   #show(screen) {
     for (const id of SCREENS) element(id).hidden = id !== screen;
-    if (screen === 'characters') element('password').value = '';
+    // The next player at this computer must find nothing of the last one.
+    if (screen !== 'account') element('username').value = element('password').value = '';
+    if (!this.#accounts?.isSignedIn) {
+      element('new-name').value = '';
+      for (const id of ['characters-about', 'character-rows']) element(id).replaceChildren();
+    }
     element('deletion-password').value = '';
     element(screen).querySelector('input')?.focus();
   }
@@ -153,17 +157,18 @@ export class Lobby {
   /** @type {(character: Character, accounts: Accounts) => HTMLElement} */
   #row(character, accounts) {
     const { id, name, summary, options, erase_at_ms: eraseAt } = character;
-    /** @type {(text: string, action: () => unknown) => HTMLElement} */
-    const button = (text, action) =>
-      Object.assign(make('button', text), { type: 'button', ariaLabel: `${text} ${name}`, onclick: action });
+    /** @type {(text: string, press: () => unknown) => HTMLElement} */
+    const action = (text, press) =>
+      Object.assign(button(text, press, id), { type: 'button', ariaLabel: `${text} ${name}` });
     const { look = options.look ?? id, ...facts } = summary ?? {};
     const described = Object.entries(facts).map(([key, value]) => `${key}: ${JSON.stringify(value).replace(/"/g, '')}`);
     const about = eraseAt ? `Deleted, kept until ${new Date(eraseAt).toLocaleDateString()}` : described.join(' · ');
-    const buttons = eraseAt ? [button('Undelete', () => this.#run(() => accounts.undeleteCharacter(id)))] : [
-      button('Play', () => this.#play(character, accounts)),
-      button('Delete', () => this.#run(() => accounts.deleteCharacter(id))),
+    const buttons = eraseAt ? [action('Undelete', () => this.#run(() => accounts.undeleteCharacter(id)))] : [
+      action('Play', () => this.#play(character, accounts)),
+      action('Delete', async () => (await confirm(`Delete ${name}? You can undo this for some days.`, 'Delete'))
+        && this.#run(() => accounts.deleteCharacter(id))),
     ];
-    const text = make('span', make('b', name), make('small', about || 'New'));
-    return make('li', figure(Number.isInteger(look) ? Math.abs(look) : id), text, ...buttons);
+    const text = make('span', {}, make('b', {}, name), make('small', {}, about || 'New'));
+    return make('li', {}, figure(Number.isInteger(look) ? Math.abs(look) : id), text, ...buttons);
   }
 }

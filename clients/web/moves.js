@@ -2,6 +2,8 @@
 // The demo's sprint, dash and door. The client predicts their effects by itself.
 
 import { Code, RefusedError } from './index.js';
+import { element } from './ui.js';
+import { explain } from './words.js';
 
 /** @import { GameTypes } from './demo-types.js' */
 
@@ -18,11 +20,12 @@ export class Moves {
   constructor(client, page) {
     this.#client = client;
     this.#page = page;
-    const button = /** @type {HTMLElement} */ (document.getElementById('door'));
+    const button = element('door');
     client.on('frame', () => {
       const { x, y } = client.serverPosition;
-      button.hidden = ![...client.entities.values()].some(({ components, serverPosition: door }) =>
+      const isNear = [...client.entities.values()].some(({ components, serverPosition: door }) =>
         components.Wall && Math.hypot(door.x - x, door.y - y) <= DOOR_REACH_M);
+      button.toggleAttribute('hidden', !isNear);
     });
   }
 
@@ -35,7 +38,7 @@ export class Moves {
     } catch (error) {
       // A demo world without movement lacks these routes, and refuses them with another code.
       if (!(error instanceof RefusedError) || error.code !== Code.Refused) return;
-      this.#page.notice(`${error.message.charAt(0).toUpperCase()}${error.message.slice(1)}.`);
+      this.#page.notice(explain(error));
     }
   }
 }

@@ -1,16 +1,14 @@
 // @ts-check
 // The panel with tabs for friends, the party, the guild and the leaderboard. It knows nothing of the game.
 
-import { create } from './hud.js';
+import { button, element, fill, focusOpenTab, hint, make, tabs } from './ui.js';
+import { explain } from './words.js';
 
 /**
- * @typedef {Record<string, (typed: string) => unknown>} Buttons - by their labels
+ * @typedef {Record<string, (typed: string) => unknown>} Buttons - by their labels; false means refused
  * @typedef {{ text: string, note?: string, key?: string, buttons?: Buttons }} Row - `key` tells equal texts apart
  * @typedef {{ rows: Row[], field?: string, buttons?: Buttons }} Sheet - `field` names what the buttons take
  */
-
-/** @param {string} id */
-const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
 export class People {
   #tabs;
@@ -24,9 +22,7 @@ export class People {
   constructor(tabs) {
     this.#tabs = tabs;
     this.#tab = Object.keys(tabs)[0];
-    element('people-toggle').hidden = true;
     element('people-form').onsubmit = (event) => event.preventDefault();
-    this.#setOpen(false);
   }
 
   /** Shows the button that opens the panel. */
@@ -34,53 +30,50 @@ export class People {
     element('people-toggle').hidden = false;
   }
 
-  toggle() {
-    this.#setOpen(Boolean(element('people').hidden));
-    this.refresh();
+  toggle(isOpen = Boolean(element('people').hidden)) {
+    if (isOpen !== element('people').hidden) return;
+    element('people').hidden = !isOpen;
+    element('people-toggle').ariaPressed = String(isOpen);
+    if (!isOpen) return;
+    this.#open(this.#tab);
+    focusOpenTab(element('people-tabs'));
   }
 
   async refresh() {
     if (element('people').hidden) return;
     const load = ++this.#loads;
     /** @type {(error: Error) => Sheet} */
-    const failure = (error) => ({ rows: [{ text: error.message }] });
+    const failure = (error) => ({ rows: [{ text: explain(error) }] });
     const { rows, field, buttons } = await this.#tabs[this.#tab]().catch(failure);
     // Replacing a button while it is pressed would swallow the click, so equal content stays in place.
     const content = JSON.stringify([this.#tab, rows, field, buttons], (_, it) => (it instanceof Function ? '' : it));
     if (load !== this.#loads || content === this.#shown) return;
     this.#shown = content;
-    const tabs = Object.keys(this.#tabs).map((name) => {
-      const [button] = this.#buttons({ [name]: () => (this.#tab = name) });
-      return Object.assign(button, { ariaPressed: String(name === this.#tab) });
-    });
-    element('people-tabs').replaceChildren(...tabs);
-    const items = rows.map(({ text, note = '', buttons }) =>
-      create('li', create('span', text, create('small', note)), ...this.#buttons(buttons)));
-    element('people-rows').replaceChildren(...items);
+    const items = rows.map(({ text, note = '', key = text, buttons }) =>
+      make('li', {}, make('span', {}, text, hint(note)), ...this.#buttons(buttons, `${this.#tab} ${key}`)));
+    fill(element('people-rows'), ...items);
     element('people-form').hidden = field === undefined;
     this.#field.placeholder = this.#field.ariaLabel = field ?? '';
     // The field stays in place, or it would lose the focus while the player types.
     while (this.#field.nextSibling) this.#field.nextSibling.remove();
-    this.#field.after(...this.#buttons(buttons, true));
+    this.#field.after(...this.#buttons(buttons, this.#tab, true));
   }
 
-  /** @param {boolean} isOpen */
-  #setOpen(isOpen) {
-    element('people').hidden = !isOpen;
-    element('people-toggle').ariaPressed = String(isOpen);
+  /** @param {string} tab */
+  #open(tab) {
+    this.#tab = tab;
+    fill(element('people-tabs'), ...tabs(Object.keys(this.#tabs), tab, (name) => this.#open(name)));
+    this.refresh();
   }
 
-  /** @param {Buttons} buttons */
-  #buttons(buttons = {}, takesField = false) {
-    return Object.entries(buttons).map(([label, press]) => {
-      const button = create('button', label);
-      button.addEventListener('click', async () => {
-        const typed = this.#field.value.trim();
-        if (takesField) this.#field.value = '';
-        await press(typed);
-        this.refresh();
-      });
-      return button;
-    });
+  /** @type {(buttons: Buttons|undefined, key: string, takesField?: boolean) => HTMLElement[]} */
+  #buttons(buttons = {}, key, takesField = false) {
+    return Object.entries(buttons).map(([label, press]) => button(label, async () => {
+      const typed = this.#field.value;
+      const isDone = (await press(typed.trim())) !== false;
+      // A refused text stays for correction, and so does one that the player has begun meanwhile.
+      if (takesField && isDone && this.#field.value === typed) this.#field.value = '';
+      await this.refresh();
+    }, key));
   }
 }

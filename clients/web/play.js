@@ -4,6 +4,7 @@
 // `window.marchland` exposes its state to tests.
 
 import { AnyGame } from './any.js';
+import { guardPresses, hold, keepFocus } from './buttons.js';
 import { Controls } from './controls.js';
 import { schema as demoSchema } from './demo-schema.js';
 import { DemoWorld } from './demo.js';
@@ -11,52 +12,26 @@ import { DescribedGame } from './described.js';
 import { Drawing, KIND } from './draw.js';
 import { Economy } from './economy.js';
 import { Hud } from './hud.js';
-import { Client, Code, RefusedError, groundFrom } from './index.js';
+import { Client, Code, groundFrom } from './index.js';
 import { Instances } from './instances.js';
 import { LayerPanel } from './layer-panel.js';
 import { LayerView } from './layer-view.js';
 import { Lobby } from './lobby.js';
 import { Moves } from './moves.js';
 import { Servers } from './servers.js';
-import { fetchPage } from './sign-in.js';
+import { developmentToken } from './sign-in.js';
 import { Social } from './social.js';
 import { interior, village } from './terrain.js';
+import { WORDS, explain, nameTooLong, sentence } from './words.js';
 
 const SAYING_MS = 6000;
 const STILL_MS = 1000; // a shorter stall is not shown
 const SURVEY_MS = 2000;
 const STRIDE_MS = 120; // a figure keeps walking for this long after it last moved
 const NAMES = ['Wren', 'Finch', 'Rowan', 'Hazel', 'Robin', 'Sage', 'Linden', 'Fern'];
-const SAY_MAX_BYTES = 200;
 const BUTTONS = {
   gather: 'gather', 'pick-up': 'pickUp', borders: 'borders', 'people-toggle': 'people', 'economy-toggle': 'economy',
   cave: 'cave', duel: 'duel', house: 'house', strike: 'strike', 'instance-leave': 'leaveInstance', door: 'door',
-};
-
-const WORDS = {
-  [Code.WrongState]: 'The page and the server do not understand each other. Reload the page.',
-  [Code.Malformed]: 'The page and the server do not understand each other. Reload the page.',
-  [Code.TooLarge]: 'The page sent more than the server takes. Reload the page.',
-  [Code.TooMany]: 'Too fast: the server asks for a pause.',
-  [Code.Version]: 'The server speaks another version. Reload the page.',
-  [Code.BadToken]: 'This sign-in is not valid any more. Enter again.',
-  [Code.TokenExpired]: 'Your sign-in has expired. Sign in again.',
-  [Code.TokenNotYetValid]: 'Your sign-in is not valid yet: a clock is wrong somewhere. Try again in a minute.',
-  [Code.TokenAudience]: 'This sign-in is for another game.',
-  [Code.TokenIssuer]: 'This world does not take sign-ins of that site.',
-  [Code.TokenKey]: 'This sign-in is out of date. Sign in again.',
-  [Code.TokenSignature]: 'This sign-in is not valid. Sign in again.',
-  [Code.BadName]: 'This name cannot be used. Choose another.',
-  [Code.NameTaken]: 'Another character has this name. Choose another.',
-  [Code.Superseded]: 'You are playing in another window now.',
-  [Code.Full]: 'The world is full at the moment.',
-  [Code.GoingAway]: 'This server is stopping; another one takes over.',
-  [Code.UnknownAction]: 'The world does not know this action.',
-  [Code.Refused]: 'That is not possible here.',
-  [Code.Internal]: 'Something went wrong in the world; nothing was changed.',
-  [Code.Unavailable]: 'The world does not answer at the moment.',
-  [Code.Goodbye]: 'You left the world.',
-  [Code.TooManyCharacters]: 'You have as many characters as you may have. Enter with one of them.',
 };
 
 const parameters = new URLSearchParams(location.search);
@@ -65,6 +40,7 @@ const hud = new Hud();
 const sheet = document.getElementById('sheet');
 const drawing = new Drawing(canvas, sheet);
 const backdrop = village();
+const servers = new Servers(location.origin);
 const state = {
   client: undefined,
   ground: undefined,
@@ -82,7 +58,6 @@ const state = {
   says: new Map(),
   enteredAt: new WeakMap(),
   moves: new WeakMap(), // where and when each entity last moved
-  servers: undefined,
   characterId: 0n,
   look: undefined, // the demo's option, if the player chose one
   usesAccount: false,
@@ -102,7 +77,7 @@ const controls = new Controls(canvas, {
   click: (position) => state.layerPanel.click(position),
 });
 
-const lobby = new Lobby(({ name, options }, accounts) => enter(name, accounts.credentials, options.look));
+const lobby = new Lobby(servers, ({ name, options }, accounts) => enter(name, accounts.credentials, options.look));
 
 // ---- entering and leaving ----
 
@@ -112,22 +87,41 @@ function showProblem(text) {
   else hud.signInError(text);
 }
 
+function forgetPlayer() {
+  hud.reset();
+  servers.forgetFrames();
+  state.says.clear();
+  Object.assign(state, { showsBorders: false, messageUntil: 0, still: false });
+}
+
+async function signInByName(name) {
+  try {
+    return await developmentToken(await servers.findLive(), name);
+  } catch ({ status, reason }) {
+    if (status === 400) throw new Error(reason);
+    throw new Error(status === 403 || status === 404 ? 'this world needs an account' : 'the world does not answer');
+  }
+}
+
 async function enter(name, credentials, look) {
   if (document.getElementById('enter').disabled) return;
   Object.assign(state, { look, usesAccount: credentials !== undefined });
   hud.busy(true);
   hud.signInError('');
+  // The calls that were open at the end of the last session have reported their failure since.
+  forgetPlayer();
   try {
     state.name = name;
-    const ground = groundFrom(await fetchPage(location.href, 'map.json'));
+    const ground = groundFrom(await servers.fetchPage('map.json'));
     state.ground = ground;
-    state.servers = new Servers(location.origin);
     const token = parameters.get('token');
     const given = token === null ? undefined : async () => ({ token, edges: [parameters.get('ws') ?? '/'] });
     state.client = new Client({
       name,
-      url: location.href,
-      signIn: credentials ?? given,
+      get url() {
+        return servers.live;
+      },
+      signIn: credentials ?? given ?? (() => signInByName(name)),
       ground,
       enterTimeoutMs: Infinity,
       reconnectTimeoutMs: Infinity,
@@ -135,10 +129,11 @@ async function enter(name, credentials, look) {
     });
     state.layers = new LayerView(state.client);
     state.layerPanel = new LayerPanel(state.client, state.layers);
-    describe(await fetchPage(location.href, 'game.json'));
+    describe(await servers.fetchPage('game.json'));
     if (!credentials) localStorage.setItem('marchland-name', name);
   } catch (error) {
-    showProblem(`The world cannot be reached: ${error.message}`);
+    console.warn(error);
+    showProblem('The world cannot be reached. Try again in a moment.');
     return;
   }
   const { client } = state;
@@ -156,7 +151,7 @@ async function enter(name, credentials, look) {
   client.on('own', () => state.game.showOwn?.());
   client.on('event', event);
   client.on('notice', (text) => hud.outage(text));
-  client.on('updateRequired', () => hud.line('', 'The game has been updated. Reload the page.'));
+  client.on('updateRequired', () => hud.line('', WORDS[Code.Outdated]));
   client.on('error', (error) => hud.line('', error.message));
   // `ended` reports a failure.
   client.enter().catch(() => {});
@@ -176,8 +171,8 @@ function describe(description) {
 
 // After `marchland dev` or an upgrade has changed the rules, the game may have new routes and components.
 async function describeAgain() {
-  // The page's own node may be the one that failed. The old description then stays.
-  const description = await fetchPage(location.href, 'game.json').catch(() => undefined);
+  // If no node answers, the old description stays.
+  const description = await servers.fetchPage('game.json').catch(() => undefined);
   if (!description || JSON.stringify(description) === JSON.stringify(state.description)) return;
   describe(description);
   state.game.entered();
@@ -193,9 +188,10 @@ function ended({ code, tokenCode, message }) {
   controls.enabled = false;
   controls.release();
   state.playing = false;
+  forgetPlayer();
   hud.show(false);
   showBackdrop();
-  showProblem(code === Code.Unavailable ? message : (WORDS[tokenCode] ?? WORDS[code] ?? message));
+  showProblem(sentence(code === Code.Unavailable ? message : (WORDS[tokenCode] ?? WORDS[code] ?? message)));
   document.getElementById('name').focus();
 }
 
@@ -211,7 +207,7 @@ function welcome(world, resumed, characterId) {
   controls.enabled = true;
   if (document.activeElement === document.body || !resumed) canvas.focus();
   state.game.entered();
-  state.servers.survey();
+  servers.survey();
   if (!resumed) hud.line('', `Welcome to ${world}, ${state.name}.`);
 }
 
@@ -219,7 +215,7 @@ function welcome(world, resumed, characterId) {
 
 async function frame() {
   if (state.client.isInLevel !== state.showsLevel) showMap();
-  const note = await state.servers.frame({ ...state.client.statistics, at: performance.now(), signIns: state.signIns });
+  const note = await servers.frame({ ...state.client.statistics, at: performance.now(), signIns: state.signIns });
   if (note) hud.outage(note);
 }
 
@@ -233,8 +229,8 @@ function showMap() {
 
 /** @param {import('./ground.js').TileGround} walls - the main map's, after an upgrade */
 async function reloadMap(walls) {
-  const ground = await fetchPage(location.href, 'map.json').then(groundFrom).catch(() => undefined);
-  // The page's own node may be down or still have the old map. The walls are then drawn without their classes.
+  const ground = await servers.fetchPage('map.json').then(groundFrom).catch(() => undefined);
+  // The node may still have the old map, or none may answer. The walls are then drawn without their classes.
   const isCurrent = ground?.open
     || ['firstColumn', 'firstRow', 'wide', 'deep'].every((it) => ground?.[it] === walls[it]);
   state.ground = isCurrent ? ground : walls;
@@ -259,12 +255,6 @@ function event(told) {
   else state.game.reply(undefined, { code: told.code, command_seq: 0, body: told.body });
 }
 
-// The answer to an action that was sent by its code.
-function reply(action, code, body) {
-  const reason = state.game.reply(action, { code, command_seq: 1, body });
-  if (code !== Code.Ok) notice(reason || WORDS[code] || `Refused (${code}).`);
-}
-
 function notice(text) {
   state.message = text;
   state.messageUntil = performance.now() + 2500;
@@ -277,18 +267,22 @@ const gamePage = {
   hud,
   notice,
   said(name, text) {
-    if (name) state.says.set(name, { text, until: performance.now() + SAYING_MS });
+    if (name) gamePage.bubble(name, text);
     return hud.line(name, text);
   },
+  bubble: (name, text) => state.says.set(name, { text, until: performance.now() + SAYING_MS }),
+  inView: () => inView(),
+  openBag: () => state.economy?.openBag() ?? false,
   name: () => state.name,
   refresh: () => state.game.entered(),
   characterId: () => state.characterId,
-  send(action, body) {
-    state.client.act(action, body).then(
-      (answer) => reply(action, Code.Ok, answer),
-      (error) => error instanceof RefusedError && reply(action, error.code, new TextEncoder().encode(error.reason)),
-    );
-  },
+  send: (action, body) => state.client.act(action, body).then((answer) => {
+    state.game.reply(action, { code: Code.Ok, command_seq: 1, body: answer });
+    return true;
+  }, (error) => {
+    notice(explain(error));
+    return false;
+  }),
 };
 
 function act(name) {
@@ -302,8 +296,7 @@ function act(name) {
     case 'house':
     case 'strike':
     case 'leaveInstance':
-      state.instances?.act(name);
-      break;
+      return state.instances?.act(name);
     case 'sprint':
     case 'walk':
     case 'dash':
@@ -325,7 +318,13 @@ function act(name) {
       state.social?.toggle();
       break;
     case 'economy':
+      state.social?.toggle(false);
       state.economy?.toggle();
+      break;
+    case 'close':
+      state.economy?.toggle(false);
+      state.social?.toggle(false);
+      canvas.focus();
       break;
     case 'talk':
       document.getElementById('say-text').focus();
@@ -381,7 +380,7 @@ function scene(now, entities) {
   const sprite = game.ownSprite({ id: client.id, characterId: state.characterId, look: state.look });
   const self = { ...figure(client, now), name: state.name, own: true, sprite, ...state.instances?.look(client) };
   const target = client.destination && [client.destination.x, client.destination.y];
-  const regions = state.showsBorders ? state.servers.latest.regions : undefined;
+  const regions = state.showsBorders ? servers.latest.regions : undefined;
   const obstacles = client.nearbyObstacles;
   const { layers, says } = state;
   return { centre: [self.x, self.z], entities: [...others, self], layers, target, obstacles, regions, says, now };
@@ -436,31 +435,35 @@ function figures() {
 
 // ---- wiring ----
 
-function say(text) {
-  let short = text.trim();
-  while (new TextEncoder().encode(short).length > SAY_MAX_BYTES) short = short.slice(0, -1);
-  if (short !== '') (state.social?.isAvailable ? state.social : state.game).say(short);
-}
-
-const on = (id, event, run) => document.getElementById(id).addEventListener(event, run);
+// Listens on the document, because `hud.reset` replaces the elements.
+const on = (id, type, run) => document.addEventListener(type, (event) => event.target.closest(`#${id}`) && run(event));
+guardPresses();
+keepFocus(canvas);
 on('sign-in', 'submit', (event) => {
   event.preventDefault();
-  const name = document.getElementById('name').value.trim();
-  if (name !== '') enter(name);
+  const name = document.getElementById('name').value.trim().normalize();
+  const problem = name === '' ? 'Enter a name.' : nameTooLong(name);
+  if (problem) hud.signInError(problem);
+  else enter(name);
 });
-on('say', 'submit', (event) => {
+on('say', 'submit', async (event) => {
   event.preventDefault();
   const field = document.getElementById('say-text');
-  say(field.value);
+  const text = field.value.trim();
   field.value = '';
   canvas.focus();
+  const speaker = state.social?.isAvailable ? state.social.chat : state.game;
+  // A refused line comes back for correction.
+  if (text !== '' && !(await speaker.say(text))) field.value ||= text;
 });
-on('say-text', 'keydown', (event) => {
-  if (event.key === 'Escape') canvas.focus();
+document.addEventListener('keydown', ({ key, target }) => {
+  if (key !== 'Escape' || !state.playing) return;
+  if (target.id === 'say-text') canvas.focus();
+  else act('close');
 });
 for (const [id, action] of Object.entries(BUTTONS)) {
   on(id, 'click', (event) => {
-    act(action);
+    hold(document.getElementById(id), act(action));
     // After a click, Space and Enter must not press this button again.
     if (event.detail > 0 && action !== 'economy') canvas.focus();
   });
@@ -478,7 +481,9 @@ const offered = `${NAMES[below(NAMES.length)]}${1000 + below(9000)}`;
 document.getElementById('name').value = parameters.get('name') ?? localStorage.getItem('marchland-name') ?? offered;
 document.getElementById('name').select();
 setInterval(figures, 1000);
-setInterval(() => state.playing && state.servers.survey(), SURVEY_MS);
+// It learns the other nodes now, in case this one dies before the player enters.
+servers.survey();
+setInterval(() => state.playing && servers.survey(), SURVEY_MS);
 window.addEventListener('resize', showBackdrop);
 sheet.decode().then(() => {
   showBackdrop();
@@ -536,7 +541,7 @@ window.marchland = {
   },
   // The nodes that answered the last survey.
   get servers() {
-    return [...(state.servers?.latest.uptimes.keys() ?? [])];
+    return [...servers.latest.uptimes.keys()];
   },
   get inventory() {
     return state.game?.inventory ?? [];

@@ -1,10 +1,10 @@
 // @ts-check
-// Asks every node for `/play/regions.json`, and explains a pause in the stream of frames.
+// Asks every node for `/play/regions.json`, to find one that runs and to explain a pause in the stream of frames.
 //
 // A node has failed if it answered before the pause, and afterwards is silent or has restarted. A handover, a border
 // crossing and a slow browser leave all nodes running. The Godot demo has the same rules in `moment.gd`.
 
-import { reachable } from './sign-in.js';
+import { fetchPage, reachable } from './sign-in.js';
 
 const ANSWER_MS = 2000;
 /** A longer pause is explained at once. A killed owner causes a shorter one, which the next survey explains. */
@@ -81,6 +81,27 @@ export class Servers {
   /** @param {string} origin - of one node */
   constructor(origin) {
     this.#origin = origin;
+    /** The node that `findLive` chose last. */
+    this.live = origin;
+  }
+
+  /** Returns the first node's origin, unless it is silent and another node answers. */
+  async findLive() {
+    const others = [...this.#addresses.values()].filter((address) => address !== this.#origin);
+    const answering = async (/** @type {string} */ address) => ((await ask(address)) ? address : Promise.reject());
+    const isFirst = others.length === 0 || (await ask(this.#origin));
+    this.live = isFirst ? this.#origin : await Promise.any(others.map(answering)).catch(() => this.#origin);
+    return this.live;
+  }
+
+  /** @param {string} page - relative to `/play/` */
+  async fetchPage(page) {
+    return fetchPage(await this.findLive(), page);
+  }
+
+  /** The time between two sessions is no pause to explain. */
+  forgetFrames() {
+    this.#last = this.#longest = undefined;
   }
 
   /** @returns {Promise<Survey>} */

@@ -27,7 +27,8 @@ async function get(url, page, cache, timeoutMs) {
     throw new Error(`cannot reach ${address.origin}: ${whyUnreachable(address.href, error)}`);
   });
   if (answer.ok) return answer;
-  throw new Error(`${address.pathname}: ${(await answer.text()).trim().slice(0, 200) || answer.status}`);
+  const reason = (await answer.text()).trim().slice(0, 200) || String(answer.status);
+  throw Object.assign(new Error(`${address.pathname}: ${reason}`), { status: answer.status, reason });
 }
 
 /**

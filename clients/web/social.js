@@ -1,31 +1,29 @@
 // @ts-check
 // The demo's chat, friends, party, guild and leaderboard: an example of a client for the social plugins.
 
+import { Chat, HELP } from './chat.js';
 import { People } from './people.js';
+import { confirm } from './ui.js';
+import { explain } from './words.js';
 
-/** @import { ChatChannel, ChatLine, Contact, GameTypes, GroupInvitation, GroupMember } from './demo-types.js' */
+/** @import { Contact, GameTypes, GroupInvitation, GroupMember, SocialPending } from './demo-types.js' */
 /** @import { Buttons, Row, Sheet } from './people.js' */
 
-const HELP = 'Chat: /world, /party or /guild TEXT · /w NAME TEXT · /join or /leave CHANNEL · /c CHANNEL TEXT'
-  + ' · /report NAME REASON, or click a line';
-/** @type {Map<string, ChatChannel>} */
-const CHANNELS = new Map([
-  ['/world', 'World'], ['/party', 'Party'], ['/guild', 'Guild'], ['/w', 'Whisper'], ['/c', 'Named'],
-]);
 const CHANGES = {
   Joined: 'joined', Left: 'left', Kicked: 'was removed from', Ranked: 'has a new rank in', Motd: 'set the message of',
 };
-const INVITATIONS_MAX = 5;
+
+/** @param {GroupInvitation} invitation */
+const invites = ({ by, kind }) => `${by} invites you to a ${kind.toLowerCase()}. Open People to accept.`;
+const befriends = (/** @type {string} */ name) => `${name} asks to be your friend.`;
+const asksToJoin = (/** @type {string} */ name) => `${name} asks to join the guild.`;
 
 export class Social {
   /** Whether the world has these features. A demo world can have them turned off. */
   isAvailable = false;
+  chat;
   #client;
   #page;
-  /** @type {GroupInvitation[]} */
-  #invitations = [];
-  /** @type {ChatLine|undefined} the line that the player has clicked, for the next report */
-  #picked;
   /** @type {{ text: string, after: string }|undefined} */
   #search;
   #people = new People({
@@ -42,97 +40,63 @@ export class Social {
   constructor(client, page) {
     this.#client = client;
     this.#page = page;
+    this.chat = new Chat(client, page, this.#do);
     client.on('resync', () => {
       this.isAvailable = true;
       this.#people.offer();
       this.#people.refresh();
+      this.#remind();
     });
-    client.onEvent('ChatLine', (line) => this.#heard(line));
-    client.onEvent('SocialLineRemoved', (line) => page.hud.removeLine(keyOf(line)));
-    client.onEvent('SocialGuildRequest', ({ name }) => this.#news(`${name} asks to join the guild.`));
+    client.onEvent('SocialGuildRequest', ({ name }) => this.#news(asksToJoin(name)));
     client.onEvent('SocialGuildRenamed', ({ name }) => this.#news(`Your guild is now called ${name}.`));
-    client.onEvent('Contact', ({ name, relation }) =>
-      this.#news(relation === 'Incoming' ? `${name} asks to be your friend.` : ''));
+    client.onEvent('Contact', ({ name, relation }) => this.#news(relation === 'Incoming' ? befriends(name) : ''));
     client.onEvent('GroupChanged', ({ kind, change, name }) =>
       this.#news(`${name} ${CHANGES[change]} the ${kind.toLowerCase()}.`));
-    client.onEvent('GroupInvitation', (invitation) => {
-      const others = this.#invitations.filter(({ key }) => key !== invitation.key);
-      this.#invitations = [...others, invitation].slice(-INVITATIONS_MAX);
-      this.#news(`${invitation.by} invites you to a ${invitation.kind.toLowerCase()}. Open People to accept.`);
-    });
+    client.onEvent('GroupInvitation', (invitation) => this.#news(invites(invitation)));
   }
 
-  toggle() {
-    if (this.isAvailable) this.#people.toggle();
-  }
-
-  /** @param {string} typed - a line for those nearby, or a command */
-  async say(typed) {
-    const [command, rest] = firstWord(typed);
-    const channel = typed.startsWith('/') ? CHANNELS.get(command) : 'Local';
-    const picked = this.#picked;
-    this.#picked = undefined;
-    if (command === '/report' && rest) {
-      const line = picked && `${rest} `.startsWith(`${picked.name} `) ? picked : undefined;
-      const [name, reason] = line ? [line.name, rest.slice(line.name.length).trim()] : firstWord(rest);
-      if (await this.#do('chat.report', { name, reason, line })) this.#news(`You reported ${name}.`);
-    } else if (command === '/join' || command === '/leave') {
-      const isDone = await this.#do(command === '/join' ? 'chat.join' : 'chat.leave', { name: rest });
-      if (isDone) this.#news(`You ${command === '/join' ? 'joined' : 'left'} #${rest}.`);
-    } else if (channel) {
-      const line = channel === 'Local' ? typed : rest;
-      const [to, text] = channel === 'Whisper' || channel === 'Named' ? firstWord(line) : ['', line];
-      const isSent = await this.#do('chat.say', { channel, to, text });
-      if (isSent && channel === 'Whisper') this.#page.hud.line(`[to ${to}]`, text);
-    } else {
-      this.#news(HELP);
-    }
-  }
-
-  /** @param {ChatLine} line */
-  #heard(line) {
-    const [{ channel, to, from, name, text }, { hud }] = [line, this.#page];
-    const by = `[${channel === 'Named' ? `#${to}` : channel}] ${name}`;
-    const item = channel === 'Local' ? this.#page.said(name, text) : hud.line(by, text);
-    item.dataset.key = keyOf(line);
-    if (from === this.#page.characterId()) return;
-    item.title = 'Report this line';
-    item.onclick = () => {
-      // The player is selecting text to copy it.
-      if (getSelection()?.type === 'Range' && getSelection()?.containsNode(item, true)) return;
-      this.#picked = line;
-      hud.prompt(`/report ${name} `);
-    };
+  /** @param {boolean} [isOpen] */
+  toggle(isOpen) {
+    if (this.isAvailable) this.#people.toggle(isOpen);
   }
 
   /** @param {string} text */
   #news(text) {
-    if (text) this.#page.hud.line('', text);
+    if (text) this.#page.hud.news(text);
     this.#people.refresh();
   }
 
-  /**
-   * Calls a route, and shows a refusal.
-   * @template {keyof GameTypes['routes']} R
-   * @param {R} route
-   * @param {GameTypes['routes'][R]['request']} [request]
-   */
-  async #do(route, request) {
-    try {
-      await this.#client.call(route, request);
-      return true;
-    } catch (error) {
-      const { message } = /** @type {Error} */ (error);
-      this.#page.hud.line('', `${message.charAt(0).toUpperCase()}${message.slice(1)}.`);
-      return false;
-    }
+  /** Announces everything that still waits for the player's answer. */
+  async #remind() {
+    const friends = this.#client.call('friends.list').catch(() => ({ contacts: [] }));
+    const [{ invitations }, { contacts }, requests] = await Promise.all([this.#pending(), friends, this.#requests()]);
+    const reminders = [
+      ...contacts.filter(({ relation }) => relation === 'Incoming').map(({ name }) => befriends(name)),
+      ...requests.map(({ text }) => asksToJoin(text)),
+      ...invitations.map(invites),
+    ];
+    for (const text of reminders) this.#page.hud.news(text, true);
   }
+
+  /** @returns {Promise<SocialPending>} */
+  #pending() {
+    return this.#client.call('groups.pending').catch(() => ({ invitations: [], requests: [] }));
+  }
+
+  /** @type {import('./chat.js').Attempt} */
+  #do = (route, request) => this.#client.call(route, request).then(() => true, (error) => {
+    this.#page.hud.line('', explain(error));
+    return false;
+  });
 
   /** @returns {Promise<Sheet>} */
   async #friends() {
     const { contacts } = await this.#client.call('friends.list');
     /** @type {(name: string) => unknown} */
     const add = (name) => this.#do('friends.add', { name });
+    /** @type {(name: string) => unknown} */
+    const block = async (name) => name
+      && (await confirm(`Block ${name}? That also ends a friendship.`, 'Block')) && this.#do('friends.block', { name });
     /**
      * @param {Contact} contact
      * @returns {Row}
@@ -146,14 +110,16 @@ export class Social {
           return { text: name, note: 'has not answered', buttons: { Cancel: remove } };
         case 'Blocked':
           return { text: name, note: 'blocked', buttons: { Unblock: () => this.#do('friends.unblock', { name }) } };
-        default:
-          return { text: name, note: region ? `online in region ${region}` : 'offline', buttons: { Remove: remove } };
+        default: {
+          const buttons = asking('Remove', `Remove ${name} from your friends?`, remove);
+          return { text: name, note: region ? `online in region ${region}` : 'offline', buttons };
+        }
       }
     };
     return {
       rows: [...contacts.map(row), { text: '', note: HELP }],
       field: 'Name',
-      buttons: { Add: add, Block: (name) => this.#do('friends.block', { name }) },
+      buttons: { Add: add, Block: block },
     };
   }
 
@@ -166,15 +132,7 @@ export class Social {
     /** @type {Buttons} */
     const buttons = { Invite: (name) => this.#do(`${kind}.invite`, { name }) };
     if (members.length === 0) {
-      const invitations = this.#invitations.filter((one) => one.kind.toLowerCase() === kind).map((one) => {
-        const accept = () => {
-          this.#invitations = this.#invitations.filter(({ key }) => key !== one.key);
-          return this.#do(`${kind}.accept`, { key: one.key });
-        };
-        const text = one.name || `${one.by}'s party`;
-        return { text, note: `${one.by} invites you`, key: one.key, buttons: { Accept: accept } };
-      });
-      const rows = [{ text: `You are not in a ${kind}.` }, ...invitations];
+      const rows = [{ text: `You are not in a ${kind}.` }, ...await this.#pendingRows(kind)];
       if (kind === 'party') return { rows, field: 'Name', buttons };
       return {
         rows: [...rows, ...await this.#guildsFound()],
@@ -185,6 +143,7 @@ export class Social {
         },
       };
     }
+    const leaving = `Leave the ${kind}?${members.length === 1 ? ' It ends with its last member.' : ''}`;
     const isLeader = members.some((one) => one.rank === 'Leader' && this.#isSelf(one));
     /**
      * @param {GroupMember} member
@@ -192,15 +151,33 @@ export class Social {
      */
     const actions = (member) => {
       const { name, rank } = member;
-      if (this.#isSelf(member)) return { Leave: () => this.#do(`${kind}.leave`) };
+      if (this.#isSelf(member)) return asking('Leave', leaving, () => this.#do(`${kind}.leave`));
+      if (!isLeader) return {};
       const promote = () => this.#do(`${kind}.promote`, { name, rank: rank === 'Member' ? 'Officer' : 'Leader' });
-      return isLeader ? { Promote: promote, Kick: () => this.#do(`${kind}.kick`, { name }) } : {};
+      const handOver = asking('Make leader', `Make ${name} the leader? You will no longer lead the ${kind}.`, promote);
+      const kick = asking('Kick', `Remove ${name} from the ${kind}?`, () => this.#do(`${kind}.kick`, { name }));
+      return { ...(rank === 'Member' ? { Promote: promote } : handOver), ...kick };
     };
     const rows = members.map((one) => ({ text: one.name, note: one.rank.toLowerCase(), buttons: actions(one) }));
-    if (kind === 'party') return { rows, field: 'Name', buttons };
+    // A party of one is still free to accept another's invitation.
+    const invitations = kind === 'party' && members.length === 1 ? await this.#pendingRows(kind) : [];
+    if (kind === 'party') return { rows: [...rows, ...invitations], field: 'Name', buttons };
     buttons['Set message'] = (text) => this.#do('guild.set_motd', { text });
     const requests = members.some((one) => one.rank !== 'Member' && this.#isSelf(one)) ? await this.#requests() : [];
     return { rows: [{ text: name, note: motd }, ...requests, ...rows], field: 'Name or text', buttons };
+  }
+
+  /** @type {(kind: 'party'|'guild') => Promise<Row[]>} */
+  async #pendingRows(kind) {
+    const { invitations, requests } = await this.#pending();
+    const decline = (/** @type {string} */ key) => () => this.#do('groups.decline', { key });
+    const invited = invitations.filter((one) => one.kind.toLowerCase() === kind).map(({ key, name, by }) => {
+      const buttons = { Accept: () => this.#do(`${kind}.accept`, { key }), Decline: decline(key) };
+      return { text: name || `${by}'s party`, note: `${by} invites you`, key, buttons };
+    });
+    const asked = requests.map(({ key, name }) =>
+      ({ text: name, note: 'has not answered', key, buttons: { Withdraw: decline(key) } }));
+    return kind === 'guild' ? [...invited, ...asked] : invited;
   }
 
   /** @returns {Promise<Row[]>} */
@@ -208,7 +185,7 @@ export class Social {
     const search = this.#search;
     if (!search) return [];
     const found = await this.#client.call('guild.search', search).catch((/** @type {Error} */ error) => error);
-    if (found instanceof Error) return [{ text: found.message }];
+    if (found instanceof Error) return [{ text: explain(found) }];
     /** @type {(name: string) => Promise<unknown>} */
     const ask = async (name) => (await this.#do('guild.request', { name })) && this.#news(`You asked to join ${name}.`);
     /** @type {Row[]} */
@@ -245,11 +222,7 @@ export class Social {
   }
 }
 
-/** @param {Pick<ChatLine, 'channel'|'to'|'number'>} line */
-const keyOf = ({ channel, to, number }) => `${channel} ${number} ${to}`;
-
-/** @param {string} text - a name with spaces is written in double quotes */
-function firstWord(text) {
-  const [word, quoted] = /^"([^"]* [^"]*)"|^[^ ]*/.exec(text) ?? [''];
-  return [quoted ?? word, text.slice(word.length).trim()];
+/** @type {(label: string, question: string, act: () => unknown) => Buttons} a button that asks first */
+function asking(label, question, act) {
+  return { [label]: async () => (await confirm(question, label)) && act() };
 }

@@ -27,6 +27,16 @@ function playwright() {
   return missing('playwright-core is not installed');
 }
 
+/** Presses a button of the question that the page asks. */
+export const answer = (page, label) => page.locator('dialog').getByRole('button', { name: label }).click();
+
+/** Opens the page, which ends any session that it had without a goodbye, and enters the world by name. */
+export async function enter(page, name) {
+  await page.goto(process.env.MARCHLAND_PLAY_URL);
+  await page.fill('#name', name);
+  await page.keyboard.press('Enter');
+}
+
 /** A browser without a window. */
 export function launch() {
   const { chromium } = playwright();

@@ -137,3 +137,11 @@ test('a house has a roof and a door, unless the player is inside', () => {
   assert.deepEqual(drawn([], { on, centre: [5, 5] }), []);
   assert.deepEqual(drawn([], { on: ground(['......', '.####.', '.#__##', '.#_##.', '......']) }), []);
 });
+
+test('a door is drawn over the roof, and under a player who stands at it', () => {
+  const on = ground(['......', '.#_##.', '.#__#.', '.####.', '......']);
+  for (const z of [1.5, 2.4, 4]) {
+    const entities = [{ sprite: 'player0', x: 5, z, own: true }, { sprite: 'door', x: 5, z: 3, isOnTop: true }];
+    assert.deepEqual(drawn(entities, { on, centre: [5, z] }).slice(-2), ['door:0', 'player0:0']);
+  }
+});

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { ItemData } from '../economy-data.js';
-import { launch } from './browser.mjs';
+import { answer, enter, launch } from './browser.mjs';
 
 const MARKUP = 'Fresh <b>bread</b> & <img src=x>';
 const browser = await launch();
@@ -20,9 +20,7 @@ async function player(name, viewport) {
   page.on('pageerror', (error) => problems.push(String(error.stack ?? error)));
   // Without a graphics card, two pages that draw at full rate would starve the cluster.
   await page.addInitScript('window.requestAnimationFrame = (draw) => setTimeout(draw, 1000)');
-  await page.goto(process.env.MARCHLAND_PLAY_URL);
-  await page.fill('#name', name);
-  await page.keyboard.press('Enter');
+  await enter(page, name);
   await page.click('#economy-toggle');
   const root = page.locator('#economy');
   const field = (label) => root.locator(`[aria-label="${label}"]:visible`);
@@ -34,6 +32,11 @@ async function player(name, viewport) {
     choose: (label, option) => field(label).selectOption({ label: option }),
     press: (label, row) => (row ? root.locator('.card', { hasText: row }) : root)
       .getByRole('button', { name: label, exact: true, disabled: false }).first().press('Enter'),
+    async reload() {
+      await enter(page, name);
+      await page.click('#economy-toggle');
+    },
+    reads: (text) => page.locator('#log').getByText(text).waitFor(),
     async picture(file) {
       const folder = process.env.MARCHLAND_PICTURES;
       if (folder) await page.screenshot({ path: `${folder}/web-${file}.png` });
@@ -63,7 +66,9 @@ async function vendorAndBag(ada) {
   await ada.press(/Bread ×5/);
   await ada.picture('bag');
   await ada.type('Count', '1');
-  for (const label of ['Destroy', 'Destroy', 'Pick up']) await ada.press(label);
+  await ada.press('Destroy');
+  await answer(ada.page, 'Destroy');
+  await ada.press('Pick up');
 }
 
 async function trade(ada, bo) {
@@ -72,6 +77,9 @@ async function trade(ada, bo) {
   await ada.press('Ask', bo.name);
   await bo.press('Decline', ada.name);
   await ada.press('Ask', bo.name);
+  await bo.sees('asks to trade');
+  await bo.reload();
+  await bo.press('Trade');
   await bo.press('Accept', ada.name);
   await ada.choose('Goods', 'Straw hat');
   await ada.press('Offer');
@@ -101,8 +109,10 @@ async function mail(ada, bo) {
   await ada.press('Send');
   await bo.sees(MARKUP);
   await bo.picture('mail-phone');
-  await bo.press('Pay and take');
-  await bo.press('Delete');
+  for (const label of ['Pay and take', 'Delete']) {
+    await bo.press(label);
+    await answer(bo.page, label);
+  }
   await Promise.all([ada.sees('Coins ×511'), bo.sees('No letters.')]);
 }
 
@@ -129,6 +139,41 @@ async function market(ada, bo) {
   await Promise.all([ada.picture('market'), bo.picture('market-phone')]);
   await ada.press('Cancel');
   await ada.sees('No listings.');
+}
+
+async function whileSignedOut(ada, bo) {
+  for (const [price, bread] of [['3', 6], ['300', 5]]) {
+    await bo.press('My listings');
+    await bo.choose('Goods', `Bread ×${bread}`);
+    await bo.type('Count', '1');
+    await bo.type('Price each', price);
+    await bo.press('Sell');
+    await bo.sees(`Coins ×${price} each`);
+  }
+  await bo.page.keyboard.press('Escape');
+  await bo.page.click('#leave');
+
+  await ada.press('Market');
+  await ada.press('Browse');
+  await ada.press('Show', 'Bread');
+  const cheap = ada.page.getByRole('button', { name: 'Buy 1 for 3', exact: true });
+  await cheap.click();
+  await cheap.waitFor({ state: 'detached' });
+  await ada.page.mouse.down({ clickCount: 2 });
+  await ada.page.mouse.up({ clickCount: 2 });
+  await ada.press('Mail');
+  await ada.press('Write');
+  await ada.choose('Goods', 'Coins ×547');
+  await ada.press('Send');
+  await ada.sees('Sent to');
+
+  await bo.reload();
+  await Promise.all([bo.reads('You sold Bread ×1'), bo.reads('You have 1 new letter.')]);
+  await bo.press('Market');
+  await bo.press('My listings');
+  await bo.sees('Coins ×300 each');
+  await bo.press('Mail');
+  await bo.press('Take', 'Coins ×1');
 }
 
 async function sellingAnItem(ada) {
@@ -167,7 +212,7 @@ try {
     player(`Ada${process.pid}`, { width: 1280, height: 720 }),
     player(`Bo${process.pid}`, { width: 390, height: 844 }),
   ]);
-  for (const part of [vendorAndBag, trade, mail, market, sellingAnItem]) await part(ada, bo);
+  for (const part of [vendorAndBag, trade, mail, market, sellingAnItem, whileSignedOut]) await part(ada, bo);
   await ada.page.keyboard.press('Escape');
   await ada.page.getByLabel('Pickaxe: 1').waitFor();
   assert.ok(await ada.page.isHidden('#economy'));

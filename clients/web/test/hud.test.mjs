@@ -1,7 +1,7 @@
 // The panels of the page in a real browser (see `browser.mjs`): a full bag on each screen, touch, and region borders.
 
 import assert from 'node:assert/strict';
-import { launch } from './browser.mjs';
+import { answer, launch } from './browser.mjs';
 import { startMock } from './mock.mjs';
 
 const browser = await launch();
@@ -20,6 +20,7 @@ try {
   const outage = await page.getByText('Reconnected after').first().textContent();
   await page.getByLabel('Something else: 112').waitFor();
   await page.getByLabel('Berries: 16').tap();
+  await answer(page, 'Drop');
   await page.getByLabel('Berries: 15').waitFor();
 
   await page.tap('#borders');

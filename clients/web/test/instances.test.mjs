@@ -4,7 +4,7 @@
 // `MARCHLAND_PICTURES` names a folder for screenshots.
 
 import assert from 'node:assert/strict';
-import { launch } from './browser.mjs';
+import { enter, launch } from './browser.mjs';
 
 const STEP_MS = 30_000;
 const [IDA, OLAF] = [`Ida${process.pid}`, `Olaf${process.pid}`];
@@ -39,9 +39,7 @@ try {
     await page.screenshot({ path: `${folder}/${file}.png` });
   };
 
-  await page.goto(process.env.MARCHLAND_PLAY_URL);
-  await page.fill('#name', IDA);
-  await page.keyboard.press('Enter');
+  await enter(page, IDA);
   await until('marchland.frames > 0');
   const { server: door } = await see('self');
   const isAtDoor = async () => {
@@ -92,6 +90,12 @@ try {
   await press('Leave house');
   await isAtDoor();
 
+  await press('Duel');
+  await reads('Waiting for an opponent.');
+  await enter(page, IDA);
+  await press('Cancel duel');
+  await reads('The duel is cancelled.');
+
   // The second player uses the library alone.
   await page.evaluate(async (name) => {
     const [{ Client }, { schema }] = await Promise.all([import('/play/index.js'), import('/play/demo-schema.js')]);
@@ -100,9 +104,6 @@ try {
     other.on('instance', (instance) => visited.push(instance?.template ?? 'world'));
     await other.enter();
   }, OLAF);
-  await press('Duel');
-  await press('Cancel duel');
-  await reads('The duel is cancelled.');
   await press(/^Duel/);
   await page.evaluate("other.call('match.join', { queue: 'duel' })");
   await isIn('arena');

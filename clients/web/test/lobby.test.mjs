@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AccountError, Accounts } from '../index.js';
-import { launch } from './browser.mjs';
+import { answer, launch } from './browser.mjs';
 
 const { MARCHLAND_PLAY_URL: url, READY_FILE: ready, MARCHLAND_BIN: binary, MARCHLAND_PICTURES: pictures } = process.env;
 const user = `Üser${process.pid}@a-school-with-a-rather-long-name.of-the-northern-district.example.org`;
@@ -44,6 +44,7 @@ try {
   await press('Leave');
   await shows('#character-rows small', 'place:');
   await press(`Delete ${second}`);
+  await answer(page, 'Delete');
   await shows('#character-rows small', 'Deleted');
   await picture('characters');
 
@@ -75,6 +76,8 @@ try {
   await page.reload();
   await shows('#characters-error', 'selling gold');
   await press('Sign out');
+  await page.locator('#account').waitFor();
+  assert.doesNotMatch(await page.textContent('body') + await page.inputValue('#username'), new RegExp(process.pid));
   await press('Play as a guest');
   await shows('#characters-about', 'Guest · 0 of 32');
   assert.deepEqual(problems, []);

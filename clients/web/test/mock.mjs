@@ -459,12 +459,16 @@ export class MockWorld {
 }
 
 // Starts the mock; gives its address and a function that stops it.
-export async function startMock({ port = 0, bots, delayMs, world = new MockWorld({ bots, delayMs }) } = {}) {
+// `node` and `members` are for `regions.json`.
+export async function startMock(
+  { port = 0, bots, delayMs, world = new MockWorld({ bots, delayMs }), node = 1, members = [] } = {},
+) {
   const file = (name) => readFileSync(new URL(`../${name}`, import.meta.url));
   const types = { html: 'text/html', js: 'text/javascript', css: 'text/css', png: 'image/png' };
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url, 'http://mock');
     const answer = (type, body) => {
+      response.setHeader('access-control-allow-origin', '*');
       response.writeHead(200, { 'content-type': `${type}; charset=utf-8`, 'cache-control': 'no-store' });
       response.end(body);
     };
@@ -476,7 +480,7 @@ export async function startMock({ port = 0, bots, delayMs, world = new MockWorld
     else if (pathname === '/play/game.json') answer('application/json', JSON.stringify(world.description ?? null));
     else if (pathname === '/play/regions.json') {
       const regions = [{ region: 1, min_x: 0, min_z: 0, max_x: 96, max_z: 96, owner: 1 }];
-      answer('application/json', JSON.stringify({ node: 1, uptime_ms: performance.now(), members: [], regions }));
+      answer('application/json', JSON.stringify({ node, uptime_ms: performance.now(), members, regions }));
     } else if (pathname === '/play/token') {
       answer('application/json', JSON.stringify({ token: 'mock', world: 'mock', ws: `ws://${request.headers.host}/` }));
     } else if (pathname === '/mock/drop' && request.method === 'POST') {

@@ -11,7 +11,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { launch } from './browser.mjs';
+import { answer, launch } from './browser.mjs';
 import { startMock } from './mock.mjs';
 
 const browser = await launch();
@@ -86,7 +86,7 @@ try {
   const after = (await see('self')).server;
   const clicked = Math.hypot(after.x - before.x, after.z - before.z);
 
-  // Go to the nearest ore that can be reached, gather, and find it in the bag; then drop it.
+  // Go to the nearest ore that can be reached, gather, and find it in the bag. Without the economy, drop it.
   let gathered = false;
   for (let attempt = 0; attempt < 24 && !gathered; attempt++) {
     const { x, z } = (await see('self')).server;
@@ -106,9 +106,14 @@ try {
     }
   }
   await page.screenshot({ path: picture });
-  if (gathered) {
+  if (gathered && !mock) {
+    await page.click('#items button');
+    await page.locator('#economy .slots').waitFor();
+    await page.keyboard.press('Escape');
+  } else if (gathered) {
     const items = (await see('inventory')).length;
     await page.click('#items button');
+    await answer(page, 'Drop');
     await until(`window.marchland.inventory.length < ${items}`);
     await page.keyboard.press('e');
     await until(`window.marchland.inventory.length === ${items}`);
@@ -135,7 +140,8 @@ try {
     await until("/server \\d/.test(document.getElementById('region').textContent)");
     const owner = Number((await page.textContent('#region')).at(-1));
     // The node that served the page is also its edge.
-    for (const id of new Set([owner, nodes().find(({ http }) => http === address.origin).id])) {
+    const own = nodes().find(({ http }) => http === address.origin).id;
+    for (const id of new Set([owner, own])) {
       await until(`window.marchland.servers.length === ${nodes().length}`);
       await page.evaluate("document.getElementById('outage').replaceChildren()");
       process.kill(nodes().find((node) => node.id === id).pid, 'SIGKILL');
@@ -143,6 +149,13 @@ try {
       const note = await page.textContent('#outage');
       assert.match(note, new RegExp(`^Server ${id} failed, back after \\d+\\.\\d s, nothing lost$`));
       console.log(note);
+      if (id === own) {
+        // The node restarts within moments, but the page must not depend on that.
+        await page.route(`${address.origin}/**`, (route) => route.abort());
+        await page.click('#leave');
+        await page.click('#enter');
+        await until('window.marchland.connected && window.marchland.frames > 0');
+      }
       const isReady = ({ http }) => fetch(`${http}/readyz`).then(({ ok }) => ok, () => false);
       for (const end = Date.now() + 60_000; (await Promise.all(nodes().map(isReady))).includes(false);) {
         assert.ok(Date.now() < end, `node ${id} did not come back`);

@@ -6,9 +6,10 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { launch } from './browser.mjs';
+import { answer, enter, launch } from './browser.mjs';
 
 const MARKUP = '<img src=x onerror=alert(1)> & <b>deep</b>';
+const CYRILLIC = 'ж'.repeat(200);
 const browser = await launch();
 const problems = [];
 
@@ -23,9 +24,7 @@ async function player(name, viewport) {
   page.on('dialog', () => problems.push('a player has run a script'));
   // Without a graphics card, two pages that draw at full rate would starve the cluster.
   await page.addInitScript('window.requestAnimationFrame = (draw) => setTimeout(draw, 200)');
-  await page.goto(process.env.MARCHLAND_PLAY_URL);
-  await page.fill('#name', name);
-  await page.keyboard.press('Enter');
+  await enter(page, name);
   await page.click('#people-toggle');
   const press = (label) => page.locator('#people').getByRole('button', { name: label, exact: true }).click();
   return {
@@ -37,6 +36,10 @@ async function player(name, viewport) {
       await page.locator('#people-form').getByRole('button', { name: label }).waitFor();
       await page.fill('#people-text', text);
       await press(label);
+    },
+    async reload() {
+      await enter(page, name);
+      await page.click('#people-toggle');
     },
     async say(text) {
       await page.fill('#say-text', text);
@@ -82,6 +85,11 @@ try {
     await ada.sees('#people-rows', `You are not in a ${kind.toLowerCase()}.`);
     if (kind === 'Guild') await ada.submit('Create', `Miners ${process.pid}`);
     await ada.submit('Invite', bo.name);
+    if (kind === 'Guild') {
+      await bo.sees('#people-rows', 'invites you');
+      await bo.reload();
+      await bo.press(kind);
+    }
     await bo.press('Accept');
     await ada.sees('#people-rows', bo.name);
     await bo.say(`/${kind.toLowerCase()} Glad to be here`);
@@ -92,14 +100,16 @@ try {
   await ada.picture('guild');
   await bo.picture('guild-phone');
   await ada.press('Kick');
+  await answer(ada.page, 'Kick');
   await bo.sees('#people-rows', 'You are not in a guild.');
   await bo.submit('Search', `miners ${process.pid}`);
-  for (const answer of ['Decline', 'Admit']) {
+  for (const verdict of ['Decline', 'Admit']) {
     await bo.press('Ask to join');
     await ada.sees('#people-rows', 'asks to join');
     await Promise.all([ada.picture('guild-request'), bo.picture('guild-search')]);
-    await ada.press(answer);
-    if (answer === 'Decline') await ada.page.locator('#people li', { hasText: bo.name }).waitFor({ state: 'detached' });
+    await ada.press(verdict);
+    if (verdict === 'Admit') break;
+    await ada.page.locator('#people li', { hasText: bo.name }).waitFor({ state: 'detached' });
   }
   await bo.press('Accept');
   await bo.sees('#people-rows', MARKUP);
@@ -109,6 +119,10 @@ try {
   await ada.press('Friends');
   await bo.page.click('#leave');
   await ada.sees('#people-rows', 'offline');
+  await ada.say(`/guild ${CYRILLIC}`);
+  await ada.sees('#log', CYRILLIC);
+  await bo.page.click('#enter');
+  await bo.sees('#log', `[Guild] ${ada.name}: ${CYRILLIC}`);
   assert.equal(await ada.page.locator('#hud img, #hud b').count(), 0);
   assert.deepEqual(problems, []);
   console.log('social: ok');
