@@ -22,7 +22,7 @@ use marchland_proto::cluster::{FailedTickRequest, FilePiece, Journal};
 use marchland_proto::codes::Code;
 use marchland_proto::net::certificate_of;
 use marchland_proto::storage::direct_change::What;
-use marchland_proto::storage::{EntrySkipped, OperationOrder, RegionMove};
+use marchland_proto::storage::{EntrySkipped, RegionMove};
 use marchland_types::limits::CLUSTER_MESSAGE_MAX_BYTES;
 use marchland_types::{CutNumber, GroupId, GroupKind, LogIndex, NodeId, ReplicaId};
 use tonic::{Request, Response, Status};
@@ -234,12 +234,7 @@ impl Admin for AdminService {
         let Some(file) = self.backend.failed_tick(id) else {
             return Ok(Response::new(futures::stream::empty().boxed()));
         };
-        let command = format!("replay failure {id}");
-        tracing::warn!(%operator, "audit: {command}");
-        let now_ms = self.backend.status().await.wall_ms;
-        let key = format!("{command} at {now_ms}");
-        let record = OperationOrder { command, ..record_of(What::Call(operator.call_id(&key)), "") };
-        self.audit.record(&self.backend, &operator, now_ms, key, record).await;
+        self.audit.lookup(&self.backend, &operator, &format!("the tick of failure {id}")).await;
         let pieces = file.map_ok(|bytes| FilePiece { bytes, ..FilePiece::default() });
         Ok(Response::new(pieces.map_err(|error| Status::data_loss(error.to_string())).boxed()))
     }

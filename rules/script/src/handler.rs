@@ -145,24 +145,21 @@ impl Handler {
             })
         });
         result.map_err(|stop| {
+            // A hook's own trace is more useful than that of the handler that caused it.
+            let inner = marchland::dynamic::take_details(&stop.error).filter(|_| stop.is_passed_on());
             if is_logged && matches!(stop.error, marchland::Error::Script(_)) && self.failures.add() {
+                let (name, cause) = (self.name, inner.clone().unwrap_or_else(|| stop.to_string()));
                 if is_in_region {
-                    tracing::warn!(name: HANDLER_FAILED, target: "marchland_script", "{} has failed: {stop}", self.name);
+                    tracing::warn!(name: HANDLER_FAILED, target: "marchland_script", "{name} has failed: {cause}");
                 } else {
-                    tracing::warn!(target: "marchland_service", "{} has failed: {stop}", self.name);
+                    tracing::warn!(target: "marchland_service", "{name} has failed: {cause}");
                 }
             }
             if self.is_logged && !is_in_region && matches!(stop.error, marchland::Error::Script(_)) {
                 self.game.output.show_in_test(format!("{} has failed: {stop}", self.name));
             }
-            // A hook's own trace is more useful than that of the handler that caused it.
-            let inner = marchland::dynamic::take_details(&stop.error);
             if !matches!(stop.error, marchland::Error::Refused(_)) {
-                let details = match inner {
-                    Some(inner) if stop.is_passed_on() => inner,
-                    Some(_) | None => stop.details(),
-                };
-                add_details(&stop.error, details);
+                add_details(&stop.error, inner.unwrap_or_else(|| stop.details()));
             }
             stop.error
         })

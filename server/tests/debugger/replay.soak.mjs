@@ -166,13 +166,13 @@ func erode(chunk: MarchlandChunk) -> void: assert(chunk.cells.position != Vector
   const script = /use (.*main\.gd)$/.exec(today.message)?.[1] ?? assert.fail(JSON.stringify(today));
   assert.equal(readFileSync(script, 'utf8'), BROKEN);
   await session.setBreakpoints(script, [lineOf('count'), lineOf('graze')]);
+  // Other handlers fail in the same tick.
+  await session.client.setExceptionBreakpointsRequest({ filters: [] });
   await session.run();
   assert.deepEqual((await session.stopped()).stack, [`count:${lineOf('count')}`]);
   const { reason, stack, frames } = await session.step('continue');
   assert.deepEqual([reason, stack, frames[0].source.path], ['breakpoint', [`graze:${lineOf('graze')}`], script]);
   assert.deepEqual(await session.variables(frames[0].id, ['Locals', 'boar']), { hp: '41', tusks: '0' });
-  assert.match((await session.step('continue')).text, /division by zero/);
-  await session.client.setExceptionBreakpointsRequest({ filters: [] });
   assert.equal(await session.finish(), 0, session.command.printed);
   assert.match(session.output, /Reproduced/);
 });
@@ -188,12 +188,14 @@ test('failures outlast the nodes, and a later one starts from a checkpoint', asy
     await until(/(true)/, async () => `${ready().nodes[at].pid !== pid && !/down|missing/.test(await health())}`);
   }
   await replay(id);
-  await until(/(nest)/, async () => (await run(['admin', ...cluster, 'call', 'ghost']), listed()));
+  const call = async () => (await run(['admin', ...cluster, 'call', 'ghost'])).text;
+  await until(/(the script has an error)/, call);
   await reproduce('no hook');
 });
 
 test('it needs the admin role and is audited, and an unknown failure is explained', async () => {
-  assert.match(await succeed(['admin', ...cluster, 'operation', 'list']), new RegExp(`replay failure ${id}`));
+  const audit = await succeed(['admin', ...cluster, 'operation', 'list', '--lookups']);
+  assert.match(audit, new RegExp(`the tick of failure ${id}`));
   const { authority, admin_token: token, nodes } = ready();
   await succeed(['certs', 'operator', '--name', 'gm', '--role', 'game-master', '--authority', dirname(authority),
     '--out', 'gm']);
