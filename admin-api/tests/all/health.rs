@@ -292,6 +292,10 @@ fn a_node_that_is_away_is_named_and_the_others_are_judged() {
         health.findings[0].cause.contains("10.0.0.1:7101") && health.findings[0].cause.contains("connection refused")
     );
 
+    let corrupt = word(Ok(NodeFacts { rot_found: 1, ..well(1) }), 0);
+    let health = judge_world(&[corrupt, away(), word(Ok(well(3)), 0)]);
+    assert!(health.line.starts_with("at risk: a node is not responding (and 1 more)"), "{}", health.line);
+
     let mut alone = well(3);
     alone.groups.iter_mut().for_each(|group| group.majority = ago(30));
     let health = judge_world(&[away(), away(), word(Ok(alone), 0)]);
