@@ -14,10 +14,8 @@ import {
 /** @import { Live } from './live.js' */
 
 const PAGE = 8;
-/** @type {Record<Backups['backups'][0]['files'], import('./widgets.js').Tone>} */
-const TONES = {
-  intact: 'good', intact_when_written: 'good', not_checked: 'warn', deleted: '', damaged: 'bad', vanished: 'bad',
-};
+/** @type {Record<string, import('./widgets.js').Tone>} */
+const TONES = { intact: 'good', not_checked: 'warn', deleted: '', damaged: 'bad', vanished: 'bad' };
 /** The other fields of a report are faults, and are shown unless they are zero. */
 const COUNTS = ['regions', 'replicas', 'characters', 'items', 'accounts'];
 const DETAILS = ['items_in_flight', 'characters_in_flight', 'other_replicas', 'applied_commands', 'assets'];
@@ -89,7 +87,8 @@ function list(all, query) {
     table(all.slice(from, from + PAGE), {
       'Taken': (it) => time(it.taken_ms),
       'Number': (it) => it.number || undefined,
-      'Files': (it) => badge(words(it.files), TONES[it.files]),
+      'Files': ({ files }) => (files === 'intact_when_written' ? [badge('Intact', 'good'), hint(' when written')]
+        : badge(words(files), TONES[files])),
       'Characters': (it) => (it.number ? number(it.characters) : undefined),
       'Size': (it) => (it.number ? `${bytes(it.bytes)} (${bytes(it.new_bytes)} new)` : undefined),
       'Destination': (it) => (it.number ? code(it.folder) : undefined),

@@ -114,7 +114,7 @@ function draw() {
   const world = operator?.name ? cluster() : undefined;
 
   const content = () => {
-    if (!operator) return session && shown(session, () => '');
+    if (!operator) return session && [session.error && heading('Sign in'), shown(session, () => '')];
     if (isVisitor && page !== 'map') return signIn(query);
     const isMistyped = ['nodes', 'operations', 'reports'].includes(page) && /\D/.test(id ?? '');
     return (!isMistyped && PAGES.get(page)?.({ id, query, operator }))

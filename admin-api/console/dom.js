@@ -12,7 +12,7 @@ const LABELS = ['aria-label', 'title'];
 const INVISIBLE = /[[\p{Cc}\u2028-\u202e\u2066-\u2069]--[\t\n]]/gv;
 
 /** @type {(text: string) => string} */
-export const visible = (text) =>
+const visible = (text) =>
   text.replace(INVISIBLE, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /** @type {(child: Child) => Node[]} */

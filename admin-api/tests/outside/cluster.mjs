@@ -17,7 +17,8 @@ export async function up(options, basePort = 5400, { program = binary, env } = {
   const port = basePort + Number(process.env.MARCHLAND_PORT_OFFSET ?? 0);
   const line = `up --data data --ready-file ready.json --no-restart --base-port ${port} ${options}`;
   const child = spawn(program, line.split(' '), { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
-  const ended = once(child, 'exit').then(() => rmSync(cwd, { recursive: true }));
+  const ended = once(child, 'exit');
+  const remove = () => rmSync(cwd, { recursive: true, force: true });
   process.on('exit', () => child.kill());
   const link = await new Promise((found, failed) => {
     createInterface(child.stdout).on('line', (text) => {
@@ -25,6 +26,10 @@ export async function up(options, basePort = 5400, { program = binary, env } = {
       if (text.startsWith('ready after ')) failed(new Error('`up` has printed no link'));
     });
     ended.then(() => failed(new Error('`up` has exited')));
+  }).catch(async (error) => {
+    child.kill();
+    await ended.finally(remove);
+    throw error;
   });
   const { origin, hash } = new URL(link);
   const ticket = new URLSearchParams(hash.slice(1)).get('ticket');
@@ -54,7 +59,7 @@ export async function up(options, basePort = 5400, { program = binary, env } = {
       started.forEach((it) => it.again.kill('SIGKILL'));
       await Promise.all(started.map((it) => it.exited));
       child.kill();
-      return ended;
+      await ended.finally(remove);
     },
   };
 }

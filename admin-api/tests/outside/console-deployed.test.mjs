@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
 import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -55,7 +55,9 @@ const env = {
 };
 const cluster = await up('--nodes 3', 5450, { env });
 const { nodes } = cluster;
-const admin = (words) => cluster.run(`admin --ready-file ready.json ${words}`, env);
+// `up` exits once its own nodes are gone.
+copyFileSync(join(cluster.cwd, 'ready.json'), join(cluster.cwd, 'nodes.json'));
+const admin = (words) => cluster.run(`admin --ready-file nodes.json ${words}`, env);
 const origins = await Promise.all(nodes.map(proxy));
 const advertised = Object.fromEntries(origins.map((origin, at) => [`MARCHLAND_MEMBERS__${at}__HTTP`, origin]));
 const browser = await launch();

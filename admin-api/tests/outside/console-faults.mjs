@@ -56,7 +56,7 @@ export function mistakes({ page, shows, press, fill, buttons, open, confirm, ins
       await shows('.banner', 'ж'.repeat(128));
       await press('Unban');
       await confirm('Unban', HOSTILE);
-      await shows('.card', /^History.*unban.*gnp\.exe.*ban/);
+      await shows('.card', /^History.*unban Second.* ban Second/);
     },
 
     async 'a reload shows what is pending, and a history is found by any name'() {
