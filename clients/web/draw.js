@@ -370,7 +370,8 @@ export class Drawing {
    */
   #drawNames({ entities, centre }) {
     const distance = (/** @type {Shown} */ { x, z, own }) => (own ? -1 : Math.hypot(x - centre[0], z - centre[1]));
-    const named = entities.filter(({ name }) => name).sort((a, b) => distance(a) - distance(b));
+    const coversPlayer = (/** @type {Shown} */ entity) => entity.isOnTop && distance(entity) <= AT_DOOR_M;
+    const named = entities.filter((it) => it.name && !coversPlayer(it)).sort((a, b) => distance(a) - distance(b));
     this.#drawNamesOf(named.filter((entity) => !isFigure(entity)).slice(0, NAMED_THINGS_MAX));
     this.#drawNamesOf(named.filter(isFigure));
   }

@@ -140,8 +140,9 @@ test('a house has a roof and a door, unless the player is inside', () => {
 
 test('a door is drawn over the roof, and under a player who stands at it', () => {
   const on = ground(['......', '.#_##.', '.#__#.', '.####.', '......']);
+  const door = { sprite: 'door', name: 'Inn', x: 5, z: 3, isOnTop: true };
   for (const z of [1.5, 2.4, 4]) {
-    const entities = [{ sprite: 'player0', x: 5, z, own: true }, { sprite: 'door', x: 5, z: 3, isOnTop: true }];
+    const entities = [{ sprite: 'player0', x: 5, z, own: true }, door];
     assert.deepEqual(drawn(entities, { on, centre: [5, z] }).slice(-2), ['door:0', 'player0:0']);
   }
 });
