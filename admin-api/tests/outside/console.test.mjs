@@ -390,6 +390,7 @@ const steps = {
       '/moderation': { action: 'announce', text: 'hello' },
       '/calls': { command: 'shop.grant' },
       '/game/calls': { name: 'shop.grant', kind: 'character_command', target: NAME, key: 'k' },
+      '/inspect': {},
       '/verify': {},
       '/backups': {},
     };
