@@ -57,7 +57,7 @@ async fn no_restart_brings_back_a_ticket_that_was_replaced_revoked_or_denied() {
     admit(&tickets, FIRST, ada.clone()).await;
     admit(&tickets, SECOND, operator("bo")).await;
     let restarted = start(data.path());
-    restarted.deny(&ada.certificate.serial.to_string().parse().unwrap());
+    restarted.deny(&format!("serial {}", ada.certificate.serial).parse().unwrap());
     restarted.save().await.unwrap();
     assert_eq!(restored(), [false, true]);
 }
