@@ -201,8 +201,8 @@ fn describe(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Applicants { ids }
     Ok(GuildRequests { requests: found.into_iter().filter_map(Result::transpose).collect::<Result<_>>()? })
 }
 
-pub(crate) fn has_request(cx: &ServiceCtx<'_>, id: CharacterId) -> Result<bool> {
-    Ok(cx.row::<Applicants>(())?.is_some_and(|applicants| applicants.ids.contains(&id)))
+pub(crate) fn applicants(cx: &ServiceCtx<'_>) -> Result<Vec<CharacterId>> {
+    Ok(cx.row::<Applicants>(())?.unwrap_or_default().ids)
 }
 
 /// Removes one character's request, or with `None` all of them.

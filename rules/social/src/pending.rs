@@ -9,7 +9,7 @@
 
 use marchland::prelude::*;
 
-use crate::contacts::{Contacts, unless_blocked, unless_congested};
+use crate::contacts::{Contacts, unless_blocked};
 use crate::groups::{GroupInvitation, GroupKind};
 use crate::guild_tools;
 use crate::rosters::Roster;
@@ -80,8 +80,8 @@ struct Answer {
 }
 
 #[derive(Message)]
-#[message(name = "SocialPendingJoined")]
-struct Joined {
+#[message(name = "SocialPendingClear")]
+struct Clear {
     key: String,
 }
 
@@ -129,13 +129,15 @@ fn remember(cx: &mut ServiceCtx<'_>, _: &mut Contacts, entry: Entry) -> Result {
     })
 }
 
-/// Runs in the key of a group that the character has joined. Without it, a client that never lists would keep them all.
-pub(crate) fn joined(cx: &mut ServiceCtx<'_>, id: CharacterId) -> Result {
-    let joined = Joined { key: cx.key().to_owned() };
-    unless_congested(cx.send(To::key(forget, id), joined.or_drop()))
+/// Runs in the key of a group that has ended, or that a character has joined. Without it, a client that never lists
+/// would keep its entries.
+pub(crate) fn clear(cx: &mut ServiceCtx<'_>, characters: &[CharacterId]) {
+    let key = cx.key();
+    // This must not fail the group's handler. An entry that stays is removed by the next survey.
+    _ = characters.iter().try_for_each(|id| cx.send(To::key(forget, *id), Clear { key: key.to_owned() }.or_drop()));
 }
 
-fn forget(cx: &mut ServiceCtx<'_>, _: &mut Contacts, Joined { key }: Joined) -> Result {
+fn forget(cx: &mut ServiceCtx<'_>, _: &mut Contacts, Clear { key }: Clear) -> Result {
     Entries::change(cx, |all| all.retain(|entry| entry.key != key))
 }
 
@@ -156,7 +158,7 @@ fn ask(cx: &mut ServiceCtx<'_>, roster: &mut Roster, mut survey: Survey) -> Resu
     let (id, answer) = (cx.caller()?.id, &mut survey.answers[survey.next as usize]);
     let is_open = match answer.entry.inviter {
         Some(_) => roster.invited.contains(&id),
-        None => guild_tools::has_request(cx, id)?,
+        None => guild_tools::applicants(cx)?.contains(&id),
     };
     answer.name = is_open.then(|| roster.name.clone());
     survey.next += 1;

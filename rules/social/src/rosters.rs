@@ -201,13 +201,17 @@ impl Roster {
             cx.unsubscribe(id)?;
             self.seat(cx, member, false)?;
         }
-        if std::mem::take(self).is_guild {
+        let Self { is_guild, invited: mut waiting, .. } = std::mem::take(self);
+        if is_guild {
+            waiting.extend(guild_tools::applicants(cx)?);
             guild_tools::drop_requests(cx, None)?;
             names::announce(cx, GUILDS, None)?;
             Notes::of(cx)?.motd_by.into_iter().for_each(|author| cx.untrack(author));
             cx.remove_row::<Notes>(())?;
         }
-        history::forget(cx)
+        history::forget(cx)?;
+        pending::clear(cx, &waiting);
+        Ok(())
     }
 }
 
@@ -225,7 +229,7 @@ pub(crate) fn join(cx: &mut ServiceCtx<'_>, roster: &mut Roster, Join { seat, fo
         None => {
             (roster.invited.extract_if(.., |other| *other == id).count() > 0).or_refuse("you are not invited")?;
             roster.check_room()?;
-            pending::joined(cx, id)?;
+            pending::clear(cx, &[id]);
         }
     }
     roster.members.push(member.clone());

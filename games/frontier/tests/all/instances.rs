@@ -88,6 +88,8 @@ fn a_defeated_player_is_told() {
     let ada = world.join("Ada");
     world.act(ada, "cave.enter", CaveEnter { level: 1 }).unwrap();
     world.advance(REST);
+    let serial = world.instance_of(ada).unwrap().serial;
+    world.act(ada, "instance.ready", instances::InstanceReady { serial }).unwrap();
     let boss = fight(&mut world, ada).fighters.into_iter().find(|fighter| fighter.entity != ada).unwrap().entity;
     world.walk_to(ada, world.position(boss) - Vec2::X);
     world.advance(Duration::from_secs(20));
