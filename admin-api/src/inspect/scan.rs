@@ -72,6 +72,14 @@ fn unread(bytes: &[u8]) -> Value {
     json!({ "hex": hex::encode(bytes) })
 }
 
+/// In an `App`, an entity's kind is its first component. A bare game numbers its kinds and its components separately.
+fn kind_name(inspector: &Inspector<'_>, kind: u32) -> String {
+    match inspector.components.get(&kind) {
+        Some(name) if inspector.describe.shape(kind).is_some() => (*name).to_owned(),
+        Some(_) | None => format!("kind {kind}"),
+    }
+}
+
 fn region_of(group: GroupId) -> Option<u32> {
     (group.kind() == Some(GroupKind::Region)).then(|| group.serial())
 }
@@ -301,8 +309,7 @@ impl Scan {
         json!({
             "id": identity.entity.to_string(),
             "name": *identity.name,
-            // In an `App`, an entity's kind is its first component.
-            "kind": inspector.components.get(&identity.kind).filter(|_| identity.character.is_none()),
+            "kind": identity.character.is_none().then(|| kind_name(inspector, identity.kind)),
             "character": identity.character.map(|id| id.to_string()),
             "region": place.region,
             "map": place.map,
