@@ -3,10 +3,10 @@
 
 import { call } from './api.js';
 import { h } from './dom.js';
-import { count, duration, number } from './format.js';
+import { duration, number } from './format.js';
 import { watch } from './live.js';
 import { playerLink } from './players.js';
-import { badge, banner, facts, hint, prose, shown } from './widgets.js';
+import { badge, banner, facts, hint, prose, shown, written } from './widgets.js';
 
 /** @import { Live } from './live.js' */
 
@@ -15,6 +15,8 @@ const UNFOLDED_MAX = 20;
 /** The page is drawn again every few seconds, so it leaves out the rest. */
 const ENTRIES_MAX = 200;
 const SUMMARY_MAX = 120;
+/** A vector stays on one line. */
+const AXES = ['x', 'y', 'z'];
 
 /**
  * Each query is recorded, so none is repeated unless the operator asks.
@@ -33,7 +35,7 @@ export const inspect = (query) => watch(`inspect ${JSON.stringify(query)}`, Infi
  */
 export function inspected(live, draw) {
   const { status = 0, message = '' } = live.error ?? {};
-  if (status >= 400 && status < 500) return banner('warn', prose(visible(message)));
+  if (status >= 400 && status < 500) return banner('warn', prose(message));
   return shown(live, (page) => [
     page.unanswered.length > 0 && banner('bad', h('strong', {}, 'Incomplete. '),
       page.unanswered.map(({ group, reason }) => h('div', {}, prose(`${group} is missing: ${reason}`)))),
@@ -41,12 +43,8 @@ export function inspected(live, draw) {
   ]);
 }
 
-/** @type {(text: string) => string} escapes what would be invisible, or would reverse its surroundings */
-const visible = (text) => text.replace(/[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu,
-  (it) => (it === '\n' ? '\\n' : `\\u${it.charCodeAt(0).toString(16).padStart(4, '0')}`));
-
 /** @type {(value: string) => Child} */
-export const text = (value) => (value === '' ? h('span.hint', {}, '""') : h('bdi.long', {}, visible(value)));
+export const text = (value) => (value === '' ? h('span.hint', {}, '""') : written(value.replaceAll('\n', '\\n')));
 
 /** @type {(value: unknown) => value is object} */
 const hasParts = (value) => typeof value === 'object' && value !== null;
@@ -69,7 +67,8 @@ export function summary(value) {
 export function fields(value) {
   if (!hasParts(value)) return h('span.value', {}, typeof value === 'string' ? text(value) : String(value));
   const entries = Object.entries(value);
-  const isShort = Array.isArray(value) && entries.length <= UNFOLDED_MAX && !value.some(hasParts);
+  const isShort = Array.isArray(value) ? entries.length <= UNFOLDED_MAX && !value.some(hasParts)
+    : entries.every(([name, it]) => AXES.includes(name) && !hasParts(it));
   if (entries.length === 0 || isShort) return h('span.value', {}, text(inline(value)));
   const list = h('dl.tree', {}, entries.slice(0, ENTRIES_MAX).map(([name, it]) =>
     h('div', {}, h('dt', {}, text(name)), h('dd', {}, fields(it)))));
@@ -96,8 +95,8 @@ function timer({ message, fields: value, key, left_ms: leftMs, every_ms: everyMs
 }
 
 /** @type {(it: InspectedLot) => Child} */
-const lot = ({ asset, count: amount, item, data, bound_to: owner, place }) =>
-  block([`${number(BigInt(amount))} `, text(asset)], data,
+const lot = ({ asset, count, item, data, bound_to: owner, place }) =>
+  block([`${number(BigInt(count))} `, text(asset)], data,
     typeof place === 'string' && h('span.badge', {}, text(place)),
     hint([item && `item ${item}`, owner && `bound to ${owner}`].filter(Boolean).join(', ')));
 
@@ -120,14 +119,14 @@ export const entity = (it, operator) => [
     Position: position(it),
   }),
   section('Components', Object.entries(it.components).map(([name, value]) => block(text(name), value))),
-  section(count(it.timers.length, 'timer'), it.timers.map(timer)),
+  section('Timers', it.timers.map(timer)),
   section('Goods', it.goods.map(lot)),
 ];
 
 /** @type {(it: InspectedKey) => Child} */
 export const key = ({ state, timers = [], goods = [], rows = [] }) => [
   section('State', [state === null ? hint('The default') : fields(state)]),
-  section(count(timers.length, 'timer'), timers.map(timer)),
+  section('Timers', timers.map(timer)),
   section('Goods', goods.map(lot)),
   section('Rows', rows.map((it) => block(text(it.type), it.fields))),
 ];

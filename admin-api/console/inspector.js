@@ -14,6 +14,7 @@ import {
 /** @import { Live } from './live.js' */
 
 const SUGGESTIONS_MAX = 500;
+const RECORDS_PER_PAGE = 12;
 const AND = '&&';
 
 /** @type {(shape: unknown, path: string) => string[]} the beginnings of the conditions that a type allows */
@@ -149,10 +150,11 @@ function keys(query, service) {
   ];
   /** @type {(page: InspectionPage<InspectedKey>) => Child} */
   const records = ({ items, next }) => [items.map(key), pager(query, 'rows', marked(next))];
+  const after = unmarked(query, 'rows');
   return h('div.inspector', {},
     card(['Keys of ', text(service)], inspected(inspect({ subject: 'keys', service, ...filters(query) }), list)),
     chosen !== undefined && card(['Key ', text(chosen)],
-      inspected(inspect({ subject: 'keys', service, id: chosen, after: unmarked(query, 'rows') }), records),
+      inspected(inspect({ subject: 'keys', service, id: chosen, after, limit: RECORDS_PER_PAGE }), records),
       link(changed({ key: '', rows: '' }), 'Close')));
 }
 

@@ -11,7 +11,7 @@ import { button, card, hint, link, row } from './widgets.js';
 /** @typedef {{ area: number[], places: number[][], chosen?: number[] }} Found - metres east and south */
 
 /** Half the side of the square that a click searches. */
-const REACH_PX = 36;
+const REACH_PX = 48;
 const FOUND_MAX = 200;
 const LISTED_MAX = 6;
 

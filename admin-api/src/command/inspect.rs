@@ -291,11 +291,12 @@ fn listing(rows: &comfy_table::Table, nothing: &str) -> String {
 
 fn entities(page: &Page, query: &Query) -> String {
     let mut rows = table(&["id", "entity", "place", "position", "components"]);
-    let is_asked =
-        |name: &str| query.with.iter().chain(&query.conditions).any(|filter| filter.split('.').next() == Some(name));
+    // A line has room for only the first components.
+    let filters = Vec::from_iter(query.conditions.iter().chain(&query.with).filter_map(|it| it.split('.').next()));
+    let rank = |name: &str| filters.iter().position(|filter| *filter == name).unwrap_or(filters.len());
     for it in &page.items {
         let mut components = Vec::from_iter(entries(&it["components"]));
-        components.sort_by_key(|(name, _)| !is_asked(name));
+        components.sort_by_key(|(name, _)| rank(name));
         let components = Vec::from_iter(components.iter().map(|(name, it)| format!("{} {}", word(name), inline(it))));
         rows.add_row([label(&it["id"]), title(it), place(it), position(it), shortened(components.join("  "))]);
     }

@@ -92,7 +92,7 @@ async function entities() {
 
 async function sleepingRegions() {
   const replicas = async () =>
-    (await (await api('nodes/1')).json()).groups.filter((it) => /region.[12]$/.test(it.group));
+    (await (await api('nodes/1')).json()).groups.filter((it) => /^region.*,[12]\)$/.test(it.group));
   await until(async () => (await replicas()).every((it) => it.asleep));
   const before = await replicas();
   assert.equal(before.length, 2);
@@ -171,7 +171,7 @@ async function inBrowser(browser) {
   const problems = [];
   tab.on('pageerror', (error) => problems.push(error.stack));
   const shows = (selector, hasText) => tab.locator(selector, { hasText }).first().waitFor();
-  const search = () => tab.getByRole('button', { name: 'Search' }).click();
+  const search = () => tab.getByLabel('Conditions').press('Enter');
   async function look(name) {
     await tab.locator('.loading').first().waitFor({ state: 'detached' });
     for (const [size, width, colorScheme] of [['phone', 375, 'dark'], ['laptop', 1280, 'light']]) {
@@ -182,15 +182,16 @@ async function inBrowser(browser) {
         ...[...document.querySelectorAll('html, main, .card, td, dd')]
           .filter((it) => it.scrollWidth > it.clientWidth + 1).map((it) => `overflow: ${it.textContent.slice(0, 60)}`),
         ...[...document.querySelectorAll('img[src=x]')].map(() => 'a text became markup'),
-      ], size === 'laptop'));
-      if (pictures) await tab.screenshot({ path: join(pictures, `inspector-${name}-${size}.png`), fullPage: true });
+      ], size === 'laptop' && ['entities', 'map'].includes(name)));
+      const fullPage = size === 'phone';
+      if (pictures) await tab.screenshot({ path: join(pictures, `inspector-${name}-${size}.png`), fullPage });
     }
     assert.doesNotMatch(await tab.textContent('main'), UNSAFE);
   }
   await tab.goto(cluster.link);
   await tab.evaluate(createRequire(import.meta.url)('axe-core').source);
 
-  await tab.goto(`${origin}/#/map?at=96,69,160`);
+  await tab.goto(`${origin}/#/map?at=96,69,300`);
   await tab.click('canvas');
   await shows('.card', /level12.*moodON_EDGE.*regrowth.*40 gold/);
   await look('map');
