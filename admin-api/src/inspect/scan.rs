@@ -135,6 +135,20 @@ impl Filter {
         Ok(Self { tags, condition })
     }
 
+    /// A bare game does not declare its fields, so one of its values must show them.
+    fn check_by_example(&self, Survey { world, inspector }: &Survey<'_>) -> Result<(), Failure> {
+        let (Some(condition), &[tag]) = (&self.condition, &self.tags[..]) else { return Ok(()) };
+        if inspector.describe.shape(tag).is_some() {
+            return Ok(());
+        }
+        let Some(bytes) = world.with_tag(tag).first().and_then(|entity| world.encoded(*entity, tag)) else {
+            return Ok(());
+        };
+        let example = parsed(inspector.describe.component(tag, &bytes)).unwrap_or_else(|| json!({}));
+        let fields = example.as_object().map(|it| Map::from_iter(it.keys().map(|name| (name.clone(), Value::Null))));
+        condition.check(&fields.map_or(Value::Null, Value::Object), 1)
+    }
+
     /// `value` is called only if there is a condition.
     fn passes<T>(&self, stored: impl Fn(u32) -> Option<T>, value: impl Fn(u32, T) -> Value) -> bool {
         self.tags.iter().any(|tag| match (stored(*tag), &self.condition) {
@@ -237,6 +251,9 @@ impl Scan {
             } else {
                 filters.push(filter(&condition.path[0], Some(condition.clone()))?);
             }
+        }
+        if let Some(survey) = survey {
+            filters.iter().try_for_each(|filter| filter.check_by_example(survey))?;
         }
         let passes = |it: &&Candidate<'_>| {
             let stored = |tag: u32| match it.loose {

@@ -85,5 +85,8 @@ async fn a_silent_region_is_named_and_a_bare_games_components_are_bytes() {
     country.tick();
     let page = ask([vec![country.region(1).view()], Vec::new()], json!({ "with": ["crop"] })).await;
     assert_eq!(page.items[0]["components"], json!({ "crop": { "hex": "00000000" } }));
+    let request = json!({ "query": { "where": ["crop.age>1"] }, "is_admin": true }).to_string();
+    let refusal = answer(&Readings(Mutex::new([vec![country.region(1).view()], Vec::new()])), &request).await;
+    assert_eq!(refusal.reason, "crop has no field \"age\"; it has none");
     assert_eq!(json!(page.unanswered), json!([{ "group": "region 2", "reason": "its node is down" }]));
 }

@@ -1,10 +1,9 @@
 //! What the selection screen needs: the one option of a new character, and a summary.
 
-use marchland_region_core::{Component, Context, EntityId, Reader, Record};
+use marchland_region_core::{Context, EntityId, Record};
 use prost::Message;
 use serde_json::{Value, json};
 
-use crate::classic::components::Hands;
 use crate::classic::{CHARACTER_LOOKS, Frontier, Look};
 
 /// The look in `{"look": 3}`, or `None` if the player has left the choice to the game.
@@ -30,12 +29,4 @@ pub(crate) fn summary(character: &Record) -> String {
     let [x, _, z] = character.body.position.map(|metres| metres.round() as i32);
     json!({ "look": look, "items": character.inventory.items.len(), "place": format!("{x} east, {z} south") })
         .to_string()
-}
-
-pub(crate) fn component_json(tag: u32, bytes: &[u8]) -> Option<String> {
-    if tag != Hands::TAG {
-        return None;
-    }
-    let Hands { free_at_ms } = Hands::take(&mut Reader::new(bytes)).ok()?;
-    Some(json!({ "free_at_ms": free_at_ms }).to_string())
 }

@@ -1,6 +1,22 @@
 //! What the rules remember about entities. Tags are in checkpoints: they are never reused.
 
 use marchland_region_core::{CodecError, Component, Reader, Writer};
+use serde_json::json;
+
+/// A stored component for game masters.
+pub(crate) fn to_json(tag: u32, bytes: &[u8]) -> Option<String> {
+    let input = &mut Reader::new(bytes);
+    let json = match tag {
+        Vein::TAG => Vein::take(input).map(|it| json!({ "ore": it.ore, "left": it.left, "most": it.most })),
+        Animal::TAG => {
+            Animal::take(input).map(|it| json!({ "home": it.home, "velocity": it.velocity, "until_ms": it.until_ms }))
+        }
+        Herd::TAG => Herd::take(input).map(|it| json!({ "time_ms": it.time_ms, "at_ms": it.at_ms })),
+        Hands::TAG => Hands::take(input).map(|it| json!({ "free_at_ms": it.free_at_ms })),
+        _ => return None,
+    };
+    Some(json.ok()?.to_string())
+}
 
 /// Ore in the ground.
 #[derive(Clone, Debug, PartialEq, Eq)]

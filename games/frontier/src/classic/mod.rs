@@ -217,7 +217,7 @@ impl Game for Frontier {
     }
 
     fn component_json(&self, tag: u32, bytes: &[u8]) -> Option<String> {
-        characters::component_json(tag, bytes)
+        components::to_json(tag, bytes)
     }
 
     fn entered(&self, ctx: &mut Context<'_, Self>, who: EntityId, entrance: Entrance) {
