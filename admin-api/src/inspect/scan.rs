@@ -4,19 +4,23 @@
 //! of the random generator.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use marchland_region_core::{Body, GroupId, Identity, Inspector, Item, Packed, Record, Survey, Timer};
 use marchland_types::GroupKind;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+use tokio::time::Instant;
 
 use super::condition::Condition;
 use super::part::{Part, RECENCY};
 use super::query::{Failure, Query, Subject};
 
-/// A page ends after so many entities were tested, which bounds the time of a scan.
-const TESTED_MAX: usize = 100_000;
+/// A page ends this long after the node was asked, even if it is empty. A slow node must still get through a region.
+const SCAN_FOR: Duration = Duration::from_secs(1);
+/// Entities that are tested between two looks at the clock.
+const TESTED_AT_ONCE: usize = 256;
 /// Of a region's resources as JSON. A reply must fit into one message.
 const RESOURCES_MAX_BYTES: usize = 8 * 1024 * 1024;
 /// In a condition, it stands for the name of an entity.
@@ -86,9 +90,9 @@ fn region_of(group: GroupId) -> Option<u32> {
 
 /// Answers what the node that collects a page has sent to a region's leader. Both are JSON.
 #[must_use]
-pub fn scan_region(survey: &Survey<'_>, request: &str) -> String {
+pub fn scan_region(survey: &Survey<'_>, request: &str, asked: Instant) -> String {
     let scan = serde_json::from_str::<Scan>(request).map_err(|error| Failure::Unavailable(error.to_string()));
-    json!(scan.and_then(|scan| scan.region(survey))).to_string()
+    json!(scan.and_then(|scan| scan.region(survey, asked))).to_string()
 }
 
 /// The components and resources that a filter can name.
@@ -160,7 +164,7 @@ impl Filter {
 }
 
 impl Scan {
-    fn region(&self, survey: &Survey<'_>) -> Result<Part, Failure> {
+    fn region(&self, survey: &Survey<'_>, asked: Instant) -> Result<Part, Failure> {
         let Survey { world, inspector } = survey;
         if self.serial.is_some_and(|serial| world.instance().is_none_or(|hosted| hosted.serial != serial)) {
             return Err(Failure::Unavailable("the instance is opening, closing or moving: try again".into()));
@@ -183,7 +187,7 @@ impl Scan {
                 .filter_map(|it| Some((region_of(GroupId(it.to_group))?, it.acked_seq)))
                 .collect(),
             accepted: survey.taken().filter_map(|(from, seq)| Some((region_of(from)?, seq))).collect(),
-            ..self.entities(inspector, &place, Some(survey), &loose)?
+            ..self.entities(inspector, &place, Some(survey), &loose, asked)?
         })
     }
 
@@ -194,7 +198,7 @@ impl Scan {
             return self.resources(inspector, &place, |tag| stored.get(&tag).cloned());
         }
         let loose = Vec::from_iter(packed.entities.into_iter().map(|record| Loose { record, status: "parked".into() }));
-        self.entities(inspector, &place, None, &loose)
+        self.entities(inspector, &place, None, &loose, Instant::now())
     }
 
     fn conditions(&self) -> Result<Vec<Condition>, Failure> {
@@ -240,6 +244,7 @@ impl Scan {
         place: &Place<'_>,
         survey: Option<&Survey<'_>>,
         loose: &[Loose],
+        asked: Instant,
     ) -> Result<Part, Failure> {
         let known = shown(inspector, &inspector.components);
         let filter = |name: &str, condition| Filter::new(inspector, ("component", &known[..]), name, condition);
@@ -270,10 +275,17 @@ impl Scan {
         };
 
         let candidates = self.candidates(survey, loose)?;
-        let tested = &candidates[..candidates.len().min(TESTED_MAX)];
-        let mut part = Part::fill(tested.iter().filter(passes).filter_map(describe), self.query.limit());
-        if part.through.is_none() && tested.len() < candidates.len() {
-            part.through = tested.last().map(|last| last.identity.entity.to_string());
+        let mut tested = 0;
+        let batches = candidates.chunks(TESTED_AT_ONCE).take_while(|batch| {
+            let has_time = tested == 0 || asked.elapsed() < SCAN_FOR;
+            if has_time {
+                tested += batch.len();
+            }
+            has_time
+        });
+        let mut part = Part::fill(batches.flatten().filter(passes).filter_map(describe), self.query.limit());
+        if part.through.is_none() && tested < candidates.len() {
+            part.through = candidates[..tested].last().map(|last| last.identity.entity.to_string());
         }
         Ok(part)
     }

@@ -1,6 +1,7 @@
 //! The inspector on regions that it reads at different moments. `outside/inspector.test.mjs` has the rest.
 
 use std::sync::Mutex;
+use std::time::Duration;
 
 use marchland_admin::Answer;
 use marchland_admin::inspect::{Page, RegionLeader, Sources, TypesJob, answer, scan_region};
@@ -9,6 +10,7 @@ use marchland_region_core::testing::{Country, Farm};
 use marchland_region_core::{AnyView, RegionView};
 use marchland_types::NodeId;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 /// The views that each of two regions returns, the last one first. A region without any does not answer.
 struct Readings(Mutex<[Vec<RegionView<Farm>>; 2]>);
@@ -25,7 +27,7 @@ impl Sources for Readings {
 
     fn scan(&self, _: NodeId, region: u32, request: String) -> Answer<'_, Result<String, String>> {
         match self.0.lock().unwrap()[region as usize - 1].pop() {
-            Some(view) => Box::pin(std::future::ready(Ok(scan_region(&view.survey(), &request)))),
+            Some(view) => Box::pin(std::future::ready(Ok(scan_region(&view.survey(), &request, Instant::now())))),
             None => Box::pin(std::future::ready(Err("its node is down".into()))),
         }
     }
@@ -89,4 +91,20 @@ async fn a_silent_region_is_named_and_a_bare_games_components_are_bytes() {
     let refusal = answer(&Readings(Mutex::new([vec![country.region(1).view()], Vec::new()])), &request).await;
     assert_eq!(refusal.reason, "crop has no field \"age\"; it has none");
     assert_eq!(json!(page.unanswered), json!([{ "group": "region 2", "reason": "its node is down" }]));
+}
+
+#[test]
+fn a_scan_that_is_out_of_time_still_advances() {
+    let mut country = farm();
+    country.act(1, Farm::PLANT, 600_u32.to_le_bytes().to_vec());
+    country.tick();
+    let (view, long_ago) = (country.region(1).view(), Instant::now() - Duration::from_secs(2));
+    let (mut after, mut sizes) = (Value::Null, Vec::new());
+    while sizes.is_empty() || !after.is_null() {
+        let request = json!({ "query": { "after": after, "limit": 500 }, "now_ms": 0 }).to_string();
+        let reply: Value = serde_json::from_str(&scan_region(&view.survey(), &request, long_ago)).unwrap();
+        sizes.push(reply["Ok"]["items"].as_array().unwrap().len());
+        after = reply["Ok"]["through"].clone();
+    }
+    assert_eq!((sizes[0], sizes.iter().sum::<usize>()), (256, 601));
 }

@@ -16,10 +16,16 @@ const cluster = await up('--nodes 3', 5600, { program: buildHunt() });
 const percentile = (values, share) => values.toSorted((a, b) => a - b)[Math.ceil(share * values.length) - 1];
 const round = (value) => Number(value.toFixed(3));
 
-async function query(body) {
-  const page = await (await cluster.api('inspect', { subject: 'entities', ...body })).json();
-  assert.deepEqual(page.unanswered, [], JSON.stringify(page));
-  return page;
+/** The entities of all pages. */
+async function query(where) {
+  const items = [];
+  for (let after; after !== null;) {
+    const page = await (await cluster.api('inspect', { where: [where], after })).json();
+    assert.deepEqual(page.unanswered, [], JSON.stringify(page));
+    items.push(...page.items);
+    after = page.next;
+  }
+  return items;
 }
 
 let client;
@@ -27,7 +33,7 @@ try {
   for (let first = 0; first < ENTITIES; first += HERD) {
     await command(cluster, 1, 'herd', { first, count: Math.min(HERD, ENTITIES - first), x: 5, z: 5, spacing: 2 });
   }
-  assert.equal((await query({ where: [`Boar.level=${ENTITIES - 1}`] })).items.length, 1);
+  assert.equal((await query(`Boar.level=${ENTITIES - 1}`)).length, 1);
   const { schema } = await (await fetch(`${cluster.origin}/play/game.json`)).json();
   client = new Client({ url: cluster.origin, name: 'Ada', schema });
   await client.enter();
@@ -45,7 +51,7 @@ try {
     window = gaps.querying;
     for (const endMs = performance.now() + 1000 * SECONDS; performance.now() < endMs;) {
       const beganMs = performance.now();
-      assert.deepEqual((await query({ where: ['Boar.threat.Ada<0'] })).items, []);
+      assert.deepEqual(await query('Boar.threat.Ada<0'), []);
       queries.push(performance.now() - beganMs);
     }
   }

@@ -16,7 +16,7 @@ use marchland_region::Executor;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, NodeId};
 use tokio::sync::{Semaphore, oneshot};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::{Operate, Operations, Unanswered};
 use crate::seams::Seams;
@@ -47,7 +47,7 @@ impl<S: Seams> Operations<S> {
     }
 
     pub(super) async fn own_scan(&self, RegionScan { region, query }: RegionScan) -> Result<String, Unanswered> {
-        let id = self.group_id(region);
+        let (id, asked) = (self.group_id(region), Instant::now());
         // A leader that has lost its majority may have an old state.
         let leads = self.raft.group(id).is_some_and(|group| {
             matches!(group.status().role, Role::Leader(_))
@@ -60,7 +60,7 @@ impl<S: Seams> Operations<S> {
         let no_leader =
             || Unanswered::Unavailable(format!("node {} does not lead it: see `health`", self.members.own()));
         let view = view.ok_or_else(no_leader)?;
-        let scan = move || inspect::scan_region(&view.survey(), &query);
+        let scan = move || inspect::scan_region(&view.survey(), &query, asked);
         self.in_background(id, scan).await.map_err(Unanswered::Unavailable)
     }
 
