@@ -113,7 +113,7 @@ async function services() {
   const board = { subject: 'keys', service: 'Board' };
   assert.deepEqual((await allPages({ ...board, limit: 1 })).map((it) => [it.id, it.state?.posted]),
     [['', 2], ['town', 70], ['empty', undefined], [MARKUP, 1]]);
-  assert.deepEqual((await page({ ...board, where: ['posted>2'] })).items.map((it) => it.id), ['town']);
+  assert.deepEqual((await allPages({ ...board, where: ['posted>2'] })).map((it) => it.id), ['town']);
   const town = async () => JSON.parse(await admin('--json service show Board town --all --limit 30')).items[0];
   await until(async () => (await town()).goods.length > 0);
   const { rows, timers, goods } = await town();
