@@ -6,7 +6,7 @@ import { ask } from './dialog.js';
 import { h } from './dom.js';
 import { ago, bytes, duration, number, time, words } from './format.js';
 import { cluster, watch } from './live.js';
-import { actor, isRunning, pendingOperations, progress } from './operation-list.js';
+import { actor, pendingOperations, progress } from './operation-list.js';
 import {
   badge, banner, button, card, code, empty, facts, heading, hint, json, link, pager, prose, row, shown, table,
 } from './widgets.js';
@@ -100,8 +100,11 @@ function list(all, query) {
 }
 
 /** @type {(operation: Operation | undefined) => Child} */
-const unfinished = (it) => it && it.state !== 'done' && banner(isRunning(it) ? 'warn' : 'bad', row(
-  link(`#/operations/${it.id}`, `${words(it.kind)} by ${actor(it)}, ${ago(it.ordered_ms)}`), progress(it)));
+function unfinished(it) {
+  if (it?.state !== 'running' && it?.state !== 'failed') return false;
+  return banner(it.state === 'failed' ? 'bad' : 'warn',
+    row(link(`#/operations/${it.id}`, `${words(it.kind)} by ${actor(it)}, ${ago(it.ordered_ms)}`), progress(it)));
+}
 
 /** @type {(view: View) => Child} */
 export function backups({ query, operator }) {

@@ -12,6 +12,7 @@ use marchland_proto::storage::call_progress::Probe;
 use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::{AdminOrder, CallProgress, CallStage, Operation, OperationOrder};
 use marchland_region_core::service::CANCELLED;
+use marchland_types::Era;
 use serde_json::Value;
 
 use super::subjects::account_hash;
@@ -120,11 +121,17 @@ pub async fn settle(backend: &dyn AdminBackend, operation: &mut Operation) {
         Finding::Nothing => return,
         Finding::Stage(stage, note) => (stage, note),
         Finding::NoTrace(stage, note) => {
-            let silent = Duration::from_millis(backend.status().await.wall_ms.saturating_sub(operation.changed_ms));
-            if silent < LEASE {
+            let status = backend.status().await;
+            let era = Era(status.roster.map_or(0, |roster| roster.era));
+            let is_task = order.progress.as_ref().is_some_and(|progress| progress.probe.is_none());
+            if is_task && Era::default().next(operation.changed_ms) < era {
+                // Every backup contains its own record as running, and has usually succeeded.
+                (CallStage::Unknown, "the world was restored to a time at which it was running".to_owned())
+            } else if Duration::from_millis(status.wall_ms.saturating_sub(operation.changed_ms)) < LEASE {
                 return;
+            } else {
+                (stage, note.to_owned())
             }
-            (stage, note.to_owned())
         }
     };
     if found.0 == stage_of(order) {
@@ -169,7 +176,7 @@ async fn find_out(backend: &dyn AdminBackend, order: &OperationOrder) -> Finding
                 Some(CallState::Ready) | None => Finding::Nothing,
             }
         }
-        _ => Finding::NoTrace(CallStage::Failed, "it was interrupted, or the world was restored"),
+        _ => Finding::NoTrace(CallStage::Failed, "it was interrupted"),
     }
 }
 

@@ -115,7 +115,7 @@ async fn a_call_whose_node_has_died_ends_as_the_services_say() {
         (Queued, key(), Some((Refused, "Ada is full")), soon, State::Failed, "<not checked for names>"),
         (Queued, key(), Some((NotFound, "")), late, State::Unconfirmed, "the services no longer have its result"),
         (Running, None, None, soon, State::Running, ""),
-        (Running, None, None, late, State::Failed, "it was interrupted, or the world was restored"),
+        (Running, None, None, late, State::Failed, "it was interrupted"),
     ];
     for (stage, probe, answer, now_ms, state, note) in cases {
         let world = world();

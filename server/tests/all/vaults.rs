@@ -30,6 +30,10 @@ fn seven_vaults_are_filled_backed_up_and_restored_and_another_number_is_refused(
     succeeds(second.path(), &["restore", "--from", &backups, "--data", "cluster"]);
     let mut cluster = Cluster::start_with(second.path(), &[]);
     succeeds(second.path(), &["verify", "--ready-file", "ready.json"]);
+    let listed = succeeds(second.path(), &["admin", "--ready-file", "ready.json", "--json", "operation", "list"]);
+    let listed: serde_json::Value = serde_json::from_str(&listed).unwrap();
+    let newest = [0, 1].map(|at| ["kind", "state"].map(|field| listed[at][field].as_str().unwrap()));
+    assert_eq!(newest, [["verify", "done"], ["backup", "unconfirmed"]], "a backup cannot contain its own end");
     cluster.stop();
 
     let (is_done, printed) = run(first.path(), &["up", "--data", "cluster", "--vaults", "4"]);
