@@ -83,6 +83,8 @@ pub enum Change {
     PlainRefusals,
     /// In the demo, a reward waits for room, a defeat is announced, and an equipped item cannot be dropped.
     DemoLosses,
+    /// The plugins keep what a client has missed, and have routes that list it.
+    PendingLists,
     /// Commands take the values of scripts as scripts write them, an enum of flags can hold a combination, and a
     /// request cannot repeat a key of a dictionary.
     ScriptValues,

@@ -136,7 +136,7 @@ impl Plugin for Mail {
             .plugin(mailbox::register)
             .event::<MailArrived>()
             .event::<MailReturned>();
-        app.extend(game_mail::register).extend(unseen::register_mail);
+        app.extend(game_mail::register).extend_with(marchland::Change::PendingLists, unseen::register_mail);
         app.route("mail.send", send).plugin(rate_limit("mail.send", 30, Duration::from_secs(60)));
         app.route("mail.terms", move |ctx, who, (): ()| {
             quotes::remember(ctx, who, [postage_quote(currency, postage)])?;

@@ -121,7 +121,7 @@ impl Plugin for Market {
         check_currency(app, currency);
         app.check(move |_| (fee_percent <= 100).or_refuse("`fee_percent` must be at most 100"));
         app.untracked_setting(self).plugin(catalogue::plugin).plugin(book::register);
-        app.extend(browse::register).extend(unseen::register_market);
+        app.extend(browse::register).extend_with(marchland::Change::PendingLists, unseen::register_market);
         let terms = MarketTerms { listing_fee: Lot::new(currency, listing_fee), fee_percent: fee_percent.into() };
         let fees = Quote::new("market fees", &terms.encode());
         app.route("market.terms", move |ctx, who, (): ()| quotes::remember(ctx, who, [fees]).map(|()| terms.clone()));

@@ -119,7 +119,7 @@ impl Plugin for Trade {
         app.track_setting("Trade.reach_m", self.reach_m).track_setting("Trade.timeout", crate::seconds(self.timeout));
         app.untracked_setting(self).plugin(catalogue::plugin).component::<Trading>().serve(take_step);
         app.on_retired(|cx: &mut ServiceCtx<'_>, table: &mut Table, _| table.end(cx, false));
-        app.on_goods_changed(rename_offers).extend(trade_requests::register);
+        app.on_goods_changed(rename_offers).extend_with(marchland::Change::PendingLists, trade_requests::register);
         app.route("trade.open", open).plugin(rate_limit("trade.open", 30, Duration::from_secs(60)));
         app.event::<TradeWithdrawn>().route("trade.decline", |ctx, who, TradeOpen { partner }| {
             step_with(ctx, who, ctx.character_id(partner).or_refuse("that player has gone")?, Step::Decline)

@@ -101,6 +101,10 @@ impl Table {
 
     /// Adds the unanswered request to the list of the asked character, or removes it.
     fn list_request(&self, cx: &mut ServiceCtx<'_>, is_open: bool) -> Result {
+        // Until then, a node of the previous release may lead either key.
+        if !cx.in_force(marchland::Change::PendingLists) {
+            return Ok(());
+        }
         let Some(Request { by, to }) = self.unanswered else { return Ok(()) };
         let Some(id) = self.partner_of(to) else { return Ok(()) };
         cx.send(To::key(trade_requests::update, to), AskerChanged { id, entity: is_open.then_some(by) }.or_drop())

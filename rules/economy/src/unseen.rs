@@ -68,6 +68,10 @@ fn count_unread(cx: &mut ServiceCtx<'_>, mailbox: &mut Mailbox, (): ()) -> Resul
 }
 
 pub(crate) fn note_sale(cx: &mut ServiceCtx<'_>, MarketSold { lot, proceeds }: &MarketSold) -> Result {
+    // A client that cannot fetch its sales announces their events, and would repeat them after the upgrade.
+    if !cx.in_force(marchland::Change::PendingLists) {
+        return Ok(());
+    }
     let MarketSales { mut sales } = cx.row(())?.unwrap_or_default();
     let mut total = MarketSold { lot: Lot::new(&lot.asset, lot.count), proceeds: *proceeds };
     for earlier in sales.extract_if(.., |sale| sale.lot.asset == lot.asset) {

@@ -224,7 +224,9 @@ impl Plugin for Matchmaking {
             })
         });
         app.route("match.cancel", |_, _, (): ()| Ok(forward(cancel, "", Cancel { is_sign_out: false })));
-        app.extend(|app| _ = app.serve(status).route("match.status", |_, _, (): ()| Ok(forward(status, "", ()))));
+        app.extend_with(marchland::Change::PendingLists, |app| {
+            app.serve(status).route("match.status", |_, _, (): ()| Ok(forward(status, "", ())));
+        });
         app.on_left(|ctx, _| ctx.send(To::key(cancel, ""), Cancel { is_sign_out: true }));
     }
 }

@@ -5,23 +5,29 @@
 //! ```
 //!
 //! Only a group knows whether an entry still holds, so the character's key need not hear of every way in which one
-//! ends.
+//! ends. Nothing is recorded before a world has [`Change::PendingLists`], because a node of the previous release may
+//! still lead the character's key.
 
+use std::cmp::Reverse;
+
+use marchland::Change;
 use marchland::prelude::*;
 
-use crate::contacts::{Contacts, unless_blocked};
+use crate::contacts::{Contacts, Relation, unless_blocked};
 use crate::groups::{GroupInvitation, GroupKind};
 use crate::guild_tools;
 use crate::rosters::Roster;
 
-/// The newest invitations and requests that are listed. A call visits the key of each.
+/// The invitations and requests in one reply: those of friends, and then the newest. A call visits the key of each.
 pub const PENDING_MAX: usize = 20;
+/// The invitations and requests that a character's key keeps. Answering a listed one makes room for the next.
+pub const KEPT_MAX: usize = 100;
 
 /// The reply of `groups.pending`.
 #[derive(Message, Debug, Default)]
 #[message(name = "SocialPending")]
 pub struct GroupsPending {
-    /// Oldest first, without those of blocked characters.
+    /// Those of friends first, and otherwise oldest first. Those of blocked characters are left out.
     pub invitations: Vec<GroupInvitation>,
     /// The guilds that the character has asked to join.
     pub requests: Vec<OwnRequest>,
@@ -93,6 +99,18 @@ pub(crate) fn register(app: &mut App) {
     app.serve(remember).serve(forget).serve(list).serve(ask).serve(report).serve(decline);
     app.route("groups.pending", |ctx, who, (): ()| Ok(forward(list, ctx.character(who)?.id, List)));
     app.route("groups.decline", |_, _, request: GroupDecline| Ok(forward(decline, request.key.clone(), request)));
+    app.plugin(rate_limit("groups.pending", 30, Duration::from_secs(10)));
+}
+
+impl Entry {
+    /// Entries with a higher priority are listed and kept first, so strangers cannot crowd out a friend.
+    fn priority(&self, contacts: &Contacts) -> u8 {
+        match self.inviter.map_or(Relation::None, |inviter| contacts.relation(inviter)) {
+            Relation::Blocked => 0,
+            Relation::None | Relation::Incoming => 1,
+            Relation::Friend | Relation::Outgoing => 2,
+        }
+    }
 }
 
 impl Entries {
@@ -110,7 +128,7 @@ pub(crate) fn invited(
     invitation: GroupInvitation,
 ) -> Result<Forward<()>> {
     let inviter = cx.caller()?.id;
-    if !contacts.hides(cx, inviter)? {
+    if cx.in_force(Change::PendingLists) && !contacts.hides(cx, inviter)? {
         remember(cx, contacts, Entry { key: invitation.key.clone(), inviter: Some(inviter), since: cx.now() })?;
     }
     unless_blocked(cx, contacts, invitation)
@@ -118,20 +136,30 @@ pub(crate) fn invited(
 
 /// Ends a request's call, which the guild's key has accepted.
 pub(crate) fn requested(cx: &ServiceCtx<'_>) -> Result<Forward<()>> {
+    if !cx.in_force(Change::PendingLists) {
+        return Ok(Forward::reply(()));
+    }
     Ok(forward(remember, cx.caller()?.id, Entry { key: cx.key().to_owned(), inviter: None, since: cx.now() }))
 }
 
-fn remember(cx: &mut ServiceCtx<'_>, _: &mut Contacts, entry: Entry) -> Result {
+fn remember(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, entry: Entry) -> Result {
     Entries::change(cx, |all| {
         all.retain(|other| other.key != entry.key || other.inviter.is_some() != entry.inviter.is_some());
-        all.drain(..(all.len() + 1).saturating_sub(PENDING_MAX));
         all.push(entry);
+        if all.len() > KEPT_MAX
+            && let Some(least) = (0..all.len()).min_by_key(|at| all[*at].priority(contacts))
+        {
+            all.remove(least);
+        }
     })
 }
 
-/// Runs in the key of a group that has ended, or that a character has joined. Without it, a client that never lists
-/// would keep its entries.
+/// Runs in the key of a group that has ended, or that a character has joined or declined. Without it, a client that
+/// never lists would keep its entries.
 pub(crate) fn clear(cx: &mut ServiceCtx<'_>, characters: &[CharacterId]) {
+    if !cx.in_force(Change::PendingLists) {
+        return;
+    }
     let key = cx.key();
     // This must not fail the group's handler. An entry that stays is removed by the next survey.
     _ = characters.iter().try_for_each(|id| cx.send(To::key(forget, *id), Clear { key: key.to_owned() }.or_drop()));
@@ -141,8 +169,11 @@ fn forget(cx: &mut ServiceCtx<'_>, _: &mut Contacts, Clear { key }: Clear) -> Re
     Entries::change(cx, |all| all.retain(|entry| entry.key != key))
 }
 
-fn list(cx: &mut ServiceCtx<'_>, _: &mut Contacts, _: List) -> Result<Forward<GroupsPending>> {
-    let Some(Entries { all }) = cx.row(())? else { return Ok(Forward::reply(GroupsPending::default())) };
+fn list(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, _: List) -> Result<Forward<GroupsPending>> {
+    let Some(Entries { mut all }) = cx.row(())? else { return Ok(Forward::reply(GroupsPending::default())) };
+    all.sort_by_key(|entry| entry.priority(contacts));
+    all.drain(..all.len().saturating_sub(PENDING_MAX));
+    all.sort_by_key(|entry| Reverse(entry.priority(contacts)));
     pass_on(cx, Survey { answers: all.into_iter().map(|entry| Answer { entry, name: None }).collect(), next: 0 })
 }
 
@@ -192,5 +223,6 @@ fn report(cx: &mut ServiceCtx<'_>, contacts: &mut Contacts, Survey { answers, ..
 fn decline(cx: &mut ServiceCtx<'_>, roster: &mut Roster, _: GroupDecline) -> Result {
     let id = cx.caller()?.id;
     roster.invited.retain(|other| *other != id);
+    clear(cx, &[id]);
     if roster.is_guild { guild_tools::drop_requests(cx, Some(id)) } else { Ok(()) }
 }

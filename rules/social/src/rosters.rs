@@ -97,7 +97,8 @@ struct Founding {
 pub(crate) fn register(app: &mut App) {
     app.serve(join).serve(act).serve(info).serve(pending::invited).on_character_changed(changed);
     app.event::<GroupInvitation>().event::<GroupChanged>().plugin(history::keep).custody::<Roster>();
-    app.extend(|app| _ = app.serve(claim).serve(founded).plugin(roster_notes::register).plugin(pending::register));
+    app.extend(|app| _ = app.serve(claim).serve(founded).plugin(roster_notes::register));
+    app.extend_with(marchland::Change::PendingLists, pending::register);
 }
 
 impl Roster {

@@ -86,6 +86,18 @@ fn letters_to_everyone_can_have_the_largest_text() {
     assert_eq!(letters(&mut world, ada).len(), 5, "as many as fit a page");
 }
 
+/// A replica of 0.2.0 refuses these calls, so one of this release must too.
+#[test]
+fn the_routes_exist_from_the_upgrade_on() {
+    let mut world = TestWorld::with_behaviour(game, 1, 1, 6);
+    let ada = world.join("Ada");
+    let routes = ["trade.requests", "mail.unread", "market.sales"];
+    assert_eq!(routes.map(|route| world.act(ada, route, ()).unwrap_err().0), ["UnknownAction"; 3]);
+    world.upgrade(game).unwrap();
+    assert_eq!(routes.map(|route| world.act(ada, route, ())), [Ok(()), Ok(()), Ok(())]);
+}
+
+/// The engine recognises these refusals by their text, which is all that a service returns.
 #[test]
 fn a_mistyped_amount_is_refused_in_plain_words_from_behaviour_7() {
     let refusals = |behaviour| {
@@ -96,17 +108,17 @@ fn a_mistyped_amount_is_refused_in_plain_words_from_behaviour_7() {
             world.act(ada, "vendor.quote", carve(0)),
             world.act(ada, "vendor.quote", carve(u64::MAX)),
             world.act(ada, "mail.send", letter(wood(0), 0)),
+            world.act(ada, "mail.send", letter(wood(u64::MAX), 0)),
         ]
         .map(|outcome| outcome.unwrap_err().0)
     };
-    assert_eq!(
-        refusals(7),
-        ["the amount must be at least 1", "the amount is too large", "the amount must be at least 1"]
-    );
+    let (zero, excess) = ("the amount must be at least 1", "the amount is too large");
+    assert_eq!(refusals(7), [zero, excess, zero, excess]);
     let released = [
         "`times` must be at least 1",
         "the total must not exceed 9007199254740991",
         "the amount of wood must be between 1 and 9007199254740991, not 0",
+        "the amount of wood must be between 1 and 9007199254740991, not 18446744073709551615",
     ];
     assert_eq!(refusals(6), released);
 }

@@ -106,6 +106,13 @@ fn play(seed: u64) -> u64 {
 }
 
 #[test]
+fn a_later_route_is_unknown() {
+    let mut world = TestWorld::with_behaviour(game, 1, 1, 6);
+    let ada = world.join("Ada");
+    assert_eq!(world.act(ada, "match.status", ()).unwrap_err(), "UnknownAction");
+}
+
+#[test]
 #[ignore = "runs in .ci/run"]
 fn every_tick_has_the_released_hash() {
     assert_eq!([1, 2, 3, 4].map(play), HASHES);

@@ -3,7 +3,7 @@
 use marchland::json;
 use marchland_social::groups::GroupKind::{Guild, Party};
 use marchland_social::guild_tools::GuildRequests;
-use marchland_social::pending::{GroupDecline, GroupsPending, PENDING_MAX};
+use marchland_social::pending::{GroupDecline, GroupsPending, KEPT_MAX, PENDING_MAX};
 
 use crate::*;
 
@@ -76,15 +76,54 @@ fn an_own_request_is_listed_until_it_is_withdrawn_or_answered() {
 }
 
 #[test]
-fn the_newest_invitations_are_listed() {
+fn a_flood_hides_no_friend_and_each_answer_reveals_an_earlier_invitation() {
     let play = &mut Play::new(false);
-    let bo = play.join("Bo");
-    for number in 0..=PENDING_MAX {
+    let [ada, bo] = play.players(["Ada", "Bo"]);
+    play.act(ada, "friends.add", named("Bo")).unwrap();
+    play.act(bo, "friends.add", named("Ada")).unwrap();
+    play.act(ada, "party.invite", named("Bo")).unwrap();
+    for number in 0..KEPT_MAX {
         let host = play.join(&format!("Host{number}"));
         play.act(host, "party.invite", named("Bo")).unwrap();
     }
-    let expected = Vec::from_iter((1..=PENDING_MAX).map(|number| format!(r#"Party "" by Host{number}"#)));
-    assert_eq!(pending(play, bo), expected);
+    let listed = |first: usize| {
+        let hosts = (first..first + PENDING_MAX - 1).map(|number| format!(r#"Party "" by Host{number}"#));
+        Vec::from_iter([r#"Party "" by Ada"#.to_owned()].into_iter().chain(hosts))
+    };
+    let first = KEPT_MAX + 1 - PENDING_MAX;
+    assert_eq!(pending(play, bo), listed(first));
+
+    let key = play.call::<GroupsPending>(bo, "groups.pending", ()).unwrap().invitations.pop().unwrap().key;
+    play.act(bo, "groups.decline", GroupDecline { key }).unwrap();
+    assert_eq!(pending(play, bo), listed(first - 1));
+    play.act(bo, "friends.block", named(&format!("Host{}", KEPT_MAX - 2))).unwrap();
+    assert_eq!(pending(play, bo), listed(first - 2));
+}
+
+#[test]
+fn listing_is_rate_limited() {
+    let play = &mut Play::new(false);
+    let bo = play.join("Bo");
+    let calls = [(); 31].map(|()| play.begin(bo, "groups.pending", ()));
+    let refusals = Vec::from_iter(calls.into_iter().filter_map(|call| play.outcome(call).err()));
+    assert!(matches!(&refusals[..], [only] if only.0.starts_with("wait ")), "{refusals:?}");
+}
+
+/// A replica of 0.2.0 refuses these calls, so one of this release must too.
+#[test]
+fn the_routes_exist_from_the_upgrade_on_and_earlier_invitations_hold() {
+    let play = &mut Play { world: TestWorld::with_behaviour(game, 2, 1, 6) };
+    let [ada, bo] = play.players(["Ada", "Bo"]);
+    play.act(ada, "guild.create", named("Owls")).unwrap();
+    play.act(bo, "guild.request", named("Owls")).unwrap();
+    let party = play.invite(Party, ada, (bo, "Bo"));
+    assert_eq!(play.act(bo, "groups.pending", ()).unwrap_err(), "UnknownAction");
+    assert_eq!(play.act(bo, "groups.decline", GroupDecline { key: party.key.clone() }).unwrap_err(), "UnknownAction");
+
+    play.upgrade(game).unwrap();
+    play.invite(Guild, ada, (bo, "Bo"));
+    assert_eq!(pending(play, bo), [r#"Guild "Owls" by Ada"#]);
+    play.act(bo, "party.accept", party).unwrap();
 }
 
 #[test]
