@@ -29,7 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Path, Query, Request, State};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Version, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, Version, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
@@ -185,10 +185,20 @@ async fn status(State(backend): Backend, headers: HeaderMap) -> Response {
     let members = backend.members();
     let status = backend.status().await;
     let (node, peers) = (NodeView::from(&status), PeerView::all(&status));
-    let origins: Vec<_> = members.iter().map(|member| member.http.clone()).collect();
+    let origins: Vec<_> = members.iter().filter_map(origin_of).collect();
     let short = |finding: &Finding| ShortFinding { level: finding.level(), summary: finding.summary() };
     let findings = backend.findings().iter().map(short).collect();
     readable_for(&origins, &headers, Json(StatusPage { node, findings, members, peers }).into_response())
+}
+
+/// A member's address as browsers write it in `Origin`. With a path, the member shares its origin with other sites.
+fn origin_of(member: &MemberPages) -> Option<String> {
+    let url = member.http.to_ascii_lowercase().parse::<Uri>().ok().filter(|url| url.path() == "/")?;
+    let (scheme, host) = (url.scheme_str()?, url.host()?);
+    Some(match (scheme, url.port_u16()) {
+        (_, None) | ("http", Some(80)) | ("https", Some(443)) => format!("{scheme}://{host}"),
+        (_, Some(port)) => format!("{scheme}://{host}:{port}"),
+    })
 }
 
 /// Lets a page from elsewhere read an answer, if it is one of these.
@@ -206,8 +216,8 @@ fn readable_for(origins: &[String], headers: &HeaderMap, mut response: Response)
 async fn readable_for_games(State(backend): Backend, request: Request, next: Next) -> Response {
     let headers = request.headers().clone();
     let mut origins = backend.origins();
-    for MemberPages { http, .. } in backend.members() {
-        origins.extend([http.replace("//127.0.0.1:", "//localhost:"), http]);
+    for origin in backend.members().iter().filter_map(origin_of) {
+        origins.extend([origin.replace("//127.0.0.1:", "//localhost:"), origin]);
     }
     readable_for(&origins, &headers, next.run(request).await)
 }

@@ -240,6 +240,30 @@ async fn a_games_page_from_elsewhere_reads_what_it_needs_if_the_configuration_na
 }
 
 #[tokio::test]
+async fn behind_a_proxy_only_the_origins_of_members_are_allowed() {
+    let urls = ["https://N1.example:443/", "https://n2.example:8443", "https://shared.example/n3"];
+    let members = Vec::from_iter((1..).zip(urls).map(|(node, url)| MemberPages { node, http: url.into() }));
+    let (address, _stop, _) = start(Node { members, ..Node::new(1, &world()) }).await;
+    for (origin, is_member) in [
+        ("https://n1.example", true),
+        ("https://n2.example:8443", true),
+        ("http://n1.example", false),
+        ("https://n2.example", false),
+        ("https://n1.example.other.example", false),
+        ("https://shared.example", false),
+        ("https://other.example", false),
+        ("null", false),
+    ] {
+        let headers = format!("origin: {origin}\r\nx-forwarded-host: other.example\r\nx-forwarded-proto: https\r\n");
+        for (path, status) in [("/play/map.json", 200), ("/play/game.json", 200), ("/play/token?name=Ada", 403)] {
+            let (found, answer) = ask(&address, "GET", path, &headers).await;
+            assert_eq!((found, answer.contains("access-control-allow-origin")), (status, is_member), "{answer}");
+            assert!(answer.contains("vary: origin\r\n"), "{answer}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn the_play_page_of_another_node_reads_borders_owners_and_what_it_needs_to_enter() {
     let members = vec![MemberPages { node: 2, http: "http://127.0.0.1:7202".into() }];
     let (address, _stop, _) = start(Node { members, ..Node::new(3, &world()) }).await;
