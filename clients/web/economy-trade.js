@@ -4,28 +4,35 @@
 import { brief, iconOf } from './economy-goods.js';
 import { keyOf, picker } from './economy-ui.js';
 import { button, column, fill, heading, hint, line, row } from './ui.js';
+import { Waiting } from './waiting.js';
 
 /** @type {(goods: import('./economy-goods.js').Goods) => import('./economy-ui.js').Panel} */
 export function tradePanel(goods) {
   const [list, buttons, pick] = [column(), line(), picker(goods)];
   const form = line(...pick.fields, pick.button('Offer', (lot) => goods.act('trade.offer', { lots: [lot] })));
-  /** @type {Map<bigint, string>} names by entity */
-  const askers = new Map();
+  /** @type {Waiting<bigint, string>} names by entity */
+  const askers = new Waiting();
   goods.client.onEvent('TradeAsked', ({ partner, name }) => {
-    askers.set(partner, name);
+    askers.add(partner, name);
     goods.news(`${name} asks to trade.`);
   });
-  goods.client.onEvent('TradeWithdrawn', ({ partner }) => askers.delete(partner) && goods.changed());
+  goods.client.onEvent('TradeWithdrawn', ({ partner }) => {
+    askers.delete(partner);
+    goods.changed();
+  });
   goods.client.onEvent('TradeEnded', ({ is_done }) => goods.news(`The trade is ${is_done ? 'done' : 'cancelled'}.`));
 
   async function loadRequests() {
     const pending = await goods.client.call('trade.requests').catch(() => undefined);
-    if (pending) askers.clear();
-    for (const { partner, name } of pending?.requests ?? []) {
-      askers.set(partner, name);
-      goods.news(`${name} asks to trade.`, true);
-    }
+    if (pending) askers.setList(pending.requests.map(({ partner, name }) => [partner, name]));
+    for (const name of askers.all.values()) goods.news(`${name} asks to trade.`, true);
     goods.changed();
+  }
+
+  /** @type {(route: 'trade.open'|'trade.decline', partner: bigint) => Promise<void>} */
+  async function answer(route, partner) {
+    if ((await goods.act(route, { partner })) || route === 'trade.decline') askers.delete(partner);
+    await loadRequests();
   }
 
   function catchUp() {
@@ -37,8 +44,8 @@ export function tradePanel(goods) {
   /** @param {{ id: bigint, name: string }} player */
   function playerRow({ id, name }) {
     /** @type {(label: string, route: 'trade.open'|'trade.decline') => HTMLElement} */
-    const action = (label, route) => button(label, () => goods.act(route, { partner: id }).then(loadRequests), id);
-    if (!askers.has(id)) return row('', name, '', action('Ask', 'trade.open'));
+    const action = (label, route) => button(label, () => answer(route, id), id);
+    if (!askers.all.has(id)) return row('', name, '', action('Ask', 'trade.open'));
     return row('', name, 'asks to trade', action('Accept', 'trade.open'), action('Decline', 'trade.decline'));
   }
 
@@ -55,8 +62,9 @@ export function tradePanel(goods) {
     form.hidden = !trade?.theirs.has_joined;
     buttons.hidden = !trade;
     if (!trade) {
-      const others = goods.players().filter(({ id }) => !askers.has(id));
-      const players = [...Array.from(askers, ([id, name]) => ({ id, name })), ...others];
+      const asking = askers.all;
+      const others = goods.players().filter(({ id }) => !asking.has(id));
+      const players = [...Array.from(asking, ([id, name]) => ({ id, name })), ...others];
       return fill(list, hint(players.length > 0 ? 'Players nearby' : 'Nobody is nearby.'), ...players.map(playerRow));
     }
     const { name, mine, theirs, revision } = trade;

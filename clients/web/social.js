@@ -2,11 +2,13 @@
 // The demo's chat, friends, party, guild and leaderboard: an example of a client for the social plugins.
 
 import { Chat, HELP } from './chat.js';
+import { Code } from './codec.js';
 import { People } from './people.js';
 import { confirm } from './ui.js';
+import { Waiting } from './waiting.js';
 import { explain } from './words.js';
 
-/** @import { Contact, GameTypes, GroupInvitation, GroupMember, SocialPending } from './demo-types.js' */
+/** @import { Contact, GameTypes, GroupInvitation, GroupMember, SocialOwnRequest } from './demo-types.js' */
 /** @import { Buttons, Row, Sheet } from './people.js' */
 
 const CHANGES = {
@@ -26,6 +28,10 @@ export class Social {
   #page;
   /** @type {{ text: string, after: string }|undefined} */
   #search;
+  /** @type {Waiting<string, GroupInvitation>} */
+  #invitations = new Waiting();
+  /** @type {SocialOwnRequest[]} */
+  #ownRequests = [];
   #people = new People({
     Friends: () => this.#friends(),
     Party: () => this.#group('party'),
@@ -52,7 +58,12 @@ export class Social {
     client.onEvent('Contact', ({ name, relation }) => this.#news(relation === 'Incoming' ? befriends(name) : ''));
     client.onEvent('GroupChanged', ({ kind, change, name }) =>
       this.#news(`${name} ${CHANGES[change]} the ${kind.toLowerCase()}.`));
-    client.onEvent('GroupInvitation', (invitation) => this.#news(invites(invitation)));
+    client.onEvent('GroupInvitation', (invitation) => {
+      this.#invitations.add(invitation.key, invitation);
+      // Once it is listed, a later list shows whether it has ended.
+      this.#loadPending();
+      this.#news(invites(invitation));
+    });
   }
 
   /** @param {boolean} [isOpen] */
@@ -69,18 +80,34 @@ export class Social {
   /** Announces everything that still waits for the player's answer. */
   async #remind() {
     const friends = this.#client.call('friends.list').catch(() => ({ contacts: [] }));
-    const [{ invitations }, { contacts }, requests] = await Promise.all([this.#pending(), friends, this.#requests()]);
+    const [{ contacts }, requests] = await Promise.all([friends, this.#requests(), this.#loadPending()]);
     const reminders = [
       ...contacts.filter(({ relation }) => relation === 'Incoming').map(({ name }) => befriends(name)),
       ...requests.map(({ text }) => asksToJoin(text)),
-      ...invitations.map(invites),
+      ...this.#invitations.all.values().map(invites),
     ];
     for (const text of reminders) this.#page.hud.news(text, true);
   }
 
-  /** @returns {Promise<SocialPending>} */
-  #pending() {
-    return this.#client.call('groups.pending').catch(() => ({ invitations: [], requests: [] }));
+  /** What is known stays if the world lacks the route, or its rate limit is reached. */
+  async #loadPending() {
+    const pending = await this.#client.call('groups.pending').catch(() => undefined);
+    if (!pending) return;
+    this.#invitations.setList(pending.invitations.map((one) => [one.key, one]));
+    this.#ownRequests = pending.requests;
+  }
+
+  /** @type {(kind: 'party'|'guild', key: string) => Promise<void>} */
+  async #accept(kind, key) {
+    if (await this.#do(`${kind}.accept`, { key })) this.#invitations.delete(key);
+  }
+
+  /** @param {string} key */
+  async #decline(key) {
+    this.#invitations.delete(key);
+    await this.#client.call('groups.decline', { key }).catch((error) => {
+      if (error.code !== Code.UnknownAction) this.#page.hud.line('', explain(error));
+    });
   }
 
   /** @type {import('./chat.js').Attempt} */
@@ -169,13 +196,14 @@ export class Social {
 
   /** @type {(kind: 'party'|'guild') => Promise<Row[]>} */
   async #pendingRows(kind) {
-    const { invitations, requests } = await this.#pending();
-    const decline = (/** @type {string} */ key) => () => this.#do('groups.decline', { key });
+    await this.#loadPending();
+    const invitations = [...this.#invitations.all.values()];
+    const decline = (/** @type {string} */ key) => () => this.#decline(key);
     const invited = invitations.filter((one) => one.kind.toLowerCase() === kind).map(({ key, name, by }) => {
-      const buttons = { Accept: () => this.#do(`${kind}.accept`, { key }), Decline: decline(key) };
+      const buttons = { Accept: () => this.#accept(kind, key), Decline: decline(key) };
       return { text: name || `${by}'s party`, note: `${by} invites you`, key, buttons };
     });
-    const asked = requests.map(({ key, name }) =>
+    const asked = this.#ownRequests.map(({ key, name }) =>
       ({ text: name, note: 'has not answered', key, buttons: { Withdraw: decline(key) } }));
     return kind === 'guild' ? [...invited, ...asked] : invited;
   }

@@ -13,6 +13,7 @@ const CHANGES: Dictionary[FrontierGame.GroupChange, String] = {
 const FRIEND_NEWS := "%s asks to be your friend."
 const REQUEST_NEWS := "%s asks to join the guild."
 const TOLD_MAX := 200
+const INVITED_MAX := 100
 
 ## Whether the world has these features. A demo world can have them turned off.
 var is_available := false
@@ -28,6 +29,10 @@ var _search := PackedStringArray()
 var _pending: Array[Callable] = []
 # The log's lines about what waits for an answer, so that a resync does not repeat them.
 var _told: Array[String] = []
+# By key, from events and from the server's list. A world has no list before `world upgrade`, and
+# afterwards the list lacks earlier invitations.
+var _invited: Dictionary[String, FrontierGame.GroupInvitation] = {}
+var _listed := FrontierGame.SocialPending.new()
 
 
 func _init(client: MarchlandClient, hud: DemoHud) -> void:
@@ -75,7 +80,8 @@ func _catch_up() -> void:
 	_hud.offer_people()
 	_refresh()
 	var news: Array[String] = []
-	for invitation in (await FrontierGame.groups_pending(_client)).invitations:
+	await _load_invitations()
+	for invitation: FrontierGame.GroupInvitation in _invited.values():
 		news.append(_invitation_news(invitation))
 	for contact in (await FrontierGame.friends_list(_client)).contacts:
 		if contact.relation == FrontierGame.Relation.INCOMING:
@@ -144,25 +150,50 @@ func _block(typed: String) -> bool:
 	return await _act_on_name(typed, FrontierGame.friends_block)
 
 
+# What is known stays if the world lacks the route, or its rate limit is reached.
+func _load_invitations() -> void:
+	var reply := await FrontierGame.groups_pending(_client)
+	if not reply.is_ok():
+		return
+	for one in _listed.invitations:
+		_invited.erase(one.key)
+	_listed = reply.message
+	for one in _listed.invitations:
+		_invited.erase(one.key)
+		_invited[one.key] = one
+
+
+func _accept(route: Callable, key: String) -> void:
+	if await _act(route, [key]):
+		_invited.erase(key)
+		_refresh()
+
+
+func _decline(key: String) -> void:
+	_invited.erase(key)
+	var reply := await FrontierGame.groups_decline(_client, key)
+	if reply.code != MarchlandCode.UNKNOWN_ACTION:
+		_hud.check(reply)
+	_refresh()
+
+
 # Returns rows as the arguments of `DemoPeople.add_row`.
 func _invitations(kind: FrontierGame.GroupKind) -> Array:
 	var is_party := kind == FrontierGame.GroupKind.PARTY
 	var accept := FrontierGame.party_accept if is_party else FrontierGame.guild_accept
-	var pending := await FrontierGame.groups_pending(_client)
+	await _load_invitations()
 	var rows := []
-	for one in pending.invitations:
+	for one: FrontierGame.GroupInvitation in _invited.values():
 		if one.kind == kind:
 			var buttons: Dictionary[String, Callable] = {
-				"Accept": _act.bind(accept, [one.key]),
-				"Decline": _act.bind(FrontierGame.groups_decline, [one.key]),
+				"Accept": _accept.bind(accept, one.key),
+				"Decline": _decline.bind(one.key),
 			}
 			var title := one.name if one.name else "%s's party" % one.by
 			rows.append([title, "%s invites you" % one.by, buttons])
 	if not is_party:
-		for request in pending.requests:
-			var buttons: Dictionary[String, Callable] = {
-				"Withdraw": _act.bind(FrontierGame.groups_decline, [request.key])
-			}
+		for request in _listed.requests:
+			var buttons: Dictionary[String, Callable] = {"Withdraw": _decline.bind(request.key)}
 			rows.append([request.name, "has not answered your request", buttons])
 	return rows
 
@@ -304,5 +335,10 @@ func _on_group_changed(event: FrontierGame.GroupChanged) -> void:
 
 
 func _on_invitation(invitation: FrontierGame.GroupInvitation) -> void:
+	_invited[invitation.key] = invitation
+	if _invited.size() > INVITED_MAX:
+		_invited.erase(_invited.keys()[0])
 	_tell(_invitation_news(invitation))
+	# Once it is listed, a later list shows whether it has ended.
+	await _load_invitations()
 	_refresh()

@@ -25,6 +25,7 @@ func _initialize() -> void:
 		_people_ask_first,
 		_the_small_bag_asks_first,
 		_a_sign_in_shows_what_is_pending,
+		_an_invitation_needs_no_list,
 		_texts_are_not_cut,
 		_texts_stay_text,
 		_the_keyboard_works,
@@ -163,6 +164,27 @@ func _a_sign_in_shows_what_is_pending() -> void:
 	await _open("Party")
 	await _press(_hud, ["Decline Bo's party", "Guild", "Withdraw Miners"])
 	_expect_calls("groups_decline", 2)
+
+
+# The world lacks the routes until its upgrade, and then does not list earlier invitations.
+func _an_invitation_needs_no_list() -> void:
+	for by: String in ["Bo", "Cy", "Di"]:
+		_client.push("GroupInvitation", _invitation(by))
+	await _open("Party")
+	await _press(_hud, ["Decline Bo's party"])
+	await _frames()
+	_expect([_shown(_hud, "Bo's party"), _hud.get("_notice").visible], [false, false])
+	_answer("groups_pending", "SocialPending", {"invitations": [_invitation("Di")]})
+	_client.resync.emit()
+	_answer("groups_pending", "SocialPending")
+	_answer("party_accept")
+	_client.resync.emit()
+	await _frames()
+	_expect(_shown(_hud, "Di's party"), false)
+	await _press(_hud, ["Accept Cy's party"])
+	await _frames()
+	_expect_request("party_accept", "GroupAccept", {"key": "Cy"})
+	_expect(_shown(_hud, "Cy's party"), false)
 
 
 func _texts_are_not_cut() -> void:

@@ -24,6 +24,8 @@ const OWN = {
 export class DemoMock extends MockWorld {
   /** By name: a reply, or a function of the request, which refuses by throwing. Other routes reply with zeros. */
   routes = { 'assets.list': { assets: ASSETS } };
+  /** The routes that the world does not know. */
+  lacks = [];
   own = { ...OWN };
   #calls = [];
   #withheld;
@@ -78,6 +80,7 @@ export class DemoMock extends MockWorld {
   act(session, action) {
     const route = schema.routes.find(({ code }) => code === action.code);
     if (!route) return super.act(session, action);
+    if (this.lacks.includes(route.name)) return [Code.UnknownAction, new Uint8Array()];
     const request = codec.decode(route.request, action.body.subarray(route.shape?.length ?? 0));
     this.#calls.push({ name: route.name, request });
     const answer = this.routes[route.name];

@@ -499,7 +499,12 @@ export async function startMock(
   const ticker = setInterval(() => world.step(), TICK_MS);
   return {
     url: `http://127.0.0.1:${server.address().port}/play`,
-    world,
+    get world() {
+      return world;
+    },
+    set world(other) {
+      world = other;
+    },
     stop() {
       clearInterval(ticker);
       for (const connection of [...world.connections]) connection.drop();

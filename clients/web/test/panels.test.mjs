@@ -14,7 +14,16 @@ import { startMock } from './mock.mjs';
 const STEP_MS = 30_000;
 const MARKUP = '<img src=x onerror=alert(1)> "it\'s" \u001b[31m';
 const browser = await launch();
-after(() => browser.close());
+const mock = await startMock({ bots: 0 });
+after(() => browser.close().finally(mock.stop));
+// Loading the page takes longer than most tests do, so they share it. Each has its own world and session.
+const page = await browser.newPage({ viewport: { width: 1100, height: 720 } });
+const problems = [];
+page.on('pageerror', (error) => problems.push(String(error.stack ?? error)));
+page.on('dialog', () => problems.push('a player has run a script'));
+await page.clock.install({ time: 0 });
+await page.clock.pauseAt(3_600_000);
+await page.addInitScript('window.requestAnimationFrame = () => {}');
 
 const refuse = (why) => () => {
   throw new Error(why);
@@ -23,26 +32,25 @@ const listing = (id, price) => ({ id, lot: lot('plank', 1), price: BigInt(price)
 const member = (id, name, rank) => ({ id: BigInt(id), name, rank });
 
 async function until(isTrue) {
-  for (const end = Date.now() + STEP_MS; !(await isTrue()); await delay(20)) {
+  for (const end = Date.now() + STEP_MS; !(await isTrue()); await delay(5)) {
     assert.ok(Date.now() < end, `never true: ${isTrue}`);
   }
 }
 
 class Player {
-  constructor(page, world) {
-    this.page = page;
+  constructor(world) {
     this.world = world;
   }
 
-  button = (name) => this.page.getByRole('button', { name, exact: true }).first();
-  sees = (text, where = 'body') => this.page.locator(where).getByText(text).filter({ visible: true }).first().waitFor();
-  field = (label) => this.page.locator(`:is(input, select)[aria-label="${label}"]:visible`);
-  focused = () => this.page.evaluate('document.activeElement.textContent || document.activeElement.id');
+  button = (name) => page.getByRole('button', { name, exact: true }).first();
+  sees = (text, where = 'body') => page.locator(where).getByText(text).filter({ visible: true }).first().waitFor();
+  field = (label) => page.locator(`:is(input, select)[aria-label="${label}"]:visible`);
+  focused = () => page.evaluate('document.activeElement.textContent || document.activeElement.id');
   picture = (name) => process.env.MARCHLAND_PICTURES
-    && this.page.screenshot({ path: `${process.env.MARCHLAND_PICTURES}/panels-${name}.png` });
+    && page.screenshot({ path: `${process.env.MARCHLAND_PICTURES}/panels-${name}.png` });
 
   async enter(name) {
-    await this.page.fill('#name', name);
+    await page.fill('#name', name);
     await this.press('Enter the world');
     await this.sees(`, ${name}.`, '#log');
     await this.button('Goods I').waitFor();
@@ -52,31 +60,32 @@ class Player {
   async press(...names) {
     for (const name of names) {
       const button = name.click ? name : this.button(name);
-      await until(async () => (await button.isEnabled()) || this.page.clock.runFor(500));
-      await button.click();
+      await until(async () => (await button.isEnabled()) || page.clock.runFor(500));
+      // Nothing is animated, so the click need not wait for two equal frames.
+      await button.click({ force: true });
     }
   }
 
   answer(label) {
-    return this.press(this.page.locator('dialog').getByRole('button', { name: label }));
+    return this.press(page.locator('dialog').getByRole('button', { name: label }));
   }
 
   /** Clicks wherever the pointer is, 250 ms later, and waits until the world has any call that this makes. */
   async clickAgain() {
-    await this.page.clock.runFor(250);
-    await this.page.mouse.down();
-    await this.page.mouse.up();
+    await page.clock.runFor(250);
+    await page.mouse.down();
+    await page.mouse.up();
     await this.settle();
   }
 
   settle() {
-    return until(() => this.page.evaluate('marchland.session.unacked === 0'));
+    return until(() => page.evaluate('marchland.session.unacked === 0'));
   }
 
   async say(text) {
-    await this.page.focus('#say-text');
-    await this.page.keyboard.insertText(text);
-    await this.page.keyboard.press('Enter');
+    await page.focus('#say-text');
+    await page.keyboard.insertText(text);
+    await page.keyboard.press('Enter');
   }
 
   /** @returns {Promise<boolean>} whether the pointer is over the button */
@@ -85,29 +94,21 @@ class Player {
   }
 }
 
-/** Opens the page. `prepare` sets up the world before Ada enters it. */
-async function play(t, prepare = () => {}) {
-  const world = new DemoMock();
-  const members = [];
-  const mock = await startMock({ world, members });
-  const page = await browser.newPage({ viewport: { width: 1100, height: 720 } });
-  const problems = [];
-  page.on('pageerror', (error) => problems.push(String(error.stack ?? error)));
-  page.on('dialog', () => problems.push('a player has run a script'));
+/** `prepare` sets up a new world before Ada enters it. */
+async function play(t, prepare = () => {}, server = mock) {
+  const world = (server.world = new DemoMock());
   t.after(async () => {
     const injected = await page.locator('#hud img, dialog img').count();
-    await page.close();
-    mock.stop();
-    assert.deepEqual([problems, injected], [[], 0]);
+    await page.unrouteAll();
+    world.session?.connection?.refuse(Code.Goodbye, '');
+    if (server === mock) await page.locator('#name').waitFor();
+    assert.deepEqual([problems.splice(0), injected], [[], 0]);
   });
-  await prepare(world, members);
-  await page.clock.install({ time: 0 });
-  await page.clock.pauseAt(3_600_000);
-  await page.addInitScript('window.requestAnimationFrame = () => {}');
-  await page.goto(mock.url);
-  const player = new Player(page, world);
+  prepare(world);
+  if (page.url() !== server.url) await page.goto(server.url);
+  const player = new Player(world);
   await player.enter('Ada');
-  return Object.assign(player, { mock });
+  return player;
 }
 
 function market(world) {
@@ -143,11 +144,11 @@ test('a button waits for a slow reply, and then for the player to see it', async
   await ada.clickAgain();
   assert.equal(ada.world.calls('vendor.accept').length, 1);
 
-  await ada.page.clock.runFor(500);
-  await ada.page.keyboard.press('Enter');
+  await page.clock.runFor(500);
+  await page.keyboard.press('Enter');
   await ada.settle();
-  await ada.page.clock.runFor(250);
-  await ada.page.keyboard.press('Enter');
+  await page.clock.runFor(250);
+  await page.keyboard.press('Enter');
   await ada.settle();
   assert.equal(ada.world.calls('vendor.accept').length, 2, 'a double Enter buys once too');
 
@@ -190,7 +191,7 @@ test('a double click promotes to officer or joins a party, and does no more', as
   await ada.press('Guild', 'Promote');
   await until(() => ada.isOver('Make leader'));
   await ada.clickAgain();
-  assert.equal(await ada.page.locator('dialog').count(), 0);
+  assert.equal(await page.locator('dialog').count(), 0);
   assert.deepEqual(ada.world.calls('guild.promote'), [{ name: MARKUP, rank: 'Officer' }]);
   assert.deepEqual([ada.world.calls('party.accept').length, ada.world.calls('party.leave').length], [1, 0]);
 });
@@ -203,7 +204,7 @@ test('what cannot be undone asks first, and a second Enter cancels', async (t) =
     'guild.info': { members: [member(entity.id, 'Ada', 'Leader'), member(99, MARKUP, 'Officer')] },
     'mail.list': { letters: [{ id: 1n, from: MARKUP, text: MARKUP }, { id: 2n, lots: [lot('plank', 1)], price: 9n }] },
   });
-  const inPeople = (name) => ada.page.locator('#people').getByRole('button', { name });
+  const inPeople = (name) => page.locator('#people').getByRole('button', { name });
   for (const [route, way, label, question] of [
     ['friends.remove', ['People P'], 'Remove', `Remove ${MARKUP} from your friends?`],
     ['guild.promote', ['Guild'], 'Make leader', `Make ${MARKUP} the leader?`],
@@ -218,8 +219,8 @@ test('what cannot be undone asks first, and a second Enter cancels', async (t) =
     await ada.press(...way, label === 'Leave' ? inPeople(label) : label);
     await ada.sees(question, 'dialog');
     if (route === 'guild.promote') await ada.picture('question');
-    await ada.page.keyboard.press('Enter');
-    await until(async () => (await ada.page.locator('dialog').count()) === 0);
+    await page.keyboard.press('Enter');
+    await until(async () => (await page.locator('dialog').count()) === 0);
     await ada.settle();
     assert.deepEqual([ada.world.calls(route), await ada.focused()], [[], label]);
     await ada.press(label === 'Leave' ? inPeople(label) : label);
@@ -231,8 +232,8 @@ test('what cannot be undone asks first, and a second Enter cancels', async (t) =
 test('a click in the small bag opens the bag, and drops nothing', async (t) => {
   const ada = await play(t);
   ada.world.session.entity.items.push({ id: 7, kind: 9 });
-  await ada.page.evaluate('marchland.drop()');
-  await ada.page.clock.runFor(10);
+  await page.evaluate('marchland.drop()');
+  await page.clock.runFor(10);
   await ada.press('Straw hat: 1');
   await ada.button('Slot 2: Hat').waitFor();
   await ada.settle();
@@ -244,7 +245,7 @@ test('the next player finds nothing of the last one', async (t) => {
     world.routes['friends.list'] = { contacts: [{ id: 9n, name: 'secret friend', relation: 'Friend' }] };
     world.routes['mail.list'] = { letters: [{ id: 1n, from: 'Bo', text: 'secret letter' }] };
   });
-  const { page, world } = ada;
+  const { world } = ada;
   world.tell('ChatLine', { channel: 'Whisper', from: 9n, name: 'Bo', text: `secret ${MARKUP}` });
   world.tell('FightNews', { text: 'secret defeat' });
   await ada.sees(`secret ${MARKUP}`, '#log');
@@ -267,7 +268,7 @@ test('the next player finds nothing of the last one', async (t) => {
   assert.doesNotMatch(await traces(), /secret|Delete the letter/);
 });
 
-test('a new page shows what is pending and what was missed, once', async (t) => {
+test('a sign-in shows what is pending and what was missed, once', async (t) => {
   const line = { channel: 'Guild', from: 9n, name: 'Bo', text: MARKUP, number: 1n, time: 5n };
   const sales = [{ lot: lot('plank', 3), proceeds: 6n }];
   const ada = await play(t, (world) => Object.assign(world.routes, {
@@ -302,17 +303,42 @@ test('a new page shows what is pending and what was missed, once', async (t) => 
   assert.deepEqual(ada.world.calls('trade.open'), [{ partner: 77n }]);
 
   const asked = ada.world.calls('mail.unread').length;
-  await ada.page.evaluate('marchland.drop()');
-  await ada.page.clock.runFor(10);
+  await page.evaluate('marchland.drop()');
+  await page.clock.runFor(10);
   await until(() => ada.world.calls('mail.unread').length > asked);
   await ada.settle();
-  const lines = await ada.page.locator('#log li').allTextContents();
+  const lines = await page.locator('#log li').allTextContents();
   assert.deepEqual(lines.filter((text) => expected.includes(text)).sort(), expected.toSorted());
+});
+
+test('requests can be answered before `world upgrade`, and earlier ones after it', async (t) => {
+  const added = ['groups.pending', 'groups.decline', 'trade.requests', 'match.status', 'mail.unread', 'market.sales'];
+  const ada = await play(t, (world) => (world.lacks = added));
+  const { world } = ada;
+  for (const [at, by] of ['Bo', 'Cy'].entries()) {
+    world.tell('GroupInvitation', { kind: 'Party', key: `party ${by}`, by });
+    world.tell('TradeAsked', { partner: BigInt(77 + at), name: by });
+  }
+  world.tell('MatchChanged', { queue: 'duel', state: 'Queued' });
+  await ada.button('Cancel duel').waitFor();
+  await ada.press('People P', 'Party', 'Decline');
+  await page.locator('#people li', { hasText: 'Bo' }).waitFor({ state: 'detached' });
+  await ada.press('Goods I', 'Trade', 'Accept');
+  await page.locator('#economy .card', { hasText: 'Bo' }).waitFor({ state: 'detached' });
+
+  world.lacks = [];
+  await ada.press('Bag', 'Trade');
+  await ada.settle();
+  await ada.press('Accept', 'People P', 'Accept');
+  await page.locator('#people li', { hasText: 'Cy' }).waitFor({ state: 'detached' });
+  assert.deepEqual(world.calls('trade.open'), [{ partner: 77n }, { partner: 78n }]);
+  assert.deepEqual(world.calls('party.accept'), [{ key: 'party Cy' }]);
+  assert.doesNotMatch(await page.textContent('#hud'), /does not know/);
 });
 
 test('a text is sent whole, or stays in its field', async (t) => {
   const ada = await play(t);
-  const { world, page } = ada;
+  const { world } = ada;
   const long = 'ж'.repeat(250);
   await ada.say(long);
   await ada.settle();
@@ -363,17 +389,17 @@ test("a wrong number or name is explained in a player's words, and is not sent",
     for (const typed of ['', '0', '1.5', '-3', '9'.repeat(20)]) {
       await ada.field('Count').fill(typed);
       await ada.press(label);
-      assert.equal(await ada.page.textContent('#economy .refusal'), `Count must be a whole number from 1 to ${most}.`);
+      assert.equal(await page.textContent('#economy .refusal'), `Count must be a whole number from 1 to ${most}.`);
     }
     await ada.settle();
     assert.deepEqual(ada.world.calls(route), []);
   }
   await ada.press('Leave');
-  await ada.page.fill('#name', 'é'.repeat(20));
+  await page.fill('#name', 'é'.repeat(20));
   await ada.press('Enter the world');
   await ada.sees('The name is 4 characters too long.');
-  await ada.page.route('**/play/token*', (route) => route.fulfill({ status: 404, body: 'development clusters only' }));
-  await ada.page.fill('#name', 'Ada');
+  await page.route('**/play/token*', (route) => route.fulfill({ status: 404, body: 'development clusters only' }));
+  await page.fill('#name', 'Ada');
   await ada.press('Enter the world');
   await ada.sees('Cannot sign in: this world needs an account.');
 });
@@ -385,7 +411,7 @@ test('the keyboard alone works the panels', async (t) => {
     'friends.list': friends,
     'friends.add': () => void friends.contacts.shift(),
   }));
-  const { page, world } = ada;
+  const { world } = ada;
   const keys = async (...names) => {
     for (const name of names) await page.keyboard.press(name);
     return ada.focused();
@@ -412,26 +438,26 @@ test('the keyboard alone works the panels', async (t) => {
   assert.deepEqual([await keys('Escape'), await page.isHidden('#economy')], ['view', true]);
 });
 
-test('the page enters through another node after its own has died', async (t) => {
-  const ada = await play(t, async (world, members) => {
-    const other = await startMock({ world: new DemoMock(), node: 2 });
-    t.after(other.stop);
-    members.push({ node: 2, http: new URL(other.url).origin });
-  });
-  await ada.press('Leave');
-  ada.mock.stop();
-  await ada.enter('Ada');
-});
-
 test('villagers do not fill the log', async (t) => {
   const ada = await play(t);
   const { world } = ada;
   const { at } = world.session.entity;
   const miller = world.add({ kind: 1, name: 'Miller', at, look: { form: 1 } });
   const bo = world.add({ kind: 1, name: 'Bo', at });
-  await until(() => ada.page.evaluate('marchland.characters.length === 2'));
+  await until(() => page.evaluate('marchland.characters.length === 2'));
   world.say(miller, 'Fine weather');
   world.say(bo, 'Indeed');
   await ada.sees('Bo: Indeed', '#log');
-  assert.doesNotMatch(await ada.page.textContent('#log'), /Miller/);
+  assert.doesNotMatch(await page.textContent('#log'), /Miller/);
+});
+
+test('the page enters through another node after its own has died', async (t) => {
+  const other = await startMock({ world: new DemoMock(), node: 2 });
+  t.after(other.stop);
+  const own = await startMock({ bots: 0, members: [{ node: 2, http: new URL(other.url).origin }] });
+  t.after(own.stop);
+  const ada = await play(t, undefined, own);
+  await ada.press('Leave');
+  own.stop();
+  await ada.enter('Ada');
 });
