@@ -83,7 +83,7 @@ async fn an_entity_that_crosses_is_listed_once_whenever_each_region_is_read() {
 #[tokio::test]
 async fn a_silent_region_is_named_and_a_bare_games_components_are_bytes() {
     let mut country = farm();
-    country.act(1, Farm::PLANT, 1_u32.to_le_bytes().to_vec());
+    country.act(1, Farm::PLANT, 20_u32.to_le_bytes().to_vec());
     country.tick();
     let page = ask([vec![country.region(1).view()], Vec::new()], json!({ "with": ["crop"] })).await;
     assert_eq!(page.items[0]["components"], json!({ "crop": { "hex": "00000000" } }));
