@@ -40,8 +40,8 @@ enum Mode {
 pub(super) struct Session {
     connection: Connection,
     sources: Sources,
-    /// The lines of each script.
-    breakpoints: BTreeMap<String, BTreeSet<u32>>,
+    /// A script and its lines, by the client's file. Several files can be copies of one script.
+    breakpoints: BTreeMap<String, (String, BTreeSet<u32>)>,
     /// The kinds of failures that stop a script.
     filters: Vec<String>,
     mode: Mode,
@@ -92,7 +92,8 @@ impl Session {
     }
 
     fn reason_to_stop(&self, at: Location<'_>, stack: &Stack<'_>) -> Option<StoppedEventReason> {
-        if at.is_breakpoint || self.breakpoints.get(at.path).is_some_and(|lines| lines.contains(&at.line)) {
+        let is_set = self.breakpoints.values().any(|(script, lines)| lines.contains(&at.line) && script == at.path);
+        if at.is_breakpoint || is_set {
             return Some(StoppedEventReason::Breakpoint);
         }
         match &self.mode {
@@ -217,7 +218,8 @@ impl Session {
     }
 
     fn set_breakpoints(&mut self, arguments: &SetBreakpointsArguments) -> SetBreakpointsResponse {
-        let script = self.sources.script_of(arguments.source.path.as_deref().unwrap_or_default());
+        let file = arguments.source.path.clone().unwrap_or_default();
+        let script = self.sources.script_of(&file);
         let offset = 1 - self.first[0];
         let mut lines = BTreeSet::new();
         let mut breakpoints = Vec::new();
@@ -234,9 +236,10 @@ impl Session {
                 ..Breakpoint::default()
             });
         }
-        if let Ok(script) = script {
-            self.breakpoints.insert(script, lines);
-        }
+        match script {
+            Ok(script) => self.breakpoints.insert(file, (script, lines)),
+            Err(_) => self.breakpoints.remove(&file),
+        };
         SetBreakpointsResponse { breakpoints }
     }
 }

@@ -175,8 +175,13 @@ test('it outlives invalid clients, and binds no breakpoint in another text', asy
   assert.deepEqual([refused.verified, refused.message], [false, message]);
   writeFileSync(copy, SCRIPT.replaceAll('\n', '\r\n').replaceAll('\t', '  '));
   assert.ok((await session.setBreakpoints(copy, [line('read')]))[0].verified);
+  await session.setBreakpoints(copy, [line('read'), line('call')]);
+  await session.setBreakpoints(main, [line('print')]);
   await session.run();
-  await session.stopped();
+  assert.equal((await session.stopped()).stack[0], `hit:${line('read')}`);
+  writeFileSync(copy, '# edited');
+  await session.setBreakpoints(copy, []);
+  assert.equal((await session.step('continue')).stack[0], `hit:${line('print')}`);
   await session.client.stop();
   assert.equal(await started.exit, 0);
   assert.match(started.printed, /does not start with a Content-Length.*but the limit is.*1 passed/s);
