@@ -54,7 +54,7 @@ pub enum Problem {
 #[derive(Clone, Debug)]
 pub(crate) struct Refusal {
     pub(crate) span: Span,
-    problem: Problem,
+    pub(crate) problem: Problem,
     remedy: Option<String>,
 }
 

@@ -18,7 +18,7 @@
 //! | `syntax` | parses a file |
 //! | `check` | resolves names and types, and makes every conversion and the order of evaluation explicit |
 //! | `tree`, `program` | the compiled form, and its validation |
-//! | `debug_info` | the statements and the names of variables, for a debugger |
+//! | `debug_info`, `watch` | the statements, the names of variables and the expressions of a debugger |
 //! | `reflect` | describes its classes and functions to a host |
 //! | `resource` | loads `.tres` files into objects |
 //! | `run` | evaluates it |
@@ -44,6 +44,7 @@ mod source;
 mod syntax;
 mod tree;
 mod types;
+mod watch;
 
 pub use crate::check::check_hiding;
 pub use crate::check::{compile, compile_project};
@@ -62,3 +63,4 @@ pub use crate::source::Source;
 pub use crate::syntax::Mentions;
 pub use crate::tree::{ClassId, EnumId};
 pub use crate::types::{Compound, Kind, Packed, Plain, Type};
+pub use crate::watch::{Comparison, Watch, WatchForm};

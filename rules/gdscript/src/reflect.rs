@@ -87,6 +87,13 @@ impl Program {
         self.is_engine(class) && engine::is_opaque(&self.tree[self.tree[class].name])
     }
 
+    /// Whether the objects of a class can have more than their fields, like the points of an `AStar2D`.
+    #[must_use]
+    pub fn has_native_state(&self, class: ClassId) -> bool {
+        let is_native = |it| self.is_engine(it) && !self.is_opaque(it) && self.class(it).name != RESOURCE;
+        self.lineage(class).any(is_native)
+    }
+
     /// The engine class with this name. A program has only those that it names, so this can be a base of it.
     #[must_use]
     pub fn engine_class(&self, name: &str) -> Option<ClassId> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::heap::Savepoint;
 use super::{Callable, Evaluator, Host, Machine, Outcome, Value};
 use crate::tree::{ClassId, Member};
-use crate::{FunctionInfo, Kind, Program, Type};
+use crate::{Comparison, FunctionInfo, Kind, Program, Type};
 
 /// Stands for any watcher, because a value has several.
 pub const WATCHER_ALL: u32 = u32::MAX;
@@ -113,6 +113,16 @@ impl<'a> Values<'a> {
     /// About `max_bytes` of text for a person, with the fields of objects. It runs no script, and takes no steps.
     pub fn preview(&mut self, value: Value, max_bytes: usize) -> String {
         self.evaluator().preview(value, max_bytes)
+    }
+
+    /// Whether `if` takes a value as true.
+    pub fn is_true(&mut self, value: Value) -> bool {
+        self.evaluator().is_true(value)
+    }
+
+    /// Like `a == b` or `a < b`.
+    pub fn compare(&mut self, comparison: Comparison, a: Value, b: Value) -> Outcome<bool> {
+        Ok(self.evaluator().binary(comparison.0, a, b)? == Value::Bool(true))
     }
 
     /// Converts a value as an assignment does.

@@ -18,6 +18,13 @@ pub(crate) fn parse(file: u32, source: &str) -> Checked<ast::Class<'_>> {
     Parser { tokens: lexer::tokens(file, source)?, ..Parser::default() }.file()
 }
 
+/// For a text that is one expression.
+pub(crate) fn parse_expression(source: &str) -> Checked<ast::Expression<'_>> {
+    let mut parser = Parser { tokens: lexer::tokens(0, source)?, is_in_brackets: true, ..Parser::default() };
+    let expression = parser.expression()?;
+    if parser.peek().class == Class::End { Ok(expression) } else { parser.expected("the end of the expression") }
+}
+
 #[derive(Default)]
 struct Parser<'a> {
     tokens: Vec<Token<'a>>,

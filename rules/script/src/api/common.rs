@@ -42,31 +42,6 @@ impl Env<'_, '_, '_> {
         reason.truncate(reason.floor_char_boundary(REASON_MAX_BYTES));
         Err(Error::Refused(reason.into()).into())
     }
-
-    /// A text that is the same for equal values.
-    fn spell(&mut self, value: Value) -> Outcome<String> {
-        Ok(match value {
-            Value::Float(it) if it.fract() == 0.0 => it.to_string(),
-            Value::String(_) | Value::StringName(_) => format!("{:?}", self.values.text(value)?),
-            Value::Object(class, _) if let Some(class) = self.host.game.class(class) => {
-                let plain = Encoded::take(self, value)?.plain();
-                format!("{} {}", class.ty.name, class.ty.types().to_json(class.ty.name, &plain)?)
-            }
-            _ => self.values.show(value)?,
-        })
-    }
-
-    /// Adds the fields of objects to what [`Self::spell`] has given. The steps were paid for that.
-    fn with_fields(&mut self, value: Value, spelt: &str) -> String {
-        let budget = self.values.machine.budget();
-        let shown = match value {
-            Value::Object(class, _) if self.host.game.class(class).is_some() => None,
-            Value::Object(..) | Value::Array(_) | Value::Dictionary(_) => self.values.show_with_fields(value).ok(),
-            _ => None,
-        };
-        self.values.machine.set_budget(budget);
-        shown.unwrap_or_else(|| spelt.to_owned())
-    }
 }
 
 /// A text that is only read if it is needed.
@@ -93,15 +68,8 @@ pub(super) const RULES: &[Function] = functions! {
     }
     /// Passes a call on to a character as an event. It is refused if the character does not exist.
     fn forward_event(_e, to: To, event: Encoded) -> Passed { Passed::empty(marchland::Forward::event(to, &event)) }
-    /// Fails a test unless two values are equal. It compares messages and components by their variables.
-    fn expect_equal(e, actual: Value, expected: Value) {
-        let texts = [e.spell(actual)?, e.spell(expected)?];
-        e.charge(texts[0].len() + texts[1].len())?;
-        if texts[0] != texts[1] {
-            let [actual, expected] = [e.with_fields(actual, &texts[0]), e.with_fields(expected, &texts[1])];
-            return misuse(format!("expected {expected}, but found {actual}"));
-        }
-    }
+    /// Fails a test unless two values are equal. It compares objects by their variables, also within containers.
+    fn expect_equal(e, actual: Value, expected: Value) { e.expect_equal(actual, expected)?; }
 };
 
 pub(super) const CLOCK: &[Function] = functions! {

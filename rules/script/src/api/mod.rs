@@ -55,6 +55,7 @@ mod common;
 mod convert;
 mod cost;
 mod entities;
+mod expectations;
 mod families;
 mod files;
 mod goods;
