@@ -7,8 +7,8 @@ use marchland_proto::storage::{FileList, ListedFile};
 use prost::Message;
 use sha2::{Digest, Sha256};
 
-/// All files of one publish together.
-pub const FILES_MAX_BYTES: u64 = 256 << 20;
+/// All files of one publish together: 256 MiB for a game, and room for its scripts' text and debug information.
+pub const FILES_MAX_BYTES: u64 = (256 + 32) << 20;
 /// The files of one publish.
 pub const FILES_MAX: usize = 10_000;
 /// The files with their list.

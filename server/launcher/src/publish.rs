@@ -6,7 +6,7 @@
 //! ```
 
 use std::fs::{self, File};
-use std::io::{self, Read, Seek};
+use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
@@ -35,6 +35,10 @@ const KEY_MARKERS: [&str; 2] = ["PRIVATE KEY-----", "AGE-SECRET-KEY-"];
 const KEY_MIN_CHARS: usize = 40;
 /// Larger files are not searched for keys.
 const KEY_FILE_MAX_BYTES: u64 = 1024 * 1024;
+/// The start of a file from `marchland publish --export`.
+const BUNDLE_START: &[u8; 16] = b"marchland bundle";
+/// The end of a server from `marchland build`.
+const SERVER_END: &[u8; 16] = b"\nmarchland game\n";
 
 /// Arguments of `marchland manifest`.
 #[derive(Args, Clone, Debug)]
@@ -102,6 +106,17 @@ fn has_private_key(path: &Path) -> io::Result<bool> {
     Ok(KEY_MARKERS.iter().any(|marker| text.split(*marker).skip(1).any(starts_with_key)))
 }
 
+/// Whether a file has the rules of a game's server, which include the text of its scripts.
+fn has_server_rules(path: &Path) -> io::Result<bool> {
+    let mut file = File::open(path)?;
+    let Some(last_at) = file.metadata()?.len().checked_sub(SERVER_END.len() as u64) else { return Ok(false) };
+    let [mut first, mut last] = [[0; SERVER_END.len()]; 2];
+    file.read_exact(&mut first)?;
+    file.seek(SeekFrom::Start(last_at))?;
+    file.read_exact(&mut last)?;
+    Ok(first == *BUNDLE_START || last == *SERVER_END)
+}
+
 /// Runs `marchland manifest`.
 pub fn publish(ManifestArgs { game, out, start, private_key, arguments }: ManifestArgs) -> anyhow::Result<()> {
     let start = start.replace('\\', "/").trim_start_matches("./").to_owned();
@@ -111,6 +126,8 @@ pub fn publish(ManifestArgs { game, out, start, private_key, arguments }: Manife
     for path in &paths {
         let is_secret = has_private_key(&game.join(path)).with_context(|| format!("cannot read {path}"))?;
         ensure!(!is_secret, "{path} has a private key, which must be outside the game's folder");
+        let has_rules = has_server_rules(&game.join(path)).with_context(|| format!("cannot read {path}"))?;
+        ensure!(!has_rules, "{path} has the server's rules, which players must not get: move it out of the export");
     }
     let path = out.join("manifest.json");
     let previous = fs::read(&path).unwrap_or_default();

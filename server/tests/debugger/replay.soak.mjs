@@ -156,6 +156,26 @@ test('routes, timers, messages and instances are replayed', async () => {
   for (const cause of ['no route', 'no timer', 'no message', 'no instance']) await reproduce(cause);
 });
 
+test('after a publish of only comments, a failure has the new lines, and players get none of the text', async () => {
+  const commented = `# A secret.\n\n${BROKEN}`;
+  await publish(commented);
+  const moved = await until(new RegExp(`^(\\w{8}) .*in graze \\(rules/main.gd:${lineOf('graze') + 2}\\)`, 'm'), listed);
+  const session = await start(program, ['replay', ...cluster, '--failure', moved], desk);
+  const script = join(desk, 'target', `failure-${moved}`, 'rules', 'main.gd');
+  assert.equal(readFileSync(script, 'utf8'), commented);
+  await session.setBreakpoints(script, [{ line: lineOf('graze') + 2, condition: 'boar.hp == 41' }]);
+  await session.client.setExceptionBreakpointsRequest({ filters: [] });
+  await session.run();
+  assert.deepEqual((await session.stopped()).stack, [`graze:${lineOf('graze') + 2}`]);
+  assert.equal(await session.finish(), 0, session.command.printed);
+
+  const page = async (/** @type {string} */ path) => (await fetch(`${ready().nodes[0].http}/${path}`)).text();
+  assert.match(await page('play/game.json'), /poke/);
+  for (const path of ['play/game.json', 'play/map.json', 'play/rules.pack', 'play/level/rules.pack', 'status.json']) {
+    assert.doesNotMatch(await page(path), /A secret|tusks/, path);
+  }
+});
+
 test('two publishes later, a debugger stops in the script of that time', async () => {
   await publish(`# Every line has moved.\n${WORKING.replace('hp := 30', 'hp := 35')}`);
   await publish(`${WORKING.replace('app.template', 'app.layer("soil", Soil).generate(erode)\n\tapp.template')}
