@@ -430,6 +430,7 @@ impl Host for Bridge<'_, '_> {
         // The handlers that a test causes have full budgets.
         let is_test = matches!(self.scope, Scope::Test(_));
         let _lent = Lent(OUTER_BUDGET.replace((!is_test).then_some(budget)));
+        let _waiting = if self.is_observing() { self.wait(machine) } else { None };
         let e = &mut Env { values: Values::new(&game.program, machine), host: self, this: *this };
         let result = match api::find(name) {
             None => misuse(format!("this version of Marchland does not have `{name}`")),

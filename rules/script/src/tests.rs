@@ -7,9 +7,8 @@ use std::sync::{Arc, PoisonError};
 use marchland::dynamic::TypeInfo;
 use marchland::testing::{Pending, Refused, TestWorld};
 use marchland::{BEHAVIOUR, Bytes, Entity, Error, Rules};
-use marchland_gdscript::{Budget, ClassId, Host, Value};
+use marchland_gdscript::{Budget, ClassId, Value};
 
-use crate::debug;
 use crate::game::Game;
 use crate::limits::TEST_STEPS_MAX;
 use crate::mistake::Mistakes;
@@ -171,12 +170,7 @@ impl Env<'_, '_, '_> {
     pub(crate) fn catching_panics(&mut self, work: impl FnOnce(&mut Self) -> Outcome<Value>) -> Outcome<Value> {
         // The test's lines come before those of the handlers that it causes.
         self.print_all();
-        if self.host.is_observing() {
-            debug::set_waiting_test(Some(self.values.machine));
-        }
-        let outcome = catch_unwind(AssertUnwindSafe(|| work(self)));
-        debug::set_waiting_test(None);
-        outcome.unwrap_or_else(|panic| {
+        catch_unwind(AssertUnwindSafe(|| work(self))).unwrap_or_else(|panic| {
             let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
             misuse(text.unwrap_or("the world has failed"))
         })

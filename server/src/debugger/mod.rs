@@ -4,6 +4,7 @@
 //! while it is stopped. Scripts have budgets of steps and no deadlines, so a stop can take any time. If the client
 //! leaves, the work continues to its end.
 
+mod breakpoint;
 mod connection;
 mod inspection;
 mod session;

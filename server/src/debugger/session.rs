@@ -1,6 +1,6 @@
 //! One client's breakpoints and steps: decides where scripts stop, and answers requests.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use emmy_dap_types::events::{ExitedEventBody, OutputEventBody, StoppedEventBody};
@@ -14,6 +14,7 @@ use marchland_script::debug::{self, Debugger, Location, Stack};
 use marchland_types::text::printable;
 use serde_json::Value;
 
+use super::breakpoint::{Reaction, Rule};
 use super::connection::Connection;
 use super::inspection::Inspection;
 use super::sources::Sources;
@@ -37,11 +38,18 @@ enum Mode {
     StoppingWithin(usize),
 }
 
+#[derive(Default)]
+struct FileBreakpoints {
+    script: String,
+    /// Each with its hits.
+    rules: Vec<(Rule, u64)>,
+}
+
 pub(super) struct Session {
     connection: Connection,
     sources: Sources,
-    /// A script and its lines, by the client's file. Several files can be copies of one script.
-    breakpoints: BTreeMap<String, (String, BTreeSet<u32>)>,
+    /// By the client's file. Several files can be copies of one script.
+    breakpoints: BTreeMap<String, FileBreakpoints>,
     /// The kinds of failures that stop a script.
     filters: Vec<String>,
     mode: Mode,
@@ -91,16 +99,35 @@ impl Session {
         }
     }
 
-    fn reason_to_stop(&self, at: Location<'_>, stack: &Stack<'_>) -> Option<StoppedEventReason> {
-        let is_set = self.breakpoints.values().any(|(script, lines)| lines.contains(&at.line) && script == at.path);
-        if at.is_breakpoint || is_set {
-            return Some(StoppedEventReason::Breakpoint);
+    fn can_stop(&self) -> bool {
+        !self.never_stops && self.connection.is_open()
+    }
+
+    /// Decides whether a script stops before a line.
+    fn reach(&mut self, at: Location<'_>, stack: &Stack<'_>) {
+        let files = self.breakpoints.values_mut().filter(|file| file.script == at.path);
+        let rules = files.flat_map(|file| &mut file.rules).filter(|(rule, _)| rule.line == at.line);
+        let mut is_hit = at.is_breakpoint;
+        let mut problem = None;
+        for reaction in Vec::from_iter(rules.map(|(rule, hits)| rule.reach(hits, stack))) {
+            match reaction {
+                Ok(Reaction::Pass) => {}
+                Ok(Reaction::Stop) => is_hit = true,
+                Ok(Reaction::Log(line)) => self.output(&line),
+                Err(why) => {
+                    // Some editors show the text of a stop only for exceptions.
+                    self.output(&why);
+                    problem = Some(printable(&why));
+                }
+            }
         }
-        match &self.mode {
-            Mode::StoppingNext(reason) => Some(reason.clone()),
-            Mode::StoppingWithin(depth) if stack.depth() <= *depth => Some(StoppedEventReason::Step),
-            Mode::StoppingWithin(_) | Mode::Running | Mode::Stopped => None,
-        }
+        let reason = match &self.mode {
+            _ if is_hit || problem.is_some() => StoppedEventReason::Breakpoint,
+            Mode::StoppingNext(reason) => reason.clone(),
+            Mode::StoppingWithin(depth) if stack.depth() <= *depth => StoppedEventReason::Step,
+            Mode::StoppingWithin(_) | Mode::Running | Mode::Stopped => return,
+        };
+        self.stop(reason, problem, stack);
     }
 
     fn stop_at_failure(&mut self, filter: &str, text: &str, stack: &Stack<'_>) {
@@ -111,7 +138,7 @@ impl Session {
 
     /// Answers requests until the client continues or leaves.
     fn stop(&mut self, reason: StoppedEventReason, text: Option<String>, stack: &Stack<'_>) {
-        if self.never_stops || !self.connection.is_open() {
+        if !self.can_stop() {
             return;
         }
         let mut inspection = Inspection(stack.inspect());
@@ -221,14 +248,20 @@ impl Session {
         let file = arguments.source.path.clone().unwrap_or_default();
         let script = self.sources.script_of(&file);
         let offset = 1 - self.first[0];
-        let mut lines = BTreeSet::new();
+        // A client sends all of a file's breakpoints when one of them changes.
+        let earlier = self.breakpoints.remove(&file).unwrap_or_default().rules;
+        let mut rules = Vec::new();
         let mut breakpoints = Vec::new();
         for asked in arguments.breakpoints.iter().flatten() {
             let found = script.clone().and_then(|script| {
                 let line = u32::try_from(asked.line.saturating_add(offset)).unwrap_or(0);
                 self.sources.pack.line_with_code(&script, line).ok_or("no function has code here".into())
             });
-            lines.extend(found.as_ref().ok().copied());
+            if let Ok(line) = found {
+                let rule = Rule::new(line, asked);
+                let hits = earlier.iter().find(|(own, _)| *own == rule).map_or(0, |(_, hits)| *hits);
+                rules.push((rule, hits));
+            }
             breakpoints.push(Breakpoint {
                 verified: found.is_ok(),
                 line: Some(found.as_ref().map_or(asked.line, |line| i64::from(*line) - offset)),
@@ -236,10 +269,9 @@ impl Session {
                 ..Breakpoint::default()
             });
         }
-        match script {
-            Ok(script) => self.breakpoints.insert(file, (script, lines)),
-            Err(_) => self.breakpoints.remove(&file),
-        };
+        if let Ok(script) = script {
+            self.breakpoints.insert(file, FileBreakpoints { script, rules });
+        }
         SetBreakpointsResponse { breakpoints }
     }
 }
@@ -251,8 +283,8 @@ impl Debugger for Session {
                 while let Some(request) = self.connection.poll() {
                     self.answer(request, None);
                 }
-                if let Some(reason) = self.reason_to_stop(at, stack) {
-                    self.stop(reason, None, stack);
+                if self.can_stop() {
+                    self.reach(at, stack);
                 }
             }
             // A step beyond the end of a call leads to its caller, not to the next call of the same depth.
@@ -277,6 +309,9 @@ fn capabilities() -> Capabilities {
     };
     Capabilities {
         supports_configuration_done_request: Some(true),
+        supports_conditional_breakpoints: Some(true),
+        supports_hit_conditional_breakpoints: Some(true),
+        supports_log_points: Some(true),
         supports_evaluate_for_hovers: Some(true),
         supports_delayed_stack_trace_loading: Some(true),
         exception_breakpoint_filters: Some(vec![filter(ERRORS, "Errors"), filter(REFUSALS, "Refusals")]),

@@ -57,10 +57,10 @@ export class Session {
   /**
    * Replaces the breakpoints of a file, and returns what the adapter has made of them.
    * @param {string} path
-   * @param {number[]} lines
+   * @param {(number | { line: number, condition?: string, hitCondition?: string, logMessage?: string })[]} lines
    */
   async setBreakpoints(path, lines) {
-    const breakpoints = lines.map((line) => ({ line }));
+    const breakpoints = lines.map((line) => (typeof line === 'number' ? { line } : line));
     return (await this.client.setBreakpointsRequest({ source: { path }, breakpoints })).body.breakpoints;
   }
 

@@ -1,11 +1,12 @@
 // `marchland test --debug`, with a client that is not ours. It needs MARCHLAND_BIN.
 
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { after, test } from 'node:test';
 import { Session, listen } from './client.mjs';
 
@@ -45,6 +46,23 @@ func test_error(world: TestWorld) -> void:
 	var boar := world.spawn(world.position(ada), Boar.new())
 	world.refusal(ada, "hit", {"target": boar, "parts": -1}) # refused
 	world.act(ada, "hit", {"target": boar, "parts": 0}) # fails
+
+class Wolf extends Component:
+	enum Mood { CALM, ANGRY }
+	var mood := Mood.CALM
+	var name := ""
+	var prey: Entity
+
+func test_pack(world: TestWorld) -> void:
+	var ada := world.join("Ada")
+	var cells := {Vector2i(3, -4): "den"}
+	for at in 10:
+		var wolf := Wolf.new()
+		wolf.name = "wolf %d" % at
+		wolf.mood = Wolf.Mood.ANGRY if at % 2 == 1 else Wolf.Mood.CALM
+		wolf.prey = ada
+		var it := world.spawn(world.position(ada), wolf) # spawn
+		assert(it != ada) # wolf
 
 func test_endless() -> void:
 	while true: pass # loop
@@ -117,7 +135,7 @@ test('the keyword stops, large values have pages, and control characters stay te
   assert.deepEqual(odd, { 0: '(1.0, 2.0)', 1: String.raw`"a\n\"<b>\u{9b}"` });
   assert.deepEqual([await session.evaluate('many[at]'), await session.evaluate('many[-1]')], ['1', '19999']);
   await assert.rejects(session.evaluate('many[20000]'), /`many` has no `20000`/);
-  await assert.rejects(session.evaluate('at + 1'), /only a variable/);
+  await assert.rejects(session.evaluate('at + 1'), /only paths/);
   await assert.rejects(session.client.variablesRequest({ variablesReference: 999999 }), /earlier stop/);
   await assert.rejects(session.client.customRequest('dance'), /dance/);
 
@@ -139,6 +157,52 @@ test('it stops at an error, and at a refusal if asked', async (context) => {
   assert.deepEqual([error.stack[0], await session.evaluate('parts')], [`hit:${line('call')}`, '0']);
   assert.deepEqual((await session.step('continue')).stack, [`test_error:${line('fails')}`]);
   assert.equal(await session.finish(), 1);
+});
+
+test('breakpoints have conditions, hit counts and log messages', async (context) => {
+  const session = await new Session(await command(context, 'test_pack')).connect();
+  const angry = { line: line('wolf'), condition: 'it.Wolf.mood == Wolf.Mood.ANGRY && it.Wolf.prey == ada' };
+  const kept = [
+    { ...angry, hitCondition: '% 2' },
+    { line: line('spawn'), hitCondition: '>=9', logMessage: '{wolf.name} is {at > 8} {cub} {' },
+  ];
+  await session.setBreakpoints(main, kept);
+  await session.run();
+  await session.stopped();
+  const expected = {
+    at: '3',
+    "not (at < 3 or at >= 3.5) and it.Wolf.name != 'wolf 2'": 'true',
+    'at <= -1 and cub': 'false',
+    'cells[Vector2i(3, -4)] == &"den"': 'true',
+    'wolf.prey == null': 'false',
+  };
+  for (const [text, value] of Object.entries(expected)) assert.equal(await session.evaluate(text), value, text);
+  const mistakes = { 'at == "3"': /==.*int.*String/, 'at = 3': /the end of the expression/, '': /an expression/ };
+  for (const [text, why] of Object.entries(mistakes)) await assert.rejects(session.evaluate(text), why);
+
+  await session.setBreakpoints(main, [...kept, { line: line('spawn'), condition: 'at == 4 and wolf.age > 1' }]);
+  const why = 'cannot evaluate the condition `at == 4 and wolf.age > 1`: `wolf` has no `age`';
+  assert.deepEqual([(await session.step('continue')).text, await session.evaluate('at')], [why, '4']);
+  await session.setBreakpoints(main, [...kept, { line: line('spawn'), hitCondition: '% 0' }]);
+  assert.match((await session.step('continue')).text, /a hit count is a number/);
+  await session.setBreakpoints(main, kept);
+  await session.step('continue');
+  assert.equal(await session.evaluate('at'), '7', 'the other breakpoints have kept their hits');
+  assert.equal(await session.finish(), 0);
+  const logged = ['"wolf 8" is false', '"wolf 9" is true'].map((it) => `${it} <there is no variable \`cub\` here> {\n`);
+  assert.ok(session.output.startsWith(why) && session.output.includes(logged.join('')), session.output);
+});
+
+test('a manifest for players refuses the files that have the scripts', () => {
+  const run = (/** @type {string[]} */ ...args) => spawnSync(resolve(process.env.MARCHLAND_BIN), args, { cwd: game });
+  writeFileSync(join(game, 'base'), 'a program');
+  for (const [at, args] of [['publish', '--export'], ['build', '--base', 'base', '--out']].entries()) {
+    mkdirSync(join(game, `export${at}`));
+    const made = run(...args, `export${at}/rules`);
+    assert.ok(made.status === 0 && readFileSync(join(game, `export${at}/rules`)).includes('# between'), made.stderr);
+    const refused = run('manifest', `export${at}`, '--out', 'site', '--start', 'rules');
+    assert.match(`${refused.stderr}`, /rules has the server's rules/);
+  }
 });
 
 test('it pauses a running script', async (context) => {

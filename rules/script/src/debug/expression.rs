@@ -1,55 +1,79 @@
-//! Finds the value of a path such as `who.Pack.items[i]["name"]`. Its steps are the names that a debugger lists.
+//! Evaluates watch expressions and conditions. The steps of a path such as `who.Pack.items[i]["name"]` are the names
+//! that a debugger lists.
 
-use marchland_gdscript::Value;
+use marchland_gdscript::{Comparison, Value, Watch, WatchForm};
 
-use super::inspector::{Held, Inspector, Owner, Variable};
-
-const ONLY_PATHS: &str = "only a variable with fields and indexes can be evaluated, such as `boar.loot[0].name`";
-
-/// A name at the start of a text, and the rest.
-fn split_name(text: &str) -> Result<(&str, &str), String> {
-    let end = text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len());
-    if end == 0 { Err(ONLY_PATHS.into()) } else { Ok(text.split_at(end)) }
-}
+use super::inspector::{Held, Inspector, Owner, RUNNING, Variable};
 
 impl Inspector<'_> {
-    /// The value of a variable of a call, or of a part of it.
+    /// The value of an expression in a call.
     ///
     /// # Errors
-    /// Says which name or index does not exist.
-    pub fn evaluate(&mut self, frame: usize, path: &str) -> Result<Variable, String> {
-        let held = self.follow(frame, path.trim())?;
-        Ok(self.variable((path.to_owned(), Ok(held))))
+    /// Says what is wrong with the expression, or which name or index does not exist.
+    pub fn evaluate(&mut self, frame: usize, expression: &str) -> Result<Variable, String> {
+        let held = self.value_of(frame, &parse(expression)?)?;
+        Ok(self.variable((expression.to_owned(), Ok(held))))
     }
 
-    fn follow(&mut self, frame: usize, path: &str) -> Result<Held, String> {
-        let (name, mut rest) = split_name(path)?;
-        let found = match name {
-            "self" => self.receiver(frame).map(Ok),
-            _ => self.owners_of(frame).into_iter().find_map(|(_, owner)| self.part(owner, &[name.to_owned()])),
+    /// Whether an `if` in a call would take an expression as true.
+    ///
+    /// # Errors
+    /// Those of [`Inspector::evaluate`].
+    pub fn holds(&mut self, frame: usize, condition: &str) -> Result<bool, String> {
+        self.is_true(frame, &parse(condition)?)
+    }
+
+    fn is_true(&mut self, frame: usize, watch: &Watch<'_>) -> Result<bool, String> {
+        let Held(machine, value) = self.value_of(frame, watch)?;
+        Ok(self.values(machine).is_true(value))
+    }
+
+    fn value_of(&mut self, frame: usize, watch: &Watch<'_>) -> Result<Held, String> {
+        let value = match &*watch.form {
+            WatchForm::Literal(value) => *value,
+            WatchForm::Text(text) => self.values(RUNNING).string(text).map_err(|fault| fault.error.to_string())?,
+            WatchForm::Name(name) => {
+                return self.named(frame, name).ok_or_else(|| format!("there is no variable `{name}` here"))?;
+            }
+            WatchForm::Member(owner, name) => return self.follow(frame, owner, name),
+            WatchForm::Index(owner, index) => {
+                let key = self.value_of(frame, index).map(|key| self.preview(key))?;
+                return self.follow(frame, owner, &key);
+            }
+            WatchForm::Compare(comparison, a, b) => {
+                let operands = [self.value_of(frame, a)?, self.value_of(frame, b)?];
+                Value::Bool(self.compare(*comparison, operands)?)
+            }
+            WatchForm::Not(inner) => Value::Bool(!self.is_true(frame, inner)?),
+            WatchForm::And(a, b) => Value::Bool(self.is_true(frame, a)? && self.is_true(frame, b)?),
+            WatchForm::Or(a, b) => Value::Bool(self.is_true(frame, a)? || self.is_true(frame, b)?),
         };
-        let mut held = found.ok_or_else(|| format!("there is no variable `{name}` here"))??;
-        while !rest.is_empty() {
-            let owner = &path[..path.len() - rest.len()];
-            let key;
-            (key, rest) = match rest.strip_prefix('.') {
-                Some(after) => split_name(after).map(|(name, rest)| (name.to_owned(), rest))?,
-                None => {
-                    let (index, rest) = rest.strip_prefix('[').and_then(|it| it.split_once(']')).ok_or(ONLY_PATHS)?;
-                    (self.key(frame, index.trim()), rest)
-                }
-            };
-            held = self.step(held, &key).ok_or_else(|| format!("`{owner}` has no `{key}`"))??;
-        }
-        Ok(held)
+        Ok(Held(RUNNING, value))
     }
 
-    /// An index as it is listed. It is a variable or a literal.
-    fn key(&mut self, frame: usize, index: &str) -> String {
-        match index.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')) {
-            Some(text) => format!("\"{text}\""),
-            None => self.follow(frame, index).map_or_else(|_| index.to_owned(), |held| self.preview(held)),
+    /// Besides what the scopes list, a call sees the constants of its own class, and other classes.
+    fn named(&mut self, frame: usize, name: &str) -> Option<Result<Held, String>> {
+        let receiver @ Held(machine, this) = self.receiver(frame)?;
+        if name == "self" {
+            return Some(Ok(receiver));
         }
+        let program = &self.game.program;
+        let mut owners = Vec::from_iter(self.owners_of(frame).into_iter().map(|(_, owner)| owner));
+        if let Value::Object(class, _) = this {
+            owners.extend(program.lineage(class).map(|class| Owner::Value(Held(machine, Value::Class(class)))));
+        }
+        owners.into_iter().find_map(|owner| self.part(owner, &[name.to_owned()])).or_else(|| {
+            let path = &self.frames()[frame].path;
+            let named = || program.classes().filter(|class| program.class(*class).name == name);
+            let own = named().find(|class| program.class(*class).path == path);
+            let class = own.or_else(|| named().find(|class| program.is_file(*class)))?;
+            Some(Ok(Held(machine, Value::Class(class))))
+        })
+    }
+
+    fn follow(&mut self, frame: usize, owner: &Watch<'_>, key: &str) -> Result<Held, String> {
+        let held = self.value_of(frame, owner)?;
+        self.step(held, key).ok_or_else(|| format!("`{}` has no `{key}`", owner.text))?
     }
 
     fn step(&mut self, owner: Held, key: &str) -> Option<Result<Held, String>> {
@@ -68,4 +92,34 @@ impl Inspector<'_> {
         let parts = self.parts(owner, 0..usize::MAX);
         names.iter().find_map(|name| parts.iter().find(|(own, _)| own == name)).map(|(_, held)| held.clone())
     }
+
+    fn compare(&mut self, comparison: Comparison, operands: [Held; 2]) -> Result<bool, String> {
+        let machine = operands[0].0.max(operands[1].0);
+        let [a, b] = operands.map(|operand| self.operand(operand, machine));
+        self.values(machine).compare(comparison, a?, b?).map_err(|fault| fault.error.to_string())
+    }
+
+    /// The same value in the machine `to`. An id stands for its number, because each look at a component makes new
+    /// objects for its ids.
+    fn operand(&mut self, Held(from, value): Held, to: usize) -> Result<Value, String> {
+        let moved = match value {
+            Value::Object(class, _) if self.game.api.id_of(class).is_some() => self.values(from).field(value, 0),
+            _ if from == to => Ok(value),
+            Value::String(_) | Value::StringName(_) => {
+                self.values(from).text(value).and_then(|text| self.values(to).string(&text))
+            }
+            Value::Object(..)
+            | Value::Callable(_)
+            | Value::Dictionary(_)
+            | Value::Array(_)
+            | Value::Packed(..)
+            | Value::Compound(..) => return Err("these values belong to different runs; compare their parts".into()),
+            _ => Ok(value),
+        };
+        moved.map_err(|fault| fault.error.to_string())
+    }
+}
+
+fn parse(expression: &str) -> Result<Watch<'_>, String> {
+    Watch::parse(expression).map_err(|problem| problem.to_string())
 }

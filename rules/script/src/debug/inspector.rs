@@ -5,7 +5,7 @@ use std::ops::Range;
 use marchland::{Bytes, Entity};
 use marchland_gdscript::{Budget, Machine, Place, Value, Values};
 
-use super::{CALLS, Stack, WAITING_TEST};
+use super::{CALLS, Stack, WAITING, Waiting};
 use crate::game::{Game, Id};
 use crate::pack::RULES_FOLDER;
 use crate::run::{Bridge, Env, Scope, Session};
@@ -16,7 +16,7 @@ const PREVIEW_BYTES: usize = 200;
 const REPORTED_CALLS_MAX: usize = 8;
 const AXES: [&str; 3] = ["x", "y", "z"];
 /// The machine of the innermost call.
-const RUNNING: usize = 0;
+pub(super) const RUNNING: usize = 0;
 
 /// One of the running calls.
 #[derive(Clone, Debug)]
@@ -28,7 +28,7 @@ pub struct Frame {
     /// From 1.
     pub line: u32,
     place: Place,
-    /// `None` for a handler that waits for a hook, because the engine has borrowed its machine.
+    /// `None` if its run waits for another one, and was not copied.
     machine: Option<usize>,
 }
 
@@ -50,7 +50,7 @@ pub struct Variable {
 
 /// A value, and the index of its machine.
 #[derive(Clone, Copy)]
-pub(super) struct Held(usize, pub(super) Value);
+pub(super) struct Held(pub(super) usize, pub(super) Value);
 
 #[derive(Clone, Copy)]
 pub(super) enum Owner {
@@ -89,9 +89,9 @@ impl Entities for Bridge<'_, '_> {
 
 /// Reads copies of the machines, so getters and migrations can run.
 pub struct Inspector<'a> {
-    game: &'a Game,
+    pub(super) game: &'a Game,
     entities: &'a dyn Entities,
-    /// The running one, and that of a test which has caused it.
+    /// The running one, and those of the runs that have caused it.
     machines: Vec<Machine>,
     frames: Vec<Frame>,
     /// By their references, less 1.
@@ -99,30 +99,40 @@ pub struct Inspector<'a> {
 }
 
 impl<'a> Inspector<'a> {
-    pub(super) fn new(stack: &Stack<'a>) -> Self {
+    /// It has the calls from the index `first_call` on.
+    pub(super) fn new(stack: &Stack<'a>, first_call: usize) -> Self {
         let Stack { game, entities, machine, outer_calls } = *stack;
         let mut inspector = Self { game, entities, machines: Vec::new(), frames: Vec::new(), owners: Vec::new() };
         let Some(machine) = machine else { return inspector };
         inspector.machines.push(machine.clone());
-        let test_calls = WAITING_TEST.with_borrow(|test| {
-            let test = test.as_ref()?;
-            let mut copy = game.machines().machine().clone();
-            copy.resume(test.progress.clone());
-            inspector.machines.push(copy);
-            Some(test.calls)
-        });
-        for (at, call) in CALLS.with_borrow(Clone::clone).into_iter().enumerate().rev() {
+        let (mut machine, mut start_of_run) = (Some(RUNNING), outer_calls);
+        for (at, call) in CALLS.with_borrow(Clone::clone).into_iter().enumerate().skip(first_call).rev() {
+            if at < start_of_run {
+                (machine, start_of_run) = inspector.add_waiting_run(at);
+            }
             let location = call.program.location(call.place);
-            let of_test = (at < test_calls.unwrap_or(0)).then_some(RUNNING + 1);
             inspector.frames.push(Frame {
                 function: if location.function.is_empty() { "a lambda" } else { location.function }.to_owned(),
                 path: location.path.to_owned(),
                 line: location.line,
                 place: call.place,
-                machine: if at >= outer_calls { Some(RUNNING) } else { of_test },
+                machine,
             });
         }
         inspector
+    }
+
+    /// Returns the machine of the run that has a call, and the index of that run's first call.
+    fn add_waiting_run(&mut self, call: usize) -> (Option<usize>, usize) {
+        WAITING.with_borrow(|all| {
+            let is_own = |run: &&Waiting| run.calls.contains(&call) && run.game.ptr_eq(&self.game.this);
+            let Some(run) = all.iter().rfind(is_own) else { return (None, call) };
+            let Some(progress) = run.progress.clone() else { return (None, run.calls.start) };
+            let mut copy = self.game.machines().machine().clone();
+            copy.resume(progress);
+            self.machines.push(copy);
+            (Some(self.machines.len() - 1), run.calls.start)
+        })
     }
 
     /// The innermost call comes first.
@@ -209,7 +219,7 @@ impl<'a> Inspector<'a> {
     }
 
     /// Each look gets new steps and memory, but only the stack that is left.
-    fn values(&mut self, machine: usize) -> Values<'_> {
+    pub(super) fn values(&mut self, machine: usize) -> Values<'_> {
         let depth = self.machines[RUNNING].budget().depth;
         let machine = &mut self.machines[machine];
         machine.set_budget(Budget { depth, ..Budget::FULL });

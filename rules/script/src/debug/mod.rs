@@ -7,8 +7,9 @@ mod expression;
 mod inspector;
 
 use std::cell::RefCell;
+use std::ops::Range;
 use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use marchland::Error;
 pub use marchland_gdscript::Location;
@@ -17,10 +18,12 @@ use marchland_gdscript::{self as gd, Fault, Host, Machine, Place, Program, Progr
 pub use self::inspector::{Frame, Inspector, Reference, Variable};
 use crate::game::Game;
 use crate::output::Output;
-use crate::run::{Bridge, Failure};
+use crate::run::{Bridge, Failure, Scope};
 
-/// A test that has made more is not copied before each call of its world, so its variables are hidden meanwhile.
+/// A test that has made more is not copied before each call of the API, so its variables are hidden meanwhile.
 const TEST_COPY_MAX_BYTES: usize = 1 << 20;
+/// The same for a handler, which can make thousands of calls in each tick.
+const HANDLER_COPY_MAX_BYTES: usize = 128 << 10;
 
 /// Follows scripts. They wait while it handles an event.
 pub trait Debugger {
@@ -49,11 +52,13 @@ struct Call {
     place: Place,
 }
 
-/// A test's machine while the test waits for its world.
-struct WaitingTest {
-    progress: Progress,
-    /// How many of the outermost calls are its own.
-    calls: usize,
+/// A run that is within a call of the API, which can cause other runs: a test's handlers, or a handler's hooks.
+struct Waiting {
+    game: Weak<Game>,
+    /// `None` if it is too large.
+    progress: Option<Progress>,
+    /// The indexes of its own calls.
+    calls: Range<usize>,
 }
 
 // The engine lies between a test and a handler, and between a handler and a hook. It knows of no debugger.
@@ -61,7 +66,8 @@ thread_local! {
     static DEBUGGER: RefCell<Option<Rc<RefCell<dyn Debugger>>>> = const { RefCell::new(None) };
     /// Of all observed runs, outermost first.
     static CALLS: RefCell<Vec<Call>> = const { RefCell::new(Vec::new()) };
-    static WAITING_TEST: RefCell<Option<WaitingTest>> = const { RefCell::new(None) };
+    /// Outermost first. A run that is called back, as by `ctx.attempt`, can have several.
+    static WAITING: RefCell<Vec<Waiting>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Lets `debugger` follow all scripts that `work` runs on this thread.
@@ -103,10 +109,13 @@ fn depth() -> usize {
     CALLS.with_borrow(Vec::len)
 }
 
-/// Keeps a test's variables visible while it waits for its world. `None` ends that.
-pub(crate) fn set_waiting_test(machine: Option<&Machine>) {
-    let small = machine.filter(|machine| machine.used_bytes() <= TEST_COPY_MAX_BYTES);
-    WAITING_TEST.set(small.map(|machine| WaitingTest { progress: machine.progress(), calls: depth() }));
+/// Dropping it ends the innermost [`Waiting`].
+pub(crate) struct Wait;
+
+impl Drop for Wait {
+    fn drop(&mut self) {
+        WAITING.with_borrow_mut(Vec::pop);
+    }
 }
 
 /// The running calls.
@@ -129,13 +138,38 @@ impl<'a> Stack<'a> {
     /// Copies the calls and their values. There are none for [`Event::Printed`].
     #[must_use]
     pub fn inspect(&self) -> Inspector<'a> {
-        Inspector::new(self)
+        Inspector::new(self, 0)
+    }
+
+    /// The same for only the innermost call, which is quicker.
+    #[must_use]
+    pub fn inspect_innermost(&self) -> Inspector<'a> {
+        Inspector::new(self, self.depth().saturating_sub(1))
     }
 }
 
 impl Bridge<'_, '_> {
     fn stack<'a>(&'a self, machine: Option<&'a Machine>) -> Stack<'a> {
         Stack { game: self.game, entities: self, machine, outer_calls: self.session.outer_calls.unwrap_or_default() }
+    }
+
+    /// Keeps the variables of an observed run visible while the engine has borrowed its machine. A live world does not
+    /// pay for that.
+    pub(crate) fn wait(&self, machine: &Machine) -> Option<Wait> {
+        let max_bytes = match self.scope {
+            Scope::Test(_) => TEST_COPY_MAX_BYTES,
+            Scope::Region(_) | Scope::View(_) | Scope::Service(_) => HANDLER_COPY_MAX_BYTES,
+            // These cause no hooks, or have a machine with other frozen values.
+            Scope::None | Scope::Setup(..) | Scope::Saved(_) | Scope::Rules(_) | Scope::Bot(_) => return None,
+            Scope::Snapshot(_) | Scope::Chunk(_) | Scope::CellTest(_) => return None,
+        };
+        if !matches!(self.game.output, Output::Test(_)) && DEBUGGER.with_borrow(Option::is_none) {
+            return None;
+        }
+        let calls = self.session.outer_calls?..depth();
+        let progress = (machine.used_bytes() <= max_bytes).then(|| machine.progress());
+        WAITING.with_borrow_mut(|all| all.push(Waiting { game: self.game.this.clone(), progress, calls }));
+        Some(Wait)
     }
 
     /// Returns whether there is a debugger.

@@ -85,6 +85,91 @@ fn print_and_a_failed_expectation_show_components() {
     assert!(failure.starts_with("expected [], but found [Boar { hp: 30, bites: 0 }]"), "{failure}");
 }
 
+const THINGS: &str = "class Bag:
+	var held
+	func _init(it = null) -> void: held = it
+class Tag extends Bag:
+	func _to_string() -> String: return 'tag'
+class Boar extends Component:
+	var hp := 30
+func boar(hp: int) -> Boar:
+	var it := Boar.new()
+	it.hp = hp
+	return it
+func ring(length: int) -> Bag:
+	var first := Bag.new()
+	first.held = [length, first]
+	return first
+func plugin(app: App) -> void:
+	app.open_ground(100.0).route('check', check)
+func check(_ctx: Ctx, _who: Entity) -> void: expect_equal([boar(1)], [boar(2)])
+";
+
+#[test]
+fn an_expectation_compares_the_fields_of_all_objects() {
+    let cases = [
+        ("[boar(1)], [boar(2)]", "expected 2 at `[0].hp`, but found 1"),
+        ("{'a': [0, boar(1)]}, {'a': [0, boar(2)]}", "expected 2 at `[\"a\"][1].hp`, but found 1"),
+        ("{boar(1): 0}, {boar(2): 0}", "expected 2 at `keys()[0].hp`, but found 1"),
+        ("Bag.new('a'), Bag.new('b')", "expected \"b\" at `held`, but found \"a\""),
+        ("Bag.new([1]), Bag.new([1, 2])", "expected [1, 2] at `held`, but found [1]"),
+        ("Bag.new({1: 2}), Bag.new({})", "expected {  } at `held`, but found { 1: 2 }"),
+        ("Bag.new(boar(1)), Bag.new()", "expected <null> at `held`, but found Boar { hp: 1 }"),
+        ("Tag.new(1), Tag.new(2)", "expected 2 at `held`, but found 1"),
+        ("ring(1), ring(2)", "expected 2 at `held[0]`, but found 1"),
+        ("boar, ring", "expected <Callable>, but found <Callable>"),
+        ("AStar2D.new(), AStar2D.new()", "expected <AStar2D>, but found <AStar2D>"),
+        ("[boar(1), boar, Boar, NAN], [boar(1), boar, Boar, NAN]", ""),
+        ("{boar(1): Tag.new(1)}, {boar(1): Tag.new(1.0)}", ""),
+        ("Bag.new({'a': 1, 'b': 2}), Bag.new({'b': 2, 'a': 1})", ""),
+        ("[world.join('Ada')], [world.join('Ada').id]", ""),
+        ("ring(1), ring(1)", ""),
+    ];
+    let test = |(at, (values, _))| format!("func test_{at}(world: TestWorld) -> void: expect_equal({values})\n");
+    let script = THINGS.to_owned() + &String::from_iter(cases.into_iter().enumerate().map(test));
+    let mut tests = Tests::new(&crate::pack(&script)).unwrap();
+    let failures = tests.list().into_iter().map(|test| tests.run(&test).failure.unwrap_or_default());
+    let failures = Vec::from_iter(failures.map(|failure| failure.split(", in test_").next().unwrap().to_owned()));
+    assert_eq!(failures, cases.map(|(_, failure)| failure));
+}
+
+#[test]
+fn an_expectation_keeps_its_result_in_the_handler_of_a_world() {
+    let mut world = TestWorld::new(crate::pack(THINGS));
+    let ada = world.join("Ada");
+    world.call_code(ada, marchland::code_of("check"), Vec::new()).unwrap();
+}
+
+#[test]
+fn a_handler_that_waits_for_a_hook_has_its_variables() {
+    let script = "class Nest extends Component: pass
+func plugin(app: App) -> void:
+	app.open_ground(100.0).on_add(Nest, nest).route('build', build)
+func nest(_ctx: Ctx, _it: Entity) -> void: breakpoint
+func build(ctx: Ctx, _who: Entity) -> void:
+	var eggs := [1]
+	ctx.attempt(func() -> void:
+		eggs.append(2)
+		ctx.spawn(Vector2(1, 1), Nest.new()))
+func test_it(world: TestWorld) -> void:
+	var turn := 'first'
+	world.act(world.join('Ada'), 'build')
+";
+    let mut tests = Tests::new(&crate::pack(script)).unwrap();
+    let TestOutcome { printed, failure } = tests.run(&tests.list()[0]);
+    assert_eq!(failure, None);
+    let shown = printed.iter().filter(|line| ["called", "  eggs", "  turn"].iter().any(|it| line.starts_with(it)));
+    let expected = [
+        "called by <anonymous lambda> (rules/main.gd:10)",
+        "  eggs = [1, 2]",
+        "called by build (rules/main.gd:8)",
+        "  eggs = [1, 2]",
+        "called by test_it (rules/main.gd:13)",
+        "  turn = \"first\"",
+    ];
+    assert_eq!(Vec::from_iter(shown), expected);
+}
+
 #[test]
 fn a_debugger_that_reads_everything_changes_no_state_and_stops_once_for_both_replicas() {
     let play = || {
