@@ -61,7 +61,9 @@ pub use metrics::failures::failure_in;
 pub use process::{
     NodeArgs, ServeAny, keep_files_private, main, main_any, main_with_version, map_report, note, open_files,
 };
+pub use services::JobRun;
 pub use settings::{Member, NodeSettings};
+pub use storage::failed_ticks::handler_in;
 
 #[cfg(test)]
 mod tests {

@@ -4,8 +4,8 @@
 
 use std::cell::Cell;
 
-use marchland_region_core::{Game, HANDLER_FAILED, Region, RulesId};
-use marchland_types::{GroupId, LogIndex, RegionId};
+use marchland_region_core::{ApplyFault, Game, HANDLER_FAILED, Region, RulesId};
+use marchland_types::{GroupId, LogIndex, RegionId, Tick};
 
 /// Why the rules are running.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -49,6 +49,8 @@ pub struct RunningEntry {
     pub index: LogIndex,
     /// Those that run it.
     pub rules: RulesId,
+    /// They have not returned from it, and the replica has stopped waiting.
+    pub has_hung: bool,
 }
 
 impl RunningEntry {
@@ -71,8 +73,8 @@ impl RunningEntry {
     }
 }
 
-/// Logs the panic of a handler in the entry that a region has just applied, if there was one.
-pub fn log_last_panic<G: Game>(region: &mut Region<G>, group: GroupId) {
+/// Logs the last panic of a handler, and the last failed sign-in, of the entry that a region has just applied.
+pub fn log_failures<G: Game>(region: &mut Region<G>, group: GroupId) {
     if let Some((handler, text)) = region.take_last_panic() {
         tracing::error!(
             name: HANDLER_FAILED,
@@ -80,4 +82,43 @@ pub fn log_last_panic<G: Game>(region: &mut Region<G>, group: GroupId) {
             "rules panicked; the handler's work had no effect"
         );
     }
+    if let Some(detail) = region.take_last_lock_out() {
+        tracing::warn!(name: HANDLER_FAILED, %group, "{}", lock_out_text(&detail));
+    }
+}
+
+/// How the log has a failed sign-in. It leaves out the number of other characters, which is no part of the mistake.
+#[must_use]
+pub fn lock_out_text(detail: &str) -> String {
+    format!("a sign-in failed: {}", detail.split_once(';').map_or(detail, |(last, _)| last))
+}
+
+/// How the log has a halt.
+#[must_use]
+pub fn halt_text(reason: &str) -> String {
+    format!("a region has halted: {reason}")
+}
+
+pub(crate) fn log_halt(group: GroupId, reason: &str) {
+    tracing::warn!(name: HANDLER_FAILED, %group, "{}", halt_text(reason));
+}
+
+/// Logs that a region halts, after a fault or a panic outside its handlers. Returns the reason, and the last tick.
+pub fn report_halt<G: Game>(
+    region: &mut Region<G>,
+    group: GroupId,
+    cause: std::thread::Result<ApplyFault>,
+) -> (String, Tick) {
+    let cause = match cause {
+        Ok(fault) => region.take_last_panic().map_or_else(|| fault.to_string(), |(_, text)| format!("{fault}: {text}")),
+        Err(panic) => {
+            let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(|it| &**it));
+            format!("panicked: {}", text.unwrap_or("no text"))
+        }
+    };
+    let begun_after = region.doing().entry().map(|(_, tick)| tick);
+    let tick = begun_after.map_or_else(|| region.tick(), Tick::next);
+    let reason = format!("tick {tick}: {cause}");
+    log_halt(group, &reason);
+    (reason, begun_after.unwrap_or(tick))
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use marchland_region_core::HANDLER_FAILED;
+use marchland_region_core::{HANDLER_FAILED, MESSAGE_KEPT};
 
 use crate::{Entity, Error, Time};
 
@@ -80,9 +80,22 @@ struct Logged {
     mistakes: u64,
 }
 
+impl Logged {
+    /// Returns whether a failure at this time is logged.
+    fn add(&mut self, now: Time) -> bool {
+        let is_due = self.at.is_none_or(|last| now - last >= REPEAT_AFTER) || logs_everything();
+        if is_due {
+            self.at = Some(now);
+        }
+        is_due
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Log {
     logged: Mutex<BTreeMap<&'static str, Logged>>,
+    /// By the code of a message's type.
+    kept: Mutex<BTreeMap<u32, Logged>>,
     /// The first panic of a service, or failure of a handler without a caller, since a test last looked.
     unseen: Mutex<Option<String>>,
     /// Whether a test also fails on a route's error, unless that is a refusal.
@@ -129,10 +142,9 @@ impl Log {
         let mut all = self.logged.lock().unwrap_or_else(PoisonError::into_inner);
         let logged = all.entry(handler).or_default();
         logged.mistakes += u64::from(is_mistake);
-        if logged.at.is_some_and(|last| now - last < REPEAT_AFTER) && !logs_everything() {
+        if !logged.add(now) {
             return None;
         }
-        logged.at = Some(now);
         let times = is_mistake.then(|| std::mem::take(&mut logged.mistakes));
         let hint = if matches!(error, Error::Remote(_)) { "; use `ctx.send` to change it" } else { "" };
         let text =
@@ -141,9 +153,17 @@ impl Log {
         Some(text)
     }
 
+    /// A message is kept as failed. Its handler's own event may be left out, and does not say what became of it.
+    pub(crate) fn kept(&self, code: u32, name: impl FnOnce() -> String, error: &Error, now: Time) {
+        if self.kept.lock().unwrap_or_else(PoisonError::into_inner).entry(code).or_default().add(now) {
+            tracing::warn!(name: HANDLER_FAILED, target: "marchland_rules", "{}{MESSAGE_KEPT}: {error}", name());
+        }
+    }
+
     /// Forgets what an earlier test has caused.
     pub(crate) fn clear(&self) {
         self.logged.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner).clear();
         self.take_unseen();
         self.is_strict.store(false, Ordering::Relaxed);
     }

@@ -128,6 +128,8 @@ pub enum Finding {
         entry: LogIndex,
         /// Why, with the place of the panic if it was one.
         reason: String,
+        /// For `marchland replay --failure`, if a node keeps the tick.
+        failure: Option<FailureId>,
     },
     /// A replica's state is not the one that the log names, and it is still waiting for that one.
     Diverged {
@@ -320,6 +322,8 @@ pub enum Finding {
         handler: String,
         /// How many, and what follows from it.
         detail: String,
+        /// For `marchland replay --failure`, if a node keeps the tick.
+        failure: Option<FailureId>,
     },
     /// DNS or Consul fails, or lists addresses that are not those of this cluster's nodes.
     Discovery {
@@ -429,6 +433,8 @@ pub enum Finding {
     MessagesFailed {
         /// How many.
         count: u64,
+        /// For `marchland replay --failure`, if a node keeps the tick.
+        failure: Option<FailureId>,
     },
     /// Hooks or map objects have failed, and wait for other rules.
     WorkFailed {
@@ -460,6 +466,8 @@ pub enum Finding {
         groups: String,
         /// The characters of the first of them, and why.
         detail: String,
+        /// For `marchland replay --failure`, if a node keeps the tick.
+        failure: Option<FailureId>,
     },
     /// A patch has left goods without an owner.
     UnclaimedGoods,
@@ -631,7 +639,7 @@ impl Finding {
             {
                 *failure = failure.or(*kept);
             }
-            (Self::MessagesFailed { count }, Self::MessagesFailed { count: other }) => *count += other,
+            (Self::MessagesFailed { count, .. }, Self::MessagesFailed { count: other, .. }) => *count += other,
             (
                 Self::CallsFail { calls, congested, unanswered },
                 Self::CallsFail { calls: more_calls, congested: more_congested, unanswered: more_unanswered },

@@ -8,6 +8,7 @@ use marchland_types::{GroupId, GroupKind, planted};
 use super::facts::{CertificateFacts, DiskFacts, EdgeFacts, NodeFacts, PeerFacts, ReplicaFacts, ReplicaState, Seen};
 use super::results::judge_results;
 use super::{Certificate, Finding, Groups, KeptMessages, Level};
+use crate::failed_tick::FailureId;
 
 /// A group without a sign of its majority for longer has none. An election takes less than a second.
 pub const MAJORITY_WITHIN: Duration = Duration::from_secs(3);
@@ -103,7 +104,7 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
     findings.extend(node.troubles.iter().cloned().filter_map(judge_trouble));
     findings.extend(node.backup.iter().flat_map(super::backups::judge));
     if let count @ 1.. = KeptMessages::led_by(&[node]).failed {
-        findings.push(Finding::MessagesFailed { count });
+        findings.push(Finding::MessagesFailed { count, failure: None });
     }
     findings.extend(node.divergences.iter().map(|report| Finding::Divergence(report.into())));
     if node.rot_found > 0 {
@@ -114,20 +115,23 @@ pub fn judge_node(node: &NodeFacts) -> Vec<Finding> {
     {
         findings.push(Finding::NotReady { reason: reason.clone() });
     }
+    add_failures(&mut findings, &[node]);
     // Stable: what was looked at first stays first.
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.level()));
     findings
 }
 
 fn judge_trouble(trouble: Trouble) -> Option<Finding> {
-    let failure = crate::failed_tick::FailureId::of(trouble.failure);
+    let failure = FailureId::of(trouble.failure);
     match trouble.kind() {
-        TroubleKind::HandlerHangs => Some(Finding::HandlerHangs { handler: trouble.name, detail: trouble.detail }),
+        TroubleKind::HandlerHangs => {
+            Some(Finding::HandlerHangs { handler: trouble.name, detail: trouble.detail, failure })
+        }
         TroubleKind::WorkFailed => Some(Finding::WorkFailed { groups: trouble.name, detail: trouble.detail, failure }),
         TroubleKind::HandlerFails => {
             Some(Finding::HandlerFails { subject: trouble.name, detail: trouble.detail, failure })
         }
-        TroubleKind::LockedOut => Some(Finding::LockedOut { groups: trouble.name, detail: trouble.detail }),
+        TroubleKind::LockedOut => Some(Finding::LockedOut { groups: trouble.name, detail: trouble.detail, failure }),
         TroubleKind::LandReadOnly => Some(Finding::LandReadOnly { waits_for: trouble.detail }),
         TroubleKind::UnclaimedGoods => Some(Finding::UnclaimedGoods),
         TroubleKind::TaskFails => Some(Finding::TaskFails { task: trouble.name, reason: trouble.detail }),
@@ -142,12 +146,29 @@ fn judge_trouble(trouble: Trouble) -> Option<Finding> {
         TroubleKind::NoCertificate => Some(Finding::NoCertificate { reason: trouble.detail }),
         TroubleKind::NotRenewed => Some(Finding::CertificateNotRenewed { reason: trouble.detail }),
         TroubleKind::ErasedDataRemains => Some(Finding::ErasedDataRemains { reason: trouble.detail }),
+        // These complete other findings.
+        TroubleKind::HaltKept | TroubleKind::MessageKept => None,
         // These are only notices.
         TroubleKind::Muted
         | TroubleKind::NearLimit
         | TroubleKind::Starved
         | TroubleKind::ViewCut
         | TroubleKind::Unspecified => None,
+    }
+}
+
+/// Gives findings the ticks that these nodes keep. The node that counts failed messages need not have run them.
+pub(super) fn add_failures(findings: &mut [Finding], nodes: &[&NodeFacts]) {
+    let kept = |kind, name: &str| {
+        let mut troubles = nodes.iter().flat_map(|node| &node.troubles);
+        FailureId::of(troubles.find(|trouble| trouble.kind() == kind && trouble.name == name)?.failure)
+    };
+    for finding in findings {
+        if let Finding::Halted { group, failure, .. } = finding {
+            *failure = kept(TroubleKind::HaltKept, &group.to_string());
+        } else if let Finding::MessagesFailed { failure, .. } = finding {
+            *failure = kept(TroubleKind::MessageKept, "");
+        }
     }
 }
 
@@ -211,7 +232,7 @@ fn judge_groups<'a>(groups: impl Iterator<Item = &'a ReplicaFacts>, shown: bool,
         match &replica.state {
             ReplicaState::Failed { reason } => findings.push(Finding::Failed { group, reason: reason.clone() }),
             ReplicaState::Halted { index, reason } => {
-                findings.push(Finding::Halted { group, entry: *index, reason: reason.clone() });
+                findings.push(Finding::Halted { group, entry: *index, reason: reason.clone(), failure: None });
             }
             ReplicaState::Rebuilding => rebuilding.push(group),
             // It hands over as soon as another replica can take over.

@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::backups::{self, CheckedBackups};
 use super::callers::Callers;
 use super::facts::{NodeFacts, ReplicaState};
-use super::judge::{LAG_MAX_ENTRIES, is_off, judge_placed, view_cuts};
+use super::judge::{LAG_MAX_ENTRIES, add_failures, is_off, judge_placed, view_cuts};
 use super::quorums::Quorums;
 use super::results::judge_followed_ticks;
 use super::{Executables, Finding, Groups, KeptMessages, Level, Lineages, Rejection, is_served, judge_node};
@@ -111,6 +111,7 @@ pub(crate) fn judge_world_as(words: &[NodeWord], expiry: Option<Duration>) -> Wo
         serving += usize::from(is_served(&findings));
         let placed = judge_placed(node, |group| !quorums.is_down(group));
         findings.extend(placed.into_iter().filter(|finding| finding.level() == Level::NotServed));
+        add_failures(&mut findings, &facts);
         if is_mixed {
             // These follow from it, and their remedies would mislead.
             findings.retain(|finding| {

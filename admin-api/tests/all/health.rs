@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use marchland_admin::failed_tick::FailureId;
 use marchland_admin::health::facts::{
     CertificateFacts, DescriptorFacts, DiskFacts, EdgeFacts, NodeFacts, PeerFacts, ReplicaFacts, ReplicaState, Seen,
 };
 use marchland_admin::health::{Certificate, Finding, Groups, Level, NodeWord, is_served, judge_node, judge_world};
 use marchland_proto::cluster::{
-    CertificateStatus, DescriptorStatus, DiskStatus, EdgeStatus, GroupStatus, PeerStatus, StatusReply,
+    CertificateStatus, DescriptorStatus, DiskStatus, EdgeStatus, GroupStatus, PeerStatus, StatusReply, Trouble,
+    TroubleKind,
 };
 use marchland_types::{GroupId, Incarnation, LogIndex, NodeId, RegionId, ReplicaId, WorldId};
 
@@ -83,7 +85,7 @@ fn one_thing_wrong_is_one_finding() {
         ),
         (
             |node| region(node).state = ReplicaState::Halted { index: LogIndex(7), reason: "x".into() },
-            Finding::Halted { group: REGION, entry: LogIndex(7), reason: "x".into() },
+            Finding::Halted { group: REGION, entry: LogIndex(7), reason: "x".into(), failure: None },
         ),
         (|node| region(node).state = ReplicaState::Rebuilding, Finding::Rebuilding { groups: groups(REGION) }),
         (
@@ -232,7 +234,7 @@ fn strangers_learn_no_texts_of_panics_and_no_addresses() {
     for finding in [
         Finding::Starts { waits_for: secret.into() },
         Finding::Failed { group: REGION, reason: secret.into() },
-        Finding::Halted { group: REGION, entry: LogIndex(7), reason: secret.into() },
+        Finding::Halted { group: REGION, entry: LogIndex(7), reason: secret.into(), failure: None },
         Finding::Silent { address: secret.into(), reason: secret.into() },
         Finding::NotReady { reason: secret.into() },
     ] {
@@ -456,11 +458,16 @@ fn only_failed_messages_make_a_world_unwell_and_a_due_upgrade_does_not() {
             let replica = region(&mut node);
             (replica.leads, replica.behaviour) = (number == 1, Some(1));
             (replica.kept.refused, replica.kept.retrying, replica.kept.failed) = (5, 1, failed);
+            // It has run the handler, but does not lead the group that keeps the messages.
+            if number == 3 {
+                node.troubles.push(Trouble { kind: TroubleKind::MessageKept.into(), failure: 7, ..Trouble::default() });
+            }
             word(Ok(node), 0)
         }))
     };
     assert!(health(0).well && health(0).kept_messages.refused == 5);
     assert_eq!(health(0).notices[0].finding, Finding::UpgradeDue { behaviour: 1, available: 2 });
     let told = &health(2).findings[0];
-    assert_eq!((told.level, &told.finding), (Level::AtRisk, &Finding::MessagesFailed { count: 2 }));
+    let finding = Finding::MessagesFailed { count: 2, failure: Some(FailureId(7)) };
+    assert_eq!((told.level, &told.finding), (Level::AtRisk, &finding));
 }

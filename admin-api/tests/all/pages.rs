@@ -91,8 +91,10 @@ async fn every_page_answers() {
 async fn a_node_that_is_not_ready_says_why_and_still_lives() {
     let mut node = Node::new(1, &world());
     let reason = "a <b>panic</b> at rules.rs:7".to_owned();
-    node.findings =
-        vec![Finding::Halted { group: crate::fake::group(), entry: LogIndex(7), reason }, Finding::Rot { times: 1 }];
+    node.findings = vec![
+        Finding::Halted { group: crate::fake::group(), entry: LogIndex(7), reason, failure: None },
+        Finding::Rot { times: 1 },
+    ];
     node.mints = false;
     let (address, _stop, _) = start(node).await;
     let (code, answer) = ask(&address, "GET", "/readyz", "X-Forwarded-For: 203.0.113.9\r\n").await;

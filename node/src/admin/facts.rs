@@ -6,8 +6,7 @@ use marchland_admin::health;
 use marchland_admin::health::facts::{DiskFacts, EdgeFacts, NodeFacts, ReplicaFacts, ReplicaState, Seen};
 use marchland_proto::cluster::{Trouble, TroubleKind};
 use marchland_raft::{Group, Role, Standing};
-use marchland_region::RegionFacts;
-use marchland_region::RulesLibrary;
+use marchland_region::{RegionFacts, RulesLibrary, halt_text, lock_out_text};
 use marchland_types::headroom::Headroom;
 use marchland_types::seam::Clock;
 use marchland_types::{GroupId, LogIndex};
@@ -29,6 +28,8 @@ impl<C: Clock> NodeAdmin<C> {
             troubles.chain(self.backup_trouble()).chain(groups.map(|it| self.near_limits(it)).unwrap_or_default());
         let troubles = troubles.chain(groups.map(|it| self.game_troubles(it)).unwrap_or_default());
         let troubles = troubles.chain(self.missing_safeguards()).chain(self.view_troubles());
+        let troubles = troubles.map(|trouble| self.with_failure(trouble));
+        let troubles = troubles.chain(groups.map(|it| self.kept_ticks(it)).unwrap_or_default());
         NodeFacts {
             node: self.node,
             is_outside,
@@ -99,9 +100,6 @@ impl<C: Clock> NodeAdmin<C> {
     fn game_troubles(&self, groups: &Groups) -> Vec<Trouble> {
         let mut all = self.failures.troubles();
         all.extend(self.in_led_regions(groups, TroubleKind::WorkFailed, |facts| facts.failed_work));
-        for trouble in &mut all {
-            trouble.failure = self.failed_ticks.of_handler(&trouble.detail).map_or(0, |id| id.0);
-        }
         all.extend(self.in_led_regions(groups, TroubleKind::LockedOut, |facts| facts.locked_out));
         let awaited = |facts: RegionFacts| facts.awaited_by_repair.map(|group| group.to_string());
         all.extend(self.in_led_regions(groups, TroubleKind::LandReadOnly, awaited));
@@ -109,6 +107,30 @@ impl<C: Clock> NodeAdmin<C> {
             all.push(Trouble { kind: TroubleKind::UnclaimedGoods.into(), ..Trouble::default() });
         }
         all
+    }
+
+    /// Adds the tick that shows a trouble, if this node keeps one.
+    fn with_failure(&self, trouble: Trouble) -> Trouble {
+        let failure = match trouble.kind() {
+            TroubleKind::HandlerFails | TroubleKind::WorkFailed => self.failed_ticks.of_handler(&trouble.detail),
+            TroubleKind::LockedOut => self.failed_ticks.of_handler(&lock_out_text(&trouble.detail)),
+            TroubleKind::HandlerHangs => self.failed_ticks.of_hang(&trouble.name),
+            _ => None,
+        };
+        Trouble { failure: failure.map_or(0, |id| id.0), ..trouble }
+    }
+
+    /// The ticks for those findings that have no trouble of their own.
+    fn kept_ticks(&self, groups: &Groups) -> Vec<Trouble> {
+        let hosted = groups.raft.groups();
+        let halts = hosted.iter().filter_map(|group| {
+            let failure = self.failed_ticks.of_mistake(&halt_text(&group.status().halted?.reason))?;
+            Some((TroubleKind::HaltKept, group.id().to_string(), failure))
+        });
+        let rules = groups.library.current().version;
+        let message = self.failed_ticks.of_kept_message((rules.rules_version, rules.content_hash).into());
+        let all = halts.chain(message.map(|failure| (TroubleKind::MessageKept, String::new(), failure)));
+        all.map(|(kind, name, id)| Trouble { kind: kind.into(), name, detail: String::new(), failure: id.0 }).collect()
     }
 
     /// One trouble for all regions that this node leads, because one mistake usually shows in all of them.

@@ -1,8 +1,10 @@
 //! Keeps the ticks in which handlers have failed, and serves them to `marchland replay --failure`.
 //!
 //! A region does nothing for it but log the failure. The newest checkpoint before it, the entries since then and the
-//! files of their rules are copied in the background. Only a real process collects failures, so this needs no seams.
+//! files of their rules are copied in the background. A service's leader hands over the job's arguments instead. Only a
+//! real process collects failures, so this needs no seams.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,7 +15,7 @@ use anyhow::ensure;
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
-use marchland_admin::failed_tick::{FILE_MAX_BYTES, encode};
+use marchland_admin::failed_tick::{FILE_MAX_BYTES, FailureId, encode};
 use marchland_admin::files::to_bundle;
 use marchland_proto::storage::{CheckpointHeader, FailedTick, KeptCommand, KeptFailure, KeptRules};
 use marchland_raft::{Payload, logged_entry};
@@ -24,15 +26,16 @@ use marchland_storage::disk::{Disk, DiskFile, RealDisk};
 use marchland_storage::folder::checkpoints_dir;
 use marchland_storage::log::SharedLog;
 use marchland_storage::raft_log::RaftLog;
-use marchland_types::LogIndex;
 use marchland_types::seam::Clock;
+use marchland_types::{GroupId, LogIndex};
 use prost::Message;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::NodeAdmin;
+use crate::metrics::failures::Occasion;
 use crate::settings::NodeSettings;
-use crate::storage::failed_ticks::id_of;
+use crate::storage::failed_ticks::{id_of, rules_of};
 use crate::storage::sweeper::log_retention;
 
 const PIECE_BYTES: u64 = 256 << 10;
@@ -41,13 +44,13 @@ const AGE_MAX: Duration = Duration::from_hours(8 * 24);
 /// A mistake that recurs gets a newer tick after this part of the retention, so that a finding's id never expires soon.
 const RENEWALS: u64 = 8;
 const EXPIRE_EVERY: Duration = Duration::from_secs(10);
-/// After a tick could not be kept. Each attempt reads a whole checkpoint.
-const RETRY_AFTER_MS: u64 = 60_000;
+/// For each mistake. An attempt to keep it reads a whole checkpoint, and its command would otherwise flood the log.
+const AGAIN_AFTER_MS: u64 = 60_000;
 
 /// It subscribes to the failures at once, because a node that starts applies its log again.
 pub(crate) struct Keeper<C> {
     admin: Weak<NodeAdmin<C>>,
-    failures: mpsc::Receiver<(String, RunningEntry)>,
+    failures: mpsc::Receiver<(String, Occasion)>,
     data: PathBuf,
     max_bytes: u64,
     /// That of the log, whose data the files hold. The sweeper's deadline therefore covers them.
@@ -72,7 +75,7 @@ impl<C: Clock> Keeper<C> {
 
     /// For a node that has started. It runs until the node is gone.
     pub(crate) async fn run(mut self) {
-        let (mut is_loaded, mut failed_at) = (false, BTreeMap::new());
+        let (mut is_loaded, mut seen_at) = (false, BTreeMap::new());
         let mut next = None;
         while let Some(admin) = self.admin.upgrade() {
             let (ticks, now_ms, age_max_ms) = (admin.failed_ticks.clone(), admin.clock.wall_ms(), self.age_max_ms);
@@ -87,32 +90,40 @@ impl<C: Clock> Keeper<C> {
             if let Err(error) = tidied {
                 tracing::warn!(%error, "cannot delete the old ticks of failed handlers");
             }
-            failed_at.retain(|_, at_ms: &mut u64| now_ms.abs_diff(*at_ms) < RETRY_AFTER_MS);
-            if let Some((text, entry)) = next.take() {
-                let failure = describe(&admin, text, entry);
-                let id = failure.id;
-                if !failed_at.contains_key(&id)
-                    && admin.failed_ticks.wants(&failure, now_ms.saturating_sub(age_max_ms / RENEWALS))
-                    && let Err(error) = self.keep(&admin, failure, entry).await
+            let renew_after_ms = age_max_ms / RENEWALS;
+            seen_at.retain(|_, at_ms: &mut u64| now_ms.abs_diff(*at_ms) < AGAIN_AFTER_MS.min(renew_after_ms));
+            if let Some((text, occasion)) = next.take()
+                && let failure = describe(&admin, text, &occasion)
+                && let Entry::Vacant(unseen) = seen_at.entry(failure.id)
+            {
+                unseen.insert(now_ms);
+                let (id, group) = (FailureId(failure.id), GroupId(failure.group));
+                if admin.failed_ticks.wants(&failure, now_ms.saturating_sub(renew_after_ms))
+                    && let Err(error) = self.keep(&admin, failure.clone(), occasion).await
                 {
-                    tracing::warn!(group = %entry.group, "cannot keep the tick of a failed handler: {error:#}");
-                    failed_at.insert(id, now_ms);
+                    tracing::warn!(%group, "cannot keep the tick of a failed handler: {error:#}");
+                }
+                if admin.failed_ticks.file_of(id).is_some() {
+                    tracing::info!(%group, failure = failure.text, "to replay this failure, run `{}`", id.command());
                 }
             }
             drop(admin);
-            let pause = EXPIRE_EVERY.min(Duration::from_millis(age_max_ms / RENEWALS));
+            let pause = EXPIRE_EVERY.min(Duration::from_millis(renew_after_ms));
             next = timeout(pause, self.failures.recv()).await.ok().flatten();
         }
     }
 
-    async fn keep(&self, admin: &NodeAdmin<C>, failure: KeptFailure, entry: RunningEntry) -> anyhow::Result<()> {
+    async fn keep(&self, admin: &NodeAdmin<C>, failure: KeptFailure, occasion: Occasion) -> anyhow::Result<()> {
         let Some(groups) = admin.groups.get() else { return Ok(()) };
         let (data, log) = (self.data.clone(), groups.log.clone());
-        let mut tick = on_disk(move || collect(&data, &log, entry)).await??;
+        let mut tick = match occasion {
+            Occasion::Entry(entry) => on_disk(move || collect(&data, &log, entry)).await??,
+            Occasion::Job(job) => FailedTick { job: Some(job.run.to_kept()), ..FailedTick::default() },
+        };
         let first = tick.checkpoint.iter().map(|it| RulesId::from((it.rules_version, it.content_hash)));
         let later = tick.commands.iter().filter_map(|command| rules_given_by(&command.entry, true));
         let mut versions = Vec::new();
-        for rules in BTreeSet::from_iter(first.chain(later).chain([entry.rules])) {
+        for rules in BTreeSet::from_iter(first.chain(later).chain([rules_of(&failure)])) {
             versions.push((rules, groups.library.files_of(rules).await?));
         }
         let (ticks, data, max_bytes) = (admin.failed_ticks.clone(), self.data.clone(), self.max_bytes);
@@ -132,15 +143,20 @@ impl<C: Clock> Keeper<C> {
     }
 }
 
-fn describe<C: Clock>(admin: &NodeAdmin<C>, text: String, entry: RunningEntry) -> KeptFailure {
+fn describe<C: Clock>(admin: &NodeAdmin<C>, text: String, occasion: &Occasion) -> KeptFailure {
+    let (group, rules, has_hung) = match occasion {
+        Occasion::Entry(entry) => (entry.group, entry.rules, entry.has_hung),
+        Occasion::Job(job) => (job.group, job.rules, job.run.conditions.is_abandoned),
+    };
     KeptFailure {
-        id: id_of(entry.group.world(), entry.rules, &text).0,
+        id: id_of(group.world(), rules, &text).0,
         text,
         at_ms: admin.clock.wall_ms(),
-        group: entry.group.0,
-        rules_version: entry.rules.rules_version,
-        content_hash: entry.rules.content_hash,
+        group: group.0,
+        rules_version: rules.rules_version,
+        content_hash: rules.content_hash,
         build: admin.version.to_owned(),
+        has_hung,
     }
 }
 

@@ -1,19 +1,23 @@
 //! Collects the failures of the game's handlers from the log, for the console and for `health`.
 
+use std::cell::RefCell;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use marchland_proto::cluster::{HandlerFailure, Trouble, TroubleKind};
 use marchland_region::RunningEntry;
-use marchland_region_core::HANDLER_FAILED;
+use marchland_region_core::{HANDLER_FAILED, RulesId};
+use marchland_types::GroupId;
 use tokio::sync::mpsc;
 use tracing::field::Field;
 use tracing::{Event, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
+use crate::services::JobRun;
+
 const KEPT_MAX: usize = 50;
-const TEXT_MAX_BYTES: usize = 1024;
+pub(crate) const TEXT_MAX_BYTES: usize = 1024;
 /// Failures that wait while an earlier one is saved, or while the node starts.
 const QUEUED_MAX: usize = 256;
 
@@ -25,6 +29,46 @@ const PAUSE_MAX_MS: u64 = 70 * 60_000;
 /// The rules log each handler at most every five seconds.
 const QUIET_MIN_MS: u64 = 30_000;
 
+thread_local! {
+    static OF_JOB: RefCell<Option<JobFailures>> = const { RefCell::new(None) };
+}
+
+/// Where a handler has failed.
+pub(crate) enum Occasion {
+    Entry(RunningEntry),
+    Job(Arc<FailedJob>),
+}
+
+pub(crate) struct FailedJob {
+    pub(crate) group: GroupId,
+    pub(crate) rules: RulesId,
+    pub(crate) run: JobRun,
+}
+
+type ToKeeper = mpsc::Sender<(String, Occasion)>;
+
+/// The failures that one run of a service's job has logged. The rules limit how often they log each handler.
+#[derive(Default)]
+pub(crate) struct JobFailures(Vec<(String, ToKeeper)>);
+
+impl JobFailures {
+    pub(crate) fn during<T>(run: impl FnOnce() -> T) -> (T, Self) {
+        OF_JOB.set(Some(Self::default()));
+        (run(), OF_JOB.take().unwrap_or_default())
+    }
+
+    /// It calls `job` only if there are any, and never waits.
+    pub(crate) fn keep(self, job: impl FnOnce() -> FailedJob) {
+        if self.0.is_empty() {
+            return;
+        }
+        let job = Arc::new(job());
+        for (text, keeper) in self.0 {
+            let _ = keeper.try_send((text, Occasion::Job(job.clone())));
+        }
+    }
+}
+
 /// Clones share them.
 #[derive(Clone, Default)]
 pub(crate) struct Failures(Arc<Mutex<Recent>>);
@@ -34,8 +78,7 @@ pub(crate) struct Failures(Arc<Mutex<Recent>>);
 struct Recent {
     distinct: Vec<HandlerFailure>,
     streaks: Vec<Streak>,
-    /// Gets those of regions, with their entries.
-    keeper: Option<mpsc::Sender<(String, RunningEntry)>>,
+    keeper: Option<ToKeeper>,
 }
 
 /// The failures of one handler.
@@ -100,8 +143,8 @@ impl Failures {
         self.recent().distinct.clone()
     }
 
-    /// The further failures in regions. Those for which the queue has no room are left out.
-    pub(crate) fn subscribe(&self) -> mpsc::Receiver<(String, RunningEntry)> {
+    /// The further failures in regions and services. Those for which the queue has no room are left out.
+    pub(crate) fn subscribe(&self) -> mpsc::Receiver<(String, Occasion)> {
         let (sender, receiver) = mpsc::channel(QUEUED_MAX);
         self.recent().keeper = Some(sender);
         receiver
@@ -136,9 +179,13 @@ impl<S: Subscriber> Layer<S> for Failures {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let Some((text, times)) = failure_in(event) else { return };
         let mut recent = self.recent();
-        if let (Some(keeper), Some(entry)) = (&recent.keeper, RunningEntry::current()) {
+        match (&recent.keeper, RunningEntry::current()) {
             // A tick never waits for the disk.
-            let _ = keeper.try_send((text.clone(), entry));
+            (Some(keeper), Some(entry)) => drop(keeper.try_send((text.clone(), Occasion::Entry(entry)))),
+            (Some(keeper), None) => {
+                OF_JOB.with_borrow_mut(|job| job.iter_mut().for_each(|job| job.0.push((text.clone(), keeper.clone()))));
+            }
+            (None, _) => {}
         }
         recent.add(text, times, wall_ms());
     }

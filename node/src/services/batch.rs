@@ -12,6 +12,7 @@ use marchland_proto::storage::{
     ChannelAck, ChannelMessage, CharacterNews, DirectoryAccount, DirectoryChannel, GameMessage, ServiceBatch,
     ServicePost, ServiceProgress, ServiceSplit, ServiceWrite, SplitMessage,
 };
+use marchland_region_core::RulesId;
 use marchland_region_core::service::{
     Conditions, Job, MESSAGE_CODE, Output, Pairs, Placement, Plan, Query, Reads, SPLIT_CODE, Services, Writes,
 };
@@ -22,7 +23,9 @@ use marchland_types::seam::Entropy;
 use marchland_types::{CharacterId, GroupId, GroupKind, ServiceLayout, planted};
 use prost::Message;
 
+use super::JobRun;
 use super::leader::{Interrupted, Leader};
+use crate::metrics::failures::{FailedJob, JobFailures};
 use crate::seams::Seams;
 
 /// A batch takes no further job beyond these. One job adds at most a few megabytes, so the entry fits the log.
@@ -238,22 +241,34 @@ impl<'a, S: Seams> Batch<'a, S> {
         let Plan { reads: mut wanted, mut handler, .. } = plan;
         let mut reads = Reads::new();
         let mut conditions = self.conditions.clone();
+        let mut is_barred = false;
         loop {
             for query in std::mem::take(&mut wanted) {
                 let answer = self.read(&query, &job).await?;
                 reads.insert(query, answer);
             }
             let result = match handler {
-                None => Some(services.run(&job, &conditions, &reads)),
+                None => Some(JobFailures::during(|| services.run(&job, &conditions, &reads))),
                 Some(name) => {
                     let (game, job, conditions, reads) = (game.clone(), job.clone(), conditions.clone(), reads.clone());
-                    let work = move || Some(game.services()?.run(&job, &conditions, &reads));
+                    let run = move |services: &dyn Services| services.run(&job, &conditions, &reads);
+                    let work = move || game.services().map(|services| JobFailures::during(|| run(services)));
+                    is_barred = hub.is_barred(name);
                     hub.guard(executor.clone(), (group.group().id(), name), work).await?.flatten()
                 }
             };
             match result {
-                Some(Ok(output)) => return Ok(output),
-                Some(Err(missing)) => wanted = missing,
+                // A handler that was not run has read nothing, so a replay could not show why it hangs.
+                Some((Ok(output), _)) if is_barred && conditions.is_abandoned => return Ok(output),
+                Some((Ok(output), failures)) => {
+                    failures.keep(|| {
+                        let rules = RulesId::from((rules.version.rules_version, rules.version.content_hash));
+                        let run = JobRun { job, conditions: Arc::unwrap_or_clone(conditions), reads };
+                        FailedJob { group: self.own(), rules, run }
+                    });
+                    return Ok(output);
+                }
+                Some((Err(missing), _)) => wanted = missing,
                 None => (Arc::make_mut(&mut conditions).is_abandoned, handler) = (true, None),
             }
         }

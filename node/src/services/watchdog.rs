@@ -68,7 +68,7 @@ impl ServiceHub {
         watch.await.unwrap_or(Err(ExecutorError::Gone))
     }
 
-    fn is_barred(&self, handler: &str) -> bool {
+    pub(super) fn is_barred(&self, handler: &str) -> bool {
         let hung = &self.tables().hung;
         hung.get(handler) >= Some(&ABANDONED_PER_HANDLER_MAX) || hung.values().sum::<usize>() >= ABANDONED_MAX
     }

@@ -11,9 +11,11 @@ use marchland_admin::failed_tick::{FailureId, START_BYTES, failure_of};
 use marchland_admin::files::digest;
 use marchland_proto::cluster::HandlerFailure;
 use marchland_proto::storage::KeptFailure;
-use marchland_region_core::RulesId;
+use marchland_region_core::{MESSAGE_KEPT, RulesId};
 use marchland_storage::disk::{Disk, DiskFile, create_dir_synced, replace_file};
 use marchland_types::WorldId;
+
+use crate::metrics::failures::TEXT_MAX_BYTES;
 
 const FOLDER: &str = "failures";
 const FILES_MAX: usize = 64;
@@ -40,9 +42,14 @@ fn mistake(text: &str) -> String {
 }
 
 /// The name with which a failure's text begins.
-fn handler(text: &str) -> String {
+#[must_use]
+pub fn handler_in(text: &str) -> String {
     let ends = [" has failed", " failed", ": "].into_iter().filter_map(|end| text.find(end));
     mistake(&text[..ends.min().unwrap_or(text.len())])
+}
+
+pub(crate) fn rules_of(failure: &KeptFailure) -> RulesId {
+    (failure.rules_version, failure.content_hash).into()
 }
 
 pub(crate) fn id_of(world: WorldId, rules: RulesId, text: &str) -> FailureId {
@@ -68,20 +75,35 @@ impl FailedTicks {
         self.kept().iter().any(|(kept, _)| kept.id == id.0).then(|| self.path(id.0))
     }
 
-    fn newest(&self, key: fn(&str) -> String, text: &str) -> Option<FailureId> {
-        let wanted = key(text);
-        self.kept().iter().rfind(|(kept, _)| key(&kept.text) == wanted).map(|(kept, _)| FailureId(kept.id))
+    fn newest(&self, is_wanted: impl Fn(&KeptFailure) -> bool) -> Option<FailureId> {
+        self.kept().iter().rfind(|(kept, _)| is_wanted(kept)).map(|(kept, _)| FailureId(kept.id))
+    }
+
+    /// The newest tick with the mistake of this text.
+    pub(crate) fn of_mistake(&self, text: &str) -> Option<FailureId> {
+        let wanted = mistake(&text[..text.floor_char_boundary(TEXT_MAX_BYTES)]);
+        self.newest(|kept| mistake(&kept.text) == wanted)
     }
 
     /// The newest tick with this mistake, or else with another one of the same handler.
     pub(crate) fn of_handler(&self, text: &str) -> Option<FailureId> {
-        self.newest(mistake, text).or_else(|| self.newest(handler, text))
+        self.of_mistake(text).or_else(|| self.newest(|kept| handler_in(&kept.text) == handler_in(text)))
+    }
+
+    /// The newest job from which the handler with this name has not returned.
+    pub(crate) fn of_hang(&self, name: &str) -> Option<FailureId> {
+        self.newest(|kept| kept.has_hung && handler_in(&kept.text) == handler_in(name))
+    }
+
+    /// The newest tick in which these rules have failed on a message. Those of earlier rules have been retried.
+    pub(crate) fn of_kept_message(&self, rules: RulesId) -> Option<FailureId> {
+        self.newest(|kept| rules_of(kept) == rules && handler_in(&kept.text).ends_with(MESSAGE_KEPT))
     }
 
     /// Gives the logged failures their ids, and adds those that only the folder remembers.
     pub(crate) fn complete(&self, mut logged: Vec<HandlerFailure>) -> Vec<HandlerFailure> {
         for failure in &mut logged {
-            failure.failure = self.newest(mistake, &failure.text).map_or(0, |id| id.0);
+            failure.failure = self.of_mistake(&failure.text).map_or(0, |id| id.0);
         }
         for (KeptFailure { id, text, at_ms, .. }, _) in self.kept().iter().rev() {
             if logged.iter().all(|failure| failure.failure != *id) {
@@ -93,12 +115,11 @@ impl FailedTicks {
 
     /// Whether a failure adds anything to those that were kept since `since_ms`.
     pub(crate) fn wants(&self, new: &KeptFailure, since_ms: u64) -> bool {
-        let (name, all) = (handler(&new.text), self.kept());
+        let (name, all) = (handler_in(&new.text), self.kept());
         let recent = || all.iter().map(|(kept, _)| kept).filter(|kept| kept.at_ms >= since_ms);
-        let has_rules =
-            |kept: &&KeptFailure| (kept.rules_version, kept.content_hash) == (new.rules_version, new.content_hash);
+        let has_rules = |kept: &&KeptFailure| rules_of(kept) == rules_of(new);
         recent().all(|kept| kept.id != new.id)
-            && recent().filter(has_rules).filter(|kept| handler(&kept.text) == name).count() < MISTAKES_MAX
+            && recent().filter(has_rules).filter(|kept| handler_in(&kept.text) == name).count() < MISTAKES_MAX
     }
 
     /// Lists the folder. Unfinished and damaged files are deleted, because they would never expire.
@@ -188,7 +209,10 @@ mod tests {
         assert_eq!(id("a failed: entity 7 at -3 (main.gd:14)"), id("a failed: entity 812 at 40 (main.gd:14)"));
         assert_ne!(id("a failed: entity 7 (main.gd:14)"), id("a failed: entity 7 (main.gd:15)"));
         assert_ne!(id_of(WorldId(1), (1, 2).into(), "a"), id_of(WorldId(1), (1, 3).into(), "a"));
-        assert_eq!(handler("tame failed and was rolled back: no"), handler("tame has failed: no; 3 more have failed"));
+        assert_eq!(
+            handler_in("tame failed and was rolled back: no"),
+            handler_in("tame has failed: no; 3 more have failed")
+        );
     }
 
     #[test]
@@ -203,6 +227,20 @@ mod tests {
         assert_eq!(ticks.of_handler("say failed: no a"), Some(FailureId(failures[0].id)));
         assert_eq!(ticks.of_handler("say failed: no e"), Some(FailureId(failures[4].id)));
         assert_eq!(ticks.of_handler("buy failed: no a"), None);
+    }
+
+    #[test]
+    fn a_finding_gets_only_a_tick_that_shows_its_cause() {
+        let data = tempfile::tempdir().unwrap();
+        let ticks = FailedTicks::new(data.path());
+        let hang = KeptFailure { has_hung: true, ..failure("bid failed and was rolled back: it hangs", 1) };
+        let message = failure(&format!("Gift{MESSAGE_KEPT}: no room"), 2);
+        for kept in [&hang, &message, &failure("bid failed and was rolled back: no gold", 3)] {
+            add(&ticks, kept, u64::MAX).unwrap();
+        }
+        assert_eq!([ticks.of_hang("bid"), ticks.of_hang("sell")], [Some(FailureId(hang.id)), None]);
+        let of_rules = [RulesId::default(), (0, 1).into()].map(|rules| ticks.of_kept_message(rules));
+        assert_eq!(of_rules, [Some(FailureId(message.id)), None]);
     }
 
     #[test]

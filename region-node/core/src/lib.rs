@@ -131,3 +131,5 @@ pub use marchland_proto::patch::{BACK_FILE, GAME_FILE, PAST_FILE};
 /// The message names the handler before its first colon. If the rules are at fault, the field `times` counts the
 /// failures since the handler's last event.
 pub const HANDLER_FAILED: &str = "handler failed";
+/// Follows a message's type in the [`HANDLER_FAILED`] event that reports it as kept and failed.
+pub const MESSAGE_KEPT: &str = " is kept for an operator";

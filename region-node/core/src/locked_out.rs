@@ -68,10 +68,10 @@ impl World {
         record.components.iter().find(fails).map(|(tag, _)| *tag)
     }
 
-    /// A sign-in has failed. It is listed if the rules are at fault.
-    pub(crate) fn lock_out(&mut self, character: CharacterId, epoch: SessionEpoch, has_panicked: bool) {
+    /// A sign-in has failed. It is listed if the rules are at fault, and this returns whether they are.
+    pub(crate) fn lock_out(&mut self, character: CharacterId, epoch: SessionEpoch, has_panicked: bool) -> bool {
         if !Change::LockedOut.is_in(self.behaviour()) {
-            return;
+            return false;
         }
         let tag = self.unloadable_tag(character);
         if tag.is_some() || has_panicked {
@@ -80,6 +80,7 @@ impl World {
             let kept = &listed[listed.len().saturating_sub(LISTED_MAX - 1)..];
             self.set_resource(LockedOut([kept, &[Entry { character, epoch, tag }]].concat()));
         }
+        tag.is_some() || has_panicked
     }
 
     /// The character has entered, or is gone.

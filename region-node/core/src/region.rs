@@ -150,6 +150,8 @@ pub struct Region<G: Game> {
     pub(crate) doing: Arc<Doing>,
     /// Not part of the state: what a panic says may differ between builds.
     pub(crate) last_panic: Option<(Handler, String)>,
+    /// Only for the log.
+    pub(crate) last_lock_out: Option<String>,
     /// What handlers did, while tracing is on. Not part of the state either.
     pub(crate) deeds: Option<Vec<Deed>>,
     state_hash: u64,
@@ -197,6 +199,7 @@ impl<G: Game> Region<G> {
             walking: Vec::new(),
             doing: Arc::default(),
             last_panic: None,
+            last_lock_out: None,
             deeds: None,
             state_hash: 0,
             hashes: VecDeque::new(),
@@ -296,6 +299,11 @@ impl<G: Game> Region<G> {
     /// The last handler that panicked here, and what it said; once. For logs.
     pub fn take_last_panic(&mut self) -> Option<(Handler, String)> {
         self.last_panic.take()
+    }
+
+    /// Like [`Region::take_last_panic`], for a character that the rules could not load at its sign-in.
+    pub fn take_last_lock_out(&mut self) -> Option<String> {
+        self.last_lock_out.take()
     }
 
     /// Entries that were skipped, oldest first; as many as are remembered.

@@ -8,13 +8,13 @@ use bytes::Bytes;
 use marchland_proto::storage::EntryChecks;
 use marchland_raft::{Entry, Halt, MachineFault, Payload};
 use marchland_region_core::{Applied as CoreApplied, ApplyFault, Game, RulesId};
-use marchland_types::{Position, RegionId, Tick, point};
+use marchland_types::{Position, RegionId, point};
 use prost::Message;
 
 use super::{NotApplied, Replica};
 use crate::misfit::Misfit;
 use crate::region_time::RegionTime;
-use crate::scope::{RulesScope, RunningEntry, log_last_panic};
+use crate::scope::{RulesScope, RunningEntry, log_failures, report_halt};
 
 /// Cuts whose views are kept, so that a slow inspector still finds its own. A view costs what changed since.
 const CUTS_KEPT: usize = 4;
@@ -75,7 +75,7 @@ impl<G: Game> Replica<G> {
         let is_live = self.is_owner() && position.index > self.provenance.logged;
         let scope = if is_live { RulesScope::Live(RegionId(self.group.serial())) } else { RulesScope::Other };
         let rules = RulesId::of(&**self.region.game());
-        let _running = RunningEntry { group: self.group, index: position.index, rules }.enter();
+        let _running = RunningEntry { group: self.group, index: position.index, rules, has_hung: false }.enter();
         let (region, effects) = (&mut self.region, &mut self.effects);
         let mut twin = if is_live { self.twin.as_mut() } else { None };
         if let Some(twin) = &mut twin {
@@ -108,10 +108,7 @@ impl<G: Game> Replica<G> {
             Ok(Err(ApplyFault::SecondGenesis { .. })) => self.effects.clear(),
             Ok(Err(
                 fault @ (ApplyFault::Panicked { .. } | ApplyFault::Malformed { .. } | ApplyFault::UnknownBody { .. }),
-            )) => {
-                let said = self.region.take_last_panic().map_or_else(String::new, |(_, text)| format!(": {text}"));
-                return Err(self.halts(position, &format!("{fault}{said}")));
-            }
+            )) => return Err(self.halts(position, Ok(fault))),
             Ok(Err(ApplyFault::Rules { wanted_rules: rules_version, wanted_content: content_hash, .. })) => {
                 let rules = RulesId { rules_version, content_hash };
                 return Err(NotApplied::Rules { rules, ran: self.region.genesis_entry().is_some() });
@@ -123,15 +120,9 @@ impl<G: Game> Replica<G> {
             Ok(Err(fault)) => {
                 return Err(MachineFault { group: self.group, reason: format!("entry {position}: {fault}") }.into());
             }
-            Err(panic) => {
-                let text = panic
-                    .downcast_ref::<&str>()
-                    .copied()
-                    .or_else(|| panic.downcast_ref::<String>().map(String::as_str));
-                return Err(self.halts(position, &format!("panicked: {}", text.unwrap_or("no text"))));
-            }
+            Err(panic) => return Err(self.halts(position, Err(panic))),
         }
-        log_last_panic(&mut self.region, self.group);
+        log_failures(&mut self.region, self.group);
         self.time_step(position, took);
         if self.effects.tick.is_some() {
             self.usage.tick(took, bytes.len(), self.effects.handed.len());
@@ -141,12 +132,10 @@ impl<G: Game> Replica<G> {
         Ok(())
     }
 
-    fn halts(&mut self, position: Position, reason: &str) -> NotApplied {
-        let index = position.index;
-        let begun_after = self.region.doing().entry().map(|(_, tick)| tick);
-        let tick = begun_after.map_or_else(|| self.region.tick(), Tick::next);
+    fn halts(&mut self, Position { index, .. }: Position, cause: std::thread::Result<ApplyFault>) -> NotApplied {
+        let (reason, last_tick) = report_halt(&mut self.region, self.group, cause);
         self.halt(index);
-        NotApplied::Halt(Halt { index, reason: format!("tick {tick}: {reason}") }, begun_after.unwrap_or(tick))
+        NotApplied::Halt(Halt { index, reason }, last_tick)
     }
 
     fn time_step(&mut self, position: Position, took: Duration) {

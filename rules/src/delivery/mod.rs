@@ -123,6 +123,9 @@ pub(crate) trait Carrier: Sized {
                 // A handler that has hung could halt its group again, so only an operator retries it.
                 let has_hung = matches!(error, Error::Skipped | Error::Hung);
                 kept.blame((Change::OwedWork.is_in(self.world_behaviour()) && !has_hung).then_some(rules));
+                if state == KeptState::Failed {
+                    rules.log.kept(kept.code, || kept.parcel.describe(rules).0, error, now);
+                }
                 self.keep(kept);
                 if let ReplyTo::Outside { key } = &caller {
                     self.pass(outside::queued(key));

@@ -1,12 +1,13 @@
-//! Shows what the rules log and how they panic, for one entry of a replay.
+//! Shows what the rules log and how they panic, for one entry or job of a replay.
 
 use std::backtrace::Backtrace;
+use std::collections::BTreeSet;
 use std::fmt::{Debug, Write as _};
 use std::panic::{self, PanicHookInfo};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use marchland_node::failure_in;
+use marchland_node::{failure_in, handler_in};
 use marchland_types::output::println;
 use marchland_types::text::printable;
 use tracing::field::Field;
@@ -14,15 +15,13 @@ use tracing::{Event, Subscriber};
 use tracing_subscriber::layer::{Context, SubscriberExt};
 use tracing_subscriber::{Layer, Registry};
 
-/// A system can fail for each of thousands of entities in one tick.
-const OTHER_FAILURES_SHOWN: usize = 3;
-
 /// The handlers that have failed in an entry.
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 pub(super) struct Failures {
     pub has_expected: bool,
     pub hidden: usize,
-    others_shown: usize,
+    /// A system can fail for each of thousands of entities in one tick, so each handler is shown once.
+    shown: BTreeSet<String>,
 }
 
 /// It takes all levels, which also turns off the limits of the rules' log.
@@ -35,11 +34,10 @@ impl<S: Subscriber> Layer<S> for Printer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let Some((failure, _)) = failure_in(event) else { return print(event) };
         let mut failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_first = failures.shown.insert(handler_in(&failure));
         if failure == self.expected && !failures.has_expected {
             failures.has_expected = true;
-        } else if failures.others_shown < OTHER_FAILURES_SHOWN {
-            failures.others_shown += 1;
-        } else {
+        } else if !is_first {
             failures.hidden += 1;
             return;
         }
@@ -69,7 +67,7 @@ fn with_panic_hook<T>(hook: impl Fn(&PanicHookInfo<'_>) + Send + Sync + 'static,
 }
 
 /// Hides the panics that the engine catches. No subscriber is set, so nothing is logged either.
-pub(super) fn silently(work: impl FnOnce() -> anyhow::Result<()>) -> anyhow::Result<()> {
+pub(super) fn silently<T>(work: impl FnOnce() -> anyhow::Result<T>) -> anyhow::Result<T> {
     let caught = with_panic_hook(|_| (), || panic::catch_unwind(panic::AssertUnwindSafe(work)));
     caught.unwrap_or_else(|_| Err(anyhow::anyhow!("this program's rules panic before the failed tick")))
 }
@@ -85,6 +83,6 @@ pub(super) fn shown<T>(expected: &str, work: impl FnOnce() -> T) -> (T, Failures
         }
     };
     let result = with_panic_hook(hook, || tracing::subscriber::with_default(subscriber, work));
-    let failures = *failures.lock().unwrap_or_else(PoisonError::into_inner);
+    let failures = std::mem::take(&mut *failures.lock().unwrap_or_else(PoisonError::into_inner));
     (result, failures)
 }

@@ -115,7 +115,7 @@ impl Finding {
             Self::Down { groups, .. } => format!("{groups:.40}: stopped, because most of their hosts are down"),
             Self::Degraded { groups } => format!("{groups:.40}: at risk, with fewer running replicas than are wanted"),
             Self::Failed { group, reason } => format!("{group} stopped: {reason}"),
-            Self::Halted { group, entry, reason } => format!("{group} is halted at entry {entry}: {reason}"),
+            Self::Halted { group, entry, reason, .. } => format!("{group} is halted at entry {entry}: {reason}"),
             Self::Diverged { groups } => format!("{groups}: this replica's state differs from the others"),
             Self::Divergence(divergence) => divergence.cause(),
             Self::MixedExecutables { executables } => executables.to_string(),
@@ -189,7 +189,7 @@ impl Finding {
             Self::Rot { times } => {
                 format!("data corruption was detected on disk {times} times since the node started")
             }
-            Self::HandlerHangs { handler, detail } => format!("the service handler {handler} hangs: {detail}"),
+            Self::HandlerHangs { handler, detail, .. } => format!("the service handler {handler} hangs: {detail}"),
             Self::Discovery { reason } => format!("discovery: {reason}"),
             Self::BackupFails { reason } => format!("scheduled backups are failing: {reason}"),
             Self::BackupsDamaged { backups, damage, newest_intact } => {
@@ -226,7 +226,7 @@ impl Finding {
             Self::ServicesLackRules { groups } => {
                 format!("{groups}: calls wait, because no running host has the services' rules")
             }
-            Self::WorkFailed { groups, detail, .. } | Self::LockedOut { groups, detail } => {
+            Self::WorkFailed { groups, detail, .. } | Self::LockedOut { groups, detail, .. } => {
                 format!("in {groups}, {detail}")
             }
             Self::LandReadOnly { waits_for } => {
@@ -234,8 +234,8 @@ impl Finding {
             }
             Self::HandlerFails { detail, .. } => detail.clone(),
             Self::UnclaimedGoods => "a patch has removed the entity or the plugin that held some goods".into(),
-            Self::MessagesFailed { count: 1 } => "1 message is kept because the rules failed on it".into(),
-            Self::MessagesFailed { count } => format!("{count} messages are kept because the rules failed on them"),
+            Self::MessagesFailed { count: 1, .. } => "1 message is kept because the rules failed on it".into(),
+            Self::MessagesFailed { count, .. } => format!("{count} messages are kept because the rules failed on them"),
             Self::QueueStuck { from, to } => format!("messages from {from} to {to} have waited for more than 30 s"),
             Self::SlowTicks { groups, percent } => format!("{groups}: ticking at {percent}% of the normal rate"),
             Self::QueueBehind { groups, queue, for_ms } => {
@@ -270,13 +270,14 @@ impl Finding {
                     .into()
             }
             Self::Failed { .. } => "Restart the node. If it happens again, keep the data folder and report it.".into(),
-            Self::Halted { group, entry, .. } if group.kind() == Some(GroupKind::Region) => {
+            Self::Halted { group, entry, failure, .. } if group.kind() == Some(GroupKind::Region) => {
                 let region = group.serial();
-                format!(
+                let remedy = format!(
                     "If a script or a table is the cause, fix it with `marchland publish`. Otherwise run a build that \
-                     fixes the bug on all nodes, or skip the entry: marchland admin … region \
-                     skip-entry --region {region} --index {entry}"
-                )
+                     fixes the bug on all nodes, or skip the entry with \
+                     `marchland admin … region skip-entry --region {region} --index {entry}`."
+                );
+                with_replay(&remedy, *failure)
             }
             Self::Halted { .. } => "Run a build that can apply the entry, on all nodes.".into(),
             Self::Diverged { .. } => {
@@ -386,9 +387,10 @@ impl Finding {
                 "Raise the open file limit (ulimit -n, LimitNOFILE), or lower edge.connections_max.".into()
             }
             Self::Rot { .. } => "Check the disk. The node's log lists the affected files.".into(),
-            Self::HandlerHangs { .. } => {
-                "Fix the loop or the blocking call in the handler. Restarting the node frees its threads.".into()
-            }
+            Self::HandlerHangs { failure, .. } => with_replay(
+                "Fix the loop or the blocking call in the handler. Restarting the node frees its threads.",
+                *failure,
+            ),
             Self::Discovery { .. } => {
                 "Repair the DNS records or Consul. Running nodes keep the addresses that they know.".into()
             }
@@ -475,21 +477,21 @@ impl Finding {
                 "Fix the rule, and publish it or upgrade the world. If the failure is expected, refuse instead.",
                 *failure,
             ),
-            Self::LockedOut { .. } => {
+            Self::LockedOut { failure, .. } => with_replay(
                 "The nodes' logs have the file and the line. Fix the rule or the migration, and publish it or upgrade \
-                 the world. The characters are unchanged, and can then enter."
-                    .into()
-            }
+                 the world. The characters are unchanged, and can then enter.",
+                *failure,
+            ),
             Self::UnclaimedGoods => {
                 "List the parcels with `marchland admin ledger unclaimed`, and give each to a character with \
                  `ledger hand-out`."
                     .into()
             }
-            Self::MessagesFailed { .. } => {
+            Self::MessagesFailed { failure, .. } => with_replay(
                 "See why with `marchland admin message list --state failed`. A patch that fixes the rules retries \
-                 them. Otherwise use `message retry`, or `message discard`."
-                    .into()
-            }
+                 them. Otherwise use `message retry`, or `message discard`.",
+                *failure,
+            ),
             Self::QueueStuck { .. } => {
                 "Look for another finding about the receiver, and check the network between the nodes and their \
                  logs. Nothing is lost: delivery is retried automatically."

@@ -97,7 +97,9 @@ impl<G: Game> Region<G> {
             if dormant.is_none() {
                 self.keep_carried(admit);
             }
-            self.world.lock_out(character, epoch, self.world.state.core.counters.panics > panics);
+            if self.world.lock_out(character, epoch, self.world.state.core.counters.panics > panics) {
+                self.last_lock_out = self.world.describe_locked_out();
+            }
         } else {
             self.world.let_in(character);
             self.world.state.borders.stubs.remove(character);
