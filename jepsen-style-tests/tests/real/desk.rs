@@ -1,12 +1,14 @@
 //! An operator at a terminal.
 
 use std::cell::RefCell;
+use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use marchland_jepsen::cluster::{Cluster, DIRECTORY};
 use marchland_proto::cluster::{GroupStatus, StatusReply};
 use serde_json::Value;
+use tokio::io::{AsyncBufReadExt, BufReader};
 
 use crate::scene::Scene;
 
@@ -57,9 +59,41 @@ impl<'a> Desk<'a> {
         let list = async || self.run("replay --ready-file READY --failures").await;
         cluster.until("a failed tick is kept", async || Ok(list().await?.contains("panic"))).await?;
         let id = list().await?[..8].to_owned();
+        self.replay(&id, &["PANIC", text]).await.map(|()| id)
+    }
+
+    /// The failure must be reproduced, with these parts in the output.
+    pub async fn replay(&self, id: &str, parts: &[&str]) -> anyhow::Result<()> {
         let printed = self.run(&format!("replay --ready-file READY --failure {id}")).await?;
-        ensure!(["PANIC", text, "Reproduced"].iter().all(|part| printed.contains(part)), "{printed}");
-        Ok(id)
+        ensure!(parts.iter().chain(&["Reproduced"]).all(|part| printed.contains(part)), "{printed}");
+        Ok(())
+    }
+
+    /// Waits until a finding of this kind has the command that replays it, and returns the failure's id.
+    pub async fn failure_of(&self, cluster: &Cluster, kind: &str) -> anyhow::Result<String> {
+        let id = RefCell::new(String::new());
+        let is_offered = async || {
+            let admin = cluster.admin()?;
+            let findings = serde_json::to_value(marchland_admin::client::ask_all(&admin).await.health().findings)?;
+            let found = findings.as_array().into_iter().flatten().find(|it| it["kind"] == kind);
+            let (failure, remedy) = found
+                .and_then(|it| it["failure"].as_str().zip(it["remedy"].as_str()))
+                .with_context(|| findings.to_string())?;
+            id.replace(failure.to_owned());
+            Ok(remedy.contains(&format!("`marchland replay --failure {failure}`")))
+        };
+        cluster.until(&format!("{kind} has a command"), is_offered).await?;
+        Ok(id.into_inner())
+    }
+
+    /// The replay of a finding's failure must get as far as running the rules that hang.
+    pub async fn replay_hang(&self, cluster: &Cluster, kind: &str) -> anyhow::Result<()> {
+        let mut command = self.scene.binary.command();
+        command.args(["replay", "--ready-file", &self.ready_file, "--failure", &self.failure_of(cluster, kind).await?]);
+        let mut child = command.stdout(Stdio::piped()).spawn()?;
+        let mut lines = BufReader::new(child.stdout.take().context("no output")?).lines();
+        while !lines.next_line().await?.context("the replay has ended")?.contains("attach a debugger to process") {}
+        Ok(child.kill().await?)
     }
 
     pub async fn regions(&self) -> anyhow::Result<usize> {

@@ -107,7 +107,8 @@ async fn find(desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<Vec<String>>
 
 /// Only the build that the world runs replays the failure.
 async fn replay(scene: &Scene, desk: &Desk<'_>, cluster: &Cluster) -> anyhow::Result<()> {
-    let id = desk.replay_panic(cluster, "planted in a gift").await?;
+    let id = desk.failure_of(cluster, "messages_failed").await?;
+    desk.replay(&id, &["PANIC", "planted in a gift", "Gift is kept for an operator"]).await?;
     let mut fixed = scene.binary.command();
     fixed.args(["replay", "--failure", &id, "--ready-file"]).arg(cluster.ready_file()).env(FIXED_VARIABLE, "1");
     let output = fixed.output().await?;

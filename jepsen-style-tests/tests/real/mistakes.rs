@@ -98,6 +98,7 @@ pub async fn run(demo: &Scene) -> anyhow::Result<Outcome> {
     let refusal = sign_in(node, "Bo", WITHIN).await?.err();
     ensure!(refusal.as_ref().and_then(ClientError::code) == Some(Code::Unloadable), "{refusal:?}");
     until_found(&desk, &cluster, "locked_out", Some("its Hero cannot be read or migrated")).await?;
+    desk.replay(&desk.failure_of(&cluster, "locked_out").await?, &["cannot migrate a Hero", "rules/main.gd:9"]).await?;
     until_found(&desk, &cluster, "handler_fails", Some("in weather (rules/main.gd:14)")).await?;
     until_found(&desk, &cluster, "unclaimed_goods", Some("held some goods")).await?;
 

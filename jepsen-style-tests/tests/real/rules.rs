@@ -22,6 +22,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::attempt;
 use crate::certificates::peer;
+use crate::desk::Desk;
 use crate::scene::{Load, Outcome, Scene};
 
 const PLAYERS: usize = 8;
@@ -58,6 +59,9 @@ pub async fn panics(scene: &Scene) -> anyhow::Result<Outcome> {
     post(&cluster, 2, TICK_PANICS).await?;
     let at = halted(&cluster, "the game's tick panicked: planted in a tick").await?;
     only_the_region(&cluster, at).await?;
+    let broken = Scene { binary: binary.clone(), folder: scene.folder.clone() };
+    let desk = Desk::of(&broken, &cluster);
+    desk.replay(&desk.failure_of(&cluster, "halted").await?, &["PANIC", "planted in a tick"]).await?;
     for node in 1..=3 {
         cluster.kill_node(node).await?;
     }
@@ -90,6 +94,8 @@ pub async fn endless(scene: &Scene) -> anyhow::Result<Outcome> {
     let at = halted(&cluster, "the game's tick has not returned").await?;
     let found = begun.elapsed();
     only_the_region(&cluster, at).await?;
+    let broken = Scene { binary: binary.clone(), folder: scene.folder.clone() };
+    Desk::of(&broken, &cluster).replay_hang(&cluster, "halted").await?;
     let leader = cluster.leader(REGION).await?;
     cluster.kill_node(leader).await?;
     // Another one leads, and is no better off.

@@ -63,11 +63,13 @@ pub async fn faults(scene: &Scene) -> anyhow::Result<Outcome> {
     let desk = Desk::of(scene, &cluster);
     ensure!(add_once(&cluster).await? == 1);
     desk.refuses("service call panic --on a", "panicked").await?;
+    desk.replay_panic(&cluster, "in service group").await?;
     // More often than threads may be abandoned.
     for _ in 0..4 {
         desk.refuses("service call hang --on a", "did not return").await?;
     }
     desk.refuses("health", "hangs hangs").await?;
+    desk.replay_hang(&cluster, "handler_hangs").await?;
     ensure!(add(&desk, "a", 1).await? == 2, "a failed handler had an effect");
 
     // The task moves with its node, and counts each event once.

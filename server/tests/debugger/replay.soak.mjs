@@ -1,5 +1,5 @@
-// `marchland replay --failure` against a world of three nodes, also with a debugger that is not ours. It needs
-// MARCHLAND_BIN, and the ports above MARCHLAND_BASE_PORT.
+// `marchland replay --failure` against a world with three replicas, also with a debugger that is not ours. It needs
+// MARCHLAND_BIN, and the ports above MARCHLAND_BASE_PORT. MARCHLAND_NODES can ask for more than three nodes.
 
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -21,14 +21,26 @@ class Howl extends Message: pass
 class Cave extends Message: pass
 class Soil extends Message:
 	var depth := 0
+class Larder extends Message:
+	var hams := 0
+class Ham extends Message:
+	var weight := 0
+class Visit extends Message: pass
+class Stock extends Message: pass
+class Carve extends Message: pass
+class Spoil extends Message: pass
+class Steal extends Message: pass
 
 func plugin(app: App) -> void:
 	app.open_ground(100.0).assets("content/assets.csv").route("poke", poke).bot(play).on(sting).on(howl)
 	app.every_tick(count).each(Boar, graze).on_add(Nest, nest).command("breed", breed).command("ghost", ghost)
 	app.template("cave", Cave).on_opened(dig)
+	app.serve(visit).serve(spoil).serve(steal).serve(changed).rows(Ham).on_character_export("larder", entry)
+	app.service_command("stock", stock).service_command("carve", carve)
+	app.route("visit", func(_ctx: Ctx, _who: Entity) -> Forward: return forward(Larder, "inn", Visit.new()))
 
 func play(bot: Bot) -> void:
-	bot.act("poke")
+	bot.act("poke" if bot.random_int(0, 1) == 0 else "visit")
 
 func count(_ctx: Ctx) -> void:
 	print("a tick begins") # count
@@ -51,6 +63,30 @@ func howl(_ctx: Ctx, _it: Entity, _howl: Howl) -> void: assert(ONE == 1, "no mes
 func dig(_ctx: Ctx, _cave: Cave) -> void: assert(ONE == 1, "no instance")
 func ghost(ctx: Ctx) -> void: ctx.spawn(Vector2(6, 6), Nest.new())
 func nest(_ctx: Ctx, _it: Entity) -> void: assert(false, "no hook")
+
+func visit(cx: ServiceCtx, _larder: Larder, _visit: Visit) -> void:
+	cx.track(cx.caller().id)
+	assert(ONE == 1, "no call")
+
+func stock(cx: ServiceCtx, larder: Larder, _stock: Stock) -> void:
+	var ham := Ham.new()
+	ham.weight = 17
+	cx.put_row(0, ham)
+	larder.hams += 1
+	cx.start_timer("rot", Schedule.after(0.1), Spoil.new())
+	cx.send(To.key(Larder, "cellar"), Steal.new())
+
+func carve(cx: ServiceCtx, larder: Larder, _carve: Carve) -> void:
+	var ham: Ham = cx.row(Ham, 0)
+	var text := "no knife for %d kg at %d by roll %d" % [ham.weight, cx.now() * 1000, cx.random_int(0, 1 << 30)]
+	assert(larder.hams == ONE, text) # carve
+
+func spoil(_cx: ServiceCtx, _larder: Larder, _spoil: Spoil) -> void: assert(ONE == 1, "no alarm")
+func steal(_cx: ServiceCtx, _larder: Larder, _steal: Steal) -> void: assert(ONE == 1, "no letter")
+func changed(_cx: ServiceCtx, _larder: Larder, _event: Marchland.CharacterEvent) -> void: assert(ONE == 1, "no news")
+func entry(_cx: ServiceCtx, larder: Larder, _id: CharacterId) -> Larder:
+	assert(ONE == 1, "no export")
+	return larder
 const ONE := 1
 `;
 const BROKEN = WORKING.replace('ONE := 1', 'ONE := 0');
@@ -67,6 +103,8 @@ const lineOf = (/** @type {string} */ mark) => BROKEN.split('\n').findIndex((lin
 let up;
 /** The failure of `graze`. */
 let id = '';
+/** That of `carve`. */
+let carveId = '';
 
 /**
  * @param {string} path within the game
@@ -109,7 +147,9 @@ async function until(pattern, read) {
   }
 }
 
-const health = async () => (await run(['admin', ...cluster, 'health'])).text;
+const admin = (/** @type {string[]} */ ...args) => run(['admin', ...cluster, ...args]);
+const health = async () => (await admin('health')).text;
+const logs = () => ready().nodes.map((/** @type {{ log: string }} */ { log }) => readFileSync(log, 'utf8')).join('');
 const listed = () => succeed(['replay', ...cluster, '--failures']);
 const replay = (/** @type {string} */ failure) => succeed(['replay', ...cluster, '--failure', failure]);
 
@@ -131,7 +171,8 @@ before(async () => {
   write('content/assets.csv', 'id,form\ngold,currency\n');
   write('rules/main.gd', WORKING);
   const port = process.env.MARCHLAND_BASE_PORT ?? '6000';
-  up = spawn(program, ['up', '--bots', '1', '--base-port', port, ...cluster], { cwd: game, stdio: 'ignore' });
+  const size = ['--nodes', process.env.MARCHLAND_NODES ?? '3', '--replicas', '3', '--bots', '1'];
+  up = spawn(program, ['up', ...size, '--base-port', port, ...cluster], { cwd: game, stdio: 'ignore' });
   await until(/(true)/, () => `${existsSync(readyFile) || (up.exitCode !== null && assert.fail('up has exited'))}`);
 });
 
@@ -142,6 +183,7 @@ after(async () => {
 
 test('a finding has the command that replays its failure', async () => {
   assert.match(await listed(), /No failed ticks are kept/);
+  await until(/(larder)/, async () => (await admin('player', 'export', 'id:1', '--reason', 'test')).text);
   await publish(BROKEN);
   await succeed(['admin', ...cluster, 'call', 'breed']);
   await succeed(['admin', ...cluster, 'instance', 'spawn', 'cave']).catch(() => 'its hook fails');
@@ -154,6 +196,30 @@ test('a finding has the command that replays its failure', async () => {
 
 test('routes, timers, messages and instances are replayed', async () => {
   for (const cause of ['no route', 'no timer', 'no message', 'no instance']) await reproduce(cause);
+});
+
+test("a service's handler is replayed with its rows, its time and its random numbers", async () => {
+  await succeed(['admin', ...cluster, 'service', 'call', 'stock', '--on', 'inn']);
+  assert.equal((await admin('service', 'call', 'carve', '--on', 'inn')).code, 1);
+  // It has failed only once, so it is no finding.
+  carveId = await until(/run `marchland replay --failure (\w{8})`.*no knife/, logs);
+  const failure = await until(/(no knife for 17 kg at \d+ by roll \d+)/, listed);
+  assert.match(await replay(carveId), new RegExp(`in service group [^]*^WARN .*${failure}[^]*^Reproduced`, 'm'));
+  for (let call = 0; call < 10; call++) await admin('service', 'call', 'carve', '--on', 'inn');
+  assert.deepEqual((await listed()).match(/^\w{8}(?= .*no knife)/gm), [carveId]);
+});
+
+test("so are a service's calls, timers, messages and privacy hooks", async () => {
+  const call = await until(/no call[^]*?`marchland replay --failure (\w{8})`/, health);
+  assert.match(await replay(call), /^WARN .*no call, in visit[^]*^Reproduced/m);
+  assert.equal((await admin('player', 'export', 'id:1', '--reason', 'test')).code, 1);
+  await succeed(['admin', ...cluster, 'player', 'rename', 'id:1', 'Ada', '--reason', 'test']);
+  for (const cause of ['no alarm', 'no letter', 'no export', 'no news']) await reproduce(cause);
+});
+
+test('the finding about kept messages has a command', async () => {
+  const printed = await replay(await until(/failed on them[^]*?`marchland replay --failure (\w{8})`/, health));
+  assert.match(printed, /^WARN .*\(rules\/main.gd:\d+\)[^]*^WARN +\w+ is kept for an operator[^]*^Reproduced/m);
 });
 
 test('after a publish of only comments, a failure has the new lines, and players get none of the text', async () => {
@@ -197,6 +263,17 @@ func erode(chunk: MarchlandChunk) -> void: assert(chunk.cells.position != Vector
   assert.match(session.output, /Reproduced/);
 });
 
+test("it also stops in a service's handler", async () => {
+  const session = await start(program, ['replay', ...cluster, '--failure', carveId], desk);
+  await session.setBreakpoints(join(desk, `target/failure-${carveId}/rules/main.gd`), [lineOf('carve')]);
+  await session.client.setExceptionBreakpointsRequest({ filters: [] });
+  await session.run();
+  const { stack, frames } = await session.stopped();
+  assert.deepEqual(stack, [`carve:${lineOf('carve')}`]);
+  assert.deepEqual(await session.variables(frames[0].id, ['Locals', 'ham']), { weight: '17' });
+  assert.equal(await session.finish(), 0, session.command.printed);
+});
+
 test('a generator is replayed, although no handler has called it', async () => {
   const printed = await replay(await until(/no generator[^]*?`marchland replay --failure (\w{8})`/, health));
   assert.match(printed, /^WARN +layer "soil" cannot generate .*no generator, in erode[^]*^Reproduced/m);
@@ -208,7 +285,8 @@ test('failures outlast the nodes, and a later one starts from a checkpoint', asy
     await until(/(true)/, async () => `${ready().nodes[at].pid !== pid && !/down|missing/.test(await health())}`);
   }
   await replay(id);
-  const call = async () => (await run(['admin', ...cluster, 'call', 'ghost'])).text;
+  await replay(carveId);
+  const call = async () => (await admin('call', 'ghost')).text;
   await until(/(the script has an error)/, call);
   await reproduce('no hook');
 });
