@@ -3650,6 +3650,10 @@ pub enum TroubleKind {
     ViewCut = 21,
     /// the repair of the land after a recovery waits for a region
     LandReadOnly = 22,
+    /// the node keeps the tick at which a region is halted
+    HaltKept = 23,
+    /// it keeps a tick in which the current rules have failed on a message
+    MessageKept = 24,
 }
 impl TroubleKind {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -3681,6 +3685,8 @@ impl TroubleKind {
             Self::ErasedDataRemains => "TROUBLE_KIND_ERASED_DATA_REMAINS",
             Self::ViewCut => "TROUBLE_KIND_VIEW_CUT",
             Self::LandReadOnly => "TROUBLE_KIND_LAND_READ_ONLY",
+            Self::HaltKept => "TROUBLE_KIND_HALT_KEPT",
+            Self::MessageKept => "TROUBLE_KIND_MESSAGE_KEPT",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -3709,6 +3715,8 @@ impl TroubleKind {
             "TROUBLE_KIND_ERASED_DATA_REMAINS" => Some(Self::ErasedDataRemains),
             "TROUBLE_KIND_VIEW_CUT" => Some(Self::ViewCut),
             "TROUBLE_KIND_LAND_READ_ONLY" => Some(Self::LandReadOnly),
+            "TROUBLE_KIND_HALT_KEPT" => Some(Self::HaltKept),
+            "TROUBLE_KIND_MESSAGE_KEPT" => Some(Self::MessageKept),
             _ => None,
         }
     }

@@ -2432,7 +2432,7 @@ pub struct CheckpointHeader {
     #[prost(string, tag = "10")]
     pub build: ::prost::alloc::string::String,
 }
-/// All that is needed to replay the entry in which a handler has failed.
+/// All that is needed to replay the entry, or the service's job, in which a handler has failed.
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct FailedTick {
     #[prost(message, optional, tag = "1")]
@@ -2449,6 +2449,9 @@ pub struct FailedTick {
     /// those of the checkpoint and the commands, unless they are compiled in
     #[prost(message, repeated, tag = "5")]
     pub rules: ::prost::alloc::vec::Vec<KeptRules>,
+    /// instead of the checkpoint and the commands
+    #[prost(message, optional, tag = "6")]
+    pub job: ::core::option::Option<KeptJob>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct KeptFailure {
@@ -2468,6 +2471,83 @@ pub struct KeptFailure {
     /// the node's version
     #[prost(string, tag = "7")]
     pub build: ::prost::alloc::string::String,
+    /// the node has stopped waiting for it
+    #[prost(bool, tag = "8")]
+    pub has_hung: bool,
+}
+/// The arguments of one run of a service's handler.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct KeptJob {
+    #[prost(uint32, tag = "5")]
+    pub groups: u32,
+    #[prost(uint64, tag = "6")]
+    pub era: u64,
+    #[prost(uint64, tag = "7")]
+    pub now_ms: u64,
+    #[prost(uint64, repeated, tag = "8")]
+    pub congested: ::prost::alloc::vec::Vec<u64>,
+    #[prost(message, repeated, tag = "9")]
+    pub reads: ::prost::alloc::vec::Vec<KeptRead>,
+    #[prost(oneof = "kept_job::What", tags = "1, 2, 3, 4")]
+    pub what: ::core::option::Option<kept_job::What>,
+}
+/// Nested message and enum types in `KeptJob`.
+pub mod kept_job {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum What {
+        #[prost(bytes, tag = "1")]
+        Message(::prost::bytes::Bytes),
+        #[prost(message, tag = "2")]
+        Timer(super::KeptPair),
+        /// a ServiceRequest
+        #[prost(bytes, tag = "3")]
+        Request(::prost::bytes::Bytes),
+        #[prost(message, tag = "4")]
+        News(super::CharacterNews),
+    }
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct KeptRead {
+    #[prost(message, repeated, tag = "8")]
+    pub answer: ::prost::alloc::vec::Vec<KeptPair>,
+    #[prost(oneof = "kept_read::Query", tags = "1, 2, 3, 4, 5, 6, 7")]
+    pub query: ::core::option::Option<kept_read::Query>,
+}
+/// Nested message and enum types in `KeptRead`.
+pub mod kept_read {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Query {
+        #[prost(bytes, tag = "1")]
+        Key(::prost::bytes::Bytes),
+        #[prost(message, tag = "2")]
+        Range(super::KeptRange),
+        #[prost(string, tag = "3")]
+        Named(::prost::alloc::string::String),
+        #[prost(uint64, tag = "4")]
+        Character(u64),
+        #[prost(uint64, tag = "5")]
+        Standing(u64),
+        #[prost(uint64, tag = "6")]
+        Region(u64),
+        #[prost(bool, tag = "7")]
+        Random(bool),
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeptRange {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub start: ::prost::bytes::Bytes,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub end: ::prost::bytes::Bytes,
+    #[prost(uint64, tag = "3")]
+    pub limit: u64,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct KeptPair {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub key: ::prost::bytes::Bytes,
+    #[prost(bytes = "bytes", tag = "2")]
+    pub value: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct KeptCommand {

@@ -47,7 +47,8 @@ pub(crate) struct FailedJob {
 
 type ToKeeper = mpsc::Sender<(String, Occasion)>;
 
-/// The failures that one run of a service's job has logged. The rules limit how often they log each handler.
+/// The failures that the runs of a service's job have logged. A job can run again after its failure, for further reads,
+/// and does not log it a second time.
 #[derive(Default)]
 pub(crate) struct JobFailures(Vec<(String, ToKeeper)>);
 
@@ -55,6 +56,10 @@ impl JobFailures {
     pub(crate) fn during<T>(run: impl FnOnce() -> T) -> (T, Self) {
         OF_JOB.set(Some(Self::default()));
         (run(), OF_JOB.take().unwrap_or_default())
+    }
+
+    pub(crate) fn extend(&mut self, more: Self) {
+        self.0.extend(more.0);
     }
 
     /// It calls `job` only if there are any, and never waits.

@@ -241,6 +241,7 @@ impl<'a, S: Seams> Batch<'a, S> {
         let Plan { reads: mut wanted, mut handler, .. } = plan;
         let mut reads = Reads::new();
         let mut conditions = self.conditions.clone();
+        let mut failures = JobFailures::default();
         let mut is_barred = false;
         loop {
             for query in std::mem::take(&mut wanted) {
@@ -257,10 +258,15 @@ impl<'a, S: Seams> Batch<'a, S> {
                     hub.guard(executor.clone(), (group.group().id(), name), work).await?.flatten()
                 }
             };
+            let Some((result, logged)) = result else {
+                (Arc::make_mut(&mut conditions).is_abandoned, handler) = (true, None);
+                continue;
+            };
+            failures.extend(logged);
             match result {
                 // A handler that was not run has read nothing, so a replay could not show why it hangs.
-                Some((Ok(output), _)) if is_barred && conditions.is_abandoned => return Ok(output),
-                Some((Ok(output), failures)) => {
+                Ok(output) if is_barred && conditions.is_abandoned => return Ok(output),
+                Ok(output) => {
                     failures.keep(|| {
                         let rules = RulesId::from((rules.version.rules_version, rules.version.content_hash));
                         let run = JobRun { job, conditions: Arc::unwrap_or_clone(conditions), reads };
@@ -268,8 +274,7 @@ impl<'a, S: Seams> Batch<'a, S> {
                     });
                     return Ok(output);
                 }
-                Some((Err(missing), _)) => wanted = missing,
-                None => (Arc::make_mut(&mut conditions).is_abandoned, handler) = (true, None),
+                Err(missing) => wanted = missing,
             }
         }
     }

@@ -4,7 +4,9 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -40,7 +42,8 @@ func plugin(app: App) -> void:
 	app.route("visit", func(_ctx: Ctx, _who: Entity) -> Forward: return forward(Larder, "inn", Visit.new()))
 
 func play(bot: Bot) -> void:
-	bot.act("poke" if bot.random_int(0, 1) == 0 else "visit")
+	bot.act("poke")
+	bot.act("visit")
 
 func count(_ctx: Ctx) -> void:
 	print("a tick begins") # count
@@ -149,7 +152,7 @@ async function until(pattern, read) {
 
 const admin = (/** @type {string[]} */ ...args) => run(['admin', ...cluster, ...args]);
 const health = async () => (await admin('health')).text;
-const logs = () => ready().nodes.map((/** @type {{ log: string }} */ { log }) => readFileSync(log, 'utf8')).join('');
+const logs = () => globSync(join(game, 'marchland-data/**/node*.log')).map((it) => readFileSync(it, 'utf8')).join('');
 const listed = () => succeed(['replay', ...cluster, '--failures']);
 const replay = (/** @type {string} */ failure) => succeed(['replay', ...cluster, '--failure', failure]);
 
@@ -171,7 +174,7 @@ before(async () => {
   write('content/assets.csv', 'id,form\ngold,currency\n');
   write('rules/main.gd', WORKING);
   const port = process.env.MARCHLAND_BASE_PORT ?? '6000';
-  const size = ['--nodes', process.env.MARCHLAND_NODES ?? '3', '--replicas', '3', '--bots', '1'];
+  const size = ['--nodes', process.env.MARCHLAND_NODES ?? '3', '--replicas', '3', '--bots', '2'];
   up = spawn(program, ['up', ...size, '--base-port', port, ...cluster], { cwd: game, stdio: 'ignore' });
   await until(/(true)/, () => `${existsSync(readyFile) || (up.exitCode !== null && assert.fail('up has exited'))}`);
 });
@@ -183,7 +186,7 @@ after(async () => {
 
 test('a finding has the command that replays its failure', async () => {
   assert.match(await listed(), /No failed ticks are kept/);
-  await until(/(larder)/, async () => (await admin('player', 'export', 'id:1', '--reason', 'test')).text);
+  await until(/(larder)/, async () => (await admin('player', 'export', '--id', '1')).text);
   await publish(BROKEN);
   await succeed(['admin', ...cluster, 'call', 'breed']);
   await succeed(['admin', ...cluster, 'instance', 'spawn', 'cave']).catch(() => 'its hook fails');
@@ -212,8 +215,9 @@ test("a service's handler is replayed with its rows, its time and its random num
 test("so are a service's calls, timers, messages and privacy hooks", async () => {
   const call = await until(/no call[^]*?`marchland replay --failure (\w{8})`/, health);
   assert.match(await replay(call), /^WARN .*no call, in visit[^]*^Reproduced/m);
-  assert.equal((await admin('player', 'export', 'id:1', '--reason', 'test')).code, 1);
-  await succeed(['admin', ...cluster, 'player', 'rename', 'id:1', 'Ada', '--reason', 'test']);
+  assert.equal((await admin('player', 'export', '--id', '1')).code, 1);
+  // That ends a bot's session. The other one stays for the later tests.
+  await succeed(['admin', ...cluster, 'player', 'rename', '--id', '1', '--to', 'Ada', '--reason', 'test']);
   for (const cause of ['no alarm', 'no letter', 'no export', 'no news']) await reproduce(cause);
 });
 
