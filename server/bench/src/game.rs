@@ -42,15 +42,19 @@ pub(super) fn linked(dir: &Site, name: &str) -> anyhow::Result<PathBuf> {
     Ok(program)
 }
 
+/// Whether a [`linked`] program serves its game. An earlier build would ignore its name, and run the demo.
+pub(super) fn has_route(program: &Path, route: &str) -> anyhow::Result<bool> {
+    let schema = std::process::Command::new(program).arg("schema").output()?.stdout;
+    Ok(String::from_utf8_lossy(&schema).contains(route))
+}
+
 /// A game's server program.
 pub(super) struct Game(pub(super) PathBuf);
 
 impl Game {
     pub(super) fn standard(dir: &Site) -> anyhow::Result<Self> {
         let program = linked(dir, WORKLOAD_PROGRAM)?;
-        // An earlier build would ignore its name, and run the demo.
-        let schema = std::process::Command::new(&program).arg("schema").output()?.stdout;
-        let has_workload = String::from_utf8_lossy(&schema).contains("dungeon.enter");
+        let has_workload = has_route(&program, "dungeon.enter")?;
         ensure!(has_workload, "--server is a build without the standard workload: add --walkers");
         Ok(Self(program))
     }

@@ -42,6 +42,7 @@ mod sizing;
 mod social;
 mod spread;
 mod surge;
+mod transfers;
 mod upgrade;
 mod watchers;
 
@@ -69,11 +70,14 @@ use tokio::time::{Instant, sleep};
 pub use self::land::game::plugin as land_game;
 use self::site::{Site, WorldKind};
 pub use self::sizing::SizeArgs;
+pub use self::transfers::game::plugin as transfers_game;
 
 /// Under this name, the `marchland` program is the server of the standard workload.
 pub const WORKLOAD_PROGRAM: &str = "marchland-workload";
 /// Under this one, it is the server of [`land_game`].
 pub const LAND_PROGRAM: &str = "marchland-land";
+/// And under this one, of [`transfers_game`].
+pub const TRANSFERS_PROGRAM: &str = "marchland-transfers";
 
 /// Arguments of `marchland bench`.
 #[derive(Args, Clone, Debug)]
@@ -148,6 +152,8 @@ enum What {
     Npc(npc::NpcArgs),
     /// Latency of a call to a service, versus an action that the region answers. Also the memory of keys at rest.
     Calls(calls::CallsArgs),
+    /// Durable transfers between accounts by routes and by service calls, versus PostgreSQL with two standbys.
+    Transfers(transfers::TransfersArgs),
     /// Latency and CPU time of a purchase, versus the call of `calls`. Also a search as the market grows tenfold.
     Market(market::MarketArgs),
     /// Cost of a line of world chat, versus a broadcast by a bare WebSocket server.
@@ -239,6 +245,7 @@ async fn measure_and_print(args: BenchArgs) -> anyhow::Result<ExitCode> {
         What::Scale(it) => scale::run(it, dir, talk).await?,
         What::Sizing(it) => sizing::run(it, dir, talk).await?,
         What::Calls(it) => calls::run(it, dir).await?,
+        What::Transfers(it) => transfers::run(it, dir, talk).await?,
         What::Market(it) => market::run(it, dir).await?,
         What::Chat(it) => chat::run(it, dir).await?,
         What::Instances(it) => instances::run(it, dir).await?,
@@ -250,7 +257,7 @@ async fn measure_and_print(args: BenchArgs) -> anyhow::Result<ExitCode> {
     match args.json {
         true => println!("{}", serde_json::to_string(&outcome)?),
         // These have printed their own tables.
-        false if matches!(args.what, What::Scale(_) | What::Sizing(_)) => {}
+        false if matches!(args.what, What::Scale(_) | What::Sizing(_) | What::Transfers(_)) => {}
         false => print_outcome(&outcome),
     }
     Ok(ExitCode::SUCCESS)
