@@ -7,9 +7,11 @@
 //! A tool still describes its change afterwards, to learn the record's id and in case the node has stopped. Either
 //! side looks for the other's record before it writes one.
 //!
-//! `calls.rs` has the records that change until their call has ended, and `subjects.rs` reads whom a record is about.
+//! `calls.rs` has the records that change until their call has ended, `late.rs` fills in their texts if names could
+//! not be looked up in time, and `subjects.rs` reads whom a record is about.
 
 pub mod calls;
+mod late;
 pub mod subjects;
 
 use std::collections::BTreeMap;
@@ -126,6 +128,8 @@ pub(crate) async fn list(backend: &dyn AdminBackend, page: OperationPage) -> Ope
 pub(crate) struct Audit {
     /// The records that are being retried, by their key.
     waiting: Arc<Mutex<BTreeMap<String, OperationOrder>>>,
+    /// Late lookups take turns, because the directory is probably overloaded.
+    late_turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Audit {

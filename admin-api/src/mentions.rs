@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use marchland_accounts::{Api, FormerNames, without_addresses};
+use marchland_accounts::{Api, FormerNames, UNCHECKED, without_addresses};
 use marchland_types::limits::{ORDER_TEXT_MAX_BYTES, TYPED_NAME_MAX_BYTES};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
@@ -15,8 +15,6 @@ use crate::audit::recordable;
 
 /// For all texts of one command. Its caller waits for the record.
 pub(crate) const LOOKUPS_WITHIN: Duration = Duration::from_millis(1_500);
-/// Replaces a text that may have names.
-pub(crate) const UNCHECKED: &str = "<not checked for names>";
 pub(crate) const UNKNOWN_CHARACTER: &str = "an unknown character";
 /// The field of the goods commands that a player must not hide by taking the name `gold`.
 const ASSET: &str = "asset";
@@ -30,8 +28,12 @@ pub(crate) struct Mentions<'a> {
 
 impl<'a> Mentions<'a> {
     pub(crate) fn new(backend: &dyn AdminBackend) -> Self {
+        Self::within(backend, LOOKUPS_WITHIN)
+    }
+
+    pub(crate) fn within(backend: &dyn AdminBackend, within: Duration) -> Self {
         static NONE: FormerNames = FormerNames::new();
-        Self { api: backend.accounts(), former: &NONE, end: Instant::now() + LOOKUPS_WITHIN }
+        Self { api: backend.accounts(), former: &NONE, end: Instant::now() + within }
     }
 
     /// Also replaces the names in `former`.

@@ -1,12 +1,12 @@
 //! A node's side of a game master's action: checks the role, has the action carried out, and writes the audit record.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use marchland_accounts::{Action, Api, FormerNames, Moderation, Problem, ProblemCode, Target};
 use marchland_proto::cluster::OperateReply;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::CallStage;
-use marchland_types::names::fold;
 use serde_json::Value;
 
 use crate::audit::calls::{CallRecord, NO_RESULT};
@@ -49,18 +49,13 @@ async fn carry_out(
     Moderation { id, action }: Moderation,
 ) -> Result<Value, Problem> {
     let subject = api.subject_of(&action).await;
-    let mut command =
-        format!("player {}", action.recorded(&subject.as_ref().map(|it| it.target(&action)).unwrap_or_default()));
-    // No lookup finds the new name yet.
-    let mut new_name = FormerNames::new();
-    if let (Action::Rename { to, .. }, Ok(subject)) = (&action, &subject) {
-        new_name.insert(fold(to.trim()), subject.target(&action).id);
-    }
-    let mentions = Mentions::with_former(api.clone(), &new_name, LOOKUPS_WITHIN);
-    if let Action::Announce { text } = &action {
-        command += &format!(" {:?}", mentions.text(text).await);
-    }
-    let why = mentions.text(action.reason()).await;
+    let texts = Texts {
+        api: api.clone(),
+        target: subject.as_ref().map(|it| it.target(&action)).unwrap_or_default(),
+        names: subject.as_ref().map(|it| it.names(&action)).unwrap_or_default(),
+        action: action.clone(),
+    };
+    let (command, why) = texts.clone().checked(LOOKUPS_WITHIN).await;
     let mut record = CallRecord::new(operator.name(), "player", id, &command, &why);
     let (is_read_only, has_started) = (action.is_read_only(), subject.is_ok());
     // These begin in the realm, before any entry of the directory.
@@ -84,15 +79,38 @@ async fn carry_out(
     // A refusal's text repeats what was typed, which can be the name of a player who is already erased.
     let refused = refusal.map(|code| format!("{code:?}"));
     tracing::warn!(%operator, command = record.command(), why, refused, "audit: game master");
-    match refusal {
-        None => audit.report(backend, &record, CallStage::Done, "").await,
-        Some(ProblemCode::Unavailable) if has_started && !is_read_only => {
-            audit.report(backend, &record, CallStage::Running, NO_RESULT).await
-        }
-        Some(_) if is_announced => audit.report(backend, &record, CallStage::Refused, "").await,
-        Some(_) => {}
+    let (stage, note) = match refusal {
+        None => (CallStage::Done, ""),
+        Some(ProblemCode::Unavailable) if has_started && !is_read_only => (CallStage::Running, NO_RESULT),
+        Some(_) if is_announced => (CallStage::Refused, ""),
+        Some(_) => return result,
+    };
+    audit.report(backend, &record, stage, note).await;
+    if stage != CallStage::Refused {
+        audit.fill_in(backend, &record, move |within| texts.clone().checked(within));
     }
     result
+}
+
+/// What the texts of an action's record are made from.
+#[derive(Clone)]
+struct Texts {
+    api: Arc<Api>,
+    action: Action,
+    target: Target,
+    names: FormerNames,
+}
+
+impl Texts {
+    /// The command and the reason, with ids for names.
+    async fn checked(self, within: Duration) -> (String, String) {
+        let mentions = Mentions::with_former(self.api, &self.names, within);
+        let mut command = format!("player {}", self.action.recorded(&self.target));
+        if let Action::Announce { text } = &self.action {
+            command += &format!(" {:?}", mentions.text(text).await);
+        }
+        (command, mentions.text(self.action.reason()).await)
+    }
 }
 
 /// The same for a request over gRPC.

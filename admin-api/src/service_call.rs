@@ -21,8 +21,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::audit::calls::{CallRecord, NO_RESULT, amounts};
 use crate::audit::{Audit, recordable};
-use crate::mentions::Mentions;
-use crate::operations::random_key;
+use crate::mentions::{LOOKUPS_WITHIN, Mentions};
+use crate::operations::random_id;
 use crate::operator::{Operator, refuse};
 use crate::{AdminBackend, kept};
 
@@ -104,7 +104,7 @@ impl ServiceCaller {
         let why = Mentions::new(&*self.backend).text(&self.reason).await;
         tracing::warn!(operator = %self.operator, command, why, ?outcome, "audit: webhook");
         if outcome == Some(ServiceOutcome::Done) {
-            let record = self.record(&random_key().unwrap_or_default(), &command, &why);
+            let record = CallRecord::new(self.operator.name(), "call", random_id().unwrap_or_default(), &command, &why);
             self.audit.report(&self.backend, &record, CallStage::Done, "").await;
         }
         reply
@@ -128,10 +128,10 @@ impl ServiceCaller {
         let is_recorded = is_intervention || role == Role::Operator && self.recorded == Recorded::AllChanges;
         let texts = async || {
             let mentions = Mentions::new(&*self.backend);
-            futures::join!(describe(call, &mentions), mentions.text(&self.reason), mentions.text(key))
+            futures::join!(self.clone().texts(call.clone(), LOOKUPS_WITHIN), mentions.text(key))
         };
         let early = if is_recorded { Some(texts().await) } else { None };
-        let record = early.as_ref().map(|(command, why, _)| self.record(key, command, why));
+        let record = early.as_ref().map(|((command, why), _)| self.record(call, command, why));
         if let Some(record) = &record {
             self.audit.report(&self.backend, record, CallStage::Running, "").await;
         }
@@ -146,7 +146,7 @@ impl ServiceCaller {
         if role != Role::Viewer
             && let Some(outcome) = outcome(&reply).filter(|it| *it != ServiceOutcome::Running)
         {
-            let (command, why, logged_key) = if let Some(early) = early { early } else { texts().await };
+            let ((command, why), logged_key) = if let Some(early) = early { early } else { texts().await };
             tracing::warn!(%operator, command, why, key = logged_key, ?outcome, "audit: service call");
         }
         if let Some(record) = &record {
@@ -155,13 +155,23 @@ impl ServiceCaller {
                 Some((ServiceOutcome::Queued, _)) => (CallStage::Queued, String::new()),
                 Some((ServiceOutcome::Running, _)) => (CallStage::Running, NO_RESULT.to_owned()),
                 // Neither says what became of an earlier attempt, so the record waits for the services' own account.
-                Some((ServiceOutcome::Busy | ServiceOutcome::Failed, _)) => return reply,
+                Some((ServiceOutcome::Busy | ServiceOutcome::Failed, _)) => (CallStage::Running, String::new()),
                 None if reply.code == Code::Unavailable as u32 => (CallStage::Running, NO_RESULT.to_owned()),
                 Some(_) | None => (CallStage::Refused, String::new()),
             };
             self.audit.report(&self.backend, record, stage, &note).await;
+            if stage != CallStage::Refused {
+                let (caller, call) = (self.clone(), call.clone());
+                self.audit.fill_in(&self.backend, record, move |within| caller.clone().texts(call.clone(), within));
+            }
         }
         reply
+    }
+
+    /// The command and the reason, with ids for names.
+    async fn texts(self, call: OutsideCall, within: Duration) -> (String, String) {
+        let mentions = Mentions::within(&*self.backend, within);
+        futures::join!(describe(&call, &mentions), mentions.text(&self.reason))
     }
 
     fn refusal(&self, role: Role, command: &str) -> Option<OperateReply> {
@@ -175,9 +185,13 @@ impl ServiceCaller {
         Some(refuse(Code::Forbidden, why))
     }
 
-    fn record(&self, key: &str, command: &str, why: &str) -> CallRecord {
-        // The services forget a key sooner than the audit log, so the key alone could hide a second command.
-        let id = self.operator.call_id(&format!("{key} {command}"));
+    fn record(&self, call: &OutsideCall, command: &str, why: &str) -> CallRecord {
+        let OutsideCall { idempotency_key: key, name, target, arguments, .. } = call;
+        let target = target.as_ref().map(|(Target::Key(target) | Target::Character(target))| target);
+        let arguments: serde_json::Value = serde_json::from_str(arguments).unwrap_or_default();
+        // The services forget a key sooner than the audit log, so the key alone could hide a second command. The text
+        // of `command` would not do, because it depends on the lookups of each repeat.
+        let id = self.operator.call_id(&serde_json::json!([key, name, target, arguments]).to_string());
         // They refuse a key that is cut here.
         let probe = Probe::ServiceKey(key[..key.floor_char_boundary(ORDER_TEXT_MAX_BYTES)].to_owned());
         CallRecord::new(self.operator.name(), "call", id, command, why).with_probe(probe)

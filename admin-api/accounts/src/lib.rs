@@ -38,6 +38,8 @@ use marchland_router_core::RateLimit;
 use marchland_types::limits::CHARACTERS_PER_ACCOUNT_MAX;
 use tokio::sync::Semaphore;
 
+pub use marchland_router_core::operation::UNCHECKED;
+
 pub use crate::action::{Action, Moderation, Period, Target, Which, parse_seconds};
 pub use crate::credential::AccountsKey;
 pub use crate::deletion::HANDLE as DELETED_HANDLE;

@@ -10,12 +10,13 @@ use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharac
 use marchland_region_core::{Dossier, Item};
 use marchland_router_core::{check_account, in_force, slots_of};
 use marchland_types::limits::{CHARACTERS_PER_ACCOUNT_MAX, NOTICE_MAX_BYTES, ORDER_TEXT_MAX_BYTES};
+use marchland_types::names::fold;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::characters::{Character, SanctionView};
 use crate::store::{ACCOUNT_PREFIX, User, username_handle};
-use crate::{Action, Api, Moderation, Period, Problem, ProblemCode, Target};
+use crate::{Action, Api, FormerNames, Moderation, Period, Problem, ProblemCode, Target};
 
 type Answer<T> = Result<T, Problem>;
 
@@ -52,6 +53,16 @@ impl Subject {
             Some(id) => Target { id: Some(id), ..Target::default() },
             None => self.by_id(matches!(action, Action::Erase { .. })),
         }
+    }
+
+    /// Its characters' names before and after an action. No lookup finds all of them at both times.
+    #[must_use]
+    pub fn names(&self, action: &Action) -> FormerNames {
+        let mut names = FormerNames::from_iter(self.characters.iter().map(|it| (fold(&it.name), Some(it.character))));
+        if let Action::Rename { to, .. } = action {
+            names.insert(fold(to.trim()), self.target(action).id);
+        }
+        names
     }
 
     /// `is_whole` says that the action is about the whole account, even if a character was named.

@@ -152,6 +152,8 @@ enum Finding {
     NoTrace(CallStage, &'static str),
 }
 
+/// A call without a probe is a task, or a change of the directory, which would have ended its record. Erasures and
+/// reset codes are the exceptions, because they change the realm first.
 async fn find_out(backend: &dyn AdminBackend, order: &OperationOrder) -> Finding {
     match (order.progress.as_ref().and_then(|progress| progress.probe.clone()), direct(order)) {
         (Some(Probe::ServiceKey(idempotency_key)), _) => {
@@ -175,6 +177,12 @@ async fn find_out(backend: &dyn AdminBackend, order: &OperationOrder) -> Finding
                 }
                 Some(CallState::Ready) | None => Finding::Nothing,
             }
+        }
+        _ if order.command.starts_with("player erase") => {
+            Finding::NoTrace(CallStage::Unknown, "it was interrupted, and may have erased the account: repeat it")
+        }
+        _ if order.command.starts_with("player reset-code") => {
+            Finding::NoTrace(CallStage::Unknown, "it was interrupted, and may have issued a code")
         }
         _ => Finding::NoTrace(CallStage::Failed, "it was interrupted"),
     }

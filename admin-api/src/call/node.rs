@@ -1,6 +1,7 @@
 //! A node's side of a call: checks the operator, passes the command to the region, and writes the audit record.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use marchland_proto::cluster::operate_request::What as Ask;
 use marchland_proto::cluster::{CallAnswer, CallState, OperateReply, OperateRequest, RegionCall};
@@ -14,7 +15,7 @@ use super::{BODY_MAX_BYTES, CallGameError, LIST, NAMED};
 use crate::AdminBackend;
 use crate::audit::calls::{CallRecord, NO_RESULT};
 use crate::audit::{Audit, recordable};
-use crate::mentions::Mentions;
+use crate::mentions::{LOOKUPS_WITHIN, Mentions};
 use crate::operator::Operator;
 
 /// Runs on a task of its own: a caller that hangs up must not separate a command from its record.
@@ -44,8 +45,9 @@ pub(crate) async fn call(
         if !may_change {
             return backend.operate(request).await;
         }
-        let mentions = Mentions::new(&*backend);
-        let (command, why) = futures::join!(describe(&order, &mentions), mentions.text(&reason));
+        let node = backend.clone();
+        let checked = move |within| texts(node.clone(), order.clone(), reason.clone(), within);
+        let (command, why) = checked(LOOKUPS_WITHIN).await;
         let record = CallRecord::new(operator.name(), "call", id, &command, &why).with_probe(Probe::Region(region));
         audit.report(&backend, &record, CallStage::Running, "").await;
         let reply = backend.operate(request).await;
@@ -60,6 +62,9 @@ pub(crate) async fn call(
             }
         };
         audit.report(&backend, &record, stage, note).await;
+        if stage != CallStage::Refused {
+            audit.fill_in(&backend, &record, checked);
+        }
         reply
     });
     work.await.unwrap_or_else(|error| refuse(Code::Unavailable, error.to_string()))
@@ -74,6 +79,17 @@ struct Named {
 
 fn named(order: &AdminOrder) -> Option<Named> {
     if order.code == NAMED { serde_json::from_slice(&order.body).ok() } else { None }
+}
+
+/// The command and the reason, with ids for names.
+async fn texts(
+    backend: Arc<dyn AdminBackend>,
+    order: AdminOrder,
+    reason: String,
+    within: Duration,
+) -> (String, String) {
+    let mentions = Mentions::within(&*backend, within);
+    futures::join!(describe(&order, &mentions), mentions.text(&reason))
 }
 
 /// The command as an operator would type it, but with ids for names.

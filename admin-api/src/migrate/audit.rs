@@ -6,13 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use marchland_accounts::{Api, FormerNames, Problem, ProblemCode, Target};
+use marchland_accounts::{Api, FormerNames, Problem, ProblemCode, Target, UNCHECKED};
 use marchland_proto::storage::{Operation, RedactedOperation};
 use marchland_types::names::fold;
 
 use crate::audit::recordable;
 use crate::audit::subjects::{PlayerCommand, unquote};
-use crate::mentions::{Mentions, UNCHECKED, UNKNOWN_CHARACTER};
+use crate::mentions::{Mentions, UNKNOWN_CHARACTER};
 
 /// For the texts of one record. No caller waits for it.
 const LOOKUPS_WITHIN: Duration = Duration::from_secs(30);

@@ -133,6 +133,23 @@ async fn a_call_whose_node_has_died_ends_as_the_services_say() {
     }
 }
 
+#[tokio::test]
+async fn an_interrupted_action_has_failed_only_if_it_cannot_have_changed_the_realm() {
+    for (command, state) in [
+        ("player ban --id 1 --for 1d", State::Failed),
+        (r#"player erase --account "a1""#, State::Unconfirmed),
+        ("player reset-code --id 1", State::Unconfirmed),
+    ] {
+        let world = world();
+        world.lock().unwrap().wall_ms = 60_000;
+        let order = OperationOrder { command: command.into(), ..call(CallStage::Running, None) };
+        let mut operation = Operation { id: 1, order: Some(order), ..Operation::default() };
+        settle(&Node::new(1, &world), &mut operation).await;
+        operation.set_state(OperationState::Done);
+        assert_eq!(OperationView::from(operation).state, state, "{command}");
+    }
+}
+
 #[test]
 fn a_directory_that_is_not_raised_gets_the_records_of_the_previous_release() {
     let stored = |stage| without_progress(call(stage, None)).map(|order| (order.key, order.progress));

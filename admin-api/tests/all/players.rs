@@ -1,26 +1,36 @@
-//! Erasing a player: a request can be repeated, and the audit records of release 0.2.0 lose their names.
+//! Erasing a player: a request can be repeated, and audit records have no names, even those of release 0.2.0.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use marchland_accounts::{Action, Api, Backend, CharacterRules, Moderation, ProblemCode, Refusal, Target};
+use marchland_accounts::{Action, Api, Backend, CharacterRules, Moderation, ProblemCode, Refusal, Target, UNCHECKED};
 use marchland_admin::migrate::Redactor;
 use marchland_proto::cluster::character_query::What as Query;
 use marchland_proto::cluster::{
-    AccountReply, AccountRequest, CharacterExport, OutsideCall, PlayerPage, PlayerQuery, ServiceReply, WorldStatus,
+    AccountReply, AccountRequest, CharacterExport, OperateRequest, OutsideCall, PlayerPage, PlayerQuery,
+    ServiceOutcome, ServiceReply, ServiceRequest, WorldStatus, operate_request, outside_call, service_request,
 };
 use marchland_proto::codes::Code;
+use marchland_proto::net::TokioTransport;
 use marchland_proto::storage::character_order::What;
 use marchland_proto::storage::{CharacterOrder, DirectoryAccount, DirectoryCharacter, Operation, OperationOrder};
 use marchland_region_core::Dossier;
 use marchland_types::names::fold;
+use tokio::sync::RwLock;
+use tokio::task::yield_now;
+use tokio::time::timeout;
 
-/// A directory whose answers to orders are lost.
+use crate::fake::{Node, endpoint, serve_node, world};
+
+/// A directory whose answers to erasures are lost.
 #[derive(Clone, Default)]
 struct Directory {
     characters: Arc<Mutex<Vec<DirectoryCharacter>>>,
     is_down: Arc<AtomicBool>,
+    /// Searches stall while it is locked for writing.
+    searches: Arc<RwLock<()>>,
 }
 
 impl Directory {
@@ -43,6 +53,9 @@ fn unavailable<T>() -> Result<T, Refusal> {
 #[tonic::async_trait]
 impl Backend for Directory {
     async fn change(&self, order: CharacterOrder) -> Result<u64, Refusal> {
+        if let Some(What::Kick(_)) = order.what {
+            return Ok(order.character);
+        }
         assert_eq!(order.what, Some(What::EraseAll(true)));
         self.characters.lock().unwrap().retain(|character| character.account != order.account);
         unavailable()
@@ -51,6 +64,9 @@ impl Backend for Directory {
     async fn find(&self, query: Query) -> Result<(Vec<DirectoryCharacter>, DirectoryAccount), Refusal> {
         if self.is_down.load(Ordering::Relaxed) {
             return unavailable();
+        }
+        if let Query::Search(_) = query {
+            drop(self.searches.read().await);
         }
         let mut found = self.characters.lock().unwrap().clone();
         found.retain(|it| match &query {
@@ -149,6 +165,50 @@ async fn an_erasure_with_an_unknown_outcome_says_so_and_can_be_repeated() {
         }
         assert_eq!(directory.characters.lock().unwrap().len(), 1);
     }
+}
+
+#[tokio::test]
+async fn a_reason_that_cannot_be_checked_in_time_is_reported_later_for_the_same_record() {
+    let (directory, api) = Directory::with(&[("Ada", "a1"), ("Bo", "b2")]);
+    let world = world();
+    let body = r#"[{"name": "goods.grant", "role": "game_master"}]"#.into();
+    world.lock().unwrap().service = Some(ServiceReply { outcome: ServiceOutcome::Done.into(), body });
+    let address = serve_node(Node { accounts: Some(api), ..Node::new(1, &world) }).await;
+    let cluster = endpoint(vec![address]).connect(&TokioTransport).unwrap();
+    let ask = async |what: &operate_request::What| {
+        let reply = cluster.nodes[0].operate(OperateRequest { what: Some(what.clone()) }).await.unwrap();
+        assert_eq!(reply.code, Code::Ok as u32, "{}", reply.reason);
+    };
+    let action = Action::Kick { target: Target { id: Some(1), ..Target::default() }, reason: "Ada robs Bo".into() };
+    let kick = operate_request::What::Moderate(serde_json::to_string(&Moderation { id: 1, action }).unwrap());
+    let call = service_request::What::Call(OutsideCall {
+        idempotency_key: "1".into(),
+        name: "goods.grant".into(),
+        target: Some(outside_call::Target::Character("Bo".into())),
+        arguments: r#"{"reason": "robbed by Ada"}"#.into(),
+        ..OutsideCall::default()
+    });
+    let grant = operate_request::What::Service(ServiceRequest { what: Some(call) });
+    let reports = || Vec::from_iter(world.lock().unwrap().operations.iter().filter_map(|it| it.order.clone()));
+
+    let stall = directory.searches.write().await;
+    tokio::join!(ask(&kick), ask(&grant));
+    let early = reports();
+    assert!(early.iter().all(|it| it.command.contains(UNCHECKED) || it.reason == UNCHECKED), "{early:?}");
+    drop(stall);
+    // The node reports these by itself.
+    let both = async {
+        while reports().len() < early.len() + 2 {
+            yield_now().await;
+        }
+    };
+    timeout(Duration::from_mins(1), both).await.unwrap();
+    let late = BTreeSet::from_iter(reports().drain(early.len()..).map(|it| format!("{}: {}", it.command, it.reason)));
+    let expected = [r#"goods.grant on id:2 {"reason":"robbed by <id:1>"}: "#, "player kick --id 1: <id:1> robs <id:2>"];
+    assert_eq!(Vec::from_iter(late), expected);
+
+    ask(&grant).await;
+    assert_eq!(BTreeSet::from_iter(reports().into_iter().map(|it| it.key)).len(), 2, "a repeat has its own record");
 }
 
 fn operation(command: &str, reason: &str) -> Operation {

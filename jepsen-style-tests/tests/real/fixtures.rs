@@ -67,7 +67,7 @@ impl Stored {
 
     pub async fn is_in(&self, scene: &Scene, cluster: &Cluster) -> anyhow::Result<()> {
         self.has_all(cluster).await?;
-        let operations = Desk::of(scene, cluster).admin("operation list").await?;
+        let operations = Desk::of(scene, cluster).admin("operation list --lookups").await?;
         ensure!(operations.as_array().map(Vec::len) == Some(self.operations), "{operations}");
         Ok(())
     }

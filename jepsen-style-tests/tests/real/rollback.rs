@@ -64,8 +64,10 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         ensure!(robbed.get("/characters").await?["mute"]["reason"] == "threats", "the mute is gone");
         ensure!(desk.admin("player show Robbed").await?["staff"] == false, "the revoked staff access is back");
         desk.admin("player show Polite").await.context("the replaced name is back")?;
-        let audited = desk.admin("operation list --count 50").await?.to_string();
-        ensure!(audited.contains("player ban"), "the ban has no audit record: {audited}");
+        let audited = desk.admin("operation list --count 50").await?;
+        ensure!(audited.to_string().contains("player ban"), "the ban has no audit record: {audited}");
+        let is_denied = |it: &Value| it["kind"] == "backup" && it["state"] != "done" && it["state"] != "unconfirmed";
+        ensure!(!audited.as_array().context("no list")?.iter().any(is_denied), "every backup succeeded: {audited}");
         // This also verifies the world, and that the directory's hash matches its records.
         desk.admin("backup --out ~/backups").await?;
     }

@@ -15,7 +15,7 @@ use marchland_proto::cluster::character_query::What as Query;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateReply, OperateRequest, OperationPage};
 use marchland_proto::storage::{DirectoryCharacter, Operation, character_order};
-use marchland_router_core::operation::{OPERATIONS_KEPT, check_size};
+use marchland_router_core::operation::{OPERATIONS_KEPT, UNCHECKED, check_size};
 use tokio::sync::MutexGuard;
 
 use super::steps::Next;
@@ -41,14 +41,19 @@ enum List {
 pub(crate) struct AuditIndex {
     entries: BTreeSet<(List, u64)>,
     last_id: u64,
+    /// Records whose command may still get its players.
+    unchecked: BTreeSet<u64>,
     /// The redaction of old records changes whom they name.
     is_redacted: bool,
 }
 
 impl AuditIndex {
     fn add(&mut self, operation: &Operation) {
-        self.last_id = operation.id;
+        self.last_id = self.last_id.max(operation.id);
         let Some(order) = operation.order.as_ref().filter(|order| !is_lookup(order)) else { return };
+        if order.progress.is_some() && order.command.contains(UNCHECKED) {
+            self.unchecked.insert(operation.id);
+        }
         self.entries.insert((if order.by_balancer { List::Automatic } else { List::Changes }, operation.id));
         self.entries.extend(Subject::of(order).into_iter().map(|subject| (List::Player(subject), operation.id)));
         self.entries.remove(&(List::Automatic, operation.id.saturating_sub(OPERATIONS_KEPT)));
@@ -122,6 +127,11 @@ impl<S: Seams> Operations<S> {
         let is_redacted = self.directory.upkeep().await?.is_some_and(|upkeep| upkeep.is_redacted);
         if is_redacted != index.is_redacted {
             *index = AuditIndex { is_redacted, ..AuditIndex::default() };
+        }
+        for id in index.unchecked.clone() {
+            let operation = self.directory.view().operation(id).await?;
+            index.unchecked.remove(&id);
+            operation.iter().for_each(|operation| index.add(operation));
         }
         loop {
             let page = self.directory.view().operations_from(index.last_id + 1, INDEXED_AT_ONCE).await?;

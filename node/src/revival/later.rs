@@ -399,8 +399,9 @@ fn audited_between(shelf: &Shelf, earlier: &Manifest, later: &Manifest) -> anyho
             if let Some(progress) = &mut order.progress
                 && matches!(progress.stage(), CallStage::Running | CallStage::Queued)
             {
-                progress.set_stage(CallStage::Cancelled);
-                progress.probe = None;
+                // A restore undoes a call of the game, but not a backup, such as the later one, or an erasure.
+                let is_undone = progress.probe.take().is_some();
+                progress.set_stage(if is_undone { CallStage::Cancelled } else { CallStage::Unknown });
             }
             if matches!(operation.state(), OperationState::Preparing | OperationState::HandingOff) {
                 operation.set_state(OperationState::Cancelled);

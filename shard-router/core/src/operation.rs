@@ -33,6 +33,8 @@ pub const RUNNING_MAX: usize = 16;
 pub const AUDIT_KEPT_MS: u64 = 1096 * 24 * 3_600_000;
 /// The newest operations, which the directory keeps whatever their age or kind.
 pub const OPERATIONS_KEPT: u64 = 10_000;
+/// Replaces a text of a record that may have players' names, until a later report of its call has the checked text.
+pub const UNCHECKED: &str = "<not checked for names>";
 /// Regions of a world, including spare ones and those for instances.
 pub const REGIONS_MAX: u32 = 4096;
 /// Sets of rules that one upgrade replaces. There are several only after unfinished upgrades, or with published rules.

@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use marchland_accounts::Api;
 use marchland_admin::client::AdminEndpoint;
 use marchland_admin::health::{Finding, is_served};
 use marchland_admin::{AdminBackend, AdminService, AdminToken, Answer, MemberPages, MetricNames, MintedToken, Tickets};
@@ -125,6 +126,7 @@ pub struct Node {
     pub applied_index: u64,
     pub halted_index: u64,
     pub members: Vec<MemberPages>,
+    pub accounts: Option<Arc<Api>>,
 }
 
 pub fn world() -> Arc<Mutex<World>> {
@@ -181,6 +183,7 @@ impl Node {
             applied_index: 0,
             halted_index: 0,
             members: Vec::new(),
+            accounts: None,
         }
     }
 }
@@ -422,6 +425,10 @@ impl AdminBackend for Node {
             _ => Vec::new(),
         };
         Box::pin(async move { OperateReply { operations, world, cells, service, ..OperateReply::default() } })
+    }
+
+    fn accounts(&self) -> Option<Arc<Api>> {
+        self.accounts.clone()
     }
 
     fn tickets(&self) -> &Tickets {

@@ -84,10 +84,7 @@ pub(super) fn order(txn: &mut Txn<'_>, order: OperationOrder) -> Result<Director
         if known.as_ref().and_then(change_of).map(gist) != order.change.map(gist) {
             return Err(refused(format!("this key was used for another order, operation {id}: choose a new one")));
         }
-        return answer(match (known, order.progress) {
-            (Some(known), Some(progress)) => calls::update(txn, known, progress),
-            (known, _) => known,
-        });
+        return answer(known.and_then(|known| calls::update(txn, known, order)));
     }
     if order.progress.as_ref().is_some_and(|progress| progress.stage() == CallStage::Refused) {
         return answer(None);

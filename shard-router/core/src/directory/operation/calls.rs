@@ -6,11 +6,13 @@
 //!    └─ refused: the record is deleted
 //! ```
 //!
-//! Reports come from several nodes and in any order, so one that is behind the record changes nothing.
+//! Reports come from several nodes and in any order, so one that is behind the record does not change its
+//! stage.
 
-use marchland_proto::storage::{CallProgress, CallStage, Operation};
+use marchland_proto::storage::{CallProgress, CallStage, Operation, OperationOrder};
 
 use crate::keys::Key;
+use crate::operation::UNCHECKED;
 use crate::txn::Txn;
 
 fn stage_of(operation: &Operation) -> CallStage {
@@ -30,8 +32,24 @@ pub(super) fn untrack(txn: &mut Txn<'_>, operation: &Operation) {
     }
 }
 
-/// Returns the record as it is afterwards.
-pub(super) fn update(txn: &mut Txn<'_>, mut operation: Operation, progress: CallProgress) -> Option<Operation> {
+fn fill_in(txn: &mut Txn<'_>, operation: &mut Operation, command: String, reason: String) {
+    let Some(order) = &mut operation.order else { return };
+    let mut is_changed = false;
+    for (known, reported) in [(&mut order.command, command), (&mut order.reason, reason)] {
+        if known.contains(UNCHECKED) && !reported.contains(UNCHECKED) {
+            *known = reported;
+            is_changed = true;
+        }
+    }
+    if is_changed {
+        txn.put(&Key::Operation(operation.id), &*operation);
+    }
+}
+
+/// Applies an order that has the key of a record. Returns the record as it is afterwards.
+pub(super) fn update(txn: &mut Txn<'_>, mut operation: Operation, report: OperationOrder) -> Option<Operation> {
+    let Some(progress) = report.progress else { return Some(operation) };
+    fill_in(txn, &mut operation, report.command, report.reason);
     let is_news = match stage_of(&operation) {
         CallStage::Running => true,
         CallStage::Done | CallStage::Cancelled => false,

@@ -98,6 +98,30 @@ fn the_record_of_a_call_ends_in_its_true_stage_whatever_the_order_of_reports() {
 }
 
 #[test]
+fn a_late_report_fills_in_only_the_texts_that_were_not_checked_for_names() {
+    let unchecked = crate::operation::UNCHECKED;
+    let mut directory = begun();
+    for (stage, command, reason) in [
+        (CallStage::Done, "ban", unchecked),
+        (CallStage::Running, "other", "rude to <id:2>"),
+        (CallStage::Done, unchecked, unchecked),
+        (CallStage::Done, "other", "rude to Ada"),
+    ] {
+        directory.apply(Entry::Operation(OperationOrder {
+            key: "call".into(),
+            command: command.into(),
+            reason: reason.into(),
+            change: Some(Change::Direct(DirectChange { what: Some(What::Call(7)) })),
+            progress: Some(CallProgress { stage: stage.into(), ..CallProgress::default() }),
+            ..OperationOrder::default()
+        }));
+    }
+    let OperationOrder { command, reason, progress, .. } =
+        directory.read::<Operation>(Key::Operation(1)).order.unwrap();
+    assert_eq!((&*command, &*reason, progress.unwrap().stage()), ("ban", "rude to <id:2>", CallStage::Done));
+}
+
+#[test]
 fn a_split_makes_a_region_a_merge_leaves_it_spare_and_the_next_split_reuses_it() {
     let mut directory = begun();
     let done = Step::Done(String::new());
