@@ -174,10 +174,10 @@ impl Listing {
         // A listing shows the world at rest: its players have stopped lingering, and its migrations have finished.
         let answers = |(command, listed): &(String, Value)| {
             let (command, listed, desk, cluster) =
-                (command.clone(), with_sorted_goods(listed.clone()), &desk, &cluster);
+                (command.clone(), with_comparable_goods(listed.clone()), &desk, &cluster);
             async move {
                 let is_as_listed =
-                    async || compare(&listed, &with_sorted_goods(desk.admin(&command).await?)).map(|()| true);
+                    async || compare(&listed, &with_comparable_goods(desk.admin(&command).await?)).map(|()| true);
                 cluster.until(&command, is_as_listed).await
             }
         };
@@ -189,9 +189,11 @@ impl Listing {
     }
 }
 
-/// Market listings that expire at the opening return from several service groups, in any order.
-fn with_sorted_goods(mut answer: Value) -> Value {
+/// Market listings that expire at the opening return from several service groups, in any order. Queued grants are left
+/// out, because 0.2.0 lists them only among the `commands`.
+fn with_comparable_goods(mut answer: Value) -> Value {
     if let Some(Value::Array(goods)) = answer.get_mut("goods") {
+        goods.retain(|lot| lot["place_name"] != "granted at the next sign-in");
         goods.sort_by_key(|lot| ["place", "asset", "count", "item"].map(|field| lot[field].to_string()));
     }
     answer
