@@ -799,7 +799,7 @@ export interface SocialOwnRequest {
 
 /** The reply of `groups.pending`. */
 export interface SocialPending {
-  /** Oldest first, without those of blocked characters. */
+  /** Those of friends first, and otherwise oldest first. Those of blocked characters are left out. */
   invitations: GroupInvitation[];
   /** The guilds that the character has asked to join. */
   requests: SocialOwnRequest[];

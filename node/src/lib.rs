@@ -20,6 +20,8 @@ mod settings;
 
 mod members;
 
+mod kept_job;
+
 mod metrics;
 
 mod overload;
@@ -55,13 +57,13 @@ pub use clocks::NodeClock;
 pub use error::{NodeError, OtherShape, SettingsError};
 pub use game::folder::{has_published, published_game};
 pub use game::{play, served};
+pub use kept_job::JobRun;
 pub use leadership::handover::HandedOver;
 pub use lifecycle::{Node, signals};
 pub use metrics::failures::failure_in;
 pub use process::{
     NodeArgs, ServeAny, keep_files_private, main, main_any, main_with_version, map_report, note, open_files,
 };
-pub use services::JobRun;
 pub use settings::{Member, NodeSettings};
 pub use storage::failed_ticks::handler_in;
 

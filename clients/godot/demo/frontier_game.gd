@@ -5296,7 +5296,7 @@ class _SocialOwnRequest:
 ## The reply of `groups.pending`.
 class _SocialPending:
 	extends RefCounted
-	## Oldest first, without those of blocked characters.
+	## Those of friends first, and otherwise oldest first. Those of blocked characters are left out.
 	var invitations: Array[_GroupInvitation] = []
 	## The guilds that the character has asked to join.
 	var requests: Array[_SocialOwnRequest] = []

@@ -860,7 +860,7 @@ class _SocialReportRequest:
 	var name := ""
 	## One line of plain text.
 	var reason := ""
-	## A line as it was received. Its text and name are ignored.
+	## A line as it was received. Its text and name are ignored, and can be left out to save room.
 	var line: _ChatLine
 
 	## Reads a message; [code]null[/code] if the bytes are none.

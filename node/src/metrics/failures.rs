@@ -14,7 +14,7 @@ use tracing::{Event, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-use crate::services::JobRun;
+use crate::kept_job::JobRun;
 
 const KEPT_MAX: usize = 50;
 pub(crate) const TEXT_MAX_BYTES: usize = 1024;

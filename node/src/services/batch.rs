@@ -23,8 +23,8 @@ use marchland_types::seam::Entropy;
 use marchland_types::{CharacterId, GroupId, GroupKind, ServiceLayout, planted};
 use prost::Message;
 
-use super::JobRun;
 use super::leader::{Interrupted, Leader};
+use crate::kept_job::JobRun;
 use crate::metrics::failures::{FailedJob, JobFailures};
 use crate::seams::Seams;
 

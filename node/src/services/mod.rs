@@ -4,12 +4,10 @@
 //! - `batch.rs`: runs jobs, and collects their effects for one log entry;
 //! - `split.rs`: gives half of the keys to a new group, and `records.rs` hides those afterwards;
 //! - `watchdog.rs`: abandons a handler that hangs;
-//! - `kept_job.rs`: what a node keeps of a job that has failed;
 //! - `listeners.rs`: the streams of edges;
 //! - `metrics.rs`: counts and times jobs.
 
 mod batch;
-mod kept_job;
 mod leader;
 mod listeners;
 pub(crate) mod metrics;
@@ -36,7 +34,6 @@ use marchland_types::{CharacterId, GroupId, GroupKind};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-pub use self::kept_job::JobRun;
 pub(crate) use self::leader::Leader;
 pub(crate) use self::listeners::server;
 use crate::metrics::handlers::HandlerLoads;
