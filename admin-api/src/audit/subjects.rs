@@ -77,7 +77,8 @@ pub fn mentioned_characters(order: &OperationOrder) -> impl Iterator<Item = u64>
 }
 
 /// A text for people. The ids of erased characters stay.
-pub(crate) fn with_names(text: &str, characters: &[DirectoryCharacter]) -> String {
+#[must_use]
+pub fn with_names(text: &str, characters: &[DirectoryCharacter]) -> String {
     if let Some(PlayerCommand { verb, target: Target { account: Some(account), .. }, options }) =
         PlayerCommand::parse(text)
     {

@@ -29,6 +29,7 @@ class Health extends Component:
 class Notice extends Component:
 	var text: String
 	var marks: Dictionary[String, int]
+	var reader: Entity
 
 class Runner extends Component:
 	var east: bool

@@ -84,7 +84,11 @@ async function entities() {
     /Health \{left: 13\}\ntimers\n {2}Heal \(regrowth\) in \d+ minutes and every 60 minutes[^]*40 gold\n.*tusk.*edge/);
 
   const [notice] = JSON.parse(await admin('--json entity list --with Notice')).items;
-  assert.deepEqual(notice.components.Notice, { text: MARKUP, marks: { [MARKUP]: '9223372036854775807' } });
+  assert.deepEqual(notice.components.Notice, {
+    text: MARKUP, marks: { [MARKUP]: '9223372036854775807' }, reader: null,
+  });
+  assert.equal((await page({ where: ['Notice.reader=null'] })).items.length, 1);
+  assert.equal((await page({ where: ['Notice.reader!=null'] })).items.length, 0);
   for (const line of ['entity list --with Notice', `entity show ${notice.id}`]) {
     assert.match(await admin(line), /"<img src=x onerror=alert\(1\)>\\"'\\u001b\[2J\\u009b\\u202e\\n=1"/);
   }

@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use marchland_admin::AdminBackend;
 use marchland_admin::audit::calls::{settle, without_progress};
-use marchland_admin::audit::subjects::{Subject, is_lookup, mentioned_characters, target_account};
+use marchland_admin::audit::subjects::{Subject, is_lookup, mentioned_characters, target_account, with_names};
 use marchland_admin::operations::PAGE_MAX;
 use marchland_proto::cluster::character_query::What as Query;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateReply, OperateRequest, OperationPage};
-use marchland_proto::storage::{DirectoryCharacter, Operation, character_order};
+use marchland_proto::storage::{DirectoryCharacter, Operation, OperationOrder, Publication, character_order};
 use marchland_router_core::operation::{OPERATIONS_KEPT, UNCHECKED, check_size};
 use tokio::sync::MutexGuard;
 
@@ -140,6 +140,17 @@ impl<S: Seams> Operations<S> {
                 return Ok(index);
             }
         }
+    }
+
+    /// The kept publications, with present names in their reasons.
+    pub(super) async fn publications(&self) -> Result<Vec<Publication>, Unanswered> {
+        let mut publications = self.directory.view().publications().await?;
+        for Publication { reason, .. } in &mut publications {
+            let order = Some(OperationOrder { reason: reason.clone(), ..OperationOrder::default() });
+            let names = self.named_in(&[Operation { order, ..Operation::default() }]).await?;
+            *reason = with_names(reason, &names);
+        }
+        Ok(publications)
     }
 
     /// Viewers get these, so each has only its name, and its account only if a record names that.

@@ -272,7 +272,7 @@ impl<S: Seams> Operations<S> {
             What::Cells(query) => reply.cells = Some(self.picture(query).await?),
             What::Service(request) => reply.service = Some(self.ask_service(request).await?),
             What::Services(setup) => self.set_services(setup).await?,
-            What::Publications(_) => reply.publications = self.directory.view().publications().await?,
+            What::Publications(_) => reply.publications = self.publications().await?,
             What::Upgraded(version) => drop(self.commit(Body::Upgraded(version)).await?),
             What::Cover(area) => self.cover(area).await?,
             What::Pool(wanted) => self.grow_pool(wanted).await?,

@@ -8,7 +8,7 @@ use crate::schema::{Definition, Field, Kind, Scalar, Type, Types};
 const SHAPE_DEPTH_MAX: usize = 6;
 
 /// Changes the result of [`Types::to_json`] for people: a script's enums get their own spelling, an `f32` its shortest
-/// digits, and bytes become hex.
+/// digits, and bytes become hex. The id 0 becomes null, as it does for a script.
 pub(super) fn respell(types: &Types, ty: &Type, value: &mut Json) {
     match (ty, &mut *value) {
         (Type::Optional(inner), _) => respell(types, inner, value),
@@ -36,6 +36,11 @@ pub(super) fn respell(types: &Types, ty: &Type, value: &mut Json) {
         (Type::Scalar(Scalar::F32), Json::Number(number)) => {
             let shortest = number.as_f64().and_then(|wide| (wide as f32).to_string().parse::<f64>().ok());
             *value = json!(shortest);
+        }
+        (Type::Scalar(Scalar::Entity | Scalar::Character | Scalar::Item), Json::Number(id))
+            if id.as_u64() == Some(0) =>
+        {
+            *value = Json::Null;
         }
         (Type::Scalar(Scalar::Bytes), Json::Array(numbers)) => {
             let bytes = Vec::from_iter(numbers.iter().filter_map(Json::as_u64).map(|byte| byte as u8));

@@ -21,9 +21,9 @@ pub(crate) struct TestArgs {
     /// Wait for an editor's debugger on 127.0.0.1, and run the tests under it.
     #[arg(long)]
     debug: bool,
-    /// Port for the Debug Adapter Protocol. 0 picks a free one.
-    #[arg(long, value_name = "PORT", default_value_t = debugger::PORT, requires = "debug")]
-    debug_port: u16,
+    /// Port for the Debug Adapter Protocol. 0 picks a free one. Implies --debug. [default: 4711]
+    #[arg(long, value_name = "PORT")]
+    debug_port: Option<u16>,
 }
 
 pub(crate) fn run(args: &TestArgs) -> anyhow::Result<ExitCode> {
@@ -41,8 +41,9 @@ pub(crate) fn run(args: &TestArgs) -> anyhow::Result<ExitCode> {
     ensure!(!chosen.is_empty(), "no test has {filter:?} in its name");
     // The world reports failures by panics, which the outcome has with the script's line.
     std::panic::set_hook(Box::new(|_| {}));
-    debugger::serve(args.debug.then_some(args.debug_port), &pack, folder, |console| {
-        if args.debug {
+    let port = args.debug_port.or(args.debug.then_some(debugger::PORT));
+    debugger::serve(port, &pack, folder, |console| {
+        if port.is_some() {
             // The debugger has missed the functions `plugin`.
             tests = Tests::new(&pack)?;
         }

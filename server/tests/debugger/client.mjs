@@ -19,7 +19,7 @@ const LIFETIME_MS = 120_000;
  * @param {string} cwd
  */
 export async function listen(program, args, cwd) {
-  const child = spawn(resolve(program), [...args, '--debug', '--debug-port', '0'], { cwd, timeout: LIFETIME_MS });
+  const child = spawn(resolve(program), [...args, '--debug-port', '0'], { cwd, timeout: LIFETIME_MS });
   const command = { child, printed: '', port: 0, exit: once(child, 'close').then(([code]) => code) };
   const listening = Promise.withResolvers();
   for (const stream of [child.stdout, child.stderr]) {

@@ -4,6 +4,7 @@
 use super::show::quoted;
 use super::{Evaluator, Value};
 use crate::tree::ClassId;
+use crate::types::{Plain, Type};
 
 /// Deeper objects and containers are left out.
 const DEPTH_MAX: usize = 4;
@@ -21,24 +22,31 @@ impl Evaluator<'_> {
     /// The text can exceed `max_bytes` by one item and the closing brackets.
     pub(crate) fn preview(&self, value: Value, max_bytes: usize) -> String {
         let mut preview = Preview { evaluator: self, out: String::new(), max_bytes, open: Vec::new() };
-        preview.value(value);
+        preview.value(value, Type::ANY);
         preview.out
     }
 }
 
 impl Preview<'_, '_> {
-    fn value(&mut self, value: Value) {
+    /// Only the `declared` type tells a member of an enum from an integer.
+    fn value(&mut self, value: Value, declared: Type) {
         let e = self.evaluator;
         match value {
+            Value::Int(number)
+                if let Plain::Enum(id) = declared.base
+                    && let Some((name, _)) = e.program.tree[id].values.iter().find(|it| it.1 == number) =>
+            {
+                self.out += name;
+            }
             Value::Object(class, _) => self.object(class, value),
             Value::Array(_) | Value::Packed(..) if let Ok(array) = e.array(value) => {
-                self.group(value, ["[", "]"], &array.items, |this, item| this.value(*item));
+                self.group(value, ["[", "]"], &array.items, |this, item| this.value(*item, declared.item.into()));
             }
             Value::Dictionary(_) if let Ok(dictionary) = e.dictionary(value) => {
                 self.group(value, ["{ ", " }"], dictionary.entries.values(), |this, [key, item]| {
-                    this.value(*key);
+                    this.value(*key, declared.key.into());
                     this.out += ": ";
-                    this.value(*item);
+                    this.value(*item, declared.item.into());
                 });
             }
             Value::String(_) | Value::StringName(_) if let Ok((text, _)) = e.peek_text(value) => {
@@ -64,7 +72,7 @@ impl Preview<'_, '_> {
         self.out += &tree[tree[class].name];
         self.group(object, [" { ", " }"], fields, |this, (at, field)| {
             this.out.extend([tree[field.name].as_str(), ": "]);
-            this.value(e.field(object, at).unwrap_or_default());
+            this.value(e.field(object, at).unwrap_or_default(), field.ty);
         });
     }
 

@@ -101,6 +101,23 @@ fn print_shows_fields_but_str_and_the_steps_do_not_change() {
 }
 
 #[test]
+fn print_names_the_members_of_enums_in_fields() {
+    let source = "enum Mood { CALM, ANGRY = 4 }
+class Boar:
+\tvar mood := Mood.ANGRY
+\tvar odd: Mood
+\tvar past: Array[Mood] = [Mood.CALM]
+\tvar turns: Dictionary[Mood, int] = {Mood.ANGRY: 4}
+func test():
+\tvar boar := Boar.new()
+\tboar.odd = 7 as Mood
+\tprints(boar, boar.mood)";
+    let (printed, fault) = run(compiled(source));
+    assert_eq!(fault, None);
+    assert_eq!(printed.trim_end(), "Boar { mood: ANGRY, odd: 7, past: [CALM], turns: { ANGRY: 4 } } 4");
+}
+
+#[test]
 fn the_fields_of_a_large_or_deep_object_are_cut() {
     let source = format!(
         "{BOAR}\tboar.name = 'é'.repeat(99999)

@@ -85,6 +85,18 @@ impl Inspector<'_> {
         // A field and the two kinds of text are the same key.
         let text = key.trim_start_matches('&').trim_matches('"');
         self.part(Owner::Value(owner), &[key.to_owned(), format!("\"{text}\""), format!("&\"{text}\"")])
+            .or_else(|| self.subclass(owner, key).map(Ok))
+    }
+
+    /// As in `ctx.component`, a class stands for the first of its subclasses that an entity has.
+    fn subclass(&mut self, entity: Held, base: &str) -> Option<Held> {
+        let program = &self.game.program;
+        let components = self.entity(entity).map(|entity| self.components(entity))?;
+        let found = components.into_iter().filter_map(|(name, held)| {
+            let held @ Held(_, Value::Object(class, _)) = held.ok()? else { return None };
+            program.lineage(class).any(|class| program.class(class).name == base).then_some((name, held))
+        });
+        found.min_by(|a, b| a.0.cmp(&b.0)).map(|(_, held)| held)
     }
 
     /// The part with the first of these names that exists.

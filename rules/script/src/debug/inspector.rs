@@ -292,7 +292,7 @@ impl<'a> Inspector<'a> {
         parts
     }
 
-    fn entity(&mut self, Held(machine, value): Held) -> Option<Entity> {
+    pub(super) fn entity(&mut self, Held(machine, value): Held) -> Option<Entity> {
         let is_entity = matches!(value, Value::Object(class, _) if self.game.api.id_of(class) == Some(Id::Entity));
         match self.values(machine).field(value, 0) {
             Ok(Value::Int(number)) if is_entity => Some(Entity(number as u64)),
@@ -301,7 +301,7 @@ impl<'a> Inspector<'a> {
     }
 
     /// With the entity's position. Only regions and tests have entities.
-    fn components(&mut self, entity: Entity) -> Vec<Part> {
+    pub(super) fn components(&mut self, entity: Entity) -> Vec<Part> {
         let Self { game, entities, .. } = *self;
         let position = entities.position(entity).map(|at| Held(RUNNING, Value::Vector3(at)));
         let mut parts = Vec::from_iter(position.map(|held| ("position".to_owned(), Ok(held))));

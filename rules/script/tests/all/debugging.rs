@@ -184,6 +184,22 @@ fn a_debugger_that_reads_everything_changes_no_state_and_stops_once_for_both_rep
 }
 
 #[test]
+fn a_watch_finds_a_component_by_its_base_class() {
+    let script = "class Boar extends Component:
+	var hp := 30
+class Sow extends Boar: pass
+func plugin(app: App) -> void:
+	app.open_ground(100.0).every_character(Sow)
+func test_it(world: TestWorld) -> void:
+	var who := world.join('Ada')
+	breakpoint
+";
+    let mut tests = Tests::new(&crate::pack(script)).unwrap();
+    let (outcome, seen) = debugged(|| tests.run(&tests.list()[0]));
+    assert_eq!((outcome.failure, seen), (None, vec!["30".into()]));
+}
+
+#[test]
 fn a_failure_is_reported_once_with_the_whole_stack() {
     let code = "world.run(world.join('Ada'), func(ctx: Ctx) -> void:
 		ctx.attempt(func() -> void: refuse('no'))
