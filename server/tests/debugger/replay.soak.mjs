@@ -159,7 +159,7 @@ const replay = (/** @type {string} */ failure) => succeed(['replay', ...cluster,
 /** @param {string} script */
 async function publish(script) {
   write('rules/main.gd', script);
-  await succeed(['publish', ...cluster, '--yes'], game);
+  await succeed(['publish', ...cluster, '--yes', '--reason', 'thanks to Ada'], game);
 }
 
 /** @param {string} cause */
@@ -229,6 +229,7 @@ test('the finding about kept messages has a command', async () => {
 test('after a publish of only comments, a failure has the new lines, and players get none of the text', async () => {
   const commented = `# A secret.\n\n${BROKEN}`;
   await publish(commented);
+  assert.doesNotMatch(await succeed(['publish', ...cluster, '--list']), /<id:/);
   const moved = await until(new RegExp(`^(\\w{8}) .*in graze \\(rules/main.gd:${lineOf('graze') + 2}\\)`, 'm'), listed);
   const session = await start(program, ['replay', ...cluster, '--failure', moved], desk);
   const script = join(desk, 'target', `failure-${moved}`, 'rules', 'main.gd');
