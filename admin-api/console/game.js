@@ -89,7 +89,7 @@ function failures() {
       'Failure': (it) => code(it.text),
       'Last logged': (it) => h('time', { title: time(it.last_ms) }, ago(it.last_ms)),
       'Times': (it) => number(it.count),
-      'Replay': (it) => (it.replay ? code(it.replay) : '–'),
+      'Replay': (it) => (it.replay ? h('code.unbroken', {}, it.replay) : '–'),
     }, empty('No handler has failed', 'Errors and panics since the nodes started appear here.')))),
     regions.length > 0 && card('Totals since each region was created', table(regions, {
       'Region': (it) => it.group,

@@ -26,7 +26,7 @@ use marchland_proto::storage::direct_change::What;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{CallStage, DirectChange, Operation, OperationOrder};
 use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use self::calls::{CallRecord, LEASE, stage_of};
 use self::subjects::{LOOKUP, TASK};
@@ -113,10 +113,20 @@ pub(crate) async fn recorded(backend: &dyn AdminBackend, order: &OperationOrder)
 
 /// A page of operations for an operator, on which calls are as far as they have come.
 pub(crate) async fn list(backend: &dyn AdminBackend, page: OperationPage) -> OperateReply {
-    let mut reply = backend.operate(OperateRequest { what: Some(Ask::List(page)) }).await;
-    let settled = join_all(reply.operations.iter_mut().map(|operation| calls::settle(backend, operation)));
-    // A group that is down must not hide the list.
-    drop(timeout(ATTEMPT_WITHIN, settled).await);
+    let only_pending = page.filter.as_ref().is_some_and(|filter| filter.only_pending);
+    let end = Instant::now() + ATTEMPT_WITHIN;
+    let mut reply = loop {
+        let mut reply = backend.operate(OperateRequest { what: Some(Ask::List(page.clone())) }).await;
+        let settled = join_all(reply.operations.iter_mut().map(|operation| calls::settle(backend, operation)));
+        // A group that is down must not hide the list.
+        drop(timeout_at(end, settled).await);
+        let listed = reply.operations.len();
+        reply.operations.retain(|operation| !(only_pending && calls::has_ended(operation)));
+        // The calls that have just been settled make room for older ones.
+        if reply.operations.len() == listed || Instant::now() >= end {
+            break reply;
+        }
+    };
     for progress in reply.operations.iter_mut().filter_map(|it| it.order.as_mut()?.progress.as_mut()) {
         progress.probe = None;
     }

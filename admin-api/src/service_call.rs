@@ -53,7 +53,7 @@ struct Listed {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Recorded {
     AllChanges,
-    /// Not the game's own commands for operators, which scripts run in bulk.
+    /// Not the game's own commands on keys, which scripts run in bulk, unless they have a reason.
     Interventions,
 }
 
@@ -125,7 +125,10 @@ impl ServiceCaller {
             return refusal;
         }
         let is_intervention = role == Role::GameMaster || [kept::RETRY, kept::DISCARD].contains(&name.as_str());
-        let is_recorded = is_intervention || role == Role::Operator && self.recorded == Recorded::AllChanges;
+        let is_bulk = self.recorded == Recorded::Interventions
+            && self.reason.is_empty()
+            && !matches!(call.target, Some(Target::Character(_)));
+        let is_recorded = is_intervention || role == Role::Operator && !is_bulk;
         let texts = async || {
             let mentions = Mentions::new(&*self.backend);
             futures::join!(self.clone().texts(call.clone(), LOOKUPS_WITHIN), mentions.text(key))

@@ -113,6 +113,12 @@ pub(crate) fn amounts(command: &str, result: &str) -> String {
     parts.join(", ")
 }
 
+/// Whether this is the record of a call that is no longer running or queued.
+pub(super) fn has_ended(operation: &Operation) -> bool {
+    let progress = operation.order.as_ref().and_then(|order| order.progress.as_ref());
+    progress.is_some_and(|progress| !matches!(progress.stage(), CallStage::Running | CallStage::Queued))
+}
+
 /// Brings the record of a running or queued call up to date, both here and in the directory.
 pub async fn settle(backend: &dyn AdminBackend, operation: &mut Operation) {
     let Some(order) = &operation.order else { return };

@@ -13,7 +13,7 @@ use super::operations::{Ended, Terminal};
 use super::output::{escape_json, put, table};
 use super::{CommandError, Outcome};
 use crate::health::time;
-use crate::inspect::{Page, Query, Subject, Unanswered};
+use crate::inspect::{LIMIT_MAX, Page, Query, Subject, Unanswered};
 use crate::operations::{OperateError, ask_until};
 
 const TRY_FOR: Duration = Duration::from_secs(15);
@@ -112,7 +112,7 @@ pub(super) struct Place {
 
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct Paging {
-    /// The size of a page, from 1 to 500. [default: 50]
+    /// The size of a page, from 1 to 500. [default: 50, or 500 with --all]
     #[arg(long)]
     limit: Option<u32>,
     /// Continue after an earlier page.
@@ -173,7 +173,9 @@ impl<W: Write> Terminal<'_, W> {
     }
 
     async fn inspect(&mut self, query: Query, paging: Paging, describe: fn(&Page, &Query) -> String) -> Ended {
-        let mut query = Query { limit: paging.limit, after: paging.after, ..query };
+        // Each page is a scan and a record in the audit log.
+        let limit = paging.limit.or(paging.all.then_some(LIMIT_MAX));
+        let mut query = Query { limit, after: paging.after, ..query };
         let mut all = Page::default();
         loop {
             let Page { items, next, unanswered } = self.page(&query).await?;

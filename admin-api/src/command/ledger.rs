@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::CommandError;
 use super::operations::{Ended, Terminal, random};
-use super::output::table;
+use super::output::{escape_json, table};
 use super::services::ServiceCommand;
 use crate::operations::OperateError;
 use crate::status::timestamp;
@@ -320,6 +320,8 @@ impl<W: Write> Terminal<'_, W> {
 fn cells(line: &Value, text: fn(&str) -> String) -> [String; COLUMNS.len()] {
     COLUMNS.map(|column| match &line[column] {
         Value::Null => String::new(),
+        // It must stay JSON, because `grant --data` takes it.
+        Value::String(json) if column == "data" => text(&escape_json(json)),
         Value::String(cell) => text(cell),
         time if column == "time" => timestamp(time.as_u64().unwrap_or_default()),
         number => number.to_string(),
@@ -393,6 +395,14 @@ mod tests {
         let row = csv::Reader::from_reader(text.as_bytes()).records().next().unwrap().unwrap();
         assert_eq!([&row[3], &row[4], &row[9]], ["-3", "'9007199254740993", "' =A1,\"b\""]);
         assert!(!text.contains('\u{1b}') && !as_table(&page).contains('\u{1b}'));
+    }
+
+    #[test]
+    fn an_items_data_stays_json() {
+        let data = json!({ "text": "\u{1b}\u{9b}\u{202e}\n" });
+        let shown = cells(&json!({ "data": data.to_string() }), printable).concat();
+        assert!(shown.is_ascii());
+        assert_eq!(serde_json::from_str::<Value>(&shown).unwrap(), data);
     }
 
     #[test]

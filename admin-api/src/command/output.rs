@@ -5,6 +5,7 @@ use std::io::Write;
 
 use comfy_table::{Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
+use marchland_types::text::printable;
 use serde::Serialize;
 
 use crate::client::{ClusterView, NodeAnswer};
@@ -197,7 +198,7 @@ pub(super) fn verdict(report: &VerifyReport) -> String {
         }
     }
     for fault in report.account_faults.iter().chain(&report.layer_faults) {
-        let _ = writeln!(text, "{}", marchland_types::text::printable(fault));
+        let _ = writeln!(text, "{}", printable(fault));
     }
     for channel in &report.broken_channels {
         let _ = writeln!(text, "messages were lost {channel}: restore a backup");
@@ -229,7 +230,7 @@ pub(super) fn wellness(health: &WorldHealth) -> String {
             several => format!("nodes {}: ", several.join(", ")),
         };
         // Writing to a String cannot fail.
-        let _ = writeln!(text, "\n{whose}{}\n    {}", told.cause, told.remedy);
+        let _ = writeln!(text, "\n{whose}{}\n    {}", printable(&told.cause), printable(&told.remedy));
     }
     if health.findings.len() > FINDINGS_MAX {
         let _ = writeln!(text, "\n… and {} more; use --json to see all", health.findings.len() - FINDINGS_MAX);
@@ -303,4 +304,30 @@ pub(super) fn overview(view: &ClusterView) -> String {
     });
     let mixed: String = Executables::mixed(executables).iter().map(|mixed| format!("{mixed}\n")).collect();
     format!("{nodes}\n{mixed}\n{groups}\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::health::{Finding, Level, Told};
+
+    #[test]
+    fn a_players_text_in_a_finding_stays_text() {
+        let cause = "there is no key \u{1b}[2J\nwell".to_owned();
+        let finding = Finding::HandlerFails { detail: cause.clone(), failure: None, subject: String::new() };
+        let health = WorldHealth {
+            well: false,
+            line: "at risk".into(),
+            nodes: 1,
+            answered: 0,
+            serving: 0,
+            may_fail: 0,
+            backup_ms_ago: None,
+            backups: None,
+            findings: vec![Told { nodes: vec![], level: Level::AtRisk, finding, cause, remedy: "Fix it.".into() }],
+            notices: vec![],
+            kept_messages: KeptMessages::default(),
+        };
+        assert_eq!(wellness(&health), "at risk\n\nthere is no key \\u{1b}[2J\n    well\n    Fix it.\n");
+    }
 }

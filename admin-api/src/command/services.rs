@@ -48,7 +48,7 @@ pub(super) enum ServiceCommand {
         /// Repeating the call with this idempotency key shows its result, and runs nothing. [default: a random one]
         #[arg(long, value_name = "KEY")]
         once: Option<String>,
-        /// Reason to record in the audit log, for a game master's command.
+        /// Reason to record in the audit log.
         #[arg(long, default_value = "", hide_default_value = true, value_parser = super::direct::reason)]
         reason: String,
     },

@@ -13,6 +13,9 @@ use super::query::Failure;
 const ANY_KEY: &str = "*";
 /// In a shape, it has the variants of an enum with data.
 const VARIANTS: &str = "=";
+/// JSON has no such numbers, so they are shown as these texts.
+const NOT_A_NUMBER: &str = "NaN";
+const NOT_FINITE: [&str; 3] = ["inf", "-inf", NOT_A_NUMBER];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Comparison {
@@ -89,7 +92,8 @@ impl Condition {
             _ if is_equality && wanted == "null" => Ok(()),
             Value::Null | Value::String(_) => Ok(()),
             Value::Number(_) if self.comparison == Comparison::Contains => Err("is a number; ~ needs a text".into()),
-            Value::Number(_) if wanted.parse::<f64>().is_ok_and(f64::is_finite) => Ok(()),
+            Value::Number(_) if wanted.parse::<f64>().is_ok_and(|it| !it.is_nan()) => Ok(()),
+            Value::Number(_) if is_equality && wanted == NOT_A_NUMBER => Ok(()),
             Value::Number(_) => Err(format!("is a number, but {wanted:?} is not")),
             Value::Object(fields) => Err(format!("has fields; name one of {}", listed(fields.keys().map(|it| &**it)))),
             Value::Bool(_) | Value::Array(_) if !is_equality => Err("can only be compared with = or !=".into()),
@@ -141,6 +145,13 @@ impl Condition {
                 (Some(integer), Ok(wanted)) => Some(integer.cmp(&wanted)),
                 _ => number.as_f64()?.partial_cmp(&wanted.parse::<f64>().ok()?),
             },
+            Value::String(text)
+                if text != wanted
+                    && NOT_FINITE.contains(&text.as_str())
+                    && let Ok(wanted) = wanted.parse::<f64>() =>
+            {
+                text.parse::<f64>().ok()?.partial_cmp(&wanted)
+            }
             Value::String(text) => Some(text.as_str().cmp(wanted)),
             Value::Null | Value::Bool(_) => (serde_json::to_string(value).ok()? == wanted).then_some(Ordering::Equal),
             Value::Object(variant) => variant.contains_key(wanted).then_some(Ordering::Equal),
@@ -159,12 +170,14 @@ mod tests {
         let shape = json!({
             "left": 0, "owner": 0, "speed": 0, "title": "", "tags": "", "is_tame": false, "target": 0,
             "mood": ["CALM", "ANGRY"], "loot": { "*": { "count": 0 } }, "next": null,
+            "range": 0, "floor": 0, "ratio": 0,
             "plan": { "=": ["Rest", "Hunt"], "Rest": {}, "Hunt": { "prey": 0 } },
         });
         let boar = json!({
             "left": 30, "owner": u64::MAX, "speed": 0.1, "title": "Old <b>Tusk</b>", "tags": ["big", "old"],
             "is_tame": false, "target": null, "mood": "ANGRY", "loot": { "hide": { "count": 2 } },
             "next": { "left": 4 }, "plan": { "Hunt": { "prey": 7 } },
+            "range": "inf", "floor": "-inf", "ratio": "NaN",
         });
         let checked = Condition::parse(&format!("Boar.{text}")).and_then(|it| it.check(&shape, 1).map(|()| it));
         checked.map(|it| it.holds(&boar, 1)).map_err(|failure| format!("{failure:?}"))
@@ -190,6 +203,10 @@ mod tests {
             ("plan=Hunt", "plan=Rest"),
             ("plan.Hunt.prey=7", "plan.Hunt.prey=8"),
             ("next.left=4", "next.left=5"),
+            ("range>5", "range=null"),
+            ("range=inf", "left=inf"),
+            ("floor<-5", "floor>-5"),
+            ("ratio=NaN", "ratio>5"),
         ] {
             assert_eq!((evaluate(holds), evaluate(fails)), (Ok(true), Ok(false)), "{holds}, {fails}");
         }

@@ -26,6 +26,7 @@ use marchland_proto::codes::Code;
 
 use self::gather::Request;
 pub use self::gather::{RegionLeader, Sources, TypesJob, answer};
+pub(crate) use self::query::LIMIT_MAX;
 pub use self::query::{Page, Query, Subject, Unanswered};
 pub use self::scan::scan_region;
 use crate::AdminBackend;

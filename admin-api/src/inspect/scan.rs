@@ -233,7 +233,10 @@ impl Scan {
         let id = place.region.unwrap_or_default().to_string();
         let item = json!({ "id": id, "region": place.region, "map": place.map, "resources": resources });
         if item.to_string().len() > RESOURCES_MAX_BYTES {
-            return Err(Failure::Unavailable("its resources are too large to show together: name one".into()));
+            return Err(Failure::Unavailable(match &self.query.with[..] {
+                [name] => format!("its {name} is larger than {} MiB as JSON", RESOURCES_MAX_BYTES >> 20),
+                _ => "its resources are too large to show together: name one".into(),
+            }));
         }
         Ok(Part { items: vec![item], ..Part::default() })
     }

@@ -33,6 +33,7 @@ class Notice extends Component:
 
 class Runner extends Component:
 	var east: bool
+	var stamina := INF
 
 class Clock extends Component:
 	const SEEN_BY := SeenBy.OWNER
@@ -62,6 +63,7 @@ func plugin(app: App) -> void:
 	app.open_ground(400).maps("content").assets("content/assets.csv").item_data(Sharpness, ["tusk"])
 	app.every_character(Clock).every_tick(tick).on(heal).rows(Post).serve(expire).service_command("post", post)
 	app.command("herd", herd).command("notice", notice).command("runners", runners).command("donate", donate)
+	app.character_command("cheer", func(_ctx: Ctx, _who: Entity) -> void: pass)
 	app.route("visit", visit).serve(keep).standbys(1).instance_limits(4, 4)
 	app.template("den", Den).persistent().on_opened(fill)
 

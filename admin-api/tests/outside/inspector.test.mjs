@@ -158,6 +158,23 @@ async function borders() {
     for (const { id, region } of items) seen.set(id, new Set([...seen.get(id) ?? [], region]));
     return seen.values().every((regions) => regions.size === 2);
   });
+  assert.equal((await page({ where: ['Runner.stamina>5'] })).items[0].components.Runner.stamina, 'inf');
+}
+
+/** The calls that have run must not hide an older one that is still queued. */
+async function history(schema) {
+  await admin('character seed --count 2');
+  const [waiting, returning] = JSON.parse(await admin('--json player find sleeper')).characters.map((it) => it.name);
+  for (const name of [waiting, returning, returning]) await admin(`service call cheer --character ${name}`);
+  const client = new Client({ url: origin, name: returning, schema });
+  await client.enter();
+  await until(async () => {
+    const pending = await admin('operation list --pending --count 1');
+    assert.match(pending, /cheer on .* (queued|running)/);
+    return pending.includes(waiting);
+  });
+  client.leave();
+  assert.match(await admin(`player history ${returning}`), /cheer on .* done/);
 }
 
 async function roles() {
@@ -247,6 +264,7 @@ try {
   await borders();
   await otherPlaces(client);
   client.leave();
+  await history(schema);
   await roles();
   await inBrowser(browser = await launch());
   const { error, out } = await cli('entity', 'list', '--map', 'world');

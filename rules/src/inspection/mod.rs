@@ -58,7 +58,7 @@ impl<'a> Describer<'a> {
 
     fn decode(&self, ty: &TypeInfo, stored: &[u8]) -> Option<Json> {
         let types = self.types(ty);
-        let mut value = types.to_json(ty.name, &ty.to_plain(stored).ok()?).ok()?;
+        let mut value = types.to_shown_json(ty.name, &ty.to_plain(stored).ok()?).ok()?;
         fields::respell(&types, &Type::Named(ty.name.to_owned()), &mut value);
         Some(value)
     }

@@ -275,7 +275,24 @@ impl Encoder<'_> {
 impl Types {
     /// Decodes a message of the named type. Absent fields appear with their zero values.
     pub fn to_json(&self, type_name: &str, bytes: &[u8]) -> Result<Json, DecodeError> {
-        let definition = self.definitions.get(type_name).ok_or(DecodeError::Invalid)?;
+        Decoder { types: self, float: Json::from }.read(type_name, bytes)
+    }
+
+    /// Like [`Self::to_json`], but a float that JSON lacks is the text `inf`, `-inf` or `NaN` instead of null.
+    pub(crate) fn to_shown_json(&self, type_name: &str, bytes: &[u8]) -> Result<Json, DecodeError> {
+        let float = |value: f64| if value.is_finite() { Json::from(value) } else { Json::from(value.to_string()) };
+        Decoder { types: self, float }.read(type_name, bytes)
+    }
+}
+
+struct Decoder<'a> {
+    types: &'a Types,
+    float: fn(f64) -> Json,
+}
+
+impl Decoder<'_> {
+    fn read(&self, type_name: &str, bytes: &[u8]) -> Result<Json, DecodeError> {
+        let definition = self.types.definitions.get(type_name).ok_or(DecodeError::Invalid)?;
         self.read_message(&definition.fields, definition.kind, Input::new(bytes, Source::Other))
     }
 
@@ -305,7 +322,7 @@ impl Types {
 
     fn read_field(&self, ty: &Type, key: Key, input: &mut Input<'_>, json: &mut Json) -> Result<(), DecodeError> {
         match (ty, json) {
-            (Type::List(ty), Json::Array(values)) if key.wire == self.wire_type(ty) => {
+            (Type::List(ty), Json::Array(values)) if key.wire == self.types.wire_type(ty) => {
                 values.push(self.read_value(ty, input)?);
             }
             (Type::List(ty), Json::Array(values)) => {
@@ -324,7 +341,7 @@ impl Types {
             }
             (Type::Optional(ty), json) => self.read_field(ty, key, input, json)?,
             (ty, json) => {
-                key.expect(self.wire_type(ty))?;
+                key.expect(self.types.wire_type(ty))?;
                 *json = self.read_value(ty, input)?;
             }
         }
@@ -334,14 +351,14 @@ impl Types {
     fn key_text(&self, ty: &Type, key: &Json) -> String {
         match (ty, key) {
             (_, Json::String(text)) => text.clone(),
-            (Type::Named(name), _) if let Some(ty) = self.value_type(name) => ty.text(key),
+            (Type::Named(name), _) if let Some(ty) = self.types.value_type(name) => ty.text(key),
             _ => key.to_string(),
         }
     }
 
     fn read_value(&self, ty: &Type, input: &mut Input<'_>) -> Result<Json, DecodeError> {
         Ok(match ty {
-            Type::Named(name) => match &self.definitions[name] {
+            Type::Named(name) => match &self.types.definitions[name] {
                 definition if definition.kind == Kind::Enum => {
                     let value = input.varint()?.cast_signed();
                     // It can also be 0, a combination of flags, or a member of the rules from which a world went back.
@@ -350,8 +367,8 @@ impl Types {
                 Definition { kind, fields, .. } => self.read_message(fields, *kind, input.delimited()?)?,
             },
             Type::Scalar(Scalar::Bool) => bool::take(input)?.into(),
-            Type::Scalar(Scalar::F32) => f32::take(input)?.into(),
-            Type::Scalar(Scalar::F64) => f64::take(input)?.into(),
+            Type::Scalar(Scalar::F32) => (self.float)(f32::take(input)?.into()),
+            Type::Scalar(Scalar::F64) => (self.float)(f64::take(input)?),
             Type::Scalar(Scalar::String) => String::take(input)?.into(),
             Type::Scalar(Scalar::Bytes) => input.delimited()?.rest().into(),
             Type::Scalar(Scalar::I8 | Scalar::I16 | Scalar::I32 | Scalar::I64) => i64::take(input)?.into(),
@@ -359,7 +376,9 @@ impl Types {
             Type::Optional(_) | Type::List(_) | Type::Map(..) => return Err(DecodeError::Invalid),
         })
     }
+}
 
+impl Types {
     fn wire_type(&self, ty: &Type) -> WireType {
         match ty {
             Type::Named(name) if self.definitions[name].kind == Kind::Enum => WireType::Varint,

@@ -201,6 +201,9 @@ impl<'a> Inspector<'a> {
                 }
             }
         }
+        if self.frames.len() > REPORTED_CALLS_MAX {
+            lines.push(format!("called by {} more", self.frames.len() - REPORTED_CALLS_MAX));
+        }
         lines
     }
 

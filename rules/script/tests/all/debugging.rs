@@ -77,6 +77,13 @@ fn breakpoint_prints_the_stack_of_a_handler_and_its_test_once() {
 }
 
 #[test]
+fn breakpoint_counts_the_calls_that_it_leaves_out() {
+    let outcome =
+        run_test("down(20)\nfunc down(n: int) -> void:\n\tif n == 0:\n\t\tbreakpoint\n\telse:\n\t\tdown(n - 1)");
+    assert!(outcome.printed.join("\n").ends_with("\ncalled by 14 more"), "{:?}", outcome.printed);
+}
+
+#[test]
 fn print_and_a_failed_expectation_show_components() {
     let outcome =
         run_test("var boar = world.component(world.join('A'), Boar)\n\tprint(boar)\n\texpect_equal([boar], [])");
