@@ -53,10 +53,23 @@ fn listed<'a>(names: impl Iterator<Item = &'a str>) -> String {
     if names.is_empty() { "none".to_owned() } else { names.join(", ") }
 }
 
+/// The first name of a path, and what follows it. In quotes, it can have dots and signs.
+fn split_name(text: &str) -> (&str, &str) {
+    if let Some((name, rest)) = text.trim_start().strip_prefix('"').and_then(|it| it.split_once('"')) {
+        return (name, rest.trim_start());
+    }
+    let (name, rest) = text.split_at(text.find(['.', '=', '!', '<', '>', '~']).unwrap_or(text.len()));
+    (name.trim(), rest)
+}
+
 impl Condition {
     pub(super) fn parse(text: &str) -> Result<Self, Failure> {
-        let (path, rest) = text.split_at(text.find(['=', '!', '<', '>', '~']).unwrap_or(text.len()));
-        let path = Vec::from_iter(path.split('.').map(|name| name.trim().to_owned()));
+        let (first, mut rest) = split_name(text);
+        let mut path = vec![first.to_owned()];
+        while let Some((name, after)) = rest.strip_prefix('.').map(split_name) {
+            path.push(name.to_owned());
+            rest = after;
+        }
         let signed = SIGNS.iter().find_map(|(sign, comparison)| Some((*comparison, rest.strip_prefix(sign)?.trim())));
         match signed {
             Some((comparison, wanted)) if !path.iter().any(String::is_empty) => {
@@ -175,7 +188,8 @@ mod tests {
         });
         let boar = json!({
             "left": 30, "owner": u64::MAX, "speed": 0.1, "title": "Old <b>Tusk</b>", "tags": ["big", "old"],
-            "is_tame": false, "target": null, "mood": "ANGRY", "loot": { "hide": { "count": 2 } },
+            "is_tame": false, "target": null, "mood": "ANGRY",
+            "loot": { "hide": { "count": 2 }, "a.b=c": { "count": 7 } },
             "next": { "left": 4 }, "plan": { "Hunt": { "prey": 7 } },
             "range": "inf", "floor": "-inf", "ratio": "NaN",
         });
@@ -200,6 +214,7 @@ mod tests {
             ("mood=ANGRY", "mood=CALM"),
             ("loot.hide.count>1", "loot.tusk.count>1"),
             ("loot.*.count=2", "loot.*.count=3"),
+            ("loot.\"a.b=c\".count=7", "loot.\"a.b\".count=7"),
             ("plan=Hunt", "plan=Rest"),
             ("plan.Hunt.prey=7", "plan.Hunt.prey=8"),
             ("next.left=4", "next.left=5"),
@@ -215,7 +230,7 @@ mod tests {
     #[test]
     fn a_mistake_is_refused_with_the_right_names() {
         for (wrong, hint) in [
-            ("lefd=1", "it has is_tame, left, loot,"),
+            ("lefd=1", "it has floor, is_tame, left, loot,"),
             ("loot.hide.amount=1", "it has count"),
             ("left.x=1", "Boar.left has no fields"),
             ("left=many", "is a number"),
