@@ -130,6 +130,7 @@ fn preview(plan: &Plan, breaks_clients: &[String]) -> String {
     text + &match (plan.first, plan.unchanged) {
         (true, _) => format!("the world will start with rules {}\n", plan.rules),
         (_, true) => format!("the world has these files already: rules {}\n", plan.rules),
+        _ if plan.regions == 0 => format!("only comments, layout or unused files differ: rules {} stay\n", plan.rules),
         _ if plan.regions == 1 => format!("1 region of {} will get rules {}\n", printable(&plan.world), plan.rules),
         _ => format!("{} regions of {} will get rules {}\n", plan.regions, printable(&plan.world), plan.rules),
     }

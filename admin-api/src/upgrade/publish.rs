@@ -139,14 +139,18 @@ pub async fn list(cluster: &AdminCluster) -> Result<Vec<Publication>, OperateErr
     Ok(operations::ask(cluster, What::Publications(true)).await?.publications)
 }
 
-/// The rules in the nodes' build, if the world runs published ones that differ.
+/// The rules in the nodes' build, if the world runs published ones that differ, if only in comments.
 pub fn unused_build(cluster: &AdminCluster) -> LocalBoxFuture<'_, Result<Option<GameVersion>, PublishError>> {
     Box::pin(async move {
         let Some(in_force) = list(cluster).await?.pop().and_then(|last| last.version) else { return Ok(None) };
         let nodes = upload::responding(cluster).await?;
         let Some(built_in) = nodes.iter().find_map(|it| it.said.built_in) else { return Ok(None) };
-        let is_used =
-            Rules::from(built_in) == Rules::from(in_force) || have_same_files(&nodes, [built_in, in_force]).await;
+        let is_used = if built_in.files == 0 || in_force.files == 0 {
+            Rules::from(built_in) == Rules::from(in_force)
+        } else {
+            // Equal rules can have other comments, and so other lines in stack traces.
+            have_same_files(&nodes, [built_in, in_force]).await
+        };
         Ok((!is_used).then_some(built_in))
     })
 }

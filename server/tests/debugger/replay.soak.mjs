@@ -159,7 +159,7 @@ const replay = (/** @type {string} */ failure) => succeed(['replay', ...cluster,
 /** @param {string} script */
 async function publish(script) {
   write('rules/main.gd', script);
-  await succeed(['publish', ...cluster, '--yes', '--reason', 'thanks to Ada'], game);
+  return succeed(['publish', ...cluster, '--yes', '--reason', 'thanks to Ada'], game);
 }
 
 /** @param {string} cause */
@@ -168,15 +168,21 @@ async function reproduce(cause) {
   assert.match(printed, new RegExp(`^WARN .*${cause}[^]*^Reproduced`, 'm'));
 }
 
+/** @param {string[]} options */
+async function startWorld(...options) {
+  const port = process.env.MARCHLAND_BASE_PORT ?? '6000';
+  const size = ['--nodes', process.env.MARCHLAND_NODES ?? '3', '--replicas', '3', '--bots', '2'];
+  rmSync(readyFile, { force: true });
+  up = spawn(program, ['up', ...size, '--base-port', port, ...cluster, ...options], { cwd: game, stdio: 'ignore' });
+  await until(/(true)/, () => `${existsSync(readyFile) || (up.exitCode !== null && assert.fail('up has exited'))}`);
+}
+
 before(async () => {
   mkdirSync(desk);
   write('marchland.toml', 'name = "boars"\n');
   write('content/assets.csv', 'id,form\ngold,currency\n');
   write('rules/main.gd', WORKING);
-  const port = process.env.MARCHLAND_BASE_PORT ?? '6000';
-  const size = ['--nodes', process.env.MARCHLAND_NODES ?? '3', '--replicas', '3', '--bots', '2'];
-  up = spawn(program, ['up', ...size, '--base-port', port, ...cluster], { cwd: game, stdio: 'ignore' });
-  await until(/(true)/, () => `${existsSync(readyFile) || (up.exitCode !== null && assert.fail('up has exited'))}`);
+  await startWorld();
 });
 
 after(async () => {
@@ -228,7 +234,7 @@ test('the finding about kept messages has a command', async () => {
 
 test('after a publish of only comments, a failure has the new lines, and players get none of the text', async () => {
   const commented = `# A secret.\n\n${BROKEN}`;
-  await publish(commented);
+  assert.match(await publish(commented), /^only comments, layout or unused files differ/m);
   assert.doesNotMatch(await succeed(['publish', ...cluster, '--list']), /<id:/);
   const moved = await until(new RegExp(`^(\\w{8}) .*in graze \\(rules/main.gd:${lineOf('graze') + 2}\\)`, 'm'), listed);
   const session = await start(program, ['replay', ...cluster, '--failure', moved], desk);
@@ -308,4 +314,13 @@ test('it needs the admin role and is audited, and an unknown failure is explaine
   assert.deepEqual([refused.code, /replaying a failure requires the admin role/.test(refused.text)], [1, true]);
   const gone = await run(['replay', ...cluster, '--failure', '0000abcd']);
   assert.deepEqual([gone.code, /no node has its tick any more/.test(gone.text)], [1, true]);
+});
+
+test('a published world gets the comments that have changed while it was stopped', async () => {
+  await publish(WORKING);
+  up.kill('SIGINT');
+  await once(up, 'exit');
+  write('rules/main.gd', `# Only a comment.\n${WORKING}`);
+  await startWorld('--upgrade');
+  await until(/(has these files already)/, async () => (await run(['publish', ...cluster, '--dry-run'], game)).text);
 });
