@@ -7,6 +7,7 @@
 mod breakpoint;
 mod connection;
 mod inspection;
+mod peer;
 mod session;
 mod sources;
 
@@ -67,7 +68,11 @@ fn accept(port: u16, sources: &Sources) -> anyhow::Result<Session> {
         .with_context(|| format!("cannot listen on 127.0.0.1:{port}; choose another --debug-port"))?;
     loop {
         println!("Waiting for a debugger on {}", listener.local_addr()?);
-        let (stream, _) = listener.accept().context("cannot accept a debugger")?;
+        let (stream, from) = listener.accept().context("cannot accept a debugger")?;
+        if let Some(user) = peer::other_user(stream.local_addr()?.port(), from.port()) {
+            eprintln!("warning: refused a debugger of user {user}: run the editor and this command as the same user");
+            continue;
+        }
         let mut session = Session::new(Connection::new(stream)?, sources.clone());
         if session.configure() {
             return Ok(session);
