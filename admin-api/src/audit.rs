@@ -14,7 +14,7 @@ pub mod calls;
 mod late;
 pub mod subjects;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ use marchland_types::limits::{GROUNDS_RECORDED_MAX, ORDER_TEXT_MAX_BYTES};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use self::calls::{CallRecord, LEASE, stage_of};
-use self::subjects::{LOOKUP, TASK};
+use self::subjects::{LOOKUP, TASK, mentioned_characters};
 use crate::AdminBackend;
 use crate::map::{RegionGround, WorldMap};
 use crate::mentions::Mentions;
@@ -131,6 +131,20 @@ pub(crate) async fn list(backend: &dyn AdminBackend, page: OperationPage) -> Ope
         progress.probe = None;
     }
     reply
+}
+
+/// A page for a viewer, who must not learn which characters share an account.
+pub(crate) fn without_accounts(mut page: OperateReply) -> OperateReply {
+    let mut mentioned = BTreeSet::new();
+    for order in page.operations.iter_mut().filter_map(|operation| operation.order.as_mut()) {
+        mentioned.extend(mentioned_characters(order));
+        if let Some(progress) = &mut order.progress {
+            progress.account = 0;
+        }
+    }
+    page.characters.retain(|character| mentioned.contains(&character.character));
+    page.characters.iter_mut().for_each(|character| character.account.clear());
+    page
 }
 
 /// Writes the records of one node.

@@ -1,4 +1,4 @@
-//! Keeps players' names and addresses out of audit records and `audit:` lines, which outlast an erasure.
+//! Keeps players' names and addresses out of audit records, `audit:` lines and the ledger, which outlast an erasure.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,6 +6,8 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use marchland_accounts::{Api, FormerNames, UNCHECKED, without_addresses};
+use marchland_proto::cluster::OutsideCall;
+use marchland_region_core::service::REASON_MAX_BYTES;
 use marchland_types::limits::{ORDER_TEXT_MAX_BYTES, TYPED_NAME_MAX_BYTES};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
@@ -18,6 +20,8 @@ pub(crate) const LOOKUPS_WITHIN: Duration = Duration::from_millis(1_500);
 pub(crate) const UNKNOWN_CHARACTER: &str = "an unknown character";
 /// The field of the goods commands that a player must not hide by taking the name `gold`.
 const ASSET: &str = "asset";
+/// The commands whose argument `reason` becomes the note of ledger lines.
+const NOTED: [&str; 4] = ["goods.grant", "goods.grant_item", "goods.confiscate", "goods.seize"];
 
 /// Rewrites the texts of one command.
 pub(crate) struct Mentions<'a> {
@@ -50,6 +54,21 @@ impl<'a> Mentions<'a> {
     /// even if names cannot be looked up.
     pub(crate) async fn reason(&self, text: &str) -> String {
         self.checked(text).await.unwrap_or_else(|| recordable(&without_addresses(text)))
+    }
+
+    /// What the ledger stores in place of a command's reason. `None` if it has none, or one that the rules refuse.
+    pub(crate) async fn note(&self, command: &str, arguments: &Value) -> Option<String> {
+        let reason = arguments["reason"].as_str()?;
+        if !NOTED.contains(&command) || reason.len() > REASON_MAX_BYTES {
+            return None;
+        }
+        Some(fit(self.reason(reason).await))
+    }
+
+    /// The same for a call to the services. Empty instead of `None`.
+    pub(crate) async fn note_of(&self, call: &OutsideCall) -> String {
+        let arguments = serde_json::from_str(&call.arguments).unwrap_or_default();
+        self.note(&call.name, &arguments).await.unwrap_or_default()
     }
 
     async fn checked(&self, text: &str) -> Option<String> {
@@ -126,4 +145,17 @@ impl<'a> Mentions<'a> {
         }
         .boxed()
     }
+}
+
+/// An id can be longer than the name that it replaces.
+fn fit(mut note: String) -> String {
+    if note.len() > REASON_MAX_BYTES {
+        note.truncate(note.floor_char_boundary(REASON_MAX_BYTES - '…'.len_utf8()));
+        // Half of an id would name nobody.
+        if let Some(open) = note.rfind('<').filter(|open| !note[*open..].contains('>')) {
+            note.truncate(open);
+        }
+        note.push('…');
+    }
+    note
 }

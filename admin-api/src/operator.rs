@@ -43,7 +43,7 @@ impl Operator {
 
     /// Identifies a service call in the audit log, so that its repeats share one record.
     pub(crate) fn call_id(&self, idempotency_key: &str) -> u64 {
-        u64::from_le_bytes(crate::token::digest(&format!("{} {idempotency_key}", self.name)).as_chunks().0[0])
+        call_id(&self.name, idempotency_key)
     }
 
     /// Whether the certificate is valid for a world.
@@ -77,7 +77,11 @@ impl Operator {
         }
         let order = match request.what {
             Some(What::Order(ref order)) => order,
-            Some(What::List(page)) => return audit::list(backend, page).await,
+            Some(What::List(page)) if self.moderates => return audit::list(backend, page).await,
+            Some(What::List(page)) if page.filter.as_ref().is_some_and(|filter| !filter.account.is_empty()) => {
+                return refuse(Code::Forbidden, self.lacks_game_master());
+            }
+            Some(What::List(page)) => return audit::without_accounts(audit::list(backend, page).await),
             // All others go through `ServiceCaller`, which knows their roles.
             Some(What::Service(_)) => {
                 return refuse(Code::Refused, "this node does not know the request: update it".into());
@@ -107,6 +111,10 @@ impl Operator {
         tracing::warn!(operator = %self, operation, why, code = reply.code, said = reply.reason, "audit: {what}");
         reply
     }
+}
+
+pub(crate) fn call_id(caller: &str, idempotency_key: &str) -> u64 {
+    u64::from_le_bytes(crate::token::digest(&format!("{caller} {idempotency_key}")).as_chunks().0[0])
 }
 
 pub(crate) fn refuse(code: Code, reason: String) -> OperateReply {

@@ -23,13 +23,17 @@ use crate::audit::calls::{CallRecord, NO_RESULT, amounts};
 use crate::audit::{Audit, recordable};
 use crate::mentions::{LOOKUPS_WITHIN, Mentions};
 use crate::operations::random_id;
-use crate::operator::{Operator, refuse};
+use crate::operator::{Operator, call_id, refuse};
 use crate::{AdminBackend, kept};
 
 /// The record of a call that takes longer is settled later.
 const RESULT_WITHIN: Duration = Duration::from_secs(1);
 const ROLE_WITHIN: Duration = Duration::from_secs(1);
 const ASK_EVERY: Duration = Duration::from_millis(25);
+/// Begins an idempotency key that counts for all staff. Any other counts only for the operator who has used it.
+pub(crate) const SHARED_KEY: &str = "staff:";
+/// No operator's name has a space.
+const ALL_STAFF: &str = "all staff";
 
 /// The lowest role that may make a request.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize)]
@@ -79,7 +83,8 @@ impl ServiceCaller {
 
     async fn dispatch(self, mut what: What) -> OperateReply {
         if let What::Call(call) = &mut what {
-            call.actor = actor_of(self.operator.name());
+            call.actor = actor_of(self.operator.name(), &call.idempotency_key);
+            call.note = Mentions::new(&*self.backend).note_of(call).await;
         }
         let only_tasks = || refuse(Code::Forbidden, "only a task stores its position in the event log".into());
         let command = match &what {
@@ -194,16 +199,17 @@ impl ServiceCaller {
         let arguments: serde_json::Value = serde_json::from_str(arguments).unwrap_or_default();
         // The services forget a key sooner than the audit log, so the key alone could hide a second command. The text
         // of `command` would not do, because it depends on the lookups of each repeat.
-        let id = self.operator.call_id(&serde_json::json!([key, name, target, arguments]).to_string());
+        let whole = serde_json::json!([key, name, target, arguments]).to_string();
+        let id = if key.starts_with(SHARED_KEY) { call_id(ALL_STAFF, &whole) } else { self.operator.call_id(&whole) };
         // They refuse a key that is cut here.
         let probe = Probe::ServiceKey(key[..key.floor_char_boundary(ORDER_TEXT_MAX_BYTES)].to_owned());
         CallRecord::new(self.operator.name(), "call", id, command, why).with_probe(probe)
     }
 }
 
-/// An operator as the services know it.
-pub(crate) fn actor_of(operator: &str) -> String {
-    format!("operator {operator}")
+/// The caller under which the services remember an operator's idempotency key.
+pub(crate) fn actor_of(operator: &str, key: &str) -> String {
+    if key.starts_with(SHARED_KEY) { ALL_STAFF.to_owned() } else { format!("operator {operator}") }
 }
 
 pub(crate) fn request(what: What) -> OperateRequest {

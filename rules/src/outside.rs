@@ -113,6 +113,13 @@ pub(crate) fn call(cx: &mut ServiceCtx<'_>, state: &mut Outside, call: &OutsideC
         };
     }
     make_integers(&mut arguments);
+    // The fingerprint has the reason as it was typed, because a rename or an erasure changes the note of a repeat.
+    if cx.rules.app.goods.is_on
+        && !call.note.is_empty()
+        && let Some(reason) = arguments.get_mut("reason")
+    {
+        *reason = call.note.as_str().into();
+    }
     let mail = match address(cx, call, &arguments)? {
         Ok(mail) => mail,
         Err(unknown) => return Ok(reply(ServiceOutcome::NotFound, unknown)),

@@ -78,7 +78,7 @@ impl Api {
             name: name.into(),
             target: Some(Target::Key(key.to_string())),
             arguments: arguments.to_string(),
-            is_query: false,
+            ..OutsideCall::default()
         };
         let end = Instant::now() + RESULT_WITHIN;
         loop {

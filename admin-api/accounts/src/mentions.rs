@@ -75,13 +75,18 @@ impl Api {
 
     /// Some folded names, each with its id. A name that equals the prefix sorts first, so it is always among them.
     async fn names_beginning(&self, prefix: &str) -> Result<Vec<(String, String)>, Problem> {
-        let characters = self.backend.find(Query::Search(prefix.to_owned())).await?.0;
+        let [present, former] = [Query::Search, Query::FormerName].map(|by| self.backend.find(by(prefix.to_owned())));
+        let (present, former) = futures::join!(present, former);
+        let characters = present?.0;
         let mut names = Vec::from_iter(characters.iter().map(|it| (fold(&it.name), format!("id:{}", it.character))));
         if self.built_in.is_some() {
             for user in self.users(Ask::Search(username_handle(prefix))).await? {
                 names.extend(user.username().map(|name| (fold(&name), user.account())));
             }
         }
+        // A directory of release 0.2.0 refuses this query.
+        let renamed = former.unwrap_or_default().0;
+        names.extend(renamed.iter().map(|it| (fold(prefix), format!("id:{}", it.character))));
         Ok(names)
     }
 }

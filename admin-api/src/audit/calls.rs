@@ -163,7 +163,8 @@ enum Finding {
 async fn find_out(backend: &dyn AdminBackend, order: &OperationOrder) -> Finding {
     match (order.progress.as_ref().and_then(|progress| progress.probe.clone()), direct(order)) {
         (Some(Probe::ServiceKey(idempotency_key)), _) => {
-            let call = OutsideCall { actor: actor_of(&order.actor), idempotency_key, ..OutsideCall::default() };
+            let actor = actor_of(&order.actor, &idempotency_key);
+            let call = OutsideCall { actor, idempotency_key, ..OutsideCall::default() };
             match backend.operate(request(Service::Progress(call))).await.service {
                 Some(reply) => in_services(backend, order, &reply).await,
                 None => Finding::Nothing,

@@ -41,6 +41,9 @@ pub(crate) async fn call(
     let order = order.clone();
     let (region, reason, may_change) = (call.region, call.reason.clone(), call.since_tick.is_some() && !is_list);
     let work = tokio::spawn(async move {
+        if let Some(body) = with_note(&order, &Mentions::new(&*backend)).await {
+            call.order.get_or_insert_default().body = body.into();
+        }
         let request = OperateRequest { what: Some(Ask::Call(call)) };
         if !may_change {
             return backend.operate(request).await;
@@ -90,6 +93,15 @@ async fn texts(
 ) -> (String, String) {
     let mentions = Mentions::within(&*backend, within);
     futures::join!(describe(&order, &mentions), mentions.text(&reason))
+}
+
+/// The body of a goods command, with the reason that the ledger may store.
+async fn with_note(order: &AdminOrder, mentions: &Mentions<'_>) -> Option<String> {
+    let Named { command, arguments, .. } = named(order)?;
+    let note = mentions.note(&command, &arguments?).await?;
+    let mut body: Value = serde_json::from_slice(&order.body).ok()?;
+    *body.pointer_mut("/arguments/reason")? = note.into();
+    Some(body.to_string())
 }
 
 /// The command as an operator would type it, but with ids for names.

@@ -18,6 +18,7 @@ use super::operations::{Ended, Terminal};
 use super::services::ServiceCommand;
 use crate::backup::{BackupChoice, BackupError, GroupState, Manifest, Shelf, ShelfError, Source, Wanted, draft};
 use crate::operations::OperateError;
+use crate::service_call::SHARED_KEY;
 use crate::status::timestamp;
 
 #[derive(Args, Clone, Debug)]
@@ -122,7 +123,7 @@ impl<W: Write> Terminal<'_, W> {
         let is_asset = |name: &str| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
         let missing = character.goods.iter().filter(|(asset, it)| it.then > it.now && is_asset(asset));
         let grants = Vec::from_iter(missing.map(|(asset, it)| {
-            let (count, key) = (it.then - it.now, format!("{taken_ms}-{id}-{asset}"));
+            let (count, key) = (it.then - it.now, format!("{SHARED_KEY}{taken_ms}-{id}-{asset}"));
             format!("ledger grant id:{id} {asset} {count} --reason backup-{backup} --once {key}")
         }));
         Ok(Report { backup, taken_ms, source: manifest.source(), character, grants })

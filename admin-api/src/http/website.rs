@@ -17,6 +17,7 @@ use serde_json::json;
 use super::api::{Problem, bearer, malformed};
 use super::openapi::{Document, Encoded, Input};
 use super::services::{self, Called, Events};
+use crate::mentions::Mentions;
 use crate::operations::random_key;
 use crate::service_call::request;
 use crate::{AdminBackend, ApiKey, EVENTS_SCOPE};
@@ -57,7 +58,8 @@ impl Website {
         let (name, is_query) = (call.name.clone(), call.is_query);
         let span = Span::root("service.call", self.traceparent.as_deref());
         span.set("marchland.call", format_args!("{name:.64}"));
-        let call = What::Call(OutsideCall { actor: format!("key {}", self.key.name), ..call });
+        let note = Mentions::new(&*self.backend).note_of(&call).await;
+        let call = What::Call(OutsideCall { actor: format!("key {}", self.key.name), note, ..call });
         let reply = span.around(self.ask(&name, call)).await.inspect_err(|it| span.fail_if(it.0.is_server_error()))?;
         span.fail_if(reply.outcome() == ServiceOutcome::Failed);
         services::result(reply, is_query)

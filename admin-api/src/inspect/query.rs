@@ -152,7 +152,11 @@ impl Query {
         words.extend(self.map.iter().map(|map| format!("--map {map}")));
         words.extend(self.instance.iter().map(|id| format!("--instance {id}")));
         words.extend(self.with.iter().map(|name| format!("--with {name}")));
-        words.extend(self.conditions.iter().map(|condition| format!("--where {condition}")));
+        // A part of a name would not be recognised, and would outlast an erasure.
+        words.extend(self.conditions.iter().map(|condition| match condition.split_once('~') {
+            Some((field, _)) => format!("--where {field}~…"),
+            None => format!("--where {condition}"),
+        }));
         words.extend(self.area.map(|[west, north, east, south]| format!("--area {west},{north},{east},{south}")));
         words.extend(self.after.iter().map(|after| format!("--after {after}")));
         Some(words.join(" "))

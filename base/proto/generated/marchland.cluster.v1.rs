@@ -1202,6 +1202,9 @@ pub struct OutsideCall {
     /// of a character; its result is kept only briefly
     #[prost(bool, tag = "7")]
     pub is_query: bool,
+    /// the `reason` of a goods command, with ids for names; a repeat may have another
+    #[prost(string, tag = "8")]
+    pub note: ::prost::alloc::string::String,
     #[prost(oneof = "outside_call::Target", tags = "4, 5")]
     pub target: ::core::option::Option<outside_call::Target>,
 }

@@ -13,6 +13,7 @@ use tokio::time::sleep;
 
 use crate::desk::Desk;
 use crate::patron::{PASSWORD, Patron, credentials};
+use crate::player_restore::staff;
 use crate::scene::{Outcome, Scene};
 
 /// Markup, quotes, a formula, and an override of the text's direction.
@@ -40,7 +41,8 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let desk = Desk::of(scene, &cluster);
     let ada = Patron::at(&cluster, 1)?.by("POST /sign-up", credentials("lovelace", PASSWORD)).await?;
     offline(&desk, &cluster, &ada, "Ada").await?;
-    Patron::at(&cluster, 1)?.by("POST /sign-up", credentials("other", PASSWORD)).await?.enter("Cy").await??;
+    let cy = Patron::at(&cluster, 1)?.by("POST /sign-up", credentials("other", PASSWORD)).await?;
+    cy.enter("Cy").await??;
 
     let commands = [
         "player mute Ada --for 1h --reason rude-to-Cy",
@@ -98,6 +100,15 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     let lookups = desk.run("admin --ready-file READY operation list --lookups --count 100").await?;
     ensure!(lookups.contains("player show Bea") && lookups.contains("player history Bea"), "{lookups}");
 
+    let (master, viewer) = (staff(&desk, &cluster, "game-master").await?, staff(&desk, &cluster, "viewer").await?);
+    for service in ["EconomyMailbox", "SocialContacts"] {
+        desk.fails(&format!("{master} service show {service} 1"), "admin role").await?;
+    }
+    let search = operate_request::What::Inspect(json!({ "subject": "entities", "where": ["name~Be"] }).to_string());
+    cluster.admin()?.nodes[0].operate(OperateRequest { what: Some(search) }).await?;
+    let seen = desk.run(&format!("{viewer} operation list --lookups --count 100")).await?;
+    ensure!(seen.contains("player mute Bea") && seen.contains("name~…") && !seen.contains("account of"), "{seen}");
+
     let pending = desk.admin("operation list --pending").await?;
     ensure!(fields(&pending, &["text"]) == json!([[grant(20, "sorry")]]), "{pending}");
     let _client = ada.enter("Bea").await??;
@@ -105,11 +116,29 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         async || Ok(listed(&history("Bea").await?)[1] == json!([grant(20, "sorry"), "done", "20 granted", "sorry"]));
     cluster.until("the queued grant is done", has_run).await?;
 
+    let _other = cy.enter("Cy").await??;
+    // The second reason has a former name, and the third grows beyond the limit.
+    let long = format!("Cy,{}", "x".repeat(196));
+    let grant_to_cy = |reason: &str| format!("ledger grant Cy coin 1 --reason {reason} --once {}", reason.len());
+    for reason in ["from-bea", "by-Ada", &long] {
+        desk.admin(&grant_to_cy(reason)).await?;
+    }
+    desk.admin(r#"call goods.grant {"asset":"coin","count":1,"reason":"for-Bea"} --character Cy"#).await?;
+    let notes_are = async |name: &str| {
+        let mut notes = fields(&desk.admin("ledger statement Cy").await?["lines"], &["note"]);
+        notes.as_array_mut().context("no lines")?.retain(|it| it[0] != "");
+        let cut = format!("Cy,{}…", "x".repeat(190));
+        anyhow::Ok(notes == json!([[format!("for-{name}")], [cut], [format!("by-{name}")], [format!("from-{name}")]]))
+    };
+    cluster.until("the notes have the present name", async || notes_are("Bea").await).await?;
+
     let account = first["account"].as_str().context("no account")?;
     desk.admin(&format!("player erase Bea --confirm {account}")).await?;
     for name in ["Bea", "Ada", "lovelace"] {
         desk.refuses(&format!("player history {name}"), "no such character").await?;
     }
+    desk.admin(&grant_to_cy("from-bea")).await?;
+    cluster.until("the notes have no name", async || notes_are("id:1").await).await?;
     let left = json!([history("id:1").await?, history(&format!("--account {account}")).await?]).to_string();
     ensure!(left.contains("player mute --id 1") && left.contains("player erase"), "{left}");
     ensure!(["Bea", "Ada", "lovelace"].iter().all(|name| !left.contains(name)), "{left}");

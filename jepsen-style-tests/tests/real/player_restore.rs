@@ -18,7 +18,7 @@ async fn start(cluster: &mut Cluster) -> anyhow::Result<Patron> {
 }
 
 /// The start of a command line with a certificate of this role.
-async fn staff(desk: &Desk<'_>, cluster: &Cluster, role: &str) -> anyhow::Result<String> {
+pub async fn staff(desk: &Desk<'_>, cluster: &Cluster, role: &str) -> anyhow::Result<String> {
     let plan: toml::Table = std::fs::read_to_string(cluster.data().join("cluster.toml"))?.parse()?;
     let (name, node) = (plan["cluster"].as_str().context("no name")?, &cluster.ready()?.nodes[0]);
     desk.run(&format!("certs operator --cluster {name} --name gil --role {role} --authority ~/cluster --out ~/{role}"))
@@ -91,6 +91,9 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         until_done(&restore("Eve", 2)).await?;
         until_done(found["grants"][0].as_str().context("no grant")?).await?;
     }
+    desk.admin(found["grants"][0].as_str().context("no grant")?).await?;
+    let history = desk.admin("player history Eve").await?.to_string();
+    ensure!(history.matches("20 granted").count() == 1, "two game masters have made good one loss: {history}");
     let found = compare(2).await?;
     ensure!(found["components"] == json!({}) && found["goods"] == json!({}), "{found}");
     until_done(&restore("Eve", 3)).await?;

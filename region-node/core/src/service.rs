@@ -92,6 +92,8 @@ pub fn group_of(world: WorldId, groups: u32, service: u32, key: &str) -> GroupId
 
 /// The refusal of a queued call that was cancelled or confiscated before it ran.
 pub const CANCELLED: &str = "a game master has cancelled it";
+/// The longest reason of a grant or a confiscation.
+pub const REASON_MAX_BYTES: usize = 200;
 
 /// The key of [`OUTSIDE`] that remembers a call. The length keeps one actor from reaching another's keys.
 #[must_use]

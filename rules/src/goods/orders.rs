@@ -1,6 +1,7 @@
 //! A game master's commands for a character's goods.
 
 use marchland_region_core::INVENTORY_MAX_ITEMS;
+use marchland_region_core::service::REASON_MAX_BYTES;
 
 use super::depot::{Depot, Seize};
 use super::{Goods, Lot};
@@ -14,7 +15,6 @@ use crate::{App, Bytes, Ctx, Entity, ItemId, Message, OrRefuse, Result, Staff, r
 pub(crate) const CONFISCATE: &str = "goods.confiscate";
 const GRANT: &str = "goods.grant";
 const GRANT_ITEM: &str = "goods.grant_item";
-const REASON_MAX_BYTES: usize = 200;
 
 #[derive(Message)]
 struct GoodsGrant {

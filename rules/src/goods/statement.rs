@@ -109,6 +109,7 @@ fn describe(cx: &ServiceCtx<'_>, line: &Line, subject: &str) -> Result<LedgerLin
     let [lost, gained] = line.ends().map(|end| i64::from(end.is_some_and(|it| it.holder(cx.rules) == subject)));
     let to = if line.is_revocation() { &Party::Nowhere } else { &line.to };
     let [from_name, to_name] = [&line.from, to].map(|party| party.name(cx));
+    let note = with_names(cx, &line.note);
     let lot = Lot { asset: cx.assets()?.id_of(&line.lot.account()), ..line.lot.clone() };
     Ok(LedgerLine {
         time: line.time(),
@@ -119,12 +120,25 @@ fn describe(cx: &ServiceCtx<'_>, line: &Line, subject: &str) -> Result<LedgerLin
         to: to.holder(cx.rules),
         stage: line.stage,
         cause: line.cause.clone(),
-        note: line.note.clone(),
+        note: note?,
         from_name: from_name?,
         to_name: to_name?,
         data: if line.has_data { cx.assets()?.data_text(&lot) } else { None },
         asset: lot.asset,
     })
+}
+
+/// A note is stored with `<id:7>` for a name, because it outlasts an erasure.
+fn with_names(cx: &ServiceCtx<'_>, note: &str) -> Result<String> {
+    let mut parts = note.split("<id:");
+    let first = parts.next().unwrap_or_default().to_owned();
+    let named = Vec::from_iter(parts.map(|part| {
+        match part.split_once('>').and_then(|(id, rest)| Some((CharacterId(id.parse().ok()?), rest))) {
+            Some((id, rest)) => cx.display_name(id).map(|name| name + rest),
+            None => Ok(format!("<id:{part}")),
+        }
+    }));
+    [Ok(first)].into_iter().chain(named).collect()
 }
 
 fn read(cx: &ServiceCtx<'_>, Read { subject, item, before, is_trimmed }: Read) -> Result<LedgerPage> {

@@ -29,7 +29,8 @@ pub(crate) fn answer(cx: &ServiceCtx<'_>, query: &KeyQuery) -> Result<ServiceRep
     let codes = BTreeSet::from_iter(app.services.handlers.keys().map(|selector| selector.service));
     let services =
         BTreeMap::from_iter(codes.iter().filter_map(|code| describer.type_of(*code)).map(|it| (it.name, it)));
-    let is_internal = |ty: &TypeInfo| app.services.own_types.contains_key(&ty.code) && ty.is_built_in();
+    // The plugins' services have mail and whispers.
+    let is_internal = TypeInfo::is_built_in;
     if query.service.is_empty() {
         let describe =
             |ty: &&TypeInfo| json!({ "id": ty.name, "is_internal": is_internal(ty), "shape": describer.fields_of(ty) });

@@ -106,7 +106,7 @@ impl<'a> Task<'a> {
             name: name.to_owned(),
             target: Some(target),
             arguments: arguments.to_string(),
-            is_query: false,
+            ..OutsideCall::default()
         }))
     }
 

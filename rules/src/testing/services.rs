@@ -400,6 +400,7 @@ impl TestWorld {
             target: Some(target),
             is_query: arguments.is_none(),
             arguments: arguments.map(|json| json.to_string()).unwrap_or_default(),
+            ..OutsideCall::default()
         }))
     }
 
