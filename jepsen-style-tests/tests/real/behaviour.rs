@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::ensure;
 use marchland_jepsen::cluster::Cluster;
 use marchland_types::behaviour::{LATEST, OLDEST};
+use serde_json::Value;
 
 use crate::desk::Desk;
 use crate::fixtures::{INSTANCES, MAPS, RELEASE_0_2, Stored, unpack_cluster};
@@ -35,7 +36,10 @@ pub async fn running(scene: &Scene) -> anyhow::Result<Outcome> {
     let repeated = desk.admin("world upgrade").await?;
     ensure!(repeated["changed"] == 0 && repeated["operation"] == upgraded["operation"], "{repeated}");
     let has_no_name = async || {
-        let records = desk.admin("operation list").await?.to_string();
+        // The other fields show present names in place of the stored ids.
+        let stored = |record: &Value| format!("{} {} {}\n", record["what"], record["reason"], record["note"]);
+        let list = desk.admin("operation list").await?;
+        let records: String = list.as_array().into_iter().flatten().map(stored).collect();
         Ok(records.contains("player mute --id ") && !records.contains("talker-0"))
     };
     cluster.until("the audit log names the muted character by its id", has_no_name).await?;
