@@ -113,10 +113,11 @@ export function mistakes({ page, shows, press, fill, buttons, open, confirm, ins
       await shows('td', HOSTILE.replace('\u202e', '\\u202e'));
       await inspect('history');
       await open('ledger/statement?find=Second');
-      await shows('td', 'gnp.exe\\u001b[2J');
+      // A note is stored like an audit record, with a space for each control character.
+      await shows('td', '\\u202egnp.exe [2J');
       await inspect('hostile-statement');
       const exported = await admin('ledger statement Second --csv');
-      assert.match(exported, /"'=1\+1 <img src=x> ""a' `b` \\u\{202e\}gnp\.exe\\u\{1b\}\[2J"/);
+      assert.match(exported, /"'=1\+1 <img src=x> ""a' `b` \\u\{202e\}gnp\.exe \[2J"/);
       for (const words of ['--json player export Second', 'ledger statement Second', 'operation list']) {
         assert.doesNotMatch(await admin(words), /[\u001b\u202e]/, words);
       }
