@@ -317,10 +317,10 @@ test('it needs the admin role and is audited, and an unknown failure is explaine
 });
 
 test('a published world gets the comments that have changed while it was stopped', async () => {
-  await publish(WORKING);
+  const published = readFileSync(join(game, 'rules/main.gd'), 'utf8');
   up.kill('SIGINT');
   await once(up, 'exit');
-  write('rules/main.gd', `# Only a comment.\n${WORKING}`);
+  write('rules/main.gd', `# Only a comment.\n${published}`);
   await startWorld('--upgrade');
   await until(/(has these files already)/, async () => (await run(['publish', ...cluster, '--dry-run'], game)).text);
 });
