@@ -7,8 +7,14 @@ const DOUBLE_CLICK_PX = 8;
 
 let last = { timeStamp: -Infinity, x: 0, y: 0 };
 
+export function ignoreSecondClicks() {
+  document.addEventListener('click', ignoreSecondClick, { capture: true });
+  // Two clicks with a changed field between them are both meant.
+  document.addEventListener('input', () => (last.timeStamp = -Infinity), { capture: true });
+}
+
 /** @param {MouseEvent} event */
-export function ignoreSecondClick(event) {
+function ignoreSecondClick(event) {
   const { detail, timeStamp, x, y, target } = event;
   // The keyboard's clicks have no place.
   if (detail === 0) return;

@@ -3,7 +3,7 @@
 
 import { call, keepTickets, takeLinkedTickets, ticket, visit } from './api.js';
 import { backups } from './backups.js';
-import { ignoreSecondClick } from './clicks.js';
+import { ignoreSecondClicks } from './clicks.js';
 import { dismiss, notify } from './dialog.js';
 import { find, h, patch } from './dom.js';
 import { capital } from './format.js';
@@ -158,7 +158,7 @@ function navigate() {
   else draw();
 }
 
-addEventListener('click', ignoreSecondClick, { capture: true });
+ignoreSecondClicks();
 addEventListener('redraw', () => queueMicrotask(draw));
 addEventListener('hashchange', navigate);
 navigate();
