@@ -50,7 +50,7 @@ impl FromStr for FailureId {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let id = u32::from_str_radix(text, 16).ok().and_then(Self::of).filter(|_| text.len() == 8);
+        let id = if text.len() == 8 { u32::from_str_radix(text, 16).ok().and_then(Self::of) } else { None };
         id.ok_or("an ID has eight hexadecimal digits, and `marchland replay --failures` lists them")
     }
 }

@@ -32,7 +32,7 @@ pub(super) struct Scan {
     pub(super) query: Query,
     /// The instance that the region must host.
     pub(super) serial: Option<u64>,
-    /// The clock of a sleeping region stands still, but its timers fall due.
+    /// The clock of a sleeping region is paused, but its timers still become due.
     pub(super) now_ms: u64,
 }
 

@@ -194,10 +194,11 @@ impl<S: Seams> Operations<S> {
         let mut round = 0;
         loop {
             self.raft.pause(SETTLE_EVERY).await;
-            let Some(admin) = admin.upgrade().filter(|_| self.leads()) else {
+            if !self.leads() {
                 round = 0;
                 continue;
-            };
+            }
+            let Some(admin) = admin.upgrade() else { continue };
             if let Err(why) = self.settle_all(&*admin, round % ROUNDS_PER_QUEUED == 0).await {
                 tracing::debug!(%why, "cannot settle calls yet");
             }

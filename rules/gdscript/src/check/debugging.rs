@@ -10,7 +10,8 @@ use crate::tree::{FunctionId, Node, NodeId, Slot};
 impl<'a> Checker<'a> {
     /// The function that is being checked, if it belongs to a script.
     fn debugged_function(&self) -> Option<FunctionId> {
-        self.scope.function.filter(|_| self.sources[self.span.file as usize].role == Role::Script)
+        let function = self.scope.function?;
+        (self.sources[self.span.file as usize].role == Role::Script).then_some(function)
     }
 
     /// Makes the node that `work` returns a place at which a debugger can stop.

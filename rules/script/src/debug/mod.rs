@@ -214,7 +214,7 @@ impl Bridge<'_, '_> {
     }
 
     fn tell_fault(&self, machine: &Machine, fault: &Fault) {
-        let failure = self.session.failure.as_ref().filter(|_| fault.error == gd::Error::Host);
+        let failure = if fault.error == gd::Error::Host { self.session.failure.as_ref() } else { None };
         let is_refusal = match failure {
             // The handler runs again, or a hook has reported its own error.
             Some(Failure::Rules(Error::Remote(_) | Error::NotLoaded | Error::Elsewhere | Error::Script(_))) => return,
