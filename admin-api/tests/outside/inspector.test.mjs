@@ -142,9 +142,13 @@ async function otherPlaces(client) {
   await until(async () => (await maps({ map: 'world' })).length === 0);
   assert.deepEqual(await maps({}), ['cellar']);
 
-  for (const id of ['a', 'b']) await admin(`instance spawn den --param boars=3 --id ${id}`);
-  await until(async () => (await (await ask({ instance: 'b' })).json()).items?.[0]?.status === 'parked');
-  assert.deepEqual(levels(await page({ instance: 'b', where: ['Boar.level>500'] })), [501, 502]);
+  // The world has room for the cellar and one den, so it parks the den that is idle first.
+  const dens = ['a', 'b'];
+  for (const id of dens) await admin(`instance spawn den --param boars=3 --id ${id}`);
+  const status = async (instance) => (await (await ask({ instance })).json()).items?.[0]?.status;
+  let parked;
+  await until(async () => (parked = dens[(await Promise.all(dens.map(status))).indexOf('parked')]));
+  assert.deepEqual(levels(await page({ instance: parked, where: ['Boar.level>500'] })), [501, 502]);
   await refused({ instance: 'c' }, 400, /there is no instance "c"/);
 }
 
