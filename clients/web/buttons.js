@@ -95,6 +95,22 @@ export function guardPresses() {
   }, true);
 }
 
+/** If a redraw replaces a button while it is down, the browser drops the click. This gives it to the namesake. */
+export function keepClicks() {
+  /** @param {EventTarget|null} target */
+  const buttonAt = (target) => (target instanceof Element ? target.closest('button') : null);
+  /** @type {Element|null} */
+  let pressed = null;
+  addEventListener('mousedown', ({ target, button }) => (pressed = button === 0 ? buttonAt(target) : null), true);
+  addEventListener('mouseup', (event) => {
+    const released = buttonAt(event.target);
+    if (pressed && !pressed.isConnected && released && nameOf(released) === nameOf(pressed)) {
+      released.dispatchEvent(new MouseEvent('click', event));
+    }
+    pressed = null;
+  }, true);
+}
+
 /**
  * When a redraw removes the focused control, the focus goes to its namesake, or else to its panel's open tab. It never
  * goes to another row, where a second Enter would act.

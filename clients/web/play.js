@@ -4,7 +4,7 @@
 // `window.marchland` exposes its state to tests.
 
 import { AnyGame } from './any.js';
-import { guardPresses, hold, keepFocus } from './buttons.js';
+import { guardPresses, hold, keepClicks, keepFocus } from './buttons.js';
 import { Controls } from './controls.js';
 import { schema as demoSchema } from './demo-schema.js';
 import { DemoWorld } from './demo.js';
@@ -438,6 +438,7 @@ function figures() {
 // Listens on the document, because `hud.reset` replaces the elements.
 const on = (id, type, run) => document.addEventListener(type, (event) => event.target.closest(`#${id}`) && run(event));
 guardPresses();
+keepClicks();
 keepFocus(canvas);
 on('sign-in', 'submit', (event) => {
   event.preventDefault();

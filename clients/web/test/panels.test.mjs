@@ -61,8 +61,7 @@ class Player {
     for (const name of names) {
       const button = name.click ? name : this.button(name);
       await until(async () => (await button.isEnabled()) || page.clock.runFor(500));
-      // Nothing is animated, so the click need not wait for two equal frames.
-      await button.click({ force: true });
+      await button.click();
     }
   }
 
@@ -130,6 +129,26 @@ test('a double click buys once, although the next row moves under the pointer', 
   assert.deepEqual(ada.world.calls('market.buy'), [{ listing: 'cheap', count: 1n }]);
   await ada.press('Buy 1 for 300');
   await until(() => ada.world.calls('market.buy').length === 2);
+});
+
+test('a redraw during a click does not lose it', async (t) => {
+  const ada = await play(t, market);
+  async function clickAcrossRedraw(name) {
+    await page.clock.runFor(500);
+    await ada.button(name).hover();
+    const pressed = await ada.button(name).elementHandle();
+    await page.mouse.down();
+    ada.world.tell('MailArrived', { from: 'Bo' });
+    await until(() => pressed.evaluate((button) => !button.isConnected));
+    await page.mouse.up();
+    await ada.settle();
+  }
+  await ada.press('Goods I');
+  await clickAcrossRedraw('Market');
+  await ada.press('Show');
+  await ada.settle();
+  await clickAcrossRedraw('Buy 1 for 2');
+  assert.deepEqual(ada.world.calls('market.buy'), [{ listing: 'cheap', count: 1n }]);
 });
 
 test('a button waits for a slow reply, and then for the player to see it', async (t) => {
