@@ -1,6 +1,6 @@
 //! Tells clients which assets exist. Every plugin adds it.
 
-use marchland::goods::{Asset, Assets, Lot};
+use marchland::goods::{Asset, Lot};
 use marchland::prelude::*;
 
 use crate::Exchange;
@@ -49,12 +49,17 @@ pub(crate) fn plugin(app: &mut App) {
     }
 }
 
-/// The assets from an id on whose id or name contains a text, in any case.
-pub(crate) fn matching<'a>(assets: &'a Assets, text: &str, from: &'a str) -> impl Iterator<Item = &'a Asset> + use<'a> {
-    let text = text.trim().to_lowercase();
-    let matches =
-        move |asset: &&Asset| asset.name.iter().chain([&asset.id]).any(|it| it.to_lowercase().contains(&text));
-    assets.iter().skip_while(move |asset| asset.id.as_str() < from).filter(matches)
+/// What a player searches for: a part of an asset's id or name, in any case.
+pub(crate) struct Text(String);
+
+impl Text {
+    pub(crate) fn new(text: &str) -> Self {
+        Self(text.trim().to_lowercase())
+    }
+
+    pub(crate) fn matches(&self, asset: &Asset) -> bool {
+        asset.name.iter().chain([&asset.id]).any(|it| it.to_lowercase().contains(&self.0))
+    }
 }
 
 fn categories(ctx: &mut Ctx<'_>, _: Entity, (): ()) -> Result<Categories> {
@@ -64,7 +69,8 @@ fn categories(ctx: &mut Ctx<'_>, _: Entity, (): ()) -> Result<Categories> {
 }
 
 fn list(ctx: &mut Ctx<'_>, _: Entity, AssetSearch { text, from }: AssetSearch) -> Result<AssetPage> {
-    let found = matching(ctx.assets()?, &text, &from);
+    let text = Text::new(&text);
+    let found = ctx.assets()?.iter().filter(|asset| asset.id >= from && text.matches(asset));
     let (assets, next) = crate::page(found.cloned(), usize::MAX);
     Ok(AssetPage { assets, next: next.map(|asset| asset.id).unwrap_or_default() })
 }

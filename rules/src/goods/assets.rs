@@ -212,6 +212,12 @@ impl Assets {
         self.renamed.iter().filter(move |(_, current)| *current == id).map(|(former, _)| former.as_str())
     }
 
+    /// For Marchland's own plugins: all former ids in order, each with the current one.
+    #[doc(hidden)]
+    pub fn renames(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.renamed.iter().map(|(former, current)| (former.as_str(), current.as_str()))
+    }
+
     /// Refuses to create more of an asset whose column `retired` is true.
     pub fn check_mintable(&self, id: &str) -> Result {
         match self.retired.get(self.current_id(id)) {

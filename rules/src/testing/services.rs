@@ -48,6 +48,8 @@ pub(super) struct ServiceGroups {
     calls: u64,
     /// Seeds their random numbers.
     jobs: u64,
+    /// The queries of all jobs.
+    reads: u64,
     /// A character that the directory has, but whose entity is not known yet.
     pub(super) entering: Option<Client>,
 }
@@ -124,6 +126,13 @@ impl TestWorld {
         }
     }
 
+    /// How many jobs the services have run so far, and how many reads those have made.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn service_jobs_and_reads(&self) -> (u64, u64) {
+        (self.services.jobs, self.services.reads)
+    }
+
     /// Splits every service group after a delay, which can end during a command. It works once.
     #[doc(hidden)]
     pub fn double_service_groups_in(&mut self, delay: Duration) {
@@ -171,6 +180,7 @@ impl TestWorld {
                 Err(missing) => wanted = missing,
             }
         };
+        self.services.reads += reads.len() as u64;
         let records = self.services.records.entry(group).or_default();
         for (key, value) in std::mem::take(&mut output.writes.0) {
             drop(match value {

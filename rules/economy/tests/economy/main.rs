@@ -4,6 +4,7 @@
 extern crate marchland_rules as marchland;
 
 mod bag;
+mod browse;
 mod custody;
 mod fairness;
 mod fees;
