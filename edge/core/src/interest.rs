@@ -123,6 +123,8 @@ pub(crate) struct Part {
     pub(crate) view: ViewId,
     /// Cells that are held in that view.
     cells: Vec<Held>,
+    /// Whether any of them is stray, so that a frame need not look at each.
+    has_strays: bool,
     /// Revision that the client was sent last.
     pub(crate) sent: Option<u32>,
     freshness: Freshness,

@@ -4,6 +4,9 @@
 //! hold entities. Invariants: a region is one of a viewer's parts if the viewer holds one of its cells or sees one of
 //! its entities, and a part follows its view.
 //!
+//! A region that a viewer has left, or whose border has moved, can leave it with *stray* cells, which lie outside that
+//! region's authority. They are given back once they are empty, or they would keep a distant region awake.
+//!
 //! A cell with still entities is held for longer than the others, so that a client is not sent its base again whenever
 //! the player turns round.
 
@@ -26,6 +29,8 @@ pub(super) struct Held {
     id: CellId,
     /// False if it is held only for the still entities that the client has.
     is_near: bool,
+    /// By the map, its region holds no entities there. Never set in the viewer's own region.
+    is_stray: bool,
     /// A bit for each patch in which the client has, or is about to get, all the still entities that it may see.
     pub(super) complete: u64,
 }
@@ -126,6 +131,7 @@ impl Viewer {
             && (x - x_m).abs().max((z - z_m).abs()) < config.slack_m()
             && version == map.version()
         {
+            self.parts.iter_mut().for_each(|part| part.release_strays(views));
             // What was seen of a region that is far now went out of view only with a later pick.
             if self.parts.iter().skip(1).any(|part| part.cells.is_empty()) {
                 self.drop_parts(views);
@@ -156,6 +162,13 @@ impl Viewer {
                     view.release(cell);
                 }
             }
+            let group = view.group();
+            let region = map.get(group);
+            for held in &mut part.cells {
+                held.is_stray = group != own && !map.is_empty() && !region.is_some_and(|it| it.may_hold(held.id));
+            }
+            part.has_strays = part.cells.iter().any(|held| held.is_stray);
+            part.release_strays(views);
         }
         self.drop_parts(views);
         let around = Around { x_m, z_m, wanted_m };
@@ -218,7 +231,7 @@ fn serial(view: &RegionView) -> u64 {
 
 impl Part {
     fn new(views: &Views, view: ViewId, freshness: Freshness) -> Self {
-        Self { view, cells: Vec::new(), sent: None, freshness, still: Progress::of(&views[view]) }
+        Self { view, cells: Vec::new(), has_strays: false, sent: None, freshness, still: Progress::of(&views[view]) }
     }
 
     /// The held cells in which an entity may be in range.
@@ -234,6 +247,19 @@ impl Part {
         view.unfollow();
     }
 
+    /// All at once, because entities that wait for their handoff still move between them.
+    fn release_strays(&mut self, views: &mut Views) {
+        if !self.has_strays {
+            return;
+        }
+        let view = &mut views[self.view];
+        if self.cells.iter().any(|held| held.is_stray && !view.slots_in(held.cell).is_empty()) {
+            return;
+        }
+        self.cells.extract_if(.., |held| held.is_stray).for_each(|held| view.release(held.cell));
+        self.has_strays = false;
+    }
+
     /// Holds the cells around a place that are `wanted`.
     fn hold(&mut self, view: &mut RegionView, still: &mut Still, around: Around, wanted: impl Fn(CellId) -> bool) {
         let Around { x_m, z_m, wanted_m } = around;
@@ -245,7 +271,7 @@ impl Part {
                     continue;
                 }
                 if let Some(cell) = view.retain(id.pack()) {
-                    let mut held = Held { cell, id, is_near: true, complete: 0 };
+                    let mut held = Held { cell, id, is_near: true, is_stray: false, complete: 0 };
                     still.add_cell(view, self.still, &mut held);
                     self.cells.push(held);
                 }

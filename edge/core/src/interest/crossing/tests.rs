@@ -193,6 +193,12 @@ impl Corner {
         frame
     }
 
+    /// The regions that the edge keeps awake.
+    fn followed(&self) -> Vec<usize> {
+        let is_followed = |view| self.views[view].is_followed();
+        (0..4).filter(|region| self.views.find(group(*region)).is_some_and(is_followed)).collect()
+    }
+
     fn alias(&self, entity: u64) -> Option<u8> {
         self.client.others.iter().find(|(_, shown)| shown.entity == entity).map(|(alias, _)| *alias)
     }
@@ -423,6 +429,52 @@ fn the_client_crosses_itself_and_everything_goes_on() {
         assert!(is_quiet(&corner.ticks(1).unwrap()));
     }
     assert_eq!(all.iter().map(|entity| corner.alias(*entity).unwrap()).collect::<Vec<_>>(), aliases);
+}
+
+#[test]
+fn the_regions_that_a_teleport_passes_through_are_not_followed_afterwards() {
+    let mut corner = Corner::new([-32_000, 0, -32_000]);
+    let host = corner.spawn([32_640, 0, 32_000]);
+    corner.ent(corner.me).at = [32_000, 0, 32_000];
+    for next in [1, 3] {
+        // The character waits at its destination, in a region that is far from it, until the next border opens.
+        corner.views.open(group(next));
+        corner.ticks(3);
+        assert!(corner.followed().contains(&corner.home));
+        corner.hand_over(corner.me, next, 0);
+        corner.ticks(1);
+        assert_eq!(corner.home, next);
+    }
+    corner.ticks(3);
+    assert_eq!(corner.followed(), [3]);
+    assert!(corner.alias(host).is_some());
+}
+
+#[test]
+fn a_region_whose_border_has_moved_away_is_followed_until_it_has_handed_off_what_is_in_view() {
+    for is_merged in [false, true] {
+        let mut corner = Corner::new([-640, 0, -32_000]);
+        let left_behind = corner.spawn([640, 0, -32_000]);
+        corner.ticks(6);
+        let alias = corner.alias(left_behind).unwrap();
+        let mut regions = Vec::from_iter((0..4).map(|region| *corner.map.get(group(region)).unwrap()));
+        if is_merged {
+            regions[0].max[0] = regions.remove(1).max[0];
+        } else {
+            regions[0].max[0] = 500.0;
+            regions[1].min[0] = 500.0;
+        }
+        corner.map.learn(2, regions, 52.0);
+        for _ in 0..60 {
+            assert!(is_quiet(&corner.ticks(1).unwrap()));
+        }
+        assert_eq!(corner.followed(), [0, 1]);
+        corner.hand_over(left_behind, 0, 2);
+        for _ in 0..6 {
+            assert!(is_quiet(&corner.ticks(1).unwrap()));
+        }
+        assert_eq!((corner.followed(), corner.alias(left_behind)), (vec![0], Some(alias)));
+    }
 }
 
 #[test]
