@@ -1,7 +1,10 @@
 //! Runs the tests that whole games have in GDScript.
 
+use std::cell::RefCell;
 use std::path::Path;
+use std::rc::Rc;
 
+use marchland_script::debug::{self, Debugger, Event, Stack};
 use marchland_script::{Pack, Tests};
 
 pub type Files = Vec<(String, Vec<u8>)>;
@@ -96,6 +99,41 @@ func test_it(world: TestWorld) -> void:
     assert_eq!(outcome.printed, ["start", "hello Ada"]);
     let failure = outcome.failure.unwrap();
     assert!(failure.contains("no route `helo`") && failure.ends_with("in test_it (rules/main.gd:7)"), "{failure}");
+}
+
+#[test]
+fn all_tests_share_one_set_up_and_one_creation_of_the_world_but_no_state() {
+    /// The lines of the `breakpoint`s that have run.
+    #[derive(Default)]
+    struct Stops(Vec<u32>);
+    impl Debugger for Stops {
+        fn observe(&mut self, event: Event<'_>, stack: &Stack<'_>) {
+            if matches!(event, Event::Line(at) if at.is_breakpoint) {
+                self.0.push(stack.inspect().frames()[0].line);
+            }
+        }
+    }
+    let game = "class Ore extends Component: pass
+func plugin(app: App) -> void:
+	breakpoint
+	app.open_ground(100.0).on_world_created(fill).route('count', count)
+func fill(_ctx: Ctx) -> void:
+	breakpoint
+func count(ctx: Ctx, _who: Entity) -> int:
+	return ctx.all(Ore).size()
+func check(world: TestWorld) -> void:
+	world.spawn(Vector2(50, 50), Ore.new())
+	expect_equal(world.act(world.join('Ada'), 'count'), 1)
+";
+    let test = |number| format!("func test_{number}(world: TestWorld) -> void: check(world)\n");
+    let pack = crate::pack(&(game.to_owned() + &String::from_iter((0..10).map(test))));
+    let stops = Rc::new(RefCell::new(Stops::default()));
+    let failures = debug::attach(stops.clone(), || {
+        let mut tests = Tests::new(&pack).unwrap();
+        Vec::from_iter(tests.list().iter().map(|test| tests.run(test).failure))
+    });
+    assert_eq!(failures, vec![None; 10]);
+    assert_eq!(stops.take().0, [4, 7]);
 }
 
 #[test]
