@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
-use futures::TryStreamExt;
 use futures::stream::BoxStream;
+use futures::{FutureExt, TryStreamExt};
 use marchland_proto::cluster::cut_piece::Piece;
 use marchland_proto::storage::service_entry::Body;
 use marchland_proto::storage::{ServiceBatch, ServiceProgress, ServiceWrite};
@@ -115,12 +116,34 @@ async fn a_backup_stays_a_delta_after_many_changes() {
     assert_eq!(tally(records(pieces)), [(1, MANY.records)]);
 }
 
+/// A backup reads its groups one after another, and leaves the other streams suspended meanwhile.
+#[tokio::test]
+async fn entries_are_applied_wherever_the_reader_of_a_cut_is_suspended() {
+    const SHAPE: Shape = Shape { records: 3_000, size_bytes: 1 };
+    let mut group = Busy::new().await;
+    group.fill(&SHAPE, 1).await;
+    let mut stream = group.cut(1, None).await;
+    let mut pieces = Vec::new();
+    loop {
+        match stream.try_next().now_or_never().transpose().unwrap() {
+            Some(Some(piece)) => pieces.push(piece),
+            Some(None) => break,
+            None => {
+                let applied = tokio::time::timeout(Duration::from_mins(1), group.apply(0, Vec::new())).await;
+                applied.expect("the suspended reader blocks the machine");
+                tokio::task::yield_now().await;
+            }
+        }
+    }
+    assert_eq!(tally(records(pieces)), [(1, SHAPE.records)]);
+}
+
 #[tokio::test]
 async fn a_replica_that_takes_no_more_backups_forgets_its_changes() {
     let mut group = Busy::new().await;
     for (cut, hours, is_delta) in [(1, 0, false), (2, 24, true), (3, 24 * 11, false)] {
         tokio::time::pause();
-        tokio::time::advance(std::time::Duration::from_hours(hours)).await;
+        tokio::time::advance(Duration::from_hours(hours)).await;
         tokio::time::resume();
         group.apply(0, Vec::new()).await;
         let pieces: Vec<_> = group.cut(cut, Some(cut - 1)).await.try_collect().await.unwrap();
