@@ -100,6 +100,9 @@ pub trait DiskFile: Send + Sync + 'static {
     fn begin_writing_back(&self, offset: u64, size_bytes: u64) {
         let _ = (offset, size_bytes);
     }
+
+    /// A hint that the synced content need not stay in memory.
+    fn drop_cached_pages(&self) {}
 }
 
 /// Creates a folder with its parents and makes their names durable, its own even if it existed: its maker may have died

@@ -50,6 +50,8 @@ pub fn pin_child(_: &mut Command, _: usize) {}
 
 pub fn begin_writing_back(_: &File, _: u64, _: u64) {}
 
+pub fn drop_cached_pages(_: &File) {}
+
 pub fn limit_unsent(_: Descriptor<'_>, _: u32) -> io::Result<()> {
     Ok(())
 }

@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use rustix::fs::{Advice, fadvise};
 use rustix::process::{Pid, Resource, getrlimit, setpriority_process};
 use rustix::thread::{CpuSet, gettid, sched_setaffinity};
 use rustix::time::{ClockId, clock_gettime};
@@ -83,6 +84,11 @@ pub fn begin_writing_back(file: &File, offset: u64, size_bytes: u64) {
     // SAFETY: the descriptor stays open. The call goes by number because `storage/src/keyed/durable.rs` replaces the
     // function.
     unsafe { libc::syscall(libc::SYS_sync_file_range, file.as_raw_fd(), offset, size, libc::SYNC_FILE_RANGE_WRITE) };
+}
+
+/// A hint to remove a file's clean pages from the page cache.
+pub fn drop_cached_pages(file: &File) {
+    let _ = fadvise(file, 0, None, Advice::DontNeed);
 }
 
 /// Makes a TCP socket unwritable while this much is waiting to be sent.

@@ -106,4 +106,8 @@ impl DiskFile for RealFile {
     fn begin_writing_back(&self, offset: u64, size_bytes: u64) {
         os::begin_writing_back(&self.0, offset, size_bytes);
     }
+
+    fn drop_cached_pages(&self) {
+        os::drop_cached_pages(&self.0);
+    }
 }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use marchland_types::{GroupId, LogIndex, Position, Term};
 
 use super::*;
-use crate::disk::{Disk, Refusal, SimDisk};
+use crate::disk::{Disk, DiskFile, RealDisk, Refusal, SimDisk};
 use crate::raft_log::{Done, LogEntry, LogError, LogOp, RaftLog};
 
 pub(super) fn entry(term: u64, index: u64, size: usize) -> LogEntry {
@@ -462,4 +462,47 @@ fn a_closed_log_writes_what_waits_and_ends_though_handles_are_left() {
     assert!(matches!(late, Err(LogError::Closed)), "{late:?}");
     assert!(matches!(*waiting.lock().unwrap(), Some(Ok(()))));
     assert!(matches!(drive(&mut writer), Turn::Closed));
+}
+
+/// The bytes that Linux charges this thread for `work`, as reads and as writes. `None` if the system does not count.
+fn charged(work: impl FnOnce()) -> Option<[u64; 2]> {
+    let count = |name: &str| -> Option<u64> {
+        let counts = std::fs::read_to_string("/proc/thread-self/io").ok()?;
+        counts.lines().find_map(|line| line.strip_prefix(name)?.parse().ok())
+    };
+    let (read, written) = (count("read_bytes: ")?, count("write_bytes: ")?);
+    work();
+    Some([count("read_bytes: ")? - read, count("write_bytes: ")? - written])
+}
+
+#[test]
+fn a_small_batch_writes_one_page_and_reads_none() {
+    const BATCHES: u64 = 64;
+    let dir = tempfile::tempdir().unwrap();
+    let mut probe = RealDisk.create(&dir.path().join("probe")).unwrap();
+    probe.write_all_at(&[1], 0).and_then(|()| probe.sync_data()).unwrap();
+    let Some([_, page_bytes]) = charged(|| probe.write_all_at(&[2], 0).unwrap()) else {
+        return println!("skipped: this system does not count a thread's writes");
+    };
+    let check = |when: &str, log: &SharedLog, writer: &mut LogWriter<RealDisk>| {
+        let [read, written] = charged(|| (0..BATCHES).for_each(|_| append(log, writer, GROUP, 1, 700))).unwrap();
+        println!("{when}: {read} bytes read and {written} written by {BATCHES} batches");
+        assert!(written <= BATCHES * 2 * page_bytes.max(4096), "{when}: {written} bytes were written");
+        assert!(read <= BATCHES / 8 * page_bytes.max(4096), "{when}: {read} bytes were read");
+    };
+    let folder = dir.path().join("log");
+    let open = || SharedLog::open(RealDisk, &folder, LogOptions { segment_bytes: 4 << 20, ..small() }).unwrap();
+
+    let (log, mut writer) = open();
+    check("in the first segment", &log, &mut writer);
+    for _ in 0..9 {
+        append(&log, &mut writer, GROUP, 1, 500_000);
+    }
+    assert_eq!(writer.end.segment, 2);
+    check("in the next segment", &log, &mut writer);
+
+    drop((log, writer));
+    RealDisk.open(&segment::segment_path(&folder, 2)).unwrap().drop_cached_pages();
+    let (log, mut writer) = open();
+    check("after a reboot", &log, &mut writer);
 }

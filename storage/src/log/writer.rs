@@ -1,4 +1,7 @@
 //! [`LogWriter`]: the one writer of a node's raft log.
+//!
+//! Linux caches a file that was filled or read in bulk in large folios, and charges a whole folio to the process for
+//! each small write that follows a sync. So the writer drops a segment from the page cache before it appends to it.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -98,6 +101,9 @@ const FREE_MAX_BYTES: u64 = 256 * 1024;
 /// until then.
 const UNSYNCED_MAX_BYTES: usize = 1024 * 1024;
 
+/// A write that ends inside an uncached page of this size would first wait for a read of that page.
+const PAGE_BYTES: u64 = 4096;
+
 /// What was taken off the queue for one batch.
 #[derive(Default)]
 struct Taken {
@@ -137,6 +143,7 @@ impl<D: Disk> LogWriter<D> {
                 (file, Place { segment: 1, offset: end }, size_bytes, options.salt, 0)
             }
         };
+        file.drop_cached_pages();
         if fresh {
             recovered.segments.insert(1, Kept { size_bytes, created_ms: now_ms(&options) });
         }
@@ -354,9 +361,21 @@ impl<D: Disk> LogWriter<D> {
         self.shared.counters.batches.fetch_add(1, Ordering::Relaxed);
         self.shared.counters.bytes.fetch_add(bytes, Ordering::Relaxed);
         point!("log.before_write");
-        self.file.write_all_at(&self.unsynced[start..], place.offset)?;
+        self.write_to_page_end(start, place.offset)?;
         point!("log.written");
         Ok(())
+    }
+
+    /// Writes the last batch. If it reaches a new page, zeros fill the rest of that page, for later batches to replace.
+    fn write_to_page_end(&mut self, start: usize, offset: u64) -> io::Result<()> {
+        let batch_end = self.unsynced.len();
+        if offset.next_multiple_of(PAGE_BYTES) < self.end.offset {
+            let page_end = self.end.offset.next_multiple_of(PAGE_BYTES).min(self.size_bytes);
+            self.unsynced.resize(batch_end + page_end.saturating_sub(self.end.offset) as usize, 0);
+        }
+        let written = self.file.write_all_at(&self.unsynced[start..], offset);
+        self.unsynced.truncate(batch_end);
+        written
     }
 
     /// Writes all batches that are not synced once more, and syncs them. What a refused sync should have written may be
@@ -413,6 +432,7 @@ impl<D: Disk> LogWriter<D> {
             }
             made => made?,
         };
+        file.drop_cached_pages();
         self.file = file;
         self.size_bytes = size_bytes;
         self.salt = self.options.salt;
