@@ -43,12 +43,18 @@ struct State<F> {
     /// Changes since the last sync, in order.
     unsynced: Vec<Change>,
     unsynced_bytes: usize,
+    written_bytes: u64,
 }
 
 impl<F> Backend<F> {
     pub fn new(file: F, patience: Patience, dropped: Arc<AtomicBool>) -> Self {
-        let state = State { file, unsynced: Vec::new(), unsynced_bytes: 0 };
+        let state = State { file, unsynced: Vec::new(), unsynced_bytes: 0, written_bytes: 0 };
         Self { state: Arc::new(RwLock::new(state)), patience, dropped }
+    }
+
+    /// What redb has written since the file was opened.
+    pub fn written_bytes(&self) -> u64 {
+        self.read_state().written_bytes
     }
 
     fn read_state(&self) -> RwLockReadGuard<'_, State<F>> {
@@ -118,6 +124,7 @@ impl<F: DiskFile> StorageBackend for Backend<F> {
         // First, for a write that fails may be there in part.
         state.unsynced.push(Change::Write(offset, data.into()));
         state.unsynced_bytes += data.len();
+        state.written_bytes += data.len() as u64;
         self.patience.insist("write the keyed store", || state.file.write_all_at(data, offset))?;
         if state.unsynced_bytes > UNSYNCED_MAX_BYTES {
             state.sync(&self.patience, &self.dropped)?;

@@ -22,11 +22,15 @@ use crate::patience::Patience;
 /// Before each attempt to go on after a fault. Together they are well below the time after which a group's replicas
 /// give up on one that does not answer.
 const PAUSES_MS: [u64; 11] = [0, 50, 100, 200, 400, 800, 1000, 1000, 1000, 1000, 1000];
-/// Changes after which they are committed unasked. Each may replace a page, whose predecessor stays until the commit:
-/// this bounds how much larger than its content the file grows.
-pub(super) const CHANGES_MAX: usize = 4096;
-/// Bytes of keys and values after which they are: so much is kept in memory.
-const CHANGED_MAX_BYTES: usize = 16 * 1024 * 1024;
+/// The transaction is committed early when it may have replaced this much. Replaced pages stay until the commit, so
+/// this bounds how much larger than its content the file grows, and how much a commit has to write.
+pub(super) const REPLACED_MAX_BYTES: u64 = 16 * 1024 * 1024;
+/// It is also committed early when its steps take this much memory.
+pub(super) const STEPS_MAX_BYTES: usize = 8 * 1024 * 1024;
+/// The memory of a change besides its key and value.
+const CHANGE_OVERHEAD_BYTES: usize = 96;
+/// redb's page size.
+pub(super) const PAGE_BYTES: u64 = 4096;
 
 enum Step {
     Write(Changes),
@@ -65,6 +69,8 @@ pub(in crate::keyed) struct SteadyMap<F> {
     steps: Vec<Step>,
     changes: usize,
     changed_bytes: usize,
+    /// [`Backend::written_bytes`] after the last commit.
+    committed_bytes: u64,
 }
 
 fn commits_of(map: &RedbMap) -> Result<u64, KeyedError> {
@@ -76,8 +82,17 @@ impl<F: DiskFile> SteadyMap<F> {
     pub(super) fn open(backend: Backend<F>, options: RedbOptions, patience: Patience) -> Result<Self, KeyedError> {
         let map = RedbMap::open(backend.clone(), options)?;
         let commits = commits_of(&map)?;
-        let (map, steps) = (Some(map), Vec::new());
-        Ok(Self { map, backend, options, patience, commits, steps, changes: 0, changed_bytes: 0 })
+        Ok(Self {
+            map: Some(map),
+            committed_bytes: backend.written_bytes(),
+            backend,
+            options,
+            patience,
+            commits,
+            steps: Vec::new(),
+            changes: 0,
+            changed_bytes: 0,
+        })
     }
 
     /// Does something that may be done twice, and again after a fault that passes.
@@ -125,6 +140,16 @@ impl<F: DiskFile> SteadyMap<F> {
         self.steps.push(step);
         Ok(())
     }
+
+    /// A commit writes every changed page, so busy records cost less the longer the transaction stays open.
+    fn must_commit(&self) -> bool {
+        // Two estimates from above. A change replaces about one page at most. And each new page is either in redb's
+        // write buffer, which has up to half of the cache, or was written to the file.
+        let by_changes = self.changes as u64 * PAGE_BYTES;
+        let by_writes = self.options.cache_bytes / 2 + (self.backend.written_bytes() - self.committed_bytes);
+        let steps_bytes = self.changed_bytes + self.changes * CHANGE_OVERHEAD_BYTES;
+        by_changes.min(by_writes) >= REPLACED_MAX_BYTES || steps_bytes >= STEPS_MAX_BYTES
+    }
 }
 
 impl<F: DiskFile> Map for SteadyMap<F> {
@@ -152,7 +177,7 @@ impl<F: DiskFile> Map for SteadyMap<F> {
 
     fn write(&mut self, changes: Changes) -> Result<(), KeyedError> {
         self.step(Step::Write(changes))?;
-        if self.changes >= CHANGES_MAX || self.changed_bytes >= CHANGED_MAX_BYTES {
+        if self.must_commit() {
             self.commit()?;
         }
         Ok(())
@@ -170,6 +195,7 @@ impl<F: DiskFile> Map for SteadyMap<F> {
             map.commit()
         })?;
         self.commits = number;
+        self.committed_bytes = self.backend.written_bytes();
         self.steps.clear();
         (self.changes, self.changed_bytes) = (0, 0);
         Ok(())

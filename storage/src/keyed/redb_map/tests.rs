@@ -7,13 +7,13 @@
 use marchland_types::GroupId;
 use proptest::prelude::*;
 
-use super::steady::CHANGES_MAX;
+use super::steady::{PAGE_BYTES, REPLACED_MAX_BYTES, STEPS_MAX_BYTES};
 use super::*;
 use crate::disk::{Refusal, SimDisk};
 use crate::keyed::engine::Engine;
 use crate::keyed::map::OpenError;
 use crate::keyed::open::start;
-use crate::keyed::{Batch, Pairs};
+use crate::keyed::{Batch, KeyedOptions, Pairs};
 
 const DIR: &str = "/keyed";
 const GROUP: GroupId = GroupId(0x0200_0001_0000_0001);
@@ -33,9 +33,17 @@ impl Store {
     }
 
     fn open_with(disk: &SimDisk, verify: bool, patience: Patience) -> Result<Self, OpenError> {
+        Self::start(disk, RedbOptions { cache_bytes: 1 << 20, verify }, patience)
+    }
+
+    fn open_cached(disk: &SimDisk, cache_bytes: u64) -> Self {
+        Self::start(disk, RedbOptions { cache_bytes, verify: false }, Patience::default()).expect("opens")
+    }
+
+    fn start(disk: &SimDisk, options: RedbOptions, patience: Patience) -> Result<Self, OpenError> {
         let dir = Path::new(DIR);
         crate::disk::create_dir_synced(disk, dir).map_err(fault(dir))?;
-        let (map, mut durable) = super::open(disk, dir, RedbOptions { cache_bytes: 1 << 20, verify }, &patience)?;
+        let (map, mut durable) = super::open(disk, dir, options, &patience)?;
         let engine = start(Box::new(map), &mut durable)?;
         Ok(Self { engine, durable, patience })
     }
@@ -258,19 +266,73 @@ proptest! {
     }
 }
 
+/// Stores a record for each number, in one batch.
+fn set(store: &mut Store, numbers: impl Iterator<Item = u16>, value: &[u8]) -> Result<(), KeyedError> {
+    let value = Bytes::copy_from_slice(value);
+    store.engine.apply(GROUP, &Batch { writes: numbers.map(|number| (key(number), Some(value.clone()))).collect() })
+}
+
+/// The numbers of a batch, which are spread evenly over `0..records`.
+fn scattered(batch: u64, count: u64, records: u16) -> impl Iterator<Item = u16> {
+    (batch * count..(batch + 1) * count).map(move |at| (at * 7_919 % u64::from(records)) as u16)
+}
+
 #[test]
-fn much_that_is_applied_is_committed_unasked() {
+fn busy_records_are_not_written_again_and_again() {
     let disk = SimDisk::new(1);
-    let mut store = Store::open(&disk, false).expect("opens");
-    let pair = |number: usize| (Bytes::from(format!("{number:06}")), Some(Bytes::from_static(b"1")));
-    for batch in 0..CHANGES_MAX / 8 + 1 {
-        let writes = (batch * 8..(batch + 1) * 8).map(pair).collect();
-        store.engine.apply(GROUP, &Batch { writes }).expect("applies");
+    let mut store = Store::open_cached(&disk, KeyedOptions::default().cache_bytes);
+    set(&mut store, 0..10_000, &[0; 80]).unwrap();
+    store.persist().unwrap();
+    let before = disk.counters().writes;
+    for batch in 0..400 {
+        set(&mut store, scattered(batch, 100, 10_000), &[batch as u8; 80]).unwrap();
     }
-    disk.crash(1);
-    drop(store);
-    let kept = Store::open(&disk, false).expect("opens").content().len();
-    assert!(kept + 16 >= CHANGES_MAX && kept.is_multiple_of(8), "{kept} pairs are kept");
+    store.persist().unwrap();
+    let pages = disk.counters().writes - before;
+    assert!(pages < 600, "{pages} pages were written for 40,000 changes to a megabyte of records");
+}
+
+#[test]
+fn scattered_changes_are_committed_before_they_replace_too_many_pages() {
+    let changes_max = REPLACED_MAX_BYTES / PAGE_BYTES;
+    // The small cache spills its pages to the file, and the large one keeps them all.
+    for cache_bytes in [1 << 20, 1 << 30] {
+        let disk = SimDisk::new(1);
+        let mut store = Store::open_cached(&disk, cache_bytes);
+        set(&mut store, 0..20_000, &[0; 200]).unwrap();
+        store.persist().unwrap();
+        // Too few to reach the limit on memory.
+        for batch in 0..changes_max * 2 / 64 {
+            set(&mut store, scattered(batch, 64, 20_000), &[1; 200]).unwrap();
+        }
+        disk.crash(1);
+        drop(store);
+        let content = Store::open(&disk, true).unwrap().content();
+        assert!(content.values().any(|value| value[0] == 1), "nothing was committed with a cache of {cache_bytes}");
+    }
+}
+
+#[test]
+fn a_power_cut_around_an_early_commit_leaves_whole_batches() {
+    const VALUE_BYTES: usize = 60_000;
+    let batches_per_commit = STEPS_MAX_BYTES.div_ceil(8 * VALUE_BYTES);
+    let mut kept = BTreeSet::new();
+    for cut in (0..).step_by(3) {
+        let disk = SimDisk::new(cut);
+        let mut store = Store::open_cached(&disk, KeyedOptions::default().cache_bytes);
+        store.patience.end();
+        disk.cut_after(cut);
+        let last = batches_per_commit as u8 + 2;
+        let is_done = (1..=last).all(|batch| set(&mut store, 0..8, &vec![batch; VALUE_BYTES]).is_ok());
+        disk.crash(cut);
+        drop(store);
+        let found = Vec::from_iter(Store::open(&disk, true).unwrap().content().values().map(|value| value[0]));
+        kept.insert(found);
+        if is_done {
+            break;
+        }
+    }
+    assert_eq!(Vec::from_iter(kept), [vec![], vec![batches_per_commit as u8; 8]]);
 }
 
 #[test]
