@@ -61,17 +61,23 @@ fn pin(cpus: &[usize]) -> io::Result<()> {
     Ok(())
 }
 
+/// The kernel's count for a process or thread. A thread can end meanwhile, and a kernel can lack this accounting.
+fn written(task: &Path) -> Option<u64> {
+    let counts = std::fs::read_to_string(task.join("io")).ok()?;
+    counts.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok())
+}
+
+/// All that a process has written so far, in whole pages, as `iotop` shows it.
+pub(super) fn charged_bytes(pid: u32) -> u64 {
+    written(&Path::new("/proc").join(pid.to_string())).unwrap_or(0)
+}
+
 /// The bytes that a node has caused to be written to disks so far, without its raft log. That fills a whole segment
 /// with zeros at a time, which a short run would either miss or overstate.
 pub(super) fn written_bytes(pid: u32) -> io::Result<u64> {
-    // A thread can end meanwhile, and a kernel can be built without this accounting.
-    let written = |task: &Path| -> Option<u64> {
-        let counts = std::fs::read_to_string(task.join("io")).ok()?;
-        counts.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok())
-    };
     let process = Path::new("/proc").join(pid.to_string());
     let tasks = std::fs::read_dir(process.join("task"))?.flatten().map(|entry| entry.path());
     let logs = tasks.filter(|task| std::fs::read(task.join("comm")).is_ok_and(|name| name.starts_with(b"raft-log")));
     let by_log = logs.filter_map(|task| written(&task)).sum();
-    Ok(written(&process).unwrap_or(0).saturating_sub(by_log))
+    Ok(charged_bytes(pid).saturating_sub(by_log))
 }

@@ -26,7 +26,9 @@ Fields of --json, for each side:
 - uniform, hot: the best of the `steps`, with its clients, transfers a second and latency
 - steady: the same at the fixed --rate. If `per_s` is lower, the side did not reach that rate
 - cost: raft entries of all groups and of service groups, bytes written to disks, and CPU time,
-  of all three nodes for one transfer of `steady`
+  of all three nodes for one transfer of `steady`. `disk_bytes` counts the log twice, for its
+  preallocation. `kernel_bytes` is the nodes' `write_bytes`: whole pages, and only the log
+  segments that were preallocated during the run
 - acknowledged, applied, sum: the run fails unless the first two are equal, and the sum of all
   balances is unchanged
 - refused: transfers that had no effect, because a queue was full
@@ -184,14 +186,15 @@ fn print(args: &TransfersArgs, sides: &BTreeMap<Side, Figures>) {
         rates.push(cells(side, load, steady));
         costs.extend(cost.iter().map(|cost| {
             let entries = [cost.raft_entries, cost.service_entries].map(|entries| format!("{entries:.3}"));
-            let rounded = [cost.disk_bytes, cost.cpu_us, steady.per_s].map(|figure| format!("{figure:.0}"));
+            let rounded =
+                [cost.disk_bytes, cost.kernel_bytes, cost.cpu_us, steady.per_s].map(|figure| format!("{figure:.0}"));
             [side.name().to_owned()].into_iter().chain(entries).chain(rounded).collect::<Vec<_>>()
         }));
         let Totals { applied, refused, .. } = totals;
         println!("{}: the sum is unchanged; {applied} applied and acknowledged, {refused} refused", side.name());
     }
     print_table("\nTransfers", &["Side", "Load", "Clients", "A second", "p50, ms", "p99, ms"], rates);
-    let header = ["Side", "Raft entries", "Of services", "Bytes to disks", "CPU, µs", "At a rate of"];
+    let header = ["Side", "Raft entries", "Of services", "Bytes to disks", "By the kernel", "CPU, µs", "At a rate of"];
     print_table("One transfer, on all nodes", &header, costs);
     let ratios = ratios(sides).into_iter().map(|(name, ratio)| vec![name, format!("{ratio:.2}")]);
     print_table("Ratios", &["Name", "Ratio"], ratios);

@@ -25,6 +25,7 @@ use super::search::{Mix, Step, peaks};
 use super::{Figures, Side, Totals, TransfersArgs};
 use crate::game::{has_route, linked};
 use crate::login_client::{Client, patient, session};
+use crate::process::charged_bytes;
 use crate::scale::{Usage, totals};
 use crate::site::Site;
 use crate::{SETTLED_WITHIN, TRANSFERS_PROGRAM, on_started, targets};
@@ -45,6 +46,7 @@ pub(super) struct Cost {
     pub(super) raft_entries: f64,
     pub(super) service_entries: f64,
     pub(super) disk_bytes: f64,
+    pub(super) kernel_bytes: f64,
     pub(super) cpu_us: f64,
 }
 
@@ -89,14 +91,16 @@ impl Run<'_> {
         self.look_up("open").await?;
 
         let (usage, entries) = (self.usage().await?, log_lengths(&cluster).await?);
+        let charged = self.charged_bytes();
         let period = Duration::from_secs(self.clients.len() as u64) / args.rate;
         let steady = self.transfer(Mix::Uniform, 1, period, args.steady_seconds).await?;
         let count = self.acknowledged as f64;
+        let kernel_bytes = self.charged_bytes().saturating_sub(charged) as f64 / count;
         let each = self.usage().await?.since(usage, count);
         let now = log_lengths(&cluster).await?;
         let [raft_entries, service_entries] = [0, 1].map(|kind| (now[kind] - entries[kind]) / count);
         let cpu_us = each.pool_cpu_percent.total() * 1e4;
-        let cost = Cost { raft_entries, service_entries, disk_bytes: each.disk_bytes_per_s, cpu_us };
+        let cost = Cost { raft_entries, service_entries, disk_bytes: each.disk_bytes_per_s, kernel_bytes, cpu_us };
 
         let first = if self.side == Side::Route { 5 * STEADY_CLIENTS } else { STEADY_CLIENTS };
         let peaks = peaks(first, 1.5, args.clients_max, async |clients, mix| {
@@ -118,6 +122,10 @@ impl Run<'_> {
 
     async fn usage(&self) -> anyhow::Result<Usage> {
         Ok(totals(self.servers).await?.into_iter().sum())
+    }
+
+    fn charged_bytes(&self) -> u64 {
+        self.servers.ready().nodes.iter().map(|node| charged_bytes(node.pid)).sum()
     }
 
     /// Adds players until there are `count`. An overloaded world queues them, so there may be fewer.
