@@ -1,86 +1,27 @@
-//! What can be wrong with a cluster, and how serious it is.
+//! What can be wrong with a cluster. The variants and their fields are the JSON of `health`.
 
+mod certificate;
+mod groups;
+mod level;
+mod merge;
+mod units;
 mod wording;
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use marchland_types::{GroupId, LogIndex};
-use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
+pub use self::certificate::Certificate;
+pub use self::groups::Groups;
+pub use self::level::Level;
+pub(super) use self::units::numbered;
+pub(crate) use self::units::time;
 use super::Rejection;
 use super::divergence::{Divergence, Executables};
 use super::lineage::{Lineages, Refusal};
 use super::results::Queue;
 use crate::failed_tick::FailureId;
-
-/// Names that one line has at most.
-const NAMED_MAX: usize = 3;
-
-/// How bad it is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Level {
-    /// Players are served. It needs a person all the same.
-    AtRisk,
-    /// Players of the node are not served.
-    NotServed,
-}
-
-/// Groups that something is wrong with, sorted.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Groups(pub Vec<GroupId>);
-
-/// The precision is the number of groups that are named.
-impl fmt::Display for Groups {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let named = f.precision().unwrap_or(NAMED_MAX);
-        for (at, group) in self.0.iter().take(named).enumerate() {
-            write!(f, "{}{group}", if at > 0 { ", " } else { "" })?;
-        }
-        match self.0.len().saturating_sub(named) {
-            0 => Ok(()),
-            more => write!(f, " and {more} more"),
-        }
-    }
-}
-
-impl Serialize for Groups {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_seq(self.0.iter().map(ToString::to_string))
-    }
-}
-
-/// What a certificate is for. The numbers cross the wire.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-#[repr(u32)]
-pub enum Certificate {
-    /// The node's own, by which other nodes know it.
-    Node = 1,
-    /// The authority's, which signs those.
-    Authority = 2,
-    /// What players are shown (`wss`).
-    Players = 3,
-}
-
-impl Certificate {
-    /// The one with this number, if this build knows it.
-    #[must_use]
-    pub fn from_u32(value: u32) -> Option<Self> {
-        [Self::Node, Self::Authority, Self::Players].into_iter().find(|of| *of as u32 == value)
-    }
-
-    /// The key of `node.toml` that names its file.
-    fn key(self) -> &'static str {
-        match self {
-            Self::Node => "tls.certificate",
-            Self::Authority => "tls.authority",
-            Self::Players => "edge.tls.certificate",
-        }
-    }
-}
 
 /// Something that is wrong with a node or a world.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -529,181 +470,4 @@ pub(super) fn named<S: Serializer>(group: &GroupId, serializer: S) -> Result<S::
 
 fn index<S: Serializer>(index: &LogIndex, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_u64(index.0)
-}
-
-impl Finding {
-    /// How bad it is.
-    #[must_use]
-    pub fn level(&self) -> Level {
-        match self {
-            Self::Starts { .. }
-            | Self::NoMajority { .. }
-            | Self::Down { .. }
-            | Self::Failed { .. }
-            | Self::Halted { .. }
-            | Self::Diverged { .. }
-            | Self::Rebuilding { .. }
-            | Self::Unregistered
-            | Self::Outside
-            | Self::NotBegun { .. }
-            | Self::StandsStill { .. }
-            | Self::NobodyHasRules { .. }
-            | Self::CutOff { .. }
-            | Self::NoSiteKeys { .. }
-            | Self::CertificateEnded { .. }
-            | Self::CertificateNotYet { .. }
-            | Self::MixedLineages { .. }
-            | Self::NotReady { .. } => Level::NotServed,
-            Self::RealmAway
-            | Self::Divergence(_)
-            | Self::MixedExecutables { .. }
-            | Self::AccountsDiffer { .. }
-            | Self::EdgeGone { .. }
-            | Self::OperatorCertificateEnds { .. }
-            | Self::Muted { .. }
-            | Self::NearLimit { .. }
-            | Self::ViewCut { .. }
-            | Self::Degraded { .. }
-            | Self::Stranger(_)
-            | Self::AwaitsRules { .. }
-            | Self::Silent { .. }
-            | Self::Refused { .. }
-            | Self::Unreached { .. }
-            | Self::Behind { .. }
-            | Self::ClockOff { .. }
-            | Self::DiskFull { .. }
-            | Self::DiskLow { .. }
-            | Self::DescriptorsLow { .. }
-            | Self::CertificateEnds { .. }
-            | Self::HandlerHangs { .. }
-            | Self::Discovery { .. }
-            | Self::TaskFails { .. }
-            | Self::OldRules { .. }
-            | Self::MixedRules { .. }
-            | Self::BackupFails { .. }
-            | Self::BackupsDamaged { .. }
-            | Self::BackupsVanished { .. }
-            | Self::BackupStoreUnusable { .. }
-            | Self::BackupSettingsDiffer { .. }
-            | Self::BackupsNotExpired { .. }
-            | Self::BackupsAmbiguous { .. }
-            | Self::BackupsLocal { .. }
-            | Self::BackupsLeftOver { .. }
-            | Self::NoBackups
-            | Self::PlainText { .. }
-            | Self::NoCertificate { .. }
-            | Self::CertificateNotRenewed { .. }
-            | Self::ErasedDataRemains { .. }
-            | Self::ServicesLackRules { .. }
-            | Self::MessagesFailed { .. }
-            | Self::WorkFailed { .. }
-            | Self::LandReadOnly { .. }
-            | Self::HandlerFails { .. }
-            | Self::LockedOut { .. }
-            | Self::UnclaimedGoods
-            | Self::QueueStuck { .. }
-            | Self::SlowTicks { .. }
-            | Self::QueueBehind { .. }
-            | Self::CallsFail { .. }
-            | Self::Overloaded { .. }
-            | Self::UpgradeDue { .. }
-            | Self::Rot { .. } => Level::AtRisk,
-        }
-    }
-
-    /// Takes another node's word for the same trouble: tells whether it is the same. Measures become the worst of both.
-    pub(super) fn absorb(&mut self, other: &Self) -> bool {
-        match (&mut *self, other) {
-            (Self::NoMajority { groups, for_ms }, Self::NoMajority { groups: others, for_ms: other })
-                if groups == others =>
-            {
-                // Absent is longest.
-                *for_ms = for_ms.and_then(|own| other.map(|other| own.max(other)));
-            }
-            (Self::StandsStill { groups, for_ms }, Self::StandsStill { groups: others, for_ms: other })
-                if groups == others =>
-            {
-                *for_ms = (*for_ms).max(*other);
-            }
-            (Self::CutOff { for_ms }, Self::CutOff { for_ms: other }) => {
-                *for_ms = for_ms.and_then(|own| other.map(|other| own.max(other)));
-            }
-            (Self::Unreached { peers, for_ms }, Self::Unreached { peers: others, for_ms: other })
-                if peers == others =>
-            {
-                *for_ms = (*for_ms).max(*other);
-            }
-            (Self::Divergence(own), Self::Divergence(other)) => return own.absorb(other),
-            (Self::HandlerFails { subject, failure, .. }, Self::HandlerFails { subject: other, failure: kept, .. })
-                if subject == other =>
-            {
-                *failure = failure.or(*kept);
-            }
-            (Self::MessagesFailed { count, .. }, Self::MessagesFailed { count: other, .. }) => *count += other,
-            (
-                Self::CallsFail { calls, congested, unanswered },
-                Self::CallsFail { calls: more_calls, congested: more_congested, unanswered: more_unanswered },
-            ) => {
-                *calls += more_calls;
-                *congested += more_congested;
-                *unanswered += more_unanswered;
-            }
-            (own, other) => return own == other,
-        }
-        true
-    }
-}
-
-/// Nodes for people.
-pub(super) fn numbered(nodes: &[u32]) -> String {
-    let numbers: Vec<_> = nodes.iter().map(ToString::to_string).collect();
-    format!("{} {}", if nodes.len() == 1 { "node" } else { "nodes" }, numbers.join(", "))
-}
-
-/// A length of time for people.
-pub(crate) fn time(ms: u64) -> String {
-    const MINUTE: u64 = 60;
-    const HOUR: u64 = 60 * MINUTE;
-    const DAY: u64 = 24 * HOUR;
-    match ms / 1000 {
-        0 => format!("{ms} ms"),
-        s if s < 2 * MINUTE => format!("{s} s"),
-        s if s < 2 * HOUR => format!("{} minutes", s / MINUTE),
-        s if s < 2 * DAY => format!("{} hours", s / HOUR),
-        s => format!("{} days", s / DAY),
-    }
-}
-
-/// A number of bytes for people.
-fn size(bytes: u64) -> String {
-    match bytes >> 20 {
-        mib if mib < 10 * 1024 => format!("{mib} MiB"),
-        mib => format!("{} GiB", mib >> 10),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use marchland_types::{RegionId, WorldId};
-
-    #[test]
-    fn many_groups_are_counted_and_not_listed() {
-        let group = |k| GroupId::region(WorldId(1), RegionId(k));
-        assert_eq!(Groups(vec![group(1), group(2)]).to_string(), "region(1,1), region(1,2)");
-        assert_eq!(
-            Groups((1..=1000).map(group).collect()).to_string(),
-            "region(1,1), region(1,2), region(1,3) and 997 more"
-        );
-    }
-
-    #[test]
-    fn times_and_sizes_are_told_in_the_unit_that_fits() {
-        let day = 24 * 3600 * 1000;
-        assert_eq!(
-            [900, 1_999, 200_000, 3 * 3_600_000, 13 * day].map(time),
-            ["900 ms", "1 s", "3 minutes", "3 hours", "13 days"]
-        );
-        assert_eq!([0, 300 << 20, 40 << 30].map(size), ["0 MiB", "300 MiB", "40 GiB"]);
-    }
 }

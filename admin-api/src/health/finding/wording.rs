@@ -3,7 +3,8 @@
 use marchland_proto::cluster::Verdict;
 use marchland_types::GroupKind;
 
-use super::{Certificate, Finding, numbered, size, time};
+use super::units::{numbered, size, time};
+use super::{Certificate, Finding};
 use crate::failed_tick::FailureId;
 use crate::health::backups;
 use crate::health::divergence::Divergence;
