@@ -644,6 +644,10 @@ impl Words {
         self.0.iter().map(|word| word.said.as_ref())
     }
 
+    pub(crate) fn replies_mut(&mut self) -> impl Iterator<Item = &mut StatusReply> {
+        self.0.iter_mut().filter_map(|word| word.said.as_mut().ok())
+    }
+
     /// Whether all is well.
     #[must_use]
     pub fn health(&self) -> WorldHealth {

@@ -9,6 +9,7 @@ pub mod client;
 pub mod command;
 mod events;
 pub mod failed_tick;
+mod failure_text;
 pub mod files;
 pub mod handlers;
 pub mod health;

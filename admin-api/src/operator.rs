@@ -8,10 +8,10 @@ use marchland_proto::codes::Code;
 use marchland_proto::net::{PeerCertificate, Role};
 use marchland_types::WorldId;
 
-use crate::AdminBackend;
 use crate::audit::{self, NODE_KEY};
 use crate::mentions::Mentions;
 use crate::operations::describe;
+use crate::{AdminBackend, failure_text};
 
 /// The holder of a certificate with the role `admin`, `game-master` or `viewer`.
 #[derive(Clone)]
@@ -66,7 +66,19 @@ impl Operator {
     }
 
     /// Puts a request to a node in this operator's name, whatever name it claims. Orders are logged.
-    pub(crate) async fn operate(&self, backend: &dyn AdminBackend, mut request: OperateRequest) -> OperateReply {
+    pub(crate) async fn operate(&self, backend: &dyn AdminBackend, request: OperateRequest) -> OperateReply {
+        self.readable(self.dispatch(backend, request).await)
+    }
+
+    /// A reply without what this operator may not read of the game's failures.
+    pub(crate) fn readable(&self, mut reply: OperateReply) -> OperateReply {
+        if !self.moderates {
+            failure_text::hide_in_reply(&mut reply);
+        }
+        reply
+    }
+
+    async fn dispatch(&self, backend: &dyn AdminBackend, mut request: OperateRequest) -> OperateReply {
         if let Some(What::Order(order) | What::DryRun(order)) = &mut request.what {
             (order.actor, order.by_balancer) = (self.name.clone(), false);
             order.progress = None;

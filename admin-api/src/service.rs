@@ -35,7 +35,7 @@ use crate::mentions::Mentions;
 use crate::operator::Operator;
 use crate::service_call::{Recorded, ServiceCaller};
 use crate::verify::inspect_pages;
-use crate::{AdminBackend, AdminToken, jobs, moderation, worlds};
+use crate::{AdminBackend, AdminToken, failure_text, jobs, moderation, worlds};
 
 /// Largest request: a map of as many regions as there may be, at 39 bytes each.
 const REQUEST_MAX_BYTES: usize = 256 * 1024;
@@ -192,8 +192,12 @@ impl Admin for AdminService {
     }
 
     async fn status(&self, request: Request<StatusRequest>) -> Result<Response<StatusReply>, Status> {
-        self.viewer(&request)?;
-        Ok(Response::new(self.backend.status().await))
+        let operator = self.viewer(&request)?;
+        let mut status = self.backend.status().await;
+        if !operator.moderates {
+            failure_text::hide_in_status(&mut status);
+        }
+        Ok(Response::new(status))
     }
 
     async fn take_cut(&self, request: Request<TakeCutRequest>) -> Result<Response<TakeCutReply>, Status> {
@@ -220,8 +224,12 @@ impl Admin for AdminService {
     }
 
     async fn list_failures(&self, request: Request<StatusRequest>) -> Result<Response<Journal>, Status> {
-        self.viewer(&request)?;
-        Ok(Response::new(Journal { failures: self.backend.journal().failures, ..Journal::default() }))
+        let operator = self.viewer(&request)?;
+        let mut failures = self.backend.journal().failures;
+        if !operator.moderates {
+            failure_text::hide_in_failures(&mut failures);
+        }
+        Ok(Response::new(Journal { failures, ..Journal::default() }))
     }
 
     async fn read_failed_tick(

@@ -18,6 +18,7 @@ use serde_json::Value;
 use super::subjects::account_hash;
 use super::{NODE_KEY, ask, direct, record_of, recordable};
 use crate::AdminBackend;
+use crate::failure_text::withheld;
 use crate::mentions::Mentions;
 use crate::service_call::{actor_of, request};
 
@@ -201,8 +202,9 @@ async fn in_services(backend: &dyn AdminBackend, order: &OperationOrder, reply: 
         ServiceOutcome::Queued => Finding::Stage(CallStage::Queued, String::new()),
         ServiceOutcome::Done => Finding::Stage(CallStage::Done, amounts(&order.command, &reply.body)),
         ServiceOutcome::Refused if reply.body == CANCELLED => Finding::Stage(CallStage::Cancelled, CANCELLED.into()),
-        ServiceOutcome::Refused | ServiceOutcome::Failed => {
-            Finding::Stage(CallStage::Failed, Mentions::new(backend).text(&reply.body).await)
+        ServiceOutcome::Refused => Finding::Stage(CallStage::Failed, Mentions::new(backend).text(&reply.body).await),
+        ServiceOutcome::Failed => {
+            Finding::Stage(CallStage::Failed, format!("its handler has failed {}", withheld(&reply.body)))
         }
         ServiceOutcome::NotFound if stage_of(order) == CallStage::Queued => {
             Finding::NoTrace(CallStage::Unknown, "the services no longer have its result")

@@ -15,7 +15,8 @@ use crate::failed_tick::{FILE_MAX_BYTES, FailureId, decode};
 const PIECE_WITHIN: Duration = Duration::from_secs(20);
 
 impl AdminNode {
-    pub(crate) async fn failures(&self) -> Result<Vec<HandlerFailure>, CallError> {
+    /// The recent failures of the game's handlers on this node.
+    pub async fn failures(&self) -> Result<Vec<HandlerFailure>, CallError> {
         let request = self.request(StatusRequest {});
         Ok(self.within(CALL_TIMEOUT, self.grpc.clone().list_failures(request)).await?.failures)
     }

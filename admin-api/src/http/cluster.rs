@@ -25,7 +25,7 @@ use crate::health::{Finding, KeptMessages, Level, Told};
 use crate::operations::Membership;
 use crate::operator::Operator;
 use crate::status::{NodeView, ReplicaView};
-use crate::{AdminBackend, KnownNode};
+use crate::{AdminBackend, KnownNode, failure_text};
 
 /// However many consoles are open, the other nodes are asked no more often than this.
 const RECENT_FOR: Duration = Duration::from_secs(1);
@@ -33,8 +33,14 @@ const RECENT_FOR: Duration = Duration::from_secs(1);
 const CATCHES_UP_FOR_MS: u64 = 60_000;
 const FAILING_REGIONS_MAX: usize = 100;
 
+type Collected = Arc<Mutex<Option<(Instant, Cluster)>>>;
+
 #[derive(Clone, Default)]
-pub(super) struct Recent(Arc<Mutex<Option<(Instant, Cluster)>>>);
+pub(super) struct Recent {
+    /// It lacks the causes of the game's failures.
+    for_viewers: Collected,
+    for_others: Collected,
+}
 
 #[derive(Clone, Serialize, JsonSchema)]
 pub(super) struct Cluster {
@@ -158,10 +164,13 @@ fn trouble(Told { nodes, level, finding, cause, mut remedy }: Told, known: &[Mac
     Trouble { level, nodes, summary, cause, remedy }
 }
 
-async fn collect(backend: &Arc<dyn AdminBackend>) -> Result<Cluster, Problem> {
+async fn collect(backend: &Arc<dyn AdminBackend>, operator: &Operator) -> Result<Cluster, Problem> {
     let (counted, others) = members(&**backend)?;
     let clients = [&counted, &others].map(|nodes| AdminCluster::inside(backend, nodes));
-    let (words, other_words) = tokio::join!(ask_each(&clients[0]), ask_each(&clients[1]));
+    let (mut words, other_words) = tokio::join!(ask_each(&clients[0]), ask_each(&clients[1]));
+    if !operator.moderates {
+        words.replies_mut().for_each(failure_text::hide_in_status);
+    }
     let all = counted.iter().zip(words.replies()).chain(others.iter().zip(other_words.replies()));
     let own = all.clone().find(|(known, _)| known.is_own).and_then(|(_, reply)| reply.ok());
     let own = own.ok_or_else(|| unavailable("this node has no status"))?;
@@ -196,26 +205,30 @@ async fn collect(backend: &Arc<dyn AdminBackend>) -> Result<Cluster, Problem> {
 pub(super) async fn show(
     State(backend): Backend,
     Extension(recent): Extension<Recent>,
-    _: Operator,
+    operator: Operator,
 ) -> Answer<Cluster> {
-    let mut recent = recent.0.lock().await;
+    let recent = if operator.moderates { recent.for_others } else { recent.for_viewers };
+    let mut recent = recent.lock().await;
     if let Some((_, cluster)) = recent.as_ref().filter(|(at, _)| at.elapsed() < RECENT_FOR) {
         return Ok(Json(cluster.clone()));
     }
-    let cluster = collect(&backend).await?;
+    let cluster = collect(&backend, &operator).await?;
     *recent = Some((Instant::now(), cluster.clone()));
     Ok(Json(cluster))
 }
 
 pub(super) async fn node(
     State(backend): Backend,
-    _: Operator,
+    operator: Operator,
     id: Result<Path<u32>, PathRejection>,
 ) -> Answer<NodeView> {
     let Path(id) = id.map_err(malformed)?;
     let known = backend.nodes().into_iter().find(|known| known.card.node == id);
     let known = known.ok_or_else(|| Problem(StatusCode::NOT_FOUND, format!("there is no node {id}")))?;
-    let status = AdminCluster::inside(&backend, &[known]).nodes[0].status().await.map_err(unavailable)?;
+    let mut status = AdminCluster::inside(&backend, &[known]).nodes[0].status().await.map_err(unavailable)?;
+    if !operator.moderates {
+        failure_text::hide_in_status(&mut status);
+    }
     Ok(Json(NodeView::from(&status)))
 }
 

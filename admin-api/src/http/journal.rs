@@ -26,7 +26,7 @@ use crate::failed_tick::FailureId;
 use crate::health::CheckedBackups;
 use crate::operator::Operator;
 use crate::verify::{VerifyReport, verify};
-use crate::{AdminBackend, jobs};
+use crate::{AdminBackend, failure_text, jobs};
 
 /// How far a node's history reaches back.
 pub const HISTORY_MS: u64 = 3_600_000;
@@ -126,9 +126,12 @@ pub(super) struct Failure {
     replay: Option<String>,
 }
 
-pub(super) async fn failures(State(backend): Backend, _: Operator) -> Answer<Vec<Failure>> {
+pub(super) async fn failures(State(backend): Backend, operator: Operator) -> Answer<Vec<Failure>> {
     let mut merged = BTreeMap::new();
-    let logged = journals(&backend).await?.into_iter().flat_map(|journal| journal.failures);
+    let mut logged = Vec::from_iter(journals(&backend).await?.into_iter().flat_map(|journal| journal.failures));
+    if !operator.moderates {
+        failure_text::hide_in_failures(&mut logged);
+    }
     for HandlerFailure { text, last_ms, count, failure } in logged {
         let known = merged.entry(text.clone()).or_insert(Failure { text, last_ms, count, replay: None });
         known.replay = known.replay.take().or(FailureId::of(failure).map(FailureId::command));

@@ -38,10 +38,10 @@ use marchland_types::limits::NAME_MAX_BYTES;
 use serde::{Deserialize, Serialize};
 
 use self::caller::Caller;
-use crate::AdminBackend;
 use crate::backend::{MemberPages, MetricNames};
 use crate::health::{Finding, Level, is_served};
 use crate::status::{NodeView, PeerView};
+use crate::{AdminBackend, failure_text};
 
 pub use journal::{HISTORY_MS, NODE_EVENTS_MAX, SAMPLE_EVERY_MS};
 pub(crate) use pages::escape;
@@ -181,9 +181,17 @@ struct ShortFinding {
     summary: String,
 }
 
-async fn status(State(backend): Backend, headers: HeaderMap) -> Response {
+async fn status(
+    State(backend): Backend,
+    Extension(caller): Extension<Caller>,
+    version: Version,
+    headers: HeaderMap,
+) -> Response {
     let members = backend.members();
-    let status = backend.status().await;
+    let mut status = backend.status().await;
+    if !caller.is_here(version, &headers) {
+        failure_text::hide_in_status(&mut status);
+    }
     let (node, peers) = (NodeView::from(&status), PeerView::all(&status));
     let origins: Vec<_> = members.iter().filter_map(origin_of).collect();
     let short = |finding: &Finding| ShortFinding { level: finding.level(), summary: finding.summary() };

@@ -3,6 +3,7 @@
 
 mod audit;
 mod discovery;
+mod failures;
 mod fake;
 mod handshakes;
 mod health;

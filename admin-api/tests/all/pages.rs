@@ -16,7 +16,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-async fn start(node: Node) -> (String, oneshot::Sender<()>, tokio::task::JoinHandle<()>) {
+pub async fn start(node: Node) -> (String, oneshot::Sender<()>, tokio::task::JoinHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (stop, stopped) = oneshot::channel::<()>();
@@ -39,7 +39,7 @@ async fn get(address: &str, path: &str) -> (u16, String) {
     ask(address, "GET", path, "").await
 }
 
-async fn ask(address: &str, method: &str, path: &str, fields: &str) -> (u16, String) {
+pub async fn ask(address: &str, method: &str, path: &str, fields: &str) -> (u16, String) {
     let request = format!("{method} {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n{fields}\r\n");
     let answer = exchange(address, request.as_bytes()).await;
     (answer.split(' ').nth(1).and_then(|code| code.parse().ok()).unwrap_or(0), answer)

@@ -79,6 +79,7 @@ impl<C: Clock> Keeper<C> {
         let mut next = None;
         while let Some(admin) = self.admin.upgrade() {
             let (ticks, now_ms, age_max_ms) = (admin.failed_ticks.clone(), admin.clock.wall_ms(), self.age_max_ms);
+            admin.failures.expire(age_max_ms);
             let tidied = on_disk(move || {
                 if !is_loaded {
                     ticks.load(&RealDisk)?;

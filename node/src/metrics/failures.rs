@@ -123,6 +123,11 @@ impl Recent {
         self.distinct.truncate(KEPT_MAX);
     }
 
+    fn expire(&mut self, now_ms: u64, age_max_ms: u64) {
+        self.distinct.retain(|failure| now_ms.abs_diff(failure.last_ms) <= age_max_ms);
+        self.streaks.retain(|streak| now_ms.abs_diff(streak.last_ms) <= age_max_ms);
+    }
+
     fn troubles(&self, now_ms: u64) -> Vec<Trouble> {
         let keeps_failing = |streak: &&Streak| {
             streak.times >= STREAK_MIN
@@ -146,6 +151,11 @@ impl Failures {
 
     pub(crate) fn all(&self) -> Vec<HandlerFailure> {
         self.recent().distinct.clone()
+    }
+
+    /// Forgets old failures, because their text can quote a player who has been erased since.
+    pub(crate) fn expire(&self, age_max_ms: u64) {
+        self.recent().expire(wall_ms(), age_max_ms);
     }
 
     /// The further failures in regions and services. Those for which the queue has no room are left out.
@@ -215,6 +225,17 @@ mod tests {
         let all = failures.all();
         assert_eq!((all.len(), all[0].count, &*all[0].text), (KEPT_MAX, 3, r#"rules panicked; panic: "no ore""#));
         assert_eq!(Vec::from_iter(failures.recent().streaks.iter().map(|streak| streak.times)), [6]);
+    }
+
+    #[test]
+    fn a_text_is_forgotten_once_it_has_not_recurred_for_long() {
+        let mut recent = Recent::default();
+        for (text, at_ms) in [("say failed: no Ada", 0), ("buy failed: no ore", 0), ("buy failed: no ore", 500)] {
+            recent.add(text.into(), Some(1), at_ms);
+        }
+        recent.expire(1_001, 1_000);
+        let texts = recent.distinct.iter().map(|it| &it.text).chain(recent.streaks.iter().map(|it| &it.text));
+        assert_eq!(Vec::from_iter(texts), ["buy failed: no ore"; 2]);
     }
 
     /// The last second at which a handler that fails at these seconds is reported.

@@ -7,11 +7,13 @@ use std::sync::{Arc, Mutex};
 use marchland_accounts::Api;
 use marchland_admin::client::AdminEndpoint;
 use marchland_admin::health::{Finding, is_served};
-use marchland_admin::{AdminBackend, AdminService, AdminToken, Answer, MemberPages, MetricNames, MintedToken, Tickets};
+use marchland_admin::{
+    AdminBackend, AdminService, AdminToken, Answer, KnownNode, MemberPages, MetricNames, MintedToken, Tickets,
+};
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{
     CellPicture, ChangeMapReply, ChangeMapRequest, ChangeRulesReply, ChangeRulesRequest, ComponentHash, GroupStatus,
-    InspectCode, InspectReply, MoveOwnerReply, OperateReply, OperateRequest, RegionLook, SeedCharactersReply,
+    InspectCode, InspectReply, Journal, MoveOwnerReply, OperateReply, OperateRequest, RegionLook, SeedCharactersReply,
     SeedCharactersRequest, ServiceReply, SkipEntryReply, StatusReply, TakeCutReply, WorldLook,
 };
 use marchland_proto::codes::Code;
@@ -127,6 +129,10 @@ pub struct Node {
     pub halted_index: u64,
     pub members: Vec<MemberPages>,
     pub accounts: Option<Arc<Api>>,
+    /// Changes its status.
+    pub plant_status: fn(&mut StatusReply),
+    pub journal: Journal,
+    pub known: Vec<KnownNode>,
 }
 
 pub fn world() -> Arc<Mutex<World>> {
@@ -184,6 +190,9 @@ impl Node {
             halted_index: 0,
             members: Vec::new(),
             accounts: None,
+            plant_status: |_| {},
+            journal: Journal::default(),
+            known: Vec::new(),
         }
     }
 }
@@ -228,7 +237,7 @@ impl AdminBackend for Node {
                 .map(|group| GroupStatus { group: group.0, voters: voters(*group), ..like.clone() })
                 .collect()
         };
-        let reply = StatusReply {
+        let mut reply = StatusReply {
             node: self.number,
             version: "0.1.0".into(),
             cards: world.cards.clone(),
@@ -237,6 +246,7 @@ impl AdminBackend for Node {
             groups: [directory, status.clone()].into_iter().chain(more(&status)).collect(),
             ..StatusReply::default()
         };
+        (self.plant_status)(&mut reply);
         Box::pin(async move { reply })
     }
 
@@ -429,6 +439,14 @@ impl AdminBackend for Node {
 
     fn accounts(&self) -> Option<Arc<Api>> {
         self.accounts.clone()
+    }
+
+    fn journal(&self) -> Journal {
+        self.journal.clone()
+    }
+
+    fn nodes(&self) -> Vec<KnownNode> {
+        self.known.clone()
     }
 
     fn tickets(&self) -> &Tickets {
