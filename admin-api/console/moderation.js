@@ -11,5 +11,9 @@ const TAKES_EFFECT_MS = 700;
 export const lookUp = (action) => watch(JSON.stringify(action), Infinity, () => call('moderation', action));
 
 /** @type {(action: object, done: string) => Promise<string>} */
-export const act = (action, done) =>
-  call('moderation', action).then(() => new Promise((resolve) => setTimeout(resolve, TAKES_EFFECT_MS, done)));
+export const act = async (action, done) => {
+  /** @type {{ warning?: string | null }} */
+  const { warning } = await call('moderation', action);
+  await new Promise((resolve) => setTimeout(resolve, TAKES_EFFECT_MS));
+  return warning ? `${done} Warning: ${warning}.` : done;
+};

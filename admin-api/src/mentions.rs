@@ -23,6 +23,11 @@ const ASSET: &str = "asset";
 /// The commands whose argument `reason` becomes the note of ledger lines.
 const NOTED: [&str; 4] = ["goods.grant", "goods.grant_item", "goods.confiscate", "goods.seize"];
 
+/// A goods command was not passed on. Callers report it as an outage, so that it is repeated.
+#[derive(Debug, thiserror::Error)]
+#[error("the reason cannot be checked for players' names, because the directory or the account store does not respond")]
+pub(crate) struct NoteUnchecked;
+
 /// Rewrites the texts of one command.
 pub(crate) struct Mentions<'a> {
     api: Option<Arc<Api>>,
@@ -57,18 +62,20 @@ impl<'a> Mentions<'a> {
     }
 
     /// What the ledger stores in place of a command's reason. `None` if it has none, or one that the rules refuse.
-    pub(crate) async fn note(&self, command: &str, arguments: &Value) -> Option<String> {
-        let reason = arguments["reason"].as_str()?;
-        if !NOTED.contains(&command) || reason.len() > REASON_MAX_BYTES {
-            return None;
+    /// A line is never changed, so the command must wait until its names can be looked up.
+    pub(crate) async fn note(&self, command: &str, arguments: &Value) -> Result<Option<String>, NoteUnchecked> {
+        match arguments["reason"].as_str() {
+            Some(reason) if NOTED.contains(&command) && reason.len() <= REASON_MAX_BYTES => {
+                Ok(Some(fit(self.checked(reason).await.ok_or(NoteUnchecked)?)))
+            }
+            Some(_) | None => Ok(None),
         }
-        Some(fit(self.reason(reason).await))
     }
 
     /// The same for a call to the services. Empty instead of `None`.
-    pub(crate) async fn note_of(&self, call: &OutsideCall) -> String {
+    pub(crate) async fn note_of(&self, call: &OutsideCall) -> Result<String, NoteUnchecked> {
         let arguments = serde_json::from_str(&call.arguments).unwrap_or_default();
-        self.note(&call.name, &arguments).await.unwrap_or_default()
+        Ok(self.note(&call.name, &arguments).await?.unwrap_or_default())
     }
 
     async fn checked(&self, text: &str) -> Option<String> {

@@ -74,7 +74,7 @@ impl ServiceCaller {
     /// Runs on a task of its own: a caller that hangs up must not separate a change from its record.
     pub(crate) async fn ask(&self, what: What) -> OperateReply {
         let work = tokio::spawn(self.clone().dispatch(what));
-        work.await.unwrap_or_else(|error| refuse(Code::Unavailable, error.to_string()))
+        self.operator.readable(work.await.unwrap_or_else(|error| refuse(Code::Unavailable, error.to_string())))
     }
 
     async fn send(&self, what: What) -> OperateReply {
@@ -84,7 +84,10 @@ impl ServiceCaller {
     async fn dispatch(self, mut what: What) -> OperateReply {
         if let What::Call(call) = &mut what {
             call.actor = actor_of(self.operator.name(), &call.idempotency_key);
-            call.note = Mentions::new(&*self.backend).note_of(call).await;
+            match Mentions::new(&*self.backend).note_of(call).await {
+                Ok(note) => call.note = note,
+                Err(unchecked) => return refuse(Code::Unavailable, unchecked.to_string()),
+            }
         }
         let only_tasks = || refuse(Code::Forbidden, "only a task stores its position in the event log".into());
         let command = match &what {

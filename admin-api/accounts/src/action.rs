@@ -136,6 +136,8 @@ pub enum Action {
         after: Option<String>,
     },
     /// Show an account and its characters, online or not, with their place, components and items.
+    ///
+    /// CHARACTER can also be a former name, unless another character has that name now.
     Show {
         #[command(flatten)]
         target: Target,

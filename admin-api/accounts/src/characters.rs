@@ -4,15 +4,16 @@ use futures::future::join_all;
 use marchland_proto::cluster::character_query::What as Query;
 use marchland_proto::codes::Code;
 use marchland_proto::storage::character_order::What;
-use marchland_proto::storage::{CharacterName, CharacterOrder, DirectoryCharacter, Sanction};
+use marchland_proto::storage::{CharacterName, CharacterOrder, DirectoryCharacter};
 use marchland_region_core::Dossier;
-use marchland_router_core::{Name, in_force, record_hash, slots_of};
+use marchland_router_core::{Name, record_hash, slots_of};
 use marchland_types::limits::CHARACTER_OPTIONS_MAX_BYTES;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::routes::Call;
+use crate::sanctions::SanctionView;
 use crate::{Api, Problem, ProblemCode, REPEAT_WITHIN_MS, millis};
 
 type Answer<T> = Result<T, Problem>;
@@ -58,23 +59,6 @@ pub(crate) struct Characters {
     slots: usize,
     ban: Option<SanctionView>,
     mute: Option<SanctionView>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Sanction")]
-pub(crate) struct SanctionView {
-    reason: String,
-    /// `null` if it does not expire.
-    until_ms: Option<u64>,
-    /// Both as a sentence for the player.
-    notice: String,
-}
-
-impl SanctionView {
-    pub(crate) fn of(sanction: &Option<Sanction>, now_ms: u64) -> Option<Self> {
-        let Sanction { reason, until_ms, notice } = in_force(sanction, now_ms)?.clone();
-        Some(Self { reason, until_ms: (until_ms != u64::MAX).then_some(until_ms), notice })
-    }
 }
 
 impl Character {
@@ -157,7 +141,8 @@ impl Api {
 }
 
 pub(crate) async fn list(Call { api, token, .. }: Call, (): ()) -> Answer<Characters> {
-    let (all, account) = api.backend.find(Query::Account(api.account_of(&token).await?)).await?;
+    let (all, mut account) = api.backend.find(Query::Account(api.account_of(&token).await?)).await?;
+    api.hide_erased(vec![&mut account]).await?;
     let views = join_all(all.iter().map(|character| api.view(character))).await;
     let (characters, deleted) = views.into_iter().partition(|view| view.erase_at_ms.is_none());
     let [ban, mute] = [&account.ban, &account.mute].map(|sanction| SanctionView::of(sanction, api.backend.now_ms()));

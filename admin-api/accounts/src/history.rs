@@ -1,4 +1,4 @@
-//! Finds the player whose history a game master asks for, by any name that the player has or had.
+//! Finds the player whom a game master looks up, by any name that the player has or had.
 
 use marchland_proto::cluster::account_request::What as Ask;
 use marchland_proto::cluster::character_query::What as Query;
@@ -82,9 +82,31 @@ impl Api {
         if let Ok(Some(user)) = &user {
             return Ok(Some(Target { account: Some(user.account()), ..Target::default() }));
         }
-        match self.backend.find(Query::FormerName(text.to_owned())).await?.0.pop() {
-            Some(renamed) => Ok(Some(by_id(renamed.character))),
+        match self.last_called(text).await? {
+            Some(id) => Ok(Some(by_id(id))),
             None => user.map(|_| None),
+        }
+    }
+
+    /// The character that has given up this name last.
+    async fn last_called(&self, name: &str) -> Result<Option<u64>, Problem> {
+        Ok(self.backend.find(Query::FormerName(name.to_owned())).await?.0.pop().map(|renamed| renamed.character))
+    }
+
+    /// Takes a former name if no character has that name now. It is only for reading: an action on a player must not
+    /// reach somebody other than the game master expects.
+    pub(crate) async fn subject_by_any_name(&self, target: &Target) -> Result<Subject, Problem> {
+        match (self.subject(target).await, &target.character) {
+            (Err(missing), Some(name)) if missing.code == ProblemCode::NotFound => {
+                // A directory of release 0.2.0 refuses this query.
+                let id = match self.last_called(name).await {
+                    Err(down) if down.code == ProblemCode::Unavailable => return Err(down),
+                    found => found.unwrap_or_default().ok_or(missing)?,
+                };
+                let subject = self.subject(&Target { id: Some(id), ..Target::default() }).await?;
+                Ok(Subject { former_name: Some(name.trim().to_owned()), ..subject })
+            }
+            (subject, _) => subject,
         }
     }
 

@@ -18,6 +18,7 @@ mod passwords;
 mod problem;
 mod refresh;
 mod routes;
+mod sanctions;
 mod steam;
 mod store;
 mod users;

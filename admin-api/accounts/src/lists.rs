@@ -12,7 +12,7 @@ use marchland_types::limits::ORDER_TEXT_MAX_BYTES;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::characters::SanctionView;
+use crate::sanctions::SanctionView;
 use crate::{Api, Problem, ProblemCode, Which};
 
 /// A list that has this many players continues on another page.
@@ -42,7 +42,7 @@ impl Api {
         let mut next = Some(after.to_owned());
         while let Some(after) = next.take_if(|_| players.len() < PAGE_PLAYERS && began.elapsed() < PAGE_TIME) {
             let chat_position = after.strip_prefix(CHAT_MUTES).and_then(|id| id.parse().ok());
-            let (found, position) = match chat_position {
+            let (mut found, position) = match chat_position {
                 Some(from) if filter == PlayerFilter::Muted => match self.muted_by_chat(from).await {
                     // An outage of the services must not hide the first part. The next page reports it.
                     Err(_) if !players.is_empty() => return Ok(json!({ "players": players, "next": after })),
@@ -50,6 +50,8 @@ impl Api {
                 },
                 Some(_) | None => self.in_directory(filter, after).await?,
             };
+            let accounts = found.iter_mut().filter_map(|player| player.account.as_mut()).collect();
+            self.hide_erased(accounts).await?;
             players.extend(found.into_iter().map(|player| row(player, self.backend.now_ms())));
             next = position;
         }

@@ -14,15 +14,15 @@ use marchland_types::names::fold;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::characters::{Character, SanctionView};
+use crate::characters::Character;
+use crate::sanctions::SanctionView;
 use crate::store::{ACCOUNT_PREFIX, User, username_handle};
-use crate::{Action, Api, FormerNames, Moderation, Period, Problem, ProblemCode, Target};
+use crate::{Action, Api, FormerNames, Moderation, Problem, ProblemCode, Target};
 
 type Answer<T> = Result<T, Problem>;
 
 /// A character that has just left is in no group until its vault has taken it, which can need an election.
 pub(crate) const EXPORT_WAITS: Duration = Duration::from_secs(5);
-const ERASED_REASON: &str = "the reason was erased with the account";
 
 /// The account that a target names.
 #[derive(Default)]
@@ -33,6 +33,8 @@ pub struct Subject {
     pub(crate) characters: Vec<DirectoryCharacter>,
     /// The one that was named.
     pub(crate) named: Option<DirectoryCharacter>,
+    /// It was named by this name, which it no longer has.
+    pub(crate) former_name: Option<String>,
     /// An id that was named, and that no character has now.
     pub(crate) erased: Option<u64>,
     /// Nothing is stored about it, so `account` is only what an operator has typed.
@@ -94,20 +96,6 @@ pub(crate) fn one_line<'a>(what: &str, text: &'a str, max_bytes: usize) -> Answe
         text if (1..=max_bytes).contains(&text.len()) && !text.contains(char::is_control) => Ok(text),
         _ => Err(ProblemCode::Malformed.because(format!("the {what} must be one line of 1 to {max_bytes} bytes"))),
     }
-}
-
-fn sanction(state: &str, period: Period, reason: &str, now_ms: u64) -> Answer<Sanction> {
-    let reason = one_line("reason", reason, ORDER_TEXT_MAX_BYTES)?.to_owned();
-    let (until_ms, until) = match period {
-        Period::Forever => (u64::MAX, "permanently".to_owned()),
-        Period::Seconds(0) => return Err(ProblemCode::Malformed.because("the duration must not be 0")),
-        Period::Seconds(seconds) => {
-            let until_ms = now_ms + u64::from(seconds) * 1000;
-            let at = time::UtcDateTime::UNIX_EPOCH.saturating_add(time::Duration::milliseconds(until_ms as i64));
-            (until_ms, format!("until {} {:02}:{:02} UTC", at.date(), at.hour(), at.minute()))
-        }
-    };
-    Ok(Sanction { until_ms, notice: format!("You are {state} {until}: {reason}"), reason })
 }
 
 fn destination(maps: &[(&str, [[f32; 2]; 2])], map: Option<String>, [x, y, z]: [Option<f32>; 3]) -> Answer<Point> {
@@ -201,6 +189,7 @@ impl Api {
     pub async fn subject_of(&self, action: &Action) -> Result<Subject, Problem> {
         Ok(match (action, action.target()) {
             (Action::History { target, .. }, _) => self.subject_of_history(target).await?,
+            (Action::Show { target }, _) => self.subject_by_any_name(target).await?,
             (Action::Erase { target, confirm }, _) => match self.subject(target).await {
                 Err(gone) if gone.code == ProblemCode::NotFound => {
                     self.rest_of_erasure(target, confirm).await?.ok_or(gone)?
@@ -259,12 +248,14 @@ impl Api {
                 0
             }
             Action::Ban { period, reason, .. } => {
-                let ban = sanction("banned", period, &reason, now_ms)?;
+                let (ban, warning) = self.sanction("banned", period, &reason).await?;
+                result["warning"] = json!(warning);
                 result["ban"] = json!(SanctionView::of(&Some(ban.clone()), now_ms));
                 change(0, What::Ban(ban)).await?
             }
             Action::Mute { period, reason, .. } => {
-                let mute = sanction("muted", period, &reason, now_ms)?;
+                let (mute, warning) = self.sanction("muted", period, &reason).await?;
+                result["warning"] = json!(warning);
                 result["mute"] = json!(SanctionView::of(&Some(mute.clone()), now_ms));
                 change(0, What::Mute(mute)).await?
             }
@@ -336,18 +327,6 @@ impl Api {
         Ok(result)
     }
 
-    /// A ban outlasts its account's erasure, but its reason may name the player. The audit log has that with ids.
-    pub(crate) async fn erase_ban_reason(&self, account: &str, ban: Option<&Sanction>) -> Answer<()> {
-        let Some(ban) = ban.filter(|ban| ban.until_ms > self.backend.now_ms() && ban.reason != ERASED_REASON) else {
-            return Ok(());
-        };
-        let notice = ban.notice.strip_suffix(&ban.reason).unwrap_or("You are banned: ").to_owned() + ERASED_REASON;
-        let what = Some(What::Ban(Sanction { until_ms: ban.until_ms, reason: ERASED_REASON.into(), notice }));
-        let (request_id, account) = (self.backend.random(), account.to_owned());
-        self.backend.change(CharacterOrder { request_id, account, what, ..CharacterOrder::default() }).await?;
-        Ok(())
-    }
-
     pub(crate) async fn subject(&self, target: &Target) -> Answer<Subject> {
         let missing = || target.not_found();
         let named = async |query| self.backend.find(query).await?.0.pop().ok_or_else(missing);
@@ -393,7 +372,8 @@ impl Api {
 
     /// All that this world and the realm store about an account, except its secrets.
     pub(crate) async fn export(&self, account: String) -> Answer<Value> {
-        let (characters, record) = self.backend.find(Query::Account(account.clone())).await?;
+        let (characters, mut record) = self.backend.find(Query::Account(account.clone())).await?;
+        self.hide_erased(vec![&mut record]).await?;
         let subject = Subject { account, record, characters, ..Subject::default() };
         let mut all = self.dossiers(&subject, true).await?;
         all["renames"] = json!(crate::history::renames(&subject.record));
@@ -405,6 +385,7 @@ impl Api {
 
     async fn show(&self, mut subject: Subject) -> Answer<Value> {
         let now_ms = self.backend.now_ms();
+        self.hide_erased(vec![&mut subject.record]).await?;
         let mut warning = None;
         if in_force(&subject.record.mute, now_ms).is_none()
             && let Some(character) = subject.named.as_ref().or(subject.characters.first())
@@ -418,6 +399,9 @@ impl Api {
         let mut shown = self.dossiers(&subject, false).await?;
         if shown["warning"].is_null() {
             shown["warning"] = json!(warning);
+        }
+        if let Some((former, character)) = subject.former_name.as_ref().zip(subject.named.as_ref()) {
+            shown["renamed"] = json!(format!("{former} is now called {}", character.name));
         }
         Ok(shown)
     }

@@ -12,7 +12,7 @@ use crate::store::User;
 use crate::users::{Account, Tokens, view};
 use crate::{Api, Problem, ProblemCode, count};
 
-const HANDLE: &str = "steam ";
+pub(crate) const HANDLE: &str = "steam ";
 /// Twice `GetTicketForWebApiResponse_t::k_nCubTicketMaxLength`.
 const TICKET_MAX_DIGITS: usize = 2 * 2560;
 

@@ -41,8 +41,14 @@ pub(crate) async fn call(
     let order = order.clone();
     let (region, reason, may_change) = (call.region, call.reason.clone(), call.since_tick.is_some() && !is_list);
     let work = tokio::spawn(async move {
-        if let Some(body) = with_note(&order, &Mentions::new(&*backend)).await {
-            call.order.get_or_insert_default().body = body.into();
+        if let Some(Named { command, arguments: Some(arguments), .. }) = named(&order) {
+            let note = match Mentions::new(&*backend).note(&command, &arguments).await {
+                Ok(note) => note,
+                Err(unchecked) => return refuse(Code::Unavailable, unchecked.to_string()),
+            };
+            if let Some(body) = note.and_then(|note| with_note(&order, note)) {
+                call.order.get_or_insert_default().body = body.into();
+            }
         }
         let request = OperateRequest { what: Some(Ask::Call(call)) };
         if !may_change {
@@ -96,9 +102,7 @@ async fn texts(
 }
 
 /// The body of a goods command, with the reason that the ledger may store.
-async fn with_note(order: &AdminOrder, mentions: &Mentions<'_>) -> Option<String> {
-    let Named { command, arguments, .. } = named(order)?;
-    let note = mentions.note(&command, &arguments?).await?;
+fn with_note(order: &AdminOrder, note: String) -> Option<String> {
     let mut body: Value = serde_json::from_slice(&order.body).ok()?;
     *body.pointer_mut("/arguments/reason")? = note.into();
     Some(body.to_string())

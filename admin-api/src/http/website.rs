@@ -14,7 +14,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::api::{Problem, bearer, malformed};
+use super::api::{Problem, bearer, malformed, unavailable};
 use super::openapi::{Document, Encoded, Input};
 use super::services::{self, Called, Events};
 use crate::mentions::Mentions;
@@ -59,6 +59,7 @@ impl Website {
         let span = Span::root("service.call", self.traceparent.as_deref());
         span.set("marchland.call", format_args!("{name:.64}"));
         let note = Mentions::new(&*self.backend).note_of(&call).await;
+        let note = note.map_err(|unchecked| unavailable(format!("{unchecked}; repeat the same request")))?;
         let call = What::Call(OutsideCall { actor: format!("key {}", self.key.name), note, ..call });
         let reply = span.around(self.ask(&name, call)).await.inspect_err(|it| span.fail_if(it.0.is_server_error()))?;
         span.fail_if(reply.outcome() == ServiceOutcome::Failed);

@@ -7,15 +7,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use marchland_accounts::{Api, FormerNames, Problem, ProblemCode, Target, UNCHECKED};
-use marchland_proto::storage::{Operation, RedactedOperation};
+use marchland_proto::storage::{CallProgress, CallStage, Operation, RedactedOperation};
 use marchland_types::names::fold;
 
+use crate::audit::calls::stage_of;
 use crate::audit::recordable;
 use crate::audit::subjects::{PlayerCommand, unquote};
 use crate::mentions::{Mentions, UNKNOWN_CHARACTER};
 
 /// For the texts of one record. No caller waits for it.
 const LOOKUPS_WITHIN: Duration = Duration::from_secs(30);
+
+/// Ends the record of a call that was queued before the upgrade, which would otherwise be listed as queued for ever.
+/// It has only a hash of the call's idempotency key, so the services cannot be asked for the result.
+pub fn conclude_queued(operation: &mut Operation) {
+    if let Some(order) = &mut operation.order
+        && order.progress.is_none()
+        && stage_of(order) == CallStage::Queued
+    {
+        let note = "it was queued before `world upgrade`, so its result is not recorded".to_owned();
+        order.progress = Some(CallProgress { stage: CallStage::Unknown.into(), note, ..CallProgress::default() });
+    }
+}
 
 /// Rewrites the audit log of one world.
 pub struct Redactor {

@@ -2,4 +2,4 @@
 
 mod audit;
 
-pub use audit::Redactor;
+pub use audit::{Redactor, conclude_queued};

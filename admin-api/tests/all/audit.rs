@@ -5,6 +5,7 @@ use std::time::Duration;
 use marchland_admin::audit::calls::{settle, without_progress};
 use marchland_admin::client::AdminCluster;
 use marchland_admin::map::{change_map, move_border, world_map};
+use marchland_admin::migrate::conclude_queued;
 use marchland_admin::operations::{OperationView, State, list, order, record};
 use marchland_admin::relocate::move_owner;
 use marchland_admin::seed::seed;
@@ -113,6 +114,14 @@ async fn a_call_whose_node_has_died_ends_as_the_services_say() {
         (Running, key(), Some((NotFound, "")), late, State::Failed, "it never started"),
         (Running, key(), None, late, State::Running, ""),
         (Queued, key(), Some((Refused, "Ada is full")), soon, State::Failed, "<not checked for names>"),
+        (
+            Queued,
+            key(),
+            Some((ServiceOutcome::Failed, "no key \"hi Ada\", in give (rules/main.gd:4)")),
+            soon,
+            State::Failed,
+            "its handler has failed (cause withheld), at rules/main.gd:4",
+        ),
         (Queued, key(), Some((NotFound, "")), late, State::Unconfirmed, "the services no longer have its result"),
         (Running, None, None, soon, State::Running, ""),
         (Running, None, None, late, State::Failed, "it was interrupted"),
@@ -156,4 +165,18 @@ fn a_directory_that_is_not_raised_gets_the_records_of_the_previous_release() {
     assert_eq!(stored(CallStage::Done), Some(("of the tool".into(), None)));
     assert_eq!(stored(CallStage::Queued), Some(("of the tool queued".into(), None)));
     assert_eq!([CallStage::Running, CallStage::Refused].map(stored), [None, None]);
+}
+
+#[test]
+fn a_call_that_was_queued_before_the_upgrade_does_not_stay_queued() {
+    let state_of = |order| {
+        let mut operation =
+            Operation { order: Some(order), state: OperationState::Done.into(), ..Operation::default() };
+        conclude_queued(&mut operation);
+        OperationView::from(operation).state
+    };
+    let new = |stage| OperationOrder { key: "recorded by a node: call 7".into(), ..call(stage, None) };
+    let old = |stage| without_progress(new(stage)).unwrap();
+    assert_eq!([CallStage::Queued, CallStage::Done].map(old).map(state_of), [State::Unconfirmed, State::Done]);
+    assert_eq!(state_of(new(CallStage::Queued)), State::Queued);
 }

@@ -83,6 +83,7 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
         ensure!(listed(&page) == expected && page["next"].is_null(), "{target}: {page:#}");
         ensure!(fields(&page["renames"], &["from", "to", "by_player"]) == json!([["Ada", "Bea", false]]), "{page}");
     }
+    ensure!(desk.admin("player show ada").await?["renamed"] == "ada is now called Bea", "a former name is not shown");
     let first = history("Bea --count 4").await?;
     let rest = history(&format!("Bea --up-to {}", first["next"])).await?;
     ensure!(listed(&rest) == json!([expected[4], expected[5]]), "{rest}");
@@ -132,11 +133,25 @@ pub async fn run(scene: &Scene) -> anyhow::Result<Outcome> {
     };
     cluster.until("the notes have the present name", async || notes_are("Bea").await).await?;
 
+    let third = Patron::at(&cluster, 1)?.by("POST /sign-up", credentials("third", PASSWORD)).await?;
+    offline(&desk, &cluster, &third, "Dee").await?;
+    desk.admin("player ban Dee --for 1h --reason robbed-bea,Ada,lovelace,Cy").await?;
+    let refusal =
+        async || Ok::<_, anyhow::Error>(third.enter("Dee").await?.err().context("Dee has entered")?.to_string());
+    ensure!(refusal().await?.contains("robbed-bea,Ada,lovelace,Cy"), "the player does not see the reason as typed");
+
     let account = first["account"].as_str().context("no account")?;
     desk.admin(&format!("player erase Bea --confirm {account}")).await?;
     for name in ["Bea", "Ada", "lovelace"] {
         desk.refuses(&format!("player history {name}"), "no such character").await?;
+        desk.refuses(&format!("player show {name}"), "no such character").await?;
     }
+    let rest = "robbed-(erased),(erased),(erased),Cy";
+    for ban in [&desk.admin("player list banned").await?["players"][0]["ban"], &third.get("/characters").await?["ban"]]
+    {
+        ensure!(ban["reason"] == rest, "{ban}");
+    }
+    cluster.until("the stored ban has lost the names", async || Ok(refusal().await?.contains(rest))).await?;
     desk.admin(&grant_to_cy("from-bea")).await?;
     cluster.until("the notes have no name", async || notes_are("id:1").await).await?;
     let left = json!([history("id:1").await?, history(&format!("--account {account}")).await?]).to_string();

@@ -68,7 +68,7 @@ impl<S: Seams> Players<S> {
                     lacks_accounts = lacks_accounts && backend.enable_accounts().await.is_err();
                     api.report_world().await;
                     while self.erase_due().await {}
-                    next_account = self.remove_ended_sanctions(next_account).await;
+                    next_account = self.tidy_sanctions(next_account).await;
                     if *has_built_in && let Err(why) = api.erase_due().await {
                         tracing::debug!(%why, "cannot erase deleted accounts yet");
                     }
@@ -80,17 +80,17 @@ impl<S: Seams> Players<S> {
     }
 
     /// Looks at one page of accounts, and returns where the next one begins.
-    async fn remove_ended_sanctions(&self, first: String) -> String {
+    async fn tidy_sanctions(&self, first: String) -> String {
         let directory = &self.backend.operations.directory;
         // Replicas of release 0.2.0 would keep them.
         if !matches!(directory.upkeep().await, Ok(Some(upkeep)) if upkeep.reserves_names) {
             return first;
         }
-        let (ended_sanctions, next) = directory.ended_sanctions(first).await.unwrap_or_default();
+        let (ended_sanctions, next) = directory.outdated_sanctions(first).await.unwrap_or_default();
         if !ended_sanctions.is_empty()
             && let Err(why) = directory.order(Body::Upkeep(UpkeepOrder { ended_sanctions, ..Default::default() })).await
         {
-            tracing::debug!(%why, "cannot remove ended bans and mutes yet");
+            tracing::debug!(%why, "cannot tidy bans and mutes yet");
         }
         next
     }

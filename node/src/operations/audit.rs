@@ -10,12 +10,15 @@ use std::time::Duration;
 use marchland_admin::AdminBackend;
 use marchland_admin::audit::calls::{settle, without_progress};
 use marchland_admin::audit::subjects::{Subject, is_lookup, mentioned_characters, target_account, with_names};
+use marchland_admin::migrate::conclude_queued;
 use marchland_admin::operations::PAGE_MAX;
 use marchland_proto::cluster::character_query::What as Query;
 use marchland_proto::cluster::operate_request::What;
 use marchland_proto::cluster::{OperateReply, OperateRequest, OperationPage};
-use marchland_proto::storage::{DirectoryCharacter, Operation, OperationOrder, Publication, character_order};
+use marchland_proto::storage::character_order::What as Order;
+use marchland_proto::storage::{DirectoryCharacter, Operation, OperationOrder, Publication};
 use marchland_router_core::operation::{OPERATIONS_KEPT, UNCHECKED, check_size};
+use marchland_router_core::reason;
 use tokio::sync::MutexGuard;
 
 use super::steps::Next;
@@ -91,6 +94,9 @@ impl<S: Seams> Operations<S> {
             {
                 operation.note = note;
             }
+        }
+        if self.directory.upkeep().await?.is_some_and(|upkeep| upkeep.reserves_names) {
+            operations.iter_mut().for_each(conclude_queued);
         }
         let characters = if page.filter.is_some() { self.named_in(&operations).await? } else { Vec::new() };
         Ok(OperateReply { operations, characters, ..OperateReply::default() })
@@ -178,10 +184,14 @@ impl<S: Seams> Operations<S> {
                 Some(What::Order(if is_raised().await { order } else { without_progress(order)? }))
             }
             Some(What::Characters(mut order)) => {
-                let is_rename = matches!(order.what, Some(character_order::What::Rename(_)));
+                let is_rename = matches!(order.what, Some(Order::Rename(_)));
                 let is_raised = (is_rename || order.record.is_some()) && is_raised().await;
                 order.keeps_names = is_raised && is_rename;
                 order.record.take_if(|record| !is_raised || check_size(record).is_err());
+                if !is_raised && let Some(Order::Ban(sanction) | Order::Mute(sanction)) = &mut order.what {
+                    // That release would show the marks of names to the player.
+                    sanction.reason = reason::plain(&sanction.reason);
+                }
                 Some(What::Characters(order))
             }
             other => other,

@@ -43,6 +43,7 @@ pub mod operation;
 pub mod placement;
 mod rate;
 mod realm;
+pub mod reason;
 mod records;
 pub mod roster;
 mod service;

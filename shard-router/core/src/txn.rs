@@ -6,8 +6,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use marchland_proto::storage::{
     DirectoryAccount, DirectoryChannel, DirectoryChannelList, DirectoryCharacter, DirectoryCounters, DirectoryFolder,
-    DirectoryGenesis, DirectoryNode, DirectoryOperations, DirectoryRequest, GroupPlan, RealmGenesis, RealmWorld,
-    VaultCharacter, VaultStub,
+    DirectoryGenesis, DirectoryNode, DirectoryOperations, DirectoryRequest, DirectoryUpkeep, GroupPlan, RealmGenesis,
+    RealmWorld, VaultCharacter, VaultStub,
 };
 use marchland_types::{CharacterId, CutNumber, GroupId, LogIndex, MapEpoch, NodeId, WorldId};
 use prost::Message;
@@ -167,6 +167,11 @@ impl<'a> Txn<'a> {
     /// lookalike names, former names and logins.
     pub(crate) fn has_upkeep(&self) -> Result<bool, Abort> {
         Ok(self.get(&Key::Upkeep)?.is_some())
+    }
+
+    /// Whether no replica runs release 0.2.0 any more.
+    pub(crate) fn reserves_names(&self) -> Result<bool, Abort> {
+        Ok(self.message::<DirectoryUpkeep>(&Key::Upkeep)?.is_some_and(|upkeep| upkeep.reserves_names))
     }
 
     pub(crate) fn plan(&self, group: GroupId) -> Result<Option<GroupPlan>, Abort> {

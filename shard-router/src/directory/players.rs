@@ -2,7 +2,7 @@
 
 use marchland_proto::cluster::{ListedPlayer, PlayerFilter, PlayerPage, PlayerQuery};
 use marchland_proto::storage::{DirectoryAccount, DirectoryCharacter};
-use marchland_router_core::{Key, in_force};
+use marchland_router_core::{Key, in_force, reason};
 use marchland_storage::keyed::KeyedStore;
 use marchland_types::CharacterId;
 use marchland_types::seam::Clock;
@@ -15,7 +15,7 @@ use crate::keyed::records::ReadError;
 const SCANNED_MAX: usize = 4096;
 /// A page ends once it has this many.
 const LISTED: usize = 100;
-/// Accounts that one search for ended sanctions reads.
+/// Accounts that one search for outdated sanctions reads.
 const SWEPT_MAX: usize = 1024;
 
 impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
@@ -59,21 +59,31 @@ impl<G: KeyedGroup, K: KeyedStore, C: Clock> DirectoryService<G, K, C> {
         Ok(page)
     }
 
-    /// The accounts with a ban or a mute that has ended, in the page that begins at `first`. Also returns where the
-    /// next page begins, which is empty after the last one.
-    pub async fn ended_sanctions(&self, first: String) -> Result<(Vec<String>, String), ReadError> {
+    /// The accounts with a ban or a mute that has ended or names an erased character, in the page that begins at
+    /// `first`. Also returns where the next page begins, which is empty after the last one.
+    pub async fn outdated_sanctions(&self, first: String) -> Result<(Vec<String>, String), ReadError> {
         let (records, now_ms) = (self.view().records(), self.orders.clock.wall_ms());
         let accounts = records.decoded_page::<DirectoryAccount>(&Key::Account(first), SWEPT_MAX + 1).await?;
-        let mut ended = Vec::new();
+        let mut outdated = Vec::new();
         for (at, (key, account)) in accounts.into_iter().enumerate() {
             let Key::Account(owner) = key else { continue };
-            if at == SWEPT_MAX || ended.len() >= LISTED {
-                return Ok((ended, owner));
+            if at == SWEPT_MAX || outdated.len() >= LISTED {
+                return Ok((outdated, owner));
             }
-            if account.ban.iter().chain(&account.mute).any(|sanction| sanction.until_ms <= now_ms) {
-                ended.push(owner);
+            let has_ended = account.ban.iter().chain(&account.mute).any(|sanction| sanction.until_ms <= now_ms);
+            if has_ended || self.names_erased_character(&account).await? {
+                outdated.push(owner);
             }
         }
-        Ok((ended, String::new()))
+        Ok((outdated, String::new()))
+    }
+
+    async fn names_erased_character(&self, account: &DirectoryAccount) -> Result<bool, ReadError> {
+        for id in Vec::from_iter(reason::named(account)) {
+            if self.view().character(CharacterId(id)).await?.is_none_or(|character| character.erased_index != 0) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }

@@ -36,6 +36,7 @@ use crate::txn::Txn;
 /// How long a player cannot rename a character that a game master has renamed.
 const NAME_LOCK_MS: u64 = 30 * DAY_MS;
 const DAY_MS: u64 = 24 * 3600 * 1000;
+const KICKED: &str = "A game master has removed you.";
 
 pub(super) fn handle(txn: &mut Txn<'_>, mut order: CharacterOrder) -> Result<DirectoryAnswer, Abort> {
     let digest = order_digest(&order);
@@ -89,7 +90,12 @@ fn carry_out(txn: &mut Txn<'_>, map: &RegionMap, order: CharacterOrder) -> Resul
             due if (1..=now_ms).contains(&due.erase_at_ms) => erase(txn, map, due, true)?,
             _ => return refuse(Code::Refused, format!("character {id} is not due to be erased")),
         },
-        What::Kick(notice) => directive::end_session(txn, owned(txn)?, Code::Kicked, notice)?,
+        What::Kick(notice) => {
+            let kicked = owned(txn)?;
+            // The reason can name a player, and would wait here until the character's next sign-in.
+            let notice = if !kicked.present && txn.reserves_names()? { KICKED.to_owned() } else { notice };
+            directive::end_session(txn, kicked, Code::Kicked, notice)?
+        }
         What::EndLogin(ended) => match owned(txn)? {
             it if it.login == ended.login => {
                 directive::end_session(txn, DirectoryCharacter { login: 0, ..it }, Code::Kicked, ended.notice)?
@@ -189,7 +195,7 @@ pub(super) fn put_account(txn: &mut Txn<'_>, owner: &str, account: &DirectoryAcc
 }
 
 /// Stores an account, and then changes each of its live characters.
-fn change_account(
+pub(super) fn change_account(
     txn: &mut Txn<'_>,
     owner: &str,
     account: &DirectoryAccount,

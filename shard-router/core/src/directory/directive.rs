@@ -45,7 +45,17 @@ pub(super) fn send(
 
 /// A place has been reported for the character.
 pub(super) fn follow(txn: &mut Txn<'_>, character: &mut DirectoryCharacter) -> Result<(), Abort> {
-    if character.present { post_pending(txn, character, CHANNEL_MESSAGES_MAX) } else { Ok(()) }
+    if character.present {
+        return post_pending(txn, character, CHANNEL_MESSAGES_MAX);
+    }
+    // A reason can name a player, and the next session would not be shown it.
+    if let Some(pending) = &mut character.pending
+        && txn.reserves_names()?
+    {
+        pending.text.clear();
+        pending.mute = None;
+    }
+    Ok(())
 }
 
 /// A directive came back from a place that did not have the character. Returns whether the character is known.

@@ -4,7 +4,7 @@
 
 use marchland_proto::codes::Code;
 use marchland_proto::storage::{
-    CharacterName, DirectoryAccount, DirectoryCharacter, DirectoryUpkeep, FormerName, NameReservation, Rename,
+    CharacterName, DirectoryAccount, DirectoryCharacter, FormerName, NameReservation, Rename,
 };
 use marchland_types::names::skeletons;
 use marchland_types::planted;
@@ -125,7 +125,7 @@ pub(super) fn retire(
         is_forbidden,
         rename,
     });
-    if txn.message::<DirectoryUpkeep>(&Key::Upkeep)?.is_some_and(|upkeep| upkeep.reserves_names) {
+    if txn.reserves_names()? {
         for mut former in forgotten {
             // The character may have had the name again since.
             former.hashes.retain(|hash| !all.iter().any(|kept| kept.hashes.contains(hash)));

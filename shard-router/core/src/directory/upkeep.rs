@@ -17,7 +17,7 @@ pub(super) fn handle(txn: &mut Txn<'_>, order: UpkeepOrder) -> Result<DirectoryA
     migrate::upkeep::index_names(txn, &mut upkeep, order.names)?;
     migrate::upkeep::redact_answers(txn, &order.requests)?;
     migrate::upkeep::redact_operations(txn, order.redacted)?;
-    sanctions::remove_ended(txn, &order.ended_sanctions)?;
+    sanctions::tidy(txn, &order.ended_sanctions)?;
     upkeep.is_migrated |= order.is_migrated;
     upkeep.reserves_names |= order.reserves_names;
     upkeep.is_redacted |= order.is_redacted;

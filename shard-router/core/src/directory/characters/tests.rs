@@ -1,13 +1,15 @@
 use marchland_proto::storage::directory_entry::Body as Entry;
 use marchland_proto::storage::operation_order::Change;
 use marchland_proto::storage::{
-    ChannelMessage, DirectChange, EndLogin, IndexedName, Maintenance, Moved, OperationOrder, SignInOrder, UpkeepOrder,
+    ChannelMessage, DirectChange, EndLogin, IndexedName, LocationUpdate, Maintenance, Moved, OperationOrder,
+    SignInOrder, UpkeepOrder,
 };
 use marchland_types::names::Name;
 use proptest::prelude::*;
 
 use super::*;
 use crate::directory::testing::{Directory, region, sign_in};
+use crate::reason;
 
 fn named(name: &str) -> CharacterName {
     CharacterName {
@@ -283,9 +285,6 @@ fn a_sanction_that_is_over_leaves_no_text() {
     let directory = &mut Directory::begun_with_vaults(1, 1);
     directory.apply(Entry::Upkeep(UpkeepOrder { reserves_names: true, ..UpkeepOrder::default() }));
     let sanction = |until_ms, why: &str| Sanction { until_ms, reason: why.into(), notice: format!("You: {why}") };
-    let has = |directory: &Directory, text: &str| {
-        directory.records.values().any(|record| String::from_utf8_lossy(record).contains(text))
-    };
     // Its notices wait in the directory, because the character is offline.
     directory.sign_in("a", "Bo", 1);
     directory.located(crate::directory::testing::vault(1), 1, 1, 9);
@@ -297,13 +296,71 @@ fn a_sanction_that_is_over_leaves_no_text() {
     assert!(directory.read::<DirectoryAccount>(Key::Account("a".into())).mute.is_some(), "it is still in force");
     directory.index += 60_000 / 50;
     directory.apply(sweep());
-    assert!(!has(directory, "Zenobia"));
+    assert!(!has_text(directory, "Zenobia"));
 
     assert_eq!(order(directory, "a", 0, What::Ban(sanction(u64::MAX, "robbed Xerxes"))), Code::Ok);
     directory.apply(sweep());
     assert_eq!(directory.sign_in("a", "Bo", 2).code, Code::Banned as u32);
     assert_eq!(order(directory, "a", 0, What::Ban(Sanction::default())), Code::Ok);
-    assert!(!has(directory, "Xerxes"));
+    assert!(!has_text(directory, "Xerxes"));
+}
+
+fn has_text(directory: &Directory, text: &str) -> bool {
+    directory.records.values().any(|record| String::from_utf8_lossy(record).contains(text))
+}
+
+#[test]
+fn a_sanction_in_force_loses_only_the_names_of_erased_characters() {
+    let directory = &mut Directory::begun(1);
+    directory.apply(Entry::Upkeep(UpkeepOrder { reserves_names: true, ..UpkeepOrder::default() }));
+    directory.sign_in("b", "Bo", 1);
+    directory.located(region(1), 1, 1, 1);
+    for (account, name) in [("z", "Zenobia"), ("g", "Gold")] {
+        assert_eq!(order(directory, account, 0, What::Create(named(name))), Code::Ok);
+    }
+    let reason = format!("sold {} to {}", reason::marked(3, "gold"), reason::marked(2, "zenobia"));
+    let sanction = Sanction { until_ms: u64::MAX, notice: format!("You: {}", reason::plain(&reason)), reason };
+    assert_eq!(order(directory, "b", 0, What::Mute(sanction.clone())), Code::Ok);
+    assert_eq!(order(directory, "b", 0, What::Ban(sanction)), Code::Ok);
+    let refusal_after_sweep = |directory: &mut Directory| {
+        directory.apply(Entry::Upkeep(UpkeepOrder { ended_sanctions: vec!["b".into()], ..UpkeepOrder::default() }));
+        directory.check();
+        directory.apply(Entry::SignIn(sign_in("b", "Bo", 2))).reason
+    };
+    assert_eq!(refusal_after_sweep(directory), "You: sold gold to zenobia");
+
+    assert_eq!(order(directory, "z", 0, What::EraseAll(true)), Code::Ok);
+    assert_eq!(refusal_after_sweep(directory), "You: sold gold to (erased)");
+    let told = directives(directory, 1).pop().unwrap();
+    assert_eq!((told.text.as_str(), told.mute.unwrap().notice.as_str()), ("", "You: sold gold to (erased)"));
+    let account: DirectoryAccount = directory.read(Key::Account("b".into()));
+    assert!(!format!("{account:?}").contains("zenobia"), "{account:?}");
+
+    assert_eq!(order(directory, "g", 0, What::EraseAll(true)), Code::Ok);
+    assert_eq!(refusal_after_sweep(directory), "You: sold (erased) to (erased)");
+}
+
+#[test]
+fn the_reason_of_a_kick_does_not_wait_for_an_offline_character() {
+    let directory = &mut Directory::begun_with_vaults(1, 1);
+    directory.apply(Entry::Upkeep(UpkeepOrder { reserves_names: true, ..UpkeepOrder::default() }));
+    let has_left = |directory: &mut Directory, seq| {
+        let vault = crate::directory::testing::vault(1);
+        let update = LocationUpdate { character: 1, move_number: 9, group: vault.0, present: false, pooled: false };
+        directory.deliver(vault, seq, Body::Location(update));
+    };
+    directory.sign_in("a", "Bo", 1);
+    directory.located(region(1), 1, 1, 1);
+    assert_eq!(order(directory, "a", 1, What::Kick("robbed Xerxes".into())), Code::Ok);
+    // It has missed the character, who was leaving.
+    let message = ChannelMessage { body: directives(directory, 1).pop().map(Body::Directive), ..Default::default() };
+    directory.deliver(region(1), 2, Body::Moved(Box::new(Moved { character: 1, message: Some(Box::new(message)) })));
+    assert_eq!(directory.character(1).pending.unwrap().text, "robbed Xerxes");
+    has_left(directory, 1);
+    assert_eq!(directory.character(1).pending.unwrap().text, "");
+
+    assert_eq!(order(directory, "a", 1, What::Kick("robbed Zenobia".into())), Code::Ok);
+    assert!(!has_text(directory, "Zenobia"));
 }
 
 #[test]

@@ -6,11 +6,10 @@
 //!
 //! An upgrade can be cancelled at any time. The services and the regions then keep the rules that they have.
 
-use marchland_proto::storage::{DirectoryUpkeep, KeptRegions, Operation, RegionUpgraded, UpgradeProgress};
+use marchland_proto::storage::{KeptRegions, Operation, RegionUpgraded, UpgradeProgress};
 
 use super::refused;
 use crate::group::Abort;
-use crate::keys::Key;
 use crate::operation::Objection;
 use crate::txn::Txn;
 
@@ -20,7 +19,7 @@ pub(super) const REASON_MAX_BYTES: usize = 600;
 
 pub(super) fn begin(txn: &Txn<'_>, operation: &mut Operation) -> Result<(), Abort> {
     // A replica of release 0.2.0 refuses the order too.
-    if !txn.message::<DirectoryUpkeep>(&Key::Upkeep)?.is_some_and(|upkeep| upkeep.reserves_names) {
+    if !txn.reserves_names()? {
         return Err(refused(Objection::MixedReleases));
     }
     let waiting = std::mem::take(&mut operation.order.get_or_insert_default().regions);
