@@ -23,6 +23,7 @@ pub use self::routes::CallKind;
 pub use self::types::ComponentOptions;
 pub use crate::app::archive::to_archives;
 pub use crate::data::Encoded;
+pub use crate::goods::custody::{Confiscated, CustodyHooks, KeyName, Owners};
 pub use crate::home::chat_mutes::{ChatMutes, MuteChange, MuteChanges};
 pub use crate::layers::catalogue::{Blocked, ConvertTile, Generate, LayerSpec, TestCell};
 pub use crate::layers::chunk::{EncodedChunk, ValueNumber};

@@ -142,8 +142,9 @@ impl<'a> ServiceCtx<'a> {
         self.notify_if_retired(self.mail.to.clone());
         let mut slot = self.slot(name)?;
         self.moves.lines.extend(shipment.arrive(&Party::slot(&self.mail.to, name), slot.order, cause, self.now()));
-        let source = self.source_of(&shipment.from);
-        slot.source = if slot.goods.is_empty() || slot.source == source { source } else { None };
+        // The plugins' services know the owners of their slots.
+        let is_games = self.rules.app.codes.get(&self.mail.to.service).is_some_and(|ty| !ty.is_built_in());
+        slot.add_sources(&self.sources_of(&shipment.from), is_games);
         slot.goods.add(shipment.goods)?;
         let fits = slot.goods.lots.len() <= SLOT_LOTS_MAX;
         // Its order grows later.
@@ -152,14 +153,15 @@ impl<'a> ServiceCtx<'a> {
         fits.or_refuse(format!("there is no room for more than {SLOT_LOTS_MAX} different things"))
     }
 
-    /// Goods keep their source when they move between the slots of one key.
-    fn source_of(&self, from: &Party) -> Option<CharacterId> {
+    /// Goods keep their sources when they move between the slots of one key.
+    fn sources_of(&self, from: &Party) -> Slot {
         if let Party::Key { slot, .. } = from
             && *from == Party::slot(&self.mail.to, slot)
+            && let Some(slot) = self.moves.slots.get(slot)
         {
-            return self.moves.slots.get(slot)?.source;
+            return Slot { source: slot.source, givers: slot.givers.clone(), ..Slot::default() };
         }
-        if let Party::Character { id } = from { Some(*id) } else { None }
+        Slot { source: if let Party::Character { id } = from { Some(*id) } else { None }, ..Slot::default() }
     }
 
     /// Handles goods that come back to their slot, for any service.

@@ -77,7 +77,7 @@ fn receiver(rules: &Rules, line: &Line) -> Option<Party> {
             return None;
         }
         Party::Key { service: Depot::CODE, key, .. } => Party::Character { id: CharacterId(key.parse().ok()?) },
-        Party::Key { service, .. } if rules.app.goods.custodians.get(service).is_some_and(|it| !it.is_shared) => {
+        Party::Key { service, .. } if rules.app.goods.custodians.get(service).is_some_and(|it| !it.hooks.is_shared) => {
             return None;
         }
         Party::Key { service, key, .. } => Party::Key { service: *service, key: key.clone(), slot: String::new() },

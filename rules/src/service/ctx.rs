@@ -4,7 +4,7 @@ use std::any::Any;
 use std::cell::{Cell, RefCell};
 
 use bytes::Bytes;
-use marchland_region_core::service::{Conditions, Output, Pairs, Query, Reads};
+use marchland_region_core::service::{Conditions, Output, Pairs, Query, Reads, Space};
 use marchland_types::behaviour::OLDEST;
 use marchland_types::{GroupId, RegionId};
 
@@ -331,7 +331,9 @@ impl<'a> ServiceCtx<'a> {
         }
         let writes = &self.out.writes.0;
         let bytes = writes.iter().map(|(key, value)| key.len() + value.as_ref().map_or(0, Bytes::len)).sum();
-        Error::check_limit(writes.len(), SERVICE_WRITES_MAX, || "the records that one handler writes".into())?;
+        // A handler cannot know how many entries its slots have in the index.
+        let count = writes.keys().filter(|key| key[0] != Space::Custody as u8).count();
+        Error::check_limit(count, SERVICE_WRITES_MAX, || "the records that one handler writes".into())?;
         Error::check_limit(bytes, SERVICE_WRITES_MAX_BYTES, || "the bytes that one handler writes".into())
     }
 

@@ -56,10 +56,12 @@ fn an_offline_character_loses_its_goods_everywhere_but_in_a_shared_bank() {
 
     let taken = confiscate(&mut world, "Ada", "wood", None).unwrap();
     assert_eq!([&taken["total"], &taken["count"]], [54, 40]);
-    refused(confiscate(&mut world, "Ada", "wood", None), "owns none");
+    assert_eq!(taken["left"], json!([{ "place": "SocialRoster/guild miners/bank", "count": 3 }]));
+    refused(confiscate(&mut world, "Ada", "wood", None), "not taken: 3 in SocialRoster/guild miners/bank;");
     let bank = owned(&mut world, "Ada").into_iter().find(|it| it["asset"] == "wood").unwrap();
     let order = json!({ "place": bank["place"], "asset": "wood", "reason": "cheating" });
     assert_eq!(world.service_command("goods.seize", "", order).unwrap()["total"], 3);
+    refused(confiscate(&mut world, "Ada", "wood", None), "owns none");
 
     world.join("Ada");
     assert_eq!(has(&mut world, ada)[1], 0);
@@ -102,7 +104,8 @@ fn honest_players_never_pay_for_what_was_confiscated() {
     world.act(bob, "market.buy", buy(3)).unwrap();
 
     let (mut world, ada, bob, take) = mail::sent(wood(4), 50);
-    assert_eq!(confiscate(&mut world, "Bob", "wood", None).unwrap()["total"], 10);
+    let taken = confiscate(&mut world, "Bob", "wood", None).unwrap();
+    assert_eq!(json!([taken["total"], taken["warning"]]), json!([10, null]));
     confiscate(&mut world, "Ada", "wood", Some(7)).unwrap();
     refused(world.act(bob, "mail.take", take), "no such letter");
     assert_eq!([ada, bob].map(|who| has(&mut world, who)), [[99, 3], [100, 0]]);
@@ -163,18 +166,18 @@ fn a_service_that_objects_is_reported_and_the_search_goes_on() {
             Ok("safe".into())
         }
         fn confiscated(&mut self, cx: &mut ServiceCtx<'_>, _: &str) -> Result {
-            (cx.key() != "locked").or_refuse("it is locked")
+            (!cx.key().starts_with("locked")).or_refuse(format!("it is {}", cx.key()))
         }
     }
     fn store(cx: &mut ServiceCtx<'_>, _: &mut Safe, (): ()) -> Result {
         cx.transfer(Enclosed, "box", wood(1), "safe")
     }
     let (mut world, ada, _) = start_with(|app| _ = app.serve(store).custody::<Safe>());
-    for key in ["a/b", "locked", "unlocked"] {
+    for key in ["a/b", "locked", "locked too", "unlocked"] {
         world.run(ada, move |ctx| ctx.send(To::key(store, key), ().enclose(ada, wood(1)))).unwrap();
     }
     let taken = confiscate(&mut world, "Ada", "wood", None).unwrap();
-    assert!(taken["total"] == 9 && taken["warning"].as_str().unwrap().contains("it is locked"), "{taken}");
+    assert!(taken["total"] == 8 && taken["warning"].as_str().unwrap().matches("it is locked").count() == 2, "{taken}");
     assert_places(&mut world, "Ada", "wood", &["1 safe"]);
 }
 
@@ -292,4 +295,100 @@ fn a_place_from_the_trail_can_be_seized_but_not_under_an_unknown_name() {
     assert_eq!(world.service_command("goods.seize", "Ada", order).unwrap()["total"], 3);
     let entry = world.call::<BankLog>(ada, "guild_bank.log", ()).unwrap().entries.remove(0);
     assert_eq!((entry.by, &*entry.name, entry.is_deposit, entry.lot), (GAME_MASTER, "a game master", false, wood(3)));
+}
+
+/// A service without custody.
+#[derive(Message, Default)]
+struct Pot;
+
+#[derive(Message)]
+struct Stake {
+    slot: String,
+}
+
+#[derive(Message)]
+struct Gather {
+    is_burned: bool,
+}
+
+fn stake(cx: &mut ServiceCtx<'_>, _: &mut Pot, Stake { slot }: Stake) -> Result {
+    cx.transfer(Enclosed, slot, wood(1), "bet")
+}
+
+fn gather(cx: &mut ServiceCtx<'_>, _: &mut Pot, Gather { is_burned }: Gather) -> Result {
+    cx.slots("", 50)?.into_iter().try_for_each(|(slot, goods)| match is_burned {
+        true => cx.burn(slot, goods, "lost"),
+        false => cx.transfer(slot, "pot", goods, "bet"),
+    })
+}
+
+fn pots() -> (TestWorld, Entity, Entity) {
+    start_with(|app| _ = app.serve(stake).serve(gather))
+}
+
+fn bet(world: &mut TestWorld, who: Entity, slot: &str) {
+    let slot = slot.to_owned();
+    let send =
+        move |ctx: &mut Ctx<'_>| ctx.send(To::key(stake, "main"), Stake { slot: slot.clone() }.enclose(who, wood(1)));
+    world.run(who, send).unwrap();
+}
+
+fn gather_bets(world: &mut TestWorld, near: Entity, is_burned: bool) {
+    world.run(near, move |ctx| ctx.send(To::key(gather, "main"), Gather { is_burned })).unwrap();
+    settle(world);
+}
+
+fn indexed_slots(world: &mut TestWorld) -> usize {
+    let space = marchland::engine::service::Space::Custody as u8;
+    world.stored_records().values().flat_map(BTreeMap::keys).filter(|key| key[0] == space).count()
+}
+
+#[test]
+fn a_slot_that_several_have_filled_is_named_for_each_until_it_is_empty() {
+    let (mut world, ada, bob) = pots();
+    for who in [ada, bob] {
+        bet(&mut world, who, "a");
+    }
+    bet(&mut world, ada, "b");
+    gather_bets(&mut world, ada, false);
+    for name in ["Ada", "Bob"] {
+        let taken = confiscate(&mut world, name, "wood", None).unwrap();
+        assert_eq!(taken["left"], json!([{ "place": "Pot/main/pot", "count": 3 }]));
+    }
+    assert_eq!(indexed_slots(&mut world), 2);
+    gather_bets(&mut world, ada, true);
+    assert_eq!(indexed_slots(&mut world), 0);
+}
+
+#[test]
+fn the_first_of_many_givers_is_not_forgotten() {
+    let (mut world, ada, _) = pots();
+    world.restart_after_each_tick(false);
+    bet(&mut world, ada, "pot");
+    for number in 0..65 {
+        let who = world.join(&format!("Guest{number}"));
+        world.mint(who, wood(1));
+        bet(&mut world, who, "pot");
+        world.leave(who);
+    }
+    assert_eq!(confiscate(&mut world, "Ada", "wood", None).unwrap()["left"][0]["count"], 66);
+    assert_eq!(confiscate(&mut world, "Bob", "wood", None).unwrap()["warning"], Value::Null);
+}
+
+#[test]
+fn many_slots_that_are_left_add_up_and_a_gift_in_a_personal_key_counts() {
+    let (mut world, ada, bob) = pots();
+    for slot in ["a", "b", "c", "d", "e", "f"] {
+        bet(&mut world, ada, slot);
+    }
+    let left = confiscate(&mut world, "Ada", "wood", None).unwrap()["left"].take();
+    assert_eq!([&left[3]["place"], &left[4]], [&json!("Pot/main/d"), &json!({ "place": "other places", "count": 2 })]);
+
+    world.mint(ada, wood(1));
+    let id = world.character_id(bob);
+    world
+        .run(ada, move |ctx| ctx.send(To::key(stake, id), Stake { slot: "gift".into() }.enclose(ada, wood(1))))
+        .unwrap();
+    settle(&mut world);
+    assert_eq!(confiscate(&mut world, "Bob", "wood", None).unwrap()["left"][0]["place"], format!("Pot/{id}/gift"));
 }

@@ -54,6 +54,7 @@ mod checks;
 mod common;
 mod convert;
 mod cost;
+mod custody;
 mod entities;
 mod expectations;
 mod families;
@@ -150,6 +151,7 @@ pub(crate) const CLASSES: &[ApiClass] = &[
             layers::APP,
             goods::APP,
             services::APP,
+            custody::APP,
             instances::APP,
             plugins::APP,
             checks::APP,

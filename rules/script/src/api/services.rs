@@ -68,7 +68,7 @@ impl<'w> Env<'_, '_, 'w> {
         Ok(cx)
     }
 
-    fn default_state(&mut self, handler: &Handler) -> Outcome<Encoded> {
+    pub(super) fn default_state(&mut self, handler: &Handler) -> Outcome<Encoded> {
         Ok(Encoded::new(&handler.classes[0].ty, self.default_of(&handler.classes[0])?))
     }
 

@@ -19,7 +19,7 @@ fn the_reference_is_up_to_date() {
 const NOT_BOUND: [(&str, &str); 3] = [
     (
         "App",
-        "build column_refers convert_to_goods custody has_setting is_retiring map_file map_reader new \
+        "build column_refers convert_to_goods has_setting is_retiring map_file map_reader new \
          on_character_changed on_character_event on_instance_event on_presence on_retired plugin \
          property_refers publishable published_maps requires resource setting task track_all track_setting \
          untracked_setting version wrap",

@@ -1,6 +1,7 @@
 //! Games in GDScript on the real engine.
 
 mod api;
+mod custody;
 mod debugging;
 mod defaults;
 mod failures;

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use super::index::position;
-use super::place_of;
 use super::search::{CAUSE, Holding, Search, Step, total};
+use super::{CustodyHooks, place_of};
 use crate::goods::Goods;
 use crate::goods::depot::Depot;
 use crate::goods::ledger::Desk;
 use crate::mail::{Address, Mail};
+use crate::service::personal::mark_of;
 use crate::shipment::{Party, Slot};
 use crate::stored::decode;
-use crate::{Bytes, Error, Message, Result, ServiceCtx};
+use crate::{Bytes, CharacterId, Error, Message, Result, ServiceCtx};
 
 /// Each takes a few reads.
 const SLOTS_AT_ONCE: usize = 16;
@@ -40,7 +41,8 @@ fn read_in<T>(cx: &ServiceCtx<'_>, key: &Address, read: impl FnOnce(&mut Service
 fn candidates(cx: &ServiceCtx<'_>, search: &Search) -> Result<BTreeMap<Bytes, (Address, String)>> {
     let from = &search.at.slot;
     let (mut slots, whole_keys) = if search.at.step == Step::Slots {
-        let shared = cx.rules.app.goods.custodians.iter().filter(|(_, it)| it.is_shared).map(|(service, _)| *service);
+        let shared =
+            cx.rules.app.goods.custodians.iter().filter(|(_, it)| it.hooks.is_shared).map(|(service, _)| *service);
         let group = cx.group_of(cx.mail.hash());
         let mut slots = cx.indexed_slots(search.character, from, SLOTS_AT_ONCE + 1)?;
         for &service in cx.rules.app.goods.custodians.keys() {
@@ -61,8 +63,32 @@ fn candidates(cx: &ServiceCtx<'_>, search: &Search) -> Result<BTreeMap<Bytes, (A
     Ok(BTreeMap::from_iter(slots.into_iter().map(|(key, slot)| (position(&key, &slot), (key, slot)))).split_off(from))
 }
 
-/// Describes a slot of the current key. It has no goods if it does not concern the search.
-fn inspect(cx: &ServiceCtx<'_>, search: &Search, slot: &str) -> Result<(Holding, Goods)> {
+/// A slot, as a search sees it.
+struct Found {
+    place: Holding,
+    /// Empty if the slot does not concern the search.
+    goods: Goods,
+    /// Nobody owns it, so only a game master can tell whether the character's goods are in it.
+    is_ownerless: bool,
+}
+
+/// Unlike `key_character`, it does not mark the service as personal.
+fn is_key_of(cx: &ServiceCtx<'_>, id: CharacterId) -> bool {
+    cx.key().parse() == Ok(id.0)
+}
+
+fn owners(cx: &ServiceCtx<'_>, slot: &Slot) -> Result<Vec<CharacterId>> {
+    match cx.rules.app.goods.custodians.get(&cx.mail.to.service).map(|custodian| &custodian.hooks) {
+        _ if slot.goods.is_empty() => Ok(Vec::new()),
+        Some(CustodyHooks { is_shared: true, .. }) => Ok(Vec::new()),
+        Some(CustodyHooks { owners: Some(hook), .. }) => cx.read_as(cx.mail, |cx| hook(cx, &slot.name, slot.source)),
+        Some(_) => Ok(Vec::from_iter(slot.source)),
+        None => Ok(slot.source.into_iter().filter(|source| is_key_of(cx, *source)).collect()),
+    }
+}
+
+/// Describes a slot of the current key.
+fn inspect(cx: &ServiceCtx<'_>, search: &Search, slot: &str) -> Result<Found> {
     let key = &cx.mail.to;
     let custodian = cx.rules.app.goods.custodians.get(&key.service);
     let party = Party::slot(key, slot);
@@ -72,18 +98,20 @@ fn inspect(cx: &ServiceCtx<'_>, search: &Search, slot: &str) -> Result<(Holding,
     {
         let goods = (custodian.promised)(cx)?;
         let name = if goods.is_empty() { String::new() } else { format!("{} {PROMISED}", party.name(cx)?) };
-        return Ok((Holding::at(&place, &name, true), goods));
+        return Ok(Found { place: Holding::at(&place, &name, true), goods, is_ownerless: false });
     }
-    let Slot { goods, source, .. } = cx.slot(slot)?;
-    let is_source = source == Some(search.character);
-    let is_own = match custodian {
-        _ if goods.is_empty() => false,
-        Some(it) => !it.is_shared && (it.owners)(cx, slot, source)?.contains(&search.character),
-        None => is_source && cx.key_character() == Ok(search.character),
-    };
+    let slot = cx.slot(slot)?;
+    let owners = owners(cx, &slot)?;
+    let is_source = slot.is_crowded() || slot.sources().any(|id| id == search.character);
+    // Without the mark, a key that equals the character's id could be the number of anything.
+    let is_personal = is_key_of(cx, search.character) && cx.record(&mark_of(key.service))?.is_some();
     let is_visited = key.service == Depot::CODE && search.at.step == Step::Slots;
-    let is_listed = search.is_one_place || !is_visited && (is_source || custodian.is_some());
-    Ok((Holding::at(&place, &party.name(cx)?, is_own), if is_listed { goods } else { Goods::default() }))
+    let is_listed = search.is_one_place || !is_visited && (is_source || is_personal || custodian.is_some());
+    Ok(Found {
+        place: Holding::at(&place, &party.name(cx)?, owners.contains(&search.character)),
+        goods: if is_listed { slot.goods } else { Goods::default() },
+        is_ownerless: owners.is_empty(),
+    })
 }
 
 pub(super) fn visit(cx: &mut ServiceCtx<'_>, _: &mut Desk, mut search: Search) -> Result {
@@ -95,12 +123,17 @@ pub(super) fn visit(cx: &mut ServiceCtx<'_>, _: &mut Desk, mut search: Search) -
     for ((position, (key, slot)), inspected) in slots.iter().zip(inspected) {
         search.at.slot = position.clone();
         match inspected {
-            Ok((place, goods)) if place.is_own && !search.matching(assets, &goods).is_empty() => {
+            Ok(Found { place, goods, .. }) if place.is_own && !search.matching(assets, &goods).is_empty() => {
                 search.at.slot = [&position[..], &[0]].concat().into();
                 Take { slot: slot.clone(), search }.post(cx, key.clone());
                 return Ok(());
             }
-            Ok((place, goods)) => search.list(assets, &place, &goods),
+            Ok(Found { place, goods, is_ownerless }) => {
+                if is_ownerless {
+                    search.note_left(&place.place, total(&search.matching(assets, &goods)));
+                }
+                search.list(assets, &place, &goods);
+            }
             Err(error) => search.leave_out(cx, key, &error),
         }
         if search.is_over() {
@@ -118,7 +151,7 @@ pub(super) fn visit(cx: &mut ServiceCtx<'_>, _: &mut Desk, mut search: Search) -
 impl Search {
     fn leave_out(&mut self, cx: &ServiceCtx<'_>, key: &Address, error: &Error) {
         let holder = Party::slot(key, "").holder(cx.rules);
-        self.seized.warning = Some(format!("{holder} was left out: {:.200}", error.to_string()));
+        self.warn(&format!("{holder} was left out: {:.200}", error.to_string()));
     }
 }
 
@@ -134,7 +167,7 @@ impl ServiceCtx<'_> {
             }
         }
         // The slot may have changed since the visit.
-        let (place, goods) = inspect(self, &search, &slot)?;
+        let Found { place, goods, is_ownerless } = inspect(self, &search, &slot)?;
         let taken = search.matching(self.assets()?, &goods);
         let custodian = self.rules.app.goods.custodians.get(&self.mail.to.service);
         if let Some(custodian) = custodian
@@ -147,8 +180,12 @@ impl ServiceCtx<'_> {
         } else if !taken.is_empty() && (place.is_own || search.is_one_place) {
             self.burn(slot.as_str(), &taken, CAUSE)?;
             self.moves.lines.iter_mut().for_each(|line| line.note.clone_from(&search.note));
-            custodian.map_or(Ok(()), |it| (it.confiscated)(self, &slot))?;
+            if let Some(confiscated) = custodian.and_then(|it| it.hooks.confiscated.as_ref()) {
+                confiscated(self, &slot)?;
+            }
             search.note_burned(&place.place_name, total(&taken));
+        } else if is_ownerless {
+            search.note_left(&place.place, total(&taken));
         }
         search.go_on(self);
         Ok(())

@@ -1,5 +1,5 @@
-//! Each service group has an index of its slots by character: by the source of a slot's goods, and by its key if that
-//! is a number.
+//! Each service group has an index of its slots by character: by the sources of a slot's goods, and by its key if that
+//! is a number. The entries of givers that a crowded slot no longer names are never removed.
 
 use std::collections::BTreeSet;
 
@@ -23,15 +23,19 @@ fn characters(address: &Address, slot: &Slot) -> BTreeSet<CharacterId> {
     if slot.goods.is_empty() {
         return BTreeSet::new();
     }
-    let source = if address.service == Depot::CODE { None } else { slot.source };
-    address.key.parse().map(CharacterId).into_iter().chain(source).collect()
+    let mut characters = BTreeSet::from_iter(address.key.parse().map(CharacterId));
+    if address.service != Depot::CODE {
+        characters.extend(slot.sources());
+    }
+    characters
 }
 
 impl ServiceCtx<'_> {
     pub(crate) fn index_slot(&mut self, address: &Address, old: Option<&Slot>, new: &Slot) {
         let before = old.map(|old| characters(address, old)).unwrap_or_default();
         for id in before.symmetric_difference(&characters(address, new)) {
-            let value = (!before.contains(id)).then_some(Bytes::from_static(&[1]));
+            let is_indexed = !before.contains(id) || new.is_crowded() && !new.goods.is_empty();
+            let value = is_indexed.then_some(Bytes::from_static(&[1]));
             self.write(entry(*id, &position(address, &new.name)), value);
         }
     }

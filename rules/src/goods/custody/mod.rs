@@ -23,7 +23,8 @@ use crate::{App, CharacterId, Message, OrRefuse, Result, Rules, ServiceCtx, code
 
 /// Explains a service's slots to game masters. Implement it for the service's state, and call [`App::custody`].
 ///
-/// Without it, a slot is listed for the character that filled it, and counts as its own only if the key is its id.
+/// Without it, a slot is listed for the characters that filled it. A confiscation takes it only if one of them filled
+/// it alone and the key is that one's id. It names the other slots and leaves them, because the state may need them.
 pub trait Custody: Message + Default {
     /// Whether the slots belong to a group. They are then listed for the key's subscribers, and are confiscated only by
     /// their place.
@@ -56,12 +57,26 @@ pub trait Custody: Message + Default {
 /// By service.
 pub(super) type Custodians = BTreeMap<u32, Custodian>;
 
+/// See [`Custody::key_name`].
+pub type KeyName = Box<dyn Fn(&mut ServiceCtx<'_>, &str) -> Result<String> + Send + Sync>;
+/// See [`Custody::owners`].
+pub type Owners = Box<dyn Fn(&mut ServiceCtx<'_>, &str, Option<CharacterId>) -> Result<Vec<CharacterId>> + Send + Sync>;
+/// See [`Custody::confiscated`].
+pub type Confiscated = Box<dyn Fn(&mut ServiceCtx<'_>, &str) -> Result + Send + Sync>;
+
+/// The methods of [`Custody`] that a script can have. Only `confiscated` can change anything.
+#[derive(Default)]
+#[expect(missing_docs, reason = "see `Custody`")]
+pub struct CustodyHooks {
+    pub is_shared: bool,
+    pub key_name: Option<KeyName>,
+    pub owners: Option<Owners>,
+    pub confiscated: Option<Confiscated>,
+}
+
 /// A [`Custody`] without its type.
 pub(super) struct Custodian {
-    pub(super) is_shared: bool,
-    key_name: fn(&ServiceCtx<'_>, &str) -> Result<String>,
-    owners: fn(&ServiceCtx<'_>, &str, Option<CharacterId>) -> Result<Vec<CharacterId>>,
-    confiscated: fn(&mut ServiceCtx<'_>, &str) -> Result,
+    pub(super) hooks: CustodyHooks,
     promised: fn(&ServiceCtx<'_>) -> Result<Goods>,
     revoke: fn(&mut ServiceCtx<'_>, Goods) -> Result,
 }
@@ -69,15 +84,21 @@ pub(super) struct Custodian {
 impl App {
     /// Registers the [`Custody`] of a service. Adding it needs no upgrade.
     pub fn custody<S: Custody>(&mut self) -> &mut Self {
-        let custodian = Custodian {
+        let hooks = CustodyHooks {
             is_shared: S::IS_SHARED,
-            key_name: S::key_name,
-            owners: S::owners,
-            promised: S::promised,
-            revoke: S::revoke,
-            confiscated: |cx, slot| cx.with_state(|cx, state: &mut S| state.confiscated(cx, slot)),
+            key_name: Some(Box::new(|cx, key| S::key_name(cx, key))),
+            owners: Some(Box::new(|cx, slot, source| S::owners(cx, slot, source))),
+            confiscated: Some(Box::new(|cx, slot| cx.with_state(|cx, state: &mut S| state.confiscated(cx, slot)))),
         };
-        self.goods.custodians.insert(S::CODE, custodian);
+        self.goods.custodians.insert(S::CODE, Custodian { hooks, promised: S::promised, revoke: S::revoke });
+        self
+    }
+
+    /// For scripts: like [`App::custody`], for a service that promises no goods.
+    #[doc(hidden)]
+    pub fn custody_of(&mut self, service: u32, hooks: CustodyHooks) -> &mut Self {
+        let custodian = Custodian { hooks, promised: |_| Ok(Goods::default()), revoke: |_, _| Ok(()) };
+        self.goods.custodians.insert(service, custodian);
         self
     }
 }
@@ -87,8 +108,12 @@ impl Party {
     pub(super) fn name(&self, cx: &ServiceCtx<'_>) -> Result<String> {
         match self {
             Self::Character { id } => cx.display_name(*id),
-            Self::Key { service, key, .. } if let Some(custodian) = cx.rules.app.goods.custodians.get(service) => {
-                (custodian.key_name)(cx, key).map(|name| name[..name.floor_char_boundary(160)].to_owned())
+            Self::Key { service, key, .. }
+                if let Some(custodian) = cx.rules.app.goods.custodians.get(service)
+                    && let Some(key_name) = &custodian.hooks.key_name =>
+            {
+                let name = cx.read_as(cx.mail, |cx| key_name(cx, key))?;
+                Ok(name[..name.floor_char_boundary(160)].to_owned())
             }
             Self::Key { .. } | Self::Nowhere | Self::Entity { .. } | Self::Named => Ok(self.holder(cx.rules)),
         }

@@ -25,6 +25,11 @@ pub(super) const ARRIVING: &str = "arriving";
 pub(super) const CAUSE: &str = "confiscated";
 /// A result names so many places, and adds up the rest.
 const PLACES_MAX: usize = 12;
+/// The same for the places where goods remain. The warning repeats them.
+const LEFT_MAX: usize = 4;
+const OTHER_PLACES: &str = "other places";
+/// A longer warning names no further failures.
+const WARNING_BYTES: usize = 400;
 
 #[derive(Message)]
 struct GoodsOwned {
@@ -86,10 +91,19 @@ pub(crate) struct Seized {
     /// From all places. Absent in a result that was stored before behaviour 6.
     total: Option<u64>,
     places: Vec<SeizedFrom>,
-    /// Why a place was left out.
+    /// Why not all was taken.
     pub(super) warning: Option<String>,
     /// Of goods that were only promised. They are not in `total`, because nothing was burned.
     revoked: u64,
+    /// The goods in the character's places that only `goods.seize` takes. It is filled after the region's visit, so a
+    /// replica that lacks it computes the same state.
+    left: Vec<SeizeLeft>,
+}
+
+#[derive(Message, Clone)]
+struct SeizeLeft {
+    place: String,
+    count: u64,
 }
 
 #[derive(Message, Clone)]
@@ -251,10 +265,32 @@ impl Search {
         self.seized.count += if self.at.step == Step::Carried { count } else { 0 };
         self.seized.also_waiting |= self.at.step == Step::Depot;
         let places = &mut self.seized.places;
-        let place_name = if places.len() < PLACES_MAX { place_name } else { "other places" }.to_owned();
+        let place_name = if places.len() < PLACES_MAX { place_name } else { OTHER_PLACES }.to_owned();
         match places.iter_mut().find(|known| known.place_name == place_name) {
             Some(known) => known.count += count,
             None => places.push(SeizedFrom { place_name, count }),
+        }
+    }
+
+    pub(super) fn note_left(&mut self, place: &str, count: u64) {
+        if count == 0 {
+            return;
+        }
+        let left = &mut self.seized.left;
+        let place = if left.len() < LEFT_MAX { place } else { OTHER_PLACES }.to_owned();
+        match left.iter_mut().find(|known| known.place == place) {
+            Some(known) => known.count = known.count.saturating_add(count),
+            None => left.push(SeizeLeft { place, count }),
+        }
+    }
+
+    pub(super) fn warn(&mut self, text: &str) {
+        const MORE: &str = "; so were other places";
+        match &mut self.seized.warning {
+            None => self.seized.warning = Some(text.to_owned()),
+            Some(warning) if warning.len() < WARNING_BYTES => warning.extend(["; ", text]),
+            Some(warning) if warning.ends_with(MORE) => {}
+            Some(warning) => warning.push_str(MORE),
         }
     }
 
@@ -324,7 +360,19 @@ impl Search {
         }
     }
 
-    fn result(self) -> Result<Vec<u8>> {
+    fn result(mut self) -> Result<Vec<u8>> {
+        if self.is_over() {
+            // Other places had all that was wanted.
+            self.seized.left.clear();
+        } else if !self.seized.left.is_empty() {
+            let places = Vec::from_iter(self.seized.left.iter().map(|it| format!("{} in {}", it.count, it.place)));
+            let failures = self.seized.warning.map(|it| format!("{it}; ")).unwrap_or_default();
+            self.seized.warning = Some(format!(
+                "{failures}not taken: {}; a shared place, or a slot of a service without custody, must be named with \
+                 --place",
+                places.join(", ")
+            ));
+        }
         match (self.wanted, &self.seized.warning) {
             (Some(_), _) if self.seized.total.is_some() => Ok(self.seized.encode()),
             (_, Some(warning)) => refuse(warning.clone()),

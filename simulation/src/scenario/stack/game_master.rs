@@ -58,8 +58,10 @@ pub(super) async fn police(boot: Boot, stage: Rc<Stage>, players: u64, mut rando
         let reply = finish(&cluster, call).await;
         trace_line!("{name} {arguments}: {:?} {}", reply.outcome(), reply.body);
         let result: Value = serde_json::from_str(&reply.body).unwrap_or_default();
-        if reply.outcome() != ServiceOutcome::Done && !reply.body.contains("carries no")
-            || result["warning"].is_string()
+        // A guild's bank is left alone, which is no failure.
+        let is_failure = |text: &str| !text.starts_with("not taken:") && !text.contains("carries no");
+        if reply.outcome() != ServiceOutcome::Done && is_failure(&reply.body)
+            || result["warning"].as_str().is_some_and(is_failure)
         {
             oracle::report(Violation::new("commands-answered", format!("{name} {arguments}: {reply:?}")));
         }
