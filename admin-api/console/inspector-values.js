@@ -128,5 +128,6 @@ export const key = ({ state, timers = [], goods = [], rows = [] }) => [
   section('State', [state === null ? hint('The default') : fields(state)]),
   section('Timers', timers.map(timer)),
   section('Goods', goods.map(lot)),
-  section('Rows', rows.map((it) => block(text(it.type), it.fields))),
+  section('Rows', rows.map((it) => block(text(it.type), it.fields,
+    it.key.length > 0 && h('span.badge', {}, text(it.key.map(inline).join(', ')))))),
 ];

@@ -2,6 +2,7 @@
 // The Inspector page: entities, the resources of regions, and the keys of services.
 
 import { h } from './dom.js';
+import { number } from './format.js';
 import {
   block, entity, inspect, inspected, key, place, position, summary, text, title,
 } from './inspector-values.js';
@@ -130,7 +131,9 @@ function resources({ query }) {
       items.length + unanswered.length === 0 && empty(next === null ? 'No regions match' : 'None on this page'),
       h('div.columns', {}, items.map((it) => card(place(it), Object.keys(it.resources).length === 0
         ? hint('The game has no resources.')
-        : h('div.blocks', {}, Object.entries(it.resources).map(([name, value]) => block(text(name), value)))))),
+        : h('div.blocks', {}, Object.entries(it.resources).map(([name, value]) => block(text(name), value)),
+          it.cuts.map(({ field, next, length }) => hint(text(field),
+            ` is cut at ${number(next)} of ${number(length)}. The command line shows the rest.`)))))),
       pager(query, 'after', marked(next)),
     ]),
   ];

@@ -39,10 +39,13 @@ interface InspectedEntity {
   position: number[]; status: string | null; components: Record<string, unknown>; timers: InspectedTimer[];
   goods: InspectedLot[];
 }
-interface InspectedRegion { region: number | null; map: string | null; resources: Record<string, unknown> }
+interface InspectedRegion {
+  region: number | null; map: string | null; resources: Record<string, unknown>;
+  cuts: { field: string; next: number; length: number }[];
+}
 interface InspectedKey {
   id: string; state: unknown; timers?: InspectedTimer[]; goods?: InspectedLot[];
-  rows?: { type: string; fields: unknown }[];
+  rows?: { type: string; key: unknown[]; fields: unknown }[];
 }
 interface ListedWorld {
   id: number; name: string; online: boolean; players: number; maintenance: string | null; console: string;

@@ -19,6 +19,8 @@ use crate::operations::{OperateError, ask_until};
 const TRY_FOR: Duration = Duration::from_secs(15);
 /// Of a value in a table or on one line. `show` and `--json` print all of it.
 const WIDTH_MAX: usize = 100;
+/// What a component leaves of a line for each of the game's later ones.
+const COMPONENT_WIDTH_MIN: usize = 24;
 
 #[derive(Clone, Debug, Subcommand)]
 pub(super) enum EntityCommand {
@@ -52,9 +54,12 @@ pub(super) enum EntityCommand {
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct ResourcesArgs {
-    /// Show only this resource.
+    /// Show only this resource, or a field of it such as Atlas.rows.7.
     #[arg(long, value_name = "RESOURCE")]
     with: Vec<String>,
+    /// Leave out the first entries of that field, to continue one that was cut.
+    #[arg(long, value_name = "COUNT", requires = "with")]
+    skip: Option<u32>,
     #[command(flatten)]
     conditions: Conditions,
     #[command(flatten)]
@@ -150,8 +155,8 @@ impl<W: Write> Terminal<'_, W> {
     }
 
     pub(super) async fn resources(&mut self, args: &ResourcesArgs) -> Ended {
-        let ResourcesArgs { with, conditions: Conditions { conditions }, place, paging } = args.clone();
-        self.inspect(Query { with, conditions, ..place.query(Subject::Resources) }, paging, resources).await
+        let ResourcesArgs { with, skip, conditions: Conditions { conditions }, place, paging } = args.clone();
+        self.inspect(Query { with, skip, conditions, ..place.query(Subject::Resources) }, paging, resources).await
     }
 
     pub(super) async fn keys(&mut self, command: &KeysCommand) -> Ended {
@@ -244,8 +249,12 @@ fn inline(value: &Value) -> String {
     }
 }
 
+fn shortened_to(text: String, width: usize) -> String {
+    if text.chars().count() > width { text.chars().take(width - 1).chain(['…']).collect() } else { text }
+}
+
 fn shortened(text: String) -> String {
-    if text.chars().count() > WIDTH_MAX { text.chars().take(WIDTH_MAX - 1).chain(['…']).collect() } else { text }
+    shortened_to(text, WIDTH_MAX)
 }
 
 /// One line if the value fits on it, and otherwise an indented line for each part.
@@ -291,16 +300,30 @@ fn listing(rows: &comfy_table::Table, nothing: &str) -> String {
     if rows.is_empty() { format!("{nothing}\n") } else { rows.trim_fmt() + "\n" }
 }
 
+/// One line: first the components that the query is about, then the game's own, and then the framework's.
+fn components(entity: &Value, filters: &[&str]) -> String {
+    let rank = |name: &str| filters.iter().position(|filter| *filter == name).unwrap_or(filters.len());
+    let is_built_in = |name: &str| each(&entity["built_in"]).any(|it| it == name);
+    let mut all = Vec::from_iter(entries(&entity["components"]));
+    all.sort_by_key(|(name, _)| (rank(name), is_built_in(name)));
+    let texts = Vec::from_iter(all.iter().map(|(name, it)| format!("{} {}", word(name), inline(it))));
+    let reserved = Vec::from_iter(all.iter().zip(&texts).map(|((name, _), text)| {
+        if is_built_in(name) { 0 } else { text.chars().count().min(COMPONENT_WIDTH_MIN) + 2 }
+    }));
+    let mut line = String::new();
+    for (at, text) in texts.into_iter().enumerate() {
+        // The last column is for the ellipsis of the whole line.
+        let room = (WIDTH_MAX - 1).saturating_sub(line.chars().count() + reserved[at + 1..].iter().sum::<usize>());
+        line.extend([shortened_to(text, room.max(COMPONENT_WIDTH_MIN)).as_str(), "  "]);
+    }
+    shortened(line.trim_end().to_owned())
+}
+
 fn entities(page: &Page, query: &Query) -> String {
     let mut rows = table(&["id", "entity", "place", "position", "components"]);
-    // A line has room for only the first components.
     let filters = Vec::from_iter(query.conditions.iter().chain(&query.with).filter_map(|it| it.split('.').next()));
-    let rank = |name: &str| filters.iter().position(|filter| *filter == name).unwrap_or(filters.len());
     for it in &page.items {
-        let mut components = Vec::from_iter(entries(&it["components"]));
-        components.sort_by_key(|(name, _)| rank(name));
-        let components = Vec::from_iter(components.iter().map(|(name, it)| format!("{} {}", word(name), inline(it))));
-        rows.add_row([label(&it["id"]), title(it), place(it), position(it), shortened(components.join("  "))]);
+        rows.add_row([label(&it["id"]), title(it), place(it), position(it), components(it, &filters)]);
     }
     listing(&rows, "no entities")
 }
@@ -346,7 +369,14 @@ fn entity(it: &Value) -> String {
 }
 
 fn resources(page: &Page, _: &Query) -> String {
-    let all: String = page.items.iter().map(|it| section(&place(it), named_values(&it["resources"]))).collect();
+    let cut = |it: &Value| {
+        let (field, next) = (label(&it["field"]), &it["next"]);
+        // A key can be a player's text, which must not be pasted into a shell.
+        let with = if it["field"] == field { field.as_str() } else { "FIELD" };
+        format!("CUT: {field} ends at {next} of {}; more with --with {with} --skip {next}\n", it["length"])
+    };
+    let lines = |it: &Value| section(&place(it), named_values(&it["resources"]).chain(each(&it["cuts"]).map(cut)));
+    let all: String = page.items.iter().map(lines).collect();
     if all.is_empty() { "no resources\n".to_owned() } else { all }
 }
 
@@ -371,7 +401,8 @@ fn keys(page: &Page, _: &Query) -> String {
 
 fn key(it: &Value) -> String {
     let state = if it["state"].is_null() { "state: the default\n".to_owned() } else { tree("state", &it["state"], 0) };
-    let rows = section("rows", each(&it["rows"]).map(|row| tree(&label(&row["type"]), &row["fields"], 1)));
+    let row = |row: &Value| tree(&format!("{} {}", label(&row["type"]), inline(&row["key"])), &row["fields"], 1);
+    let rows = section("rows", each(&it["rows"]).map(row));
     format!("key {}\n{state}{}{}{rows}", label(&it["id"]), timers(it), goods(it))
 }
 
@@ -392,12 +423,36 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_row_of_the_list_has_each_of_the_games_components_before_the_frameworks() {
+        let long = json!({ "items": Vec::from_iter(0..100) });
+        let ada = json!({
+            "components": { "Bag": long, "Diary": long, "Health": { "left": 7 }, "Wallet": {} },
+            "built_in": ["Bag", "Wallet"],
+        });
+        let line = components(&ada, &[]);
+        assert!(line.starts_with("Diary {items: [0, 1,") && line.contains("…  Health {left: 7}"), "{line}");
+        let line = components(&ada, &["Bag"]);
+        assert!(line.starts_with("Bag {items: [0, 1,") && line.contains("…  Health {left: 7}"), "{line}");
+    }
+
+    #[test]
+    fn rows_have_their_keys_and_cuts_say_how_to_continue() {
+        let board = json!({ "id": "town", "rows": [{ "type": "Post", "key": [7, "a"], "fields": { "n": 1 } }] });
+        assert!(key(&board).ends_with("rows\n  Post [7, \"a\"] {n: 1}\n"));
+        let cuts = json!([{ "field": "Atlas.rows", "next": 2, "length": 9 }]);
+        let page = Page { items: vec![json!({ "region": 1, "cuts": cuts })], ..Page::default() };
+        let expected = "region 1\nCUT: Atlas.rows ends at 2 of 9; more with --with Atlas.rows --skip 2\n";
+        assert_eq!(resources(&page, &Query::default()), expected);
+    }
+
+    #[test]
     fn a_players_text_cannot_control_the_terminal_or_start_a_line() {
         let text = "<b>\"x'\u{1b}[2J\u{9b}\u{7f}\u{202e}\r\nINCOMPLETE";
         let long = json!({ text: [text, text, text], "b": { text: text } });
         let item = json!({
             "id": text, "name": text, "kind": text, "map": text, "position": [1.0, 0.0, 2.0], "state": long,
-            "components": { text: long }, "resources": { text: long }, "rows": [{ "type": text, "fields": long }],
+            "components": { text: long }, "resources": { text: long },
+            "rows": [{ "type": text, "key": [text], "fields": long }], "cuts": [{ "field": text, "next": 1 }],
             "timers": [{ "message": text, "key": text, "fields": long, "left_ms": 5 }],
             "goods": [{ "asset": text, "count": 1, "place": text, "data": long }],
         });

@@ -62,14 +62,32 @@ fn split_name(text: &str) -> (&str, &str) {
     (name.trim(), rest)
 }
 
+/// The names of a path, of which there is at least one, and what follows them.
+pub(super) fn split_path(text: &str) -> (Vec<String>, &str) {
+    let (first, mut rest) = split_name(text);
+    let mut path = vec![first.to_owned()];
+    while let Some((name, after)) = rest.strip_prefix('.').map(split_name) {
+        path.push(name.to_owned());
+        rest = after;
+    }
+    (path, rest)
+}
+
+/// The shape of a field, or of a map's entry. `owner` names the value that has `shape`.
+pub(super) fn field_of<'a>(shape: &'a Value, owner: &str, name: &str) -> Result<&'a Value, Failure> {
+    match shape {
+        Value::Null => Ok(shape),
+        Value::Object(fields) => fields.get(name).or(fields.get(ANY_KEY)).ok_or_else(|| {
+            let known = listed(fields.keys().map(String::as_str));
+            Failure::Malformed(format!("{owner} has no field {name:?}; it has {known}"))
+        }),
+        _ => Err(Failure::Malformed(format!("{owner} has no fields"))),
+    }
+}
+
 impl Condition {
     pub(super) fn parse(text: &str) -> Result<Self, Failure> {
-        let (first, mut rest) = split_name(text);
-        let mut path = vec![first.to_owned()];
-        while let Some((name, after)) = rest.strip_prefix('.').map(split_name) {
-            path.push(name.to_owned());
-            rest = after;
-        }
+        let (path, rest) = split_path(text);
         let signed = SIGNS.iter().find_map(|(sign, comparison)| Some((*comparison, rest.strip_prefix(sign)?.trim())));
         match signed {
             Some((comparison, wanted)) if !path.iter().any(String::is_empty) => {
@@ -86,14 +104,7 @@ impl Condition {
     pub(super) fn check(&self, mut shape: &Value, skipped: usize) -> Result<(), Failure> {
         for (at, name) in self.path.iter().enumerate().skip(skipped) {
             let owner = if at == 0 { "the state".to_owned() } else { self.path[..at].join(".") };
-            shape = match shape {
-                Value::Null => return Ok(()),
-                Value::Object(fields) => fields.get(name).or(fields.get(ANY_KEY)).ok_or_else(|| {
-                    let known = listed(fields.keys().map(String::as_str));
-                    Failure::Malformed(format!("{owner} has no field {name:?}; it has {known}"))
-                })?,
-                _ => return Err(Failure::Malformed(format!("{owner} has no fields"))),
-            };
+            shape = field_of(shape, &owner, name)?;
         }
         self.check_value(shape).map_err(|problem| Failure::Malformed(format!("{} {problem}", self.path.join("."))))
     }

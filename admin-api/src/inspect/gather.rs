@@ -275,12 +275,16 @@ impl Gathering<'_> {
     async fn ask_groups(&mut self, after: Option<String>) -> Result<Vec<Part>, Failure> {
         let (service, limit) = (self.query.service.clone().unwrap_or_default(), self.query.limit() as u32);
         let query = KeyQuery { group: 0, service, key: self.query.id.clone(), after, limit };
-        let groups = 1..=self.sources.service_groups().max(1);
-        let ask = |group| self.ask_service::<Part>(What::Keys(KeyQuery { group, ..query.clone() }));
-        let answers = join_all(groups.clone().map(ask)).await;
+        let mut groups = 1..=self.sources.service_groups().max(1);
         let mut parts = Vec::new();
-        for (group, answer) in groups.zip(answers) {
-            parts.extend(self.note(format!("service group {group}"), answer)?);
+        while !groups.is_empty() {
+            let ask = |group| self.ask_service::<Part>(What::Keys(KeyQuery { group, ..query.clone() }));
+            let answers = join_all(groups.clone().map(ask)).await;
+            for (group, answer) in groups.clone().zip(answers) {
+                parts.extend(self.note(format!("service group {group}"), answer)?);
+            }
+            // During a split, a parent hands keys over before this node counts the child.
+            groups = groups.end() + 1..=parts.iter().map(|part| part.groups).max().unwrap_or(0);
         }
         Ok(parts)
     }

@@ -9,10 +9,12 @@
 //! | `query.rs` | what an operator can ask, and the page that answers it |
 //! | `condition.rs` | comparisons of fields |
 //! | `scan.rs` | the part of one region |
+//! | `excerpt.rs` | the part of a resource that a query names and a page has room for |
 //! | `part.rs` | joins the parts of several groups into a page |
 //! | `gather.rs` | asks the groups |
 
 mod condition;
+mod excerpt;
 mod gather;
 mod part;
 mod query;

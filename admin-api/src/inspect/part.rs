@@ -29,6 +29,8 @@ pub(super) struct Part {
     pub(super) shape: Value,
     /// Of a service: whether it is one of the framework's.
     pub(super) is_internal: bool,
+    /// Of a service group: how many groups it knows.
+    pub(super) groups: u32,
 }
 
 fn id_of(item: &Value) -> &str {

@@ -38,8 +38,10 @@ pub struct Query {
     pub id: Option<String>,
     /// The name of the service whose keys are listed.
     pub service: Option<String>,
-    /// Components that an entity must have, or the resources to show.
+    /// Components that an entity must have, or the resources to show, or fields of them such as `Atlas.rows.7`.
     pub with: Vec<String>,
+    /// Leaves out so many entries of the one list or map, or characters of the one text, that `with` names.
+    pub skip: Option<u32>,
     /// Conditions that must all hold, such as `Health.left<10`.
     #[serde(rename = "where")]
     pub conditions: Vec<String>,
@@ -124,6 +126,8 @@ impl Query {
             "a query names a service if and only if it lists keys".into()
         } else if !is_in_regions && (places > 0 || !self.with.is_empty()) {
             "only entities and resources have places and components".into()
+        } else if self.skip.is_some() && (self.subject != Subject::Resources || self.with.len() != 1) {
+            "only the entries of one resource or field can be skipped".into()
         } else if self.area.is_some() && self.subject != Subject::Entities {
             "only entities are in an area".into()
         } else if self.id.is_some() && !is_keys && self.subject != Subject::Entities {
@@ -152,6 +156,7 @@ impl Query {
         words.extend(self.map.iter().map(|map| format!("--map {map}")));
         words.extend(self.instance.iter().map(|id| format!("--instance {id}")));
         words.extend(self.with.iter().map(|name| format!("--with {name}")));
+        words.extend(self.skip.map(|count| format!("--skip {count}")));
         // A part of a name would not be recognised, and would outlast an erasure.
         words.extend(self.conditions.iter().map(|condition| match condition.split_once('~') {
             Some((field, _)) => format!("--where {field}~…"),

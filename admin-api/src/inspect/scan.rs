@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use tokio::time::Instant;
 
-use super::condition::Condition;
+use super::condition::{Condition, split_path};
+use super::excerpt::Excerpt;
 use super::part::{Part, RECENCY};
 use super::query::{Failure, Query, Subject};
 
@@ -23,6 +24,8 @@ const SCAN_FOR: Duration = Duration::from_secs(1);
 const TESTED_AT_ONCE: usize = 256;
 /// Of a region's resources as JSON. A reply must fit into one message.
 const RESOURCES_MAX_BYTES: usize = 8 * 1024 * 1024;
+/// Larger ones are cut to about this size.
+const EXCERPTS_BYTES: usize = 1024 * 1024;
 /// In a condition, it stands for the name of an entity.
 const NAME: &str = "name";
 
@@ -79,7 +82,7 @@ fn unread(bytes: &[u8]) -> Value {
 /// In an `App`, an entity's kind is its first component. A bare game numbers its kinds and its components separately.
 fn kind_name(inspector: &Inspector<'_>, kind: u32) -> String {
     match inspector.components.get(&kind) {
-        Some(name) if inspector.describe.shape(kind).is_some() => (*name).to_owned(),
+        Some(name) if inspector.describe.shape(kind).is_some() => name.clone(),
         Some(_) | None => format!("kind {kind}"),
     }
 }
@@ -107,8 +110,8 @@ pub(super) fn types(inspector: &Inspector<'_>) -> Part {
 }
 
 /// Sorted by name.
-fn shown(inspector: &Inspector<'_>, names: &BTreeMap<u32, &'static str>) -> Vec<(u32, &'static str)> {
-    let mut shown = Vec::from_iter(names.iter().map(|(tag, name)| (*tag, *name)));
+fn shown<'a>(inspector: &Inspector<'_>, names: &'a BTreeMap<u32, String>) -> Vec<(u32, &'a str)> {
+    let mut shown = Vec::from_iter(names.iter().map(|(tag, name)| (*tag, name.as_str())));
     shown.retain(|(tag, name)| !is_internal(name) || inspector.describe.shape(*tag).is_some());
     shown.sort_by_key(|(_, name)| *name);
     shown
@@ -117,7 +120,7 @@ fn shown(inspector: &Inspector<'_>, names: &BTreeMap<u32, &'static str>) -> Vec<
 impl Filter {
     fn new(
         inspector: &Inspector<'_>,
-        (kind, known): (&str, &[(u32, &'static str)]),
+        (kind, known): (&str, &[(u32, &str)]),
         name: &str,
         condition: Option<Condition>,
     ) -> Result<Self, Failure> {
@@ -218,8 +221,14 @@ impl Scan {
             parsed(inspector.describe.resource(tag, bytes.as_deref())).or_else(|| bytes.as_deref().map(unread))
         };
         let mut wanted = Vec::new();
-        for name in &self.query.with {
-            wanted.extend(filter(name, None)?.tags);
+        for text in &self.query.with {
+            let (path, "") = split_path(text) else {
+                return Err(Failure::Malformed(format!("{text:?} is not a resource or a field, as in Weather.rain")));
+            };
+            wanted.extend(filter(&path[0], None)?.tags.into_iter().map(|tag| (tag, path[1..].to_vec())));
+        }
+        if wanted.is_empty() {
+            wanted.extend(known.iter().map(|(tag, _)| (*tag, Vec::new())));
         }
         let mut passes = true;
         for condition in self.conditions()? {
@@ -228,16 +237,22 @@ impl Scan {
         if !passes {
             return Ok(Part::default());
         }
-        let wanted = known.iter().filter(|(tag, _)| wanted.is_empty() || wanted.contains(tag));
-        let resources = Map::from_iter(wanted.filter_map(|(tag, name)| Some(((*name).to_owned(), value(*tag)?))));
-        let id = place.region.unwrap_or_default().to_string();
-        let item = json!({ "id": id, "region": place.region, "map": place.map, "resources": resources });
-        if item.to_string().len() > RESOURCES_MAX_BYTES {
-            return Err(Failure::Unavailable(match &self.query.with[..] {
-                [name] => format!("its {name} is larger than {} MiB as JSON", RESOURCES_MAX_BYTES >> 20),
-                _ => "its resources are too large to show together: name one".into(),
-            }));
+        let mut excerpts = Vec::new();
+        for (tag, path) in wanted {
+            let Some(whole) = value(tag) else { continue };
+            let shape = parsed(inspector.describe.shape(tag)).unwrap_or_default();
+            let excerpt = Excerpt::select(&inspector.resources[&tag], whole, &shape, &path)?;
+            excerpts.push(if let Some(count) = self.query.skip { excerpt.skip(count as usize)? } else { excerpt });
         }
+        let mut cuts = Vec::new();
+        if excerpts.iter().map(Excerpt::size).sum::<usize>() > RESOURCES_MAX_BYTES {
+            let room = EXCERPTS_BYTES / excerpts.len();
+            excerpts.iter_mut().for_each(|excerpt| excerpt.cut(room, &mut cuts));
+        }
+        let mut item = json!({
+            "id": place.region.unwrap_or_default().to_string(), "region": place.region, "map": place.map, "cuts": cuts,
+        });
+        item["resources"] = Value::Object(excerpts.into_iter().map(|it| (it.field, it.value)).collect());
         Ok(Part { items: vec![item], ..Part::default() })
     }
 
@@ -316,13 +331,17 @@ impl Scan {
 
     fn describe(&self, inspector: &Inspector<'_>, place: &Place<'_>, record: &Record, status: Option<&str>) -> Value {
         let Record { identity, body, .. } = record;
-        let mut components = Map::new();
+        let (mut components, mut built_in) = (Map::new(), Vec::new());
         for (tag, bytes) in &record.components {
-            let name = inspector.components.get(tag).map_or_else(|| format!("type {tag}"), |name| (*name).to_owned());
-            match parsed(inspector.describe.component(*tag, bytes)) {
-                None if is_internal(&name) => {}
-                value => _ = components.insert(name, value.unwrap_or_else(|| unread(bytes))),
+            let name = inspector.components.get(tag).cloned().unwrap_or_else(|| format!("type {tag}"));
+            let value = parsed(inspector.describe.component(*tag, bytes));
+            if value.is_none() && is_internal(&name) {
+                continue;
             }
+            if inspector.describe.is_built_in(*tag) {
+                built_in.push(name.clone());
+            }
+            components.insert(name, value.unwrap_or_else(|| unread(bytes)));
         }
         let timer = |(left_ms, timer): &(u64, Timer)| {
             let plain =
@@ -348,6 +367,7 @@ impl Scan {
             "position": position,
             "status": status,
             "components": components,
+            "built_in": built_in,
             "timers": Value::from_iter(record.timers.iter().map(timer)),
             "goods": goods.unwrap_or_else(|| record.inventory.items.iter().map(item).collect()),
             RECENCY: 2 * identity.move_number.0 + u64::from(status.is_none()),

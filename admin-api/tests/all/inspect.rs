@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use marchland_admin::Answer;
 use marchland_admin::inspect::{Page, RegionLeader, Sources, TypesJob, answer, scan_region};
-use marchland_proto::cluster::{ServiceReply, service_request};
+use marchland_proto::cluster::{ServiceOutcome, ServiceReply, service_request};
 use marchland_region_core::testing::{Country, Farm};
 use marchland_region_core::{AnyView, RegionView};
 use marchland_types::NodeId;
@@ -107,4 +107,63 @@ fn a_scan_that_is_out_of_time_still_advances() {
         after = reply["Ok"]["through"].clone();
     }
     assert_eq!((sizes[0], sizes.iter().sum::<usize>()), (256, 601));
+}
+
+/// Service group 1 hands its even keys to group 2 after so many requests. The node still counts one group.
+struct Splitting(Mutex<u32>);
+
+impl Sources for Splitting {
+    fn now_ms(&self) -> u64 {
+        0
+    }
+
+    fn regions(&self) -> Answer<'_, Result<Vec<RegionLeader>, String>> {
+        unreachable!("only keys are listed")
+    }
+
+    fn scan(&self, _: NodeId, _: u32, _: String) -> Answer<'_, Result<String, String>> {
+        unreachable!("only keys are listed")
+    }
+
+    fn service_groups(&self) -> u32 {
+        1
+    }
+
+    fn ask_service(&self, request: service_request::What) -> Answer<'_, Result<ServiceReply, String>> {
+        let service_request::What::Keys(query) = request else { unreachable!("only keys are listed") };
+        let mut left = self.0.lock().unwrap();
+        let groups = if *left == 0 { 2 } else { 1 };
+        *left = left.saturating_sub(1);
+        assert!(query.group <= groups);
+        let first = query.after.map_or(1, |key| key.parse::<u32>().unwrap() + 1);
+        let own = (first..=12).filter(|key| groups - key % groups == query.group).map(|key| key.to_string());
+        let keys = Vec::from_iter(own.filter(|key| query.key.as_ref().is_none_or(|only| only == key)).take(3));
+        let items = Vec::from_iter(keys.iter().map(|key| json!({ "id": key })));
+        let body = json!({ "items": items, "through": keys.get(2), "groups": groups }).to_string();
+        Box::pin(std::future::ready(Ok(ServiceReply { outcome: ServiceOutcome::Done.into(), body })))
+    }
+
+    fn with_types(&self, _: TypesJob) -> Answer<'_, Result<String, String>> {
+        unreachable!("only keys are listed")
+    }
+}
+
+async fn ask_keys(groups: &Splitting, id: Option<&str>, after: Option<String>) -> Page {
+    let query = json!({ "subject": "keys", "service": "Board", "id": id, "after": after, "limit": 4 });
+    let reply = answer(groups, &json!({ "query": query, "is_admin": true }).to_string()).await;
+    serde_json::from_str(&reply.inspected).expect(&reply.reason)
+}
+
+#[tokio::test]
+async fn each_key_is_listed_once_whenever_its_group_is_split() {
+    for requests in 0..8 {
+        let (groups, mut keys, mut after) = (Splitting(Mutex::new(requests)), Vec::new(), None);
+        while keys.is_empty() || after.is_some() {
+            let Page { items, next, .. } = ask_keys(&groups, None, after).await;
+            keys.extend(items.iter().map(|it| it["id"].as_str().unwrap().parse::<u32>().unwrap()));
+            after = next;
+        }
+        assert_eq!(keys, Vec::from_iter(1..=12), "the handover came after {requests} requests");
+    }
+    assert_eq!(ask_keys(&Splitting(Mutex::new(0)), Some("2"), None).await.items, [json!({ "id": "2" })]);
 }

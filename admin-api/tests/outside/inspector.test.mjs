@@ -104,6 +104,8 @@ async function sleepingRegions() {
   assert.deepEqual(items.map((it) => it.resources), Array(2).fill({ Weather: { rain: false, herds: 8 } }));
   assert.equal((await page({ with: ['Boar'], limit: 500 })).items.length, BOARS);
   assert.deepEqual((await replicas()).map((it) => [it.asleep, it.tick]), before.map((it) => [true, it.tick]));
+  assert.match(await admin('region resources --region 1 --with Weather.herds'), /^region 1\n {2}Weather.herds 8\n$/);
+  await refused({ subject: 'resources', with: ['Weather.rian'] }, 400, /it has herds, rain$/);
   await refused({ subject: 'resources', with: ['MarchlandSecret'] }, 400, /the game has Weather$/);
 }
 
@@ -122,6 +124,7 @@ async function services() {
   await until(async () => (await town()).goods.length > 0);
   const { rows, timers, goods } = await town();
   assert.deepEqual([rows.length, rows[0].fields.text, timers.map((it) => it.key)], [70, MARKUP, ['cleanup']]);
+  assert.deepEqual(rows.map((it) => it.key), rows.map((_, at) => [at + 1]));
   assert.deepEqual(goods.map((it) => [it.count, it.asset, it.place]), [[9, 'gold', 'donations']]);
   assert.match(await admin('service keys Board') + await admin('service show Board', MARKUP), /\\u009b/);
   await refused({ ...board, service: 'Bord' }, 400, /the nearest is `Board`/);

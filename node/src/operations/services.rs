@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use marchland_proto::cluster::operate_request::What;
-use marchland_proto::cluster::{OperateReply, OperateRequest, RulesId, ServiceReply, ServiceRequest, TroubleKind};
+use marchland_proto::cluster::{
+    OperateReply, OperateRequest, RulesId, ServiceReply, ServiceRequest, TroubleKind, service_request,
+};
 use marchland_proto::codes::Code;
 use marchland_proto::storage::directory_entry::Body;
 use marchland_proto::storage::{GroupPlan, NodeChange, ServiceOrder, ServiceSetup};
@@ -24,7 +26,10 @@ const CATCH_UP_PAUSE: Duration = Duration::from_millis(2);
 
 impl<S: Seams> Operations<S> {
     fn group_of(&self, request: &ServiceRequest) -> Result<GroupId, Unanswered> {
-        let layout = self.services.setup.borrow().layout();
+        let setup = *self.services.setup.borrow();
+        // The inspector asks for a new group as soon as its parent has handed keys over.
+        let is_inspection = matches!(request.what, Some(service_request::What::Keys(_)));
+        let layout = if is_inspection { setup.layout().grown_to(setup.groups) } else { setup.layout() };
         match layout.count() {
             0 => Err(Unanswered::Refused("the world's rules have no services".into())),
             _ => Ok(GroupId::service(self.directory.world(), layout.group_of(hash_of_request(request)))),

@@ -57,8 +57,9 @@ impl Dossier {
     /// Reads a record that a region or a vault holds.
     pub fn of(game: &impl Game, record: &[u8]) -> Result<Self, CodecError> {
         let (record, registry) = (Record::take(record)?, Registry::of(game));
+        let names = crate::Inspector::of(game).components;
         let describe = |(tag, bytes): &(u32, Bytes)| {
-            let name = registry.columns.get(tag).map_or_else(|| format!("tag {tag}"), |column| column.name().into());
+            let name = names.get(tag).cloned().unwrap_or_else(|| format!("tag {tag}"));
             (name, bytes.clone(), game.component_json(*tag, bytes))
         };
         let restorable = |(tag, _): &(u32, Bytes)| match registry.columns.get(tag) {

@@ -34,6 +34,16 @@ pub trait Describe {
         Vec::new()
     }
 
+    /// Whether a component belongs to the framework or to one of its plugins.
+    fn is_built_in(&self, _tag: u32) -> bool {
+        false
+    }
+
+    /// The tags and names of the components, and those of the resources, that only earlier rules had.
+    fn former(&self) -> [Vec<(u32, String)>; 2] {
+        Default::default()
+    }
+
     /// A resource, or its initial value if it was never written.
     fn resource(&self, _tag: u32, _bytes: Option<&[u8]>) -> Option<String> {
         None
@@ -61,9 +71,9 @@ impl<G: Game> Describe for Bare<'_, G> {
 /// The types of a game, for code that does not know the game.
 pub struct Inspector<'a> {
     /// Names by tag, including those of the framework.
-    pub components: BTreeMap<u32, &'static str>,
+    pub components: BTreeMap<u32, String>,
     /// Likewise. The framework's include the secret of the random generator.
-    pub resources: BTreeMap<u32, &'static str>,
+    pub resources: BTreeMap<u32, String>,
     /// The game's description of their values.
     pub describe: Box<dyn Describe + 'a>,
 }
@@ -73,13 +83,15 @@ impl<'a> Inspector<'a> {
     #[must_use]
     pub fn of(game: &'a impl Game) -> Self {
         let registry = Registry::of(game);
-        let names = |columns: &BTreeMap<u32, Box<dyn Column>>| {
-            columns.iter().map(|(tag, column)| (*tag, column.name())).collect()
+        let describe = game.describer().unwrap_or_else(|| Box::new(Bare(game)));
+        let names = |former: Vec<(u32, String)>, columns: &BTreeMap<u32, Box<dyn Column>>| {
+            former.into_iter().chain(columns.iter().map(|(tag, column)| (*tag, column.name().to_owned()))).collect()
         };
+        let [components, resources] = describe.former();
         Self {
-            components: names(&registry.columns),
-            resources: names(&registry.resources),
-            describe: game.describer().unwrap_or_else(|| Box::new(Bare(game))),
+            components: names(components, &registry.columns),
+            resources: names(resources, &registry.resources),
+            describe,
         }
     }
 }

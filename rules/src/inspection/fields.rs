@@ -7,9 +7,16 @@ use crate::schema::{Definition, Field, Kind, Scalar, Type, Types};
 /// Deeper fields are not listed, and a filter may name any. It bounds the size of a shape.
 const SHAPE_DEPTH_MAX: usize = 6;
 
+/// Decodes plain protobuf of the named type.
+pub(super) fn shown(types: &Types, name: &str, plain: &[u8]) -> Option<Json> {
+    let mut value = types.to_shown_json(name, plain).ok()?;
+    respell(types, &Type::Named(name.to_owned()), &mut value);
+    Some(value)
+}
+
 /// Changes the result of [`Types::to_json`] for people: a script's enums get their own spelling, an `f32` its shortest
 /// digits, and bytes become hex. The id 0 becomes null, as it does for a script.
-pub(super) fn respell(types: &Types, ty: &Type, value: &mut Json) {
+fn respell(types: &Types, ty: &Type, value: &mut Json) {
     match (ty, &mut *value) {
         (Type::Optional(inner), _) => respell(types, inner, value),
         (Type::List(inner), Json::Array(values)) => values.iter_mut().for_each(|it| respell(types, inner, it)),

@@ -2,7 +2,8 @@
 //! group's handlers do not wait long for it.
 //!
 //! A reply has `items`, and in `through` the cursor after which more may follow. Keys are in the order of their
-//! records: shorter ones first, and then by their bytes.
+//! records: shorter ones first, and then by their bytes. `groups` counts a new group from the moment at which this one
+//! has handed keys over to it, which is before the directory does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,15 +12,16 @@ use marchland_region_core::GroupId;
 use marchland_region_core::service::{Query, Space};
 use serde_json::{Value as Json, json};
 
-use super::Describer;
+use super::{Describer, row_keys};
 use crate::mail::{Address, Mail};
+use crate::schema::Role;
 use crate::service::personal::{RECORDS_AT_ONCE, records_of};
 use crate::service::reply;
 use crate::shipment::Slot;
 use crate::spelling::suggest;
 use crate::stored::decode;
 use crate::type_info::TypeInfo;
-use crate::{Bytes, Message, OrRefuse, Result, ServiceCtx, refuse};
+use crate::{Bytes, Message, OrRefuse, Result, ServiceCtx, code_of, refuse};
 
 /// A page ends after so many stored bytes.
 const PAGE_BYTES: usize = 256 * 1024;
@@ -32,21 +34,32 @@ pub(crate) fn answer(cx: &ServiceCtx<'_>, query: &KeyQuery) -> Result<ServiceRep
     // The plugins' services have mail and whispers.
     let is_internal = TypeInfo::is_built_in;
     if query.service.is_empty() {
-        let describe =
-            |ty: &&TypeInfo| json!({ "id": ty.name, "is_internal": is_internal(ty), "shape": describer.fields_of(ty) });
+        let describe = |ty: &&TypeInfo| {
+            let shape = describer.fields_of(ty.code);
+            json!({ "id": ty.name, "is_internal": is_internal(ty), "shape": shape })
+        };
         return Ok(reply(ServiceOutcome::Done, json!({ "items": Json::from_iter(services.values().map(describe)) })));
     }
-    let Some(service) = services.get(query.service.as_str()) else {
+    // The keys of a service stay when the world goes back to rules without it.
+    let is_former = cx.rules.inherited.former.iter().any(|ty| ty.role == Role::Message && ty.name == query.service);
+    let service = services.get(query.service.as_str()).copied();
+    if service.is_none() && !is_former {
         let hint = suggest(&query.service, services.keys().copied());
         return refuse(format!("there is no service {:?}{hint}", query.service));
-    };
-    let reader = Reader { cx, describer: &describer, service: service.code, query };
+    }
+    let code = service.map_or_else(|| code_of(&query.service), |ty| ty.code);
+    let reader = Reader { cx, describer: &describer, service: code, query };
     let (items, through) = match &query.key {
         Some(key) => reader.records(key)?,
         None => reader.keys()?,
     };
-    let shape = describer.fields_of(service);
-    let page = json!({ "items": items, "through": through, "is_internal": is_internal(service), "shape": shape });
+    let page = json!({
+        "items": items,
+        "through": through,
+        "is_internal": service.is_some_and(is_internal),
+        "shape": describer.fields_of(code),
+        "groups": cx.layout().count(),
+    });
     Ok(reply(ServiceOutcome::Done, page))
 }
 
@@ -143,11 +156,11 @@ impl Reader<'_, '_> {
                     let slot: Slot = decode(stored)?;
                     goods.extend(self.describer.lots(slot.goods, Some(&slot.name)));
                 }
-                Some((_, code, _)) => {
-                    rows.push(
-                        json!({ "type": self.describer.name_of(code), "fields": self.describer.value(code, stored) }),
-                    );
-                }
+                Some((_, code, at)) => rows.push(json!({
+                    "type": self.describer.name_of(code),
+                    "key": row_keys::parts(at, self.describer.type_of(code).is_some_and(|ty| ty.id().is_some())),
+                    "fields": self.describer.value(code, stored),
+                })),
             }
             bytes += stored.len();
             if at + 1 < records.len() && (at + 1 == limit || bytes > PAGE_BYTES) {

@@ -5,9 +5,11 @@
 //! |---|---|
 //! | `fields.rs` | values as the game's source spells them, and the fields that a filter can name |
 //! | `keys.rs` | lists a service's keys, and the records of one key |
+//! | `row_keys.rs` | reads the key of a row |
 
 mod fields;
 pub(crate) mod keys;
+mod row_keys;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -21,12 +23,12 @@ use crate::data::{FRAMEWORK_CODE, Stored};
 use crate::goods::holdings::Holdings;
 use crate::goods::{BoundTo, Goods, Lot};
 use crate::schedule::Running;
-use crate::schema::{Type, Types};
+use crate::schema::{Role, Shape, Type, Types};
 use crate::service::export::unread_value;
 use crate::time::millis;
 use crate::type_info::TypeInfo;
 use crate::work::timers::Pending;
-use crate::{Message, Rules};
+use crate::{Message, Rules, code_of};
 
 /// Serves one query.
 pub(crate) struct Describer<'a> {
@@ -57,19 +59,27 @@ impl<'a> Describer<'a> {
     }
 
     fn decode(&self, ty: &TypeInfo, stored: &[u8]) -> Option<Json> {
-        let types = self.types(ty);
-        let mut value = types.to_shown_json(ty.name, &ty.to_plain(stored).ok()?).ok()?;
-        fields::respell(&types, &Type::Named(ty.name.to_owned()), &mut value);
-        Some(value)
+        fields::shown(&self.types(ty), ty.name, &ty.to_plain(stored).ok()?)
     }
 
-    /// A value that these rules cannot read is shown as its bytes.
+    /// For a type that only earlier rules had, as after `publish --back`.
+    fn decode_former(&self, code: u32, stored: &[u8]) -> Option<Json> {
+        let (Shape { root, types }, plain) = self.rules.inherited.former_value(code, stored)?;
+        fields::shown(types, root, plain)
+    }
+
+    /// A value that cannot be read is shown as its bytes.
     fn value(&self, code: u32, stored: &[u8]) -> Json {
-        self.type_of(code).and_then(|ty| self.decode(ty, stored)).unwrap_or_else(|| unread_value(stored))
+        let value = self.type_of(code).map_or_else(|| self.decode_former(code, stored), |ty| self.decode(ty, stored));
+        value.unwrap_or_else(|| unread_value(stored))
     }
 
-    fn fields_of(&self, ty: &TypeInfo) -> Json {
-        fields::shape(&self.types(ty), &Type::Named(ty.name.to_owned()), &mut Vec::new())
+    fn fields_of(&self, code: u32) -> Option<Json> {
+        let shape = |types: &Types, root: &str| fields::shape(types, &Type::Named(root.to_owned()), &mut Vec::new());
+        match self.type_of(code) {
+            Some(ty) => Some(shape(&self.types(ty), ty.name)),
+            None => self.rules.inherited.former_type(code)?.versions.last().map(|it| shape(&it.types, &it.root)),
+        }
     }
 
     fn timer_json(&self, code: u32, body: &[u8], running: Option<&Running>, has_failed: bool) -> Json {
@@ -110,20 +120,33 @@ impl Describe for Describer<'_> {
             Some(ty) => Some(self.decode(ty, bytes)?.to_string()),
             // A wrapped game describes its own components.
             None if tag < FRAMEWORK_CODE => self.rules.component_json(tag, bytes),
-            None => None,
+            None => Some(self.decode_former(tag, bytes)?.to_string()),
         }
     }
 
     fn shape(&self, tag: u32) -> Option<String> {
-        Some(self.fields_of(self.type_of(tag)?).to_string())
+        Some(self.fields_of(tag)?.to_string())
     }
 
     fn bases(&self, tag: u32) -> Vec<&'static str> {
         self.type_of(tag).and_then(|ty| self.types(ty).notes.bases.get(ty.name).cloned()).unwrap_or_default()
     }
 
+    fn is_built_in(&self, tag: u32) -> bool {
+        self.type_of(tag).is_some_and(TypeInfo::is_built_in)
+    }
+
+    fn former(&self) -> [Vec<(u32, String)>; 2] {
+        [Role::Component, Role::Resource].map(|role| {
+            let former = self.rules.inherited.former.iter().filter(|ty| ty.role == role);
+            former.map(|ty| (code_of(&ty.name), ty.name.clone())).collect()
+        })
+    }
+
     fn resource(&self, tag: u32, bytes: Option<&[u8]>) -> Option<String> {
-        let resource = self.rules.app.resources.get(&tag)?;
+        let Some(resource) = self.rules.app.resources.get(&tag) else {
+            return Some(self.decode_former(tag, bytes?)?.to_string());
+        };
         Some(self.decode(&resource.ty, bytes.unwrap_or(&resource.stored_default))?.to_string())
     }
 

@@ -14,7 +14,7 @@ use super::lineage::Lineage;
 use crate::goods::AssetRow;
 use crate::schema::sent::Marks;
 use crate::schema::{Field, Inherited, Kind, QueuedType, Shape, StoredType, Types, is_zero};
-use crate::{App, Bytes, Message, Rules, SeenBy};
+use crate::{App, Bytes, Message, Rules, SeenBy, record};
 
 /// The content of [`PAST_FILE`].
 #[derive(Message, Clone, Default)]
@@ -66,6 +66,8 @@ pub(crate) struct Past {
     script_format: u32,
     /// A hash of each id and path by which the previous rules found a resource.
     pub(super) resource_keys: BTreeSet<u64>,
+    /// The last [`StoredType`] of each of the game's own types as JSON, by role and name.
+    types: BTreeMap<String, String>,
 }
 
 #[derive(Message, Clone, Default)]
@@ -148,6 +150,15 @@ fn migrations(stored: &StoredType) -> impl Iterator<Item = (String, u64)> {
 /// A value in [`Past::visible`].
 fn visibility(seen_by: SeenBy) -> Option<bool> {
     (seen_by != SeenBy::Server).then_some(seen_by == SeenBy::Everyone)
+}
+
+/// A value in [`Past::types`], if the type is the game's own.
+fn description(app: &App, stored: &StoredType) -> Option<String> {
+    let ty = app.codes.get(&crate::code_of(&stored.name)).filter(|ty| !ty.is_built_in())?;
+    let mut stored = stored.clone();
+    // These have the script's spellings.
+    stored.versions.last_mut()?.types = ty.types();
+    serde_json::to_string(&stored).ok()
 }
 
 fn definition_hash(stored: &StoredType) -> u64 {
@@ -233,6 +244,9 @@ impl Past {
         inherited.changed_routes.extend(gone);
         inherited.first_values = self.first_values.clone();
         inherited.first_values.retain(|code, first| app.common.get(code).is_some_and(|value| value != first));
+        let current = BTreeSet::from_iter(app.stored.iter().map(record::key));
+        let former = self.types.iter().filter(|(key, _)| !current.contains(*key));
+        inherited.former = former.filter_map(|(_, json)| serde_json::from_str(json).ok()).collect();
         inherited.renamed_limits = crate::filters::renamed(app, &self.limits, &self.renamed_limits);
         inherited
     }
@@ -328,6 +342,7 @@ impl Rules {
             past.sent.entry(code).or_default().add((&types, name));
         }
         past.definitions.extend(app.stored.iter().map(|it| (crate::code_of(&it.name), definition_hash(it))));
+        past.types.extend(app.stored.iter().filter_map(|it| Some((record::key(it), description(app, it)?))));
         past.migrations.extend(app.stored.iter().flat_map(migrations));
         past.max_speeds.insert(Game::max_speed(self).to_bits());
         if !app.past.definitions.is_empty() {

@@ -79,7 +79,7 @@ pub(crate) trait Dispatch: Send + Sync {
                 let holdings = decode::<Holdings>(bytes).ok()?;
                 to_json::<Holdings>(&holdings.renamed(&rules.app.goods.assets).encode())
             }
-            None => return None,
+            None => return rules.inherited.former_json(tag, bytes).map(|json| json.to_string()),
         };
         json.ok().map(|json| json.to_string())
     }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use marchland_region_core::hash;
 
 use super::sent::Marks;
+use super::{Shape, StoredType};
 
 /// The part of the past that changes what some rules do.
 #[derive(Default)]
@@ -24,6 +25,8 @@ pub(crate) struct Inherited {
     pub(crate) changed_routes: BTreeSet<u32>,
     /// What a character gets that has been offline since a component was added, where a new one gets something else.
     pub(crate) first_values: BTreeMap<u32, Bytes>,
+    /// The game's types that only earlier rules had. They serve to show stored values, and are not in the hash.
+    pub(crate) former: Vec<StoredType>,
     pub(crate) renamed_limits: BTreeMap<String, String>,
     pub(crate) marks: Marks,
     /// For each route, the ends of the shapes whose clients would misread its reply. Those with more fields would
@@ -32,6 +35,21 @@ pub(crate) struct Inherited {
 }
 
 impl Inherited {
+    pub(crate) fn former_type(&self, code: u32) -> Option<&StoredType> {
+        self.former.iter().find(|ty| crate::code_of(&ty.name) == code)
+    }
+
+    /// Splits a stored value of a former type into the shape of its version, and plain protobuf.
+    pub(crate) fn former_value<'a>(&self, code: u32, stored: &'a [u8]) -> Option<(&Shape, &'a [u8])> {
+        let (version, plain) = crate::wire::split_stored(stored);
+        Some((self.former_type(code)?.versions.get(usize::from(version).checked_sub(1)?)?, plain))
+    }
+
+    pub(crate) fn former_json(&self, code: u32, stored: &[u8]) -> Option<serde_json::Value> {
+        let (shape, plain) = self.former_value(code, stored)?;
+        shape.types.to_json(&shape.root, plain).ok()
+    }
+
     pub(crate) fn keeps_field(&self, ty: &str, field: &str) -> bool {
         self.shelved.contains(&format!("{ty}.{field}"))
     }

@@ -45,6 +45,7 @@ impl Rules {
     pub(crate) fn exported_name(&self, code: u32) -> String {
         let mut absent = self.inherited.shelved.iter().map(String::as_str).chain(self.app.retired.iter().copied());
         let name = self.app.codes.get(&code).map(|ty| ty.name).or_else(|| absent.find(|it| crate::code_of(it) == code));
+        let name = name.or_else(|| Some(self.inherited.former_type(code)?.name.as_str()));
         name.map_or_else(|| format!("type {code}"), str::to_owned)
     }
 
@@ -53,7 +54,7 @@ impl Rules {
         if let Some(ty) = self.app.codes.get(&code) {
             return ty.to_json(stored);
         }
-        Ok(unread_value(stored))
+        Ok(self.inherited.former_json(code, stored).unwrap_or_else(|| unread_value(stored)))
     }
 }
 

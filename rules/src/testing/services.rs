@@ -8,14 +8,14 @@ use bytes::Bytes;
 use marchland_proto::cluster::outside_call::Target;
 use marchland_proto::cluster::service_request::What;
 use marchland_proto::cluster::{
-    CharacterExport, EventQuery, OutsideCall, Publication, ServiceOutcome, ServiceRequest, notice,
+    CharacterExport, EventQuery, KeyQuery, OutsideCall, Publication, ServiceOutcome, ServiceRequest, notice,
 };
 use marchland_proto::storage::{
     Admit, ChannelAck, ChannelMessage, CharacterNews, DirectoryAccount, DirectoryCharacter, GameMessage, Subscriptions,
     channel_message,
 };
 use marchland_region_core::service::{
-    Conditions, Job, MESSAGE_CODE, Output, Pairs, Placement, Query, Reads, Services, due_ms, group_of_request,
+    Conditions, Job, MESSAGE_CODE, Output, Pairs, Placement, Query, Reads, Services, due_ms, group_of_request, hash_of,
     subscriptions_key, timers_until,
 };
 use marchland_region_core::{WholeWorld, mix};
@@ -381,6 +381,14 @@ impl TestWorld {
     #[doc(hidden)]
     pub fn staff_calls(&mut self) -> Json {
         self.request(What::List(true)).expect("cannot list the calls").unwrap_or_default()
+    }
+
+    /// The inspector's first page of one key.
+    #[doc(hidden)]
+    pub fn inspect_key(&mut self, service: &str, key: &str) -> Result<Json, Refused> {
+        let group = ServiceLayout::new(self.rules.groups(), 0).group_of(hash_of(crate::code_of(service), key));
+        let query = KeyQuery { group, service: service.into(), key: Some(key.into()), after: None, limit: u32::MAX };
+        self.request(What::Keys(query)).map(Option::unwrap_or_default)
     }
 
     /// Runs a character query.

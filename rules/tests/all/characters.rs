@@ -83,7 +83,7 @@ fn an_export_has_the_keys_of_a_service_from_which_the_world_has_gone_back() {
     world.run(ada, move |ctx| ctx.send(To::key(write_motto, id), Motto { text: "Elm".into() })).unwrap();
     world.advance(Duration::from_secs(1));
     world.go_back(first).unwrap();
-    let data = json!({ "hex": "0a03456c6d", "text": "\n\u{3}Elm" });
+    let data = json!({ "text": "Elm" });
     assert_eq!(world.export(ada), [json!({ "service": "Motto", "key": id.to_string(), "data": data })]);
 }
 

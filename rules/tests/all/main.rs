@@ -14,6 +14,7 @@ mod downtime;
 mod drill;
 mod flights;
 mod handlers;
+mod inspection;
 mod instances;
 mod layers;
 mod levels;
