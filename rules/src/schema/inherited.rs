@@ -41,7 +41,7 @@ impl Inherited {
 
     /// Splits a stored value of a former type into the shape of its version, and plain protobuf.
     pub(crate) fn former_value<'a>(&self, code: u32, stored: &'a [u8]) -> Option<(&Shape, &'a [u8])> {
-        let (version, plain) = crate::wire::split_stored(stored);
+        let (version, plain) = crate::protobuf::split_stored(stored);
         Some((self.former_type(code)?.versions.get(usize::from(version).checked_sub(1)?)?, plain))
     }
 
